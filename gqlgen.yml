@@ -17,7 +17,6 @@ resolver:
   omit_template_comment: true
 autobind:
   - github.com/muster-cloud/muster/model
-omit_complexity: true # graph/transport computes the cost of an operation
 skip_validation: true
 skip_mod_tidy: true
 omit_gqlgen_version_in_file_notice: true
@@ -245,6 +244,7 @@ models:
       why: {resolver: true}
       unhealthyBecause: {resolver: true}
       pendingBecause: {resolver: true}
+      nodeId: {resolver: true}
       usage: {resolver: true}
       node: {resolver: true}
       changes: {resolver: true}

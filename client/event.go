@@ -41,6 +41,8 @@ type Event struct {
 	// only with a server that is newer than 0.4.0.
 	Name     string         `json:"name,omitempty"`
 	Severity model.Severity `json:"severity,omitempty"`
+	// Derived marks a consequence of another change, such as a service whose node has fallen silent. It may repeat.
+	Derived bool `json:"derived,omitempty"`
 }
 
 // name sets ObjectID if the subscription does not include it.

@@ -151,6 +151,9 @@ bindings:
   RegisterServiceInput:
     type: github.com/muster-cloud/muster/model.RegisterServiceInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRegisterServiceInput
+  UpdateServiceInput:
+    type: github.com/muster-cloud/muster/model.UpdateServiceInput
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalUpdateServiceInput
   ReportCheckInput:
     type: github.com/muster-cloud/muster/model.ReportCheckInput
   NodePath:

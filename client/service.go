@@ -89,6 +89,13 @@ func (c *Client) RegisterService(ctx context.Context, input model.RegisterServic
 	return repeat(ctx, c, newCall(operations.RegisterService, input, pick))
 }
 
+// UpdateService changes the ports, checks and feed entries of a registered service. CONFLICT: the service was deployed,
+// or is a replica.
+func (c *Client) UpdateService(ctx context.Context, input model.UpdateServiceInput) (*Service, error) {
+	pick := func(r *operations.UpdateServiceResponse) *Service { return orZero(r.UpdateService).Service }
+	return once(ctx, c, newCall(operations.UpdateService, input, pick))
+}
+
 // StartService starts a stopped or failed service.
 func (c *Client) StartService(ctx context.Context, id model.ServiceID) (*Service, error) {
 	pick := func(r *operations.StartServiceResponse) *Service { return orZero(r.StartService).Service }

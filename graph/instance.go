@@ -115,6 +115,14 @@ func (r *instanceResolver) Usage(ctx context.Context, i *model.Instance) (*model
 }
 
 // Node returns null while the instance is PENDING, and after its node was pruned or removed.
+func (r *instanceResolver) NodeID(ctx context.Context, i *model.Instance) (*string, error) {
+	n, err := r.Node(ctx, i)
+	if n == nil {
+		return nil, err
+	}
+	return new(string(n.ID)), nil
+}
+
 func (r *instanceResolver) Node(ctx context.Context, i *model.Instance) (*model.Node, error) {
 	if i.NodeUID == "" {
 		return nil, nil

@@ -17,7 +17,7 @@ func safeToRepeat() map[string]string {
 			cordonNode uncordonNode drainNode labelNode removeNode forgetNode releaseBrake removeServer
 			startInstance stopInstance adoptInstance terminateInstance labelInstance updateInstance
 			moveInstance recoverInstance
-			startService stopService removeService scaleApp stopApp startApp removeApp pauseRollout resumeRollout
+			startService stopService updateService removeService scaleApp stopApp startApp removeApp pauseRollout resumeRollout
 			closeProject openProject allowProject moveProject cancelProjectMove cancelRehearsal recoverApp recoverProject recoverNode
 			addHostCertificate removeHostCertificate setConsoleHost setForwarding addAlertTarget removeAlertTarget
 			followProject unfollowProject checkProjectTags

@@ -64,6 +64,19 @@ func (r *mutationResolver) RegisterService(ctx context.Context, input model.Regi
 	return &generated.RegisterServicePayload{Service: s, Revision: revision}, nil
 }
 
+func (r *mutationResolver) UpdateService(
+	ctx context.Context, input model.UpdateServiceInput,
+) (*generated.UpdateServicePayload, error) {
+	if err := asked(input.Checks); err != nil {
+		return nil, err
+	}
+	s, revision, err := r.registry.UpdateService(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.UpdateServicePayload{Service: s, Revision: revision}, nil
+}
+
 func (r *mutationResolver) StartService(ctx context.Context, input generated.StartServiceInput) (*generated.StartServicePayload, error) {
 	s, revision, err := r.registry.StartService(ctx, model.ServiceID(input.ID))
 	if err != nil {

@@ -189,7 +189,12 @@ type Event struct {
 	Left bool
 	// Resume is the cursor with which to resume after this event; nil on PRESENT.
 	Resume *Cursor
+	// DerivedSeverity is set if the event is not in the change log, but a consequence of the change at Resume.
+	DerivedSeverity Severity
 }
+
+// Derived reports whether the event is a consequence of another change. Such an event may repeat.
+func (e *Event) Derived() bool { return e.DerivedSeverity != "" }
 
 // ChangeEvent is the interface of that name in the schema. Only Event implements it.
 type ChangeEvent interface{ ObjectKind() *ChangeKind }

@@ -34,6 +34,10 @@ const (
 	FeatureFirstBoot = "first-boot"
 	// FeatureRescue is advertised by agents that apply Assignment.Rescue.
 	FeatureRescue = "rescue"
+	// FeatureServiceUpdates means that the agent applies new ports and checks of a registered service.
+	FeatureServiceUpdates = "service-updates"
+	// FeatureSSHKeyOptions means that the options of an ssh key, such as command=, also hold in an image with cloud-init.
+	FeatureSSHKeyOptions = "ssh-key-options"
 )
 
 // MaxFeatures is the maximum number of features of a node.
@@ -45,7 +49,7 @@ func Features() []string {
 		architectureFeature+runtime.GOARCH, FeatureAppSessions, FeatureCheckHost, FeatureIsolation,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
-		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue,
+		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue, FeatureServiceUpdates, FeatureSSHKeyOptions,
 	)
 	slices.Sort(features)
 	return features

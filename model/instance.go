@@ -315,6 +315,9 @@ type LaunchInstanceInput struct {
 	Protected bool           `json:"protected,omitempty"`
 	SSHKeys   []string       `json:"sshKeys,omitempty"`  // lines of authorized_keys, for the first boot
 	UserData  string         `json:"userData,omitempty"` // a script or a file for cloud-init, for the first boot
+
+	// IfMissing returns the instance that already has Name, in place of launching a second one.
+	IfMissing bool `json:"ifMissing,omitempty"`
 }
 
 // Validate refuses invalid settings.
@@ -326,6 +329,9 @@ func (in *LaunchInstanceInput) Validate() error {
 		if err := CheckName("name", in.Name); err != nil {
 			return err
 		}
+	}
+	if in.IfMissing && in.Name == "" {
+		return InvalidField("ifMissing", "it looks for an instance by name; give a name")
 	}
 	if in.QueueTimeout != nil && *in.QueueTimeout <= 0 {
 		return InvalidField("queueTimeout", "%s is not positive; use a duration such as 10m", *in.QueueTimeout)

@@ -63,6 +63,8 @@ type RecoverInstanceInput struct {
 	AllowEmpty bool    `json:"allowEmpty,omitzero"` // volumes without any backup start empty, but never the root
 	// EvenIfServing confirms WarnAppStillServes.
 	EvenIfServing bool `json:"evenIfServing,omitzero"`
+	// RequestID is an idempotency key; empty: none.
+	RequestID string `json:"requestId,omitzero"`
 }
 
 // Validate refuses invalid input.

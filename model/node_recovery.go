@@ -8,6 +8,8 @@ type RecoverNodeInput struct {
 	AllowEmpty bool   `json:"allowEmpty,omitzero"` // volumes without any backup start empty
 	// EvenIfServing confirms WarnAppStillServes.
 	EvenIfServing bool `json:"evenIfServing,omitzero"`
+	// RequestID is an idempotency key; empty: none.
+	RequestID string `json:"requestId,omitzero"`
 }
 
 // NodeRecovery describes the recovery of a node, planned or begun.

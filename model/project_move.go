@@ -1,6 +1,10 @@
 package model
 
-import "time"
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
 
 // KindProjectMove is the kind of the changes of a ProjectMove.
 const KindProjectMove ChangeKind = "PROJECT_MOVE"
@@ -39,6 +43,14 @@ type ProjectMove struct {
 	EndedAt      *time.Time        `json:"endedAt"`
 	// Instance is the persistent instance that moves in place of a project; empty for none.
 	Instance InstanceID `json:"instance,omitempty"`
+}
+
+// ID returns the id of the move, or nil while it is PLANNED. A project or instance has one move at a time.
+func (m *ProjectMove) ID() *string {
+	if m.Status == MovePlanned || m.CreatedAt.IsZero() {
+		return nil
+	}
+	return new(fmt.Sprintf("move:%s:%d", cmp.Or(string(m.Instance), m.Project), m.CreatedAt.UnixMicro()))
 }
 
 // ProjectMoveStatus is the step of a move.
@@ -94,6 +106,8 @@ type RecoverProjectInput struct {
 	AllowEmpty bool    `json:"allowEmpty,omitzero"` // volumes without any backup start empty
 	// EvenIfServing confirms WarnAppStillServes.
 	EvenIfServing bool `json:"evenIfServing,omitzero"`
+	// RequestID is an idempotency key; empty: none.
+	RequestID string `json:"requestId,omitzero"`
 }
 
 // Validate refuses invalid input.

@@ -60,6 +60,8 @@ type DeployServiceInput struct {
 	StopSignal         string             `json:"stopSignal,omitempty"`
 	SkipImageCheck     bool               `json:"skipImageCheck,omitempty"` // ignore the health check of the image
 	Runtime            Runtime            `json:"runtime,omitzero"`
+	// IfMissing returns the service that already has Name, unchanged.
+	IfMissing bool `json:"ifMissing,omitempty"`
 }
 
 // Validate refuses invalid settings. It accepts an input without command, port or check if its image may have them;
@@ -287,6 +289,8 @@ type RegisterServiceInput struct {
 	RequireReachable   bool               `json:"requireReachable,omitempty"`
 	RequestID          string             `json:"requestId,omitempty"`
 	Ports              []PortMapping      `json:"ports,omitempty"` // instead of Publish
+	// IfMissing returns the service that already has Name, unchanged.
+	IfMissing bool `json:"ifMissing,omitempty"`
 }
 
 // Service returns the settings in the form of a deployment, with complete ports. INVALID: a mapping is invalid.

@@ -270,6 +270,8 @@ type RecoverAppInput struct {
 	Empty  bool    `json:"empty,omitzero"`  // start with empty volumes
 	// EvenIfServing confirms WarnAppStillServes.
 	EvenIfServing bool `json:"evenIfServing,omitzero"`
+	// RequestID is an idempotency key; empty: none.
+	RequestID string `json:"requestId,omitzero"`
 }
 
 // Validate refuses invalid input.

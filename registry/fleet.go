@@ -136,6 +136,12 @@ func (r *Registry) RegisterService(ctx context.Context, in model.RegisterService
 	return r.fleet.RegisterService(ctx, in, discovery.CheckEntries)
 }
 
+// UpdateService changes the ports, checks and feed entries of a registered service. CONFLICT: the service was deployed,
+// or is a replica.
+func (r *Registry) UpdateService(ctx context.Context, in model.UpdateServiceInput) (*model.Service, int64, error) {
+	return fleet.UpdateService(ctx, r.fleet, in, discovery.CheckEntries)
+}
+
 // StartService starts a service that has ended or was stopped.
 func (r *Registry) StartService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
 	return r.fleet.StartService(ctx, id)

@@ -328,6 +328,7 @@ func mutations() map[string]rule {
 		"startService":      services(`startService(input: {id: %q}) { revision }`),
 		"stopService":       services(`stopService(input: {id: %q}) { revision }`),
 		"restartService":    services(`restartService(input: {id: %q}) { revision }`),
+		"updateService":     alsoForNodes(services(`updateService(input: {id: %q, stableFor: "1s"}) { revision }`)),
 		"removeService":     alsoForNodes(services(`removeService(input: {id: %q}) { revision }`)),
 		"reportCheck": {
 			open:    admin + operator + scopedOperator + registrar + node,

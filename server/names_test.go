@@ -54,7 +54,7 @@ func namedCalls() map[string]namedCall {
 		calls[path] = namedCall{kind, fmt.Sprintf("%s { %s(%s) { %s } }", operation, field, arguments, selection)}
 	}
 	for kind, verbs := range map[string]string{
-		"instance": "start stop restart adopt terminate", "service": "start stop restart remove",
+		"instance": "start stop restart adopt terminate", "service": "start stop restart update remove",
 		"accessKey": "revoke rotate grant",
 	} {
 		for verb := range strings.FieldsSeq(verbs) {

@@ -60,6 +60,9 @@ type state struct {
 	result     model.CheckResult
 	reported   chan struct{} // TTL: signals a report
 	awaited    time.Time     // until when a check that has never passed makes extra runs; zero: it has passed
+	started    time.Time     // when its initial delay began; zero: when the service started
+	resumed    time.Time     // after Continue: the time of its last result, or else started
+	hasResult  bool          // Continue has taken over a result
 }
 
 // New returns a Checker. Run starts the checks.
@@ -93,19 +96,36 @@ func (c *Checker) Run(ctx context.Context) error {
 	started := c.o.start()
 	group, ctx := errgroup.WithContext(ctx)
 	for _, s := range c.checks {
+		if s.started.IsZero() {
+			s.started = started
+		}
 		group.Go(func() error {
-			if !delay.Sleep(ctx, time.Until(started.Add(s.check.InitialDelay))) {
-				return nil
-			}
-			if s.check.Kind == model.TTLCheck {
-				c.await(ctx, s)
-			} else if c.begin(ctx, s, started) {
-				c.repeat(ctx, s)
-			}
+			c.follow(ctx, s)
 			return nil
 		})
 	}
 	return group.Wait()
+}
+
+// follow runs one check until ctx ends.
+func (c *Checker) follow(ctx context.Context, s *state) {
+	last := s.started.Add(s.check.InitialDelay)
+	if !delay.Sleep(ctx, time.Until(last)) {
+		return
+	}
+	if s.resumed.IsZero() {
+		last = time.Now()
+	} else if s.resumed.After(last) {
+		last = s.resumed
+	}
+	switch {
+	case s.check.Kind == model.TTLCheck:
+		c.await(ctx, s, last)
+	case s.hasResult:
+		c.repeat(ctx, s, last)
+	case c.begin(ctx, s, s.started):
+		c.repeat(ctx, s, time.Now())
+	}
 }
 
 // firstPause is the pause between the first two runs of a check while the service may still be starting.
@@ -186,9 +206,10 @@ func (c *Checker) run(ctx context.Context, s *state) (Outcome, bool) {
 }
 
 // repeat runs a check at each interval, measured from start to start. Missed runs are not made up for.
-func (c *Checker) repeat(ctx context.Context, s *state) {
+func (c *Checker) repeat(ctx context.Context, s *state, began time.Time) {
 	gathers := !c.o.Epoch.IsZero() && (s.check.Kind == model.TCPCheck || s.check.Kind == model.HTTPCheck)
-	for began, passes := time.Now(), false; ; {
+	passes := false
+	for {
 		pause := s.check.Interval
 		if gathers && passes {
 			pause -= began.Sub(c.o.Epoch) % pause
@@ -230,9 +251,9 @@ func (c *Checker) leave() {
 	}
 }
 
-// await records a failure for each interval without a report.
-func (c *Checker) await(ctx context.Context, s *state) {
-	timer := time.NewTimer(s.check.Interval)
+// await records a failure for each interval without a report. The first interval begins at since.
+func (c *Checker) await(ctx context.Context, s *state, since time.Time) {
+	timer := time.NewTimer(s.check.Interval - time.Since(since))
 	defer timer.Stop()
 	for {
 		select {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strconv"
 	"time"
@@ -28,6 +29,24 @@ type checking struct {
 	told       []model.CheckStatus // the statuses at the time of the last report
 	cancel     context.CancelFunc
 	done       chan struct{}
+
+	checks []model.Check // as assigned
+	port   int           // of the service
+	// quietUntil is the time until which added checks may lack a result, before the service is reported as UNKNOWN.
+	quietUntil time.Time
+}
+
+// reportedResults returns the results for a report with a health. While the service still counts as healthy, it leaves
+// out added checks that have no status yet, which would take the service out of the discovery feed.
+func (c *checking) reportedResults(health model.ServiceHealth) (results []model.CheckResult) {
+	isQuiet := health == model.HealthOK && !c.quietUntil.IsZero()
+	for _, r := range c.checker.Results() {
+		if !isQuiet || r.Status != model.CheckUnknown {
+			r.Since = nil // set by the registry
+			results = append(results, r)
+		}
+	}
+	return results
 }
 
 // expose publishes the service's port and starts its checks, unless they already run. started is zero for a process
@@ -37,25 +56,50 @@ func (u *unit) expose(ctx context.Context, w wanted, started time.Time) {
 	u.mu.Lock()
 	running := u.checking
 	u.mu.Unlock()
-	stuck := u.onStuck(w, started)
-	if running != nil && stuck != nil && !running.started.Equal(started) {
+	if running != nil && u.onStuck(w, started) != nil && !running.started.Equal(started) {
 		running = nil // the results of an earlier run must not end this run
 	}
-	if len(w.service.Checks) == 0 || running != nil && running.generation == w.service.Generation && running.machine == w.machine {
-		return
+	isSameRun := running != nil && running.generation == w.service.Generation && running.machine == w.machine
+	switch {
+	case len(w.service.Checks) == 0:
+		u.stopChecks()
+	case !isSameRun:
+		u.stopChecks()
+		u.startChecks(ctx, w, started, nil)
+	case running.port != w.service.Port || !reflect.DeepEqual(running.checks, w.service.Checks):
+		running.cancel()
+		<-running.done
+		u.startChecks(ctx, w, started, running)
 	}
-	u.stopChecks()
+	u.exposedPort = w.service.Port
+}
+
+// firstResultTime is how long a healthy service stays so while a check that an update has added has no result.
+const firstResultTime = 10 * time.Second
+
+// startChecks runs the checks of a service. It continues the unchanged ones of previous, which may be nil.
+func (u *unit) startChecks(ctx context.Context, w wanted, started time.Time, previous *checking) {
 	checks, cancel := context.WithCancel(ctx)
 	c := &checking{
 		checker: check.New(check.Options{
 			Checks: w.service.Checks, Probe: u.probe(w), Started: started, Changed: u.nudge, Slots: u.m.slots,
-			Stuck: stuck, Hurry: u.onStandby, Epoch: u.m.epoch,
+			Stuck: u.onStuck(w, started), Hurry: u.onStandby, Epoch: u.m.epoch,
 		}),
 		generation: w.service.Generation,
 		machine:    w.machine,
 		started:    started,
 		cancel:     cancel,
 		done:       make(chan struct{}),
+		checks:     w.service.Checks,
+		port:       w.service.Port,
+	}
+	if u.isHealthyAt(w) {
+		c.quietUntil = time.Now().Add(firstResultTime)
+	}
+	u.reporting.Lock()
+	defer u.reporting.Unlock()
+	if previous != nil {
+		c.checker.Continue(previous.checker)
 	}
 	go func() {
 		defer close(c.done)
@@ -64,6 +108,14 @@ func (u *unit) expose(ctx context.Context, w wanted, started time.Time) {
 	u.mu.Lock()
 	u.checking = c
 	u.mu.Unlock()
+}
+
+// isHealthyAt reports whether a registered service was last reported as healthy, in the same machine and at the same port.
+func (u *unit) isHealthyAt(w wanted) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	isSameTarget := u.machine == w.machine && u.exposedPort == w.service.Port
+	return w.service.Announced && isSameTarget && u.known && u.told.Health == model.HealthOK
 }
 
 // onStandby reports whether the service is a replica whose rollout waits for its checks.
@@ -83,7 +135,7 @@ func (u *unit) onStuck(w wanted, started time.Time) func(string) {
 // publish requests the service's node ports from the publisher, except ports that the registry has given away.
 func (u *unit) publish(w wanted) {
 	mappings := w.service.Ports()
-	if len(mappings) == 0 || w.addr == "" {
+	if w.addr == "" {
 		return
 	}
 	use := u.portUse(w)
@@ -190,6 +242,9 @@ func (u *unit) tellRunning(w wanted, p proc.Status) time.Duration {
 	if u.adopted && !known && c != nil && undecided(c.checker.Results()) && time.Since(u.since) < patience(w.service.Checks) {
 		return time.Second / 4
 	}
+	if c != nil && time.Now().Before(c.quietUntil) && undecided(c.checker.Results()) {
+		return time.Second / 4
+	}
 	reason, tried := u.m.publisher.outcome(u.id)
 	if !tried {
 		return time.Second // or earlier: the publisher wakes the unit
@@ -264,6 +319,8 @@ func worst(results []model.CheckResult) (model.ServiceHealth, string) {
 }
 
 func (u *unit) reportCheck(r model.CheckRequest) error {
+	u.reporting.Lock()
+	defer u.reporting.Unlock()
 	u.mu.Lock()
 	c := u.checking
 	u.mu.Unlock()

@@ -62,6 +62,8 @@ type unit struct {
 	looked chan struct{} // closed when it is known what an earlier agent has left
 	look   func()        // closes looked, once
 
+	reporting sync.Mutex // keeps the report of a TTL check from going to a checker that is being replaced
+
 	mu       sync.Mutex
 	want     wanted
 	told     model.ServiceReportInput // the last report
@@ -85,6 +87,7 @@ type unit struct {
 	hooks    hookState
 	attended driver.ProcessRef // the process that the supervisor manages; zero: none
 
+	exposedPort   int // the port of the service when it was last exposed
 	removalBegan  time.Time
 	requestsUntil time.Time // the end of awaitRequests; zero: it has not begun
 }
@@ -482,10 +485,7 @@ func (u *unit) report(machine string) (model.ServiceReportInput, bool) {
 	}
 	r := u.told
 	if u.checking != nil {
-		r.Checks = u.checking.checker.Results()
-		for i := range r.Checks {
-			r.Checks[i].Since = nil // set by the registry
-		}
+		r.Checks = u.checking.reportedResults(r.Health)
 	}
 	return r, true
 }

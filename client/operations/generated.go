@@ -11075,6 +11075,31 @@ func (v *UpdateInstanceUpdateInstanceUpdateInstancePayload) GetInstance() *Insta
 	return v.Instance
 }
 
+// UpdateServiceResponse is returned by UpdateService on success.
+type UpdateServiceResponse struct {
+	// Changes the ports, checks and feed entries of a registered service, by the rules of `registerService`. The service
+	// keeps its id, and unchanged ports, checks and entries are not interrupted. A NODE key may change the services that its
+	// node has registered. CONFLICT: the service was deployed, or is a replica.
+	UpdateService *UpdateServiceUpdateServiceUpdateServicePayload `json:"updateService"`
+}
+
+// GetUpdateService returns UpdateServiceResponse.UpdateService, and is useful for accessing the field via an interface.
+func (v *UpdateServiceResponse) GetUpdateService() *UpdateServiceUpdateServiceUpdateServicePayload {
+	return v.UpdateService
+}
+
+// UpdateServiceUpdateServiceUpdateServicePayload includes the requested fields of the GraphQL type UpdateServicePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `updateService`.
+type UpdateServiceUpdateServiceUpdateServicePayload struct {
+	// The service.
+	Service *Service `json:"service"`
+}
+
+// GetService returns UpdateServiceUpdateServiceUpdateServicePayload.Service, and is useful for accessing the field via an interface.
+func (v *UpdateServiceUpdateServiceUpdateServicePayload) GetService() *Service { return v.Service }
+
 // VerifyFeedResponse is returned by VerifyFeed on success.
 type VerifyFeedResponse struct {
 	// Compares the discovery feed with the entries that this cluster should have there. Fails with CONFLICT if the server
@@ -11566,9 +11591,14 @@ type WatchAllHealthHealthChangesHealthChange struct {
 	// The name of the object for people, such as `web-1` or `shop/web`; null on SYNCED and PROGRESS.
 	Name *string `json:"name"`
 	// How well the object is, whatever its kind; null on SYNCED and PROGRESS. A change of an object has the severity of the
-	// status and health that it brought. PRESENT also counts a silent node, and the event of a problem counts the other
-	// problems of its subject. When a node falls silent or returns, its event stands for its instances and services.
+	// status and health that it brought. PRESENT and `derived` events also count a silent node, and the event of a problem
+	// counts the other problems of its subject. With `all`, the last event without `problem` of each node, instance and
+	// service has the severity that a new subscription would begin with.
 	Severity *model.Severity `json:"severity"`
+	// Whether this CHANGE is a consequence of another one, as when the node of a service falls silent or returns. Only `all`
+	// delivers such events. They are not in the change log, have the cursor of their cause and the object as it is now, and
+	// may repeat.
+	Derived bool `json:"derived"`
 	// The reason for the change.
 	Reason string `json:"reason"`
 	// The name of the caller or component that made the change.
@@ -11618,6 +11648,9 @@ func (v *WatchAllHealthHealthChangesHealthChange) GetName() *string { return v.N
 
 // GetSeverity returns WatchAllHealthHealthChangesHealthChange.Severity, and is useful for accessing the field via an interface.
 func (v *WatchAllHealthHealthChangesHealthChange) GetSeverity() *model.Severity { return v.Severity }
+
+// GetDerived returns WatchAllHealthHealthChangesHealthChange.Derived, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetDerived() bool { return v.Derived }
 
 // GetReason returns WatchAllHealthHealthChangesHealthChange.Reason, and is useful for accessing the field via an interface.
 func (v *WatchAllHealthHealthChangesHealthChange) GetReason() string { return v.Reason }
@@ -11755,8 +11788,9 @@ type WatchHealthHealthChangesHealthChange struct {
 	// The name of the object for people, such as `web-1` or `shop/web`; null on SYNCED and PROGRESS.
 	Name *string `json:"name"`
 	// How well the object is, whatever its kind; null on SYNCED and PROGRESS. A change of an object has the severity of the
-	// status and health that it brought. PRESENT also counts a silent node, and the event of a problem counts the other
-	// problems of its subject. When a node falls silent or returns, its event stands for its instances and services.
+	// status and health that it brought. PRESENT and `derived` events also count a silent node, and the event of a problem
+	// counts the other problems of its subject. With `all`, the last event without `problem` of each node, instance and
+	// service has the severity that a new subscription would begin with.
 	Severity *model.Severity `json:"severity"`
 	// The reason for the change.
 	Reason string `json:"reason"`
@@ -16406,6 +16440,77 @@ func (v *__UpdateInstanceInput) __premarshalJSON() (*__premarshal__UpdateInstanc
 		if err != nil {
 			return nil, fmt.Errorf(
 				"unable to marshal __UpdateInstanceInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
+// __UpdateServiceInput is used internally by genqlient
+type __UpdateServiceInput struct {
+	Input model.UpdateServiceInput `json:"-"`
+}
+
+// GetInput returns __UpdateServiceInput.Input, and is useful for accessing the field via an interface.
+func (v *__UpdateServiceInput) GetInput() model.UpdateServiceInput { return v.Input }
+
+func (v *__UpdateServiceInput) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__UpdateServiceInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__UpdateServiceInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __UpdateServiceInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__UpdateServiceInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__UpdateServiceInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__UpdateServiceInput) __premarshalJSON() (*__premarshal__UpdateServiceInput, error) {
+	var retval __premarshal__UpdateServiceInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalUpdateServiceInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __UpdateServiceInput.Input: %w", err)
 		}
 	}
 	return &retval, nil
@@ -35421,6 +35526,237 @@ func UpdateInstance(
 	return data_, err_
 }
 
+// The mutation executed by UpdateService.
+const UpdateService_Operation = `
+mutation UpdateService ($input: UpdateServiceInput!) {
+	updateService(input: $input) {
+		service {
+			... Service
+		}
+	}
+}
+fragment Service on Service {
+	id
+	name
+	instanceId
+	node {
+		id
+		uid
+		addr
+		publishAddress
+	}
+	ownsInstance
+	announced
+	registeredByNode
+	deployUrl
+	sha256
+	command
+	envNames
+	user
+	dir
+	stopSignal
+	runtime {
+		... RuntimeFields
+	}
+	port
+	publish {
+		port
+		protocol
+		address
+	}
+	checks {
+		name
+		kind
+		command
+		port
+		path
+		host
+		tls
+		skipVerify
+		status
+		body
+		interval
+		timeout
+		tries
+		pause
+		initialDelay
+		startPeriod
+		failAfter
+		passAfter
+	}
+	checkResults {
+		name
+		status
+		since
+		output
+		at
+	}
+	restart {
+		when
+		backoff
+		longest
+		attempts
+		window
+		onCheck
+	}
+	registerWhenStable {
+		cluster
+		protocol
+		service
+		address
+		port
+		priority
+		annotations
+		ttl
+	}
+	stableFor
+	requireReachable
+	drainFor
+	drainUntil
+	notRegisteredBecause
+	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
+	status
+	statusReason
+	health
+	reportedHealth
+	healthReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	restarts
+	pid
+	exitCode
+	createdAt
+	startedAt
+	endedAt
+	removedAt
+	revision
+	reasonCode
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
+	volumeFills {
+		volume
+		ids
+		transient
+		dataId
+		afterFailure
+	}
+	internal
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	userNamespace
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
+	aliases
+	networks
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+func UpdateService(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.UpdateServiceInput,
+) (data_ *UpdateServiceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "UpdateService",
+		Query:  UpdateService_Operation,
+		Variables: &__UpdateServiceInput{
+			Input: input,
+		},
+	}
+
+	data_ = &UpdateServiceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by VerifyFeed.
 const VerifyFeed_Operation = `
 mutation VerifyFeed ($repair: Boolean) {
@@ -35654,6 +35990,7 @@ subscription WatchAllHealth ($since: Cursor, $initial: Boolean, $filter: HealthF
 		objectId
 		name
 		severity
+		derived
 		reason
 		actor
 		previousStatus

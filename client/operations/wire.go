@@ -138,6 +138,9 @@ func MarshalRegisterServiceInput(in *model.RegisterServiceInput) ([]byte, error)
 	return marshal(in)
 }
 
+// MarshalUpdateServiceInput writes the changes of a registered service.
+func MarshalUpdateServiceInput(in *model.UpdateServiceInput) ([]byte, error) { return marshal(in) }
+
 // MarshalRegisterInput writes an entry to register.
 func MarshalRegisterInput(in *model.RegisterInput) ([]byte, error) { return marshal(in) }
 

@@ -17,6 +17,7 @@ export const keyFields = {
   Node: 'id',
   Problem: 'id',
   Project: 'id',
+  ProjectMove: 'id',
   Registration: 'key',
   Release: 'id',
   Secret: 'id',

@@ -17,6 +17,7 @@ const keyFields: Record<string, string> = {
   Node: 'id',
   Problem: 'id',
   Project: 'id',
+  ProjectMove: 'id',
   Registration: 'key',
   Release: 'id',
   Secret: 'id',

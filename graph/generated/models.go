@@ -1346,6 +1346,14 @@ type UpdateInstancePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `updateService`.
+type UpdateServicePayload struct {
+	// The service.
+	Service *model.Service `json:"service,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The options of `verifyFeed`.
 type VerifyFeedInput struct {
 	// Whether to repair the differences.

@@ -7,7 +7,14 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 )
 
-// ParseSchema parses schema.graphqls. NewExecutableSchema needs the result as Config.Schema.
+func givenOrParsed(given *ast.Schema) *ast.Schema {
+	if given != nil {
+		return given
+	}
+	return ParseSchema()
+}
+
+// ParseSchema parses schema.graphqls. The result is the default of Config.Schema.
 func ParseSchema() *ast.Schema {
 	return gqlparser.MustLoadSchema(
 		&ast.Source{Name: "../../schema.graphqls", Input: `"""
@@ -885,6 +892,16 @@ type Mutation {
     "The process and its settings."
     input: RegisterServiceInput!
   ): RegisterServicePayload @auth(requires: NODE_OR_OPERATOR)
+
+  """
+  Changes the ports, checks and feed entries of a registered service, by the rules of ` + "`" + `registerService` + "`" + `. The service
+  keeps its id, and unchanged ports, checks and entries are not interrupted. A NODE key may change the services that its
+  node has registered. CONFLICT: the service was deployed, or is a replica.
+  """
+  updateService(
+    "The service, and what to change."
+    input: UpdateServiceInput!
+  ): UpdateServicePayload @auth(requires: NODE_OR_OPERATOR)
 
   "Starts a service that was stopped or has ended."
   startService(
@@ -2365,6 +2382,11 @@ input RecoverNodeInput {
   request is refused with CONFLICT and this field.
   """
   evenIfServing: Boolean = false
+  """
+  An idempotency key of at most 128 bytes: within 24 hours, a repeated request with the same key and input returns the
+  jobs of the first one, and begins nothing.
+  """
+  requestId: String
 }
 
 "The result of ` + "`" + `recoverNode` + "`" + `."
@@ -2563,6 +2585,8 @@ type Instance {
   id: ID!
   "The name of the instance; not unique."
   name: String!
+  "The id of ` + "`" + `node` + "`" + `; null when that is."
+  nodeId: ID
   "The node of the instance; null while it is PENDING and after its node was pruned or removed."
   node: Node
   "The smallest type that holds ` + "`" + `cpuLimit` + "`" + ` and ` + "`" + `memLimitMb` + "`" + `, or LARGE if none does."
@@ -2936,6 +2960,11 @@ input LaunchInstanceInput {
   its text formats work. It is stored like a secret. The image must boot systemd.
   """
   userData: String = ""
+  """
+  Return the instance that already has ` + "`" + `name` + "`" + `, in place of launching a second one. Its settings and its status stay as
+  they are. An instance that is being terminated and a replica of an app do not count.
+  """
+  ifMissing: Boolean = false
 }
 
 "The result of ` + "`" + `launchInstance` + "`" + `."
@@ -3051,6 +3080,11 @@ input RecoverInstanceInput {
   allowEmpty: Boolean
   "Confirms ` + "`" + `APP_STILL_SERVES` + "`" + `, as in ` + "`" + `RecoverAppInput` + "`" + `."
   evenIfServing: Boolean
+  """
+  An idempotency key of at most 128 bytes: within 24 hours, a repeated request with the same key and input returns the
+  jobs of the first one, and begins nothing.
+  """
+  requestId: String
 }
 
 "The result of ` + "`" + `recoverInstance` + "`" + `."
@@ -3878,6 +3912,11 @@ input DeployServiceInput {
   skipImageCheck: Boolean = false
   "Further settings that the node applies."
   runtime: RuntimeInput
+  """
+  Return the deployed service that already has ` + "`" + `name` + "`" + `, unchanged, in place of deploying a second one. That is the one in
+  ` + "`" + `instanceId` + "`" + `, or else one with its own instance. A replica of an app does not count.
+  """
+  ifMissing: Boolean = false
 }
 
 "The result of ` + "`" + `deployService` + "`" + `."
@@ -3918,10 +3957,40 @@ input RegisterServiceInput {
   same object.
   """
   requestId: String = ""
+  "Return the instance's registered service that already has ` + "`" + `name` + "`" + `, unchanged, in place of ALREADY_EXISTS."
+  ifMissing: Boolean = false
 }
 
 "The result of ` + "`" + `registerService` + "`" + `."
 type RegisterServicePayload {
+  "The service."
+  service: Service
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `updateService` + "`" + `. A field that is absent or null stays as it is. A list replaces the whole list."
+input UpdateServiceInput {
+  "The id or name of the service."
+  id: ID!
+  "The port of the service in the instance; -1 for none. If the service has one node port, that leads to the new port."
+  port: Int
+  "The only port of the node to forward to the service. Without a number, an assigned port stays."
+  publish: PublishInput
+  "The node ports, instead of ` + "`" + `publish` + "`" + `; empty for none. Without a number, the assigned port of the same target stays."
+  ports: [PortMappingInput!]
+  "The health checks, at most 16. A new TTL check makes the service's health UNKNOWN until its first report."
+  checks: [CheckInput!]
+  "The entries to publish in the discovery feed while the service is stable, at most 8."
+  registerWhenStable: [RegistrationSpecInput!]
+  "How long the service must be healthy before it counts as stable, at most 24h."
+  stableFor: Duration
+  "Whether to withdraw the entries while other machines cannot reach the published port."
+  requireReachable: Boolean
+}
+
+"The result of ` + "`" + `updateService` + "`" + `."
+type UpdateServicePayload {
   "The service."
   service: Service
   "The revision at which the change was committed."
@@ -4205,10 +4274,17 @@ type HealthChange implements ChangeEvent {
   name: String
   """
   How well the object is, whatever its kind; null on SYNCED and PROGRESS. A change of an object has the severity of the
-  status and health that it brought. PRESENT also counts a silent node, and the event of a problem counts the other
-  problems of its subject. When a node falls silent or returns, its event stands for its instances and services.
+  status and health that it brought. PRESENT and ` + "`" + `derived` + "`" + ` events also count a silent node, and the event of a problem
+  counts the other problems of its subject. With ` + "`" + `all` + "`" + `, the last event without ` + "`" + `problem` + "`" + ` of each node, instance and
+  service has the severity that a new subscription would begin with.
   """
   severity: Severity
+  """
+  Whether this CHANGE is a consequence of another one, as when the node of a service falls silent or returns. Only ` + "`" + `all` + "`" + `
+  delivers such events. They are not in the change log, have the cursor of their cause and the object as it is now, and
+  may repeat.
+  """
+  derived: Boolean!
   "The reason for the change."
   reason: String!
   "The name of the caller or component that made the change."
@@ -7784,6 +7860,8 @@ type CancelOperationPayload {
 
 "The move of a project's replicas and volumes to one node. It survives restarts of servers and agents."
 type ProjectMove {
+  "The id of this move; null while it is PLANNED. A later move of the same project or instance has another."
+  id: ID
   "The name of the project."
   project: String!
   "The id of the new node."
@@ -9270,6 +9348,11 @@ input RecoverAppInput {
   Without it, such a request is refused with CONFLICT and this field.
   """
   evenIfServing: Boolean
+  """
+  An idempotency key of at most 128 bytes: within 24 hours, a repeated request with the same key and input returns the
+  jobs of the first one, and begins nothing.
+  """
+  requestId: String
 }
 
 "The result of ` + "`" + `recoverApp` + "`" + `."
@@ -9379,6 +9462,11 @@ input RecoverProjectInput {
   Without it, such a request is refused with CONFLICT and this field.
   """
   evenIfServing: Boolean
+  """
+  An idempotency key of at most 128 bytes: within 24 hours, a repeated request with the same key and input returns the
+  jobs of the first one, and begins nothing.
+  """
+  requestId: String
 }
 
 "The result of ` + "`" + `recoverProject` + "`" + `."

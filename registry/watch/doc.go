@@ -7,7 +7,7 @@
 //
 // Guarantees: followers get every change that matches their filter, once and in order of revision, from the ring or the
 // log. A follower that cannot continue without a gap ends with COMPACTED. Publish never waits for a watcher. Memory is
-// limited to the ring, some blocks of the log, and a few words per follower.
+// limited to the ring, some blocks of the log, and for each follower a few words and the consequences of one change.
 //
 // No guarantees: the hub stores nothing; published changes must already be durable. A follower does not protect the log
 // from compaction: when it falls behind the log's floor, it ends. The hub runs no background work, except one goroutine

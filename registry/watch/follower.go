@@ -20,12 +20,14 @@ type Item struct {
 	Position model.Position // position after the item; for PRESENT, the position of the snapshot
 	Source   Source         // only for CHANGE
 	Epoch    string
+
+	severity model.Severity // only of a Consequence
 }
 
 // Event returns the event of the item. SYNCED and PROGRESS get the time now. The event of a problem has the kind and
 // the id of its subject.
 func (i Item) Event(now time.Time) *model.Event {
-	e := &model.Event{Change: i.Change, Type: i.Type, Left: i.Left}
+	e := &model.Event{Change: i.Change, Type: i.Type, Left: i.Left, DerivedSeverity: i.severity}
 	if i.Type != model.EventPresent {
 		e.Resume = &model.Cursor{Epoch: i.Epoch, Position: i.Position}
 	}
@@ -59,6 +61,7 @@ type Follower struct {
 
 	unstored int             // the number of the next such change to examine
 	early    []*model.Change // those that it has delivered, until the log has them
+	derived  []Consequence   // those of the change at pos that it has yet to deliver
 }
 
 // Follow begins a subscription on a shared scan: after the cursor r.Since, with the present state, or now. COMPACTED:
@@ -75,6 +78,9 @@ func (s *Scan) Follow(ctx context.Context, r Request) (*Follower, error) {
 		}
 		f.pos = pos
 		f.target = later(pos, at.head)
+		if err := f.deriveAgain(ctx); err != nil {
+			return nil, err
+		}
 	case r.Initial && s.spec.Snapshot != nil:
 		f.pos, f.present = s.spec.Snapshot()
 		f.target = f.pos
@@ -97,33 +103,57 @@ func (f *Follower) Next(now time.Time) (Item, error) {
 		}
 		f.present, f.phase = nil, replaying
 	}
+	for {
+		item, isSkipped, err := f.step(at, now)
+		if !isSkipped {
+			return item, err
+		}
+	}
+}
+
+// step moves on by at most one match. isSkipped: that is not to be delivered, but more may be due.
+func (f *Follower) step(at state, now time.Time) (_ Item, isSkipped bool, _ error) {
+	if len(f.derived) > 0 {
+		f.last = now
+		return f.takeDerived(at.epoch), false, nil
+	}
 	if f.phase == replaying && f.pos.Revision >= f.target.Revision {
-		return f.synced(at, now), nil
+		return f.synced(at, now), false, nil
 	}
 	found, source, upTo, err := f.scan.next(at, f.pos)
 	if err != nil {
 		f.pos = upTo
-		return Item{}, err
+		return Item{}, false, err
 	}
 	if f.phase == replaying && (found.change == nil || upTo.Revision > f.target.Revision) {
 		f.pos = f.target
-		return f.synced(at, now), nil
+		return f.synced(at, now), false, nil
 	}
 	f.pos = upTo
+	if found.derives {
+		f.derived = f.scan.spec.Deriver.Consequences(found.change)
+	}
 	if found.change == nil {
 		found.change, source = f.nextUnstored(at.unstored), FromMemory
-	} else if f.takeEarly(found.change) {
-		return f.Next(now)
+	} else if !found.deliver || f.takeEarly(found.change) {
+		return Item{}, true, nil
 	}
 	if found.change != nil {
 		f.last = now
-		return Item{Type: model.EventChange, Change: found.change, Left: found.left, Position: upTo, Source: source, Epoch: at.epoch}, nil
+		return Item{
+			Type:     model.EventChange,
+			Change:   found.change,
+			Left:     found.left,
+			Position: upTo,
+			Source:   source,
+			Epoch:    at.epoch,
+		}, false, nil
 	}
 	if now.Sub(f.last) >= f.scan.hub.options.Progress {
 		f.last = now
-		return Item{Type: model.EventProgress, Position: f.pos, Epoch: at.epoch}, nil
+		return Item{Type: model.EventProgress, Position: f.pos, Epoch: at.epoch}, false, nil
 	}
-	return Item{}, nil
+	return Item{}, false, nil
 }
 
 func (f *Follower) synced(at state, now time.Time) Item {

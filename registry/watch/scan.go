@@ -25,8 +25,10 @@ type Scan struct {
 }
 
 type hit struct {
-	change *model.Change
-	left   bool
+	change  *model.Change
+	deliver bool
+	left    bool
+	derives bool // it may have consequences
 }
 
 // Scan returns a scan that followers of the same Spec can share.
@@ -104,8 +106,8 @@ func (s *Scan) next(at state, pos model.Position) (hit, Source, model.Position, 
 		}
 		for _, c := range block {
 			pos = model.Position{Revision: c.Revision, Tag: c.Batch}
-			if deliver, left := s.spec.Match(c); deliver {
-				return hit{c, left}, FromLog, pos, nil
+			if found, ok := s.evaluate(c); ok {
+				return found, FromLog, pos, nil
 			}
 		}
 	}
@@ -174,8 +176,8 @@ func (s *Scan) match(after, upTo int64) ([]hit, bool) {
 	}
 	var matches []hit
 	for _, c := range s.buffer {
-		if deliver, left := s.spec.Match(c); deliver {
-			matches = append(matches, hit{c, left})
+		if found, ok := s.evaluate(c); ok {
+			matches = append(matches, found)
 		}
 	}
 	return matches, true

@@ -19,6 +19,8 @@ type Spec struct {
 	// Stale reports whether a new subscription must not share this Spec, because a name in the filter no longer refers
 	// to the same object. Nil: never.
 	Stale func() bool
+	// Deriver adds events that are not in the log. Nil: none.
+	Deriver Deriver
 }
 
 // Request determines the beginning of a subscription: after Since if it is set, with the present state if Initial is

@@ -6,7 +6,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// FromMemory is the source of a change that the log does not have yet; see Hub.SetUnstored.
+// FromMemory is the source of a change that the log does not have; see Hub.SetUnstored and Deriver.
 const FromMemory Source = "memory"
 
 // unstored has changes that could not be committed. They are numbered from the creation of the hub.

@@ -2,6 +2,7 @@ package instance
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"time"
 
@@ -79,6 +80,7 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 				return l.origin.ExplainError(err)
 			}
 			noteKeptLogins(cli, input)
+			warnOfDuplicateName(c.Context(), cli, api, instance.ID, input.Name)
 			volume.PrintInstanceWarnings(c.Context(), cli, api, instance.ID, input.Volumes)
 			return finishInstance(c.Context(), cli, api, instance, newWait(l.wait, Running))
 		},
@@ -100,6 +102,23 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 	l.root.declare(f)
 	l.wait.Declare(f)
 	return c
+}
+
+// warnOfDuplicateName says if the name of a new instance has become ambiguous.
+func warnOfDuplicateName(ctx context.Context, cli *kit.CLI, api *client.Client, id model.InstanceID, name string) {
+	if name == "" {
+		return
+	}
+	for other, err := range api.AllInstances(ctx, &model.InstanceFilter{Name: &name}) {
+		if err != nil {
+			return // the launch has succeeded all the same
+		}
+		if other.ID != id && other.Status != model.Terminating && other.Status != model.Terminated {
+			cli.Notify("warning: instance %s already has the name %s, so commands now need an id; "+
+				"to undo this launch, run muster instance terminate %s", other.ID, name, id)
+			return
+		}
+	}
 }
 
 // input merges the file and the flags into the input of the API. It always sets a request id, so that the client can

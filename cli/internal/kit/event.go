@@ -97,7 +97,7 @@ func (cli *CLI) PrintEventLine(e client.Event) error {
 	if e.PreviousStatus != "" && e.PreviousStatus != e.Status {
 		status = color(e.PreviousStatus) + " -> " + status
 	}
-	if e.Service != nil && !e.Left {
+	if e.Service != nil && !e.Left && !e.Derived {
 		status += ", " + color(string(e.Service.ReportedHealth))
 	}
 	if e.Left {

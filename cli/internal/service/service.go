@@ -24,7 +24,8 @@ import (
 // Command returns `muster service`.
 func Command(cli *kit.CLI) *cobra.Command {
 	c := kit.NewGroup("service", "Services: supervised processes in instances",
-		serviceDeployCommand(cli), serviceRegisterCommand(cli), serviceListCommand(cli), serviceShowCommand(cli),
+		serviceDeployCommand(cli), serviceRegisterCommand(cli), serviceUpdateCommand(cli),
+		serviceListCommand(cli), serviceShowCommand(cli),
 		serviceVerbCommand(cli, serviceVerb{
 			use: "start", short: "Start a stopped or failed service", goal: Healthy,
 			call: (*client.Client).StartService,

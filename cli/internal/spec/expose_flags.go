@@ -2,6 +2,9 @@ package spec
 
 import (
 	"crypto/rand"
+	"reflect"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -26,6 +29,15 @@ type ExposeFlags struct {
 // Declare adds the flags to f.
 func (x *ExposeFlags) Declare(f *pflag.FlagSet) {
 	f.StringVar(&x.instance, "instance", "", "`INSTANCE` to use")
+	x.DeclareSettings(f)
+	f.StringVarP(&x.File, "file", "f", "", "`FILE` with the whole description, as YAML; -: standard input")
+	f.StringVar(&x.RequestID, "request-id", "",
+		"idempotency `KEY`: a repeated request with the same key returns the same service; if unset, random")
+	x.Wait.Declare(f)
+}
+
+// DeclareSettings adds the flags that `service update` has too.
+func (x *ExposeFlags) DeclareSettings(f *pflag.FlagSet) {
 	f.Var(flagvalue.Amount{
 		To: &x.Port, Kind: "port", Parse: parseServicePort,
 	}, "port", "`PORT` on which the service listens in the instance, or none")
@@ -39,10 +51,6 @@ func (x *ExposeFlags) Declare(f *pflag.FlagSet) {
 		"time that the service has to be healthy before its entries are published")
 	f.BoolVar(&x.RequireReachable, "require-reachable", false,
 		"remove the entries while other machines cannot reach the published port")
-	f.StringVarP(&x.File, "file", "f", "", "`FILE` with the whole description, as YAML; -: standard input")
-	f.StringVar(&x.RequestID, "request-id", "",
-		"idempotency `KEY`: a repeated request with the same key returns the same service; if unset, random")
-	x.Wait.Declare(f)
 }
 
 // ApplyTo applies the flags to an input, which is empty or comes from a file.
@@ -115,8 +123,43 @@ func (x *ExposeFlags) BuildRegisterInput(
 	in = model.RegisterServiceInput{
 		InstanceID: *all.InstanceID, Name: all.Name, Port: all.Port, Publish: all.Publish, Checks: all.Checks,
 		RegisterWhenStable: all.RegisterWhenStable, StableFor: all.StableFor, RequireReachable: all.RequireReachable,
-		RequestID: all.RequestID, Ports: all.Runtime.Ports,
+		RequestID: all.RequestID, Ports: all.Runtime.Ports, IfMissing: in.IfMissing,
 	}
 	x.Origin.Service = all
 	return in, x.Origin.ExplainError(in.Validate())
+}
+
+// BuildUpdateInput returns an input with the settings whose flags were given. The value none empties a list.
+func (x *ExposeFlags) BuildUpdateInput(f *pflag.FlagSet, id model.ServiceID) (model.UpdateServiceInput, error) {
+	isNone := func(text string) bool { return strings.EqualFold(text, "none") }
+	x.Checks, x.Entries = slices.DeleteFunc(x.Checks, isNone), slices.DeleteFunc(x.Entries, isNone)
+	in := model.UpdateServiceInput{ID: id}
+	var given model.DeployServiceInput
+	if err := x.ApplyTo(f, &given); err != nil {
+		return in, err
+	}
+	x.Origin = InputOrigin{Flags: f, Service: given}
+	in.Publish, in.Ports = given.Publish, given.Runtime.Ports
+	if len(given.Ports()) == 0 && slices.ContainsFunc(x.publish, isNone) {
+		in.Ports = []model.PortMapping{}
+	}
+	if f.Changed("port") {
+		in.Port = &given.Port
+	}
+	if f.Changed("check") {
+		in.Checks = append([]model.Check{}, given.Checks...)
+	}
+	if f.Changed("register") {
+		in.RegisterWhenStable = append([]model.RegistrationSpec{}, given.RegisterWhenStable...)
+	}
+	if f.Changed("stable-for") {
+		in.StableFor = &given.StableFor
+	}
+	if f.Changed("require-reachable") {
+		in.RequireReachable = &given.RequireReachable
+	}
+	if reflect.DeepEqual(in, model.UpdateServiceInput{ID: id}) {
+		return in, exit.UsageError("nothing to change; give a flag such as --port, --publish, --check or --register")
+	}
+	return in, nil
 }

@@ -24,5 +24,8 @@ func generate() error {
 		return err
 	}
 	log.SetOutput(io.Discard) // gqlgen logs each field that gets a resolver
-	return api.Generate(cfg, api.AddPlugin(musterPlugin{}))
+	if err := api.Generate(cfg, api.AddPlugin(musterPlugin{})); err != nil {
+		return err
+	}
+	return useDeferredSchema(cfg.Exec.Filename)
 }

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/99designs/gqlgen/codegen"
 	"github.com/99designs/gqlgen/codegen/templates"
@@ -32,7 +35,14 @@ const schemaTemplate = `
 {{ reserveImport "github.com/vektah/gqlparser/v2" "gqlparser" }}
 {{ reserveImport "github.com/vektah/gqlparser/v2/ast" }}
 
-// ParseSchema parses schema.graphqls. NewExecutableSchema needs the result as Config.Schema.
+func givenOrParsed(given *ast.Schema) *ast.Schema {
+	if given != nil {
+		return given
+	}
+	return ParseSchema()
+}
+
+// ParseSchema parses schema.graphqls. The result is the default of Config.Schema.
 func ParseSchema() *ast.Schema {
 	return gqlparser.MustLoadSchema(
 	{{- range . }}
@@ -55,4 +65,19 @@ func deferSchemaParsing(data *codegen.Data) error {
 		GeneratedHeader: true,
 		Packages:        data.Config.Packages,
 	})
+}
+
+// useDeferredSchema makes NewExecutableSchema parse the schema if its caller gives none. No hook of gqlgen reaches that
+// function, so this edits the written file.
+func useDeferredSchema(executor string) error {
+	const original, edited = "SchemaData: cfg.Schema,", "SchemaData: givenOrParsed(cfg.Schema),"
+	text, err := os.ReadFile(executor)
+	if err != nil {
+		return err
+	}
+	before, after, found := strings.Cut(string(text), original)
+	if !found {
+		return fmt.Errorf("%s lacks %q: adapt useDeferredSchema to this version of gqlgen", executor, original)
+	}
+	return os.WriteFile(executor, []byte(before+edited+after), 0o644)
 }

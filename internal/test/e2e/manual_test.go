@@ -22,8 +22,24 @@ const checkoutAPI = "http://127.0.0.1:9000/graphql"
 // TestManual_README runs the commands and GraphQL operations of the README, and then the tabs of the playground.
 func TestManual_README(t *testing.T) {
 	c := followPage(t, "README.md")
+	c.repeatStoryAfterRestart()
 	c.endStory()
 	c.playground().runTabs((*playground).deploy)
+}
+
+// repeatStoryAfterRestart ends `make run`, starts it again, and runs the tabs on what the README's story has left.
+func (c *checkout) repeatStoryAfterRestart() {
+	c.interrupt()
+	clear(c.terminals)
+	c.runCommand(pageCommand{command: "make run"})
+	p := c.playground()
+	c.events, _ = p.watch("")
+	c.events.Await("SYNCED")
+	says(c.t, p.run("launch", "Launch"), `"status":"RUNNING"`)
+	p.run("register", "Register")
+	p.run("report", "Report")
+	p.awaitFeed("play-api", true)
+	p.run("report", "ReportCritical")
 }
 
 // endStory checks what the README's story has left, and removes it.
@@ -72,6 +88,7 @@ type checkout struct {
 	dir       string
 	terminals map[string]string // the output files of the commands that keep running
 	events    *ssetest.Stream   // of the page's subscription
+	interrupt func()            // ends the newest command that keeps running
 }
 
 func followPage(t *testing.T, page string) *checkout {
@@ -163,10 +180,11 @@ func (c *checkout) openTerminal(name, line string) {
 	process.Stderr = out
 	check(c.t, process.Start())
 	c.terminals[name] = out.Name()
-	c.t.Cleanup(func() {
+	c.interrupt = func() {
 		_ = process.Process.Signal(os.Interrupt)
 		_ = process.Wait()
-	})
+	}
+	c.t.Cleanup(c.interrupt)
 }
 
 // awaitOutput waits until a command that keeps running has printed the lines of the page, and a text.

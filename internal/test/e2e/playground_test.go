@@ -40,14 +40,15 @@ func (p *playground) runTabs(deploy func(*playground)) {
 	p.run("look", "Look")
 	events, stop := p.watch("")
 	events.Await("SYNCED")
-	p.run("launch", "Launch")
+	p.runTwice("launch", "Launch")
 	events.Await(`"name":"play-box"`, `"status":"RUNNING"`)
-	p.run("register", "Register")
-	p.run("report", "Report")
+	p.runTwice("register", "Register")
+	p.runTwice("report", "Report")
 	p.awaitFeed("play-api", true)
+	p.changePort()
 	stop()
 
-	p.run("report", "ReportCritical")
+	p.runTwice("report", "ReportCritical")
 	p.awaitFeed("play-api", false)
 	events, _ = p.watch(events.LastID)
 	events.Await(`"type":"CHANGE"`, `"name":"play-api"`, `"severity":"CRITICAL"`, "its check alive")
@@ -60,11 +61,18 @@ func (p *playground) runTabs(deploy func(*playground)) {
 	p.checkAllWereSent()
 }
 
+// changePort updates the registered service, which stays healthy without another report.
+func (p *playground) changePort() {
+	const request = `{"query": "mutation { updateService(input: {id: \"play-api\", port: 8081}) { service { port } } }"}`
+	says(p.t, command(p.t, p.curl[0], slices.Concat(p.curl[1:], []string{"-sS", "--noproxy", "*", "--json", request})...), "8081")
+	until(p.t, "the feed has the new port", func() bool { return strings.Contains(p.run("find", "Find"), `"port":8081`) })
+}
+
 func (p *playground) deploy() {
 	events, stop := p.watch("")
 	defer stop()
 	events.Await("SYNCED")
-	p.run("deploy", "Deploy")
+	p.runTwice("deploy", "Deploy")
 	p.awaitFeed("play-site", true)
 	p.run("deploy", "Remove")
 	events.Await(`"name":"play-site"`, `"status":"TERMINATED"`)
@@ -136,6 +144,16 @@ func (p *playground) run(tab, operation string) string {
 		p.t.Fatalf("%s: %s", operation, out)
 	}
 	return out
+}
+
+// runTwice is run for a mutation whose repetition must return the same object.
+func (p *playground) runTwice(tab, operation string) {
+	p.t.Helper()
+	id := regexp.MustCompile(`"id":"[^"]+"`)
+	first, second := id.FindString(p.run(tab, operation)), id.FindString(p.run(tab, operation))
+	if first == "" || first != second {
+		p.t.Fatalf("%s returns %s, and then %s", operation, first, second)
+	}
 }
 
 func (p *playground) watch(lastID string) (_ *ssetest.Stream, stop func()) {

@@ -34,7 +34,7 @@ func (w *world) check() {
 		for _, p := range w.projects {
 			all = slices.Concat(all, w.checkOperations(p), w.checkApps(p), w.checkBackups(p))
 		}
-		return slices.Concat(all, w.checkNodeProblems(), w.checkMirror())
+		return slices.Concat(all, w.checkNodeProblems(), w.checkMirror(), w.checkBoards())
 	})
 	w.verifyMemory()
 	w.endRound()

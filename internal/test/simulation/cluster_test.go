@@ -46,6 +46,7 @@ type cluster struct {
 	nodes     []*node
 	operators []*operator
 	watchers  []*watcher
+	boards    []*board
 
 	ctx   context.Context // of nodes, operators and watchers: the test's, kept because the cluster is the test
 	tasks sync.WaitGroup

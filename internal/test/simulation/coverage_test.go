@@ -26,7 +26,7 @@ func exemptMutations() map[string]string {
 			addAlertTarget removeAlertTarget testAlertTarget silenceAlerts`,
 		"it translates a file, and then does what applyProject or rehearseProject does": `
 			applyCompose rehearseCompose`,
-		"it changes one record, and starts no work":    `labelNode labelInstance registerService reportCheck createVolume adoptInstance`,
+		"it changes one record, and starts no work":    `labelNode labelInstance reportCheck createVolume adoptInstance`,
 		"pruneImages asks the same index of users":     `removeImage`,
 		"each run sends it once, before its script":    `setVolumeBackupKey`,
 		"TestVolume_* check it with prepared machines": `acceptVolume`,

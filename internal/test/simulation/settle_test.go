@@ -78,6 +78,9 @@ func (c *cluster) verify(idleTime time.Duration) {
 	c.verifyMemory()
 	c.verifyIdle(before)
 	c.verifySettled()
+	for _, found := range c.checkBoards() {
+		c.fault("%s", found.text)
+	}
 	for _, w := range c.watchers {
 		c.note("%s: %d events", w.name, w.events)
 	}

@@ -13,7 +13,12 @@ import (
 // machines, and remove it. They do nothing unless they are undisturbed: fleetOperations send these requests amid faults.
 func standaloneOperations() []operation {
 	return []operation{
-		{name: "instance", run: (*world).useInstance, variants: "power resize rescue reboot protect service"},
+		{
+			name:      "instance",
+			run:       (*world).useInstance,
+			mutations: "registerService updateService",
+			variants:  "power resize rescue reboot protect service",
+		},
 		{name: "single-app", run: (*world).useSingleApp},
 	}
 }
@@ -174,6 +179,23 @@ func (i *plainInstance) changeService() {
 	i.send("startService", fields{}, i.runs)
 	i.services = 0
 	i.send("removeService", fields{}, i.runs)
+
+	i.w.demandEffect("registerService", fields{"instanceId": i.name, "name": i.name}, i.serviceIs(model.HealthOK))
+	unreported := []fields{{"name": "alive", "kind": model.TTLCheck, "interval": "2s"}}
+	i.send("updateService", fields{"checks": unreported}, i.serviceIs(model.HealthBad))
+	i.send("updateService", fields{"checks": []fields{}}, i.serviceIs(model.HealthOK))
+}
+
+// serviceIs is the goal that the agent reports a health for the registered service.
+func (i *plainInstance) serviceIs(health model.ServiceHealth) goal {
+	return func() error {
+		for s := range i.w.view().ServicesNamed(i.name) {
+			if s.Announced {
+				return want(s.Health == health, "want %s, got %s: %s", health, s.Health, s.HealthReason)
+			}
+		}
+		return fmt.Errorf("the service %s is not registered", i.name)
+	}
 }
 
 func (w *world) useSingleApp(p *project, _ string) {

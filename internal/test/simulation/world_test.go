@@ -163,6 +163,7 @@ func (w *world) populate() {
 	for !w.machinesWork() {
 		pass(time.Second)
 	}
+	w.startBoards(2 * w.plan.watchers)
 	w.send(request{mutation: "setVolumeBackupKey", input: fields{}})
 }
 

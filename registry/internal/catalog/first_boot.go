@@ -17,6 +17,7 @@ func SealFirstBoot(w *Writes, i *model.Instance, in *model.LaunchInstanceInput) 
 	if i.FirstBoot == nil {
 		return nil
 	}
+	i.FirstBoot = &model.FirstBoot{}
 	for n, text := range in.SSHKeys {
 		keys, err := sshkeys.Parse(text)
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/text/sshkeys"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -27,6 +28,9 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 	}
 	if i.FirstBoot != nil {
 		features = append(features, model.FeatureFirstBoot)
+	}
+	if i.NodeUID == "" && slices.ContainsFunc(i.SSHKeys(), sshkeys.HasOptions) {
+		features = append(features, model.FeatureSSHKeyOptions)
 	}
 	if i.StopGrace != nil {
 		features = append(features, model.Runtime{StopGrace: i.StopGrace}.RequiredFeatures()...)

@@ -276,7 +276,7 @@ func WhyUnhealthy(v View, s *model.Service) string {
 		return "it is " + string(s.Status)
 	case s.Health != model.HealthOK:
 		return "it is " + string(s.Health)
-	case len(s.CheckResults) < len(s.Checks):
+	case awaitsFirstResults(v, s):
 		return "its checks have not all run"
 	case n == nil || !n.Live():
 		return "its node is gone"
@@ -291,6 +291,15 @@ func WhyUnhealthy(v View, s *model.Service) string {
 		}
 	}
 	return ""
+}
+
+// awaitsFirstResults is false for a published service to which an update has added a check. If that stays without a
+// result, the agent reports the health as UNKNOWN.
+func awaitsFirstResults(v View, s *model.Service) bool {
+	if len(s.CheckResults) >= len(s.Checks) {
+		return false
+	}
+	return !s.Announced || !v.HasEntries(s.ID)
 }
 
 // hasUnreachablePort reports whether a node has found a port of the service closed to other hosts.

@@ -103,8 +103,13 @@ func raiseSeverity(own, other model.Severity) model.Severity {
 
 // withNode raises the severity of an instance, or of a service in it, if its node is silent.
 func withNode(v state.View, own model.Severity, i *model.Instance) model.Severity {
+	return SeverityOn(v.NodeByUID(state.NodeOf(i)), own, i)
+}
+
+// SeverityOn is withNode for a given state of the node, which may be nil.
+func SeverityOn(n *model.Node, own model.Severity, i *model.Instance) model.Severity {
 	switch {
-	case own == model.SeverityIdle, !isSilent(v.NodeByUID(state.NodeOf(i))):
+	case own == model.SeverityIdle, !isSilent(n):
 		return own
 	case i.Status == model.Stopping, i.Status == model.Terminating:
 		return raiseSeverity(own, model.SeverityWarning)

@@ -104,7 +104,8 @@ func (r *Area) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput)
 		return nil, 0, model.InvalidField("nodeId",
 			"a key that is limited to some nodes cannot queue an instance for any node; specify a node, or omit queue")
 	}
-	if earlier, err := request.EarlierResult(r.View()); earlier == "" && err == nil {
+	existing, _ := existingInstance(r.ViewFor(ctx), &in) // the mutation looks again, and returns the error
+	if earlier, err := request.EarlierResult(r.View()); earlier == "" && err == nil && existing == nil {
 		if err := r.catalog.ProvideImage(ctx, &in); err != nil {
 			return nil, 0, err
 		}
@@ -121,6 +122,13 @@ func (r *Area) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput)
 					"the instance %s that this requestId launched was terminated a while ago: use a new requestId",
 					earlier)
 			}
+			return nil
+		}
+		if out, err = existingInstance(v, &in); err != nil {
+			return err
+		}
+		if out != nil {
+			request.Record(w, string(out.ID))
 			return nil
 		}
 		if out, err = r.launch(v, &in, nil); err != nil {
@@ -202,7 +210,7 @@ func (r *Area) NewInstance(v View, in *model.LaunchInstanceInput) *model.Instanc
 	i.UserNamespace = in.HasUserNamespace()
 	i.RestartWhen, i.StopGrace, i.Protected = in.Restart, in.StopGrace, in.Protected
 	if len(in.SSHKeys) > 0 || in.UserData != "" {
-		i.FirstBoot = &model.FirstBoot{} // placement needs to know; catalog.SealFirstBoot fills it
+		i.FirstBoot = &model.FirstBoot{SSHKeys: in.SSHKeys} // for placement; catalog.SealFirstBoot completes it
 	}
 	if added, _ := model.ParseCapabilities("capabilities", in.Capabilities); added != 0 { // validated
 		i.AddedCapabilities = added.Names()

@@ -147,8 +147,7 @@ func checkRootStart(v View, i *model.Instance) error {
 		}
 	}
 	if n := v.NodeByUID(i.NodeUID); n != nil && state.IsDetached(i) {
-		reason := cmp.Or(needOnArrival(v, i, volumes.NamesOf(i.Volumes)).Refuse(n),
-			volumes.PendingRename(v, n, volumes.NamesOf(i.Volumes)))
+		reason := cmp.Or(whyNoReturn(v, i, n), volumes.PendingRename(v, n, volumes.NamesOf(i.Volumes)))
 		if reason != "" {
 			return model.Errorf(model.Conflict, "node %s: %s", n.ID, reason)
 		}

@@ -86,11 +86,38 @@ func needOnArrival(v View, i *model.Instance, arriving []string) scheduler.Ask {
 	trial.Addr, trial.PinnedNode = "", ""
 	trial.Volumes = slices.DeleteFunc(trial.Volumes,
 		func(m model.VolumeMount) bool { return slices.Contains(arriving, m.Name) })
-	need := NeedOf(v, trial)
+	services := state.LiveServicesOf(v, i.ID)
+	for k, s := range services {
+		services[k] = withoutAssignedPorts(s) // another node assigns its own
+	}
+	need := needWith(v, trial, services)
 	if !claims.ShouldRun(i) {
 		need.CPUPercent, need.MemoryMB = 0, 0
 	}
 	return need
+}
+
+// CheckArrival refuses an operation that brings volumes to arrival.Node, if their persistent instance could not start
+// there afterwards.
+func CheckArrival(r *Area, v View, i *model.Instance, arrival Arrival) error {
+	if i.NodeUID != arrival.Node {
+		_, err := ChooseNewNode(r, v, i, arrival)
+		return err
+	}
+	if i.Status != model.Running {
+		return nil // the operation takes nothing down, and may be the repair
+	}
+	n := v.NodeByUID(i.NodeUID)
+	if reason := whyNoReturn(v, i, n); reason != "" {
+		return model.Errorf(model.Conflict, "instance %s would have to stop, and could not start again on node %s: %s. "+
+			"To continue anyway, stop the instance first", i.Name, n.ID, reason)
+	}
+	return nil
+}
+
+// whyNoReturn returns why a persistent instance cannot start on its node after Detach, or "".
+func whyNoReturn(v View, i *model.Instance, n *model.Node) string {
+	return needOnArrival(v, i, volumes.NamesOf(i.Volumes)).Refuse(n)
 }
 
 // ChooseNewNode returns a node on which a persistent instance fits when some of its volumes have arrived.

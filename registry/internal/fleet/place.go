@@ -64,8 +64,12 @@ func devicesOf(services []*model.Service) (paths []string) {
 // NeedOf returns what an instance requires of its node. services are new services that are not in the view yet, whose
 // node ports must be free and whose features the agent must have.
 func NeedOf(v View, i *model.Instance, services ...*model.Service) scheduler.Ask {
+	return needWith(v, i, append(services, state.LiveServicesOf(v, i.ID)...))
+}
+
+// needWith returns what an instance with exactly these services requires of its node.
+func needWith(v View, i *model.Instance, services []*model.Service) scheduler.Ask {
 	a := RequestedSize(i)
-	services = append(services, v.ServicesOf(i.ID)...)
 	a.Mounts.HostPaths = append(a.Mounts.HostPaths, devicesOf(services)...)
 	features, portTaken := core.PlacementFeatures(v, i, services...), v.PortTaken(services)
 	digest, architectures := catalog.PinnedImage(v, i)
@@ -267,7 +271,11 @@ func (r *Area) PlacePending(b *state.Batch) {
 
 // needKey returns a text that is equal for waiting instances with equal requirements.
 func needKey(v View, i *model.Instance) string {
-	services := v.ServicesOf(i.ID)
+	services := state.LiveServicesOf(v, i.ID)
+	var ports []model.PortMapping
+	for _, s := range services {
+		ports = append(ports, s.Ports()...)
+	}
 	// fmt prints maps in sorted order.
-	return fmt.Sprint(RequestedSize(i), v.PortsOf(i.ID), core.PlacementFeatures(v, i, services...), devicesOf(services))
+	return fmt.Sprint(RequestedSize(i), ports, core.PlacementFeatures(v, i, services...), devicesOf(services))
 }

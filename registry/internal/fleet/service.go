@@ -39,6 +39,9 @@ func (r *Area) DeployService(ctx context.Context, in model.DeployServiceInput) (
 	}
 	noUpload := cmp.Or(r.catalog.RetainUpload(in.DeployURL), r.catalog.RetainMountedFiles(in.Runtime.StoredMounts()))
 	return r.createService(ctx, in.RequestID, requested, func(v View, w *Writes) (*model.Service, error) {
+		if existing, err := existingDeployment(v, &in); existing != nil || err != nil {
+			return existing, err
+		}
 		if noUpload != nil { // only here, because a repeated requestId needs no upload
 			return nil, noUpload
 		}
@@ -162,7 +165,7 @@ func (r *Area) NewService(v View, in *model.DeployServiceInput) *model.Service {
 	return s
 }
 
-// hosting returns the instance for a new service, or the reason why the service cannot be deployed there.
+// hosting returns the instance for a new or updated service, or the reason why the service cannot run there.
 func hosting(v View, id model.InstanceID, s *model.Service) (*model.Instance, error) {
 	id, err := core.ResolveInstanceID(v, id)
 	if err != nil {
@@ -191,17 +194,14 @@ func hosting(v View, id model.InstanceID, s *model.Service) (*model.Instance, er
 	if err := core.CheckFeatures(v, i, s); err != nil {
 		return nil, err
 	}
-	services := v.ServicesOf(id)
 	live := 0
-	for _, other := range services {
-		if other.Gone() {
+	for _, other := range state.LiveServicesOf(v, id) {
+		if other.ID == s.ID { // it is being updated
 			continue
 		}
 		live++
 		if other.Name == s.Name && other.Status != model.ServiceRemoving {
-			return nil, model.Errorf(model.AlreadyExists,
-				"instance %s already has a service named %s, %s: choose another name, or remove that service",
-				id, s.Name, other.ID)
+			return nil, nameTaken(other)
 		}
 		if s.Port != 0 && other.Port == s.Port {
 			return nil, &model.Error{Code: model.Conflict, Field: "port", Message: "the service " +

@@ -59,8 +59,8 @@ func hasPort(mappings []model.PortMapping, p model.NodePort) bool {
 // keepsReservedPort reports whether a service or its app had a port before it was reserved. The tunnel's port works for
 // such an app on each node that needs no tunnel.
 func keepsReservedPort(v View, n *model.Node, s *model.Service, p model.ReservedPort) bool {
-	if i := v.AnyInstance(s.InstanceID); i != nil && i.NodeUID == n.UID && v.Service(s.ID) != nil {
-		return true
+	if stored := v.Service(s.ID); stored != nil && state.NodeOf(v.AnyInstance(s.InstanceID)) == n.UID {
+		return hasPort(stored.Ports(), p.NodePort)
 	}
 	if s.Replica == nil || p.For != model.ReservedForTunnel {
 		return false

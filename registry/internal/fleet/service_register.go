@@ -13,16 +13,17 @@ import (
 func (r *Area) RegisterService(
 	ctx context.Context, in model.RegisterServiceInput, checkEntries func(View, *model.Service) error,
 ) (*model.Service, int64, error) {
-	if err := in.Validate(); err != nil {
-		return nil, 0, err
-	}
-	if err := r.CheckTTLs(in.RegisterWhenStable); err != nil {
+	complete, err := r.completeRegistration(&in)
+	if err != nil {
 		return nil, 0, err
 	}
 	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*model.Service, error) {
-		complete, err := in.Service()
+		existing, err := existingRegistration(v, &in)
 		if err != nil {
 			return nil, err
+		}
+		if existing != nil {
+			return existing, RequireOwnService(ctx, v, existing)
 		}
 		s := r.NewService(v, complete)
 		s.Announced = true
@@ -30,17 +31,12 @@ func (r *Area) RegisterService(
 		if err != nil {
 			return nil, err
 		}
-		p := model.PrincipalOf(ctx)
-		if p.Role != model.NodeAgent {
+		if model.PrincipalOf(ctx).Role != model.NodeAgent {
 			return s, r.put(v, w, s, i)
 		}
-		s.Registrant = &model.Registrant{Key: p.Key, Addr: p.Addr}
-		if err := requireOwnInstance(ctx, v, i); err != nil {
-			return nil, err
-		}
 		v.Scope = state.Scope{} // the key sees no apps, but must respect their names and ports
-		if core.FindApp(v, model.AppID(s.Name)) != nil {
-			return nil, model.Errorf(model.Forbidden, "%s is the name of an app: give the service another name", s.Name)
+		if err := setRegistrant(ctx, v, s, i); err != nil {
+			return nil, err
 		}
 		if err := r.AttachService(v, s, i); err != nil {
 			return nil, err
@@ -51,6 +47,40 @@ func (r *Area) RegisterService(
 		w.AssignService(s, "registered by its node")
 		return s, nil
 	})
+}
+
+// completeRegistration validates the settings of a registered service, and returns them with complete ports.
+func (r *Area) completeRegistration(in *model.RegisterServiceInput) (*model.DeployServiceInput, error) {
+	if err := in.Validate(); err != nil {
+		return nil, err
+	}
+	if err := r.CheckTTLs(in.RegisterWhenStable); err != nil {
+		return nil, err
+	}
+	return in.Service()
+}
+
+// setRegistrant records the caller's NODE key in a service, if that key may register it.
+func setRegistrant(ctx context.Context, v View, s *model.Service, i *model.Instance) error {
+	if err := requireOwnInstance(ctx, v, i); err != nil {
+		return err
+	}
+	if core.FindApp(v, model.AppID(s.Name)) != nil {
+		return model.Errorf(model.Forbidden, "%s is the name of an app: give the service another name", s.Name)
+	}
+	p := model.PrincipalOf(ctx)
+	s.Registrant = &model.Registrant{Key: p.Key, Addr: p.Addr}
+	return nil
+}
+
+// nameTaken returns the error for a second service with the name of another in the same instance.
+func nameTaken(other *model.Service) error {
+	advice := "remove that service"
+	if other.Announced {
+		advice = "change that service with muster service update " + string(other.ID)
+	}
+	return model.Errorf(model.AlreadyExists, "instance %s already has a service named %s, %s: choose another name, or %s",
+		other.InstanceID, other.Name, other.ID, advice)
 }
 
 // requireOwnInstance refuses an instance that is not on the node of a NODE key. The key's scope alone would also admit

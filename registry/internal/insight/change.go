@@ -209,7 +209,12 @@ func (r *Area) WatchHealth(
 	if err != nil {
 		return nil, err
 	}
+	var deriver watch.Deriver
+	if h.all {
+		deriver = healthDeriver{h, scope}
+	}
 	return r.Hub.Serve(ctx, watch.Spec{
+		Deriver: deriver,
 		Match: r.ScopedMatch(scope, func(c *model.Change) (bool, bool) {
 			h.node.advanceTo(c)
 			return h.match(c)

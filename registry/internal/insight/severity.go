@@ -13,6 +13,9 @@ func EventSeverity(ctx context.Context, r *Area, e *model.Event) *model.Severity
 	if e.Kind == "" {
 		return nil
 	}
+	if e.Derived() {
+		return &e.DerivedSeverity
+	}
 	if p := e.Problem(); p != nil {
 		return new(explain.SubjectSeverity(r.ViewFor(ctx), p))
 	}

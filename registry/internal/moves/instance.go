@@ -75,13 +75,8 @@ func checkNoHostData(i *model.Instance) error {
 }
 
 func (r *Area) checkInstanceFits(v View, m *state.Move, arriving []string) error {
-	i := v.AnyInstance(m.Instance)
-	if i.NodeUID == m.Target {
-		return nil
-	}
 	arrival := fleet.Arrival{Volumes: arriving, Node: m.Target, Refuse: whyNoTransfer}
-	_, err := fleet.ChooseNewNode(r.uses.Fleet, v, i, arrival)
-	return err
+	return fleet.CheckArrival(r.uses.Fleet, v, v.AnyInstance(m.Instance), arrival)
 }
 
 // awaitInstance starts the instance of a move on the new node, or on its own after a failure, and ends the move.

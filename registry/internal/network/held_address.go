@@ -14,7 +14,8 @@ type formerUse struct {
 	App   string    `json:"app,omitempty"` // its path; empty: none, or several
 	Since time.Time `json:"since"`
 	Until int64     `json:"until"` // a revision
-	// LeftAt is when the instance went to another node. A terminated one has that time in its own record.
+	// LeftAt is when the instance went to another node, or the service dropped the port. A terminated instance has that
+	// time in its own record.
 	LeftAt time.Time `json:"leftAt,omitzero"`
 }
 
@@ -98,16 +99,19 @@ func KeepLeftAddress(r *Area, v View, w *state.Writes, before *model.Instance) {
 		}
 	}
 	w.Then(func(v View, w *state.Writes) error {
-		use := useBy(v.AnyInstance(before.ID))
-		use.LeftAt = state.Stamp(r.Opts.Now())
-		for _, key := range keys {
-			err := freedAddresses.Put(w, key, &freedAddress{Instances: use}, nil, "its instance has left")
-			if err != nil {
-				return err
-			}
-		}
-		return nil
+		return r.letRest(w, keys, useBy(v.AnyInstance(before.ID)), "its instance has left")
 	})
+}
+
+// letRest stores that a use of addresses or ports ends now.
+func (r *Area) letRest(w *state.Writes, keys []string, use *formerUse, reason string) error {
+	use.LeftAt = state.Stamp(r.Opts.Now())
+	for _, key := range keys {
+		if err := freedAddresses.Put(w, key, &freedAddress{Instances: use}, nil, reason); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // rests reports whether clients may still send to what an instance has left on a node. u may be nil.

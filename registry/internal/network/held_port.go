@@ -2,6 +2,7 @@ package network
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
@@ -29,6 +30,27 @@ func FreedPorts(s *model.Service) (freed []model.PortMapping) {
 	return freed
 }
 
+// KeepDroppedPorts lets the assigned ports rest that an update takes from a service. Call it after writing the service.
+func KeepDroppedPorts(r *Area, w *state.Writes, i *model.Instance, before, after *model.Service) {
+	var keys []string
+	for _, m := range before.Ports() {
+		key := portKey(i.NodeUID, m)
+		isSame := func(kept model.PortMapping) bool { return portKey(i.NodeUID, kept) == key }
+		if m.Assigned && !slices.ContainsFunc(after.Ports(), isSame) {
+			keys = append(keys, key)
+		}
+	}
+	w.Then(func(v View, w *state.Writes) error {
+		return r.letRest(w, keys, portUseBy(i, v.Service(after.ID)), "its service has dropped it")
+	})
+}
+
+// BeginsRest reports whether a change stores an address or a port that an instance or a service has just left.
+func BeginsRest(c *model.Change) bool {
+	freed := freedAddresses.Changed(c)
+	return freed != nil && !c.Deleted && freed.Instances != nil && !freed.Instances.LeftAt.IsZero()
+}
+
 func portUseBy(i *model.Instance, s *model.Service) *formerUse {
 	u := &formerUse{Since: s.CreatedAt, Until: s.Revision}
 	if s.Replica != nil {
@@ -47,9 +69,6 @@ func (r *Area) heldPorts(v View, node model.NodeUID, s *model.Service) (held []m
 		}
 	}
 	stale, app := r.staleCopies(), ""
-	if stale == nil {
-		return held
-	}
 	if s.Replica != nil && v.App(s.Replica.AppID) != nil {
 		app = core.AppPath(v.App(s.Replica.AppID))
 	}

@@ -154,10 +154,7 @@ func (r *Area) checkInstances(v View, j *model.VolumeJob) error {
 		}
 	}
 	for _, i := range state.PersistentUsers(v, arrival.Volumes...) {
-		if i.NodeUID == j.NodeUID {
-			continue
-		}
-		if _, err := fleet.ChooseNewNode(r.fleet, v, i, arrival); err != nil {
+		if err := fleet.CheckArrival(r.fleet, v, i, arrival); err != nil {
 			return err
 		}
 	}

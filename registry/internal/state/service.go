@@ -123,9 +123,14 @@ func (v View) SeesService(s *model.Service) bool {
 	return v.Scope.All() || v.Scope.SeesInstance(v, v.AnyInstance(s.InstanceID))
 }
 
-// ServicesOf returns an instance's services in order of their number.
+// ServicesOf returns an instance's services in order of their number, including the removed ones.
 func (v View) ServicesOf(id model.InstanceID) []*model.Service {
 	return slices.Collect(tableService.all(v, byInstance, id))
+}
+
+// LiveServicesOf is ServicesOf without the removed ones, which need nothing of a node.
+func LiveServicesOf(v View, id model.InstanceID) []*model.Service {
+	return slices.DeleteFunc(v.ServicesOf(id), (*model.Service).Gone)
 }
 
 // WalkServices walks the services that keep selects.

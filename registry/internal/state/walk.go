@@ -1,6 +1,10 @@
 package state
 
-import "github.com/muster-cloud/muster/model"
+import (
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
 
 // Walk returns the objects of a snapshot one by one, as changes, and false after the last. A caller may stop at any
 // time: a Walk holds no resources.
@@ -13,15 +17,33 @@ func (k kind[K, T]) walk(v View, index string, keep func(*T) bool) Walk {
 		for it.Next() {
 			v.count()
 			if object := it.Value().(*T); keep(object) {
-				status, reason := k.status(object)
-				c := &model.Change{
-					Revision: *k.revision(object), At: at, Kind: k.log, ObjectID: k.idOf(object),
-					Reason: reason, PreviousStatus: status, Status: status,
-				}
-				*k.logged(c) = object
-				return c, true
+				return k.present(object, at), true
 			}
 		}
 		return nil, false
 	}
+}
+
+// present returns a generated change that shows an object as it is.
+func (k kind[K, T]) present(object *T, at time.Time) *model.Change {
+	status, reason := k.status(object)
+	c := &model.Change{
+		Revision: *k.revision(object), At: at, Kind: k.log, ObjectID: k.idOf(object),
+		Reason: reason, PreviousStatus: status, Status: status,
+	}
+	*k.logged(c) = object
+	return c
+}
+
+// PresentNode returns a generated change that shows a node as it is.
+func PresentNode(v View, n *model.Node) *model.Change { return nodes().present(n, v.Meta().at) }
+
+// PresentInstance returns a generated change that shows an instance as it is.
+func PresentInstance(v View, i *model.Instance) *model.Change {
+	return instances().present(i, v.Meta().at)
+}
+
+// PresentService returns a generated change that shows a service as it is.
+func PresentService(v View, s *model.Service) *model.Change {
+	return services().present(s, v.Meta().at)
 }

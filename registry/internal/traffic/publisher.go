@@ -49,10 +49,13 @@ func (p *publisher) publishChanges(ctx context.Context) time.Duration {
 	return controller.FullPassEvery
 }
 
-// freesPorts reports whether a change removes a service with an assigned port, or may take an instance from its node.
+// freesPorts reports whether a change frees an assigned port of a service, or may take an instance from its node.
 func freesPorts(c *model.Change) bool {
 	if c.Instance != nil {
 		return state.IsDetached(c.Instance)
+	}
+	if network.BeginsRest(c) {
+		return true
 	}
 	return c.Service != nil && c.Status != c.PreviousStatus && network.FreedPorts(c.Service) != nil
 }

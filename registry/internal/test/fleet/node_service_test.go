@@ -44,7 +44,7 @@ func (n *nodeSite) agent() context.Context { return model.WithPrincipal(fixture.
 // claim registers the node with an address.
 func (n *nodeSite) claim(addr string) {
 	in := fixture.NodeInput("n1", 4, 4096)
-	in.Addr = addr
+	in.Addr, in.Features = addr, append(model.Features(), "reserves-server-tcp-9000")
 	out, err := n.RegisterNode(n.agent(), in)
 	fixture.WantCode(n.t, err, "")
 	n.TheNode = out.Node

@@ -83,6 +83,7 @@ export type RecoverNodeInput = {
   id: Scalars['ID']['input'];
   allowEmpty?: InputMaybe<Scalars['Boolean']['input']>;
   evenIfServing?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type LabelNodeInput = {
@@ -172,6 +173,7 @@ export type LaunchInstanceInput = {
   protected?: InputMaybe<Scalars['Boolean']['input']>;
   sshKeys?: InputMaybe<Array<Scalars['String']['input']>>;
   userData?: InputMaybe<Scalars['String']['input']>;
+  ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type StartInstanceInput = {
@@ -207,6 +209,7 @@ export type RecoverInstanceInput = {
   nodeId?: InputMaybe<Scalars['ID']['input']>;
   allowEmpty?: InputMaybe<Scalars['Boolean']['input']>;
   evenIfServing?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type ServiceStatus =
@@ -381,6 +384,7 @@ export type DeployServiceInput = {
   stopSignal?: InputMaybe<Scalars['String']['input']>;
   skipImageCheck?: InputMaybe<Scalars['Boolean']['input']>;
   runtime?: InputMaybe<RuntimeInput>;
+  ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type RegisterServiceInput = {
@@ -394,6 +398,18 @@ export type RegisterServiceInput = {
   stableFor?: InputMaybe<Scalars['Duration']['input']>;
   requireReachable?: InputMaybe<Scalars['Boolean']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
+  ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type UpdateServiceInput = {
+  id: Scalars['ID']['input'];
+  port?: InputMaybe<Scalars['Int']['input']>;
+  publish?: InputMaybe<PublishInput>;
+  ports?: InputMaybe<Array<PortMappingInput>>;
+  checks?: InputMaybe<Array<CheckInput>>;
+  registerWhenStable?: InputMaybe<Array<RegistrationSpecInput>>;
+  stableFor?: InputMaybe<Scalars['Duration']['input']>;
+  requireReachable?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type StartServiceInput = {
@@ -1228,6 +1244,7 @@ export type RecoverAppInput = {
   nodeId?: InputMaybe<Scalars['ID']['input']>;
   empty?: InputMaybe<Scalars['Boolean']['input']>;
   evenIfServing?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type SetVolumeBackupTargetInput = {
@@ -1257,6 +1274,7 @@ export type RecoverProjectInput = {
   nodeId?: InputMaybe<Scalars['ID']['input']>;
   allowEmpty?: InputMaybe<Scalars['Boolean']['input']>;
   evenIfServing?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type SetUpBackupsInput = {

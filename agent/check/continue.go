@@ -1,0 +1,38 @@
+package check
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// Continue takes over the results and the schedule of the unchanged checks from a Checker whose Run has returned. The
+// last report of a TTL check also holds for new settings of that check. Call it before Run.
+func (c *Checker) Continue(previous *Checker) {
+	previous.mu.Lock()
+	defer previous.mu.Unlock()
+	hasNewPort := c.o.Probe.Port != previous.o.Probe.Port
+	for _, s := range c.checks {
+		k := slices.IndexFunc(previous.checks, func(old *state) bool { return isSameTest(old.check, s.check, hasNewPort) })
+		if k < 0 {
+			continue
+		}
+		old := previous.checks[k]
+		s.result, s.hysteresis, s.stuck, s.awaited = old.result, old.hysteresis, old.stuck, old.awaited
+		s.hysteresis.FailAfter, s.hysteresis.PassAfter = s.check.FailAfter, s.check.PassAfter
+		s.started, s.resumed = old.started, old.started
+		if old.result.At != nil {
+			s.resumed, s.hasResult = *old.result.At, true
+		}
+	}
+}
+
+// isSameTest reports whether the result of one check holds for another.
+func isSameTest(before, after model.Check, hasNewPort bool) bool {
+	if after.Kind == model.TTLCheck {
+		return before.Kind == after.Kind && before.Name == after.Name
+	}
+	hasNewTarget := hasNewPort && after.Port == 0 // a command gets the port in its environment
+	return !hasNewTarget && reflect.DeepEqual(before, after)
+}

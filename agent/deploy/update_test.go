@@ -1,0 +1,50 @@
+package deploy_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+func TestManager_AppliesAnUpdateOfARegisteredService(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		defer func() { n.stop(); n.host.Close() }()
+		ttl := func(name string) model.Check {
+			return model.Check{Name: name, Kind: model.TTLCheck, Interval: time.Minute}.WithDefaults()
+		}
+		pass := func(name string) {
+			synctest.Wait()
+			if err := n.manager.ReportCheck(model.CheckRequest{Service: "svc-1", Check: name, Status: model.CheckOK}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s := *service()
+		s.Announced, s.Checks, s.Publish = true, []model.Check{ttl("old")}, &model.Published{Port: 8080, Protocol: model.TCP}
+		n.want(true, new(s))
+		pass("old")
+		n.wantSaid(30*time.Second, model.ServiceRunning, model.HealthOK)
+		published := len(n.ports.published())
+
+		s.Checks = []model.Check{ttl("new"), ttl("old")}
+		n.want(true, new(s))
+		if r := n.wantSaid(5*time.Second, model.ServiceRunning, model.HealthOK); len(r.Checks) != 1 {
+			t.Errorf("while the new check has time for its first result, the report has %v", r.Checks)
+		}
+		n.wantSaid(10*time.Second, model.ServiceRunning, model.HealthUnknown)
+		pass("new")
+		n.wantSaid(14*time.Second, model.ServiceRunning, model.HealthOK)
+		n.wantSaid(2*time.Second, model.ServiceRunning, model.HealthBad) // a minute after the report of the old one
+		if more := len(n.ports.published()) - published; more != 0 {
+			t.Errorf("the unchanged port was published %d more times", more)
+		}
+
+		s.Checks, s.Publish = nil, nil
+		n.want(true, new(s))
+		if r := n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK); len(r.Checks)+len(n.ports.last()) > 0 {
+			t.Errorf("the checks %v and the ports %v are left", r.Checks, n.ports.last())
+		}
+	})
+}

@@ -1,0 +1,132 @@
+package simulation_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// board is a status board that keeps the last severity of each node, instance and service from healthChanges(all: true).
+// It has a random filter, and loses its connection at random events.
+type board struct {
+	c      *cluster
+	random *random
+
+	mu         sync.Mutex
+	filter     model.HealthFilter
+	cursor     *model.Cursor
+	severities map[string]model.Severity // by id
+}
+
+func (c *cluster) startBoards(count int) {
+	for k := range count {
+		b := &board{c: c, random: newRandom(c.seed, fmt.Sprint("board-", k))}
+		b.chooseFilter(c.serverRun.Load())
+		c.boards = append(c.boards, b)
+		c.background(func() { b.watch(c.ctx) })
+	}
+}
+
+func (b *board) chooseFilter(l *serverRun) {
+	b.filter, b.cursor = model.HealthFilter{All: true}, nil
+	kinds := []model.ChangeKind{model.KindNode, model.KindInstance, model.KindService}
+	b.filter.Kinds = some(b.random, kinds, b.random.below(len(kinds)))
+	nodes, instances := slices.Collect(l.View().LiveNodes()), slices.Collect(l.View().Instances())
+	switch choice := b.random.below(5); {
+	case choice == 0 && len(nodes) > 0:
+		b.filter.NodeID = new(string(pick(b.random, nodes).UID))
+	case choice == 1 && len(instances) > 0:
+		b.filter.InstanceID = &pick(b.random, instances).ID
+	case choice == 2:
+		b.filter.Project = new("shop")
+	}
+}
+
+// watch reads in bursts, so that it is sometimes up to date, and sometimes minutes behind.
+func (b *board) watch(ctx context.Context) {
+	for ctx.Err() == nil {
+		if l := b.c.serverRun.Load(); l != nil && b.mu.TryLock() {
+			if b.random.chance(0.01) {
+				b.chooseFilter(l)
+			}
+			for range b.random.within(1, 20) {
+				if b.read(l, 0.1) {
+					break
+				}
+			}
+			b.mu.Unlock()
+		}
+		sleep(ctx, b.random.span(time.Second, pick(b.random, []time.Duration{2 * time.Second, 5 * time.Second, time.Minute})))
+	}
+}
+
+// read connects, and reports whether it has reached SYNCED. After each change, the connection drops with a probability.
+func (b *board) read(l *serverRun, dropping float64) (isSynced bool) {
+	ctx, cancel := context.WithCancel(l.ctx)
+	defer cancel()
+	if b.cursor == nil {
+		b.severities = map[string]model.Severity{}
+	}
+	events, err := l.WatchHealth(ctx, new(b.filter), watch.Request{Since: b.cursor, Initial: true})
+	if err != nil { // the object of its filter is gone, or its cursor is too old
+		b.chooseFilter(l)
+		return false
+	}
+	for e := range events {
+		b.cursor = e.Resume
+		hasLine := e.Node != nil || e.Instance != nil || e.Service != nil
+		switch {
+		case e.Type == model.EventSynced:
+			return true
+		case hasLine && e.Left:
+			delete(b.severities, e.ObjectID)
+		case hasLine:
+			b.severities[e.ObjectID] = *l.EventSeverity(ctx, e)
+		}
+		if e.Resume != nil && b.random.chance(dropping) {
+			break
+		}
+	}
+	return false
+}
+
+// compare returns how the board differs from a new one and from the query of services, or "".
+func (b *board) compare(l *serverRun) string {
+	for !b.mu.TryLock() { // waiting for a mutex would stop the virtual time
+		pass(time.Millisecond)
+	}
+	defer b.mu.Unlock()
+	isSynced := b.read(l, 0) || b.read(l, 0)
+	fresh := &board{random: b.random, filter: b.filter}
+	if !isSynced || !fresh.read(l, 0) {
+		return "a board cannot subscribe"
+	}
+	if !maps.Equal(b.severities, fresh.severities) {
+		return fmt.Sprintf("a board for %s differs (-old +new):\n%s", encoded(b.filter), cmp.Diff(b.severities, fresh.severities))
+	}
+	for id, severity := range b.severities {
+		s := l.View().Service(model.ServiceID(id))
+		if s != nil && (severity == model.SeverityOK) != (l.ServiceHealth(s) == model.HealthOK) && s.Status == model.ServiceRunning {
+			return fmt.Sprintf("a board shows %s as %s, and a query as %s", id, severity, l.ServiceHealth(s))
+		}
+	}
+	return ""
+}
+
+// checkBoards needs a cluster that has settled.
+func (c *cluster) checkBoards() (all []finding) {
+	for _, b := range c.boards {
+		if text := b.compare(c.serverRun.Load()); text != "" {
+			all = append(all, finding{invariant: mirrorsAgree, text: text})
+		}
+	}
+	return all
+}

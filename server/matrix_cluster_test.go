@@ -305,7 +305,7 @@ func (w *accessCluster) join(id string) (key, uid string) {
 }
 
 func registration(id, uid string) string {
-	return fmt.Sprintf(`mutation { registerNode(input: {id: %q, uid: %q, hostname: "h", addr: "127.0.0.1", port: 1, cpuCount: 64, memoryMb: 65536, incarnation: 1, images: ["minimal"], features: ["service-updates"], volumes: ["on-%s"]}) { node { id } } }`, id, uid, id)
+	return fmt.Sprintf(`mutation { registerNode(input: {id: %q, uid: %q, hostname: "h", addr: "127.0.0.1", port: 1, cpuCount: 64, memoryMb: 65536, incarnation: 1, images: ["minimal"], volumes: ["on-%s"]}) { node { id } } }`, id, uid, id)
 }
 
 func (w *accessCluster) csr() string {

@@ -39,6 +39,33 @@ func (g gate) auth(ctx context.Context, _ any, next graphql.Resolver, requires m
 	return out, err
 }
 
+// Authorize returns the value for transport.Options.Authorize. It applies @auth as far as that needs no arguments, so
+// its entries in the audit log have no target.
+func Authorize(r *registry.Registry) func(context.Context, []*ast.Field) []error {
+	return gate{registry: r, rules: parseDeployerRules()}.authorize
+}
+
+func (g gate) authorize(ctx context.Context, fields []*ast.Field) (refusals []error) {
+	for _, field := range fields {
+		directive := field.Definition.Directives.ForName("auth")
+		if directive == nil {
+			return nil // introspection
+		}
+		requires := model.Access(directive.Arguments.ForName("requires").Value.Raw)
+		err := g.checkRole(ctx, field.ObjectDefinition.Name, field.Name, requires)
+		if err == nil {
+			return nil
+		}
+		refusals = append(refusals, err)
+	}
+	p := model.PrincipalOf(ctx)
+	for k, field := range fields {
+		p.Action = field.Name
+		g.registry.AuditRefused(p, refusals[k])
+	}
+	return refusals
+}
+
 // changes reports whether a field belongs in the audit log: all mutations except the frequent ones of agents.
 func changes(field *graphql.FieldContext, requires model.Access) bool {
 	return field.Object == "Mutation" && requires != model.ForNode

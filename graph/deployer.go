@@ -48,16 +48,32 @@ func (r *queryResolver) DeployerOperations(context.Context) (names []string, _ e
 	return slices.Compact(names), nil
 }
 
-// admit returns an error unless the caller may use a field with these arguments.
-func (g gate) admit(ctx context.Context, field *graphql.FieldContext, requires model.Access) error {
+// isForOneProject reports whether the rules of deployers apply to a caller.
+func isForOneProject(p model.Principal) bool {
+	return p.Role == model.Deployer && p.Scope.Project != ""
+}
+
+// checkRole returns an error if the caller may not use a field of an object, whatever its arguments.
+func (g gate) checkRole(ctx context.Context, object, field string, requires model.Access) error {
 	p := model.PrincipalOf(ctx)
-	if p.Role != model.Deployer || p.Scope.Project == "" {
+	if !isForOneProject(p) {
 		return p.Check(requires)
 	}
-	operation := field.Object + "." + field.Field.Name
-	if g.rules[operation] == nil {
-		return transport.Caller(ctx).BeyondProject("use %s: that needs the role %s", field.Field.Name, requires)
+	if g.rules[object+"."+field] == nil {
+		return transport.Caller(ctx).BeyondProject("use %s: that needs the role %s", field, requires)
 	}
+	return nil
+}
+
+// admit returns an error unless the caller may use a field with these arguments.
+func (g gate) admit(ctx context.Context, field *graphql.FieldContext, requires model.Access) error {
+	if err := g.checkRole(ctx, field.Object, field.Field.Name, requires); err != nil {
+		return err
+	}
+	if !isForOneProject(model.PrincipalOf(ctx)) {
+		return nil
+	}
+	operation := field.Object + "." + field.Field.Name
 	given := field.Field.ArgumentMap(graphql.GetOperationContext(ctx).Variables)
 	for _, arg := range field.Field.Definition.Arguments {
 		if err := g.checkValue(ctx, operation, arg.Name, arg.Type, given[arg.Name]); err != nil {

@@ -63,6 +63,7 @@ func newAPIWith(t testing.TB, shortcuts bool, options transport.Options) *api {
 	done := make(chan error, 1)
 	go func() { done <- r.Run(ctx) }()
 	options.AroundResponses = []graphql.ResponseMiddleware{graph.Loaders(r)}
+	options.Authorize = graph.Authorize(r)
 	if shortcuts {
 		options.Shortcuts = graph.Shortcuts(r)
 	}

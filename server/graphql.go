@@ -15,6 +15,7 @@ func (t *term) graphql() *transport.Handler {
 	return transport.New(graph.NewSchema(t.registry), t.hub, transport.Options{
 		Logger:          t.log,
 		Authenticate:    t.auth.authenticate,
+		Authorize:       graph.Authorize(t.registry),
 		Admitted:        t.registry.Admitted,
 		Ready:           t.registry.Leading,
 		Origins:         t.options.AllowedOrigins,

@@ -2,18 +2,21 @@ package transport_test
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/gorilla/websocket"
 
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 )
 
 const reporting = `mutation($input: ReportInstancesInput!) { reportInstances(input: $input) { revision } }`
@@ -127,4 +130,30 @@ func TestBody_StrangersGetNoLargeOnes(t *testing.T) {
 	c.send(`{"type":"connection_init","payload":{"x":"` + strings.Repeat("x", 70<<10) + `"}}`)
 	c.expect("close 1009")
 	within(t, "it is counted", func() bool { return f.handler.Stats().Refused == 1 })
+}
+
+func TestBody_AgentsHaveReservedPlaces(t *testing.T) {
+	var isAgent atomic.Bool
+	f := newFixture(t, transport.Options{
+		BodyTime: time.Hour,
+		Limits:   transport.Limits{AgentBodies: 1},
+		Authenticate: func(context.Context, *http.Request, map[string]any) (model.Principal, error) {
+			if isAgent.Load() {
+				return model.Principal{Name: "agent", Role: model.NodeAgent}, nil
+			}
+			return model.Local(), nil
+		},
+	})
+	f.trickle()
+	within(t, "the place is taken", func() bool { return f.handler.Stats().LargeBodies == 1 })
+	isAgent.Store(true)
+	if got := defuse(f.handler, largeReport()); !strings.HasPrefix(got, `{"data":`) {
+		t.Errorf("the agent got %.200s", got)
+	}
+}
+
+func TestBody_ALargePingIsNotEchoed(t *testing.T) {
+	c := newFixture(t, transport.Options{}).connect()
+	c.send(`{"type":"ping","payload":{"x":"` + strings.Repeat("x", 70<<10) + `"}}`)
+	c.expect(`{"type":"pong"}`)
 }

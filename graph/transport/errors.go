@@ -31,10 +31,11 @@ func (h *Handler) present(ctx context.Context, err error) *gqlerror.Error {
 	switch {
 	case isGQL && fromParser(from):
 		shown.Path = nil // the path names a variable, not a field of the response
-		return fill(shown, &model.Error{Code: model.Invalid, Message: from.Message, Field: variableOf(from.Path)})
+		return fill(shown,
+			&model.Error{Code: model.Invalid, Message: shorten(from.Message), Field: variableOf(from.Path)})
 	case isGQL && inArguments(ctx):
 		return fill(shown,
-			&model.Error{Code: model.Invalid, Message: from.Message, Field: argumentOf(ctx, from.Path)})
+			&model.Error{Code: model.Invalid, Message: shorten(from.Message), Field: argumentOf(ctx, from.Path)})
 	case errors.Is(err, context.DeadlineExceeded):
 		return fill(shown, model.Errorf(model.Unavailable,
 			"the operation was aborted after %s; a mutation may still have happened: retry it with the same requestId",
@@ -110,7 +111,15 @@ func pathText(path ast.Path) string {
 	if len(path) > 1 && path[0] == ast.PathName("input") {
 		path = path[1:]
 	}
-	return path.String()
+	return shorten(path.String())
+}
+
+// shorten limits a text that quotes the request.
+func shorten(text string) string {
+	if len(text) <= maxErrorBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxErrorBytes], "") + "…"
 }
 
 // recovered converts a panic into an error.
@@ -124,9 +133,9 @@ func (h *Handler) failure(ctx context.Context, err error) gqlerror.List {
 }
 
 // rejected converts the first errors of CreateOperationContext for clients.
-func (h *Handler) rejected(ctx context.Context, operation *graphql.OperationContext, found gqlerror.List) gqlerror.List {
+func (h *Handler) rejected(ctx context.Context, operation *graphql.OperationContext, found gqlerror.List) error {
 	if len(found) > maxErrors {
 		found = found[:maxErrors]
 	}
-	return h.exec.DispatchError(graphql.WithOperationContext(ctx, operation), found).Errors
+	return &rejectedError{h.exec.DispatchError(graphql.WithOperationContext(ctx, operation), found).Errors}
 }

@@ -25,6 +25,7 @@ import (
 type Handler struct {
 	options   Options
 	exec      *executor.Executor
+	schema    *ast.Schema
 	hub       *watch.Hub
 	documents documents
 	payloads  *cache[payloadKey, []byte]
@@ -37,7 +38,7 @@ type Handler struct {
 	crossSite *http.CrossOriginProtection
 	originKey []byte // signs origin tokens
 	upgrader  *websocket.Upgrader
-	bodies    chan struct{} // one token for each body above the usual limit
+	budget    budget
 	count     counters
 	notice    atomic.Pointer[[]byte] // of Announce; nil: none
 
@@ -56,6 +57,7 @@ func New(es graphql.ExecutableSchema, hub *watch.Hub, options Options) *Handler 
 	h := &Handler{
 		options:    options,
 		exec:       executor.New(es),
+		schema:     es.Schema(),
 		hub:        hub,
 		documents:  documents{newCache[string, *ast.QueryDocument](options.DocumentCache)},
 		payloads:   newCache[payloadKey, []byte](options.PayloadCache),
@@ -65,7 +67,7 @@ func New(es graphql.ExecutableSchema, hub *watch.Hub, options Options) *Handler 
 		buffers:    sync.Pool{New: func() any { return new(bytes.Buffer) }},
 		crossSite:  http.NewCrossOriginProtection(),
 		originKey:  []byte(rand.Text()),
-		bodies:     make(chan struct{}, options.Limits.AgentBodies),
+		budget:     newBudget(options.Limits.AgentBodies),
 		conns:      map[connection]*slot{},
 		principals: map[string]int{},
 	}

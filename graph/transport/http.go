@@ -90,51 +90,69 @@ func (x *exchange) checkHeader() bool {
 
 // serveOperation reads the operation and responds, unless it returns a subscription for an event stream.
 func (x *exchange) serveOperation() *graphql.OperationContext {
-	params, size, release, ok := x.read()
+	began := time.Now()
+	b, size, ok := x.read()
 	if !ok {
 		return nil
 	}
-	defer release()
-	ctx, cancel := context.WithTimeout(model.WithPrincipal(x.r.Context(), x.caller), x.h.options.OperationTime)
+	defer b.release()
+	ctx := graphql.StartOperationTrace(model.WithPrincipal(x.r.Context(), x.caller))
+	waiting, cancel := context.WithDeadline(ctx, began.Add(x.h.options.OperationTime))
 	defer cancel()
-	return x.execute(graphql.StartOperationTrace(x.tried.in(ctx)), params, size)
+	operation, release, err := x.h.prepare(waiting, rawRequest{b.bytes, size})
+	if err != nil {
+		x.refuseUnprepared(err)
+		return nil
+	}
+	defer release()
+	operation.Headers = x.r.Header
+	if !x.checkKind(operation.Operation.Operation) {
+		return nil
+	}
+	if operation.Operation.Operation == ast.Subscription {
+		return operation
+	}
+	response, err := x.h.execute(ctx, operation, x.tried)
+	release() // the client may read slowly
+	if err != nil {
+		x.refuseError(err)
+		return nil
+	}
+	x.write(http.StatusOK, response)
+	return nil
 }
 
-// read reads the parameters from the query string or the body. It returns false if it has responded.
-func (x *exchange) read() (params graphql.RawParams, size int, release func(), ok bool) {
+// read returns the request in the query string or the body as JSON, and the size that it had. It returns false if it
+// has responded.
+func (x *exchange) read() (_ body, size int, ok bool) {
 	if x.r.Method == http.MethodGet {
-		params, err := queryParams(x.r.URL.RawQuery)
+		text, err := queryAsJSON(x.r.URL.RawQuery)
 		if err != nil {
 			x.refuse(model.Errorf(model.Invalid, "%w", err))
-			return params, 0, nil, false
+			return body{}, 0, false
 		}
-		return x.complete(params, len(x.r.URL.RawQuery), func() {})
+		return body{bytes: text}, len(x.r.URL.RawQuery), true
 	}
 	if !isJSON(x.r.Header.Get("Content-Type")) {
 		x.refuseStatus(http.StatusUnsupportedMediaType,
 			model.Errorf(model.Invalid, "send the request as application/json in UTF-8"))
-		return params, 0, nil, false
+		return body{}, 0, false
 	}
 	if most := x.h.options.Limits.AgentBody; x.r.ContentLength > most {
 		x.refuseBody()
-		return params, 0, nil, false
+		return body{}, 0, false
 	}
-	b, err := x.h.readBody(x.r.Context(), x.r.Body, x.hurry)
+	b, err := x.h.readBody(x.r.Context(), x.caller, x.r.Body, x.hurry)
 	if err != nil {
 		x.refuseUnread(err)
-		return params, 0, nil, false
+		return body{}, 0, false
 	}
 	var answered bool
 	if x.tried, answered = x.shortcut(x.caller, b.bytes); answered {
 		b.release()
-		return params, 0, nil, false
+		return body{}, 0, false
 	}
-	if params, err = parseParams(b.bytes); err != nil {
-		b.release()
-		x.refuse(model.Errorf(model.Invalid, "the body is not one GraphQL request; send a JSON object such as {\"query\": \"{ serverInfo { version } }\"}"))
-		return params, 0, nil, false
-	}
-	return x.complete(params, len(b.bytes), b.release)
+	return b, len(b.bytes), true
 }
 
 func isJSON(contentType string) bool {
@@ -146,82 +164,67 @@ func isJSON(contentType string) bool {
 	return err == nil && kind == typeJSON && (charset == "" || strings.EqualFold(charset, "utf-8"))
 }
 
-func (x *exchange) complete(params graphql.RawParams, size int, release func()) (graphql.RawParams, int, func(), bool) {
-	if params.Query == "" {
-		release()
-		x.refuseNoQuery(params)
-		return params, 0, nil, false
-	}
-	params.Headers = x.r.Header
-	return params, size, release, true
-}
-
-// refuseNoQuery responds to a request without a document. A client that has sent only the hash of a persisted query
-// recognises the exact message, and sends the full text from then on.
-func (x *exchange) refuseNoQuery(params graphql.RawParams) {
-	if params.Extensions["persistedQuery"] != nil {
-		x.reject(x.h.failure(x.r.Context(),
-			&model.Error{Code: model.Invalid, Field: "query", Message: "PersistedQueryNotSupported"}))
-		return
-	}
-	x.refuse(model.InvalidField("query", "it is missing; set it to the text of the GraphQL document"))
-}
-
-func queryParams(raw string) (graphql.RawParams, error) {
-	var p graphql.RawParams
+// queryAsJSON converts a query string to the body of a POST. It does not decode the variables.
+func queryAsJSON(raw string) ([]byte, error) {
 	values, err := url.ParseQuery(raw)
 	if err != nil {
-		return p, fmt.Errorf("the query string cannot be read: %w", err)
+		return nil, fmt.Errorf("the query string cannot be read: %w", err)
 	}
-	p.Query, p.OperationName = values.Get("query"), values.Get("operationName")
-	for name, object := range map[string]*map[string]any{"variables": &p.Variables, "extensions": &p.Extensions} {
+	request := map[string]any{"query": values.Get("query"), "operationName": values.Get("operationName")}
+	for _, name := range []string{"variables", "extensions"} {
 		text := values.Get(name)
 		if text == "" {
 			continue
 		}
-		d := json.NewDecoder(strings.NewReader(text))
-		d.UseNumber()
-		if err := d.Decode(object); err != nil {
-			return p, fmt.Errorf("%s must be a JSON object", name)
+		var object json.RawMessage
+		if json.NewDecoder(strings.NewReader(text)).Decode(&object) != nil || json.Unmarshal(object, &struct{}{}) != nil {
+			return nil, fmt.Errorf("%s must be a JSON object", name)
 		}
+		request[name] = object
 	}
-	return p, nil
+	return json.Marshal(request)
 }
 
-// execute executes the operation and writes the response. It returns a subscription instead of executing it.
-func (x *exchange) execute(ctx context.Context, params graphql.RawParams, size int) *graphql.OperationContext {
-	operation, found := x.h.exec.CreateOperationContext(ctx, &params)
-	if found != nil {
-		x.reject(x.h.rejected(ctx, operation, found))
-		return nil
-	}
-	if err := x.h.tooLarge(size, operation); err != nil {
-		x.refuseError(err)
-		return nil
-	}
-	switch kind := operation.Operation.Operation; {
+// checkKind checks that the request can carry this kind of operation. It returns false if it has responded.
+func (x *exchange) checkKind(kind ast.Operation) bool {
+	switch {
 	case kind == ast.Subscription && x.events:
-		return operation
+		return true
 	case kind == ast.Subscription && x.r.Method == http.MethodGet:
 		x.refuseMethod("POST", needsStream)
-		return nil
+		return false
 	case kind == ast.Subscription:
-		x.reject(x.h.failure(ctx, model.Errorf(model.Invalid, needsStream)))
-		return nil
+		x.reject(x.h.failure(x.r.Context(), model.Errorf(model.Invalid, needsStream)))
+		return false
 	case kind == ast.Mutation && x.r.Method == http.MethodGet:
 		x.refuseMethod("POST", "a mutation needs POST; GET is for queries")
-		return nil
+		return false
 	}
-	x.h.learn(x.tried.key, operation)
-	x.h.count.operations.Add(1)
-	respond, ctx := x.h.exec.DispatchOperation(ctx, operation)
-	response := respond(ctx)
-	if response == nil {
-		x.refuseError(ctx.Err())
-		return nil
+	return true
+}
+
+// refuseUnprepared responds with an error of prepare.
+func (x *exchange) refuseUnprepared(err error) {
+	var rejected *rejectedError
+	var forbidden *forbiddenError
+	switch {
+	case errors.As(err, &rejected):
+		x.reject(rejected.errs)
+	case errors.As(err, &forbidden):
+		x.write(http.StatusOK, forbidden.response)
+	case errors.Is(err, errBusy):
+		x.refuseForNow(http.StatusServiceUnavailable, busy())
+	case errors.Is(err, errMalformed):
+		x.refuse(model.Errorf(model.Invalid,
+			`the body is not one GraphQL request; send a JSON object such as {"query": "{ serverInfo { version } }"}`))
+	case errors.Is(err, errNoQuery):
+		x.refuse(model.InvalidField("query", "it is missing; set it to the text of the GraphQL document"))
+	case errors.Is(err, errPersistedQuery): // clients recognise the exact message, and send the full text from then on
+		x.reject(x.h.failure(x.r.Context(),
+			&model.Error{Code: model.Invalid, Field: "query", Message: "PersistedQueryNotSupported"}))
+	default:
+		x.refuseError(err)
 	}
-	x.write(http.StatusOK, encode(response))
-	return nil
 }
 
 // reject responds to a valid request whose operation cannot be executed: with 400 for
@@ -253,9 +256,7 @@ func (x *exchange) refuseUnread(err error) {
 	case errors.Is(err, errTooLarge):
 		x.refuseBody()
 	case errors.Is(err, errBusy):
-		x.w.Header().Set("Retry-After", "5")
-		x.refuse(model.Errorf(model.Unavailable,
-			"too many large requests at once; this one was not processed: retry in a moment"))
+		x.refuseForNow(http.StatusServiceUnavailable, busy())
 	case timedOut(err):
 		x.refuseStatus(http.StatusRequestTimeout,
 			model.Errorf(model.Invalid, "the body was received too slowly; send it without pauses"))

@@ -81,6 +81,7 @@ func TestLimits_LetThrough(t *testing.T) {
 	for _, tc := range []struct{ name, query string }{
 		{"GraphiQL's introspection", string(introspection)},
 		{"a page with its parts", "{ nodes(first: 20) { edges { node { id instances(first: 20) { edges { node { id name status changes(first: 10) { reason actor at } } } } } } } }"},
+		{"nodes down to checks", "{ nodes { nodes { id status instances { nodes { id name status services { nodes { id name health checkResults { name status since output at } } } } } } } }"},
 		{"30 aliases", "{ serverInfo { " + strings.Repeat("version ", 10) + func() (s string) {
 			for i := range 30 {
 				s += fmt.Sprintf("a%d: version ", i)

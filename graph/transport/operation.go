@@ -3,6 +3,7 @@ package transport
 import (
 	"bytes"
 	"context"
+	"errors"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/vektah/gqlparser/v2/ast"
@@ -12,22 +13,19 @@ import (
 )
 
 // execute executes a query or mutation, or starts a subscription.
-func (c *conn) execute(ctx context.Context, op *operation, params graphql.RawParams, size int, tried attempt) {
-	ctx = graphql.StartOperationTrace(model.WithPrincipal(tried.in(ctx), c.principal))
+func (c *conn) execute(ctx context.Context, op *operation, request rawRequest, tried attempt) {
+	ctx = graphql.StartOperationTrace(model.WithPrincipal(ctx, c.principal))
 	defer func() {
 		if v := recover(); v != nil {
 			c.fail(ctx, op, c.h.failure(ctx, recovered(ctx, v)))
 		}
 	}()
-	operation, found := c.h.exec.CreateOperationContext(ctx, &params)
-	if found != nil {
-		c.fail(ctx, op, c.h.rejected(ctx, operation, found))
+	operation, release, err := c.h.prepare(ctx, request)
+	if err != nil {
+		c.refuseUnprepared(ctx, op, err)
 		return
 	}
-	if err := c.h.tooLarge(size, operation); err != nil {
-		c.fail(ctx, op, c.h.failure(ctx, err))
-		return
-	}
+	defer release()
 	if operation.Operation.Operation == ast.Subscription {
 		if c.h.guard.planOf(operation).produced {
 			c.tasks.Go(func() { c.pull(ctx, op, operation) })
@@ -36,15 +34,30 @@ func (c *conn) execute(ctx context.Context, op *operation, params graphql.RawPar
 		}
 		return
 	}
-	c.h.learn(tried.key, operation)
-	c.h.count.operations.Add(1)
-	timed, cancel := context.WithTimeout(ctx, c.h.options.OperationTime)
-	defer cancel()
-	respond, timed := c.h.exec.DispatchOperation(timed, operation)
-	if response := respond(timed); response != nil {
-		c.finish(ctx, op, encode(response))
-	} else {
-		c.fail(ctx, op, c.h.failure(ctx, timed.Err()))
+	response, err := c.h.execute(ctx, operation, tried)
+	release() // the client may read slowly
+	if err != nil {
+		c.fail(ctx, op, c.h.failure(ctx, err))
+		return
+	}
+	c.finish(ctx, op, response)
+}
+
+// refuseUnprepared ends an operation or the connection with an error of prepare.
+func (c *conn) refuseUnprepared(ctx context.Context, op *operation, err error) {
+	var rejected *rejectedError
+	var forbidden *forbiddenError
+	switch {
+	case errors.As(err, &rejected):
+		c.fail(ctx, op, rejected.errs)
+	case errors.As(err, &forbidden):
+		c.finish(ctx, op, forbidden.response)
+	case errors.Is(err, errBusy):
+		c.fail(ctx, op, c.h.failure(ctx, busy()))
+	case errors.Is(err, errMalformed), errors.Is(err, errNoQuery), errors.Is(err, errPersistedQuery):
+		c.close(closeBadRequest, invalidSubscribe)
+	default:
+		c.fail(ctx, op, c.h.failure(ctx, err))
 	}
 }
 

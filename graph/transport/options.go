@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/99designs/gqlgen/graphql"
+	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -21,6 +22,9 @@ type Options struct {
 	Authenticate func(ctx context.Context, r *http.Request, init map[string]any) (model.Principal, error)
 	// Admitted reports whether the access key of a connected caller is still valid, for Expel. Default: always.
 	Admitted func(model.Principal) bool
+	// Authorize returns an error for each root field if the caller may use none of them, whatever their arguments, and
+	// otherwise nil. It is called before large variables are decoded. Default: only the execution checks the caller.
+	Authorize func(ctx context.Context, fields []*ast.Field) []error
 	// Origins are web origins in addition to the server's own that may call it, such as "https://console.example".
 	Origins []string
 
@@ -57,8 +61,8 @@ type Options struct {
 // Limits restrict the requests of clients. The zero value works.
 type Limits struct {
 	Body        int64 // size of a request or message in bytes; default: 64 KiB
-	AgentBody   int64 // the same for reports of agents, launches and deployments; at least Body; default: 8 MiB
-	AgentBodies int   // bodies above Body in memory at the same time; default: 16
+	AgentBody   int64 // the same for inputs with lists, maps or bytes; at least Body; default: 8 MiB
+	AgentBodies int   // bodies above Body in memory at the same time, and a quarter more of agents; default: 16
 
 	Tokens     int // tokens in a document; default: 1000
 	Depth      int // nesting of selections; default: 20
@@ -66,7 +70,7 @@ type Limits struct {
 	Aliases    int // aliases of an operation with expanded fragments; default: 30
 	RootFields int // root fields of an operation with expanded fragments; default: 20
 	Directives int // directives of an operation with expanded fragments; default: 20
-	Complexity int // fields in a response if every list is full; default: 100000
+	Complexity int // fields in a response if every list is full; default: 500000
 
 	// Connections and Streams apply twice: to callers with the role NODE, and to all others. ConnectionsPerPrincipal
 	// does not apply to a NODE key that several nodes may share.
@@ -81,6 +85,9 @@ const (
 	maxCachedText = 8 << 10 // longer query texts are not cached
 	maxIDBytes    = 128     // length of an operation's id
 	maxErrors     = 10      // errors in the response to an invalid document
+	maxErrorBytes = 4 << 10 // of a message that quotes the request
+
+	defaultAgentBody = 8 << 20
 )
 
 func (o Options) withDefaults() Options {
@@ -112,7 +119,7 @@ func (o Options) withDefaults() Options {
 // WithDefaults returns l with defaults for all zero fields.
 func (l Limits) WithDefaults() Limits {
 	orElse(&l.Body, 64<<10)
-	orElse(&l.AgentBody, 8<<20)
+	orElse(&l.AgentBody, defaultAgentBody)
 	l.AgentBody = max(l.AgentBody, l.Body)
 	orElse(&l.AgentBodies, 16)
 	orElse(&l.Tokens, 1000)
@@ -121,7 +128,7 @@ func (l Limits) WithDefaults() Limits {
 	orElse(&l.Aliases, 30)
 	orElse(&l.RootFields, 20)
 	orElse(&l.Directives, 20)
-	orElse(&l.Complexity, 100_000)
+	orElse(&l.Complexity, 500_000)
 	orElse(&l.Operations, 100)
 	orElse(&l.Connections, 10_000)
 	orElse(&l.ConnectionsPerPrincipal, 2000)

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"context"
 	"encoding/json"
 	"strconv"
 	"strings"
@@ -25,10 +24,8 @@ type plan struct {
 	produced    bool // the resolver produces the events, not the change log: see Produce
 }
 
-// MutateOperationContext refuses an operation whose response could have too many fields. It allows introspection, which
-// is static.
-func (g *guard) MutateOperationContext(_ context.Context, operation *graphql.OperationContext) *gqlerror.Error {
-	operation.DisableIntrospection = false
+// checkPlan refuses an operation whose response could have too many fields, and a conditional subscription.
+func (g *guard) checkPlan(operation *graphql.OperationContext) *gqlerror.Error {
 	p := g.planOf(operation)
 	cost := p.cost
 	if !p.fixed {
@@ -68,7 +65,9 @@ func (g *guard) planOf(operation *graphql.OperationContext) *plan {
 		p.personal = personalVariables(operation.Doc, operation.Operation, p.root)
 		p.produced = p.root != nil && !takesCursor(p.root)
 	}
-	g.plans.put(operation.Operation, p, 1)
+	if len(operation.RawQuery) <= maxCachedText { // the key keeps the whole text in memory
+		g.plans.put(operation.Operation, p, 1)
+	}
 	return p
 }
 

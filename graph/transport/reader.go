@@ -60,7 +60,7 @@ func (c *conn) read(ctx context.Context) {
 			c.unreadable(err)
 			return
 		}
-		b, err := c.h.readBody(ctx, r, c.hurry)
+		b, err := c.h.readBody(ctx, c.principal, r, c.hurry)
 		if err != nil {
 			c.unreadable(err)
 			return
@@ -109,13 +109,15 @@ func (c *conn) receive(ctx context.Context, kind int, b body) bool {
 			return true
 		}
 	}
-	if kind != websocket.TextMessage || json.Unmarshal(b.bytes, &m) != nil {
+	if !c.decode(ctx, kind, b, &m) {
 		b.release()
-		c.close(closeBadRequest, "Invalid message: send JSON objects as text")
 		return false
 	}
 	if m.Type == "subscribe" {
 		return c.subscribe(ctx, m, b)
+	}
+	if b.place != nil { // a pong would hold it in the queue of the writer
+		m.Payload = nil
 	}
 	b.release()
 	switch m.Type {
@@ -136,6 +138,23 @@ func (c *conn) receive(ctx context.Context, kind int, b body) bool {
 		c.close(closeBadRequest, "Invalid message: unknown type")
 		return false
 	}
+}
+
+// decode decodes a message except for its payload. It returns false if it has closed the connection.
+func (c *conn) decode(ctx context.Context, kind int, b body, m *incoming) bool {
+	if b.place != nil {
+		release, err := c.h.chargeMemory(ctx, c.principal, memoryOfText(b.bytes))
+		if err != nil {
+			c.unreadable(err)
+			return false
+		}
+		defer release()
+	}
+	if kind != websocket.TextMessage || json.Unmarshal(b.bytes, m) != nil {
+		c.close(closeBadRequest, "Invalid message: send JSON objects as text")
+		return false
+	}
+	return true
 }
 
 // initialise handles connection_init.
@@ -193,8 +212,7 @@ func (c *conn) subscribe(ctx context.Context, m incoming, b body) bool {
 		c.close(closeUnauthorized, "Unauthorized: send connection_init first")
 		return false
 	}
-	params, err := parseParams(m.Payload)
-	if err != nil || params.Query == "" || m.ID == nil || *m.ID == "" || len(*m.ID) > maxIDBytes {
+	if m.ID == nil || *m.ID == "" || len(*m.ID) > maxIDBytes {
 		b.release()
 		c.close(closeBadRequest, invalidSubscribe)
 		return false
@@ -216,13 +234,15 @@ func (c *conn) subscribe(ctx context.Context, m incoming, b body) bool {
 		b.release()
 		return c.tell(ctx, failed(encodeJSON(*m.ID), c.h.failure(ctx, err)))
 	}
-	size := len(b.bytes)
-	if b.token == nil { // a large body counts until its operation has ended
+	request := rawRequest{m.Payload, len(b.bytes)}
+	b.bytes = nil // the payload is a copy
+
+	if b.place == nil { // a large body counts until its operation has ended
 		b.release()
 	}
 	c.tasks.Go(func() {
 		defer b.release()
-		c.execute(opCtx, op, params, size, m.tried)
+		c.execute(opCtx, op, request, m.tried)
 	})
 	return true
 }

@@ -2,10 +2,8 @@ package transport
 
 import (
 	"encoding/json"
-	"slices"
 
 	"github.com/99designs/gqlgen/graphql"
-	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 )
 
@@ -34,20 +32,4 @@ func encodeJSON(v any) []byte {
 		return []byte(`{"errors":[{"message":"internal error","extensions":{"code":"INTERNAL"}}]}`)
 	}
 	return b
-}
-
-// mayBeLarge reports whether the operation carries the inventory of a node, a log, or the settings of a workload.
-func mayBeLarge(operation *graphql.OperationContext) bool {
-	large := []string{
-		"registerNode", "reportInstances", "answerAgentRequest", "reportIngress", "reportPaths", "setSecret",
-		"launchInstance", "deployService", "deployApp", "planApp", "applyProject", "planProject", "fillConflicts",
-		"applyCompose", "planCompose",
-	}
-	for _, selection := range operation.Operation.SelectionSet {
-		field, ok := selection.(*ast.Field)
-		if !ok || !slices.Contains(large, field.Name) {
-			return false
-		}
-	}
-	return true
 }

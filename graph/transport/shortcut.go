@@ -201,10 +201,5 @@ func (c *conn) await(ctx context.Context, op *operation, s *Shortcut, variables,
 		Payload jsontext.Value `json:"payload"`
 	}
 	_ = json.Unmarshal(sent, &m) // readSubscribe has accepted it
-	params, invalid := parseParams(m.Payload)
-	if invalid != nil {
-		c.close(closeBadRequest, invalidSubscribe)
-		return
-	}
-	c.execute(ctx, op, params, len(sent), attempt{err: err})
+	c.execute(ctx, op, rawRequest{m.Payload, len(sent)}, attempt{err: err})
 }

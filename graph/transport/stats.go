@@ -48,6 +48,6 @@ func (h *Handler) Stats() Stats {
 		Connections: int64(connections),
 		Streams:     h.agents.streams.Load() + h.others.streams.Load(),
 		Groups:      int64(h.groups.count()),
-		LargeBodies: int64(len(h.bodies)),
+		LargeBodies: int64(len(h.budget.shared.places) + len(h.budget.agents.places)),
 	}
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"io"
 	"net/http"
 	"net/http/pprof"
 
@@ -76,5 +77,21 @@ func (t *term) mux() http.Handler {
 	for _, r := range t.routes() {
 		mux.Handle(r.pattern, t.auth.guard(r))
 	}
-	return mux
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, pattern := mux.Handler(r); pattern == "" {
+			w = unroutedWriter{w}
+		}
+		mux.ServeHTTP(w, r)
+	})
+}
+
+// unroutedWriter adds directions to the response for an unknown path. A route for all other paths would also take the
+// requests with a wrong method. The response has no error code: by that, clients recognise a route that a server lacks.
+type unroutedWriter struct{ http.ResponseWriter }
+
+func (w unroutedWriter) WriteHeader(status int) {
+	w.ResponseWriter.WriteHeader(status)
+	if status == http.StatusNotFound {
+		_, _ = io.WriteString(w, "muster's API is at /graphql, and its playground at /playground/\n")
+	}
 }

@@ -80,8 +80,12 @@ func TestMatrix_Routes(t *testing.T) {
 			}
 		})
 	}
-	if a := w.http(w.fresh("no key"), "GET", "/nowhere", ""); a.status != http.StatusNotFound {
-		t.Errorf("a route that there is not: %d", a.status)
+	a := w.http(w.fresh("no key"), "GET", "/nowhere", "")
+	if a.status != http.StatusNotFound || !strings.Contains(a.body, "/graphql") || !strings.Contains(a.body, "/playground/") {
+		t.Errorf("an unknown path: %d %s", a.status, a.body)
+	}
+	if a := w.http(w.fresh("no key"), "POST", "/healthz", ""); a.status != http.StatusMethodNotAllowed {
+		t.Errorf("a wrong method: %d %s", a.status, a.body)
 	}
 }
 

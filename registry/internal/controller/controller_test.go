@@ -7,7 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/watch"
 )
 
 func TestLoop_RunsWhenWokenAndWhenDue(t *testing.T) {
@@ -24,6 +26,29 @@ func TestLoop_RunsWhenWokenAndWhenDue(t *testing.T) {
 			return time.Minute
 		}}.Run(ctx)
 		if want := []string{"0s", "1m1s", "1m13s"}; err != nil || !slices.Equal(passes, want) {
+			t.Errorf("the passes began at %v, want %v: %v", passes, want, err)
+		}
+	})
+}
+
+func TestLoop_PromptCollectsOnlyLaterChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		hub := watch.New(nil, watch.Options{})
+		hub.Reset("epoch", model.Position{}, model.Position{})
+		for k := range int64(3) {
+			time.AfterFunc(time.Second+time.Duration(k)*time.Millisecond, func() {
+				hub.Publish([]*model.Change{{Revision: k + 1, Epoch: "epoch"}})
+			})
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var passes []string
+		err := controller.Loop{Hub: hub, Prompt: true, Pass: func(context.Context) time.Duration {
+			passes = append(passes, time.Since(began).String())
+			return time.Hour
+		}}.Run(ctx)
+		if want := []string{"0s", "1s", "1.02s"}; err != nil || !slices.Equal(passes, want) {
 			t.Errorf("the passes began at %v, want %v: %v", passes, want, err)
 		}
 	})

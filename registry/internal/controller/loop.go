@@ -28,6 +28,8 @@ type Loop struct {
 	Wake <-chan struct{}
 	// LongestRest limits the pause after a long pass, which may only have waited for the database.
 	LongestRest time.Duration
+	// Prompt counts the pause from the last pass, so the first change after a quiet time does not wait.
+	Prompt bool
 }
 
 // Run runs the first pass at once, and returns nil when ctx ends.
@@ -40,10 +42,15 @@ func (l Loop) Run(ctx context.Context) error {
 		began := time.Now()
 		next := l.Pass(ctx)
 		rest := min(restFactor*time.Since(began), l.LongestRest)
+		ended := time.Now()
 		select {
 		case <-ctx.Done():
 		case <-changed:
-			delay.Sleep(ctx, max(changePause, rest))
+			pause := max(changePause, rest)
+			if l.Prompt {
+				pause -= time.Since(ended)
+			}
+			delay.Sleep(ctx, pause)
 		case <-l.Wake:
 			delay.Sleep(ctx, max(wakePause, rest))
 		case <-time.After(next):

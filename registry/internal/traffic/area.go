@@ -49,6 +49,6 @@ func (r *Area) Run(ctx context.Context) error {
 		return p.publishChanges(ctx)
 	}
 	return core.RunAll(ctx,
-		controller.Loop{Hub: r.core.Hub, Pass: pass, LongestRest: longestRest}.Run,
+		controller.Loop{Hub: r.core.Hub, Pass: pass, LongestRest: longestRest, Prompt: true}.Run,
 		controller.Loop{Wake: r.addressesDue, Pass: r.repairAddresses}.Run)
 }

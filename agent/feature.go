@@ -19,7 +19,7 @@ type portReserver interface{ ReservedPorts() []model.ReservedPort }
 // features returns the features of this agent on its node.
 func (a *Agent) features() []string {
 	features := slices.Concat(model.Features(), a.traffic.DirectoryFeatures(), a.portFeatures(),
-		a.volumes.Features(), a.traffic.RouteFeatures(), a.sessions.Features())
+		a.volumes.Features(), a.traffic.RouteFeatures(), a.sessions.Features(), []string{agentport.SocketNudges})
 	if host, ok := a.o.Driver.(driver.UserNamespaces); ok && host.CheckUserNamespaces() != nil {
 		features = slices.DeleteFunc(features, func(name string) bool { return name == model.FeatureUserNamespace })
 	}

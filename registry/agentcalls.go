@@ -15,6 +15,9 @@ func (r *Registry) AgentRequests(
 	return r.agentcalls.AgentRequests(ctx, uid, incarnation, yield)
 }
 
+// SocketNudges returns the number of nudges that AgentRequests has passed on.
+func (r *Registry) SocketNudges() int64 { return r.agentcalls.SocketNudges.Load() }
+
 // AnswerAgentRequest delivers the answer of an agent and reports whether a caller still waited for it.
 func (r *Registry) AnswerAgentRequest(ctx context.Context, in model.AgentAnswerInput) (wanted bool, err error) {
 	return r.agentcalls.AnswerAgentRequest(ctx, in)

@@ -21,6 +21,7 @@ const reconnectPause = time.Second
 type nodeClient struct {
 	*meter
 	registered chan *nodeStreams
+	takeNudge  func(model.AgentRequest) bool
 }
 
 // RegisterNode has the streams opened again after each registration.
@@ -31,6 +32,7 @@ func (c *nodeClient) RegisterNode(ctx context.Context, input model.RegisterNodeI
 	}
 	streams := &nodeStreams{
 		api:         c.meter,
+		takeNudge:   c.takeNudge,
 		uid:         answer.Node.UID,
 		incarnation: input.Incarnation,
 		interval:    answer.Server.HeartbeatInterval,
@@ -63,6 +65,7 @@ func (c *nodeClient) followStreams(ctx context.Context) {
 // nodeStreams holds the four WebSockets of a real agent. It confirms what arrives, and keeps no copy of it.
 type nodeStreams struct {
 	api         *meter
+	takeNudge   func(model.AgentRequest) bool
 	uid         model.NodeUID
 	incarnation int64
 	interval    time.Duration // of heartbeats
@@ -94,9 +97,12 @@ func (s *nodeStreams) keepOpen(ctx context.Context, follow func(context.Context)
 	}
 }
 
-// refuseRequests holds the connection that also carries the heartbeats.
+// refuseRequests holds the connection that also carries the heartbeats and the nudges.
 func (s *nodeStreams) refuseRequests(ctx context.Context) error {
 	return s.api.AgentRequests(ctx, s.uid, s.incarnation, func(request model.AgentRequest) {
+		if s.takeNudge(request) {
+			return
+		}
 		_, err := s.api.AnswerAgentRequest(ctx, model.AgentAnswerInput{
 			UID:         s.uid,
 			Incarnation: s.incarnation,

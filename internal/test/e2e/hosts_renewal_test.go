@@ -108,7 +108,7 @@ func (h *hosts) authorityReplaced(t *testing.T) {
 		h.beatOn(t, 2)
 		watches = append(watches, lookOn(t, h.from(2, key, pinned))) // a new connection goes by the pin, too
 	}
-	for _, n := range h.nodes() { // each nudge is a connection by the newest authority, to an agent of the first one
+	for _, n := range h.nodes() {
 		h.launch(n, model.Nano, model.Stopped, "true")
 	}
 	_, after := h.scrape(1, key)
@@ -147,7 +147,7 @@ func (h *hosts) certificateRenewed(t *testing.T) {
 	})
 	h.beatOn(t, 2)
 	_, before := h.scrape(1, h.viewer("scraper"))
-	h.launch(l, model.Nano, model.Stopped, "true") // its port presents the new one
+	h.launch(l, model.Nano, model.Stopped, "true")
 	if _, after := h.scrape(1, h.viewer("scraper")); after["muster_server_nudges_total"] == before["muster_server_nudges_total"] {
 		t.Error("it took no nudge")
 	}

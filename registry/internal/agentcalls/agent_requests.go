@@ -19,7 +19,6 @@ type agentRequests struct {
 
 type connectedAgent struct {
 	incarnation int64
-	addr        string // from which it has connected; empty: unknown
 	requests    chan *model.AgentRequest
 	nudged      chan struct{} // holds at most one nudge
 	gone        chan struct{} // closed when the connection ends
@@ -27,10 +26,9 @@ type connectedAgent struct {
 }
 
 // connect adds the connection of an agent and ends the earlier one of the same node.
-func (d *agentRequests) connect(uid model.NodeUID, incarnation int64, addr string) *connectedAgent {
+func (d *agentRequests) connect(uid model.NodeUID, incarnation int64) *connectedAgent {
 	v := &connectedAgent{
 		incarnation: incarnation,
-		addr:        addr,
 		requests:    make(chan *model.AgentRequest),
 		nudged:      make(chan struct{}, 1),
 		gone:        make(chan struct{}),
@@ -64,15 +62,16 @@ func (d *agentRequests) agent(uid model.NodeUID) *connectedAgent {
 	return d.agents[uid]
 }
 
-// nudgeIfHidden nudges an agent that has left its default port or is behind a NAT, and reports whether it did. The
-// agent must be connected.
-func (d *agentRequests) nudgeIfHidden(n *model.Node) bool {
+// impliesSocketNudges reports whether agents with a feature take nudges on their connection. Other agents would answer
+// them as unknown requests.
+func impliesSocketNudges(feature string) bool {
+	return feature == agentport.SocketNudges || feature == agentport.Moved || feature == model.FeaturePaths
+}
+
+// nudge nudges the agent of a node on its connection, and reports whether it could.
+func (d *agentRequests) nudge(n *model.Node) bool {
 	v := d.agent(n.UID)
-	if v == nil {
-		return false
-	}
-	behindNAT := v.addr != n.Addr && slices.Contains(n.Features, model.FeaturePaths) // older ones expect no such nudge
-	if !behindNAT && !slices.Contains(n.Features, agentport.Moved) {
+	if v == nil || v.incarnation != n.Incarnation || !slices.ContainsFunc(n.Features, impliesSocketNudges) {
 		return false
 	}
 	select {
@@ -142,15 +141,16 @@ func (r *Area) AgentRequests(
 	if err != nil {
 		return err
 	}
-	v := r.Requests.connect(uid, incarnation, model.PrincipalOf(ctx).Addr)
+	v := r.Requests.connect(uid, incarnation)
 	defer r.Requests.disconnect(uid, v)
-	r.Requests.nudgeIfHidden(node) // for changes while it was not connected
+	r.Requests.nudge(node) // for changes while it was not connected
 	for {
 		select {
 		case <-v.nudged:
 			if err := yield(&model.AgentRequest{ID: agentport.NudgeID}); err != nil {
 				return err
 			}
+			r.SocketNudges.Add(1)
 		case request := <-v.requests:
 			if err := yield(request); err != nil {
 				return err

@@ -3,6 +3,7 @@ package agentcalls
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -20,14 +21,15 @@ type Area struct {
 
 	Requests agentRequests
 	readers  readers
-	nudges   chan state.Nudge
+	nudges   *nudgeQueue
+
+	// SocketNudges counts the nudges that were sent on the connections of agents.
+	SocketNudges atomic.Int64
 }
 
 // New returns the area. It starts nothing.
 func New(c *core.Core) *Area {
-	r := &Area{Core: c}
-	r.nudges = make(chan state.Nudge, 1024)
-	return r
+	return &Area{Core: c, nudges: newNudgeQueue()}
 }
 
 // Run sends nudges until ctx ends.

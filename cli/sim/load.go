@@ -27,12 +27,13 @@ func (s *simulation) load(ctx context.Context) error {
 	}
 	var next atomic.Int64 // number of the next request id
 	total := int64(s.o.Nodes * s.o.Instances)
+	began := time.Now()
 	group, failed := errgroup.WithContext(ctx)
 	for range s.o.Parallel {
 		group.Go(func() error {
 			for failed.Err() == nil {
 				k := next.Add(1)
-				if k > total {
+				if k > total || !s.awaitTurn(failed, began, k) {
 					return nil
 				}
 				if err := s.launch(failed, k); err != nil {
@@ -47,6 +48,15 @@ func (s *simulation) load(ctx context.Context) error {
 	}
 	next.Store(total)
 	return s.churn(ctx, &next)
+}
+
+// awaitTurn waits until launch number k is due at the configured rate. It returns false if ctx ends first.
+func (s *simulation) awaitTurn(ctx context.Context, began time.Time, k int64) bool {
+	if s.o.Rate == 0 {
+		return true
+	}
+	due := time.Duration(float64(k-1) / s.o.Rate * float64(time.Second))
+	return delay.Sleep(ctx, due-time.Since(began))
 }
 
 // awaitNodes waits until all agents have registered. It returns false if ctx ends first.

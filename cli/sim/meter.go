@@ -72,3 +72,24 @@ func (m *meter) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*mod
 	m.failed(ctx, err)
 	return beat, err
 }
+
+// Assignments fetches the assignments, and counts a failure.
+func (m *meter) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
+	all, err := m.Client.Assignments(ctx, uid, incarnation)
+	m.failed(ctx, err)
+	return all, err
+}
+
+// ReportInstances sends a report, and counts a failure.
+func (m *meter) ReportInstances(ctx context.Context, input model.ReportInstancesInput) ([]string, error) {
+	remove, err := m.Client.ReportInstances(ctx, input)
+	m.failed(ctx, err)
+	return remove, err
+}
+
+// ReportDirectory confirms a mark of the directory, and counts a failure.
+func (m *meter) ReportDirectory(ctx context.Context, uid model.NodeUID, incarnation int64, mark string) error {
+	err := m.Client.ReportDirectory(ctx, uid, incarnation, mark)
+	m.failed(ctx, err)
+	return err
+}

@@ -36,6 +36,7 @@ type Options struct {
 	Jitter      time.Duration // maximum random delay of each heartbeat; 0: none
 	Parallel    int           // concurrent launches and terminations; 0: DefaultParallel
 	Connections int           // maximum HTTP connections of all agents; 0: DefaultConnections
+	Rate        float64       // launches per second until all instances exist; 0: as fast as possible
 	Churn       float64       // instances to replace per second, ended ones first; 0: none
 	Lifetime    time.Duration // average time after which an instance ends by itself; 0: never
 	Duration    time.Duration // duration of the test; 0: until the context ends
@@ -83,8 +84,11 @@ func (o *Options) validate() error {
 		return model.InvalidField("listen",
 			"%.80q is no IP address that the server could reach the agents at; give one of this machine", o.Listen)
 	}
-	if o.Churn != 0 && (o.Churn < 0.001 || o.Churn > 1000) {
-		return model.InvalidField("churn", "%g a second is not between 0.001 and 1000; leave it out for none", o.Churn)
+	for flag, rate := range map[string]float64{"churn": o.Churn, "rate": o.Rate} {
+		inRange := rate >= 0.001 && rate <= 1000
+		if rate != 0 && !inRange {
+			return model.InvalidField(flag, "%g a second is not between 0.001 and 1000; leave it out for none", rate)
+		}
 	}
 	if o.Room < 0 {
 		return model.InvalidField("room", "%d is negative; leave it out", o.Room)

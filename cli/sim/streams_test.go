@@ -25,6 +25,14 @@ func TestRun_EachNodeFollowsFourStreams(t *testing.T) {
 	}
 }
 
+func TestRun_PacesLaunches(t *testing.T) {
+	ctx, each := untilSecond(t, func(s sim.Second) bool { return s.Running > 0 })
+	r, err := sim.Run(ctx, sim.Options{Server: serve(t, "10.0.0.0/8"), Nodes: 1, Instances: 5, Rate: 0.001, Each: each})
+	if err != nil || r.Launches.Count != 1 {
+		t.Errorf("%+v, %v; want one launch", r, err)
+	}
+}
+
 func readMetrics(t *testing.T, at client.Options) string {
 	request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, at.URL+"/metrics", nil)
 	request.Header.Set("Authorization", "Bearer "+at.Key)

@@ -79,6 +79,7 @@ func SimCommand(cli *kit.CLI) *cobra.Command {
 	f.IntVar(&o.Room, "room", 0,
 		"number of NANO instances or replicas that fit on a node; if unset, half as many again as --instances, and 4")
 	f.DurationVar(&o.Duration, "duration", 0, "duration of the test; 0: until Ctrl-C")
+	f.Float64Var(&o.Rate, "rate", 0, "launches per second until all instances exist; 0: as fast as possible")
 	f.Float64Var(&o.Churn, "churn", 0, "instances to replace per second; instances that have ended are replaced first")
 	f.DurationVar(&o.Lifetime, "lifetime", 0, "average time after which an instance ends by itself; 0: never")
 	f.DurationVar(&o.Ramp, "ramp", 5*time.Second, "time in which all agents start")

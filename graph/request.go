@@ -1,9 +1,11 @@
 package graph
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"reflect"
+	"slices"
 
 	"github.com/99designs/gqlgen/graphql"
 
@@ -98,7 +100,30 @@ func (g gate) replayOf(ctx context.Context, input any) replay {
 			return ifRetained(e.Token, &generated.CreateJoinTokenPayload{JoinToken: e.Token, Revision: e.Revision})
 		}
 	}
+	if answer := g.recoveryReplayOf(ctx, input); answer != nil {
+		return answer
+	}
 	return volumeReplayOf(input)
+}
+
+func (g gate) recoveryReplayOf(ctx context.Context, input any) replay {
+	switch in := input.(type) {
+	case model.RecoverAppInput:
+		return func(e *model.RequestResult) (any, error) {
+			a := g.registry.Seen(ctx).App(in.ID)
+			return ifRetained(a, &generated.RecoverAppPayload{App: a, Jobs: requestedJobs(e), Revision: e.Revision})
+		}
+	case model.RecoverProjectInput:
+		return func(e *model.RequestResult) (any, error) {
+			return &generated.RecoverProjectPayload{Apps: e.Apps, Jobs: requestedJobs(e), Revision: e.Revision}, nil
+		}
+	case model.RecoverInstanceInput:
+		return func(e *model.RequestResult) (any, error) {
+			payload := &generated.RecoverInstancePayload{Instance: e.Instance, Job: firstJob(e), Revision: e.Revision}
+			return ifRetained(e.Instance, payload)
+		}
+	}
+	return nil
 }
 
 func volumeReplayOf(input any) replay {
@@ -131,15 +156,12 @@ func volumeReplayOf(input any) replay {
 	return nil
 }
 
-// firstJob returns the job that was requested. A restore may add others that set former copies aside.
-func firstJob(e *model.RequestResult) *model.VolumeJob {
-	for _, j := range e.VolumeJobs {
-		if j.Kind != model.SetAsideJob {
-			return j
-		}
-	}
-	return nil
+// requestedJobs leaves out the jobs that a restore adds to set previous volumes aside.
+func requestedJobs(e *model.RequestResult) []*model.VolumeJob {
+	return slices.DeleteFunc(slices.Clone(e.VolumeJobs), func(j *model.VolumeJob) bool { return j.Kind == model.SetAsideJob })
 }
+
+func firstJob(e *model.RequestResult) *model.VolumeJob { return cmp.Or(requestedJobs(e)...) }
 
 func ifRetained[T any](object *T, payload any) (any, error) {
 	if object == nil {

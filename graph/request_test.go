@@ -16,9 +16,9 @@ func safeToRepeat() map[string]string {
 		"it asks for a state, so a repetition changes nothing or is refused": `
 			cordonNode uncordonNode drainNode labelNode removeNode forgetNode releaseBrake removeServer
 			startInstance stopInstance adoptInstance terminateInstance labelInstance updateInstance
-			moveInstance recoverInstance
+			moveInstance
 			startService stopService updateService removeService scaleApp stopApp startApp removeApp pauseRollout resumeRollout
-			closeProject openProject allowProject moveProject cancelProjectMove cancelRehearsal recoverApp recoverProject recoverNode
+			closeProject openProject allowProject moveProject cancelProjectMove cancelRehearsal
 			addHostCertificate removeHostCertificate setConsoleHost setForwarding addAlertTarget removeAlertTarget
 			followProject unfollowProject checkProjectTags
 			deregister verifyFeed pullImage removeImage pruneImages loginRegistry logoutRegistry
@@ -80,7 +80,9 @@ func TestMutations_AreClassedByRepetition(t *testing.T) {
 	safe := strings.Fields(strings.Join(slices.Collect(maps.Values(safeToRepeat())), " "))
 	for _, m := range api.Mutation.Fields {
 		takesID := api.Types[m.Arguments[0].Type.Name()].Fields.ForName("requestId") != nil
-		if _, tested := requestCases()[m.Name]; takesID != tested || takesID == slices.Contains(safe, m.Name) {
+		_, tested := requestCases()[m.Name]
+		tested = tested || strings.HasPrefix(m.Name, "recover") // the simulation repeats these, which need a lost node
+		if takesID != tested || takesID == slices.Contains(safe, m.Name) {
 			t.Errorf("%s: if a repetition has a second effect, give it a requestId, a case in replayOf and one in "+
 				"requestCases; otherwise add it to safeToRepeat", m.Name)
 		}

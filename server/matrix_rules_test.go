@@ -200,6 +200,21 @@ func services(format string) rule {
 	)
 }
 
+// updatingServices first gives the own node the feature that an update needs.
+func updatingServices() rule {
+	r := services(`updateService(input: {id: %q, stableFor: "1s"}) { revision }`)
+	own := r.own
+	r.own = func(w *accessCluster) string {
+		w.allowServiceUpdates()
+		return own(w)
+	}
+	return r
+}
+
+func (w *accessCluster) allowServiceUpdates() {
+	w.must(admin, strings.Replace(registration("a1", w.ids["own uid"]), "images:", `features: "service-updates", images:`, 1))
+}
+
 func mutations() map[string]rule {
 	newKey := func(w *accessCluster) string { return idOf(w.key("VIEWER", "")) }
 	newName := func(w *accessCluster) string { return fmt.Sprintf("name-%d", w.next()) }
@@ -328,7 +343,7 @@ func mutations() map[string]rule {
 		"startService":      services(`startService(input: {id: %q}) { revision }`),
 		"stopService":       services(`stopService(input: {id: %q}) { revision }`),
 		"restartService":    services(`restartService(input: {id: %q}) { revision }`),
-		"updateService":     alsoForNodes(services(`updateService(input: {id: %q, stableFor: "1s"}) { revision }`)),
+		"updateService":     alsoForNodes(updatingServices()),
 		"removeService":     alsoForNodes(services(`removeService(input: {id: %q}) { revision }`)),
 		"reportCheck": {
 			open:    admin + operator + scopedOperator + registrar + node,

@@ -134,6 +134,7 @@ func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
 			}
 		}
 	}
+	w.allowServiceUpdates()
 	for path, call := range calls {
 		ask := func(caller, name string) string { return w.answer(caller, fmt.Sprintf(call.operation, name)) }
 		name := fmt.Sprint("name-", w.next())

@@ -49,6 +49,13 @@ func TestLimits_RefuseBombsBeforeTheyCost(t *testing.T) {
 	}
 }
 
+func TestLimits_ALongAliasCostsForEachObject(t *testing.T) {
+	query := "{ nodes { nodes { instances { nodes { " + strings.Repeat("a", 60_000) + ": id } } } } }"
+	if answer := defuse(newFixture(t, transport.Options{}).handler, audit.Body(query)); !strings.Contains(answer, `"limit":"complexity"`) {
+		t.Errorf("got %.300s", answer)
+	}
+}
+
 func TestLimits_UnknownVariablesAreFewErrors(t *testing.T) {
 	h := newFixture(t, transport.Options{}).handler
 	uses := ""

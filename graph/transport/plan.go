@@ -89,6 +89,9 @@ type cost struct {
 	variable bool
 }
 
+// aliasBytes is the length of an alias that costs as much as a field, because the response repeats it for each object.
+const aliasBytes = 64
+
 // unpagedList is the assumed length of a list without `first`.
 const unpagedList = 10
 
@@ -136,7 +139,7 @@ func (c *coster) field(f *ast.Field, unpaged int) int {
 	if children > enough/times {
 		return enough
 	}
-	return 1 + times*children
+	return 1 + len(f.Alias)/aliasBytes + times*children
 }
 
 // first returns the length of a page. Values above MaxPage count as MaxPage, because the resolver refuses them with a

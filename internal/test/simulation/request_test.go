@@ -88,7 +88,11 @@ func isUnclear(err error) bool {
 func (w *world) retry(r request) (repeated bool, err error) {
 	w.requests++
 	for attempt := range 40 {
-		if err = w.execute(r); !isUnclear(err) {
+		var answer string
+		if answer, err = w.execute(r); err == nil {
+			w.checkRepetition(r, answer)
+		}
+		if !isUnclear(err) {
 			return attempt > 0, err
 		}
 		w.injector.pass(3 * time.Second)
@@ -96,7 +100,25 @@ func (w *world) retry(r request) (repeated bool, err error) {
 	return true, err
 }
 
-func (w *world) execute(r request) error {
+// recoverySelections has what a repeated recovery has to answer again.
+var recoverySelections = map[string]string{
+	"recoverApp":      "app { id } jobs { id }",
+	"recoverProject":  "apps { id } jobs { id }",
+	"recoverInstance": "instance { id } job { id }",
+	"recoverNode":     "recovery { parts { name obstacle jobIds } }",
+}
+
+// checkRepetition sends a recovery again, as a client that has lost the answer.
+func (w *world) checkRepetition(r request, answer string) {
+	if recoverySelections[r.mutation] == "" || r.document != "" {
+		return
+	}
+	if again, err := w.execute(r); !isUnclear(err) && again != answer {
+		w.fault("%s answers %s, and its repetition %s, %v", r.mutation, answer, again, err)
+	}
+}
+
+func (w *world) execute(r request) (answer string, err error) {
 	if l := w.server(); w.api.serverRun != l {
 		schema := graph.NewSchema(l.Registry)
 		w.api = api{l, schema, executor.New(schema)}
@@ -108,16 +130,17 @@ func (w *world) execute(r request) error {
 	ctx := graphql.StartOperationTrace(w.ctx)
 	operation, problems := w.api.executor.CreateOperationContext(ctx, params)
 	if problems != nil {
-		return problems
+		return "", problems
 	}
 	respond, ctx := w.api.executor.DispatchOperation(ctx, operation)
-	if problems := respond(ctx).Errors; len(problems) > 0 {
+	response := respond(ctx)
+	if problems := response.Errors; len(problems) > 0 {
 		if known, ok := errors.AsType[*model.Error](problems[0]); ok {
-			return known
+			return "", known
 		}
-		return problems[0]
+		return "", problems[0]
 	}
-	return nil
+	return string(response.Data), nil
 }
 
 // documentOf adds a requestId where the schema has one.
@@ -128,7 +151,8 @@ func (w *world) documentOf(r request) *graphql.RawParams {
 		r.input["requestId"] = fmt.Sprint("request-", w.requests)
 	}
 	params := &graphql.RawParams{
-		Query: fmt.Sprintf("mutation($input: %s!) { %s(input: $input) { __typename } }", inputType, r.mutation),
+		Query: fmt.Sprintf("mutation($input: %s!) { %s(input: $input) { __typename %s } }",
+			inputType, r.mutation, recoverySelections[r.mutation]),
 	}
 	variables := json.NewDecoder(strings.NewReader(encoded(fields{"input": r.input})))
 	variables.UseNumber()

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"strings"
 	"crypto/sha256"
 	"encoding/hex"
 	"time"
@@ -40,14 +41,16 @@ func (o *Request) EarlierResult(v View) (string, error) {
 	case before == nil || o.now.Sub(before.At) >= o.ttl:
 		return "", nil
 	case !o.hasHash(before.Hash):
+		created, _, _ := strings.Cut(before.ObjectID, "\n")
 		return "", model.Errorf(model.Conflict,
 			"the requestId %q was already used with a different input, which created %s: use a new requestId",
-			o.id, before.ObjectID)
+			o.id, created)
 	}
 	return before.ObjectID, nil
 }
 
-// Record stores the request with the id of the object that it has created.
+// Record stores the request with the id of the object that it has created. Details for a repetition may follow on
+// further lines.
 func (o *Request) Record(w *Writes, objectID string) {
 	if o != nil {
 		w.Request(&model.Request{Principal: o.principal, RequestID: o.id, Hash: o.hash, ObjectID: objectID, At: o.now})

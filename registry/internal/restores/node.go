@@ -16,11 +16,23 @@ import (
 // RecoverNode cordons a lost node, and begins the recovery of each project and persistent instance on it that has no
 // obstacle. CONFLICT: the node is HEALTHY, or still serves.
 func (r *Area) RecoverNode(ctx context.Context, in model.RecoverNodeInput) (*model.NodeRecovery, int64, error) {
-	var recovery *nodeRecovery
-	refusal := r.checkNodeRecovery(ctx, in)
+	if err := model.CheckText("requestId", in.RequestID, model.MaxRequestIDBytes); err != nil {
+		return nil, 0, err
+	}
+	request := r.NewRequest(model.PrincipalOf(ctx), in.RequestID, in)
+	recovery, refusal := r.earlierRecovery(r.View(), request)
+	if recovery == nil && refusal == nil {
+		refusal = r.checkNodeRecovery(ctx, in)
+	}
 	_, revision, err := r.jobs.Order(ctx, refusal, func(v View, w *Writes) (_ *model.VolumeJob, err error) {
-		recovery, err = r.beginNodeRecovery(v, w, in)
-		return nil, err
+		if recovery, err = r.earlierRecovery(v, request); recovery != nil || err != nil {
+			return nil, err
+		}
+		if recovery, err = r.beginNodeRecovery(v, w, in); err != nil {
+			return nil, err
+		}
+		w.Then(func(_ View, w *Writes) error { return recovery.record(w, request) })
+		return nil, nil
 	})
 	if err != nil {
 		return nil, 0, err

@@ -32,7 +32,7 @@ type checking struct {
 
 	checks []model.Check // as assigned
 	port   int           // of the service
-	// quietUntil is the time until which added checks may lack a result, before the service is reported as UNKNOWN.
+	// quietUntil is the time until which new checks may lack a result, before the service is reported as UNKNOWN.
 	quietUntil time.Time
 }
 
@@ -71,11 +71,19 @@ func (u *unit) expose(ctx context.Context, w wanted, started time.Time) {
 		<-running.done
 		u.startChecks(ctx, w, started, running)
 	}
-	u.exposedPort = w.service.Port
 }
 
-// firstResultTime is how long a healthy service stays so while a check that an update has added has no result.
-const firstResultTime = 10 * time.Second
+// timeToPass returns how long the checks without a status may need to pass. Nothing says when a TTL check is reported,
+// so that gets only the margin.
+func (c *checking) timeToPass() (longest time.Duration) {
+	const margin = 10 * time.Second
+	for k, result := range c.checker.Results() {
+		if one := c.checks[k].WithDefaults(); result.Status == model.CheckUnknown && one.Kind != model.TTLCheck {
+			longest = max(longest, one.InitialDelay+time.Duration(one.PassAfter-1)*one.Interval)
+		}
+	}
+	return longest + margin
+}
 
 // startChecks runs the checks of a service. It continues the unchanged ones of previous, which may be nil.
 func (u *unit) startChecks(ctx context.Context, w wanted, started time.Time, previous *checking) {
@@ -93,13 +101,13 @@ func (u *unit) startChecks(ctx context.Context, w wanted, started time.Time, pre
 		checks:     w.service.Checks,
 		port:       w.service.Port,
 	}
-	if u.isHealthyAt(w) {
-		c.quietUntil = time.Now().Add(firstResultTime)
-	}
 	u.reporting.Lock()
 	defer u.reporting.Unlock()
 	if previous != nil {
 		c.checker.Continue(previous.checker)
+	}
+	if u.wasHealthy(w) {
+		c.quietUntil = time.Now().Add(c.timeToPass())
 	}
 	go func() {
 		defer close(c.done)
@@ -110,12 +118,11 @@ func (u *unit) startChecks(ctx context.Context, w wanted, started time.Time, pre
 	u.mu.Unlock()
 }
 
-// isHealthyAt reports whether a registered service was last reported as healthy, in the same machine and at the same port.
-func (u *unit) isHealthyAt(w wanted) bool {
+// wasHealthy reports whether a registered service was last reported as healthy, in the same machine.
+func (u *unit) wasHealthy(w wanted) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	isSameTarget := u.machine == w.machine && u.exposedPort == w.service.Port
-	return w.service.Announced && isSameTarget && u.known && u.told.Health == model.HealthOK
+	return w.service.Announced && u.machine == w.machine && u.known && u.told.Health == model.HealthOK
 }
 
 // onStandby reports whether the service is a replica whose rollout waits for its checks.

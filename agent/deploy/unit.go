@@ -87,7 +87,6 @@ type unit struct {
 	hooks    hookState
 	attended driver.ProcessRef // the process that the supervisor manages; zero: none
 
-	exposedPort   int // the port of the service when it was last exposed
 	removalBegan  time.Time
 	requestsUntil time.Time // the end of awaitRequests; zero: it has not begun
 }

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -45,6 +46,13 @@ func TestManager_AppliesAnUpdateOfARegisteredService(t *testing.T) {
 		n.want(true, new(s))
 		if r := n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK); len(r.Checks)+len(n.ports.last()) > 0 {
 			t.Errorf("the checks %v and the ports %v are left", r.Checks, n.ports.last())
+		}
+
+		n.host.Program("passes", func(*drivertest.Process) int { return 0 })
+		s.Checks = []model.Check{{Name: "slow", Kind: model.ExecCheck, Command: []string{"passes"}, PassAfter: 3}}
+		n.want(true, new(s))
+		for range 100 {
+			n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		}
 	})
 }

@@ -188,7 +188,7 @@ func hosting(v View, id model.InstanceID, s *model.Service) (*model.Instance, er
 	}
 	if n := v.NodeByUID(i.NodeUID); n != nil && n.Status != model.Healthy {
 		return nil, model.Errorf(model.Conflict,
-			"node %s of instance %s is %s: deploy into an instance of another node, or wait until it is back",
+			"node %s of instance %s is %s: wait until it is back, or use an instance of another node",
 			n.ID, i.ID, n.Status)
 	}
 	if err := core.CheckFeatures(v, i, s); err != nil {
@@ -204,8 +204,7 @@ func hosting(v View, id model.InstanceID, s *model.Service) (*model.Instance, er
 			return nil, nameTaken(other)
 		}
 		if s.Port != 0 && other.Port == s.Port {
-			return nil, &model.Error{Code: model.Conflict, Field: "port", Message: "the service " +
-				string(other.ID) + " already uses this port in the instance: choose another port"}
+			return nil, portTaken(other)
 		}
 	}
 	if live >= model.MaxServices {

@@ -33,6 +33,16 @@ func (r *Area) givePort(v View, s *model.Service, i *model.Instance) error {
 	return nil
 }
 
+// portTaken returns the error for a second service with the port of another in the same instance.
+func portTaken(other *model.Service) error {
+	advice := "choose another port"
+	if other.Status == model.ServiceRemoving {
+		advice = "wait until its removal has ended"
+	}
+	message := fmt.Sprintf("the service %s already uses this port in the instance: %s", other.ID, advice)
+	return &model.Error{Code: model.Conflict, Field: "port", Message: message}
+}
+
 // portRefusal returns why a node cannot take services, which may be nil, because muster needs their port; or "".
 func portRefusal(v View, n *model.Node, services ...*model.Service) string {
 	for _, p := range n.ReservedPorts() {

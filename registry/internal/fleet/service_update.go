@@ -21,7 +21,11 @@ func UpdateService(
 		if err := cmp.Or(RequireOwnService(ctx, v, s), checkRegistered(s)); err != nil {
 			return nil, err
 		}
-		complete, err := r.completeRegistration(mergeUpdate(s, in))
+		merged := mergeUpdate(s, in)
+		if merged.Port <= 0 && merged.Publish != nil && in.Publish == nil {
+			return nil, model.InvalidField("port", "a node port leads to it; remove that too, with --publish none")
+		}
+		complete, err := r.completeRegistration(merged)
 		if err != nil {
 			return nil, err
 		}
@@ -93,7 +97,7 @@ func mergeUpdate(s *model.Service, in model.UpdateServiceInput) *model.RegisterS
 	case in.Publish != nil, in.Ports != nil:
 		merged.Publish, merged.Ports = in.Publish, in.Ports
 	case len(requested.Runtime.Ports) > 0:
-		merged.Ports = requested.Runtime.Ports
+		merged.Ports = retarget(requested.Runtime.Ports, s.Port, merged.Port)
 	default:
 		merged.Publish = requested.Publish
 	}
@@ -106,6 +110,17 @@ func mergeUpdate(s *model.Service, in model.UpdateServiceInput) *model.RegisterS
 	return merged
 }
 
+// retarget returns mappings in which each single port that led to the service's previous port leads to its new one.
+func retarget(ports []model.PortMapping, previous, next int) []model.PortMapping {
+	ports = slices.Clone(ports)
+	for k, m := range ports {
+		if m.Target == previous && m.Size() == 1 && next > 0 {
+			ports[k].Target = next
+		}
+	}
+	return ports
+}
+
 // withExposure returns a clone of a registered service with the settings of a new one.
 func withExposure(s, settings *model.Service) *model.Service {
 	next := s.Clone()
@@ -116,10 +131,6 @@ func withExposure(s, settings *model.Service) *model.Service {
 	next.CheckResults = slices.DeleteFunc(slices.Clone(s.CheckResults), func(result model.CheckResult) bool {
 		return !slices.ContainsFunc(next.Checks, func(c model.Check) bool { return c.Name == result.Name })
 	})
-	testsPort := func(c model.Check) bool { return c.Kind != model.TTLCheck && c.Port == 0 }
-	if next.Port != s.Port && s.Health == model.HealthOK && slices.ContainsFunc(next.Checks, testsPort) {
-		next.Health, next.HealthReason = model.HealthUnknown, "its new port has not been checked yet"
-	}
 	keepAssignedPorts(s, next)
 	return next
 }

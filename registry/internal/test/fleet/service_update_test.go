@@ -25,7 +25,7 @@ func TestUpdateService_KeepsWhatIsUnchanged(t *testing.T) {
 		before := n.publish(in)
 		entry := fixture.Entries(t, n.Server, "cache")[0]
 
-		s := n.update(model.UpdateServiceInput{Checks: []model.Check{{Name: "port", Kind: model.TCPCheck, Port: 22}}})
+		s := n.update(model.UpdateServiceInput{Checks: []model.Check{{Name: "port", Kind: model.TCPCheck}}})
 		fixture.Equal(t, "id and generation", []any{before.ID, before.Generation}, []any{s.ID, s.Generation})
 		fixture.Equal(t, "the ports", before.Ports(), s.Ports())
 		fixture.Equal(t, "the revision after no change", s.Revision, n.update(model.UpdateServiceInput{}).Revision)
@@ -35,20 +35,14 @@ func TestUpdateService_KeepsWhatIsUnchanged(t *testing.T) {
 		s = n.update(model.UpdateServiceInput{Ports: []model.PortMapping{{Target: 9100}, {Target: 6380}}})
 		fixture.Equal(t, "the node port beside another", before.Publish.Port, s.Ports()[1].Port)
 		fixture.Equal(t, "both ports", s.Ports(), n.update(model.UpdateServiceInput{RequireReachable: new(true)}).Ports())
+		moved := n.update(model.UpdateServiceInput{Port: new(6381)}).Ports()
+		fixture.Equal(t, "the targets after a new port", []int{9100, 6381}, []int{moved[0].Target, moved[1].Target})
 		fixture.Equal(t, "the checks", 1, len(s.Checks))
 		fixture.Equal(t, "the revision of the entry", entry.Revision, fixture.WantEntries(t, n.Server, "cache", 1)[0].Revision)
 
 		n.update(model.UpdateServiceInput{Ports: []model.PortMapping{}})
-		fixture.Equal(t, "the port of the entry", 6380, *fixture.WantEntries(t, n.Server, "cache", 1)[0].Port)
+		fixture.Equal(t, "the port of the entry", 6381, *fixture.WantEntries(t, n.Server, "cache", 1)[0].Port)
 		n.update(model.UpdateServiceInput{RegisterWhenStable: []model.RegistrationSpec{}})
-		fixture.WantEntries(t, n.Server, "", 0)
-	})
-}
-
-func TestUpdateService_PublishesNoUncheckedPort(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		n.publish(n.cache())
-		n.update(model.UpdateServiceInput{Port: new(6380), Checks: []model.Check{{Name: "port", Kind: model.TCPCheck}}})
 		fixture.WantEntries(t, n.Server, "", 0)
 	})
 }

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
@@ -16,7 +17,11 @@ const unitsInterval = time.Minute
 func (a *Agent) examine(ctx context.Context) error {
 	if host, ok := a.o.Driver.(driver.Health); ok {
 		a.repeat(ctx, "host", a.interval, func(ctx context.Context) []model.NodeConditionInput {
-			return append(a.ranking.addTo(host.Problems(ctx)), a.volumes.FindWithheld()...)
+			found := host.Problems(ctx)
+			if slices.ContainsFunc(found, func(c model.NodeConditionInput) bool { return c.Code == model.SlowBoot }) {
+				a.passDue.Raise() // no event tells that a boot has begun to hang
+			}
+			return append(a.ranking.addTo(found), a.volumes.FindWithheld()...)
 		})
 	}
 	return nil

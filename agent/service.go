@@ -36,9 +36,10 @@ func (a *Agent) wantServices(machines []driver.Status) {
 	if desired == nil {
 		return
 	}
-	running := map[string]bool{}
+	running, hangs := map[string]bool{}, map[string]bool{}
 	for _, m := range machines {
 		running[m.Spec.Machine] = m.State == driver.Running && !m.Booting && !m.Spec.Rescue
+		hangs[m.Spec.Machine] = m.BootHangs
 	}
 	all := places(desired, machines)
 	wanted := make([]deploy.Machine, 0, len(desired.Instances))
@@ -46,6 +47,7 @@ func (a *Agent) wantServices(machines []driver.Status) {
 		in := deploy.Machine{
 			Name: w.Machine, Addr: w.Addr, Running: running[w.Machine] && w.Desired == model.WantRunning,
 			Services: w.Services, Told: fetched, Restarted: w.Generation > 1,
+			BootHangs: hangs[w.Machine] && w.Desired == model.WantRunning,
 		}
 		if m, _ := all[diskOf(w.Machine)].drained(k, fetched); m != nil {
 			in.Name, in.Running = m.Spec.Machine, true

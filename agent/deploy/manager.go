@@ -27,6 +27,8 @@ type Machine struct {
 	Told     time.Time // when the services were received: their Drain begins then
 	// Restarted reports that the instance may have run on the same disk before, as another machine.
 	Restarted bool
+	// BootHangs lets registered services begin although the machine is not Running yet.
+	BootHangs bool
 }
 
 // Port is a port of the node that is forwarded to a service.
@@ -161,6 +163,9 @@ func (m *Manager) Want(machines []Machine) {
 				added = append(added, u)
 			}
 			w := wanted{service: s, machine: machine.Name, addr: machine.Addr, running: machine.Running}
+			if machine.BootHangs && s.Announced {
+				w.running = true
+			}
 			if s.Drain > 0 {
 				w.drained = machine.Told.Add(s.Drain)
 			}

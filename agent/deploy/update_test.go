@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -45,6 +46,22 @@ func TestManager_AppliesAnUpdateOfARegisteredService(t *testing.T) {
 		n.want(true, new(s))
 		if r := n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK); len(r.Checks)+len(n.ports.last()) > 0 {
 			t.Errorf("the checks %v and the ports %v are left", r.Checks, n.ports.last())
+		}
+	})
+}
+
+func TestManager_BeginsOnlyRegisteredServicesInABootThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		defer func() { n.stop(); n.host.Close() }()
+		registered, deployed := service(), service()
+		registered.Announced, registered.Publish = true, &model.Published{Port: 2222, Protocol: model.TCP}
+		deployed.ID = "svc-2"
+		services := []*model.ServiceAssignment{registered, deployed}
+		n.manager.Want([]deploy.Machine{{Name: machine, Addr: "10.213.0.2", BootHangs: true, Services: services}})
+		n.settled(time.Second)
+		if ports := n.ports.last(); len(ports) != 1 || n.running() != 0 {
+			t.Errorf("the ports are %v, and %d processes run", ports, n.running())
 		}
 	})
 }

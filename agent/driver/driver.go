@@ -96,6 +96,8 @@ type Status struct {
 	ReasonCode model.ReasonCode `json:"reasonCode,omitempty"`
 	// Booting reports that the systemd of a Running machine has not completed the boot. Watch sends its end.
 	Booting bool `json:"booting,omitempty"`
+	// BootHangs reports that registered services should no longer wait for a machine that is Booting.
+	BootHangs bool `json:"bootHangs,omitempty"`
 	// StopGrace is the least time that the machine should get to stop, unless its owner has chosen one.
 	StopGrace time.Duration `json:"stopGrace,omitempty"`
 	// Overdue reports that Stop has killed the machine after its grace period.

@@ -188,6 +188,8 @@ type ExecSpec struct {
 	Setuid bool
 	// CreatesDir creates Dir if it is missing, as for a process.
 	CreatesDir bool
+	// KeepsBackground lets the processes stay that the command leaves in a booted system, if it ends by itself.
+	KeepsBackground bool
 }
 
 // Validate returns an INVALID error that names the field, if no driver could run the command.

@@ -31,10 +31,11 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 	o := machine.ExecOrder{
 		Order:  machine.Order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir, Kind: pid1.Command},
 		Leader: p.Leader,
-		Group:  groupFor(r, "exec-"+rand.Text()),
+		Group:  groupFor(r, machine.ExecGroupPrefix+rand.Text()),
 		Window: spec.Window,
 	}
 	o.Setuid, o.CreatesDir = spec.Setuid, spec.CreatesDir
+	o.KeepsBackground = spec.KeepsBackground && r.IsBootedSystem()
 	if spec.Window != nil { // programs on a terminal need TERM
 		o.Env = map[string]string{"TERM": "xterm"}
 		maps.Copy(o.Env, spec.Env)
@@ -45,12 +46,31 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 		}
 	}
 	o.Order = d.machine(spec.Machine).InMachine(r, o.Order, spec.TreeOnly...)
-	return d.execute(ctx, o, streams)
+	pumps := newPumps(streams)
+	exit, err := d.execute(ctx, o, pumps)
+	for _, output := range pumps.held {
+		o.Group = groupFor(r, machine.ExecGroupPrefix+rand.Text())
+		d.discardInside(ctx, o, output)
+	}
+	return exit, err
 }
 
-// execute starts the command's supervisor and serves it until it has ended. Then nothing of the command remains.
-func (d *Driver) execute(ctx context.Context, o machine.ExecOrder, streams driver.Streams) (driver.Exit, error) {
-	pumps := newPumps(streams)
+// discardInside passes an output that a background process still holds to a reader in the machine. Without one, its next
+// write would kill the process. A reader in the agent would end with the agent.
+func (d *Driver) discardInside(ctx context.Context, o machine.ExecOrder, output *os.File) {
+	ctx, cancel := context.WithTimeout(ctx, unitsWait)
+	defer cancel()
+	o.Order = machine.Order{Command: []string{"sh", "-c", "exec 3<&0; cat <&3 &"}, User: o.User, Kind: pid1.Command}
+	pumps := newPumps(driver.Streams{})
+	pumps.source = output
+	defer output.Close()
+	if _, err := d.execute(ctx, o, pumps); err != nil {
+		d.opts.Logger.Debug("the output of a background process was closed", "err", err)
+	}
+}
+
+// execute starts the command's supervisor and serves it until it has ended.
+func (d *Driver) execute(ctx context.Context, o machine.ExecOrder, pumps *pumps) (driver.Exit, error) {
 	defer pumps.closeTheirs()
 	stdin, stdout, stderr, err := pumps.open(o.Window != nil)
 	if err != nil {
@@ -73,6 +93,9 @@ func (d *Driver) execute(ctx context.Context, o machine.ExecOrder, streams drive
 	ended := wait()
 	if err != nil { // clean up, in case the supervisor was killed
 		ended = errors.Join(ended, o.Group.Kill(), o.Group.Remove())
+	}
+	if o.KeepsBackground {
+		pumps.interrupt()
 	}
 	failed := pumps.wait()
 	switch {

@@ -1,10 +1,14 @@
 package nspawn
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"os"
 	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
@@ -12,16 +16,19 @@ import (
 
 // pumps copies the input and output of a command.
 type pumps struct {
-	streams driver.Streams
-	theirs  []*os.File // the command's ends
-	input   *os.File   // to the command; nil: no input
-	outputs []output
-	refuse  func() // ends the command
-	work    sync.WaitGroup
-	ended   chan struct{} // closed after the command has ended
+	streams  driver.Streams
+	theirs   []*os.File // the command's ends
+	input    *os.File   // to the command; nil: no input
+	outputs  []output
+	source   *os.File // the input of the command itself, in place of streams.Stdin; may be nil
+	terminal *os.File
+	refuse   func() // ends the command
+	work     sync.WaitGroup
+	ended    chan struct{} // closed after the command has ended
 
 	mu     sync.Mutex
-	failed error // errors of writers
+	failed error      // errors of writers
+	held   []*os.File // pipes that background processes can still write to
 }
 
 // output is an output of the command, with the writer that receives it.
@@ -40,6 +47,7 @@ func (p *pumps) open(terminal bool) (stdin, stdout, stderr *os.File, err error) 
 		return stdin, stdin, stdin, err
 	}
 	stdout, stderr = stdin, stdin
+	stdin = cmp.Or(p.source, stdin)
 	if p.streams.Stdin != nil {
 		if stdin, p.input, err = p.pipe(); err != nil {
 			return nil, nil, nil, err
@@ -108,6 +116,7 @@ func (p *pumps) start(refuse func()) {
 
 // serveTerminal copies the input and output of a terminal and changes its size, until the command has ended.
 func (p *pumps) serveTerminal(terminal *os.File) {
+	p.terminal = terminal
 	to := p.streams.Stdout
 	if to == nil {
 		to = io.Discard
@@ -131,12 +140,53 @@ func (p *pumps) serveTerminal(terminal *os.File) {
 	})
 }
 
-// drain reads an output to its end, even if the writer fails.
+// drain reads an output until its end or until interrupt, even if the writer fails.
 func (p *pumps) drain(o output) {
-	defer o.from.Close()
-	if _, err := io.Copy(taken{p, o.to}, o.from); err != nil {
+	_, err := io.Copy(taken{p, o.to}, o.from)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		if isHeld := flush(taken{p, o.to}, o.from); isHeld && o.from != p.terminal {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.held = append(p.held, o.from)
+			return
+		}
+	} else if err != nil {
 		_, _ = io.Copy(io.Discard, o.from) // the end of a terminal is an error too
 	}
+	_ = o.from.Close()
+}
+
+// interrupt ends the copying although other processes may hold the streams. The command has ended.
+func (p *pumps) interrupt() {
+	files := []*os.File{p.input, p.terminal}
+	for _, o := range p.outputs {
+		files = append(files, o.from)
+	}
+	for _, f := range files {
+		_ = f.SetDeadline(time.Now()) // it may be nil or closed
+	}
+}
+
+// maxPipeBytes is the largest buffer that a process can give a pipe without privileges.
+const maxPipeBytes = 1 << 20
+
+// flush copies what a pipe or terminal has buffered, without waiting for more. It reports whether a writer is left.
+func flush(to io.Writer, from *os.File) (isHeld bool) {
+	conn, err := from.SyscallConn()
+	if err != nil {
+		return false
+	}
+	buffer := make([]byte, 64<<10)
+	for copied := 0; copied <= maxPipeBytes; {
+		var n int
+		_ = conn.Control(func(fd uintptr) { n, err = unix.Read(int(fd), buffer) })
+		if n <= 0 {
+			return errors.Is(err, unix.EAGAIN)
+		}
+		_, _ = to.Write(buffer[:n]) // taken records the error
+		copied += n
+	}
+	return true
 }
 
 // taken is a writer that records errors. After an error, it ends the command.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/protocol/userdata"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -31,45 +33,46 @@ func (d *Driver) FailedUnits(ctx context.Context) (found []model.NodeConditionIn
 		if !r.Boot {
 			continue
 		}
-		failed := d.failedUnits(ctx, m.Name)
-		if r.Spec.FirstBoot != nil && slices.ContainsFunc(failed, runsUserData) {
-			found = append(found, model.NodeConditionInput{
-				Code:   model.UnitsFailed,
-				Object: r.Spec.Instance,
-				Message: fmt.Sprintf("the user data of instance %s has failed; see muster logs %[1]s, "+
-					"and after the repair run muster exec %[1]s -- systemctl reset-failed", r.Spec.Instance),
-			})
-		} else if len(failed) > 0 {
-			found = append(found, model.NodeConditionInput{
-				Code: model.UnitsFailed, Object: r.Spec.Instance, Notice: true,
-				Message: "systemd inside instance " + r.Spec.Instance + " is degraded: " +
-					named(failed) + "; for the cause, run muster exec " + r.Spec.Instance +
-					" -- systemctl status " + failed[0],
-			})
+		if c := d.judgeUnits(ctx, m.Name, r); c.Message != "" {
+			c.Code, c.Object = model.UnitsFailed, r.Spec.Instance
+			found = append(found, c)
 		}
 	}
 	return found
 }
 
-func runsUserData(unit string) bool {
-	return unit == "muster-user-data.service" || unit == "cloud-final.service"
-}
-
-// failedUnits returns the names of the failed units of a machine.
-func (d *Driver) failedUnits(ctx context.Context, name string) (failed []string) {
-	for _, unit := range d.querySystemd(ctx, name, "list-units", "--state=failed") {
-		if len(unit) >= 3 && unit[2] == "failed" {
+// judgeUnits describes the worst that the systemd of a machine reports. The message is empty if all is well.
+func (d *Driver) judgeUnits(ctx context.Context, name string, r machine.Record) (c model.NodeConditionInput) {
+	id := r.Spec.Instance
+	var failed []string
+	for _, unit := range d.querySystemd(ctx, name, "list-units", "--state=failed,active") {
+		switch {
+		case len(unit) < 3:
+		case unit[2] == "failed":
 			failed = append(failed, model.Printable(unit[0], 100))
+		case unit[0] == "emergency.target", unit[0] == "rescue.target":
+			c.Message = fmt.Sprintf("systemd inside instance %s is in %s mode, and starts no services; for the cause, "+
+				"run muster exec %[1]s -- journalctl -b -p warning", id, strings.TrimSuffix(unit[0], ".target"))
 		}
 	}
-	return failed
+	if c.Message != "" || len(failed) == 0 {
+		return c
+	}
+	if k := slices.IndexFunc(failed, userdata.RunsIn); k >= 0 && machine.OrZero(r.Spec.FirstBoot).UserDataID != "" {
+		return model.NodeConditionInput{Message: userdata.DescribeFailure(id, failed[k])}
+	}
+	return model.NodeConditionInput{
+		Notice: true,
+		Message: "systemd inside instance " + id + " is degraded: " + named(failed) +
+			"; for the cause, run muster exec " + id + " -- systemctl status " + failed[0],
+	}
 }
 
 // querySystemd runs systemctl in a machine, and returns the words of each line. No answer counts as no lines.
 func (d *Driver) querySystemd(ctx context.Context, name string, args ...string) (rows [][]string) {
 	ctx, cancel := context.WithTimeout(ctx, unitsWait)
 	defer cancel()
-	out := &firstBytes{most: 16 << 10}
+	out := &firstBytes{most: 1 << 20}
 	command := append([]string{"systemctl", "--plain", "--no-legend", "--no-pager", "--full"}, args...)
 	exit, err := d.Exec(ctx, driver.ExecSpec{Machine: name, Command: command, User: "0"}, driver.Streams{Stdout: out})
 	if err != nil || exit.Code != 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/shim"
@@ -109,6 +110,7 @@ func observe(m machine.Machine) (s driver.Status, lost bool, err error) {
 		leavesData := r.Boot && len(r.Binds) > 0
 		s.Capabilities, s.Graceful = p.Capabilities, r.Lower != "" || leavesData || r.Spec.Root != nil
 		s.Booting, s.StopGrace = r.Boot && m.Has(shim.BootingFile), r.StopGraceOr(0)
+		s.BootHangs = s.Booting && time.Since(p.Started) >= slowBoot && m.Has(machine.RoutineBootFile)
 	}
 	if held {
 		err := progressDamage(m)
@@ -127,7 +129,7 @@ func observe(m machine.Machine) (s driver.Status, lost bool, err error) {
 	s.State, s.PID, s.ExitCode = driver.Exited, 0, e.Code
 	s.Reason, s.OOM, s.Cut, s.Ended = e.Reason, e.OOM, e.Cut, e.Ended
 	s.ReasonCode = e.ReasonCode
-	s.Booting, s.Overdue = false, m.Has(machine.OverdueFile)
+	s.Booting, s.BootHangs, s.Overdue = false, false, m.Has(machine.OverdueFile)
 	if hasRebooted(r, e) {
 		s.Reason, s.ReasonCode = "it has shut down for a reboot", model.BecauseRebooted
 	}

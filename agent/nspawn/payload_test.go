@@ -136,10 +136,13 @@ func TestPayload_BootsSystemd(t *testing.T) {
 	if found := d.FailedUnits(t.Context()); len(found) != 1 || found[0].Object != spec.Instance || !strings.Contains(found[0].Message, "broken.service has failed") {
 		t.Errorf("with a broken unit it is said to have %+v", found)
 	}
-	within(t, d, spec.Machine, "systemd-run --quiet --unit=cloud-final --wait false; true")
+	within(t, d, spec.Machine, "systemd-run --quiet --unit=cloud-config --wait false; true")
 	if found := d.FailedUnits(t.Context()); len(found) != 1 || found[0].Notice || !strings.Contains(found[0].Message, "user data") {
 		t.Errorf("with failed user data it is said to have %+v", found)
 	}
+	wantSystemSettings(t, d, spec.Machine)
+	wantBackgroundJobs(t, d, spec.Machine)
+	wantEmergencyAsProblem(t, d, spec.Machine)
 	stopped, err := d.Stop(t.Context(), spec.Machine, grace)
 	if err != nil || stopped.Reason != "stopped" || stopped.ExitCode == nil || *stopped.ExitCode != 0 {
 		t.Errorf("stopped %+v, %v, want it powered off with status 0", stopped, err)

@@ -83,7 +83,19 @@ func (d *Driver) updateResolver(ctx context.Context, m machine.Machine, text str
 	if err := m.Replace(resolversFile, []string{now, text}); err != nil {
 		return err
 	}
-	return r.Shift().RunAsRoot(func() error { return machine.WriteResolver(root, text) })
+	return r.Shift().RunAsRoot(func() error { return writeResolver(r, root, text) })
+}
+
+func writeResolver(r machine.Record, root *os.Root, text string) error {
+	if !r.HasOwnEtc() {
+		return machine.WriteResolver(root, text)
+	}
+	top, err := root.Open(".")
+	if err != nil {
+		return err
+	}
+	defer top.Close()
+	return machine.Rootfs(machine.DescriptorPath(int(top.Fd()))).SetOwnResolver(text)
 }
 
 // readResolver reads /etc/resolv.conf below a root. The machine may have replaced it by anything, such as a pipe.

@@ -19,7 +19,7 @@ node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util
 quick_packages=(curl)
 ci_packages=(buildah caddy chromium-headless-shell dbus docker-registry haproxy libnss3-tools musl-tools nats-server
 	nginx openssh-client openssl postgresql prometheus redis-server restic runc skopeo strace systemd-sysv
-	ufw xfsprogs)
+	ufw xfsprogs xz-utils)
 all_packages=(default-jdk-headless libapache2-mod-php mariadb-server-core mmdebstrap openssh-server qemu-user-static rpm
 	node-express sudo wordpress wordpress-theme-twentytwentyone)
 

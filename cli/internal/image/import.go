@@ -26,8 +26,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const imageImportLong = `Import an image to the server. The source is a tar file (plain, or compressed with gzip
-or zstd), a directory with a root file system, the URL of a tar file, which this command
+const imageImportLong = `Import an image to the server. The source is a tar file (plain, or compressed with gzip,
+zstd or xz), a directory with a root file system, the URL of a tar file, which this command
 downloads, or - for a tar file on standard input.
 
 Its content may be a system image, as of docker export, or an image with layers and its
@@ -97,6 +97,9 @@ func uploadImage(ctx context.Context, cli *kit.CLI, api *client.Client, in image
 		if isLayout && !isCompressed {
 			body = compress(body)
 		}
+	}
+	if body, err = convertXZ(body); err != nil {
+		return nil, err
 	}
 	image, err := api.ImportImage(ctx, in.name, in.source, body)
 	if err := errors.Join(err, body.Close()); err != nil {

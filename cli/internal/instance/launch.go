@@ -82,7 +82,14 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 			noteKeptLogins(cli, input)
 			warnOfDuplicateName(c.Context(), cli, api, instance.ID, input.Name)
 			volume.PrintInstanceWarnings(c.Context(), cli, api, instance.ID, input.Volumes)
-			return finishInstance(c.Context(), cli, api, instance, newWait(l.wait, Running))
+			noteMissingSystemd(c.Context(), cli, api, input)
+			if err := finishInstance(c.Context(), cli, api, instance, newWait(l.wait, Running)); err != nil {
+				return err
+			}
+			if !l.wait.Wanted || input.UserData == "" {
+				return nil
+			}
+			return checkUserData(c.Context(), cli, api, instance.ID)
 		},
 	}
 	f := c.Flags()

@@ -76,21 +76,18 @@ func (f *sshFlags) run(cli *kit.CLI, c *cobra.Command, args []string) error {
 		return err
 	}
 	if f.config {
-		_, err := fmt.Fprintf(cli.Std.Out, "\nHost %s\n  %s\n", i.Name, strings.Join(options, "\n  "))
+		lines := slices.Concat(sshDefaults(user), options)
+		_, err := fmt.Fprintf(cli.Std.Out, "\nHost %s\n  %s\n", i.Name, strings.Join(lines, "\n  "))
 		return err
 	}
 	if i.Rescue && i.Status == model.Running {
 		return model.Errorf(model.Conflict, "%s is in rescue mode, without sshd: use muster exec %[1]s -- sh", name)
 	}
-	var arguments []string
-	for _, option := range options {
-		arguments = append(arguments, "-o", option)
-	}
-	return runSSH(c.Context(), cli, slices.Concat(arguments, []string{i.Name}, args[1:]))
+	return runSSH(c.Context(), cli, sshArguments(i.Name, options, user, args[1:]))
 }
 
-// sshOptions returns lines of ssh_config. The server vouches for the instance, so its first host key is accepted. That
-// is stored under the name of its disk, which no later instance or other cluster has.
+// sshOptions returns the lines of ssh_config that lead to an instance. Its host key is stored under the name of its
+// disk, which no later instance or other cluster has.
 func sshOptions(cli *kit.CLI, f *pflag.FlagSet, i *client.Instance, user string) ([]string, error) {
 	if i.Machine == "" {
 		return nil, model.Errorf(model.Conflict, "instance %s has no node: see muster why %[1]s", i.ID)
@@ -107,10 +104,9 @@ func sshOptions(cli *kit.CLI, f *pflag.FlagSet, i *client.Instance, user string)
 	}
 	proxy := append([]string{self, "ssh", "--stdio", string(i.ID)}, connectionFlags(cli, f)...)
 	return []string{
-		"User " + user,
+		"HostName muster-" + identityOf(i), // a ControlPath is made of this, and another machine may have the same name
 		"ProxyCommand " + strings.ReplaceAll(output.QuoteCommand(proxy), "%", "%%"),
 		"HostKeyAlias muster-" + identityOf(i),
-		"StrictHostKeyChecking accept-new",
 	}, nil
 }
 

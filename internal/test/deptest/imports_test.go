@@ -76,7 +76,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/network/internal/paths", []string{"model", "internal/net/mesh", "agent/internal/tunnel", "agent/network/internal/probe"}, "it leaves the routes to its caller"},
 	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/net/directory"}, "it turns the directory into rules"},
-	{"agent/nspawn", []string{"model", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/sys/thread", "internal/sys/replace", "internal/sys/distro", "internal/text/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/net/directory", "internal/net/nameserver", "internal/applog", "agent/internal/ingress", "internal/volume/volumedir", "internal/volume/reflink"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/nspawn", []string{"model", "internal/protocol/userdata", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/sys/thread", "internal/sys/replace", "internal/sys/distro", "internal/text/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/net/directory", "internal/net/nameserver", "internal/applog", "agent/internal/ingress", "internal/volume/volumedir", "internal/volume/reflink"}, "a driver is put together from parts that know neither it nor each other"},
 	{"agent/deploy", []string{"model", "internal/protocol/serviceenv", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/text/redact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model", "internal/sys/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/backup/snapshot", "internal/sys/thread"}, "it runs a program, and knows neither jobs nor instances"},
@@ -85,7 +85,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/nspawn/internal/userns", []string{"internal/sys/thread"}, "it knows the kernel, and no record"},
 	{"agent/nspawn/internal/systemdconn", []string{"model", "internal/sys/distro"}, "it knows systemd, and no instance"},
 	{"agent/nspawn/internal/machine", []string{"model", "internal/sys/imageattr", "agent/nspawn/internal/userns", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/sys/thread", "agent/internal/rawfile", "agent/internal/shim/program", "internal/sys/replace"}, "driver and supervisor share it, and it knows neither"},
-	{"agent/nspawn/internal/firstboot", []string{"agent/driver", "agent/nspawn/internal/machine", "internal/text/sshkeys"}, "it writes files, and runs nothing"},
+	{"agent/nspawn/internal/firstboot", []string{"agent/driver", "agent/nspawn/internal/machine", "internal/text/sshkeys", "internal/protocol/userdata"}, "it writes files, and runs nothing"},
 	{"agent/nspawn/internal/supervisor", []string{"model", "agent/nspawn/internal/userns", "agent/nspawn/internal/firstboot", "internal/sys/replace", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/sys/thread", "agent/nspawn/internal/machine", "agent/internal/cgroupfs", "agent/internal/pid1/program", "agent/internal/smallheap", "archive", "internal/applog", "internal/sys/distro", "internal/volume/upload"}, "a supervisor knows the driver only by its records"},
 	{"agent/nspawn/cgroup", []string{"model", "agent/internal/cgroupfs", "agent/internal/rawfile", "internal/sys/thread"}, "it knows groups, and no instance"},
 	{"agent/internal/shim", []string{"agent/internal/pid1", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "internal/applog/logfile"}, "it runs beside every instance, and its binaries must not change with the API"},
@@ -142,6 +142,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/text/units", nil, "package model imports it"},
 	{"internal/text/textfile", nil, "it decodes text and knows no format"},
 	{"cli/internal/buildversion", nil, "it reads what the linker recorded"},
+	{"internal/protocol/userdata", nil, "the agent and the commands share it"},
 	{"internal/text/sshkeys", nil, "a file format knows no command"},
 	{"internal/text/envfile", []string{"internal/text/textfile"}, "a file format knows no command"},
 	{"cli/internal/filecopy", nil, "it knows tar streams, and not where they go"},
@@ -200,7 +201,7 @@ func commandLayers() (rows []layer) {
 		"internal/backup", "internal/text/naming", "internal/text/phrase", "internal/text/textfile", "internal/text/units", "internal/volume/upload",
 		"internal/image/imageref", "internal/sys/distro", "internal/net/mesh", "internal/protocol/agentport", "internal/applog",
 		"internal/text/schedule", "internal/compose", "internal/compose/composefile", "internal/net/routing", "internal/volume/volumefill",
-		"internal/volume/filemeta", "internal/volume/volumetar",
+		"internal/volume/filemeta", "internal/volume/volumetar", "internal/protocol/userdata",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue failover kit help projectdir localpath spec access
 		migration image discovery volume host inspect session instance service app job project secret stack alert

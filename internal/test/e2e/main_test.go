@@ -53,6 +53,7 @@ func TestMain(m *testing.M) {
 			"TestLaptop":            prepareLaptop,
 			"TestLaptop_Recovers":   prepareLaptop,
 			"TestPersistent_Debian": prepareDebian,
+			"TestBootedSystem":      prepareDebian,
 
 			"TestSSHKeys_KeepTheirOptions": prepareDebian,
 		},

@@ -48,7 +48,7 @@ func scenarioRules() Table {
 		newRule(All, "failures of paths, and the journey across NATs", e2e+`\.TestPaths_.*`, root),
 		newRule(All, "the cost of probes among 250 peers", `agent/network\.TestProbes_.*`, root),
 		newRule(All, "moves with kills, and recovery of projects", e2e+`\.TestProjectData_.*`, root),
-		newRule(All, "logins after a real cloud-init", e2e+`\.TestSSHKeys_.*`, root, "mmdebstrap", "ssh"),
+		newRule(All, "a real Debian with cloud-init", e2e+`\.Test(SSHKeys_.*|BootedSystem)`, root, "mmdebstrap", "ssh"),
 		newRule(All, "the life of a persistent Debian", e2e+`\.TestPersistent_Debian`, root, "mmdebstrap", "ssh"),
 		newRule(All, "an isolated project on two nodes", e2e+`\.TestIsolation_.*`, root),
 		newRule(All, "former volumes, and tests without room", e2e+`\.TestBackups_(OfAFormer|AreRead).*`, root),

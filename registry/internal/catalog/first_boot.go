@@ -65,6 +65,10 @@ func checkBoots(i *model.Instance, in *model.LaunchInstanceInput, image *model.I
 	if len(in.SSHKeys) > 0 {
 		field = "sshKeys"
 	}
+	if image != nil && image.OCI == nil && !image.Boot {
+		return model.InvalidField(field, "the image %s has no systemd, and muster boots no other init; "+
+			"use an image with systemd, such as that of muster image build-debian", in.Image)
+	}
 	return model.InvalidField(field, "the instance would not boot systemd; launch a system image without a command, "+
 		"such as that of muster image build-debian")
 }

@@ -53,6 +53,7 @@ func (p *Part) execCommand(ctx context.Context, request model.ExecRequest, s cli
 			return driver.Exit{}, err
 		}
 	}
+	spec.KeepsBackground = true
 	spec.User = cmp.Or(spec.User, "0")
 	if request.Terminal {
 		spec.Window = &driver.Window{Rows: uint16(request.Rows), Columns: uint16(request.Columns)}

@@ -88,6 +88,10 @@ func (p *Part) dialPort(ctx context.Context, machine string, port int) (net.Conn
 		}
 		failures = append(failures, err)
 	}
+	if errors.Is(failures[0], syscall.ECONNREFUSED) && port == 22 {
+		return nil, errors.New("no program listens on port 22, so sshd is not installed or does not run: " +
+			"use muster exec to install or start it")
+	}
 	if errors.Is(failures[0], syscall.ECONNREFUSED) {
 		return nil, fmt.Errorf("no program listens on port %d", port)
 	}

@@ -56,5 +56,5 @@ func setAside(root machine.Rootfs, file string) error {
 	if err != nil {
 		return err
 	}
-	return syncFile(root, path.Dir(file))
+	return root.SyncFile(path.Dir(file))
 }

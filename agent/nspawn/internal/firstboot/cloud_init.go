@@ -2,6 +2,7 @@ package firstboot
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
@@ -23,8 +24,47 @@ growpart: {mode: "off"}
 resize_rootfs: false
 `
 
+// disabledFile is in the cloud images of LXC.
+const disabledFile = "/etc/cloud/cloud-init.disabled"
+
 func hasCloudInit(root machine.Rootfs) bool {
-	return root.Has("/usr/bin/cloud-init") && !root.Has("/etc/cloud/cloud-init.disabled")
+	return root.Has("/usr/bin/cloud-init") && !root.Has(disabledFile)
+}
+
+// enableCloudInit turns a disabled cloud-init on, if only that can run the user data.
+func enableCloudInit(root machine.Rootfs, userData string) error {
+	if userData == "" || strings.HasPrefix(userData, "#!") {
+		return nil
+	}
+	return root.Remove(disabledFile)
+}
+
+// failIfIgnored makes the boot report user data that cloud-init would skip with only a line in its log.
+func failIfIgnored(root machine.Rootfs, userData string) error {
+	if userData == "" || isRecognised(userData) {
+		return nil
+	}
+	return installScript(root, "#!/bin/sh\necho 'cloud-init ignores this user data: "+
+		"begin it with #!, or with #cloud-config and a YAML mapping'\nexit 1\n")
+}
+
+// allowHostname lets cloud-init set the host name if the user data has one. It also lists that name in /etc/hosts, from
+// which `hostname -f` takes the domain.
+func allowHostname(root machine.Rootfs, userData string) error {
+	const config = "/etc/cloud/cloud.cfg.d/99_muster_hostname.cfg"
+	names, isGiven := readHostnames(userData)
+	if !isGiven {
+		return root.Remove(config) // of the instance from which the image was exported
+	}
+	if err := writeFile(root, config, "preserve_hostname: false\n", 0o644); err != nil {
+		return err
+	}
+	line := "127.0.1.1 " + strings.Join(names, " ") + "\n"
+	hosts, err := root.Text("/etc/hosts", maxSeedBytes)
+	if err != nil || len(names) == 0 || strings.HasPrefix(hosts, line) {
+		return nil // no start fails for this file
+	}
+	return writeFile(root, "/etc/hosts", line+hosts, 0o644)
 }
 
 // seedCloudInit writes the files of the NoCloud data source. They stay on the disk, because cloud-init reads them at

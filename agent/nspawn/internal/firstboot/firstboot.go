@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/protocol/userdata"
 )
 
 // Apply prepares a root. It refuses user data that nothing in the image would run.
@@ -27,10 +27,17 @@ func Apply(root machine.Rootfs, spec driver.Spec, first machine.FirstBoot) error
 	if err := errors.Join(renewMachineID(root), renewHostKeys(root)); err != nil {
 		return err
 	}
-	if !hasCloudInit(root) {
-		return errors.Join(authorizeKeys(root, first.SSHKeys), installScript(root, string(first.UserData)))
+	userData := string(first.UserData)
+	if err := enableCloudInit(root, userData); err != nil {
+		return err
 	}
-	logins := readLogins(string(first.UserData))
+	if !hasCloudInit(root) {
+		return errors.Join(authorizeKeys(root, first.SSHKeys), installScript(root, userData))
+	}
+	if err := errors.Join(failIfIgnored(root, userData), allowHostname(root, userData)); err != nil {
+		return err
+	}
+	logins := readLogins(userData)
 	if err := seedCloudInit(root, spec, first, logins); err != nil {
 		return err
 	}
@@ -48,26 +55,12 @@ func writeFile(root machine.Rootfs, name, text string, mode fs.FileMode) error {
 		err = root.ReplaceFile(path.Dir(name), path.Base(name), text, mode)
 	}
 	if err == nil {
-		err = syncFile(root, name)
+		err = root.SyncFile(name) // after a power failure, nothing would write it again
 	}
 	if err != nil {
 		return fmt.Errorf("write its %s: %w", name, err)
 	}
 	return nil
-}
-
-// syncFile makes a file survive a power failure, after which nothing would write it again.
-func syncFile(root machine.Rootfs, name string) error {
-	located, err := root.Locate(name)
-	if err != nil {
-		return err
-	}
-	defer located.Close()
-	f, err := os.Open(machine.DescriptorPath(int(located.Fd())))
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // renewMachineID writes an id itself. Without one, systemd would enable all units that have a preset.
@@ -105,10 +98,10 @@ func installScript(root machine.Rootfs, script string) error {
 		return errors.New("the image has no cloud-init, so user data must be a script with a #! line")
 	}
 	const units = "/etc/systemd/system/"
-	const dependency = "[Unit]\nWants=muster-user-data.service\n"
+	const dependency = "[Unit]\nWants=" + userdata.Unit + "\n"
 	return errors.Join(
 		writeFile(root, scriptFile, script, 0o700),
-		writeFile(root, units+"muster-user-data.service", scriptUnit, 0o644),
+		writeFile(root, units+userdata.Unit, scriptUnit, 0o644),
 		writeFile(root, units+"default.target.d/muster-user-data.conf", dependency, 0o644),
 	)
 }

@@ -1,14 +1,19 @@
 package firstboot
 
 import (
+	"cmp"
 	"encoding/base64"
 	"io"
 	"mime"
 	"mime/multipart"
 	"net/mail"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/text/lazy"
 )
 
 // cloudLogins has the settings of user data that decide who may log in as root.
@@ -22,16 +27,51 @@ type cloudLogins struct {
 func readLogins(userData string) cloudLogins {
 	logins := cloudLogins{AllowLaunchKeys: true}
 	var keys []string
-	for _, part := range splitParts(userData) {
-		if strings.HasPrefix(part, "#!") {
-			continue
-		}
+	for _, part := range configParts(userData) {
 		logins.Keys = nil
 		_ = yaml.Unmarshal([]byte(part), &logins)
 		keys = append(keys, logins.Keys...)
 	}
 	logins.Keys = keys
 	return logins
+}
+
+// setsHostname also matches in a template, which is no YAML before cloud-init has filled it in.
+var setsHostname = lazy.Regexp(`(?m)^(hostname|fqdn) *:`)
+
+// readHostnames returns the full and the short host name that user data sets, as far as they can be read.
+func readHostnames(userData string) (names []string, isGiven bool) {
+	var config struct{ Hostname, FQDN string }
+	for _, part := range configParts(userData) {
+		_ = yaml.Unmarshal([]byte(part), &config)
+		isGiven = isGiven || setsHostname().MatchString(part)
+	}
+	short, _, _ := strings.Cut(cmp.Or(config.Hostname, config.FQDN), ".")
+	names = slices.Compact([]string{config.FQDN, config.Hostname, short})
+	names = slices.DeleteFunc(names, func(name string) bool { return !machine.IsHostname(name) })
+	return names, isGiven || len(names) > 0
+}
+
+// otherFormat matches the text formats of cloud-init besides a plain cloud-config.
+var otherFormat = lazy.Regexp(
+	`^(#!|#include|#part-handler|#cloud-boothook|#cloud-config-(archive|jsonp)|## *template: *jinja)|(?m:^mime-version:)`)
+
+// isRecognised reports whether cloud-init would act on user data.
+func isRecognised(userData string) bool {
+	text := strings.ToLower(strings.TrimSpace(userData))
+	if otherFormat().MatchString(text) {
+		return true
+	}
+	var document yaml.Node
+	if !strings.HasPrefix(text, "#cloud-config") || yaml.Unmarshal([]byte(userData), &document) != nil {
+		return false
+	}
+	return len(document.Content) == 0 || document.Content[0].Kind == yaml.MappingNode || document.Content[0].Tag == "!!null"
+}
+
+// configParts returns the parts of user data that may be a cloud-config.
+func configParts(userData string) []string {
+	return slices.DeleteFunc(splitParts(userData), func(part string) bool { return strings.HasPrefix(part, "#!") })
 }
 
 // splitParts returns the decoded parts of a MIME archive, or any other text as one part.

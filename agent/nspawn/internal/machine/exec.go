@@ -8,8 +8,12 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -39,6 +43,8 @@ type ExecOrder struct {
 	Leader Process        `json:"leader"`
 	Group  cgroup.Group   `json:"group"`
 	Window *driver.Window `json:"window"`
+	// KeepsBackground leaves the other processes of the group running if the command ends by itself.
+	KeepsBackground bool `json:"keepsBackground,omitempty"`
 }
 
 // ExecNews is a message to the agent. The first one reports that the command runs, with its terminal attached if it has
@@ -48,7 +54,8 @@ type ExecNews struct {
 	Exit    *driver.Exit `json:"exit"`
 }
 
-// Run starts the command, moves this process to aside, and reports on control. Nothing of the command remains.
+// Run starts the command, moves this process to aside, and reports on control. Nothing of the command remains,
+// except with KeepsBackground.
 func (o ExecOrder) Run(stdio [3]*os.File, control *os.File, aside cgroup.Group) error {
 	var terminal, tty *os.File
 	c, err := o.Start(o.Leader, o.Group, aside, func() (_ *exec.Cmd, err error) {
@@ -64,16 +71,41 @@ func (o ExecOrder) Run(stdio [3]*os.File, control *os.File, aside cgroup.Group) 
 		_ = tty.Close()
 	}
 	var exit driver.Exit
+	isKilled := true
 	if err == nil {
 		// Otherwise the command's output would stay open until this process ends.
 		for _, f := range stdio {
 			_ = f.Close()
 		}
-		exit, err = watchOver(c, control, terminal, o.Group)
+		exit, isKilled, err = watchOver(c, control, terminal, o.Group)
 	} else {
 		exit, err = notStarted(err), nil
 	}
+	if o.KeepsBackground && !isKilled {
+		o.Group.RemoveEmpty()
+		removeAbandonedGroups(o.Group)
+		return tell(control, ExecNews{Exit: &exit}, nil)
+	}
 	return errors.Join(err, o.Group.Kill(), o.Group.Remove(), tell(control, ExecNews{Exit: &exit}, nil))
+}
+
+// ExecGroupPrefix begins the name of the cgroup of each command.
+const ExecGroupPrefix = "exec-"
+
+// removeAbandonedGroups removes the groups of earlier commands whose background processes have ended. It spares new
+// ones, which are empty until their commands start.
+func removeAbandonedGroups(beside cgroup.Group) {
+	for _, dir := range beside.Parent().Dirs {
+		entries, _ := os.ReadDir(dir)
+		for _, e := range entries {
+			if !strings.HasPrefix(e.Name(), ExecGroupPrefix) {
+				continue
+			}
+			if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > time.Hour {
+				_ = unix.Rmdir(filepath.Join(dir, e.Name())) // it fails for one that is in use
+			}
+		}
+	}
 }
 
 // notStarted describes a command that could not be started, with the exit status that shells use.
@@ -87,24 +119,28 @@ func notStarted(err error) driver.Exit {
 
 // watchOver reports that the command runs, and waits until it has ended. If the agent disconnects, it kills the
 // command.
-func watchOver(c Child, control, terminal *os.File, group cgroup.Group) (driver.Exit, error) {
-	err := tell(control, ExecNews{Running: true}, terminal)
+func watchOver(c Child, control, terminal *os.File, group cgroup.Group) (_ driver.Exit, isKilled bool, err error) {
+	err = tell(control, ExecNews{Running: true}, terminal)
 	if terminal != nil {
 		err = errors.Join(err, terminal.Close()) // the agent has a copy
 	}
 	if err != nil {
 		defer c.Wait()
-		return driver.Exit{}, errors.Join(err, group.Kill())
+		return driver.Exit{}, true, errors.Join(err, group.Kill())
 	}
+	var hasEnded atomic.Bool
 	var listening sync.WaitGroup
 	listening.Go(func() {
 		_, _ = unix.Read(int(control.Fd()), make([]byte, 1)) // the agent sends nothing: this returns on disconnect
-		_ = group.Kill()
+		if isKilled = !hasEnded.Load(); isKilled {
+			_ = group.Kill()
+		}
 	})
 	status, _ := c.Wait()
+	hasEnded.Store(true)
 	_ = unix.Shutdown(int(control.Fd()), unix.SHUT_RD)
 	listening.Wait()
-	return ExitOf(status), nil
+	return ExitOf(status), isKilled, nil
 }
 
 // ExitOf converts a status as shells do: a signal gives 128 plus its number.

@@ -17,3 +17,8 @@ func Hostname(spec driver.Spec) string {
 	name := cmp.Or(OrZero(spec.Runtime.Hostname), spec.Hostname)
 	return aroundDot.ReplaceAllString(strings.ReplaceAll(name, "_", "-"), ".")
 }
+
+var validHostname = regexp.MustCompile(`^[A-Za-z0-9][\w.-]*$`)
+
+// IsHostname reports whether a text from inside a machine can be a name in /etc/hosts.
+func IsHostname(text string) bool { return len(text) <= 253 && validHostname.MatchString(text) }

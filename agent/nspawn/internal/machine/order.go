@@ -137,12 +137,16 @@ func (o Order) fork(leader Process, group, aside cgroup.Group, stdio func() (*ex
 		return nil, err
 	}
 	cmd, err := o.forkInside(leader, stdio)
-	err = errors.Join(err, aside.Join(os.Getpid()))
-	if err == nil {
-		// Raising the score needs no privilege. The process may have ended already.
-		_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", cmd.Process.Pid), []byte(OOMScore), 0)
-	}
-	return cmd, err
+	return cmd, errors.Join(err, aside.Join(os.Getpid()))
+}
+
+// raiseOOMScore gives this process the score of a machine until restore is called. A command has to inherit it, because
+// it may fork before anyone could raise its own.
+func raiseOOMScore() (restore func()) {
+	const file = "/proc/self/oom_score_adj"
+	own, _ := os.ReadFile(file)
+	_ = os.WriteFile(file, []byte(OOMScore), 0) // raising it needs no privilege
+	return func() { _ = os.WriteFile(file, own, 0) }
 }
 
 // forkInside forks in the namespaces of a machine.
@@ -155,10 +159,14 @@ func (o Order) forkInside(leader Process, stdio func() (*exec.Cmd, error)) (*exe
 	if err != nil {
 		return nil, err
 	}
-	if shift != 0 {
-		return cmd.Cmd, o.forkInUserNamespace(leader, cmd)
-	}
+	defer raiseOOMScore()()
 	return cmd.Cmd, thread.Run(func() error {
+		if err := takeProfileOf(leader); err != nil {
+			return err
+		}
+		if shift != 0 {
+			return o.forkInUserNamespace(leader, cmd)
+		}
 		bound, err := Enter(leader)
 		if err != nil {
 			return err

@@ -19,6 +19,9 @@ const (
 	FirstBootFile = "first-boot.json"
 )
 
+// RoutineBootFile is in the directory of a machine whose boot runs no user data.
+const RoutineBootFile = "routine-boot"
+
 // FirstBoot has what to write to a disk before it boots for the first time.
 type FirstBoot struct {
 	SSHKeys  []string `json:"sshKeys,omitempty"`
@@ -30,6 +33,15 @@ const shutdownTime = 90 * time.Second
 
 // IsContainer reports whether the machine runs a container image, with Docker's defaults.
 func (r Record) IsContainer() bool { return r.Init != nil && !r.Init.System }
+
+// IsBootedSystem reports whether the machine is a plain instance that boots, and so belongs to its owner.
+func (r Record) IsBootedSystem() bool { return r.Standalone && r.Boot }
+
+// HasOwnEtc reports whether the owner's changes of hostname and resolv.conf stay. A rescue must not undo them either.
+func (r Record) HasOwnEtc() bool {
+	isRescuedSystem := r.Standalone && r.Spec.Rescue && !r.IsContainer()
+	return r.IsBootedSystem() || isRescuedSystem
+}
 
 // AllowsSetuid reports whether set-user-id programs gain privileges under process 1.
 func (r Record) AllowsSetuid() bool {

@@ -40,10 +40,14 @@ func (s *supervisor) stageBoot() error {
 		os.WriteFile(stagedPath(pid1.Program), []byte(program.Binary()), 0o755), m.Mark(shim.BootingFile))
 }
 
-// stageBootOrder writes the order of muster-init. A machine with a user namespace gets its network only after process 1
-// exists, so there the file is a pipe, at which muster-init waits for releaseBoot.
+// holdsBoot reports whether a machine has to be completed after its process 1 exists. One with a user namespace gets its
+// network only then, and a booted system its /run.
+func holdsBoot(r machine.Record) bool { return r.Shift() != 0 || r.IsBootedSystem() }
+
+// stageBootOrder writes the order of muster-init. If the boot is held, the file is a pipe, at which muster-init waits
+// for releaseBoot.
 func (s *supervisor) stageBootOrder(o pid1.Order) error {
-	if s.record.Shift() == 0 {
+	if !holdsBoot(s.record) {
 		return os.WriteFile(stagedPath(pid1.BootFile), o.Bytes(), 0o600)
 	}
 	s.bootOrder = o.Bytes()
@@ -64,6 +68,9 @@ func (s *supervisor) releaseBoot() error {
 	}
 	defer pipe.Close()
 	if err := s.completeUserNamespace(); err != nil {
+		return err
+	}
+	if err := completeSystem(s.record, s.progress.Leader); err != nil {
 		return err
 	}
 	_, err = pipe.Write(s.bootOrder)
@@ -100,23 +107,43 @@ func applyFirstBoot(root machine.Rootfs, r machine.Record) error {
 	if err := firstboot.RestoreKeyOptions(root); err != nil {
 		return fmt.Errorf("restore the options of root's ssh keys: %w", err)
 	}
-	file := filepath.Join(r.Disk, machine.FirstBootFile)
-	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
+	first, err := readFirstBoot(r)
+	if first == nil {
 		return err
 	}
-	var first machine.FirstBoot
-	if err := json.Unmarshal(text, &first); err != nil {
-		return fmt.Errorf("read %s: %w", file, err)
-	}
-	if err := firstboot.Apply(root, r.Spec, first); err != nil {
+	if err := firstboot.Apply(root, r.Spec, *first); err != nil {
 		return err
 	}
-	if err := os.Remove(file); err != nil {
+	if err := os.Remove(filepath.Join(r.Disk, machine.FirstBootFile)); err != nil {
 		return err
 	}
 	return replace.SyncDir(r.Disk) // or the user data could run again after a power failure
+}
+
+// readFirstBoot returns nil for a disk that has had its first boot.
+func readFirstBoot(r machine.Record) (*machine.FirstBoot, error) {
+	file := filepath.Join(r.Disk, machine.FirstBootFile)
+	text, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var first machine.FirstBoot
+	if err := json.Unmarshal(text, &first); err != nil {
+		return nil, fmt.Errorf("read %s: %w", file, err)
+	}
+	return &first, nil
+}
+
+// markRoutineBoot lets the ports of a system open although its boot hangs. User data often sets the passwords, so a boot
+// with that gets no mark.
+func (s *supervisor) markRoutineBoot() {
+	if !s.record.IsBootedSystem() {
+		return
+	}
+	if first, err := readFirstBoot(s.record); err == nil && len(machine.OrZero(first).UserData) == 0 {
+		_ = s.Mark(machine.RoutineBootFile) // without it, the ports wait for the end of the boot
+	}
 }

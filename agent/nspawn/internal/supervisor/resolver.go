@@ -18,6 +18,12 @@ func setResolver(m machine.Machine, r machine.Record) error {
 	if text = r.WithSettings(text); text == "" {
 		return nil
 	}
+	if r.HasOwnEtc() {
+		if err := machine.Rootfs(m.Path("root")).SetOwnResolver(text); err != nil { // the owner may have locked it
+			fmt.Fprintln(os.Stderr, "/etc/resolv.conf was not written:", err)
+		}
+		return nil
+	}
 	root, err := os.OpenRoot(m.Path("root"))
 	if err == nil {
 		err = errors.Join(machine.WriteResolver(root, text), root.Close())

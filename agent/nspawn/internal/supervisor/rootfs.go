@@ -26,9 +26,6 @@ func completeRoot(r machine.Rootfs, launch machine.Record) error {
 			return fmt.Errorf("create its %s: %w", name, err)
 		}
 	}
-	if err := setHostname(r, launch.Spec); err != nil { // a machine must start with a full disk too
-		fmt.Fprintln(os.Stderr, "the host name was not written to /etc:", err)
-	}
 	if err := errors.Join(checkMountPoints(r, launch.Spec.Volumes), checkFileMounts(r, launch)); err != nil {
 		return err
 	}
@@ -91,9 +88,11 @@ func repairMachineID(r machine.Rootfs) error {
 }
 
 // isRun reports whether a path leads to /run, as /var/run does.
-func isRun(r machine.Rootfs, path string) bool {
+func isRun(r machine.Rootfs, path string) bool { return isSameFile(r, path, "/run") }
+
+func isSameFile(r machine.Rootfs, one, other string) bool {
 	var infos []fs.FileInfo
-	for _, name := range []string{path, "/run"} {
+	for _, name := range []string{one, other} {
 		if f, err := r.Locate(name); err == nil {
 			if info, err := f.Stat(); err == nil {
 				infos = append(infos, info)

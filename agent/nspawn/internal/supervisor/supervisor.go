@@ -130,6 +130,7 @@ func (s *supervisor) run() (err error) {
 	if err := mountRoot(s.Machine, s.record, s.ready); err != nil {
 		return err
 	}
+	s.markRoutineBoot()
 	if err := s.record.Shift().RunAsRoot(s.writeRootFiles); err != nil {
 		return err
 	}
@@ -137,7 +138,7 @@ func (s *supervisor) run() (err error) {
 	if s.notices, err = listenForNotices(); err != nil {
 		return fmt.Errorf("listen for systemd-nspawn: %w", err)
 	}
-	if s.record.Boot && s.record.Shift() == 0 { // otherwise muster-init waits for startEntrypoint or releaseBoot
+	if s.record.Boot && !holdsBoot(s.record) { // otherwise muster-init waits for startEntrypoint or releaseBoot
 		if err := s.awaitNetwork(); err != nil {
 			return err
 		}
@@ -157,8 +158,16 @@ func (s *supervisor) run() (err error) {
 }
 
 func (s *supervisor) writeRootFiles() error {
-	if err := completeRoot(machine.Rootfs(s.Path("root")), s.record); err != nil {
+	root := machine.Rootfs(s.Path("root"))
+	if err := completeRoot(root, s.record); err != nil {
 		return err
+	}
+	setName := setHostname
+	if s.record.HasOwnEtc() {
+		setName = setOwnHostname
+	}
+	if err := setName(root, s.record.Spec); err != nil { // a machine must start with a full disk too
+		fmt.Fprintln(os.Stderr, "the host name was not written to /etc:", err)
 	}
 	return setResolver(s.Machine, s.record)
 }
@@ -244,18 +253,28 @@ func (s *supervisor) startInGroup() error {
 // startInNetwork starts the command in the machine's network namespace. systemd-nspawn mounts /sys before it enters
 // that itself, and /sys would show the interfaces of the node.
 func (s *supervisor) startInNetwork() error {
-	if !hasPreparedNetwork(s.record) {
+	needsProfile := !s.record.IsContainer() && loadAppArmorProfile() // in a container, muster-init takes it
+	return thread.Run(func() error {
+		if err := s.enterNetwork(); err != nil {
+			return fmt.Errorf("enter its network: %w", err)
+		}
+		if needsProfile {
+			if err := machine.TakeProfile(); err != nil {
+				return err
+			}
+		}
 		return s.cmd.Start()
+	})
+}
+
+func (s *supervisor) enterNetwork() error {
+	if !hasPreparedNetwork(s.record) {
+		return nil
 	}
 	namespace, err := os.Open(network.Namespace(s.Name))
 	if err != nil {
 		return err
 	}
 	defer namespace.Close()
-	return thread.Run(func() error {
-		if err := unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("enter its network: %w", err)
-		}
-		return s.cmd.Start()
-	})
+	return unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET)
 }

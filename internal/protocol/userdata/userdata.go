@@ -1,0 +1,23 @@
+// Package userdata names the systemd units that run the user data of an instance, by which the agent and the command
+// line both tell whether it has failed. It runs nothing.
+package userdata
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Unit runs a script in an image without cloud-init.
+const Unit = "muster-user-data.service"
+
+// RunsIn reports whether a unit runs user data: muster's own, or a stage of cloud-init.
+func RunsIn(unit string) bool {
+	return unit == Unit || unit == "cloud-config.service" || unit == "cloud-final.service" ||
+		strings.HasPrefix(unit, "cloud-init")
+}
+
+// DescribeFailure says that the user data of an instance has failed in a unit, and what to do.
+func DescribeFailure(instance, unit string) string {
+	return fmt.Sprintf("the user data of instance %s has failed in %s; see muster logs %[1]s, "+
+		"and after the repair run muster exec %[1]s -- systemctl reset-failed", instance, unit)
+}

@@ -1,0 +1,17 @@
+package e2e_test
+
+import (
+	"path/filepath"
+	"testing"
+)
+
+// TestBootedSystem does what the owner of a real Debian does.
+func TestBootedSystem(t *testing.T) {
+	c := openCheckout(t)
+	archive, err := filepath.EvalSymlinks(debianLink)
+	check(t, err)
+	script, err := filepath.Abs("testdata/booted_system.sh")
+	check(t, err)
+	c.startDev("", "--cpus 8")
+	c.runCommand(pageCommand{command: "bash " + script + " " + archive})
+}

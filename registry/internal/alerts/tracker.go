@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// flapWindow is the least time between two alerts about one problem. A problem that returns
+	// flapWindow is the least time between two warnings about one problem. A problem that returns
 	// within it must be gone for as long to get its next all-clear.
 	flapWindow = 10 * time.Minute
 	// repeatEvery is the time after which a critical problem is sent again.
@@ -189,6 +189,8 @@ func (r *round) isDue(key string, e *episode, t *target) bool {
 		case e.eased.IsZero() || time.Since(e.eased) > age:
 			rest = repeatEvery
 		}
+	} else if !e.critical.IsZero() { // an all-clear must not stand during an outage
+		rest = 0
 	}
 	after := *cmp.Or(r.Problems[key].Settings.AlertAfter, &t.After)
 	if r.Problems[key].Code == string(model.ExpiryPostponed) {
@@ -225,6 +227,7 @@ func (r *round) updateRecord(key string) {
 				r.queueMessage(t, m)
 			}
 		}
+		r.backdateEffects(key)
 		o.Closed = true
 		o.Summary = m.Summary
 		r.unwellAt[key] = time.Now()
@@ -242,4 +245,14 @@ func (r *round) isOver(key string, o *record) bool {
 		settle = flapWindow
 	}
 	return r.hasEnded(key) && r.wellFor(key) >= settle
+}
+
+// backdateEffects counts the time by which critical problems have outlasted their cause, so that their own alerts
+// follow its all-clear at once.
+func (r *round) backdateEffects(cause string) {
+	for _, effect := range r.records[cause].Covers {
+		if e := r.episodes[effect]; e != nil && !e.critical.IsZero() {
+			e.began = e.began.Add(-min(r.wellFor(cause), recoverFor))
+		}
+	}
 }

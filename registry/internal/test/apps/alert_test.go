@@ -61,7 +61,8 @@ func TestAlerts_ADeadMachineIsOneMessage(t *testing.T) {
 		clear(a.Silent)
 		a.WantAlerts(time.Minute, "resolved node/n4")
 		a.Silent[a.Machines[3].UID] = true
-		a.WantAlerts(10*time.Minute, "problem node/n4") // which is held back until after the node was pruned
+		a.WantAlerts(80*time.Second, "problem node/n4")
+		a.WantAlerts(9 * time.Minute) // in which the node is pruned
 		reopen(a, fixture.Setup{})
 		a.WantAlerts(time.Minute)
 	})
@@ -90,7 +91,10 @@ func TestAlerts_ADependencyStandsForItsDependents(t *testing.T) {
 		a.WantAlerts(time.Minute, "problem app/shop/db")
 		delete(a.Acts, "db")
 		a.WantAlerts(time.Minute)
-		a.WantAlerts(2*time.Minute, "resolved app/shop/db", "problem app/shop/web")
+		got := a.WantAlerts(2*time.Minute, "resolved app/shop/db", "problem app/shop/web")
+		if gap := got[1].At.Sub(got[0].At); gap > 5*time.Second {
+			t.Errorf("the all-clear was the last message for %s", gap)
+		}
 	})
 }
 
@@ -130,7 +134,7 @@ func TestAlerts_AWarningThatTurnsCriticalIsSentAgain(t *testing.T) {
 	})
 }
 
-func TestAlerts_AFlappingAppIsSentOnceInTenMinutes(t *testing.T) {
+func TestAlerts_AFlappingAppKeepsItsSecondAlertOpen(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
 		startApps(a, 1, nil)
@@ -141,7 +145,7 @@ func TestAlerts_AFlappingAppIsSentOnceInTenMinutes(t *testing.T) {
 			a.Wait(time.Minute)
 		}
 		got := a.WantAlerts(0, "problem app/a0", "resolved app/a0", "problem app/a0")
-		if gap := got[2].At.Sub(got[0].At); gap < 10*time.Minute {
+		if gap := got[2].At.Sub(got[0].At); gap > 3*time.Minute {
 			t.Errorf("the second message came after %s", gap)
 		}
 		a.WantAlerts(15*time.Minute, "resolved app/a0")

@@ -12,7 +12,7 @@ const backupLong = `Back up the server and all volumes to a directory or an S3 b
   back up a project now        muster project backup PROJECT
   restore deleted data         muster volume restore VOLUME --stop-apps
   undo an update and its data  muster project rollback PROJECT --with-data
-  recover from a lost node     muster project recover PROJECT
+  recover from a lost node     muster node recover NODE
   recover a lost cluster       muster backup recover DESTINATION`
 
 // ArrangeBackupCommands makes help show one command for each backup task, and list the special commands apart.

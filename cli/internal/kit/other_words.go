@@ -36,7 +36,7 @@ func adviceFor(group *cobra.Command, word string) string {
 func RestoreAdvice(project string) string {
 	return "to restore a project's data, run muster volume restore VOLUME --stop-apps; after a bad update, " +
 		"muster project rollback " + project + " --with-data; after the loss of its node, " +
-		"muster project recover " + project
+		"muster node recover NODE"
 }
 
 // unknownCommandError returns the usage error for a word that is not a command of a group.

@@ -63,7 +63,7 @@ func scheduleBackups(ctx context.Context, cli *kit.CLI, name string, every time.
 
 const volumeRestoreLong = `Restore a backup as a volume, and wait for the result. No instance may use the volume;
 see --stop-apps. A volume that has the name is renamed and kept, on every node. For
-the app of a lost node, muster app recover does all steps.
+the apps of a lost node, muster node recover does all steps.
 
 The volumes of an app or a persistent instance that were backed up together are restored
 together, except with --as or --alone.`

@@ -41,6 +41,8 @@ type Facts interface {
 	ProjectOfVolume(name string) string
 	// DataLostWith returns the projects and persistent instances whose volumes await the recovery of a node.
 	DataLostWith(*model.Node) []string
+	// UnsavedOn returns those of their volumes that have no backup: because backups are turned off, and the others.
+	UnsavedOn(*model.Node) (turnedOff, others []string)
 	// RecoverCommand returns the command that recovers an app, and the volumes that it starts empty.
 	RecoverCommand(*model.App) (command string, emptied []string)
 	ListServers() []*model.Server

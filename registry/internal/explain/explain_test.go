@@ -233,7 +233,7 @@ func TestExplain(t *testing.T) {
 		"a pruned node": {
 			func(c *serviceFacts) { c.n.Status, c.i.Status = model.Pruned, model.Lost }, "a",
 			[]string{"WARNING PRUNED", "muster node forget a"},
-			"uncordon", "i-7 a",
+			"uncordon", "a",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

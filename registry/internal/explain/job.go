@@ -123,6 +123,11 @@ func (t tracer) traceJob(f *Finding, j *state.Job) {
 			t.setCause(f, t.deadNode(n.UID))
 		}
 	}
+	for _, m := range j.Volumes {
+		if o := t.View.VolumeRecord(m.Name); o != nil {
+			t.setCause(f, t.deadNode(o.Home))
+		}
+	}
 	if a := t.View.App(j.AppID); a != nil {
 		for _, o := range t.Facts.VolumeRecordsOf(a) {
 			t.setCause(f, t.deadNode(o.Home))

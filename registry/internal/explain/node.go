@@ -28,7 +28,10 @@ func (e Explainer) Node(n *model.Node) *model.Why {
 		w.silent(n)
 	default:
 		w.because("%s", n.StatusReason)
-		w.adviseNodeRecovery(n)
+		if w.adviseNodeRecovery(n) {
+			w.advise(model.Remedy{Title: "Start its agent", Text: "or start its agent again to bring the node back"})
+			break
+		}
 		w.advise(model.Remedy{
 			Title:   "Forget " + string(n.ID),
 			Text:    "start its agent again to bring the node back, or delete the node: %s",
@@ -135,10 +138,17 @@ func (w answer) adviseNodeRecovery(n *model.Node) bool {
 		return false
 	}
 	w.because("node %s has the only live data of %s", n.ID, some(names))
+	command := "muster node recover " + string(n.ID)
+	if turnedOff, others := w.Facts.UnsavedOn(n); len(others) > 0 {
+		w.because("there is no backup of %s", some(slices.Concat(others, turnedOff)))
+	} else if len(turnedOff) > 0 {
+		w.because("backups are turned off for %s, which a recovery starts empty", some(turnedOff))
+		command += " --allow-empty"
+	}
 	w.advise(model.Remedy{
 		Title:   "Recover " + string(n.ID),
 		Text:    "if the machine will not return soon, continue from the backups; this shows a plan and asks: %s",
-		Command: "muster node recover " + string(n.ID),
+		Command: command,
 	})
 	return true
 }

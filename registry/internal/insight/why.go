@@ -132,6 +132,10 @@ func (f facts) ProjectOfVolume(name string) string {
 	return explain.ProjectOfPath(volumes.OwnerOf(f.v, name))
 }
 
+func (f facts) UnsavedOn(n *model.Node) (turnedOff, others []string) {
+	return volumes.UnsavedOn(f.v, n)
+}
+
 func (f facts) DataLostWith(n *model.Node) []string {
 	if !f.v.Scope.All() {
 		return nil

@@ -70,6 +70,10 @@ func newerDataSymptom(v View, name string, kept model.KeptVolume) state.Symptom 
 			Text:    "to get what was written after the backup: %s",
 			Command: "muster volume export " + kept.Name + " " + kept.Name + ".tar",
 		}, {
+			Title:   "Switch back to it",
+			Text:    "to switch back, stop what uses " + name + ", and import that export; the present data is kept: %s",
+			Command: "muster volume import " + name + " " + kept.Name + ".tar",
+		}, {
 			Title:   "Delete it",
 			Text:    "once nobody needs it: %s",
 			Command: "muster volume remove " + kept.Name,

@@ -34,6 +34,30 @@ func LostWith(v View, n *model.Node) []string {
 	})
 }
 
+// UnsavedOn returns the volumes that the recovery of a node can only start empty: those whose backups a person has
+// turned off, and the others. A root never starts empty.
+func UnsavedOn(v View, n *model.Node) (turnedOff, others []string) {
+	_, unsaved := splitLost(v, LostWith(v, n))
+	for _, name := range unsaved {
+		isUsed := len(ClaimantsOf(v, name)) > 0 || InstanceOf(v, name) != nil
+		switch {
+		case !isUsed, IsRoot(v, name), state.CopyWithVolume(v, name) != nil:
+		case hasBackupsTurnedOff(v, name):
+			turnedOff = append(turnedOff, name)
+		default:
+			others = append(others, name)
+		}
+	}
+	return turnedOff, others
+}
+
+func hasBackupsTurnedOff(v View, name string) bool {
+	if schedule := ScheduleOf(v, name); len(schedule.Apps) > 0 {
+		return schedule.Decided && schedule.Every == 0
+	}
+	return slices.Contains(DailyBackupsOf(v).Exempt, name)
+}
+
 // ProjectsWith returns the projects whose apps or jobs use some volumes, sorted and in lower case.
 func ProjectsWith(v View, names []string) (projects []string) {
 	for _, name := range names {

@@ -3,6 +3,8 @@ package cli_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestInstanceAdopt_WarnsAboutAReplica(t *testing.T) {
@@ -34,5 +36,36 @@ func TestNodeRecover_SaysThatTheServerIsOlder(t *testing.T) {
 	}, "node", "recover", "a")
 	if code != 2 || !strings.Contains(said, "upgrade the server") {
 		t.Errorf("it ended with %d and said %q", code, said)
+	}
+}
+
+// answersOfRecovery has a recovery of shop whose job has ended with a status.
+func answersOfRecovery(status, reason string) map[string]string {
+	job := `{"id": "job-1", "appId": "app-1", "status": "` + status + `", "statusReason": "` + reason + `"}`
+	const recovery = `{"node": "a", "parts": [{"name": "shop", "jobIds": ["job-1"]}]}`
+	return map[string]string{
+		"PlanNodeRecovery": `{"planNodeRecovery": ` + recovery + `}`,
+		"RecoverNode":      `{"recoverNode": {"recovery": ` + recovery + `}}`,
+		"RecoverProject":   `{"recoverProject": {"jobs": [` + job + `]}}`,
+		"RecoverApp":       `{"recoverApp": {"app": {"project": "shop", "name": "db"}, "jobs": [` + job + `]}}`,
+		"VolumeJobByID":    `{"volumeJob": ` + job + `}`,
+	}
+}
+
+func TestRecover_EachCommandTellsItsOutcome(t *testing.T) {
+	unmigrated := answersOfRecovery("SUCCEEDED", "")
+	unmigrated["GetProject"] = `{"project": {"apps": [{"name": "migrate", "member": {"oneShot": true}}]}}`
+	unmigrated["AppByID"] = `{"app": {"project": "shop", "name": "migrate", "status": "COMPLETED", "latestRelease": 3}}`
+	unmigrated["AppReleases"] = `{"app": {"releases": [{"number": 3, "restartOf": 2, "status": "FAILED"}]}}`
+	for _, command := range []string{"node recover a --yes", "project recover shop", "app recover shop/db"} {
+		code, _, said := answers(t, unmigrated, strings.Fields(command)...)
+		if code != exit.Wait || !strings.Contains(said, "restored, but not migrated") {
+			t.Errorf("after a failed migration, %s ended with %d and said %q", command, code, said)
+		}
+		const news = "node a has returned with its data"
+		code, _, said = answers(t, answersOfRecovery("FAILED", news), strings.Fields(command)...)
+		if code != exit.Wait || !strings.HasSuffix(said, "muster: "+news+"\n") {
+			t.Errorf("after the return of the node, %s ended with %d and said %q", command, code, said)
+		}
 	}
 }

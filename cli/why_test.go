@@ -13,6 +13,10 @@ import (
 func answers(t *testing.T, data map[string]string, args ...string) (code int, out, said string) {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet { // a subscription, without which a wait polls
+			http.NotFound(w, r)
+			return
+		}
 		var body struct {
 			OperationName string
 			Variables     map[string]any

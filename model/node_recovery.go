@@ -38,3 +38,15 @@ type RecoveredVolume struct {
 	BackupAt *time.Time `json:"backupAt"` // nil: it has no backup
 	To       NodeID     `json:"to"`       // empty if it is not restored
 }
+
+// JobRecovery has what the server needs to continue the job of a recovery.
+type JobRecovery struct {
+	// Emptied has the lost volumes without a backup, which are given up when the others are put in place.
+	Emptied []string `json:"emptied,omitempty"`
+	// Migrates runs the migrations again that are newer than the restored backups.
+	Migrates bool `json:"migrates,omitempty"`
+	// MayChangeNode lets the job continue on another node if its own lacks disk space.
+	MayChangeNode bool `json:"mayChangeNode,omitempty"`
+	// FullNodes has the nodes that the job has left for that reason.
+	FullNodes []NodeUID `json:"fullNodes,omitempty"`
+}

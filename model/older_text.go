@@ -106,6 +106,21 @@ func (m Move) StaysForVolume() bool {
 	return m.Instance == "" || strings.HasPrefix(m.Reason, "its volume ")
 }
 
+var (
+	// Agents up to 0.6.0 do not always quote the error of the operating system.
+	fullDisk = lazy.Regexp(`no space left on device|disk quota exceeded|the disk of the node is full|` +
+		`the (?:node|disk) has \d+ MiB free, (?:but backup|and the copy) `)
+	returnedNode = lazy.Regexp(`^node \S+ has returned with its data`)
+)
+
+// LacksDiskSpace reports whether the failure of a volume task says that its files do not fit on the node.
+func LacksDiskSpace(failure string) bool { return fullDisk().MatchString(failure) }
+
+// IsWithdrawn reports whether the job of a recovery has ended because the lost node returned in time.
+func (j *VolumeJob) IsWithdrawn() bool {
+	return j.Status == JobFailed && returnedNode().MatchString(j.StatusReason)
+}
+
 var unknownName = lazy.Regexp(`(?:Cannot query field|Unknown type|Unknown argument) "(\w+)"|` +
 	`Field "(\w+)" is not defined|unknown field ([\w.\[\]]+)`)
 

@@ -93,3 +93,16 @@ func TestError_WithoutValuesDoesNotNeedTheWording(t *testing.T) {
 		t.Errorf("%q, and from an older server %q", got, older.WithoutValues())
 	}
 }
+
+func TestLacksDiskSpace_OfOlderAgents(t *testing.T) {
+	for failure, want := range map[string]bool{
+		"the node has 300 MiB free, but backup 1a of db needs 151 MiB":           true,
+		"db: the disk has 9 MiB free, and the copy needs 300 MiB with a reserve": true,
+		"the disk of the node is full":                                           true,
+		"the volume db has no such backup":                                       false,
+	} {
+		if got := model.LacksDiskSpace(failure); got != want {
+			t.Errorf("%s: %v, want %v", failure, got, want)
+		}
+	}
+}

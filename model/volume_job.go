@@ -95,6 +95,8 @@ type JobVolume struct {
 	Provisional bool `json:"provisional,omitempty"`
 	// LostNode is the node of whose recovery the job is a part; empty for none.
 	LostNode NodeID `json:"lostNode,omitempty"`
+	// Recovery is set in the first volume of a recovery. It is not part of the API.
+	Recovery *JobRecovery `json:"recovery,omitempty"`
 }
 
 // The values of JobVolume.Examine. The backup repairs the damage that it finds.

@@ -64,7 +64,7 @@ func (c *complaints) explain(r run, exit error, url string) error {
 		return fmt.Errorf("the server's key does not open the backups of %s: give it the key that they were made "+
 			"with, by muster volume key import --replace", r.volume)
 	case c.full:
-		return errors.New("the disk of the node is full")
+		return fmt.Errorf("the disk of the node is full: %w", unix.ENOSPC)
 	case c.vanished > 0 && c.others == 0 && !r.live:
 		return fmt.Errorf("files of %s changed during the pause: does the node itself write there?", r.volume)
 	}

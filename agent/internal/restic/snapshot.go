@@ -206,8 +206,8 @@ func (s *Session) Restore(ctx context.Context, volume, id, target string) (size 
 	}
 	spare := max(spareRoom, diskreserve.Margin(int64(disk.Blocks)*disk.Bsize))
 	if free := int64(disk.Bavail) * disk.Bsize; free < stats.Size+spare {
-		return stats.Size, fmt.Errorf("the node has %d MiB free, but backup %s of %s needs %d MiB, and %d MiB must "+
-			"stay free: make room there", free>>20, id, volume, stats.Size>>20+1, spare>>20)
+		return stats.Size, fmt.Errorf("%w: the node has %d MiB free, but backup %s of %s needs %d MiB, and %d MiB "+
+			"must stay free: make room there", unix.ENOSPC, free>>20, id, volume, stats.Size>>20+1, spare>>20)
 	}
 	args = []string{"restore", "--no-lock", "--target", target, id}
 	out.Reset()

@@ -173,8 +173,8 @@ func (p *pass) checkRoom(present []*entry) error {
 		return err
 	}
 	if free := int64(disk.Bavail) * disk.Bsize; needed > 0 && free < needed+spareBytes {
-		return fmt.Errorf("the disk has %d MiB free, and the copy needs %d MiB with a reserve: make room",
-			free>>20, (needed+spareBytes)>>20+1)
+		return fmt.Errorf("%w: the disk has %d MiB free, and the copy needs %d MiB with a reserve: make room",
+			unix.ENOSPC, free>>20, (needed+spareBytes)>>20+1)
 	}
 	return diskreserve.CheckInodes(&disk, countInodes(p.wanted)-countInodes(present))
 }

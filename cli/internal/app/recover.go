@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -81,10 +82,66 @@ func recoverApp(
 		}
 	}
 	wait := Wait{API: api, App: recovery.App}
+	if slices.ContainsFunc(jobs, (*model.VolumeJob).IsWithdrawn) {
+		return failure
+	}
 	if failure != nil {
 		return &exit.WaitError{Text: failure.Error() + "; if the backup is the cause, choose another one with --backup"}
 	}
-	failure = awaitApp(ctx, cli, &wait, kit.WaitFlags{Wanted: !detach, Timeout: recoverPatience})
+	if !detach {
+		failure = AwaitMigrations(ctx, cli, api, recovery.App.Project, recovery.Jobs)
+	}
+	if failure == nil {
+		failure = awaitApp(ctx, cli, &wait, kit.WaitFlags{Wanted: !detach, Timeout: recoverPatience})
+	}
 	out := map[string]any{"app": wait.App, "jobs": volume.WithTextDurations(jobs), "warnings": recovery.Warnings}
 	return errors.Join(failure, cli.PrintResult(out, func(w io.Writer) { printApps(cli, w, []*client.App{wait.App}) }))
+}
+
+// AwaitMigrations waits for the one-shots of a project that the jobs of a recovery have started again. The jobs must
+// have succeeded.
+func AwaitMigrations(ctx context.Context, cli *kit.CLI, api *client.Client, name string, jobs []model.VolumeJob) error {
+	k := slices.IndexFunc(jobs, func(j model.VolumeJob) bool { return j.AppID != "" })
+	if k < 0 {
+		return nil
+	}
+	project, err := api.Project(ctx, name)
+	if model.ServerLacks(err) { // such a server repeats none
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, a := range project.Apps {
+		if a.Member == nil || !a.Member.OneShot {
+			continue
+		}
+		if err := awaitRepetition(ctx, cli, api, model.AppPath(name, a.Name), jobs[k].CreatedAt); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitRepetition waits for a one-shot if it was started again since a time.
+func awaitRepetition(ctx context.Context, cli *kit.CLI, api *client.Client, path string, since time.Time) error {
+	a, err := api.App(ctx, model.AppID(path))
+	if err != nil {
+		return err
+	}
+	releases, err := api.AppReleases(ctx, a.ID)
+	if err != nil {
+		return err
+	}
+	k := slices.IndexFunc(releases, func(r *client.Release) bool { return r.Number == a.LatestRelease })
+	if k < 0 || releases[k].RestartOf == 0 || releases[k].CreatedAt.Before(since) {
+		return nil
+	}
+	cli.Notify("the backup is older than the migration %s, which runs again", path)
+	wait := Wait{API: api, App: a, release: releases[k]}
+	err = wait.Run(ctx, recoverPatience, func(*client.App) {})
+	if missed, ok := errors.AsType[*exit.WaitError](err); ok {
+		missed.Text = "the data is restored, but not migrated: " + missed.Text + "; see muster why " + path
+	}
+	return err
 }

@@ -44,7 +44,7 @@ func nodeDrainCommand(cli *kit.CLI) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			in.ID = args[0]
 			if plan && in.MoveData {
-				return planDataMoves(c.Context(), cli, in.ID)
+				return planDataMoves(c.Context(), cli, in.ID, c.Flags().Changed("deadline"))
 			}
 			if plan {
 				return planDrain(c.Context(), cli, in.ID, c.Flags().Changed("deadline"))
@@ -90,6 +90,8 @@ func drainNode(ctx context.Context, cli *kit.CLI, in model.DrainNodeInput, w kit
 		isUnexpected := m.App != "" || m.Instance == "" || in.MoveData
 		if isUnexpected && m.Action == model.MoveStay {
 			cli.Notify("%s cannot move: %s", qualifiedName(m), output.OneLine(m.Reason))
+		} else if m.Action != model.MoveStay && m.Reason != "" {
+			cli.Notify("%s: %s", qualifiedName(m), output.OneLine(m.Reason))
 		}
 	}
 	offerDataMoves(cli, string(n.ID), moves)
@@ -267,4 +269,33 @@ func awaitDrained(
 				"%s", n.ID, output.FormatDuration(timeout), n.ID)}
 	}
 	return n, err
+}
+
+// uncordonNode also names the instances that have stopped during a drain, because nothing starts them again.
+func uncordonNode(ctx context.Context, cli *kit.CLI, api *client.Client, id string) (*client.Node, error) {
+	before, _ := api.Node(ctx, id) // it only adds a note
+	n, err := api.UncordonNode(ctx, id)
+	if err != nil || before == nil || before.Drain == nil {
+		return n, err
+	}
+	for i, err := range api.AllInstances(ctx, &model.InstanceFilter{NodeID: &id}) {
+		if err != nil {
+			break
+		}
+		staysStopped := i.Desired == model.WantStopped && !i.Resumes
+		wasStoppedBefore := i.EndedAt != nil && i.EndedAt.Before(before.Drain.Since)
+		if staysStopped && !wasStoppedBefore && !isReplica(ctx, api, i.ID) {
+			cli.Notify("%s stays stopped after the drain: run muster instance start %s", output.OneLine(i.Name), i.ID)
+		}
+	}
+	return n, nil
+}
+
+func isReplica(ctx context.Context, api *client.Client, id model.InstanceID) bool {
+	for s, err := range api.AllServices(ctx, &model.ServiceFilter{InstanceID: &id}) {
+		if err != nil || s.Replica != nil {
+			return err == nil
+		}
+	}
+	return false
 }

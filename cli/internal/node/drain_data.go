@@ -20,7 +20,7 @@ func confirmDataMoves(ctx context.Context, cli *kit.CLI, api *client.Client, nod
 	if err != nil || len(moves) == 0 {
 		return err
 	}
-	printDataMoves(cli.Std.Err, moves)
+	printDataMoves(ctx, cli.Std.Err, api, moves)
 	if yes {
 		return nil
 	}
@@ -51,7 +51,7 @@ func confirmLeftData(ctx context.Context, cli *kit.CLI, api *client.Client, node
 	return access.AskOnTerminal(ctx, cli, "Remove the node with this data?")
 }
 
-func planDataMoves(ctx context.Context, cli *kit.CLI, node string) error {
+func planDataMoves(ctx context.Context, cli *kit.CLI, node string, hasDeadline bool) error {
 	api, err := cli.Connect()
 	if err != nil {
 		return err
@@ -60,23 +60,56 @@ func planDataMoves(ctx context.Context, cli *kit.CLI, node string) error {
 	if err != nil {
 		return err
 	}
-	return cli.PrintResult(moves, func(w io.Writer) { printDataMoves(w, moves) })
+	all, err := api.PlanDrain(ctx, node)
+	if err != nil {
+		return err
+	}
+	return cli.PrintResult(moves, func(w io.Writer) {
+		printDataMoves(ctx, w, api, moves)
+		printOtherMoves(w, all)
+		if hasDeadline {
+			_, _ = fmt.Fprintln(w, "whatever has not moved by the deadline is stopped then, and is down until it has moved")
+		}
+	})
 }
 
-func printDataMoves(w io.Writer, moves []model.ProjectMove) {
+// printOtherMoves prints what a drain does with everything that no volume keeps on the node.
+func printOtherMoves(w io.Writer, moves []model.Move) {
+	for _, m := range moves {
+		if m.StaysForVolume() {
+			continue
+		}
+		text := qualifiedName(m) + " is replaced on " + string(m.Node)
+		if m.Action == model.MoveStay {
+			text = qualifiedName(m) + " stays"
+		}
+		if m.Reason != "" {
+			text += "; " + m.Reason
+		}
+		_, _ = fmt.Fprintln(w, output.OneLine(text))
+	}
+}
+
+func printDataMoves(ctx context.Context, w io.Writer, api *client.Client, moves []model.ProjectMove) {
 	if len(moves) == 0 {
 		_, _ = fmt.Fprintln(w, "no project or persistent instance has data there")
 	}
 	for _, m := range moves {
-		_, _ = fmt.Fprintln(w, output.OneLine(describeDataMove(m)))
+		_, _ = fmt.Fprintln(w, output.OneLine(describeDataMove(ctx, api, m)))
 		for _, warning := range m.Warnings {
 			_, _ = fmt.Fprintln(w, "  warning:", output.OneLine(warning.Message))
 		}
 	}
 }
 
-func describeDataMove(m model.ProjectMove) string {
+func describeDataMove(ctx context.Context, api *client.Client, m model.ProjectMove) string {
 	name := cmp.Or(m.Project, "instance "+string(m.Instance))
+	isStopped := false
+	if m.Instance != "" {
+		if i, err := api.Instance(ctx, m.Instance); err == nil {
+			name, isStopped = "instance "+i.Name, i.Status == model.Stopped && !i.Resumes
+		}
+	}
 	if m.Status == model.MoveFailed {
 		return name + " cannot move now: " + m.StatusReason
 	}
@@ -86,6 +119,9 @@ func describeDataMove(m model.ProjectMove) string {
 			v.Name += " (" + output.FormatSize(*v.Size) + ")"
 		}
 		volumes = append(volumes, v.Name)
+	}
+	if isStopped {
+		return fmt.Sprintf("%s moves to %s with %s, and stays stopped", name, m.To, strings.Join(volumes, ", "))
 	}
 	for _, r := range m.Replicas {
 		replicas = append(replicas, r.Name)

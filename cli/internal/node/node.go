@@ -137,7 +137,7 @@ func nodeUncordonCommand(cli *kit.CLI) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			return withNode(c.Context(), cli, printNodeRow,
 				func(ctx context.Context, api *client.Client) (*client.Node, error) {
-					return api.UncordonNode(ctx, args[0])
+					return uncordonNode(ctx, cli, api, args[0])
 				})
 		},
 	}

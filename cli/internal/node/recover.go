@@ -170,6 +170,7 @@ func obstacleError(recovery *model.NodeRecovery) (failure error) {
 func finishRecovery(ctx context.Context, cli *kit.CLI, api *client.Client, recovery *model.NodeRecovery) error {
 	failure := obstacleError(recovery)
 	var recovered []string
+	isTold := map[string]bool{}
 	for _, part := range recovery.Parts {
 		if part.Obstacle != "" {
 			continue
@@ -180,8 +181,10 @@ func finishRecovery(ctx context.Context, cli *kit.CLI, api *client.Client, recov
 		}
 		if err == nil {
 			recovered = append(recovered, partName(part))
+		} else if !isTold[err.Error()] { // the return of the node ends all parts alike
+			isTold[err.Error()] = true
+			failure = errors.Join(failure, err)
 		}
-		failure = errors.Join(failure, err)
 	}
 	return errors.Join(failure, cli.PrintResult(recovery, func(w io.Writer) {
 		for _, name := range recovered {
@@ -194,22 +197,20 @@ func finishRecovery(ctx context.Context, cli *kit.CLI, api *client.Client, recov
 }
 
 func awaitPart(ctx context.Context, cli *kit.CLI, api *client.Client, part model.RecoveryPart) error {
+	var begun client.ProjectRecovery
 	for _, id := range part.JobIDs {
-		if _, err := volume.AwaitJob(ctx, cli, api, &model.VolumeJob{ID: id, Status: model.JobWaiting}); err != nil {
+		j, err := volume.AwaitJob(ctx, cli, api, &model.VolumeJob{ID: id, Status: model.JobWaiting})
+		if err != nil {
 			return err
 		}
+		begun.Jobs = append(begun.Jobs, *j)
 	}
 	if part.InstanceID != "" {
 		_, err := volume.AwaitResume(ctx, api, part.InstanceID)
 		return err
 	}
-	var apps []client.App
 	for _, id := range part.AppIDs {
-		a, err := api.App(ctx, id)
-		if err != nil {
-			return err
-		}
-		apps = append(apps, *a)
+		begun.Apps = append(begun.Apps, client.App{ID: id})
 	}
-	return project.AwaitRecoveredApps(ctx, cli, api, apps)
+	return project.AwaitRecovery(ctx, cli, api, part.Name, &begun)
 }

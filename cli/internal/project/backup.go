@@ -127,9 +127,7 @@ func recoverProject(
 	}
 	volume.PrintWarnings(cli, recovery.Warnings)
 	if !detach {
-		if err = awaitJobs(ctx, cli, api, recovery.Jobs); err == nil {
-			err = AwaitRecoveredApps(ctx, cli, api, recovery.Apps)
-		}
+		err = AwaitRecovery(ctx, cli, api, in.Name, recovery)
 	}
 	out := map[string]any{
 		"apps": recovery.Apps, "jobs": volume.WithTextDurations(recovery.Jobs), "warnings": recovery.Warnings,
@@ -142,11 +140,28 @@ func recoverProject(
 	}))
 }
 
-// AwaitRecoveredApps waits until apps run, and replaces each by its last known state.
-func AwaitRecoveredApps(ctx context.Context, cli *kit.CLI, api *client.Client, apps []client.App) error {
+// AwaitRecovery waits for the jobs, migrations and apps of a project's recovery, and replaces each job and app by its
+// last known state.
+func AwaitRecovery(
+	ctx context.Context, cli *kit.CLI, api *client.Client, name string, r *client.ProjectRecovery,
+) error {
+	if err := awaitJobs(ctx, cli, api, r.Jobs); err != nil {
+		return err
+	}
+	if err := app.AwaitMigrations(ctx, cli, api, name, r.Jobs); err != nil {
+		return err
+	}
+	return awaitRecoveredApps(ctx, cli, api, r.Apps)
+}
+
+func awaitRecoveredApps(ctx context.Context, cli *kit.CLI, api *client.Client, apps []client.App) error {
 	for k := range apps {
-		wait, last := app.Wait{API: api, App: &apps[k]}, recoveryText(&apps[k])
-		err := wait.Run(ctx, recoverPatience, func(a *client.App) {
+		current, err := api.App(ctx, apps[k].ID)
+		if err != nil {
+			return err
+		}
+		wait, last := app.Wait{API: api, App: current}, recoveryText(current)
+		err = wait.Run(ctx, recoverPatience, func(a *client.App) {
 			if text := recoveryText(a); text != last && a.StatusReason != "" {
 				cli.Notify("%s", text)
 				last = text

@@ -55,10 +55,11 @@ func runJob(
 // AwaitJob prints each step of a job, and returns its last known state. It returns a *WaitError if the job fails.
 func AwaitJob(ctx context.Context, cli *kit.CLI, api *client.Client, j *model.VolumeJob) (*model.VolumeJob, error) {
 	for last := ""; !j.Ended(); {
-		if j.StatusReason != last {
-			cli.Notify("%s on %s: %s", j.ID, j.Node, output.OneLine(j.StatusReason))
+		step := fmt.Sprintf("%s on %s: %s", j.ID, j.Node, output.OneLine(j.StatusReason))
+		if step != last && j.StatusReason != "" {
+			cli.Notify("%s", step)
 		}
-		last = j.StatusReason
+		last = step
 		next, err := kit.PollAgain(ctx, j, func() (*model.VolumeJob, error) { return api.VolumeJob(ctx, j.ID) })
 		if err != nil {
 			if ctx.Err() != nil {
@@ -67,6 +68,9 @@ func AwaitJob(ctx context.Context, cli *kit.CLI, api *client.Client, j *model.Vo
 			return j, err
 		}
 		j = next
+	}
+	if j.IsWithdrawn() {
+		return j, &exit.WaitError{Text: j.StatusReason}
 	}
 	if j.Status == model.JobFailed {
 		return j, &exit.WaitError{Text: fmt.Sprintf("%s has failed: %s", j.ID, j.StatusReason)}

@@ -114,7 +114,7 @@ func inProcessRules() Table {
 		newRule(CI, "further simulations", `internal/test/simulation\..*`),
 		newRule(CI, "exhaustive tables",
 			`registry(/internal/test/.*)?\.Test(Problems_EachCode|Rehearsal_StopsAllButAPass|.*At(Each|Any)Step|Runtime_EachField.*|`+
-				`PublishPolicy_FollowsChanges|Users_EveryKind.*|WatchHealth_AMirror.*)|`+
+				`PublishPolicy_FollowsChanges|Users_EveryKind.*|Recovery_EachWay.*|WatchHealth_AMirror.*)|`+
 				`registry/store\.Test(Open_AcceptsWhatAKillLeaves|Replica_EntriesHaveEveryColumn)|`+
 				`server\.Test(Matrix_Deployer.*|Names_EveryID.*)|graph\.TestRequestID_RepetitionHasNoEffect|`+
 				`cli\.Test(Flags_HaveAnEffect|Docs_CommandsAreThere)|internal/compose\.TestTranslate_AnyValueAtAnyKey|`+

@@ -28,33 +28,7 @@ func (r *Area) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) 
 		if v.LiveNode(string(seen.UID)) == nil {
 			return core.NodeNotFound(id)
 		}
-		cordoned := seen.Clone()
-		cordoned.Schedulable = false
-		w.Node(cordoned, "planned")
-		placers := map[model.AppID]*Placer{}
-		for i := range v.InstancesOn(seen.UID) {
-			s := core.ReplicaIn(v, i)
-			isEndingReplica := s != nil && core.IsEnding(s, i)
-			if !i.Reserved || i.Status == model.Unknown || isEndingReplica {
-				continue
-			}
-			m := &model.Move{Instance: i.ID, Name: i.Name, Action: model.MoveStay, Reason: "it belongs to no app"}
-			if run := v.RunIn(i); run != nil {
-				m.Reason = "it ends with this run of the job " + run.Job
-			}
-			if state.IsPersistent(i) {
-				m.Reason, m.ReasonCode = "its root volume is on this node", model.BecauseVolumeOnNode
-			}
-			moves = append(moves, m)
-			if s == nil {
-				continue
-			}
-			a := v.App(s.Replica.AppID)
-			if placers[a.ID] == nil {
-				placers[a.ID] = r.NewPlacer(v, a)
-			}
-			w.Then(func(v View, w *Writes) error { return placers[a.ID].planDrainedReplica(v, w, s, m) })
-		}
+		moves = append(moves, TryDrain(r, v, w, seen)...)
 		if state.ScopeOf(ctx).All() {
 			moves = append(moves, idleUsers(v, seen)...)
 			for _, name := range volumes.UnusedOn(v, seen) {
@@ -70,6 +44,39 @@ func (r *Area) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) 
 		}
 	}
 	return moves, err
+}
+
+// TryDrain cordons a node in a trial, and starts the replacements of its replicas. The results are complete when the
+// writes have been applied.
+func TryDrain(r *Area, v View, w *Writes, n *model.Node) (moves []*model.Move) {
+	cordoned := n.Clone()
+	cordoned.Schedulable = false
+	w.Node(cordoned, "planned")
+	placers := map[model.AppID]*Placer{}
+	for i := range v.InstancesOn(n.UID) {
+		s := core.ReplicaIn(v, i)
+		isEndingReplica := s != nil && core.IsEnding(s, i)
+		if !i.Reserved || i.Status == model.Unknown || isEndingReplica {
+			continue
+		}
+		m := &model.Move{Instance: i.ID, Name: i.Name, Action: model.MoveStay, Reason: "it belongs to no app"}
+		if run := v.RunIn(i); run != nil {
+			m.Reason = "it ends with this run of the job " + run.Job
+		}
+		if state.IsPersistent(i) {
+			m.Reason, m.ReasonCode = "its root volume is on this node", model.BecauseVolumeOnNode
+		}
+		moves = append(moves, m)
+		if s == nil {
+			continue
+		}
+		a := v.App(s.Replica.AppID)
+		if placers[a.ID] == nil {
+			placers[a.ID] = r.NewPlacer(v, a)
+		}
+		w.Then(func(v View, w *Writes) error { return placers[a.ID].planDrainedReplica(v, w, s, m) })
+	}
+	return moves
 }
 
 // idleUsers returns the jobs, and the stopped or scaled-down apps, that have a volume on a node. Their entries name no
@@ -120,7 +127,7 @@ func (p *Placer) planDrainedReplica(v View, w *Writes, s *model.Service, out *mo
 			return errors.New(refusal.Text)
 		}
 		out.Action, out.Node = model.MoveReplica, n.ID
-		out.Reason, out.ReasonCode = "", ""
+		out.Reason, out.ReasonCode = fleet.DescribePortMove(v, v.AnyInstance(s.InstanceID), n.ID), ""
 		if a.Rollout.Surge == 0 {
 			out.Action = model.MoveStopFirst
 		}

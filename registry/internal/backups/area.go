@@ -89,6 +89,7 @@ type Restores interface {
 	RecoverProject(ctx context.Context, in model.RecoverProjectInput) (*ProjectJobs, error)
 	Advance(ctx context.Context) (busy bool)
 	Install(v View, w *Writes, j *model.VolumeJob)
+	RetryElsewhere(v View, w *Writes, j *model.VolumeJob, failure string)
 	StartStoppedApps(v View, w *Writes, j *model.VolumeJob)
 }
 

@@ -206,7 +206,7 @@ func (r *Area) backUpDaily(v View, w *Writes, names []string) {
 		j, err := r.planJointBackup(v, users)
 		if err == nil {
 			batch.add(j, jointPolicy(users).Pause > 0)
-		} else if model.CodeOf(err) != model.NotFound && isDailyDue(v, users, c) {
+		} else if failsSchedule(v, err, name) && isDailyDue(v, users, c) {
 			NoteRefusal(v, w, volumes.SingleSet(name), func(o *model.VolumeRecord) { o.Failure = err.Error() })
 		}
 	}

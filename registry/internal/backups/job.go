@@ -250,6 +250,8 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 			switch {
 			case result.Failure != "" && r.mayRetryApart(v, j):
 				r.retryApart(v, w, j, result.Failure)
+			case j.Kind == model.RestoreJob && model.LacksDiskSpace(result.Failure):
+				r.parts.Restores.RetryElsewhere(v, w, j, result.Failure)
 			case result.Failure != "":
 				r.jobs.End(v, w, j, result.Failure)
 			case j.Kind == model.VerifyJob:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -171,12 +172,22 @@ func (r *Area) reconcileSet(ctx context.Context, set volumes.Set) {
 			return nil
 		}
 		if due := dueVolumes(v, set, r.clockAt(v, now)); len(due) > 0 {
-			if err := r.backUpDue(v, w, set, due); err != nil && model.CodeOf(err) != model.NotFound {
+			if err := r.backUpDue(v, w, set, due); failsSchedule(v, err, set.BackedUp...) {
 				NoteRefusal(v, w, set, func(o *model.VolumeRecord) { o.Failure = err.Error() })
 			}
 		}
 		return nil
 	})
+}
+
+// failsSchedule reports whether the refusal of a scheduled backup is a failure. One that waits for a move or a restore
+// is tried again, and becomes a problem only when it is late.
+func failsSchedule(v View, refusal error, names ...string) bool {
+	if refusal == nil || model.CodeOf(refusal) == model.NotFound {
+		return false
+	}
+	holder := claims.Holder(v, claims.BackUp, claims.Volumes(names...))
+	return holder == nil || holder.LostNode != nil
 }
 
 // NoteRefusal records why a scheduled job for a set cannot start.
@@ -286,7 +297,7 @@ func (r *Area) removeTemporaries(v View, w *Writes) error {
 			}
 			j := v.VolumeJob("job-" + number)
 			isInUse := j != nil && (!j.Ended() || r.parts.Tests.HasApps(v, j))
-			if !isInUse {
+			if !isInUse || slices.Contains(claims.RecoveryOf(j).FullNodes, n.UID) {
 				unused = append(unused, name)
 			}
 		}

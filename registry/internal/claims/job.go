@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -41,7 +42,7 @@ func IsKeptName(v View, name string) bool {
 // CreatedNames returns the names that open jobs will give to volumes.
 func CreatedNames(v View) (names []string) {
 	for j := range v.OpenVolumeJobs() {
-		names = append(names, installedNames(j)...)
+		names = append(names, ReplacedNames(j)...)
 	}
 	return names
 }
@@ -49,20 +50,29 @@ func CreatedNames(v View) (names []string) {
 // RestoreOf returns the job that restores or imports a volume, or puts its moved copy in place, or nil.
 func RestoreOf(v View, name string) *model.VolumeJob {
 	for j := range v.ReplacingJobs() {
-		if !j.Ended() && slices.Contains(installedNames(j), name) {
+		if !j.Ended() && slices.Contains(ReplacedNames(j), name) {
 			return j
 		}
 	}
 	return nil
 }
 
-func installedNames(j *model.VolumeJob) (names []string) {
+// ReplacedNames returns the volumes that a job puts in place, and those that it gives up at that moment.
+func ReplacedNames(j *model.VolumeJob) (names []string) {
 	for _, o := range j.Volumes {
 		if o.As != "" {
 			names = append(names, o.As)
 		}
 	}
-	return names
+	return append(names, RecoveryOf(j).Emptied...)
+}
+
+// RecoveryOf returns the state of a job's recovery, which is zero for any other job.
+func RecoveryOf(j *model.VolumeJob) model.JobRecovery {
+	if len(j.Volumes) == 0 {
+		return model.JobRecovery{}
+	}
+	return core.ValueOrZero(j.Volumes[0].Recovery)
 }
 
 func readNames(j *model.VolumeJob) (names []string) {

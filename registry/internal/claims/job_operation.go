@@ -68,7 +68,7 @@ func findReadingJobs(v View, near Subject) (found []*Operation) {
 // findReplacingJobs finds restores, imports, recoveries of apps, and the last step of moves.
 func findReplacingJobs(v View, near Subject) (found []*Operation) {
 	for j := range v.ReplacingJobs() {
-		held := Subject{volumes: installedNames(j), nodes: []model.NodeUID{j.NodeUID}}
+		held := Subject{volumes: ReplacedNames(j), nodes: []model.NodeUID{j.NodeUID}}
 		switch {
 		case StopsApps(j):
 			if o := restoreInPlace(v, j, held); o != nil {
@@ -154,7 +154,7 @@ func (o *Operation) holdStopped(apps []*model.App) {
 // apps that depend on them. If each of several replicas has its own volume, only that replica stops.
 func StoppedApps(v View, j *model.VolumeJob) []*model.App {
 	v.Scope = state.Scope{}
-	names := installedNames(j)
+	names := ReplacedNames(j)
 	isRestored := func(m model.VolumeMount) bool { return slices.Contains(names, m.Name) }
 	apps := slices.DeleteFunc(mountingApps(v, names), func(a *model.App) bool {
 		release := v.Release(a.ID, cmp.Or(a.CurrentRelease, a.TargetRelease))
@@ -175,7 +175,7 @@ func StoppedApps(v View, j *model.VolumeJob) []*model.App {
 func recoveredApps(v View, j *model.VolumeJob) Subject {
 	apps := []*model.App{v.App(j.AppID)}
 	if j.Volumes[0].Joint {
-		apps = append(apps, mountingApps(v, installedNames(j))...)
+		apps = append(apps, mountingApps(v, ReplacedNames(j))...)
 	}
 	return onlyApps(apps)
 }

@@ -176,7 +176,11 @@ func (r *Area) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 		if i.Status != model.Running && i.Status != model.Provisioning && i.RestartAt == nil {
 			continue // it is ending already
 		}
-		r.stop(v, w, i, "its node is drained")
+		if awaitsMove(v, i) {
+			Suspend(r, v, w, i, "its node is drained; it starts again after its move")
+		} else {
+			r.stop(v, w, i, "its node is drained")
+		}
 	}
 }
 

@@ -138,7 +138,9 @@ func Resume(r *Area, v View, w *Writes, i *model.Instance) {
 		return
 	}
 	if !TakesReplicasBack(v.NodeByUID(i.NodeUID)) {
-		r.stop(v, w, i, "its node is drained")
+		if !awaitsMove(v, i) {
+			r.stop(v, w, i, "its node is drained")
+		}
 		return
 	}
 	_, err := r.begin(v, w, i, "it starts again on its volumes")

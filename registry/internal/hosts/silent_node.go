@@ -22,6 +22,9 @@ const (
 	maxProbedPorts  = 8
 )
 
+// discardPort is probed in an instance that has no known port.
+const discardPort = 9
+
 // requestReportLag is the time within which an ingress reports a request.
 const requestReportLag = 10 * time.Second
 
@@ -29,14 +32,16 @@ const requestReportLag = 10 * time.Second
 type silentPort struct {
 	address netip.AddrPort
 	owner   string // as the subject of a sentence
+	// isOwn marks the address of an instance, from which a refusal is an answer too.
+	isOwn bool
 }
 
-// WhyStillServing returns what shows that an app serves on a node whose agent is silent, or "". Healthy nodes connect
-// to its ports, which can take some seconds. Recent answers to visitors count too.
+// WhyStillServing returns what shows that an instance runs on a node whose agent is silent, or "". Healthy nodes
+// connect to its ports, which can take some seconds. Recent answers to visitors count too.
 func WhyStillServing(ctx context.Context, r *Area, n *model.Node) string {
 	v := r.core.View()
-	replicas := unleasedReplicasOn(v, n)
-	sign, isProbed := r.probePorts(ctx, v, silentPorts(ctx, v, n, replicas))
+	instances := unleasedInstancesOn(v, n)
+	sign, isProbed := r.probePorts(ctx, v, silentPorts(ctx, v, n, instances))
 	if sign != "" {
 		return sign
 	}
@@ -44,29 +49,34 @@ func WhyStillServing(ctx context.Context, r *Area, n *model.Node) string {
 	if isProbed { // the machine may just have been switched off, so only answers that keep coming count
 		since = core.Later(n.StatusSince.Add(requestReportLag), r.now().Add(-requestReportLag))
 	}
-	for _, s := range replicas {
+	for _, i := range instances {
+		s := core.ReplicaIn(v, i)
+		if s == nil {
+			continue
+		}
 		at := ServedAt(r, s.Replica.AppID)
 		if at.After(since) && !runsOnHealthyNode(v, s.Replica.AppID) {
-			return fmt.Sprintf("%s has answered a visitor %s ago", visibleName(ctx, v, s), phrase.Ago(r.now(), at))
+			return fmt.Sprintf("%s has answered a visitor %s ago", visibleName(ctx, v, i), phrase.Ago(r.now(), at))
 		}
 	}
 	return ""
 }
 
-// unleasedReplicasOn returns the replicas that a node may run without the server, also those that it was told to stop.
-func unleasedReplicasOn(v View, n *model.Node) (replicas []*model.Service) {
+// unleasedInstancesOn returns the instances that a node may run without the server, also those that it was told to
+// stop. Those that should run come first.
+func unleasedInstancesOn(v View, n *model.Node) []*model.Instance {
+	var running, others []*model.Instance
 	for i := range v.InstancesOn(n.UID) {
 		hasEnded := i.Status == model.Terminated && n.Live() // only a live node has confirmed that
-		if hasEnded || i.Lease > 0 {
-			continue
-		}
-		for _, s := range v.ServicesOf(i.ID) {
-			if s.Replica != nil && v.App(s.Replica.AppID) != nil {
-				replicas = append(replicas, s)
-			}
+		switch {
+		case hasEnded, i.Lease > 0:
+		case i.Desired == model.WantRunning && !i.HasEnded():
+			running = append(running, i)
+		default:
+			others = append(others, i)
 		}
 	}
-	return replicas
+	return append(running, others...)
 }
 
 func runsOnHealthyNode(v View, id model.AppID) bool {
@@ -79,48 +89,62 @@ func runsOnHealthyNode(v View, id model.AppID) bool {
 	return false
 }
 
-// visibleName returns the name of a replica's app, unless the caller may not see it.
-func visibleName(ctx context.Context, v View, s *model.Service) string {
+// visibleName returns the name of an instance or its app, unless the caller may not see it.
+func visibleName(ctx context.Context, v View, i *model.Instance) string {
+	s := core.ReplicaIn(v, i)
 	v.Scope = state.ScopeOf(ctx)
-	if a := v.App(s.Replica.AppID); a != nil {
-		return core.AppPath(a)
+	switch {
+	case s != nil && v.App(s.Replica.AppID) != nil:
+		return core.AppPath(v.App(s.Replica.AppID))
+	case v.Instance(i.ID) != nil:
+		return "instance " + i.Name
 	}
-	return "an app"
+	return "an instance"
 }
 
-// silentPorts returns the ports of some replicas. No route leads to the instances of a node that has left the cluster,
-// so its ingress stands for them.
-func silentPorts(ctx context.Context, v View, n *model.Node, replicas []*model.Service) (all []silentPort) {
+// silentPorts returns the ports of some instances that are worth a probe.
+func silentPorts(ctx context.Context, v View, n *model.Node, instances []*model.Instance) (all []silentPort) {
 	add := func(owner, host string, port int) {
 		ip, err := netip.ParseAddr(host)
 		address := netip.AddrPortFrom(ip, uint16(port))
 		isKnown := slices.ContainsFunc(all, func(p silentPort) bool { return p.address == address })
 		if err == nil && port != 0 && !isKnown && !ip.IsLoopback() && !ip.IsUnspecified() && !isOfHealthyNode(v, host) {
-			all = append(all, silentPort{address, owner})
+			all = append(all, silentPort{address, owner, host != n.Addr})
 		}
 	}
-	for _, s := range replicas {
-		for _, h := range Of(v, s.Replica.AppID) {
-			if n.Live() {
-				port := cmp.Or(targetOf(h, s.Replica.Release).Port, s.Port)
-				add(visibleName(ctx, v, s), v.AnyInstance(s.InstanceID).Addr, port)
-			} else {
-				_, https := n.IngressPorts()
-				add("its ingress", n.Addr, https)
-			}
-		}
-	}
-	for _, s := range replicas {
-		for _, m := range s.Ports() {
-			if m.Published().Protocol == model.TCP {
-				add(visibleName(ctx, v, s), n.Addr, m.Port)
-			}
-		}
+	for _, i := range instances {
+		port, hasDomain := mainPort(v, i)
 		if n.Live() {
-			add(visibleName(ctx, v, s), v.AnyInstance(s.InstanceID).Addr, s.Port)
+			add(visibleName(ctx, v, i), i.Addr, port)
+		} else if hasDomain { // no route leads to the instances of a node that has left the cluster
+			_, https := n.IngressPorts()
+			add("its ingress", n.Addr, https)
+		}
+	}
+	all = all[:min(len(all), maxProbedPorts/2)] // the network between the nodes may be what has failed
+	for _, i := range instances {
+		for _, s := range v.ServicesOf(i.ID) {
+			for _, m := range s.Ports() {
+				if m.Published().Protocol == model.TCP {
+					add(visibleName(ctx, v, i), n.Addr, m.Port)
+				}
+			}
 		}
 	}
 	return all[:min(len(all), maxProbedPorts)]
+}
+
+// mainPort returns the port of an instance that a firewall in it is least likely to hide.
+func mainPort(v View, i *model.Instance) (port int, hasDomain bool) {
+	if s := core.ReplicaIn(v, i); s != nil {
+		for _, h := range Of(v, s.Replica.AppID) {
+			port, hasDomain = cmp.Or(port, targetOf(h, s.Replica.Release).Port), true
+		}
+	}
+	for _, s := range v.ServicesOf(i.ID) {
+		port = cmp.Or(port, s.Port)
+	}
+	return cmp.Or(port, discardPort), hasDomain
 }
 
 // isOfHealthyNode reports whether a healthy node has an address, as the replacement of a lost machine may.
@@ -133,7 +157,7 @@ func isOfHealthyNode(v View, address string) bool {
 	return false
 }
 
-// probePorts describes a port that accepts connections from a healthy node. isProbed reports whether any node has
+// probePorts describes a port that answers a healthy node. isProbed reports whether any node has
 // tried; older agents cannot.
 func (r *Area) probePorts(ctx context.Context, v View, ports []silentPort) (sign string, isProbed bool) {
 	ctx, cancel := context.WithTimeout(ctx, replicaProbeTime)
@@ -154,6 +178,9 @@ func (r *Area) probePorts(ctx context.Context, v View, ports []silentPort) (sign
 				isProbed = true
 				if result == model.ProbeConnected {
 					sign = fmt.Sprintf("%s accepts connections from %s", port.owner, from.ID)
+					cancel()
+				} else if result == model.ProbeRefused && port.isOwn {
+					sign = cmp.Or(sign, fmt.Sprintf("%s answers %s at its address", port.owner, from.ID))
 					cancel()
 				}
 			})

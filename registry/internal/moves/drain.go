@@ -6,8 +6,10 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -20,22 +22,62 @@ func (r *Area) PlanDrain(ctx context.Context, id string) ([]*model.ProjectMove, 
 	if err := cmp.Or(core.RequireAllNodes(ctx), model.CheckID("id", id)); err != nil {
 		return nil, err
 	}
-	v := r.View()
-	n := v.LiveNode(id)
-	if n == nil {
-		return nil, core.NodeNotFound(id)
-	}
 	plan := []*model.ProjectMove{}
-	for _, owner := range dataOwners(v, n) {
-		plan = append(plan, publicPart(r.planDeparture(v, n, owner)))
+	err := r.Commits.Try(func(v View, w *Writes) error {
+		n := v.LiveNode(id)
+		if n == nil {
+			return core.NodeNotFound(id)
+		}
+		apps.TryDrain(r.uses.Apps, v, w, n) // replicas without data leave first
+		for _, owner := range dataOwners(v, n) {
+			w.Then(func(v View, w *Writes) error {
+				plan = append(plan, r.tryDeparture(v, w, n, owner))
+				return nil
+			})
+		}
+		return nil
+	})
+	return plan, err
+}
+
+// warnPortsMove is the code of the warning that a drain takes published ports to another node.
+const warnPortsMove = "PUBLISHED_PORTS_MOVE"
+
+// tryDeparture plans a move in a trial, and takes its capacity, so that the next one is planned as in the drain.
+func (r *Area) tryDeparture(v View, w *Writes, from *model.Node, owner dataOwner) *model.ProjectMove {
+	m := state.Moves.Get(v, owner.moveKey())
+	if m == nil || !m.CanReturn() || !leaves(m, from) {
+		m = r.planDeparture(v, from, owner, nil)
 	}
-	return plan, nil
+	planned := m.ProjectMove
+	if m.Status == model.MoveFailed {
+		return &planned
+	}
+	for i := range v.InstancesOn(from.UID) {
+		if !i.Reserved || !isMoving(v, m, i) {
+			continue
+		}
+		fleet.AssumeOn(w, i, m.Target)
+		if text := fleet.DescribePortMove(v, i, m.To); text != "" {
+			planned.Warnings = append(slices.Clip(planned.Warnings), model.Warning{
+				Code:        warnPortsMove,
+				Message:     i.Name + ": " + text,
+				Avoid:       "let clients use a domain or the discovery feed",
+				Acknowledge: "give its clients the address of " + string(m.To),
+			})
+		}
+	}
+	return &planned
 }
 
 // dataOwner is a project or a persistent instance.
 type dataOwner struct {
 	project  string
 	instance model.InstanceID
+}
+
+func (o dataOwner) moveKey() string {
+	return state.MoveKey(&state.Move{ProjectMove: model.ProjectMove{Project: o.project, Instance: o.instance}})
 }
 
 // dataOwners returns those with volumes on a node.
@@ -53,11 +95,11 @@ func dataOwners(v View, n *model.Node) (owners []dataOwner) {
 	return owners
 }
 
-// planDeparture returns a move to the emptiest node that fits, or a FAILED one with the first refusal.
-func (r *Area) planDeparture(v View, from *model.Node, owner dataOwner) *state.Move {
+// planDeparture returns a move to the emptiest node that fits and is not full, or a FAILED one with the first refusal.
+func (r *Area) planDeparture(v View, from *model.Node, owner dataOwner, full []model.NodeUID) *state.Move {
 	var refusals []string
 	for to := range v.EmptiestNodes() {
-		if to.UID == from.UID {
+		if to.UID == from.UID || slices.Contains(full, to.UID) {
 			continue
 		}
 		m, err := r.planTo(v, owner, from, to)
@@ -101,15 +143,13 @@ func (r *Area) advanceDrains(ctx context.Context) (busy bool) {
 	return busy
 }
 
-// advanceDrain begins one move at a time, so that each sees the capacity that the last has taken. It gives up after a
-// failure, because each attempt costs downtime.
+// advanceDrain begins one move at a time, so that each sees the capacity that the last has taken.
 func (r *Area) advanceDrain(v View, w *Writes, n *model.Node) error {
 	switch last := state.Moves.Get(v, n.Drain.Moving); {
 	case last != nil && last.EndedAt == nil:
 		return nil
 	case last != nil && last.Status == model.MoveFailed:
-		endDataMoves(w, n, "the move of "+ownerName(v, last)+" has failed: "+last.StatusReason)
-		return nil
+		return r.retryOrEnd(v, w, n, last)
 	case n.Status != model.Healthy:
 		return nil
 	}
@@ -120,22 +160,63 @@ func (r *Area) advanceDrain(v View, w *Writes, n *model.Node) error {
 			isWaiting = true
 			continue
 		}
-		m := r.planDeparture(v, n, owner)
+		m, err := r.planNextDeparture(v, n, owner)
+		if err != nil {
+			return err
+		}
 		if m.Status == model.MoveFailed {
 			obstacles = append(obstacles, ownerName(v, m)+" cannot move: "+m.StatusReason)
 		} else if len(m.Volumes) > 0 {
-			changeDrain(w, n, "moving data to "+string(m.To), func(d *model.Drain) {
-				d.Moving = state.MoveKey(m)
-			})
-			if m.Status == model.MovePlanned {
-				m.Drained = n.UID
-			}
-			return r.Begin(v, w, m, n.Drain.Actor)
+			return r.beginDeparture(v, w, n, m)
 		}
 	}
 	if !isWaiting {
 		endDataMoves(w, n, core.JoinFirst(obstacles, "; "))
 	}
+	return nil
+}
+
+// planNextDeparture counts the replicas without data on their new nodes, as PlanDrain does, even if their apps have not
+// noticed the drain yet.
+func (r *Area) planNextDeparture(v View, n *model.Node, owner dataOwner) (m *state.Move, err error) {
+	err = state.TryOn(r.Commits, v, func(v View, w *Writes) error {
+		apps.TryDrain(r.uses.Apps, v, w, n)
+		w.Then(func(v View, _ *Writes) error {
+			m = r.planDeparture(v, n, owner, nil)
+			return nil
+		})
+		return nil
+	})
+	return m, err
+}
+
+func (r *Area) beginDeparture(v View, w *Writes, n *model.Node, m *state.Move) error {
+	changeDrain(w, n, "moving data to "+string(m.To), func(d *model.Drain) {
+		d.Moving = state.MoveKey(m)
+	})
+	if m.Status == model.MovePlanned {
+		m.Drained = n.UID
+	}
+	return r.Begin(v, w, m, n.Drain.Actor)
+}
+
+// retryOrEnd tries the next node after a move that has lacked disk space. It gives up after any other failure, because
+// each attempt may cost downtime.
+func (r *Area) retryOrEnd(v View, w *Writes, n *model.Node, failed *state.Move) error {
+	lacksSpace := func(j *model.VolumeJob) bool { return model.LacksDiskSpace(j.StatusReason) }
+	mayRetry := failed.Drained == n.UID && failed.SwitchedAt == nil
+	if mayRetry && slices.ContainsFunc(jobsOf(v, failed, model.ReceiveJob), lacksSpace) {
+		owner := dataOwner{failed.Project, failed.Instance}
+		if owner.isBusy(v, n) {
+			return nil
+		}
+		full := append(slices.Clip(failed.FullNodes), failed.Target)
+		if m := r.planDeparture(v, n, owner, full); m.Status == model.MovePlanned && len(m.Volumes) > 0 {
+			m.FullNodes = full
+			return r.beginDeparture(v, w, n, m)
+		}
+	}
+	endDataMoves(w, n, "the move of "+ownerName(v, failed)+" has failed: "+failed.StatusReason)
 	return nil
 }
 

@@ -102,22 +102,13 @@ func (r *Area) restoreLost(v View, w *Writes, names []string) error {
 		return err
 	}
 	j := r.jobs.New(v, model.RestoreJob, n, 0)
-	for _, name := range names {
-		j.Volumes = append(j.Volumes, model.JobVolume{Name: name, As: name, Joint: true})
-	}
-	if err := r.jobs.EnqueueRestores(v, w, j); err != nil {
+	o := workload{apps: volumes.AppsOf(v, names...), losses: []loss{{names: names}}}
+	if j.Volumes, err = chooseBackups(v, o, choices{}); err != nil {
 		return err
 	}
-	users := volumes.AppsOf(v, names...)
-	r.abandonReplicas(v, w, lostReplicas(v, []volumes.Set{{BackedUp: names}}, users...))
-	for _, a := range users {
-		a = a.Clone()
-		if a.Member != nil {
-			a.EditMember().Node = n.UID
-		}
-		r.apps.WriteChangedApp(w, a, "a recovery was requested")
-	}
-	return nil
+	editRecovery(j).Migrates = true
+	_, err = r.startJobs(v, w, o, []*model.VolumeJob{j})
+	return err
 }
 
 func noBackupText(v View, name string) string {

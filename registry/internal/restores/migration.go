@@ -2,6 +2,7 @@ package restores
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
@@ -16,34 +17,80 @@ import (
 // warnNotMigrated is the code of the warning that a recovered volume is older than a one-shot.
 const warnNotMigrated = "BACKUP_BEFORE_MIGRATION"
 
-// repeatMigrations reruns one-shots that are newer than the backup which a cluster recovery restores. It reruns only
-// one-shots that another app waits for: updates rerun those too, so they must be safe to repeat.
+// repeatMigrations runs the dueMigrations of a job again. Each waits for its volumes and its dependencies.
 func (r *Area) repeatMigrations(v View, w *Writes, j *model.VolumeJob) {
-	if !claims.IsRestoringCluster(v) {
-		return
-	}
-	for _, o := range j.Volumes {
-		all := backups.Of(v, o.Name)
-		k := slices.IndexFunc(all, func(b model.VolumeBackup) bool { return b.ID == o.Backup })
-		if k < 0 || o.As != o.Name {
-			continue
-		}
-		for _, user := range volumes.AppsOf(v, o.Name) {
-			w.Then(func(v View, w *Writes) error {
-				r.repeatOneShots(v, w, user.Project, all[k])
-				return nil
-			})
-		}
+	for _, a := range dueMigrations(v, j, nil) {
+		a = a.Clone()
+		a.EditMember().Waits = true
+		a.Member.RetriedRelease = a.LatestRelease + 1 // its database starts too, and the backup stays
+		w.Then(func(v View, w *Writes) error {
+			r.apps.RepeatRelease(v, w, a, core.SystemActor.Name)
+			return nil
+		})
 	}
 }
 
-func (r *Area) repeatOneShots(v View, w *Writes, project string, since model.VolumeBackup) {
-	for _, a := range projects.MembersOf(v, project) {
-		if a.Member.OneShot && a.HasCompleted() && ranAfter(v, a, v.Release(a.ID, a.TargetRelease), since) {
-			a = a.Clone()
-			a.EditMember().Waits = true
-			a.Member.RetriedRelease = a.LatestRelease + 1 // its database starts too, and the backup stays
-			r.apps.RepeatRelease(v, w, a, core.SystemActor.Name)
+// dueMigrations returns the one-shots that are newer than a backup which a recovery restores. It returns only one-shots
+// that another app waits for: updates rerun those too, so they must be safe to repeat. arriving has the lost volumes
+// whose jobs are not written yet.
+func dueMigrations(v View, j *model.VolumeJob, arriving []string) (due []*model.App) {
+	if !claims.RecoveryOf(j).Migrates {
+		return nil
+	}
+	for _, o := range j.Volumes {
+		b := findBackup(v, o.Name, o.Backup)
+		for _, user := range volumes.AppsOf(v, o.Name) {
+			for _, a := range projects.MembersOf(v, user.Project) {
+				if b == nil || !a.Member.OneShot || !a.HasCompleted() || slices.Contains(due, a) {
+					continue
+				}
+				if ranAfter(v, a, v.Release(a.ID, a.TargetRelease), *b) && !awaitsOtherRecovery(v, a, arriving) {
+					due = append(due, a)
+				}
+			}
+		}
+	}
+	return due
+}
+
+// awaitsOtherRecovery reports whether a one-shot or a dependency of it has a lost volume that nobody has asked to
+// recover. The one-shot would fail at its deadline.
+func awaitsOtherRecovery(v View, a *model.App, arriving []string) bool {
+	if claims.IsRestoringCluster(v) {
+		return false
+	}
+	var needed volumes.Set
+	for _, other := range projects.MembersOf(v, a.Project) {
+		if other.ID == a.ID || projects.DependsOn(a, other.Name) {
+			needed.BackedUp = append(needed.BackedUp, volumes.ReplicaSetOf(v, other, 1).Mounted...)
+		}
+	}
+	isLeft := func(name string) bool { return !slices.Contains(arriving, name) }
+	return slices.ContainsFunc(lostNames(v, needed, false), isLeft)
+}
+
+func isUndoing(v View, project string) bool {
+	isUndo := func(o *claims.Operation) bool { return o.Kind == model.OperationUndo }
+	return project != "" && slices.ContainsFunc(claims.List(v, strings.ToLower(project)), isUndo)
+}
+
+// addMigrations adds the one-shots that will run again to the apps of a recovery, and warns about the other migrations
+// that its backups lack.
+func (c *recovery) addMigrations(v View) {
+	if c.workload.project == "" {
+		return
+	}
+	var due []*model.App
+	var restored []model.JobVolume
+	for _, j := range c.Jobs {
+		due = append(due, dueMigrations(v, j, c.workload.volumeNames())...)
+		restored = append(restored, j.Volumes...)
+	}
+	for _, a := range projects.AppsOf(v, c.workload.project) {
+		if !slices.Contains(due, a) {
+			c.Warnings = append(c.Warnings, migrationWarningsOf(v, a, restored)...)
+		} else if !slices.ContainsFunc(c.Apps, func(listed *model.App) bool { return listed.ID == a.ID }) {
+			c.Apps = append(c.Apps, a)
 		}
 	}
 }
@@ -105,9 +152,7 @@ func migrationWarnings(v View, project string, jobs []*model.VolumeJob) (warning
 func migrationWarningsOf(v View, a *model.App, restored []model.JobVolume) []model.Warning {
 	release, command := migrationOf(v, a)
 	for _, o := range restored {
-		all := backups.Of(v, o.Name)
-		k := slices.IndexFunc(all, func(b model.VolumeBackup) bool { return o.Backup == "" || b.ID == o.Backup })
-		if k >= 0 && ranAfter(v, a, release, all[k]) {
+		if b := findBackup(v, o.Name, o.Backup); b != nil && ranAfter(v, a, release, *b) {
 			return []model.Warning{{
 				Code:        warnNotMigrated,
 				Message:     notMigratedText(o.Name, a),

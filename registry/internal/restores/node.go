@@ -3,7 +3,6 @@ package restores
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net"
 	"slices"
 
@@ -105,12 +104,11 @@ type nodeRecovery struct {
 	area       *Area
 	node       *model.Node
 	allowEmpty bool
-	placed     placements
 	jobs       []*model.VolumeJob
 	result     model.NodeRecovery
 }
 
-// beginNodeRecovery recovers the instances first, because their jobs reserve capacity, and those of projects do not.
+// beginNodeRecovery recovers the instances first, because a project can be split among the capacity that is left.
 func (r *Area) beginNodeRecovery(v View, w *Writes, in model.RecoverNodeInput) (*nodeRecovery, error) {
 	n, err := findLostNode(v, in.ID)
 	if err != nil {
@@ -124,7 +122,7 @@ func (r *Area) beginNodeRecovery(v View, w *Writes, in model.RecoverNodeInput) (
 		cordoned.Schedulable = false
 		w.Node(cordoned, "cordoned for its recovery")
 	}
-	recovery := &nodeRecovery{area: r, node: n, allowEmpty: in.AllowEmpty, placed: placements{}}
+	recovery := &nodeRecovery{area: r, node: n, allowEmpty: in.AllowEmpty}
 	lost := volumes.LostWith(v, n)
 	recovery.result = model.NodeRecovery{Node: n.ID, LeftBehind: leftBehind(v, n, lost)}
 	for _, name := range lost {
@@ -139,30 +137,28 @@ func (r *Area) beginNodeRecovery(v View, w *Writes, in model.RecoverNodeInput) (
 }
 
 func (c *nodeRecovery) recoverInstance(v View, w *Writes, i *model.Instance) error {
-	part := model.RecoveryPart{Name: i.Name, InstanceID: i.ID}
-	part.Volumes = describeVolumes(v, lostNames(v, volumes.SetOfInstance(v, i), true))
-	begun, err := c.area.BeginInstanceRecovery(v, w, &model.RecoverInstanceInput{ID: i.ID, AllowEmpty: c.allowEmpty})
+	o, err := selectInstance(v, i.ID)
+	part := model.RecoveryPart{Name: i.Name, InstanceID: i.ID, Volumes: describeVolumes(v, o.volumeNames())}
 	if err != nil {
 		return c.addRefused(part, err)
 	}
-	c.addBegun(w, part, []*model.VolumeJob{begun.Job}, begun.Warnings) // a root never starts empty, so there is a job
-	return nil
+	return c.recoverPart(v, w, part, o)
 }
 
 func (c *nodeRecovery) recoverProject(v View, w *Writes, name string) error {
-	group := groupOn(v, c.node, name)
-	_, whole := lossesOf(v, group)
-	if len(whole.names)+len(lostReplicas(v, nil, group.Apps()...)) == 0 {
+	o := selectGroup(v, name, groupOn(v, c.node, name))
+	if o.isIntact(v) {
 		return nil
 	}
-	part := model.RecoveryPart{Name: name, Volumes: describeVolumes(v, whole.names)}
-	order := projectOrder{placed: maps.Clone(c.placed)}
-	order.Name, order.AllowEmpty = name, c.allowEmpty
-	begun, err := c.area.recoverReplicas(v, w, group, order)
+	return c.recoverPart(v, w, model.RecoveryPart{Name: name, Volumes: describeVolumes(v, o.volumeNames())}, o)
+}
+
+func (c *nodeRecovery) recoverPart(v View, w *Writes, part model.RecoveryPart, o workload) error {
+	o.emptyCommand = "muster node recover " + string(c.node.ID) + " --allow-empty"
+	begun, err := c.area.beginRecovery(v, w, o, choices{allowEmpty: c.allowEmpty})
 	if err != nil {
 		return c.addRefused(part, err)
 	}
-	c.placed = order.placed
 	for _, a := range begun.Apps {
 		part.AppIDs = append(part.AppIDs, a.ID)
 	}

@@ -2,10 +2,10 @@ package restores
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -14,24 +14,13 @@ import (
 // reportTime is the time in which a node that has returned reports a blank disk.
 const reportTime = 10 * time.Second
 
-// isProvisional reports whether a recovery of volumes that belong together should end if their node returns. It should
-// not if one of them starts empty at once, or if it takes over from a restore, move or undo that a person has requested.
-func isProvisional(v View, names []string) bool {
-	for _, name := range names {
-		if len(backups.Of(v, name)) == 0 {
-			return false
-		}
-		if j := claims.RestoreOf(v, name); j != nil && !mayBeWithdrawn(j) {
-			return false
-		}
-	}
-	return true
-}
-
-func markProvisional(j *model.VolumeJob, provisional bool) {
-	for k := range j.Volumes {
-		j.Volumes[k].Provisional = provisional
-	}
+// takesOver reports whether a recovery of volumes continues a restore, move or undo that a person has requested. It
+// must then not end if their node returns.
+func takesOver(v View, names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		j := claims.RestoreOf(v, name)
+		return j != nil && !mayBeWithdrawn(j)
+	})
 }
 
 func mayBeWithdrawn(j *model.VolumeJob) bool {
@@ -66,13 +55,12 @@ func (r *Area) withdrawIfReturned(ctx context.Context, id string) {
 
 // withdraw ends a recovery whose node has returned, and lets its apps continue there. j is a clone.
 func (r *Area) withdraw(v View, w *Writes, j *model.VolumeJob, n *model.Node) {
-	reason := "node " + string(n.ID) + " has returned with its data, so nothing was restored"
-	r.jobs.End(v, w, j, reason)
-	var names []string
-	for _, o := range j.Volumes {
-		names = append(names, o.As)
+	reason := "node " + string(n.ID) + " has returned with its data, so no backup was needed"
+	if !n.Schedulable {
+		reason += "; to let it take new instances again, run muster node uncordon " + string(n.ID)
 	}
-	for _, a := range volumes.AppsOf(v, names...) {
+	r.jobs.End(v, w, j, reason) // clients recognise its beginning with IsWithdrawn
+	for _, a := range volumes.AppsOf(v, claims.ReplacedNames(j)...) {
 		for s := range v.ReplicasOf(a.ID) {
 			isBack := state.NodeOf(v.AnyInstance(s.InstanceID)) == n.UID
 			if isBack && s.Replica.Abandoned && !s.Gone() { // its successor must wait until it has stopped writing

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -55,33 +54,6 @@ func lostNodes(v View, owners []*model.App, volumeNames []string) (nodes []*mode
 		}
 	}
 	return nodes
-}
-
-// checkAppRecovery refuses invalid input, and an app whose lost node still serves.
-func (r *Area) checkAppRecovery(ctx context.Context, in *model.RecoverAppInput) error {
-	if err := in.Validate(); err != nil || in.EvenIfServing {
-		return err
-	}
-	v := r.View()
-	a, err := apps.ChangeableApp(v, in.ID)
-	if err != nil {
-		return err
-	}
-	return r.checkNotServing(ctx, []*model.App{a}, volumes.Group(volumes.SetsOf(v, a)).VolumeNames()...)
-}
-
-// checkProjectRecovery refuses invalid input, and a project whose lost node still serves.
-func (r *Area) checkProjectRecovery(ctx context.Context, in *model.RecoverProjectInput) error {
-	if err := in.Validate(); err != nil || in.EvenIfServing {
-		return err
-	}
-	v := r.View()
-	all, err := volumes.ProjectGroup(v, in.Name)
-	if err != nil {
-		return err
-	}
-	_, whole := lossesOf(v, all)
-	return r.checkNotServing(ctx, all.Apps(), whole.names...)
 }
 
 // checkRestore refuses invalid input, and the replacement of a volume whose lost node still serves.

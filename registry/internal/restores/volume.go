@@ -138,13 +138,3 @@ func checkUnusedOr(v View, name, alternative string) error {
 	}
 	return nil
 }
-
-// Install puts the downloads of a restore or an import in place. j must be a clone.
-func (r *Area) Install(v View, w *Writes, j *model.VolumeJob) {
-	if n := returnedNode(v, j); n != nil {
-		r.withdraw(v, w, j, n)
-		return
-	}
-	r.repeatMigrations(v, w, j)
-	r.jobs.Install(v, w, j)
-}

@@ -18,6 +18,8 @@ type Move struct {
 	Actor  string        `json:"actor,omitempty"`
 	// Drained is the node whose drain has begun the move; empty for none.
 	Drained model.NodeUID `json:"drained,omitempty"`
+	// FullNodes has the nodes on which earlier attempts of that drain have lacked disk space.
+	FullNodes []model.NodeUID `json:"fullNodes,omitempty"`
 	// ReasonOutput is the part of StatusReason that a program has printed.
 	ReasonOutput string `json:"reasonOutput,omitempty"`
 }

@@ -99,13 +99,7 @@ func TestRecovery_HoldsJobsUntilTheAppsRun(t *testing.T) {
 
 func TestRecovery_BeforeTheBackupOfARestoredVolume(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		backup int
-		want   string
-	}{
-		"it came from the newest backup": {0, "&{DONE [] [] []}"},
-		"it came from an older one":      {1, "was restored or created anew"},
-	} {
+	for name, backup := range map[string]int{"it came from the newest backup": 0, "it came from an older one": 1} {
 		t.Run(name, func(t *testing.T) {
 			fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 				f.Disks.Ids = map[string]string{"data": "vol-" + strings.Repeat("a", 16)}
@@ -114,7 +108,8 @@ func TestRecovery_BeforeTheBackupOfARestoredVolume(t *testing.T) {
 				f.SkipHours(1)
 				f.SkipHours(1)
 				f.Disks.Stalled = model.BackupTask
-				in := model.RestoreVolumeInput{Name: "data", Backup: f.Disks.Backups["data"][c.backup].ID, StopApps: true}
+				in := model.RestoreVolumeInput{Name: "data", Backup: f.Disks.Backups["data"][backup].ID, StopApps: true}
+				f.Disks.Content[in.Backup] = "chosen"
 				_, _, err := f.RestoreVolume(fixture.Ctx, in)
 				fixture.WantCode(t, err, "")
 				f.Advance(time.Minute)
@@ -122,7 +117,8 @@ func TestRecovery_BeforeTheBackupOfARestoredVolume(t *testing.T) {
 				f.Add(8192)
 				f.EnableVolumeIDs(t, "n4")
 				f.Advance(time.Minute)
-				f.Has(fmt.Sprint(backupStatus(f).Recovery), c.want)
+				f.Has(backupStatus(f).Recovery, "&{DONE [] [] []}")
+				f.Has(f.AllVolumes(), "n4 data: chosen")
 			})
 		})
 	}

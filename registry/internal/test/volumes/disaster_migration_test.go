@@ -48,7 +48,7 @@ func TestRecovery_RepeatsTheMigrationThatTheDataLacks(t *testing.T) {
 	}
 }
 
-func TestRecoverProject_NamesTheMigrationThatTheDataLacks(t *testing.T) {
+func TestRecoverProject_NamesTheMigrationThatAChosenBackupLacks(t *testing.T) {
 	t.Parallel()
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
 		s.Up(fixture.Untested(fixture.ThreeTiers("rename", "web2")))
@@ -56,7 +56,8 @@ func TestRecoverProject_NamesTheMigrationThatTheDataLacks(t *testing.T) {
 		s.Silent[s.Machines[0].UID] = true
 		s.Advance(2 * time.Minute)
 		s.Starts = nil
-		out, err := s.Backups().RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop"})
+		in := model.RecoverProjectInput{Name: "shop", Backup: s.Disks.Backups["data"][0].ID}
+		out, err := s.Backups().RecoverProject(fixture.Ctx, in)
 		fixture.WantCode(t, err, "")
 		s.Advance(time.Minute)
 		s.Has(out.Warnings, "run muster app restart shop/migrate")

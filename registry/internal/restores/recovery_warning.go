@@ -1,0 +1,68 @@
+package restores
+
+import (
+	"fmt"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/claims"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// returnWarnings returns a warning for each silent node that would start one of these replicas after a boot.
+func returnWarnings(v View, replicas []*model.Service) []model.Warning {
+	warnings, warned := []model.Warning{}, map[model.NodeUID]bool{}
+	for _, s := range replicas {
+		n := v.NodeByUID(v.AnyInstance(s.InstanceID).NodeUID)
+		release := v.Release(s.Replica.AppID, s.Replica.Release)
+		isSilent := n != nil && n.Status != model.Healthy
+		endsByLease := release != nil && release.Exclusive
+		if !isSilent || warned[n.UID] || endsByLease {
+			continue
+		}
+		warned[n.UID] = true
+		warnings = append(warnings, returnWarning(n, s.Name))
+	}
+	return warnings
+}
+
+func returnWarning(n *model.Node, name string) model.Warning {
+	return model.Warning{
+		Code: model.WarnReplicaMayReturn,
+		Message: fmt.Sprintf("if node %s boots and reaches no server, it starts %s again, with its old data",
+			n.ID, name),
+		Avoid:       fmt.Sprintf("keep %s off until it can reach the server", n.ID),
+		Acknowledge: "do nothing: at the first contact, that copy is stopped and its volumes are set aside",
+	}
+}
+
+// emptyWarnings names the lost volumes that have no backup.
+func emptyWarnings(v View, lost []string) (warnings []model.Warning) {
+	for _, name := range lost {
+		if len(backups.Of(v, name)) == 0 {
+			warnings = append(warnings, model.Warning{
+				Code:        model.WarnVolumeNotBackedUp,
+				Message:     "the volume " + name + " has no backup, and starts empty",
+				Avoid:       "copy its files from the volume that its node keeps if it returns; see muster volume list",
+				Acknowledge: "do nothing",
+			})
+		}
+	}
+	return warnings
+}
+
+func instanceWarnings(v View, i *model.Instance) []model.Warning {
+	n := v.NodeByUID(i.NodeUID)
+	if n == nil || n.Status == model.Healthy || !claims.ShouldRun(i) {
+		return nil
+	}
+	return append(volumes.InstancePathWarnings(i, "is not restored"), returnWarning(n, i.Name))
+}
+
+func pathWarnings(v View, recovered []*model.App) []model.Warning {
+	var all volumes.Group
+	for _, a := range recovered {
+		all = append(all, volumes.ReplicaSetOf(v, a, 1))
+	}
+	return all.HostPathWarnings("is not restored", "provide its files on the new node")
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -44,6 +45,9 @@ func (r *Area) orderRecovery(
 		if err == nil {
 			out, err = r.beginRecovery(v, w, o, c)
 		}
+		if err == nil {
+			out.nameResults(w)
+		}
 		return nil, err
 	})
 	if err != nil {
@@ -52,6 +56,16 @@ func (r *Area) orderRecovery(
 	out.Revision = revision
 	out.Warnings = append(out.Warnings, r.jobs.PassedOverWarnings(ctx, out.Jobs)...)
 	return out, nil
+}
+
+// nameResults lets a repeated request return the apps and the instance that change only at a later step.
+func (c *recovery) nameResults(w *Writes) {
+	for _, a := range c.Apps {
+		state.AddResult(w, string(a.ID))
+	}
+	if i := c.workload.instance; i != nil {
+		state.AddResult(w, string(i.ID))
+	}
 }
 
 // beginRecovery plans the recovery of a workload, and writes its first step.

@@ -78,6 +78,9 @@ func (r *Builder) buildImage(ctx context.Context, b imageBuild, names []string) 
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+	if err := b.keyCacheByArguments(ctx, dir); err != nil {
+		return nil, err
+	}
 	archive := filepath.Join(dir, "image.tar")
 	build, save := b.commands(ctx, archive)
 	if err := b.run(ctx, r.CLI, build); err != nil {

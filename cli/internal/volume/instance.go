@@ -12,7 +12,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// bootPatience limits the wait for an instance after its volumes were restored.
+// bootPatience limits the wait for an instance or the apps after their volumes were restored.
 const bootPatience = 5 * time.Minute
 
 // AwaitResume waits until a persistent instance runs on its restored volumes, unless it is to stay stopped. The
@@ -40,7 +40,8 @@ func isStarting(i *client.Instance) bool {
 	return isSuspended || i.Status == model.Provisioning
 }
 
-// awaitInstancesOf waits for the persistent instances whose volumes a job has replaced.
+// awaitInstancesOf waits for the persistent instances whose volumes a job has replaced, and then for the replicas
+// of the apps that it has stopped.
 func awaitInstancesOf(ctx context.Context, api *client.Client, j *model.VolumeJob) error {
 	isRestored := func(m model.VolumeMount) bool {
 		return slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return o.As == m.Name })
@@ -56,5 +57,5 @@ func awaitInstancesOf(ctx context.Context, api *client.Client, j *model.VolumeJo
 			return err
 		}
 	}
-	return nil
+	return awaitAppsOf(ctx, api, j)
 }

@@ -19,6 +19,7 @@ func TestBackups_OfAFormerVolume(t *testing.T) {
 	empty := s.backUp("notes")
 	s.fails("--backup "+former+" for the former one", "volume", "restore", "notes", "--stop-apps")
 	s.mustCLI("volume", "restore", "notes", "--backup", former, "--stop-apps")
+	says(t, s.mustCLI("app", "list"), "RUNNING")
 	s.prints("precious", "exec", "notes", "--", "cat", "/data/text")
 	if out := s.mustCLI("volume", "restore", "notes", "--as", "copy"); !strings.Contains(out, former) {
 		t.Errorf("after the return to %s: %s", former, out)

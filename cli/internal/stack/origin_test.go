@@ -123,12 +123,28 @@ func (c *cluster) checkGuard(want guard) {
 	}
 }
 
+func TestUp_WarnsOfOtherInputsOnlyIfTheyMayBeASlip(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", teamFiles)
+	c.write("more.yaml", "services: {web: {labels: {a: b}}}")
+	c.write("staging.yaml", "services: {web: {ports: ['8081:80']}}")
+	c.sh("git init -q; " + commit + "one; git clone -q . ../second/shop")
+	const plan, more, quiet = " --plan -o json", "up -f compose.yaml -f more.yaml", "not " + model.WarnOtherInputs
+	c.muster(0, "up")
+	c.muster(0, "up -f compose.yaml -f staging.yaml"+plan, model.WarnOtherInputs)
+	c.muster(0, "up --profile debug -o json", quiet)
+	c.muster(0, more+" -o json", quiet)
+	c.muster(0, "up"+plan, model.WarnOtherInputs)
+	t.Chdir("../second/shop")
+	c.write("more.yaml", "services: {web: {labels: {a: c}}}")
+	c.onTerminal(4, more+" --profile debug", "n\n", "adds profiles to the live version: debug")
+}
+
 func TestUp_SaysWhereItComesFromAndGoes(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", teamFiles)
 	c.sh("git init -q; " + commit + "first; git clone -q . ../stale/shop; echo b >site.conf; " + commit + "fix")
 	c.muster(0, "up"+wait, "cluster "+c.env["MUSTER_SERVER"], "project shop", "files compose.yaml commit ", " fix ")
-	c.onTerminal(4, "up --profile debug", "n\n", "has the profiles (none), and this one debug")
 
 	t.Chdir("../stale/shop")
 	c.onTerminal(4, "up", "n\n", " first live ", "lacks the live commit", "(fix)", "pull or merge")

@@ -237,15 +237,19 @@ func (c originReview) warnOfOtherInputs(live *model.Origin) {
 			what, joinOrNone(former), joinOrNone(now)))
 	}
 	former, now := namesOfKind(live, model.InputCompose), namesOfKind(c.Origin, model.InputCompose)
-	if !slices.Equal(former, now) {
+	if !slices.Equal(former, now) && !c.onlyAddsFiles(live) {
 		compare("Compose files", former, now)
 	}
 	former, now = namesOfKind(live, model.InputVariables), namesOfKind(c.Origin, model.InputVariables)
 	if slices.ContainsFunc(now, func(name string) bool { return !slices.Contains(former, name) }) {
 		compare("env files", former, now)
 	}
-	if !slices.Equal(live.Profiles, c.Origin.Profiles) {
-		compare("profiles", live.Profiles, c.Origin.Profiles)
+	// The services of a profile that is left out stay as they are.
+	added := slices.DeleteFunc(slices.Clone(c.Origin.Profiles), func(name string) bool {
+		return slices.Contains(live.Profiles, name)
+	})
+	if len(added) > 0 && live.Checkout != c.Origin.Checkout {
+		differences = append(differences, "this checkout adds profiles to the live version: "+joinOrNone(added))
 	}
 	if len(differences) == 0 {
 		return
@@ -256,6 +260,18 @@ func (c originReview) warnOfOtherInputs(live *model.Origin) {
 		Avoid:       "select the same with -f, --env-file and --profile, or another project with -p",
 		Acknowledge: "do nothing",
 	})
+}
+
+// onlyAddsFiles reports whether the checkout of the live version has named further Compose files. One that changes the
+// ports or domains of a live app does not count: it may be meant for another project, such as staging.
+func (c originReview) onlyAddsFiles(live *model.Origin) bool {
+	former, now := namesOfKind(live, model.InputCompose), namesOfKind(c.Origin, model.InputCompose)
+	if live.Checkout != c.Origin.Checkout || len(now) < len(former) || !slices.Equal(former, now[:len(former)]) {
+		return false
+	}
+	isImplied := func(f model.InputFile) bool { return f.Kind == model.InputCompose && f.Checksum != "" }
+	movesDoors := func(a model.PlannedApp) bool { return a.Action == model.ActionUpdate && c.changesDoors(a.Name) }
+	return !slices.ContainsFunc(c.Origin.Inputs, isImplied) && !slices.ContainsFunc(c.plan.Apps, movesDoors)
 }
 
 func namesOfKind(o *model.Origin, kind model.InputKind) (names []string) {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	"github.com/Khan/genqlient/graphql"
 
@@ -114,6 +115,13 @@ func (c *Client) SetConsoleHost(ctx context.Context, name string, allowFrom []st
 func (c *Client) ReportIngress(ctx context.Context, input model.ReportIngressInput) error {
 	whole := func(r *operations.ReportIngressResponse) *operations.ReportIngressResponse { return r }
 	_, err := once(ctx, c, newCall(operations.ReportIngress, input, whole))
+	if lacksField(err) && len(input.Outages) > 0 {
+		input.Outages = slices.Clone(input.Outages)
+		for k := range input.Outages {
+			input.Outages[k].Paths = 0
+		}
+		_, err = once(ctx, c, newCall(operations.ReportIngress, input, whole))
+	}
 	return err
 }
 

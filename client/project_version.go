@@ -85,6 +85,24 @@ var errProjectSettled = errors.New("the project has settled")
 func (c *Client) WaitForProject(
 	ctx context.Context, name string, progress func(*model.AppliedProject),
 ) (*model.AppliedProject, error) {
+	return c.waitWhile(ctx, name, isChanging, progress)
+}
+
+// WaitForVerdict is WaitForProject that also waits while the verdict on the latest version is PENDING.
+func (c *Client) WaitForVerdict(
+	ctx context.Context, name string, progress func(*model.AppliedProject),
+) (*model.AppliedProject, error) {
+	isOpen := func(p *model.AppliedProject) bool { return isChanging(p) || p.Verdict.Is(model.VersionPending) }
+	return c.waitWhile(ctx, name, isOpen, progress)
+}
+
+func isChanging(p *model.AppliedProject) bool {
+	return p.Status == model.ProjectDeploying || p.Status == model.ProjectRemoving
+}
+
+func (c *Client) waitWhile(
+	ctx context.Context, name string, waits func(*model.AppliedProject) bool, progress func(*model.AppliedProject),
+) (*model.AppliedProject, error) {
 	var last *model.AppliedProject
 	err := c.WatchProjects(ctx, WatchOptions{StartOver: true}, func(e Event) error {
 		switch {
@@ -96,7 +114,7 @@ func (c *Client) WaitForProject(
 		case e.Cursor == "" || last != nil: // the first cursor ends the list of the present projects
 			return nil
 		}
-		if last == nil || last.Status != model.ProjectDeploying && last.Status != model.ProjectRemoving {
+		if last == nil || !waits(last) {
 			return errProjectSettled
 		}
 		if progress != nil {

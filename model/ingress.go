@@ -93,6 +93,8 @@ type HostOutageInput struct {
 	Cause   string `json:"cause"`   // the schema lists the values
 	Replica string `json:"replica"` // one that fails; may be empty
 	Partial bool   `json:"partial"` // other replicas still answer
+	// Paths is the number of paths that fail while most requests succeed; 0 for any other outage.
+	Paths int `json:"paths,omitempty"`
 }
 
 // RequestCountInput counts the requests to an app.

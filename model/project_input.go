@@ -47,6 +47,11 @@ type ApplyProjectInput struct {
 	Backup *bool `json:"backup,omitzero"`
 	// Migrations is the mode of the apps for which no ProjectAppInput has one; empty: MigrationsBeside.
 	Migrations MigrationMode `json:"migrations,omitzero"`
+	// Builds has the stored images that replace those of Apps, by the names of the latter. Each name moves to its
+	// replacement when the input is applied or passes its rehearsal. All names begin with "PROJECT.".
+	Builds Map `json:"builds,omitzero"`
+	// AvoidRejectedImages lets an app keep its image if the named one has failed or was rolled back.
+	AvoidRejectedImages bool `json:"avoidRejectedImages,omitzero"`
 }
 
 // ProjectAppInput is an app of an ApplyProjectInput.

@@ -9,7 +9,7 @@ const KindProjectVersion ChangeKind = "PROJECT_VERSION"
 type AppliedProject struct {
 	Source  string `json:"source"`
 	Version int    `json:"version"`
-	// FormerVersion is the newest earlier version that has completed; 0 for none.
+	// FormerVersion is the newest earlier version that has completed and is not broken; 0 for none.
 	FormerVersion int           `json:"formerVersion"`
 	Status        ProjectStatus `json:"status"`
 	StatusReason  string        `json:"statusReason"`
@@ -37,6 +37,11 @@ type AppliedProject struct {
 	Migrations MigrationMode `json:"migrations,omitempty"`
 	// KeptVersions has the version that wrote each volume which an undo has set aside. It is not part of the API.
 	KeptVersions map[string]int `json:"keptVersions,omitempty"`
+	// Verdict is that of its latest version; nil if that has none.
+	Verdict *VersionVerdict `json:"verdict,omitempty"`
+	// BrokenVersion is a broken version, until it or a later one gets another result; 0 for none. It is not part of the
+	// API.
+	BrokenVersion int `json:"brokenVersion,omitempty"`
 }
 
 // ProjectStatus is the observed status of an applied project.
@@ -160,6 +165,10 @@ type ProjectVersion struct {
 	// NewerData has the apps that a rollback has returned to a former image, on data that a newer one may have written.
 	// It is not part of the API.
 	NewerData []string `json:"newerData,omitempty"`
+	// Verdict is nil for a version that a server before 0.7.0 has applied.
+	Verdict *VersionVerdict `json:"verdict,omitempty"`
+	// Pages is the evidence for Verdict. It is not part of the API.
+	Pages VersionPages `json:"pages,omitzero"`
 }
 
 // VersionApp is an app in a ProjectVersion. The server retains its release, also after the removal of the app.
@@ -232,4 +241,6 @@ const (
 	WarnRolloutSuperseded = "ROLLOUT_SUPERSEDED"
 	// WarnOneShotRestart: an app that has to complete gets the restart policy ON_FAILURE instead of ALWAYS.
 	WarnOneShotRestart = "ONE_SHOT_RESTART"
+	// WarnImageRejected: an app keeps its image, because the named one has failed or was rolled back.
+	WarnImageRejected = "IMAGE_REJECTED"
 )

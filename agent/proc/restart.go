@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/text/crashlog"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -180,18 +180,8 @@ func times(n int) string {
 	return fmt.Sprintf("%d restarts", n)
 }
 
-// maxLines is the number of output lines in a reason.
-const maxLines = 3
-
-// lastOutput returns the last lines that a process has printed, as one line.
+// lastOutput returns the error that a process has printed, or else its last lines, as one line.
 func lastOutput(p driver.ProcessStatus) string {
-	lines := strings.Split(strings.TrimSpace(p.Output), "\n")
-	lines = lines[max(0, len(lines)-maxLines):]
-	var distinct []string // the output also has the lines of earlier starts
-	for _, line := range lines {
-		line = strings.TrimSpace(line)
-		distinct = append(slices.DeleteFunc(distinct, func(earlier string) bool { return earlier == line }), line)
-	}
 	const longest = 600 // bytes of output
-	return model.Printable(strings.Join(distinct, " | "), longest)
+	return model.Printable(crashlog.Cause(p.Output), longest)
 }

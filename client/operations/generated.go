@@ -17037,6 +17037,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -18663,6 +18667,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -20704,6 +20712,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -21412,6 +21424,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -24410,6 +24426,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -25973,6 +25993,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -27090,6 +27114,10 @@ query ProjectVersions ($name: String!) {
 					tracked
 				}
 				profiles
+			}
+			verdict {
+				result
+				reason
 			}
 		}
 	}
@@ -37013,6 +37041,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt

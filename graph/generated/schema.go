@@ -6594,7 +6594,7 @@ type AppliedProject {
   source: String!
   "The number of its latest version."
   version: Int!
-  "The newest earlier version that has completed, to which ` + "`" + `rollbackProject` + "`" + ` returns; 0 for none."
+  "The newest earlier version that has completed and is not BROKEN, to which ` + "`" + `rollbackProject` + "`" + ` returns; 0 for none."
   formerVersion: Int!
   "The observed status."
   status: ProjectStatus!
@@ -6614,6 +6614,8 @@ type AppliedProject {
   undoVersion: Int!
   "The rollback with data that runs, or that has ended since the last deployment."
   undo: ProjectUndo
+  "The verdict on its latest version; null if that has none. It can still be PENDING when the project is RUNNING."
+  verdict: VersionVerdict
 }
 
 "The observed status of an applied project."
@@ -6736,6 +6738,28 @@ type ProjectVersion {
   commit: GitCommit
   "The files from which it was made; null if its client has not described them."
   origin: Origin
+  "Whether its front pages work; null if a server before 0.7.0 has applied it."
+  verdict: VersionVerdict
+}
+
+"The comparison of a project's front pages before and after the rollout of a version."
+type VersionVerdict {
+  "The result."
+  result: VersionResult!
+  "Names a page that fails or could not be judged; empty if there is nothing to say."
+  reason: String!
+}
+
+"The result of a ` + "`" + `VersionVerdict` + "`" + `."
+enum VersionResult {
+  "The rollout has not ended, or a failing page still has time."
+  PENDING
+  "The front pages work. ` + "`" + `completed` + "`" + ` says whether the rollout has succeeded."
+  WORKED
+  "A front page that used to work fails. Nothing is rolled back. The latest version becomes WORKED once its pages work."
+  BROKEN
+  "The server could not tell, as for a project without a domain. This fails nothing."
+  INCONCLUSIVE
 }
 
 "An app in a version of a project."
@@ -6853,6 +6877,16 @@ input ApplyProjectInput {
   backup: Boolean
   "The mode of the apps for which ` + "`" + `apps` + "`" + ` has none; default BESIDE. Followed tags use the last one that was given."
   migrations: MigrationMode
+  """
+  The stored images that replace those of ` + "`" + `apps` + "`" + `, by the names of the latter. Each name moves to its replacement when the
+  input is applied or passes its rehearsal. All names begin with that of the project and a dot.
+  """
+  builds: Map
+  """
+  Whether an app keeps its image if the named one has failed in a release or a rehearsal, or was rolled back. CONFLICT if
+  an update has added the app, so that it has no other image.
+  """
+  avoidRejectedImages: Boolean = false
 }
 
 "An app of ` + "`" + `applyProject` + "`" + `."
@@ -11505,6 +11539,8 @@ input HostOutageInput {
   replica: String!
   "Whether other replicas, or the front page, still answer."
   partial: Boolean!
+  "The number of paths that fail while most requests succeed; 0 for any other outage."
+  paths: Int = 0
 }
 
 "The result of ` + "`" + `reportIngress` + "`" + `."

@@ -68,6 +68,7 @@ func outageInputs(all []routing.Outage) (inputs []model.HostOutageInput) {
 			Cause:   string(o.Cause),
 			Replica: o.Replica,
 			Partial: o.Partial,
+			Paths:   o.Paths,
 		})
 	}
 	return inputs

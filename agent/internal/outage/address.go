@@ -46,6 +46,7 @@ func (k addressKey) with(text string) addressKey {
 type address struct {
 	successes uint8
 	failing   bool // its last request has failed
+	redirects bool // its last success was a redirect
 	// header describes the waits for the header, and body the longest pause of each complete body.
 	header, body pace
 }

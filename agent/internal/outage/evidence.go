@@ -29,6 +29,7 @@ type visits struct {
 	// tally counts the failures of known addresses. Until a request is served it counts all, and proves nothing alone.
 	tally      tally
 	rejections rejections
+	paths      brokenPaths
 
 	frontKeys   []addressKey // the front page, and the pages to which it has redirected the last probe
 	probeWorked bool         // ever
@@ -58,6 +59,15 @@ func (v *visits) recordFailure(visit *Visit, cause routing.Cause) {
 	if a.hasWorked() {
 		a.failing = true
 		v.known[visit.key] = a
+	}
+}
+
+// recordErrorStatus continues or ends the streak of server errors at the address of a visit.
+func (v *visits) recordErrorStatus(visit *Visit, isServerError bool) {
+	if !isServerError {
+		delete(v.paths.streaks, visit.key)
+	} else if a := v.known[visit.key]; a.hasWorked() && !a.redirects {
+		v.paths.recordError(visit)
 	}
 }
 
@@ -91,6 +101,8 @@ func (v *visits) rememberAddress(visit *Visit) (recovers bool) {
 		v.known.makeRoom()
 	}
 	recovers, a.failing = a.failing, false
+	a.redirects = pagecheck.IsRedirect(visit.status)
+	v.paths.endStreak(visit.key)
 	a.successes = min(a.successes, math.MaxUint8-1) + 1
 	a.header.recordWait(visit.headerAt.Sub(visit.uploadedAt))
 	if visit.download.ended.Load() {

@@ -21,6 +21,7 @@ const (
 	flagFailing byte = 1 << iota
 	flagPromptHeader
 	flagPromptBody
+	flagRedirects
 )
 
 // Memory is the state of a monitor that survives a restart. Other versions read it, so fields may be added but
@@ -36,6 +37,8 @@ type Memory struct {
 	Probed   routing.Fault `json:"probed,omitzero"`
 	Front    Front         `json:"front,omitzero"`
 	Explains bool          `json:"explains,omitempty"`
+	// BrokenPaths has the hashes of the paths that keep failing, by those of their addresses.
+	BrokenPaths map[uint32]uint32 `json:"brokenPaths,omitempty"`
 }
 
 // ExportMemory returns the addresses that have worked, and the present faults.
@@ -49,6 +52,7 @@ func (m *Monitor) ExportMemory() Memory {
 		Baseline:    m.visits.rejections.baseline,
 		Counted:     m.visits.tally.fault,
 		Front:       m.visits.front,
+		BrokenPaths: m.visits.paths.export(),
 	}
 	if m.reported.Cause != "" {
 		memory.Probed, memory.Explains = m.reported, m.explains
@@ -67,6 +71,7 @@ func (m *Monitor) RestoreMemory(memory Memory) {
 		probeWorked: memory.ProbeWorked,
 		rejections:  rejections{baseline: memory.Baseline},
 		front:       memory.Front,
+		paths:       restoreBrokenPaths(memory.BrokenPaths, now),
 		tally:       tally{fault: memory.Counted, failedAt: now, provenAt: now},
 	}
 	if memory.Counted == routing.Unconfirmed {
@@ -96,6 +101,9 @@ func (all addresses) encode() []byte {
 		if a.failing {
 			flags |= flagFailing
 		}
+		if a.redirects {
+			flags |= flagRedirects
+		}
 		if a.header.wasPrompt {
 			flags |= flagPromptHeader
 		}
@@ -119,6 +127,7 @@ func decodeAddresses(data []byte) addresses {
 		all[addressKey(binary.BigEndian.Uint32(record))] = address{
 			successes: record[4],
 			failing:   flags&flagFailing != 0,
+			redirects: flags&flagRedirects != 0,
 			header:    pace{wasPrompt: flags&flagPromptHeader != 0, late: record[6], longest: record[7]},
 			body:      pace{wasPrompt: flags&flagPromptBody != 0, late: record[8], longest: record[9]},
 		}

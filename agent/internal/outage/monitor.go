@@ -63,9 +63,16 @@ func (m *Monitor) Check(now time.Time, replicas func() []Replica) routing.Fault 
 	m.dampProbes(now)
 	m.visits.tally.updateFault(m.reported.Cause != "")
 	cause := m.visits.tally.fault
+	if m.reported.Cause != "" || m.visits.tally.showsFailure() { // their end must leave no outdated evidence
+		m.visits.paths.recoveredAt = time.Now()
+	}
+	m.visits.paths.updateFault()
 	hidesFailure := m.reported.Cause == routing.Maintenance && m.visits.tally.showsFailure()
 	if cause != "" && m.visits.hasServed && (m.reported.Cause == "" || hidesFailure) {
 		return routing.Fault{Cause: cause, Partial: true}
+	}
+	if count := m.visits.paths.reported; count > 0 && m.reported.Cause == "" {
+		return routing.Fault{Cause: routing.BrokenPages, Partial: true, Paths: count}
 	}
 	return m.reported
 }
@@ -78,6 +85,7 @@ func (m *Monitor) ForgetFaults() {
 	m.visits.suspect = false
 	m.visits.rejections = rejections{baseline: m.visits.rejections.baseline}
 	m.visits.tally = tally{}
+	m.visits.paths = brokenPaths{}
 }
 
 // dampProbes updates the fault that probes have shown for long enough.

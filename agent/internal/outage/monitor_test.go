@@ -207,6 +207,36 @@ func TestMonitor_SaysThatItSawNoRecovery(t *testing.T) {
 	})
 }
 
+func TestMonitor_FindsFivePathsWhateverTheirShare(t *testing.T) {
+	const five, broken = "/a /b /c /d /e", "500 /=200"
+	front := strings.Repeat(" /", 12)
+	for name, c := range map[string]changingSite{
+		"four paths":           {program: broken, requests: "/a /b /c /d"},
+		"five forms of one":    {program: broken, requests: "/a /a?b=1 /a?c=1 /a?d=1 POST:/a"},
+		"less than a minute":   {program: broken, requests: five, seconds: 55},
+		"maintenance":          {program: "maintenance /=200", requests: five},
+		"they only redirected": {before: worked(">/ /=200", five+front), program: broken, requests: five},
+		"they never worked":    {before: worked("", front), program: broken, requests: five},
+		"one works at times":   {program: broken + " /e?x=2=200", requests: "/a /b /c /d /e?x=1 /e?x=2"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c.requests += front
+			c.begin(t).expect(name, "", phase{cmp.Or(c.seconds, 90), c.program, c.requests}, phase{30, c.program, ""})
+		})
+	}
+	synctest.Test(t, func(t *testing.T) {
+		s := changingSite{requests: five + front}.begin(t)
+		s.expect("five paths", "pages", phase{65, broken, five + front})
+		s.restartIngress()
+		if got := s.Check(time.Now(), s.listReplicas).Paths; got != 5 {
+			t.Errorf("paths after a restart = %d, want 5", got)
+		}
+		s.expect("after the repair", "ok", phase{15, "", five + front})
+		s.expect("broken again", "pages", phase{65, broken, five + front}, phase{590, broken, "/"})
+		s.expect("without evidence", "ok", phase{25, broken, "/"})
+	})
+}
+
 func TestMonitor_KeepsAFaultThatOutlastsARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := changingSite{requests: "/a"}.begin(t)

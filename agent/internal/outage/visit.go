@@ -171,7 +171,11 @@ func (v *Visit) judgeErrorStatus(r *http.Response) {
 		v.monitor.visits.countRejection(v)
 	}
 	cause := judgeStatus(r)
-	if cause == "" || v.upload.broken.Load() {
+	if v.upload.broken.Load() {
+		return
+	}
+	v.monitor.visits.recordErrorStatus(v, cause == routing.Errors)
+	if cause == "" {
 		return
 	}
 	if cause == routing.Errors {

@@ -6,6 +6,15 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// RollbackAdvice names the ways out of a version that has failed or is broken, the least destructive first.
+func RollbackAdvice(name string, p *model.AppliedProject) string {
+	if p.FormerVersion == 0 {
+		return "correct it and run muster up" + UndoAdvice(name, p)
+	}
+	return fmt.Sprintf("correct it and run muster up, or return to version %d with muster project rollback %s",
+		p.FormerVersion, name) + UndoAdvice(name, p)
+}
+
 // UndoAdvice continues the advice for a project that has failed, or is empty.
 func UndoAdvice(name string, p *model.AppliedProject) string {
 	switch {

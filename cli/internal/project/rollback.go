@@ -18,8 +18,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const rollbackLong = `Return a project that muster up has deployed to the last earlier version that ran: its images,
-settings, variables, files and secrets. Apps that were added since are removed, and removed
+const rollbackLong = `Return a project that muster up has deployed to the last earlier version that worked: its
+images, settings, variables, files and secrets. Apps that were added since are removed, and removed
 ones return. Volumes keep their data, so migrations and other one-shots do not run again,
 unless you give --run-one-shots. muster project history lists the versions.
 

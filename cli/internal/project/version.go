@@ -46,10 +46,7 @@ func printVersions(cli *kit.CLI, w io.Writer, all []model.ProjectVersion) {
 	}
 	t.AddRow(titles...)
 	for k, version := range all {
-		ran, changes := "no", output.FormatCount(len(version.Apps), "app")
-		if version.Completed {
-			ran = "yes"
-		}
+		ran, changes := describeRun(version), output.FormatCount(len(version.Apps), "app")
 		if version.RollbackOf > 0 {
 			changes = fmt.Sprint("rollback to version ", version.RollbackOf)
 		} else if k+1 < len(all) {
@@ -62,6 +59,19 @@ func printVersions(cli *kit.CLI, w io.Writer, all []model.ProjectVersion) {
 		t.AddRow(cells[:len(titles)]...)
 	}
 	t.Print(w)
+}
+
+// describeRun says whether all apps of a version ran, unless its front pages fail or are still being checked.
+func describeRun(version model.ProjectVersion) string {
+	switch {
+	case version.Verdict.Is(model.VersionBroken):
+		return "broken"
+	case !version.Completed:
+		return "no"
+	case version.Verdict.Is(model.VersionPending):
+		return "checking"
+	}
+	return "yes"
 }
 
 // describeCommit also names the Compose files that the commit lacks.
@@ -133,9 +143,9 @@ func printApplied(cli *kit.CLI, w io.Writer, p *client.Project) {
 	if u := p.Applied.Undo; u != nil && u.EndedAt != nil {
 		printDetail("rollback with data", fmt.Sprintf("%s; %s", u.Status, u.StatusReason))
 	}
-	if former := p.Applied.FormerVersion; former > 0 && p.Applied.Status == model.ProjectFailed {
-		printDetail("do", fmt.Sprintf("correct it and run muster up, or return to version %d with "+
-			"muster project rollback %s", former, p.Name)+output.UndoAdvice(p.Name, p.Applied))
+	hasFailed := p.Applied.Status == model.ProjectFailed || p.Applied.Verdict.Is(model.VersionBroken)
+	if hasFailed && p.Applied.FormerVersion > 0 {
+		printDetail("do", output.RollbackAdvice(p.Name, p.Applied))
 	}
 	_, _ = fmt.Fprintln(w)
 	if len(p.Apps) == 0 {

@@ -31,6 +31,9 @@ func awaitVersion(
 			timeline.Note("", string(p.Status), p.StatusReason, false)
 		}
 	})
+	if err == nil && p.Version == plan.Version && p.Status != model.ProjectFailed {
+		p, err = AwaitVerdict(ctx, api, name, p, func(reason string) { timeline.Note("", "waiting", reason, true) })
+	}
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return &exit.WaitError{Text: fmt.Sprintf("%s has not settled after %s; the server continues, see muster "+
@@ -40,13 +43,47 @@ func awaitVersion(
 	case plan.Undo != nil && p.Undo != nil && p.Undo.Status == model.UndoFailed:
 		return &exit.WaitError{Text: "the rollback has failed; " + p.Undo.StatusReason}
 	case p.Version != plan.Version:
-		return &exit.WaitError{Text: "a later request has changed " + name + "; see muster project history " + name}
+		return newReplacedError(name)
+	case p.Status == model.ProjectDegraded && p.Verdict.Is(model.VersionBroken):
+		return &exit.WaitError{Text: fmt.Sprintf("version %d of %s is broken: %s; see muster why %[2]s%[4]s",
+			p.Version, name, p.Verdict.Reason, output.UndoAdvice(name, p))}
 	case p.Status == model.ProjectDegraded && plan.RollbackOf == 0 && runsExceptStopped(ctx, api, name):
 	case p.Status != model.ProjectRunning:
 		return &exit.WaitError{Text: describeApplied(name, p) + "; see muster why " + name + output.UndoAdvice(name, p)}
 	}
 	timeline.Note("", describeApplied(name, p), "", false)
 	return nil
+}
+
+// AwaitVerdict returns the state of a project once the version in state has its verdict. It calls show with each new
+// reason of the wait. It returns a *exit.WaitError at the deadline of ctx, or if the version is replaced first.
+func AwaitVerdict(
+	ctx context.Context, api *client.Client, name string, state *model.AppliedProject, show func(reason string),
+) (*model.AppliedProject, error) {
+	if !state.Verdict.Is(model.VersionPending) {
+		return state, nil
+	}
+	reason := ""
+	judged, err := api.WaitForVerdict(ctx, name, func(p *model.AppliedProject) {
+		if p.Verdict.Is(model.VersionPending) && p.Verdict.Reason != "" && p.Verdict.Reason != reason {
+			reason = p.Verdict.Reason
+			show(reason)
+		}
+	})
+	switch {
+	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return nil, &exit.WaitError{Text: fmt.Sprintf("version %d of %s has no verdict within --wait-timeout; the server "+
+			"continues, see muster project history %[2]s", state.Version, name)}
+	case err != nil:
+		return nil, err
+	case judged.Version != state.Version, judged.Status == model.ProjectRemoved:
+		return nil, newReplacedError(name)
+	}
+	return judged, nil
+}
+
+func newReplacedError(name string) error {
+	return &exit.WaitError{Text: "a later request has changed " + name + "; see muster project history " + name}
 }
 
 // runsExceptStopped reports whether all apps of a project run or have completed, except those that were stopped.

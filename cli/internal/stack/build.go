@@ -8,6 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/image"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/internal/protocol/readahead"
 	"github.com/muster-cloud/muster/model"
@@ -24,7 +25,7 @@ func (u *up) buildImages(ctx context.Context) error {
 	builder := image.Builder{CLI: u.CLI, API: u.api, Program: u.flags.builder, Dir: u.project.Files.Dir()}
 	for _, b := range groupBuilds(u.project) {
 		u.Notify("building %s", output.JoinWords(b.names, "and"))
-		built, err := builder.BuildService(ctx, b.Build, b.names)
+		built, err := builder.BuildService(ctx, b.Build, u.chooseImportNames(b.names))
 		if err != nil {
 			return b.service.ExplainError("build", err)
 		}
@@ -34,6 +35,41 @@ func (u *up) buildImages(ctx context.Context) error {
 		s.ImagePending = false
 	}
 	return nil
+}
+
+// chooseImportNames keeps the builds of a rehearsal apart. Under its usual name, a rejected build would be deployed by
+// the next command that builds nothing.
+func (u *up) chooseImportNames(usual []string) (names []string) {
+	if u.builds == nil {
+		return usual
+	}
+	for _, name := range usual {
+		u.builds[name] = rehearsalImageName(name)
+		names = append(names, u.builds[name])
+	}
+	return names
+}
+
+func rehearsalImageName(usual string) string {
+	project, service, _ := strings.Cut(usual, ".")
+	return model.ProjectVolumeName(project, service+".rehearsal")
+}
+
+// chooseAcceptedBuild returns the build of the last rehearsal if --accept is set and no newer one has the usual name.
+// Otherwise it returns usual, which may be nil.
+func (u *up) chooseAcceptedBuild(ctx context.Context, s *compose.Service, usual *client.Image) (*client.Image, error) {
+	if u.flags.rehearsal.accept == "" {
+		return usual, nil
+	}
+	rehearsed, err := u.storedImage(ctx, rehearsalImageName(s.Image.Build.Name))
+	if rehearsed == nil {
+		return usual, err
+	}
+	if usual != nil && usual.ImportedAt.After(rehearsed.ImportedAt) {
+		return usual, nil
+	}
+	u.builds[s.Image.Build.Name] = rehearsed.Name
+	return rehearsed, nil
 }
 
 // groupBuilds returns the builds of a project in order. A Dockerfile may begin with the tag of a service on which its

@@ -78,9 +78,7 @@ func (c *cluster) checkCosts(builder, exports string, calls func() string, chang
 
 func TestBuild_SendsOnlyWhatTheServerLacks(t *testing.T) {
 	c := newCluster(t, 1)
-	dir := t.TempDir()
-	c.write(dir+"/storage.conf", fmt.Sprintf("[storage]\ndriver = 'vfs'\ngraphroot = '%s/graph'\nrunroot = '%[1]s/run'\n", dir))
-	t.Setenv("CONTAINERS_STORAGE_CONF", dir+"/storage.conf")
+	c.useOwnStorage()
 	buildah, err := exec.LookPath("buildah")
 	check(t, err)
 	c.enter("shop", twoOfOneBuild)

@@ -5,11 +5,67 @@ import (
 	"testing"
 )
 
+// useOwnStorage gives buildah an empty cache.
+func (c *cluster) useOwnStorage() {
+	dir := c.t.TempDir()
+	c.write(dir+"/storage.conf", fmt.Sprintf("[storage]\ndriver = 'vfs'\ngraphroot = '%s/graph'\nrunroot = '%[1]s/run'\n", dir))
+	c.t.Setenv("CONTAINERS_STORAGE_CONF", dir+"/storage.conf")
+}
+
+func TestBuild_GetsItsOwnArgumentsFromTheCache(t *testing.T) {
+	c := newCluster(t, 1)
+	c.useOwnStorage()
+	c.enter("shop", `services:
+  web: {build: {context: ., args: [API]}, command: serve, scale: 0}
+-- Dockerfile --
+ARG API=unset
+FROM scratch AS base
+COPY . /
+ARG API
+ARG URL=api-${API}
+label A=b \
+# a comment
+    url=$URL
+FROM base
+CMD serve
+-- Dockerfile.dockerignore --
+ignored
+`)
+	for _, value := range []string{"sandbox", "live", "sandbox", "unset"} {
+		c.env["API"] = value
+		if value == "unset" {
+			delete(c.env, "API")
+		}
+		c.muster(0, "compose build --builder buildah")
+		c.muster(0, "image show shop.web -o json", "api-"+value)
+	}
+	before := c.muster(0, "image show shop.web -o json")
+	c.write("ignored", "new")
+	c.muster(0, "compose build --builder buildah")
+	if c.muster(0, "image show shop.web -o json") != before {
+		t.Error("an unchanged build has made another image")
+	}
+}
+
+func TestDockerBuild_IsNotDeployedAgainAfterItsRejection(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", "services: {web: {build: ., command: serve, x-muster: {stable_for: 0s, drain_for: 0s}}}\n-- Dockerfile --")
+	c.addBuilder("docker", changingDocker)
+	const up = "up --builder docker" + wait
+	c.setDockerImage("0", "one")
+	c.muster(0, up)
+	c.setDockerImage("0", "two")
+	c.muster(2, up+" --rehearse --accept shop.9", "~ image", "has no rehearsal")
+	c.muster(0, "compose up -d", "no changes")
+	c.muster(0, "compose up --plan --rehearse --accept shop.9", "~ image")
+	c.muster(0, up, "~ image")
+	c.muster(0, "app rollback shop/web --wait")
+	c.muster(0, "compose scale web=2", "web keeps its present image", "not ~ image")
+}
+
 func TestBuild_WithBuildah(t *testing.T) {
 	c := newCluster(t, 1)
-	dir := t.TempDir()
-	c.write(dir+"/storage.conf", fmt.Sprintf("[storage]\ndriver = 'vfs'\ngraphroot = '%s/graph'\nrunroot = '%[1]s/run'\n", dir))
-	t.Setenv("CONTAINERS_STORAGE_CONF", dir+"/storage.conf")
+	c.useOwnStorage()
 	c.enter("shop", `services:
   web:
     image: shop-web

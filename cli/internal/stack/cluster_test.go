@@ -61,6 +61,10 @@ func check(t *testing.T, err error) {
 }
 
 func newCluster(t *testing.T, nodes int) *cluster {
+	return newClusterWith(t, nodes, func(d withHostPaths) driver.Driver { return d })
+}
+
+func newClusterWith(t *testing.T, nodes int, wrap func(withHostPaths) driver.Driver) *cluster {
 	dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
 	s, err := server.Open(t.Context(),
 		server.Options{DataDir: dir + "/server", Listen: "127.0.0.1:0", Logger: log, DefaultRegistry: "none"})
@@ -81,7 +85,7 @@ func newCluster(t *testing.T, nodes int) *cluster {
 	check(t, err)
 	for n := range nodes {
 		a, err := agent.New(agent.Options{
-			Driver:   withHostPaths{hollow.New(hollow.Options{})},
+			Driver:   wrap(withHostPaths{hollow.New(hollow.Options{})}),
 			Deploy:   deploy.Options{Ports: anyPorts{}},
 			Registry: api,
 			StateDir: fmt.Sprint(dir, "/n", n),

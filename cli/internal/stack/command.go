@@ -9,7 +9,6 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/projectdir"
-	"github.com/muster-cloud/muster/model"
 )
 
 const upLong = `Deploy a Compose file as a project. Each service becomes the app PROJECT/SERVICE.
@@ -49,13 +48,13 @@ type upFlags struct {
 
 	services []string // empty: all that are active
 	noDeps   bool
-	// reuseBuilds builds only the images that the cluster lacks.
-	reuseBuilds bool
+	// These are flags of muster compose only.
+	build, noRecreate bool
 }
 
 // UpCommand returns `muster up`.
 func UpCommand(cli *kit.CLI) *cobra.Command {
-	u := &up{CLI: cli, migrations: model.MigrationsBeside}
+	u := &up{CLI: cli, style: musterStyle()}
 	c := &cobra.Command{
 		Use:     "up [SERVICE...]",
 		Short:   "Deploy a Compose file as a project",

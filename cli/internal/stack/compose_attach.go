@@ -74,7 +74,10 @@ func (u *composeUp) deployAttached(ctx context.Context) error {
 	if err := <-synced; err != nil {
 		return err
 	}
-	if err := u.deployAndResume(ctx); err != nil {
+	if err := u.deploy(ctx, u.prepareImages); err != nil {
+		return err
+	}
+	if err := u.startKept(ctx); err != nil {
 		return err
 	}
 	s := u.newStartup()
@@ -248,7 +251,8 @@ func (t *attachment) follow(ctx context.Context, s *startup) error {
 		}
 		if !started {
 			if started, err = s.step(ctx); started {
-				err = t.finishStart(ctx)
+				t.findAddresses(ctx)
+				err = t.checkSentFiles(ctx)
 			}
 		}
 		ended = started && !slices.ContainsFunc(t.awaited, t.isAlive)

@@ -22,6 +22,7 @@ import (
 // a secret which is still to be made.
 func (d *deployment) readImages(ctx context.Context, cc *composeCLI, services []string) (err error) {
 	d.CLI = cc.CLI
+	d.style = composeStyle()
 	d.flags.Flags = cc.source
 	d.flags.profiles = cc.profiles
 	d.flags.services = services

@@ -12,7 +12,7 @@ import (
 // has stopped the services that an update replaces behind a new or changed one-shot.
 func (u *composeUp) stopForMigrations(ctx context.Context, plan *model.ProjectPlan, apply func() error) error {
 	writers := u.writersBesideMigrations(plan)
-	if u.migrations != "" || len(writers) == 0 {
+	if u.style.migrations != "" || len(writers) == 0 {
 		return apply()
 	}
 	err := u.live.stopApps(ctx, writers, graceFlag{-1}, u.flags.consent.interruption())

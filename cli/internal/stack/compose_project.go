@@ -22,10 +22,11 @@ import (
 // liveProject is a deployed project, with the names that its Compose files use.
 type liveProject struct {
 	*composeCLI
-	api   *client.Client
-	name  string
-	files *composefile.Files // nil: the project is known by its name only
-	apps  []*liveApp         // sorted by name
+	api     *client.Client
+	name    string
+	files   *composefile.Files    // nil: the project is known by its name only
+	apps    []*liveApp            // sorted by name
+	applied *model.AppliedProject // the zero value for none
 	// resumeAfter, unless nil, limits the time of its stops.
 	resumeAfter *time.Duration
 }
@@ -80,6 +81,7 @@ func (p *liveProject) readFiles(ctx context.Context) error {
 
 // refresh reads the apps that were applied with the project, and their replicas.
 func (p *liveProject) refresh(ctx context.Context) error {
+	p.applied = &model.AppliedProject{}
 	project, err := p.api.Project(ctx, p.name)
 	if model.CodeOf(err) == model.NotFound {
 		p.apps = nil
@@ -90,6 +92,7 @@ func (p *liveProject) refresh(ctx context.Context) error {
 	if err := checkCopyNamed(p.CLI, p.source.Name, project.Copy); err != nil {
 		return err
 	}
+	p.applied = cmp.Or(project.Applied, p.applied)
 	apps, appsErr := kit.Collect(p.api.AllApps(ctx, &model.AppFilter{Project: &p.name}))
 	services, servicesErr := kit.Collect(p.api.AllServices(ctx, &model.ServiceFilter{Project: &p.name}))
 	if err := cmp.Or(appsErr, servicesErr); err != nil {

@@ -160,6 +160,7 @@ func (r *composeRun) prepareProject(ctx context.Context, s *compose.Service) err
 		}
 	}
 	r.onlyChanges = true
+	r.avoidsRejected = !r.flags.build
 	prepareImages := func(ctx context.Context) error {
 		if err := r.checkLocalChanges(s); err != nil {
 			return err

@@ -31,13 +31,12 @@ changed services that wait for a migration first, unless x-muster.migrations is 
 // deployment is the part of up that the commands of `muster compose` share.
 type deployment struct {
 	up
-	live  *liveProject
-	build bool
-	pull  string
+	live *liveProject
+	pull string
 }
 
 func (d *deployment) declareFlags(f *pflag.FlagSet) {
-	f.BoolVar(&d.build, "build", false, "build the images again")
+	f.BoolVar(&d.flags.build, "build", false, "build the images again")
 	f.StringVar(&d.pull, "pull", "", "`POLICY` in place of pull_policy: always, missing or never")
 	f.BoolVar(&d.flags.noDeps, "no-deps", false, "leave the dependencies as they are")
 	f.BoolVar(&d.flags.prune, "remove-orphans", false, "remove the services that are no longer in the file")
@@ -59,7 +58,8 @@ func (d *deployment) read(ctx context.Context, cc *composeCLI, services []string
 	d.flags.services = services
 	d.flags.plan = cc.dryRun
 	d.flags.verbose = cc.verbose
-	d.flags.reuseBuilds = !d.build
+	d.style = composeStyle()
+	d.style.migrations = "" // only up stops services
 	d.flags.pull = d.pull == "always"
 	if err := d.readProject(ctx); err != nil {
 		return err
@@ -74,10 +74,10 @@ func (d *deployment) read(ctx context.Context, cc *composeCLI, services []string
 	}
 	for _, s := range d.project.Services {
 		if d.pull != "" && d.pull != "policy" {
-			willBuild := d.build && isBuilt(s)
+			willBuild := d.flags.build && isBuilt(s)
 			s.Image.Pull = d.pull != "never" && s.Image.Reference != "" && !willBuild
 			s.Image.MaxAge = nil
-		} else if d.build && isBuilt(s) {
+		} else if d.flags.build && isBuilt(s) {
 			s.Image.Pull = false
 		}
 	}
@@ -104,8 +104,8 @@ type composeUp struct {
 	scales      []string
 	waitSeconds int
 
-	detach, wait                              bool
-	recreate, recreateDeps, noRecreate, renew bool
+	detach                        bool
+	recreate, recreateDeps, renew bool
 }
 
 func composeUpCommand(cc *composeCLI) *cobra.Command {
@@ -122,7 +122,7 @@ func composeUpCommand(cc *composeCLI) *cobra.Command {
 	u.flags.declareHosts(f)
 	u.attach.declare(f)
 	f.BoolVarP(&u.detach, "detach", "d", false, "do not follow the logs")
-	f.BoolVar(&u.wait, "wait", false, "like -d, and wait until the services are healthy")
+	f.BoolVar(&u.flags.wait.Wanted, "wait", false, "like -d, and wait until the services are healthy")
 	f.IntVar(&u.waitSeconds, "wait-timeout", 0, "maximum `SECONDS` to wait")
 	f.BoolVar(&u.flags.noBuild, "no-build", false, "build no image, even if it is missing")
 	f.BoolVar(&cc.dryRun, "dry-run", false, "only show what would change")
@@ -131,7 +131,7 @@ func composeUpCommand(cc *composeCLI) *cobra.Command {
 	u.flags.rehearsal.declare(f)
 	f.BoolVar(&u.recreate, "force-recreate", false, "replace the replicas, even if nothing has changed")
 	f.BoolVar(&u.recreateDeps, "always-recreate-deps", false, "replace those of the dependencies too")
-	f.BoolVar(&u.noRecreate, "no-recreate", false, "only start the services that exist, with their present settings")
+	f.BoolVar(&u.flags.noRecreate, "no-recreate", false, "only start the services that exist, with their present settings")
 	f.BoolVarP(&u.renew, "renew-anon-volumes", "V", false, "start with new anonymous volumes; the old ones are kept")
 	f.StringArrayVar(&u.scales, "scale", nil, "run `SERVICE=NUMBER` replicas; may be repeated")
 	refuseFlags(f, "no-start", missingCommands()["create"])
@@ -154,6 +154,7 @@ func scaleCommand(cc *composeCLI) *cobra.Command {
 				services = append(services, name)
 			}
 			u.scales = args
+			u.avoidsRejected = !u.flags.build
 			return u.start(c.Context(), cc, services)
 		},
 	}
@@ -163,15 +164,15 @@ func scaleCommand(cc *composeCLI) *cobra.Command {
 
 func (u *composeUp) checkCombination() error {
 	a := &u.attach
-	detaches := u.detach || u.wait
+	detaches := u.detach || u.flags.wait.Wanted
 	attaches := a.aborts() || a.dependencies || len(a.only) > 0
 	recreates := u.recreate || u.recreateDeps || u.renew
 	switch {
 	case detaches && attaches:
 		return exit.UsageError("-d and --wait do not follow the services; omit them, or the flags that attach or abort")
-	case u.noRecreate && recreates:
+	case u.flags.noRecreate && recreates:
 		return exit.UsageError("--no-recreate contradicts the flags that recreate or renew; choose one")
-	case u.build && u.flags.noBuild:
+	case u.flags.build && u.flags.noBuild:
 		return exit.UsageError("--build contradicts --no-build; choose one")
 	case a.grace.duration() != nil && !a.aborts():
 		return exit.UsageError("--timeout is not supported for updates: set stop_grace_period, or first run " +
@@ -187,29 +188,18 @@ func (u *composeUp) start(ctx context.Context, cc *composeCLI, services []string
 	if err := u.read(ctx, cc, services); err != nil || u.flags.check {
 		return err
 	}
+	u.style = composeStyle()
 	u.chooseReplacements()
-	u.migrations = model.MigrationsStop
-	u.flags.wait.Timeout = cmp.Or(toDuration(max(u.waitSeconds, 0)), waitTimeout) // for a rehearsal
+	u.flags.wait.Timeout = cmp.Or(toDuration(max(u.waitSeconds, 0)), waitTimeout)
 	u.around = u.stopForMigrations
 	if err := u.applyScales(); err != nil {
 		return err
 	}
-	if u.flags.plan || u.flags.rehearsal.only {
-		return u.deploy(ctx, u.prepareImages)
-	}
-	if !u.detach && !u.wait {
+	applies := !u.flags.plan && !u.flags.rehearsal.only
+	if applies && !u.detach && !u.flags.wait.Wanted {
 		return u.deployAttached(ctx)
 	}
-	if err := u.deployAndResume(ctx); err != nil {
-		return err
-	}
-	s := u.newStartup()
-	s.healthy = u.wait
-	if err := s.await(ctx, u.waitSeconds); err != nil {
-		return err
-	}
-	failure := u.finishStart(ctx) // the version is applied, so its result is printed in any case
-	return cmp.Or(failure, u.PrintResult(u.result, func(io.Writer) {}))
+	return u.runSteps(ctx, u)
 }
 
 func (u *composeUp) isNamed(s *compose.Service) bool {
@@ -223,9 +213,9 @@ func (u *composeUp) chooseReplacements() {
 		if a == nil {
 			continue
 		}
-		s.Skip = u.noRecreate && a.exists() && a.TargetRelease > 0
+		s.Skip = u.flags.noRecreate && a.exists() && a.TargetRelease > 0
 		s.RenewVolumes = u.renew && (u.isNamed(s) || u.recreateDeps)
-		ended := a.Status == model.AppCompleted
+		ended := u.style.repeatsCompleted && a.Status == model.AppCompleted
 		isForced := u.recreateDeps
 		if u.isNamed(s) {
 			isForced = u.recreate
@@ -252,11 +242,19 @@ func (u *composeUp) applyScales() error {
 	return nil
 }
 
-// deployAndResume also starts the services that --no-recreate leaves as they are.
-func (u *composeUp) deployAndResume(ctx context.Context) error {
-	if err := u.deploy(ctx, u.prepareImages); err != nil {
+func (u *composeUp) awaitRollout(ctx context.Context) error {
+	if err := u.startKept(ctx); err != nil {
 		return err
 	}
+	s := u.newStartup()
+	s.healthy = u.flags.wait.Wanted
+	err := s.await(ctx, u.waitSeconds)
+	u.state = u.live.applied
+	return err
+}
+
+// startKept starts the services that --no-recreate leaves as they are.
+func (u *composeUp) startKept(ctx context.Context) error {
 	kept := model.ProjectAppsInput{Name: u.live.name, NoDeps: true}
 	for _, s := range u.project.Services {
 		if s.Skip {
@@ -270,8 +268,8 @@ func (u *composeUp) deployAndResume(ctx context.Context) error {
 	return err
 }
 
-// finishStart prints the hosts of the services, and fails if local changes have not arrived.
-func (u *composeUp) finishStart(ctx context.Context) error {
+// findAddresses also prints them.
+func (u *composeUp) findAddresses(ctx context.Context) {
 	for _, s := range u.project.Services {
 		if a := u.live.app(s.Name); a.exists() && a.Status == model.AppRunning {
 			for _, url := range u.awaitHosts(ctx, a.App) {
@@ -279,11 +277,7 @@ func (u *composeUp) finishStart(ctx context.Context) error {
 			}
 		}
 	}
-	for _, text := range u.bypasses {
-		printLine(u.Std.Err, "warning: %s", text)
-	}
-	if err := u.checkServedURLs(ctx); err != nil || u.noRecreate {
-		return err
-	}
-	return u.checkFills(ctx)
+	u.printBypasses()
 }
+
+func (u *composeUp) printResult() error { return u.PrintResult(u.result, func(io.Writer) {}) }

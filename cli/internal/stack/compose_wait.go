@@ -217,14 +217,8 @@ func (s *startup) explainWait(a *liveApp) {
 
 // explainFailure prints the last lines of an app, and returns its problem as an error.
 func (s *startup) explainFailure(ctx context.Context, a *liveApp, problem string) error {
-	show := func(piece model.AppLogPiece) error {
-		for _, l := range piece.Lines {
-			printLine(s.Std.Err, "  %s | %s", l.Replica, s.hide(l.Text))
-		}
-		return nil
-	}
-	filter := model.LogFilter{Release: cmp.Or(plannedRelease(s.plan, a.Name), a.TargetRelease)}
-	_ = s.api.AppLogs(ctx, a.ID, filter, client.LogOptions{Tail: new(10)}, show) // the problem is known without it
+	log, replica := readLogEnd(ctx, s.api, a.ID, cmp.Or(plannedRelease(s.plan, a.Name), a.TargetRelease))
+	printLogEnd(s.Std.Err, replica+" | ", s.hide(log), shownLogLines)
 	return fmt.Errorf("%s; see muster why %s", problem, output.AppPath(a.App))
 }
 

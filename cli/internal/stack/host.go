@@ -59,19 +59,27 @@ func (u *up) awaitHosts(ctx context.Context, o *client.App) (urls []string) {
 	isAwaited := u.flags.wait.Wanted && u.project.Service(o.Name) != nil
 	for _, h := range hosts {
 		urls = append(urls, host.Describe(h))
-		if h.State == "DOWN" && isAwaited && plannedRelease(u.result.Plan, o.Name) == 0 {
+		if h.State == "DOWN" && isAwaited && !u.isJudged(o) {
 			u.downURLs = append(u.downURLs, h.URL)
 		}
-		if h.FrontPageNote != "" && plannedRelease(u.result.Plan, o.Name) > 0 {
-			printLine(u.Std.Err, "note: %s", h.FrontPageNote)
+		if plannedRelease(u.result.Plan, o.Name) > 0 {
+			u.notePage(h.FrontPageNote)
 		}
 	}
 	return urls
 }
 
-// noteServedURLs records which domains of the unchanged services work. The server judges only those of the services that
-// it updates, but a proxy also fails with the app behind it.
+// isJudged reports whether the server has compared the front pages of an app in this update.
+func (u *up) isJudged(o *client.App) bool {
+	return plannedRelease(u.result.Plan, o.Name) > 0 && !u.state.Verdict.Is(model.VersionInconclusive)
+}
+
+// noteServedURLs records which domains of the unchanged services work, unless the server is known to give verdicts. One
+// from before 0.7.0 judges only the services that it updates, but a proxy also fails with the app behind it.
 func (u *up) noteServedURLs(ctx context.Context, plan *model.ProjectPlan) {
+	if u.base.Verdict != nil {
+		return
+	}
 	kept := map[string]bool{}
 	for _, a := range plan.Apps {
 		if a.Action == model.ActionKeep {
@@ -93,6 +101,9 @@ func (u *up) noteServedURLs(ctx context.Context, plan *model.ProjectPlan) {
 
 // checkServedURLs fails if the update has broken one of them, or has left a domain down.
 func (u *up) checkServedURLs(ctx context.Context) error {
+	if u.state.Verdict != nil {
+		u.urlsBefore = host.Survey{}
+	}
 	warn := func(text string) { printLine(u.Std.Err, "warning: %s", text) }
 	advice := "return to the previous code with muster project rollback " + u.result.Project
 	err := host.AwaitServed(ctx, u.api, u.urlsBefore.Served, warn)

@@ -21,6 +21,10 @@ func (u *up) prepareImages(ctx context.Context) error {
 		return err
 	}
 	pulled := map[string]bool{}
+	rehearses := u.flags.rehearsal.wanted || u.flags.rehearsal.only
+	if rehearses && slices.ContainsFunc(u.project.Services, isBuilt) {
+		u.builds = model.Map{} // the plan before the build shows whether the server knows them
+	}
 	for _, s := range u.project.Services {
 		if s.Image.Build != nil {
 			err = u.chooseBuildOrPull(ctx, s, pulled)
@@ -108,7 +112,7 @@ func (u *up) chooseBuildOrPull(ctx context.Context, s *compose.Service, pulled m
 	if err != nil {
 		return err
 	}
-	reuses := u.flags.reuseBuilds && u.project.Files.Project.Services[s.Name].PullPolicy != "build"
+	reuses := u.style.buildsOnlyMissing && !u.flags.build && u.project.Files.Project.Services[s.Name].PullPolicy != "build"
 	if reuses && s.Image.Reference != "" { // in Docker, a pull and a build replace each other's result
 		stored, err := u.storedImage(ctx, s.Image.Reference)
 		if err != nil {
@@ -131,6 +135,11 @@ func (u *up) chooseBuildOrPull(ctx context.Context, s *compose.Service, pulled m
 			return err
 		}
 		u.Notify("the image of %s cannot be pulled: %s", s.Name, output.OneLine(s.Hide("image", err.Error())))
+	}
+	if reuses || u.flags.noBuild {
+		if built, err = u.chooseAcceptedBuild(ctx, s, built); err != nil {
+			return err
+		}
 	}
 	s.ImagePending = built == nil
 	needsBuild := !reuses || built == nil
@@ -167,8 +176,12 @@ func (u *up) adaptToOlderServer(refusal error) bool {
 		u.checkout = nil
 	case u.otherProfiles != nil && model.ServerLacks(refusal, "skip"):
 		u.otherProfiles = nil
-	case u.migrations != "" && model.ServerLacks(refusal, "migrations"):
-		u.migrations = ""
+	case u.builds != nil && model.ServerLacks(refusal, "builds"):
+		u.builds = nil
+	case u.avoidsRejected && model.ServerLacks(refusal, "avoidRejectedImages"):
+		u.avoidsRejected = false
+	case u.style.migrations != "" && model.ServerLacks(refusal, "migrations"):
+		u.style.migrations = ""
 	case !u.lacksUses && model.ServerLacks(refusal, "variableUses"):
 		u.lacksUses = true
 	default:

@@ -16,12 +16,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const (
-	// cancelTime is the time for the server to confirm a cancellation after Ctrl-C.
-	cancelTime = 5 * time.Second
-	// shownLogLines is the number of lines that are printed of an app that fails its rehearsal.
-	shownLogLines = 15
-)
+// cancelTime is the time for the server to confirm a cancellation after Ctrl-C.
+const cancelTime = 5 * time.Second
 
 type rehearsalFlags struct {
 	wanted, only bool
@@ -124,7 +120,7 @@ func (u *up) hideSecretsIn(o *model.Rehearsal) {
 }
 
 // printRehearsalLog prints the last lines of the first app that has failed a check. If pages have failed instead, it
-// takes the first app that serves any.
+// takes the first app that serves any. The changed apps come before one that serves pages, which may be their proxy.
 func (u *up) printRehearsalLog(ctx context.Context, o *model.Rehearsal) {
 	k := slices.IndexFunc(o.Checks, func(c model.RehearsalCheck) bool { return !c.Passed })
 	if k < 0 && o.Result == model.RehearsalFailed {
@@ -134,10 +130,19 @@ func (u *up) printRehearsalLog(ctx context.Context, o *model.Rehearsal) {
 		return
 	}
 	log, _ := u.api.RehearsalLog(ctx, o.ID) // the result has the reason too
-	lines := slices.DeleteFunc(strings.Split(u.project.HideSecrets(log), "\n"),
-		func(line string) bool { return !strings.HasPrefix(line, o.Checks[k].App+" | ") })
-	for _, line := range lines[max(len(lines)-shownLogLines, 0):] {
-		printLine(u.Std.Err, "  %s", strings.ReplaceAll(line, "\t", "    "))
+	byApp := map[string]string{}
+	for line := range strings.Lines(u.project.HideSecrets(log)) {
+		app, text, _ := strings.Cut(line, " | ")
+		byApp[app] += text
+	}
+	failed := o.Checks[k].App
+	var suspects []string
+	servesPages := func(c model.RehearsalCheck) bool { return c.App == failed && c.Kind == model.RehearsalHost }
+	if slices.ContainsFunc(o.Checks, servesPages) {
+		suspects = slices.DeleteFunc(u.changedApps(), func(app string) bool { return app == failed || byApp[app] == "" })
+	}
+	for _, app := range append(lastOf(suspects, maxSuspects), failed) {
+		printLogEnd(u.Std.Err, app+" | ", byApp[app], shownLogLines)
 	}
 	printLine(u.Std.Err, "  the logs of all apps: muster project rehearsal %s --log", o.ID)
 }

@@ -1,7 +1,6 @@
 package stack_test
 
 import (
-	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -25,9 +24,7 @@ func (w *watchedOutput) Write(p []byte) (int, error) {
 
 func TestBuild_OfAnotherCheckoutIsNotDeployed(t *testing.T) {
 	c := newCluster(t, 1)
-	dir := t.TempDir()
-	c.write(dir+"/storage.conf", fmt.Sprintf("[storage]\ndriver = 'vfs'\ngraphroot = '%s/graph'\nrunroot = '%[1]s/run'\n", dir))
-	t.Setenv("CONTAINERS_STORAGE_CONF", dir+"/storage.conf")
+	c.useOwnStorage()
 	c.enter("shop", `services:
   web: {build: mine, command: serve, scale: 0}
 -- mine/Dockerfile --

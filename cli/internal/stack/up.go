@@ -30,8 +30,9 @@ type up struct {
 	around func(ctx context.Context, plan *model.ProjectPlan, apply func() error) error
 	// onlyChanges neither shows nor applies a plan without changes, so that the server does not record its variables.
 	onlyChanges bool
-	// migrations is the mode for services without one. It is empty for a server that does not know modes.
-	migrations model.MigrationMode
+	// avoidsRejected keeps the present image of a service whose own has failed or was rolled back.
+	avoidsRejected bool
+	style          upStyle
 
 	api       *client.Client
 	source    composefile.Source
@@ -40,7 +41,9 @@ type up struct {
 	base      model.AppliedProject // before this run
 	checkout  *model.Checkout      // nil for a server that does not know checkouts
 	isCopy    bool
-	built     []*client.Image // in this run
+	built     []*client.Image       // in this run
+	builds    model.Map             // the names of a rehearsal's builds, by their usual names; nil: builds get the usual ones
+	state     *model.AppliedProject // after the rollout
 	asked     []Question
 	fills     map[*compose.Bind]*volumefill.Plan
 	paths     pathState
@@ -60,6 +63,7 @@ type up struct {
 
 	urlsBefore host.Survey         // see noteServedURLs
 	downURLs   []string            // see awaitHosts
+	pageNotes  []string            // that were printed
 	bypasses   []string            // of the restrictions of hosts
 	addresses  map[string][]string // those of the result, with who reaches each port
 }
@@ -102,10 +106,7 @@ func (u *up) run(ctx context.Context) error {
 	if u.flags.check || u.project.Files.Refusals() > 0 {
 		return u.reportCheck()
 	}
-	if err := u.deploy(ctx, u.prepareImages); err != nil || u.flags.plan || u.flags.rehearsal.only {
-		return err
-	}
-	return u.finish(ctx)
+	return u.runSteps(ctx, &timelineView{up: u})
 }
 
 // deploy shows the plan of a project without refusals, and applies it unless --plan is set.
@@ -163,6 +164,7 @@ func (u *up) readProject(ctx context.Context) error {
 	if err := cmp.Or(u.flags.consent.normalizeCodes(), u.flags.rehearsal.validate()); err != nil {
 		return err
 	}
+	u.flags.AsCompose = u.style.readsAsCompose
 	source, err := u.flags.Source(u.CLI)
 	if err != nil {
 		return err
@@ -272,7 +274,9 @@ func (u *up) input() model.ApplyProjectInput {
 	in.Notes = u.noteContainerNames()
 	in.Prune = u.flags.prune
 	in.Backup = u.flags.backup.value
-	in.Migrations = u.migrations
+	in.Migrations = u.style.migrations
+	in.Builds = u.builds
+	in.AvoidRejectedImages = u.avoidsRejected
 	in.BaseVersion = &u.base.Version
 	if u.flags.open {
 		in.Close = new(false)

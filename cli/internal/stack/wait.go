@@ -23,9 +23,10 @@ type progress struct {
 	hide    func(string) string
 	isBrief bool
 
-	timeline *output.Timeline
-	changing map[string]bool // by app
-	watched  map[string]bool // the apps that were said to be watched
+	timeline  *output.Timeline
+	changing  map[string]bool // by app
+	watched   map[string]bool // the apps that were said to be watched
+	hasFailed bool            // a failed release was shown
 }
 
 func (p *progress) show(e client.Event) error {
@@ -36,6 +37,11 @@ func (p *progress) show(e client.Event) error {
 	case o.ReasonCode == model.BecauseWatched && !p.watched[o.Name]:
 		p.watched[o.Name] = true
 		p.timeline.Note(o.Name, string(o.Status), o.StatusReason, true)
+	case o.ReasonCode == model.BecauseReleaseFailed && p.isBrief: // the result names the others
+		if !p.hasFailed {
+			p.timeline.Note(o.Name, string(o.Status), p.hide(o.StatusReason), true)
+		}
+		p.hasFailed = true
 	default:
 		p.timeline.Note(o.Name, string(o.Status), p.hide(o.StatusReason), app.IsNews(o))
 	}
@@ -77,46 +83,59 @@ func (p *progress) awaitProject(
 	return state, err
 }
 
-// finish waits if --wait is set, and prints the result.
-func (u *up) finish(ctx context.Context) error {
-	r := &u.result
-	hasNews := r.Plan.Changed || u.flags.wait.Wanted
-	if u.Format == output.AsTable && hasNews && !u.isBrief() {
-		printLine(u.Std.Err, "")
-	}
-	if !u.flags.wait.Wanted {
-		return u.PrintResult(r, func(w io.Writer) {
-			if r.Plan.Changed {
-				printLine(w, "the server is deploying version %d of %s; see muster ps --project %[2]s --watch",
-					r.Plan.Version, r.Project)
-			}
-		})
-	}
-	p := progress{to: u.Std.Err, hide: u.project.HideSecrets, isBrief: !u.printsAll()}
-	state, err := p.awaitProject(ctx, u.api, r, u.flags.wait.Timeout)
-	if err != nil {
+// timelineView is the rolloutView of `muster up`.
+type timelineView struct {
+	*up
+	published []model.AppID // the apps that may have addresses
+}
+
+func (v *timelineView) awaitRollout(ctx context.Context) (err error) {
+	v.endPlan()
+	r := &v.result
+	p := progress{to: v.Std.Err, hide: v.project.HideSecrets, isBrief: !v.printsAll()}
+	if v.state, err = p.awaitProject(ctx, v.api, r, v.flags.wait.Timeout); err != nil {
 		return err
 	}
-	if err := u.readApps(ctx, state); err != nil {
+	if r.Apps, v.published, err = v.listApps(ctx); err != nil {
 		return err
 	}
-	var outage error
-	if u.hasSucceeded(state) {
-		outage = u.checkServedURLs(ctx)
-	} else {
-		u.printFailure(ctx, state)
+	r.Addresses, v.addresses = map[string][]string{}, map[string][]string{}
+	for _, o := range r.Apps {
+		o.StatusReason = v.project.HideSecrets(o.StatusReason)
 	}
-	return errors.Join(u.judge(state), outage, u.checkFills(ctx), u.PrintResult(r, func(w io.Writer) {
-		u.printStatus(w, state)
-		for _, o := range r.Apps {
-			if addresses := u.addresses[o.Name]; len(addresses) > 0 {
-				printLine(u.Std.Err, "address of %s: %s", o.Name, strings.Join(addresses, ", "))
+	if !v.hasSucceeded(v.state) {
+		v.printFailure(ctx, v.state)
+	}
+	if err := v.judge(v.state); err != nil {
+		return errors.Join(err, v.checkFills(ctx), v.printResult())
+	}
+	return nil
+}
+
+func (v *timelineView) findAddresses(ctx context.Context) {
+	ctx = v.readAheadOfAddresses(ctx, v.published)
+	for _, o := range v.result.Apps {
+		if !slices.Contains(v.published, o.ID) {
+			continue
+		}
+		urls := v.awaitHosts(ctx, o)
+		if ports, described := app.Addresses(ctx, v.CLI, v.api, o); len(urls)+len(ports) > 0 {
+			v.result.Addresses[o.Name], v.addresses[o.Name] = slices.Concat(urls, ports), slices.Concat(urls, described)
+		}
+	}
+}
+
+func (v *timelineView) printResult() error {
+	v.result.Status = v.state.Status
+	return v.PrintResult(v.result, func(w io.Writer) {
+		v.printStatus(w, v.state)
+		for _, o := range v.result.Apps {
+			if addresses := v.addresses[o.Name]; len(addresses) > 0 {
+				printLine(v.Std.Err, "address of %s: %s", o.Name, strings.Join(addresses, ", "))
 			}
 		}
-		for _, text := range u.bypasses {
-			printLine(u.Std.Err, "warning: %s", text)
-		}
-	}))
+		v.printBypasses()
+	})
 }
 
 // printStatus prints the table of apps, unless one line or the failure says it all.
@@ -124,36 +143,13 @@ func (u *up) printStatus(w io.Writer, state *model.AppliedProject) {
 	switch {
 	case u.isBrief() && state.Status == model.ProjectRunning:
 		printLine(w, "version %d of %s is %s", state.Version, u.result.Project, state.Status)
-	case u.printsAll() || u.hasSucceeded(state):
+	case u.printsAll(), u.hasSucceeded(state) && !state.Verdict.Is(model.VersionBroken):
 		app.PrintTable(u.CLI, w, u.result.Apps)
 	}
 }
 
-// readApps completes the result.
-func (u *up) readApps(ctx context.Context, state *model.AppliedProject) (err error) {
-	r := &u.result
-	r.Status = state.Status
-	r.Addresses, u.addresses = map[string][]string{}, map[string][]string{}
-	var published []model.AppID
-	r.Apps, published, err = u.listApps(ctx)
-	ctx = u.readAheadOfAddresses(ctx, published)
-	for _, o := range r.Apps {
-		o.StatusReason = u.project.HideSecrets(o.StatusReason)
-		if !u.hasSucceeded(state) {
-			continue
-		}
-		if !slices.Contains(published, o.ID) {
-			continue
-		}
-		urls := u.awaitHosts(ctx, o)
-		if ports, described := app.Addresses(ctx, u.CLI, u.api, o); len(urls)+len(ports) > 0 {
-			r.Addresses[o.Name], u.addresses[o.Name] = slices.Concat(urls, ports), slices.Concat(urls, described)
-		}
-	}
-	return err
-}
-
-// hasSucceeded reports whether the project runs or, if services were named, whether these do.
+// hasSucceeded reports whether the project runs or, if services were named, whether these do. It leaves a
+// broken front page to awaitVerdict.
 func (u *up) hasSucceeded(state *model.AppliedProject) bool {
 	fails := func(o *client.App) bool {
 		isUp := o.Status == model.AppRunning || o.Status == model.AppCompleted
@@ -163,7 +159,9 @@ func (u *up) hasSucceeded(state *model.AppliedProject) bool {
 	if state.Status == model.ProjectRunning {
 		return true
 	}
-	return len(u.flags.services) > 0 && !slices.ContainsFunc(u.result.Apps, fails)
+	isBroken := state.Status == model.ProjectDegraded && state.Verdict.Is(model.VersionBroken)
+	judgesApps := len(u.flags.services) > 0 || isBroken
+	return judgesApps && !slices.ContainsFunc(u.result.Apps, fails)
 }
 
 // hasFallenBack reports whether an app runs its former code after a failure. Its target can still be the newest release,

@@ -15,6 +15,7 @@ type Fault struct {
 	Cause   Cause  `json:"cause"`
 	Replica string `json:"replica,omitempty"` // one that fails
 	Partial bool   `json:"partial,omitempty"` // other replicas, or the front page, still answer
+	Paths   int    `json:"paths,omitempty"`   // that fail while most requests succeed; 0 for any other fault
 }
 
 // Cause is the kind of a fault.

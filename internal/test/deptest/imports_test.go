@@ -183,7 +183,7 @@ func areaLayers() (rows []layer) {
 	}
 	for area := range strings.FieldsSeq(`controller confine core claims network volumes heartbeats access catalog agentcalls
 		hosts fleet discovery projects traffic swap apps moves backups restores testrestores
-		disaster jobs links undo copies history checkouts plans versions
+		disaster jobs links undo copies history checkouts verdicts plans versions
 		rehearsals operations nodesync problems alerts following insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)
@@ -216,7 +216,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/protocol/removal", "internal/protocol/readahead", "internal/compose/placeholder", "internal/sys/fscall", "internal/sys/diskreserve", "internal/protocol/takeover", "internal/sys/delay", "internal/text/lazy", "internal/net/loopback", "internal/net/cors", "internal/net/tcplimit", "agent/internal/workers"}
+var anywhere = []string{"internal/text/crashlog", "internal/protocol/removal", "internal/protocol/readahead", "internal/compose/placeholder", "internal/sys/fscall", "internal/sys/diskreserve", "internal/protocol/takeover", "internal/sys/delay", "internal/text/lazy", "internal/net/loopback", "internal/net/cors", "internal/net/tcplimit", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {

@@ -35,6 +35,7 @@ var readsWording = map[string]string{
 	"internal/feed/natsd/natsd.go:storeFailure":     foreignText,
 	"internal/notify/sender/mail.go":                foreignText,
 	"internal/image/oci/registry_error.go":          foreignText,
+	"internal/text/crashlog":                        foreignText,
 	"registration/refusal.go":                       foreignText,
 	"registry/internal/explain/cluster.go:dialed":   foreignText,
 	"registry/internal/explain/cluster.go:feed":     foreignText,

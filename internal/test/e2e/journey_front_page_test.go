@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"fmt"
 	"os"
+	"strings"
 )
 
 // frontPageFile has a site that redirects to a page with a status, and runs a command at its start.
@@ -37,5 +38,8 @@ func (j *journey) breakFrontPage() {
 	j.muster(up("true", 200, "5m")...)
 	j.refused("release 2 of web has failed", up("true", 500, "10s")...)
 	j.refused("may have migrated its data", up("touch /data/migrated", 500, "10s")...)
+	until(j.t, "the version is broken", func() bool {
+		return strings.Contains(j.muster("project", "history", "front"), "broken")
+	})
 	j.muster("down", "--file", path, "--volumes")
 }

@@ -41,7 +41,7 @@ func findUnexamined(v View, a *model.App) *model.Service {
 	}
 	for s := range v.ReplicasOf(a.ID) {
 		serves := s.Replica.Release == a.CurrentRelease && s.Replica.Serving
-		if serves && canAnswer(v, s) && len(hosts.FrontsOf(v, s)) > 0 {
+		if serves && hosts.CanProbe(v, s) && len(hosts.FrontsOf(v, s)) > 0 {
 			return s
 		}
 	}
@@ -74,14 +74,6 @@ func haveAllFrontsWorked(v View, a *model.App) bool {
 	return true
 }
 
-func canAnswer(v View, s *model.Service) bool {
-	if s.Desired != model.WantRunning || s.Status != model.ServiceRunning {
-		return false
-	}
-	n := nodeOfReplica(v, s)
-	return isHealthy(n) && slices.Contains(n.Features, model.FeatureAppSessions)
-}
-
 // owedFronts returns the hosts whose front pages a replica has yet to answer.
 func owedFronts(v View, a *model.App, s *model.Service) []model.Host {
 	pages, release := a.Member.FrontPages, s.Replica.Release
@@ -108,10 +100,14 @@ func (o *observedApp) observeFronts(v View) {
 		isUnexamined := func(other *model.App) bool { return findUnexamined(v, other) != nil }
 		o.front.holds = slices.ContainsFunc(projects.MembersOf(v, a.Project), isUnexamined)
 	}
+	if applied := projects.AppliedOf(v, a.Project); applied.Verdict.Is(model.VersionPending) {
+		latest := core.ValueOrZero(core.ProjectVersions.Get(v, core.VersionKey(a.Project, applied.Version)))
+		o.front.holds = o.front.holds || latest.Pages.AwaitsBaseline
+	}
 	for k := range o.state.Have {
 		r := &o.state.Have[k]
 		s := o.services[r.ID]
-		if r.Ending || !canAnswer(v, s) {
+		if r.Ending || !hosts.CanProbe(v, s) {
 			continue
 		}
 		if len(owedFronts(v, a, s)) == 0 && s.Replica.Front.Failure == "" {
@@ -155,7 +151,7 @@ func whyFrontFails(v View, s *model.Service) string {
 	a := v.App(s.Replica.AppID)
 	if a.Member.FrontPages.Kept != s.Replica.Release {
 		for other := range v.ReplicasOf(a.ID) {
-			if other.Replica.Serving && other.Replica.Release != s.Replica.Release && canAnswer(v, other) {
+			if other.Replica.Serving && other.Replica.Release != s.Replica.Release && hosts.CanProbe(v, other) {
 				return fmt.Sprintf("%s; visitors still get release %d", s.Replica.Front.Failure, other.Replica.Release)
 			}
 		}

@@ -18,9 +18,6 @@ import (
 )
 
 const (
-	// formerAnswerTime is short, because the update of a site that hangs waits for it.
-	formerAnswerTime = 5 * time.Second
-	frontAnswerTime  = 20 * time.Second
 	// frontPause follows the probe of a new replica.
 	frontPause = time.Second
 	// keptPause follows the probe of a replica that already gets visitors.
@@ -89,13 +86,13 @@ func (r *Area) requestFronts(
 func (r *Area) examineFormer(ctx context.Context, a *model.App, s *model.Service) {
 	v := r.View()
 	pages := model.FrontPages{Current: a.CurrentRelease, Target: a.TargetRelease, FromNode: hosts.CanProbeFromNode(v, s)}
-	for _, answer := range r.requestFronts(ctx, s, hosts.FrontsOf(v, s), pages.FromNode, formerAnswerTime) {
+	for _, answer := range r.requestFronts(ctx, s, hosts.FrontsOf(v, s), pages.FromNode, hosts.FormerAnswerTime) {
 		if pagecheck.Works(answer.status) {
 			pages.Hosts = append(pages.Hosts, answer.host)
 			pages.Statuses = withEntry(pages.Statuses, answer.host, answer.status)
 		} else if answer.isLate && a.RollsOut() {
 			pages.Notes = withEntry(pages.Notes, answer.host, "the front page of "+answer.host+
-				" was not checked, because the previous release has not answered in "+formerAnswerTime.String())
+				" was not checked, because the previous release has not answered in "+hosts.FormerAnswerTime.String())
 		}
 	}
 	r.commitProbe(ctx, s, func(w *Writes, a *model.App, _ *model.Service) {
@@ -110,7 +107,7 @@ func (r *Area) examineFormer(ctx context.Context, a *model.App, s *model.Service
 // probeReplica commits whether a replica answers the front pages that used to work.
 func (r *Area) probeReplica(ctx context.Context, a *model.App, s *model.Service) {
 	pages := a.Member.FrontPages
-	answers := r.requestFronts(ctx, s, owedFronts(r.View(), a, s), pages.FromNode, frontAnswerTime)
+	answers := r.requestFronts(ctx, s, owedFronts(r.View(), a, s), pages.FromNode, hosts.FrontAnswerTime)
 	result, notes := judgeFronts(pages, answers)
 	r.commitProbe(ctx, s, func(w *Writes, a *model.App, s *model.Service) {
 		if result.Passed {
@@ -130,19 +127,12 @@ func (r *Area) probeReplica(ctx context.Context, a *model.App, s *model.Service)
 // judgeFronts compares answers with those of the previous release. notes has the changes that may be intended, by host.
 func judgeFronts(pages model.FrontPages, answers []frontAnswer) (result model.FrontResult, notes map[string]string) {
 	for _, answer := range answers {
-		page := "the front page of " + answer.host + " used to work, and now "
-		gives := "gives " + pagecheck.Describe(answer.status)
+		change := hosts.DescribeFrontChange(answer.host, answer.status)
 		switch pagecheck.Judge(cmp.Or(pages.Statuses[answer.host], statusOK), answer.status) {
-		case pagecheck.Broken:
-			if answer.status != pagecheck.StatusNone {
-				gives = fmt.Sprintf("gets a server error (%d)", answer.status)
-			}
-			return model.FrontResult{Failure: page + gives, Status: answer.status}, nil
-		case pagecheck.Rejected:
-			failure := page + gives + " (" + pagecheck.Advise(answer.status) + ")"
-			return model.FrontResult{Failure: failure, Status: answer.status}, nil
+		case pagecheck.Broken, pagecheck.Rejected:
+			return model.FrontResult{Failure: change, Status: answer.status}, nil
 		case pagecheck.Denied:
-			notes = withEntry(notes, answer.host, page+gives)
+			notes = withEntry(notes, answer.host, change)
 		case pagecheck.Redirected:
 			notes = withEntry(notes, answer.host,
 				"the front page of "+answer.host+" now redirects to another domain or service, which was not checked")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/text/crashlog"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -185,6 +186,7 @@ var errOutdated = model.Errorf(model.Conflict, "the app has changed")
 // The limits of the output that a failed release retains.
 const (
 	lastLines         = 20
+	searchedLines     = 200 // for the error before a stack trace
 	lastOutputTimeout = 3 * time.Second
 )
 
@@ -205,7 +207,7 @@ func (r *Area) LastOutputOf(ctx context.Context, s *model.Service) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastOutputTimeout)
 	defer cancel()
-	log.WriteString(r.agentcalls.TailLog(ctx, s, lastLines))
+	log.WriteString(r.agentcalls.TailLog(ctx, s, searchedLines))
 	if i := r.View().AnyInstance(s.InstanceID); log.Len() == 0 && i != nil {
 		log.WriteString(i.Output)
 	}
@@ -213,5 +215,8 @@ func (r *Area) LastOutputOf(ctx context.Context, s *model.Service) string {
 		fmt.Fprintf(&checks, "last lines of %s:\n", s.Name)
 	}
 	hidden := core.HideOutput(r.View(), log.String(), r.View().AnyInstance(s.InstanceID))
+	if strings.Count(hidden, "\n") > lastLines {
+		hidden = strings.Join(crashlog.Excerpt(hidden, lastLines), "\n") + "\n"
+	}
 	return checks.String() + model.Storable(hidden, model.MaxOutputBytes)
 }

@@ -131,6 +131,15 @@ func (r *Area) PutImage(ctx context.Context, in model.Image) (*model.Image, int6
 	return out, revision, nil
 }
 
+// UnderName returns an image as an import under another name would leave it.
+func UnderName(r *Area, v View, image model.Image, name string) *model.Image {
+	if stored := v.Image(name); stored != nil && r.isSameImage(stored, &image) {
+		return stored
+	}
+	image.Name = name
+	return &image
+}
+
 // isSameImage also holds for an import that differs only in its index or attestations, as each build of Docker does. A
 // pulled image always gets the digest that its registry has.
 func (r *Area) isSameImage(stored, in *model.Image) bool {

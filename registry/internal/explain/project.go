@@ -68,6 +68,8 @@ func (e Explainer) projectVerdict(p *model.Project, apps []*model.App, problem b
 	switch {
 	case status == model.ProjectFailed, slices.ContainsFunc(apps, isLeftStopped):
 		return is(status, model.SeverityCritical)
+	case status == model.ProjectDegraded && p.Applied.Verdict.Is(model.VersionBroken):
+		return is(degraded, model.SeverityCritical)
 	case status == model.ProjectDeploying, status == model.ProjectRemoving:
 		return is(status, model.SeverityBusy)
 	case problem, status == model.ProjectDegraded:
@@ -149,14 +151,20 @@ func (w answer) adviseOnVersion(p *model.Project) {
 	if w.adviseOnBackup(p) {
 		return
 	}
-	if former := p.Applied.FormerVersion; former > 0 {
-		w.advise(model.Remedy{
-			Title:    fmt.Sprintf("Roll back to version %d", former),
-			Text:     fmt.Sprintf("or return to version %d: %%s", former),
-			Command:  "muster project rollback " + p.Name,
-			Mutation: Mutation("rollbackProject", "name", p.Name, "version", former),
-			Affects:  fmt.Sprintf("the apps of %s are replaced by those of version %d; volumes stay", p.Name, former),
-		})
+	if p.Applied.FormerVersion > 0 {
+		w.advise(RollbackRemedy(p))
+	}
+}
+
+// RollbackRemedy returns the way back to the last version of a project that has worked. There must be one.
+func RollbackRemedy(p *model.Project) model.Remedy {
+	former := p.Applied.FormerVersion
+	return model.Remedy{
+		Title:    fmt.Sprintf("Roll back to version %d", former),
+		Text:     fmt.Sprintf("or return to version %d: %%s", former),
+		Command:  "muster project rollback " + p.Name,
+		Mutation: Mutation("rollbackProject", "name", p.Name, "version", former),
+		Affects:  fmt.Sprintf("the apps of %s are replaced by those of version %d; volumes stay", p.Name, former),
 	}
 }
 

@@ -105,7 +105,7 @@ func (w answer) adviseOnUndo(p *model.Project, apps []*model.App) {
 	version := func(number int) model.ProjectVersion { return w.versionOf(p, number) }
 	failed := slices.ContainsFunc(apps, func(a *model.App) bool { return w.failedRelease(a) != nil })
 	retried := slices.ContainsFunc(p.Applied.UndoPoints, func(point model.UndoPoint) bool {
-		return point.Version == p.Applied.UndoVersion && !point.Undone && !version(point.Before).Completed
+		return point.Version == p.Applied.UndoVersion && !point.Undone && !version(point.Before).HasWorked()
 	}) && w.Severity.IsProblem()
 	if p.Applied.UndoVersion == 0 || w.Well || !failed && !retried && version(p.Applied.Version).RollbackOf == 0 {
 		return

@@ -134,6 +134,7 @@ func (t tracer) traceSymptom(f *Finding, s state.Symptom) {
 		}
 		t.setCause(f, keyOf(SubjectOf(f.Key), problemcode.AuthMissing))
 		t.traceDependencies(f, a)
+		t.setCause(f, keyOf("project/"+f.Project, problemcode.VersionBroken))
 	}
 	t.setCause(f, t.deadNode(s.Node))
 	if s.Cause != "" {

@@ -136,6 +136,10 @@ func (r *Area) observeRollout(v View, w *Writes, f *state.Following) error {
 			rememberLatest(f, tag).Runs = true
 		}
 		return r.endUpdate(v, w, f, model.TagUpdateApplied, "the project was removed during the rollout")
+	case version.Completed && version.Verdict.Is(model.VersionPending):
+		return nil
+	case version.Completed && version.Verdict.Is(model.VersionBroken):
+		return r.endUpdate(v, w, f, model.TagUpdateFailed, version.Verdict.Reason)
 	case version.Completed:
 		return r.endUpdate(v, w, f, model.TagUpdateApplied, "")
 	case applied.Version != u.Version:

@@ -25,5 +25,5 @@ func IsWayBack(v View, earlier, next *model.ProjectVersion) bool {
 	before := slices.DeleteFunc(slices.Clone(earlier.Apps), runOnly)
 	after := slices.DeleteFunc(slices.Clone(next.Apps), runOnly)
 	onlyCommands := slices.EqualFunc(before, after, isSameApp) && !slices.EqualFunc(earlier.Apps, next.Apps, isSameApp)
-	return earlier.Completed && !onlyCommands
+	return earlier.HasWorked() && !onlyCommands
 }

@@ -2,8 +2,10 @@ package hosts
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/muster-cloud/muster/internal/net/pagecheck"
 	"github.com/muster-cloud/muster/internal/net/routing"
@@ -12,6 +14,45 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
+
+const (
+	// FormerAnswerTime limits a request before an update. It is short, because the update of a site that hangs waits.
+	FormerAnswerTime = 5 * time.Second
+	// FrontAnswerTime limits the request for a page that has to work.
+	FrontAnswerTime = 20 * time.Second
+	// ShortPatience is the time in which a failing page has to recover, unless its app MayBeStarting.
+	ShortPatience = time.Minute
+)
+
+// MayBeStarting reports whether a front page with a status gets the whole deadline of a rollout to recover.
+func MayBeStarting(status int, deadline time.Duration) bool {
+	// The owner of an app with a longer deadline expects a slow start, whatever it answers meanwhile.
+	isKnownAsSlow := deadline > model.DefaultDeadline && pagecheck.Classify(status).IsFailure()
+	return pagecheck.MayBeStarting(status) || isKnownAsSlow
+}
+
+// DescribeFrontChange says what a front page gives that used to work.
+func DescribeFrontChange(host string, status int) string {
+	page := "the front page of " + host + " used to work, and now "
+	switch meaning := pagecheck.Classify(status); {
+	case meaning == pagecheck.Broken && status != pagecheck.StatusNone:
+		return fmt.Sprintf("%sgets a server error (%d)", page, status)
+	case meaning == pagecheck.Rejected:
+		return page + "gives " + pagecheck.Describe(status) + " (" + pagecheck.Advise(status) + ")"
+	}
+	return page + "gives " + pagecheck.Describe(status)
+}
+
+// CanProbe reports whether a replica runs, and the server can request its pages.
+func CanProbe(v View, s *model.Service) bool {
+	return s.Desired == model.WantRunning && s.Status == model.ServiceRunning && CanProbeNodeOf(v, s)
+}
+
+// CanProbeNodeOf reports whether the agent of a replica can pass on a request.
+func CanProbeNodeOf(v View, s *model.Service) bool {
+	n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID)))
+	return n != nil && n.Status == model.Healthy && slices.Contains(n.Features, model.FeatureAppSessions)
+}
 
 // RouteOf returns the host that gets the requests for a path of a domain, or nil.
 func RouteOf(v View, name, path string) (found *model.Host) {

@@ -187,12 +187,21 @@ func (f *feed) listOutages(v View) map[string][]nodeOutage {
 	for uid, report := range f.reports {
 		for _, o := range report.Outages {
 			n := v.NodeByUID(uid)
-			if n != nil && n.Status == model.Healthy && needsApp(v, storedHosts.Get(v, o.Host), o.App) {
+			if n == nil || n.Status != model.Healthy || !needsApp(v, storedHosts.Get(v, o.Host), o.App) {
+				continue
+			}
+			if o.Paths == 0 || !isBeingUpdated(v, v.App(o.App)) {
 				byHost[o.Host] = append(byHost[o.Host], nodeOutage{o, n.ID})
 			}
 		}
 	}
 	return byHost
+}
+
+// isBeingUpdated reports whether an app or its project is in a rollout. Some pages may fail during a migration.
+func isBeingUpdated(v View, a *model.App) bool {
+	p := core.ValueOrZero(state.Projects.Get(v, strings.ToLower(a.Project)))
+	return a.Status == model.AppDeploying || core.ValueOrZero(p.Applied).Status == model.ProjectDeploying
 }
 
 // needsApp reports whether a host exists, should be served, and sends requests to an app.
@@ -262,6 +271,9 @@ func describeCause(v View, o nodeOutage) string {
 	case routing.Loop:
 		return replica + " now redirects its visitors in a loop (" + pagecheck.LoopAdvice + ")"
 	case routing.BrokenPages:
+		if o.Paths > 0 {
+			return fmt.Sprintf("%d paths of %s that used to work get only server errors", o.Paths, app)
+		}
 		return "addresses of " + app + " that used to work get server errors"
 	case routing.HangingPages:
 		return "addresses of " + app + " that used to work get no answer"

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/undo"
+	"github.com/muster-cloud/muster/registry/internal/verdicts"
 	"github.com/muster-cloud/muster/registry/internal/versions"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -47,6 +48,7 @@ func (r *Area) observeSymptoms(v View) *observation {
 			r.disaster.Symptoms(),
 			following.Symptoms(v),
 			undo.Symptoms(v),
+			verdicts.Symptoms(v),
 			volumes.KeptSymptoms(r.volumes, v),
 			versions.InPlaceNotices(v),
 			core.DrillSymptoms(v),

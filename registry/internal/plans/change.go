@@ -124,6 +124,7 @@ func (c *change) write(v View, w *Writes) error {
 	w.Require(c.beginBackup)
 	w.Require(c.recordVersion)
 	w.Require(c.checkNoRehearsal)
+	w.Require(c.moveImageNames)
 	c.require(w, slices.All(c.members), c.reviewHosts(v))
 	return nil
 }

@@ -25,6 +25,7 @@ func (t *Target) ForCopy(name string) *Target {
 	out.rollbackOf = 0
 	out.needsConsent = false
 	out.warnings = nil
+	out.builds = nil
 	return &out
 }
 

@@ -26,6 +26,15 @@ type Update struct {
 	// Images replace those that the apps name, by app. Hold completes them, and sets ValueIDs.
 	Images   map[string]*model.Image `json:"images"`
 	ValueIDs model.Map               `json:"valueIds"`
+	// Builds are set by Hold, in place of those of Input.
+	Builds []*model.Image `json:"builds,omitempty"`
+}
+
+func decodeUpdate(h []byte) (u Update, err error) {
+	if err := json.Unmarshal(h, &u); err != nil {
+		return u, fmt.Errorf("read the waiting update: %w", err)
+	}
+	return u, nil
 }
 
 // Hold encodes an update with its images pinned. It refuses what a commit would, for the project and for a copy of it.
@@ -39,15 +48,18 @@ func (r *Area) Hold(ctx context.Context, u Update, trial *model.ProjectCopy, ins
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range t.members {
-		if err := r.uses.Apps.ProvideMember(ctx, &m.App); err != nil {
-			return nil, m.qualify(err)
-		}
+	if err := r.provideMembers(ctx, t); err != nil {
+		return nil, err
 	}
 	if _, err := r.Try(ctx, t); err != nil {
 		return nil, err
 	}
 	u.ValueIDs = t.valueIDs
+	u.Builds = t.builds
+	if u.Input != nil { // its names may stand for other images by the end of the rehearsal
+		u.Input = new(*u.Input)
+		u.Input.Builds, u.Input.AvoidRejectedImages = nil, false
+	}
 	u.Images = map[string]*model.Image{}
 	c := r.newChange(t, NewPlan())
 	err = r.core.Commits.TryRequired(func(_ View, w *Writes) error {
@@ -72,9 +84,9 @@ func (r *Area) Hold(ctx context.Context, u Update, trial *model.ProjectCopy, ins
 
 // HeldTarget returns the target of an update that Hold has encoded.
 func (r *Area) HeldTarget(ctx context.Context, h []byte) (t *Target, err error) {
-	var u Update
-	if err := json.Unmarshal(h, &u); err != nil {
-		return nil, fmt.Errorf("read the waiting update: %w", err)
+	u, err := decodeUpdate(h)
+	if err != nil {
+		return nil, err
 	}
 	if u.Input != nil {
 		t, err = r.prepareTarget(ctx, *u.Input, u.File)
@@ -91,8 +103,9 @@ func (r *Area) HeldTarget(ctx context.Context, h []byte) (t *Target, err error) 
 	}
 	t.needsConsent = true
 	t.rehearsed = true
+	t.builds = append(t.builds, u.Builds...)
 	for _, m := range t.members {
-		m.image = u.Images[m.App.Name]
+		m.image = cmp.Or(u.Images[m.App.Name], m.image)
 	}
 	return t, nil
 }

@@ -39,12 +39,7 @@ func (r *Area) InputTarget(ctx context.Context, in model.ApplyProjectInput, file
 		return nil, err
 	}
 	t.needsConsent = true
-	for _, m := range t.members {
-		if err := r.uses.Apps.ProvideMember(ctx, &m.App); err != nil {
-			return nil, m.qualify(err)
-		}
-	}
-	return t, nil
+	return t, r.provideMembers(ctx, t)
 }
 
 func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, file *history.File) (*Target, error) {
@@ -69,6 +64,14 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 	for _, m := range t.members {
 		if err := r.uses.Apps.PrepareMember(ctx, &m.App); err != nil {
 			return nil, m.qualify(err)
+		}
+	}
+	if err := r.resolveBuilds(r.core.View(), t); err != nil {
+		return nil, err
+	}
+	if t.AvoidRejectedImages {
+		if err := r.avoidRejectedImages(r.core.View(), t); err != nil {
+			return nil, err
 		}
 	}
 	if err := r.compareCheckout(ctx, t); err != nil {
@@ -100,7 +103,7 @@ func (r *Area) assumeImages(ctx context.Context, t *Target, source model.PlanIma
 	slots := make(chan struct{}, parallelImages)
 	var lookups sync.WaitGroup
 	for k, m := range t.members {
-		if name := m.App.Image; name != nil && !known[*name] {
+		if name := m.App.Image; name != nil && !known[*name] && m.image == nil {
 			known[*name] = true
 			slots <- struct{}{}
 			lookups.Go(func() {

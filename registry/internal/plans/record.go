@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/history"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/verdicts"
 )
 
 // recordVersion writes the project after its apps, with a new version if these differ from the last one.
@@ -142,6 +143,11 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 			Acknowledge: "do nothing",
 		})
 	}
+	if err := verdicts.Supersede(v, w, c.Name); err != nil {
+		return err
+	}
+	verdicts.Begin(c.core, v, version, c.Restart != nil)
+	verdicts.CopyToProject(applied, version)
 	applied.Version = version.Number
 	if c.undoes == nil {
 		applied.Undo = nil

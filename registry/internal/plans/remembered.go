@@ -2,6 +2,7 @@ package plans
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -19,6 +20,8 @@ type rememberedApp struct {
 	Backup model.BackupSettings `json:"backup"`
 	// FileHosts has the other hosts. They are not restored, only compared with those of the next file.
 	FileHosts []model.HostInput `json:"fileHosts,omitempty"`
+	// Code is codeOf the release that ran last; empty if that is unknown.
+	Code string `json:"code,omitempty"`
 }
 
 // RememberedApps is the sealed part of a project, by the names of apps. Its logins stay out of the change log.
@@ -50,7 +53,7 @@ func (all RememberedApps) AddApps(v View, apps []*model.App) {
 		if a.Desired == model.WantTerminated {
 			continue
 		}
-		app := rememberedApp{Backup: a.Backup}
+		app := rememberedApp{Backup: a.Backup, Code: codeOf(v.Release(a.ID, a.CurrentRelease))}
 		for _, h := range hosts.InputsOf(v, a.ID) {
 			if *h.Pinned {
 				app.Hosts = append(app.Hosts, h)
@@ -60,6 +63,19 @@ func (all RememberedApps) AddApps(v View, apps []*model.App) {
 		}
 		all[a.Name] = app
 	}
+}
+
+// codeOf identifies the program of a release. It returns "" for nil.
+func codeOf(r *model.Release) string {
+	if r == nil {
+		return ""
+	}
+	parts := []any{
+		cmp.Or(r.ImageDigest, r.Spec.Image), r.Spec.DeployURL, r.Settings.Entrypoint, r.Settings.Command,
+		r.Settings.Runtime.MountFiles,
+	}
+	text, _ := json.Marshal(parts) // cannot fail for settings
+	return fmt.Sprintf("%.16x", sha256.Sum256(text))
 }
 
 // forgetApps deletes the apps that a target neither has nor keeps, and warns of the hosts that end with them.

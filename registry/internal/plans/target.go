@@ -22,6 +22,7 @@ type Target struct {
 	failedPoint   *model.UndoPoint // whose failure has caused this rollback
 	runsOneShots  bool
 	needsConsent  bool
+	builds        []*model.Image  // those of Builds, under the names that they get
 	assumedImages []*model.Image  // of a plan
 	warnings      []model.Warning // that are found before the commit
 	inheritance   string          // what it would get from a removed project, if that needs consent
@@ -48,7 +49,7 @@ type member struct {
 	field    string         // its place in the input; empty in a rollback
 	restores *model.Release // in a rollback
 	ended    bool           // restores has run to its end as a one-shot
-	image    *model.Image   // that a rehearsal has pinned; may be nil
+	image    *model.Image   // in place of the one that it names; may be nil
 }
 
 // qualify adds the app to an error about its settings.

@@ -33,8 +33,9 @@ func (c *change) mayMigrate(v View) bool {
 			return false
 		}
 		current, target := v.Release(a.ID, a.CurrentRelease), v.Release(a.ID, a.TargetRelease)
-		if current == nil {
-			return true
+		if current == nil { // after muster down, the same code finds the data that it has left
+			followsRemoval := c.point != nil && c.point.Version == 0
+			return !followsRemoval || c.remembered[a.Name].Code != codeOf(target)
 		}
 		hasNewCode := current.ImageDigest != target.ImageDigest || current.Spec.DeployURL != target.Spec.DeployURL
 		runsOnce := a.Member.OneShot || a.Member.CompletedRelease == current.Number
@@ -61,7 +62,7 @@ func (c *change) beginBackup(v View, w *Writes) error {
 		return model.Errorf(model.CodeOf(p.Refusal), "%s cannot be backed up first, so nothing was changed: %v; %s",
 			c.Name, p.Refusal, withoutBackup)
 	}
-	c.plan.Warnings = append(c.plan.Warnings, undo.WarnOfOmitted(p.Omitted)...)
+	c.plan.Warnings = append(c.plan.Warnings, p.Warnings(c.Name)...)
 	for _, j := range p.Planned {
 		for _, o := range j.Volumes {
 			c.plan.BacksUp = append(c.plan.BacksUp, o.Name)

@@ -13,6 +13,8 @@ const (
 	// ReleaseFailed: the latest release of an app or project has failed. The next deployment or restart ends this
 	// problem.
 	ReleaseFailed = "RELEASE_FAILED"
+	// VersionBroken: a front page of a project fails since an update. It ends when the page works.
+	VersionBroken = "VERSION_BROKEN"
 	// RolloutPaused: the rollout of an app is paused.
 	RolloutPaused = "ROLLOUT_PAUSED"
 	// InstanceUnhealthy: an instance is FAILED or LOST (critical), PENDING, UNKNOWN or STUCK.

@@ -176,6 +176,7 @@ var table = map[model.ConditionName]row{
 	NodeSilent:                    {},
 	PullFailed:                    {},
 	ReleaseFailed:                 {},
+	VersionBroken:                 {},
 	RolloutPaused:                 {},
 	SecretOutdated:                {},
 	ServiceUnhealthy:              {},

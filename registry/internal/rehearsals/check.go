@@ -10,13 +10,14 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 const (
 	// patience is the time in which a degraded app has to recover, and a host has to answer.
-	patience = time.Minute
+	patience = hosts.ShortPatience
 	// watchTime is the time after a rollout in which no replica may crash.
 	watchTime = 10 * time.Second
 	// brokenTime is the time that the old version of an app gets if it does not work in the original either.

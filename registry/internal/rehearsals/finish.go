@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -43,7 +44,25 @@ func (r *Area) finishRehearsal(ctx context.Context, id string) error {
 		}
 		o.NotApplied = model.Printable(err.Error(), model.MaxReasonBytes)
 	}
-	return r.core.MutateAsSystem(ctx, func(v View, w *Writes) error { return r.writeEnd(v, w, *o, 0) })
+	return r.core.MutateAsSystem(ctx, func(v View, w *Writes) error {
+		if err := r.writeEnd(v, w, *o, 0); err != nil {
+			return err
+		}
+		return r.namePassedBuilds(v, w, o)
+	})
+}
+
+// namePassedBuilds lets the next deployment use the builds of a rehearsal that was not to be applied. It leaves the names
+// to a deployment or rollback that has come in between.
+func (r *Area) namePassedBuilds(v View, w *Writes, o *state.Rehearsal) error {
+	if o.Apply || o.Result != model.RehearsalPassed || projects.AppliedOf(v, o.Project).Version != o.BaseVersion {
+		return nil
+	}
+	held, lost := loadUpdate(v, o)
+	if lost != nil { // the rehearsal has to end nevertheless
+		return nil
+	}
+	return held.NameBuilds(r.uses.Versions, v, w)
 }
 
 // updateOriginal applies the update and ends the rehearsal, in one commit.

@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/internal/net/pagecheck"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 )
 
@@ -35,9 +36,7 @@ func (t *trial) announceWait(ctx context.Context, seen string, since, deadline t
 // patienceFor returns for how long the front page of an app may have a status, which is 0 for no answer.
 func (t *trial) patienceFor(app string, status int) time.Duration {
 	deadline := core.ValueOrZero(t.core.View().AppAt(model.AppPath(t.Copy, app))).Rollout.Deadline
-	// The owner of an app with a longer deadline expects a slow start, whatever it answers meanwhile.
-	isKnownAsSlow := deadline > model.DefaultDeadline && pagecheck.Classify(status).IsFailure()
-	mayBeStarting := pagecheck.MayBeStarting(status) || isKnownAsSlow
+	mayBeStarting := hosts.MayBeStarting(status, deadline)
 	if t.Status == model.RehearsalControl {
 		if len(t.Work.Broken)+len(t.Work.Unproven[app]) > 0 {
 			return brokenTime

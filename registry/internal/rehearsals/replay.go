@@ -64,6 +64,7 @@ func (t *trial) learnPages(ctx context.Context) error {
 	}
 	pages := t.choosePages(ctx, ways)
 	t.judge.Omit(comparison.BehindLogin) // also if the sample has none
+	t.judge.Omit("WebSockets")
 	omitted := make([]string, len(pages))
 	asked, err := t.replay(ctx, len(pages), oldReplayTime, func(ctx context.Context, k int) error {
 		p := &pages[k]

@@ -30,6 +30,7 @@ const (
 	Removed        Tag = "removed"   // projects, from the beginning of their removal
 	Undoing        Tag = "undoing"   // projects, from the beginning of an undo until they are no longer DEPLOYING
 	LacksUndoPoint Tag = "unsaved"   // projects that are FAILED after the backup before their update has failed
+	Broken         Tag = "broken"    // projects with a BrokenVersion that are not STOPPED
 	PinsForUndo    Tag = "undo/"     // projects, by the volumes and the values of secrets of their undo points
 	CopiesPath     Tag = "path/"     // projects, by the locations and the identities of their local paths, and of their checkout
 	InPlace        Tag = "in-place"  // projects that have mounted a local path in place
@@ -89,6 +90,7 @@ func objectTags(o *model.Object) (keys []string) {
 		add(applied.Undo != nil && (applied.Undo.EndedAt == nil || applied.Status == model.ProjectDeploying), Undoing)
 		hasFailedPoint := len(applied.UndoPoints) > 0 && applied.UndoPoints[0].Status == model.JobFailed
 		add(hasFailedPoint && applied.Status == model.ProjectFailed, LacksUndoPoint)
+		add(applied.BrokenVersion > 0 && applied.Status != model.ProjectStopped, Broken)
 		for _, name := range pinnedNames(applied) {
 			add(true, PinsForUndo.Is(name))
 		}

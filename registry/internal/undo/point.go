@@ -40,7 +40,7 @@ func (r *Area) PlanPoint(v View, project string) *Point {
 	if p.Version == 0 { // muster down has deleted the versions
 		remembered := projects.RememberedVolumes(new(projects.AppliedOf(v, project)))
 		for _, name := range projects.ExistingVolumes(v, nil, remembered...) {
-			p.Omitted = append(p.Omitted, "the volume "+name+", because no version runs")
+			p.Omitted = append(p.Omitted, "the volume "+name)
 		}
 		return p
 	}
@@ -75,6 +75,16 @@ func writableHostPaths(release *model.Release) (texts []string) {
 		}
 	}
 	return texts
+}
+
+// Warnings is WarnOfOmitted for the point of an update.
+func (p *Point) Warnings(project string) []model.Warning {
+	warnings := WarnOfOmitted(p.Omitted)
+	if len(warnings) > 0 && p.Version == 0 {
+		warnings[0].Message = project + " is not running, so this update takes no backup of " +
+			core.JoinFirst(p.Omitted, ", ")
+	}
+	return warnings
 }
 
 // WarnOfOmitted returns a warning with the data that an undo does not restore, if there is any.

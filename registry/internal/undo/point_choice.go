@@ -34,9 +34,9 @@ func isRetry(v View, project string) bool {
 	}
 	attempt := core.ValueOrZero(core.ProjectVersions.Get(v, core.VersionKey(project, points[first].Before)))
 	for _, version := range core.VersionsOf(v, project) {
-		isSettled := version.Completed || version.RollbackOf > 0
+		isSettled := version.HasWorked() || version.RollbackOf > 0
 		if version.Number >= points[0].Before && isSettled {
-			wasGivenUp := version.RollbackOf > 0 || !attempt.Completed
+			wasGivenUp := version.RollbackOf > 0 || !attempt.HasWorked()
 			return wasGivenUp && returnsTo(v, version, points[first].Version)
 		}
 	}
@@ -66,7 +66,7 @@ func defaultPoint(v View, project string, all []model.UndoPoint) *model.UndoPoin
 		if version.Number < points[0].Before || version.RollbackOf > 0 {
 			continue
 		}
-		if replaced && version.Completed {
+		if replaced && version.HasWorked() {
 			return nil
 		}
 		replaced = true

@@ -49,3 +49,6 @@ func (h Held) Prepare(ctx context.Context, r *Area, unchanged []string) (state.M
 		return r.plans.Write(v, w, t, plan)
 	}, plan, nil
 }
+
+// NameBuilds gives the builds of the update their usual names, without applying it.
+func (h Held) NameBuilds(r *Area, v View, w *Writes) error { return r.plans.NameHeldBuilds(v, w, h) }

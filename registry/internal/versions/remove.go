@@ -113,6 +113,7 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	plan.Jobs = r.plans.RemoveJobs(v, w, in.Name, members)
 	plans.RememberNodes(applied, members)
 	applied.FormerVersion = 0
+	applied.Verdict, applied.BrokenVersion = nil, 0
 	applied.UndoPoints, applied.UndoVersion, applied.Undo = nil, 0, nil
 	applied.KeptVersions = nil
 	applied.Status = model.ProjectRemoving

@@ -18,13 +18,14 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/history"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/undo"
+	"github.com/muster-cloud/muster/registry/internal/verdicts"
 )
 
 // Run keeps the status of applied projects, and completes their removal, until ctx ends.
 func (r *Area) Run(ctx context.Context) error {
 	r.encryptEarlierFiles(ctx)
 	loop := controller.Loop{Hub: r.core.Hub, Pass: r.reconcileDueProjects, LongestRest: controller.RetryAfter / 4}
-	return core.RunAll(ctx, loop.Run, r.copies.Run)
+	return core.RunAll(ctx, loop.Run, r.copies.Run, verdicts.New(r.core).Run)
 }
 
 func (r *Area) reconcileDueProjects(ctx context.Context) time.Duration {
@@ -37,6 +38,8 @@ func (r *Area) reconcileDueProjects(ctx context.Context) time.Duration {
 	for _, c := range work.Changes {
 		if p := core.Projects.Changed(c); p != nil {
 			work.Keys[p.Name] = true
+		} else if version := core.ProjectVersions.Changed(c); version != nil {
+			work.Keys[strings.ToLower(version.Project)] = true
 		} else if c.App != nil && c.App.Member != nil {
 			work.Keys[strings.ToLower(c.App.Project)] = true
 		}
@@ -90,13 +93,18 @@ func (r *Area) reconcileProject(ctx context.Context, name string) (settled bool)
 
 func writeStatus(v View, w *Writes, p model.Project, status model.ProjectStatus, reason string) error {
 	reason = model.Printable(reason, model.MaxReasonBytes)
-	if status == p.Applied.Status && reason == p.Applied.StatusReason {
+	hasSameVerdict := core.EqualPointees(p.Applied.Verdict, projects.AppliedOf(v, p.Name).Verdict)
+	if status == p.Applied.Status && reason == p.Applied.StatusReason && hasSameVerdict {
 		return nil
+	}
+	cause := cmp.Or(reason, "it is "+string(status))
+	if status == p.Applied.Status && !hasSameVerdict && p.Applied.Verdict != nil {
+		cause = verdicts.Describe(*p.Applied.Verdict)
 	}
 	p.Applied = new(*p.Applied)
 	p.Applied.Status = status
 	p.Applied.StatusReason = reason
-	return core.Projects.Put(w, p.Name, &p, projects.SealedOf(v, p.Name), cmp.Or(reason, "it is "+string(status)))
+	return core.Projects.Put(w, p.Name, &p, projects.SealedOf(v, p.Name), cause)
 }
 
 func updateStatus(v View, w *Writes, p *model.Project) error {
@@ -109,10 +117,17 @@ func updateStatus(v View, w *Writes, p *model.Project) error {
 	}
 	status, reason := statusOf(v, members)
 	status, reason = undo.StatusWithBackup(p.Applied, status, reason)
-	if err := updateVersion(v, w, p); err != nil {
+	version, err := updateVersion(v, w, p)
+	if err != nil {
 		return err
 	}
-	return writeStatus(v, w, *p, status, reason)
+	if status == model.ProjectRunning && version.Verdict.Is(model.VersionBroken) {
+		status, reason = model.ProjectDegraded, version.Verdict.Reason
+	}
+	next := *p
+	next.Applied = new(*p.Applied)
+	verdicts.CopyToProject(next.Applied, version)
+	return writeStatus(v, w, next, status, reason)
 }
 
 func describeApp(a *model.App) string {
@@ -151,7 +166,8 @@ func statusOf(v View, members []*model.App) (model.ProjectStatus, string) {
 }
 
 // updateVersion records which one-shots of the latest version have ended, and whether all of its apps have run.
-func updateVersion(v View, w *Writes, p *model.Project) error {
+// It returns that version.
+func updateVersion(v View, w *Writes, p *model.Project) (*model.ProjectVersion, error) {
 	key := core.VersionKey(p.Name, p.Applied.Version)
 	before := core.ProjectVersions.Get(v, key)
 	version := *before
@@ -179,12 +195,13 @@ func updateVersion(v View, w *Writes, p *model.Project) error {
 	}
 	if completed && !before.Completed {
 		version.Completed = true
+		verdicts.Reopen(&version)
 		reason = "the rollouts of all its apps have completed"
 	}
 	if reason == "" {
-		return nil
+		return before, nil
 	}
-	return core.ProjectVersions.Put(w, key, &version, history.SealedOf(v, before), reason)
+	return &version, core.ProjectVersions.Put(w, key, &version, history.SealedOf(v, before), reason)
 }
 
 // isOrRepeats reports whether a release of an app is an original one, or a later one that differs at most in the values

@@ -38,6 +38,8 @@ func (f *frontPageShop) restart() {
 			switch {
 			case f.repaired.Load():
 				return model.PageAnswer{Status: 200}, nil
+			case command == "proxy":
+				return answerAsProxy(r, request), nil
 			case command == "hang":
 				<-ctx.Done()
 				return model.PageAnswer{}, ctx.Err()
@@ -83,7 +85,7 @@ func TestFrontPage_AReleaseThatBreaksItGetsNoVisitors(t *testing.T) {
 	t.Parallel()
 	inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
 		f.Up(siteFile("good"))
-		fixture.Equal(t, "the requests to a first release", int32(0), f.requests.Load())
+		fixture.Equal(t, "the requests to a first release, for its verdict", int32(1), f.requests.Load())
 		for command, reason := range map[string]string{
 			"500":  "gets a server error",
 			"hang": "gives no answer",
@@ -162,6 +164,8 @@ func TestFrontPage_AReleaseThatMayHaveMigratedStays(t *testing.T) {
 				prepare(f)
 				f.Apply(siteFile("500 @data"))
 				f.Reach(model.ProjectDegraded, "muster project rollback shop")
+				f.Advance(3 * time.Second)
+				f.wantVerdicts("WORKED BROKEN", false) // the app has the problem
 				f.restart()
 				f.Advance(2 * time.Minute)
 				f.WritesNothing()

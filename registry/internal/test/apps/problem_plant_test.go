@@ -85,6 +85,7 @@ func objectPlants() map[string]faultSwitch {
 
 func updatePlants() map[string]faultSwitch {
 	return map[string]faultSwitch{
+		"VERSION_BROKEN": plantBrokenVersion,
 		"MIGRATION_OVERDUE": func(p *faultyCluster, on bool) {
 			if on {
 				p.Up(fixture.ThreeTiers("migrate", "web"))

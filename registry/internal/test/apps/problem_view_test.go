@@ -62,6 +62,24 @@ func (s *visitedShop) failRequests(cause string, partial bool) {
 	s.run(10 * time.Second)
 }
 
+func TestProblems_CountFailingPathsOnceARolloutHasEnded(t *testing.T) {
+	t.Parallel()
+	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
+		s.Acts["worker"] = "sick"
+		in := fixture.ShopFile("worker")
+		in.Keep = []string{"web"}
+		s.Apply(in)
+		outage := model.HostOutageInput{Host: "shop.localhost", App: "app-1", Cause: "pages"}
+		outage.Partial, outage.Paths = true, 7
+		s.report.Outages = []model.HostOutageInput{outage}
+		s.run(10 * time.Second)
+		fixture.Equal(t, "during the rollout", 0, len(s.presentProblems(model.HostNotServed)))
+		delete(s.Acts, "worker")
+		s.run(15 * time.Second)
+		s.Has(s.describeHost(), "READY DEGRADED", "7 paths of shop/web")
+	})
+}
+
 func TestProblems_EachViewHasAnOutage(t *testing.T) {
 	t.Parallel()
 	withVisitedShop(t, func(_ *testing.T, s *visitedShop) {

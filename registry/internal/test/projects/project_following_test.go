@@ -1,12 +1,14 @@
 package projects_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
@@ -240,5 +242,27 @@ func TestFollowing_Refusals(t *testing.T) {
 			_, _, err := f.FollowProject(fixture.Ctx, in)
 			f.says(fmt.Sprint(err), want)
 		}
+	})
+}
+
+func TestFollowing_TellsOfAnUpdateThatBreaksOnlyTheLiveSite(t *testing.T) {
+	t.Parallel()
+	withFollower(t, func(_ *testing.T, f *follower) {
+		f.equip = func(r *registry.Registry) {
+			r.FetchPage = func(context.Context, model.PageRequest) (model.PageAnswer, error) {
+				if r.View().AppAt("shop/db").CurrentRelease > 1 {
+					return model.PageAnswer{Status: 500}, nil
+				}
+				return model.PageAnswer{Status: 200}, nil
+			}
+		}
+		f.restart()
+		f.AnswerProbes(func(model.LinkKind) string { return "" })
+		in := taggedFile("shop")
+		in.Apps[0].App.Hosts = []model.HostInput{{Host: "shop.localhost", Port: new(80)}}
+		f.Up(in)
+		f.tags.Digits.Store(fixture.DbTag, "6")
+		f.schedule(fixture.Ctx, true)
+		f.Has(f.isTold("UPDATE_FAILED", "VERSION_BROKEN"), "used to work", "muster project rollback shop")
 	})
 }

@@ -134,7 +134,7 @@ func TestRehearsal_ComparesPagesAndRows(t *testing.T) {
 		stopped := s.ends(model.RehearsalInconclusive, "a table of db has lost 1,500 of its 6,001 rows", 0)
 		fixture.Equal(t, "the report after a restart", "PAGES 21 of 23 the same; /orders/7?… and /orders/9?… now give 404\n"+
 			"ROWS! orders 6,001 → 4,501; 1 other table the same\n"+
-			"pages other than / at port 8080, pages behind a login, waits during the update",
+			"pages other than / at port 8080, pages behind a login, WebSockets, waits during the update",
 			describeReport(stopped))
 		accept := model.RehearsalOptions{Accept: stopped.ID}
 		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile("keep1000", "web2"), accept), "")

@@ -773,6 +773,8 @@ export type MigrationMode = 'STOP' | 'BESIDE';
 
 export type DependencyCondition = 'STARTED' | 'HEALTHY' | 'COMPLETED';
 
+export type VersionResult = 'PENDING' | 'WORKED' | 'BROKEN' | 'INCONCLUSIVE';
+
 export type AppAction = 'CREATE' | 'UPDATE' | 'RERUN' | 'KEEP' | 'REMOVE' | 'ORPHAN';
 
 export type ApplyProjectInput = {
@@ -793,6 +795,8 @@ export type ApplyProjectInput = {
   restart?: InputMaybe<RestartProjectInput>;
   backup?: InputMaybe<Scalars['Boolean']['input']>;
   migrations?: InputMaybe<MigrationMode>;
+  builds?: InputMaybe<Scalars['Map']['input']>;
+  avoidRejectedImages?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type ProjectAppInput = {
@@ -1666,6 +1670,7 @@ export type HostOutageInput = {
   cause: Scalars['String']['input'];
   replica: Scalars['String']['input'];
   partial: Scalars['Boolean']['input'];
+  paths?: InputMaybe<Scalars['Int']['input']>;
 };
 
 export type VolumeBackupInput = {
@@ -2815,10 +2820,12 @@ export type HomeMachineQuery = {
 
 export type HomeDeploymentsQueryVariables = Exact<{
   until?: InputMaybe<Scalars['Time']['input']>;
+  after?: InputMaybe<Scalars['String']['input']>;
 }>;
 
 export type HomeDeploymentsQuery = {
   timeline?: {
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
     edges: Array<{
       node: {
         change?: {
@@ -2832,6 +2839,21 @@ export type HomeDeploymentsQuery = {
           release?: { appId: string; number: number; restartOf: number; actor: string } | null;
         } | null;
       };
+    }>;
+  } | null;
+};
+
+export type HomeVersionsQueryVariables = Exact<{
+  project: Scalars['String']['input'];
+}>;
+
+export type HomeVersionsQuery = {
+  project?: {
+    versions: Array<{
+      number: number;
+      rollbackOf: number;
+      verdict?: { result: VersionResult } | null;
+      apps: Array<{ name: string; release: number }>;
     }>;
   } | null;
 };
@@ -3119,7 +3141,11 @@ export type ProjectSummaryFragment = {
     status: CopyStatus;
     statusReason: string;
   } | null;
-  applied?: { status: ProjectStatus; version: number } | null;
+  applied?: {
+    status: ProjectStatus;
+    version: number;
+    verdict?: { result: VersionResult; reason: string } | null;
+  } | null;
   versions: Array<{ createdAt: string }>;
   apps: Array<{ id: string; name: string; state: string; severity: Severity; replicas: number; readyReplicas: number }>;
 };
@@ -3144,7 +3170,11 @@ export type ProjectListQuery = {
           status: CopyStatus;
           statusReason: string;
         } | null;
-        applied?: { status: ProjectStatus; version: number } | null;
+        applied?: {
+          status: ProjectStatus;
+          version: number;
+          verdict?: { result: VersionResult; reason: string } | null;
+        } | null;
         versions: Array<{ createdAt: string }>;
         apps: Array<{
           id: string;
@@ -3197,6 +3227,7 @@ export type ProjectPageQuery = {
         volumes: Array<{ name: string; restored: boolean; keptAs: string; reason: string; undecided: boolean }>;
       } | null;
       binds: Array<{ volume: string }>;
+      verdict?: { result: VersionResult; reason: string } | null;
     } | null;
     versions: Array<{
       number: number;
@@ -3204,6 +3235,7 @@ export type ProjectPageQuery = {
       completed: boolean;
       actor: string;
       createdAt: string;
+      verdict?: { result: VersionResult; reason: string } | null;
       commit?: { hash: string; subject: string; clean?: boolean | null } | null;
       apps: Array<{ name: string; release: number; replicas: number }>;
     }>;
@@ -4499,7 +4531,12 @@ export const HomeMachine: Operation<HomeMachineQuery, HomeMachineQueryVariables>
   role: 'VIEWER',
 };
 export const HomeDeployments: Operation<HomeDeploymentsQuery, HomeDeploymentsQueryVariables> = {
-  text: 'query HomeDeployments($until: Time) {\n  timeline(filter: {kinds: [RELEASE], until: $until}, first: 60) {\n    edges {\n      node {\n        change {\n          revision\n          at\n          objectId\n          previousStatus\n          status\n          deleted\n          actor\n          release {\n            appId\n            number\n            restartOf\n            actor\n          }\n        }\n      }\n    }\n  }\n}',
+  text: 'query HomeDeployments($until: Time, $after: String) {\n  timeline(filter: {kinds: [RELEASE], until: $until}, first: 100, after: $after) {\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n    edges {\n      node {\n        change {\n          revision\n          at\n          objectId\n          previousStatus\n          status\n          deleted\n          actor\n          release {\n            appId\n            number\n            restartOf\n            actor\n          }\n        }\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const HomeVersions: Operation<HomeVersionsQuery, HomeVersionsQueryVariables> = {
+  text: 'query HomeVersions($project: String!) {\n  project(name: $project) {\n    versions {\n      number\n      rollbackOf\n      verdict {\n        result\n      }\n      apps {\n        name\n        release\n      }\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -4574,12 +4611,12 @@ export const SearchNames: Operation<SearchNamesQuery, SearchNamesQueryVariables>
   role: 'VIEWER',
 };
 export const ProjectList: Operation<ProjectListQuery, ProjectListQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
-  past: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      edges {\n        node {\n          ...ProjectSummary\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
+  past: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      edges {\n        node {\n          ...ProjectSummary\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
   role: 'VIEWER',
 };
 export const ProjectPage: Operation<ProjectPageQuery, ProjectPageQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    copies {\n      ...CopyFacts\n    }\n    applied {\n      source\n      formerVersion\n      undoVersion\n      undoPoints {\n        version\n        status\n      }\n      undo {\n        ...UndoFacts\n      }\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      actor\n      commit {\n        hash\n        subject\n        clean\n      }\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      stateReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        state\n        stateReason\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}\n\nfragment UndoFacts on ProjectUndo {\n  version\n  dataAt\n  status\n  statusReason\n  changedSecrets\n  volumes {\n    name\n    restored\n    keptAs\n    reason\n    undecided\n  }\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    copies {\n      ...CopyFacts\n    }\n    applied {\n      source\n      formerVersion\n      undoVersion\n      undoPoints {\n        version\n        status\n      }\n      undo {\n        ...UndoFacts\n      }\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      verdict {\n        result\n        reason\n      }\n      actor\n      commit {\n        hash\n        subject\n        clean\n      }\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      stateReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        state\n        stateReason\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}\n\nfragment UndoFacts on ProjectUndo {\n  version\n  dataAt\n  status\n  statusReason\n  changedSecrets\n  volumes {\n    name\n    restored\n    keptAs\n    reason\n    undecided\n  }\n}',
   past: null,
   role: 'VIEWER',
 };

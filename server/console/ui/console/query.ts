@@ -86,6 +86,7 @@ export function usePages<R, V extends { after?: string | null }, Edge>(
     pick: (result: R) => Connection<Edge> | null | undefined;
     concerns?: Concerns;
     pages?: number;
+    suffices?: (edges: Edge[]) => boolean; // ends the loading before `pages`
     every?: number;
   },
 ): Pages<Edge> {
@@ -101,6 +102,7 @@ export function usePages<R, V extends { after?: string | null }, Edge>(
       const connection = options.pick(await client.run(op, { ...variables, after }, at));
       edges.push(...(connection?.edges ?? []));
       if (!connection?.pageInfo.hasNextPage) return { edges, more: false };
+      if (options.suffices?.(edges)) break;
       after = connection.pageInfo.endCursor;
     }
     return { edges, more: true };

@@ -2,20 +2,25 @@ import { Rocket } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
 import { projectOf } from '../line';
-import { HomeDeployments, type HomeDeploymentsQuery } from '../operations';
+import { HomeDeployments, type HomeDeploymentsQuery, HomeVersions } from '../operations';
 import { Card } from '../parts/card';
 import { Trouble } from '../parts/page';
 import { State, type Verdict } from '../parts/state';
 import { Ago } from '../parts/time';
 import { useOriginals } from '../project/originals';
-import { ofKinds, useQuery } from '../query';
+import { ofKinds, usePages, useQuery } from '../query';
 import { hrefOf } from '../route';
 
 const mostDeployments = 5;
+// Rehearsals and test restores fill the timeline with the releases of their copies.
+const mostPages = 10;
+
+type Edge = NonNullable<HomeDeploymentsQuery['timeline']>['edges'][number];
 
 const outcomes: Record<string, Verdict> = {
   ROLLING_OUT: { state: 'DEPLOYING', severity: 'BUSY' },
   CURRENT: { state: 'DEPLOYED', severity: 'OK' },
+  BROKEN: { state: 'BROKEN', severity: 'CRITICAL' },
   FAILED: { state: 'FAILED', severity: 'CRITICAL' },
 };
 
@@ -23,18 +28,19 @@ interface Deployment {
   revision: number;
   at: string;
   appId: string;
+  release: number;
   title: string;
   actor: string;
   status: string;
 }
 
 // listDeployments folds the changes of releases, newest first, into one entry for each rollout.
-function listDeployments(result?: HomeDeploymentsQuery): Deployment[] {
+function listDeployments(edges: Edge[]): Deployment[] {
   const found: Deployment[] = [];
   const latest = new Map<string, string>(); // the last status of a release after the rollout that is looked for
   for (const {
     node: { change },
-  } of result?.timeline?.edges ?? []) {
+  } of edges) {
     if (!change?.release || change.deleted || change.status === change.previousStatus) continue;
     const { revision, at, objectId, release, previousStatus: again } = change;
     const status = latest.get(objectId) ?? change.status;
@@ -43,42 +49,80 @@ function listDeployments(result?: HomeDeploymentsQuery): Deployment[] {
     latest.delete(objectId);
     const first = release.restartOf > 0 ? 'Restart' : `Release ${release.number}`;
     const title = again ? `Back to release ${release.number}` : first;
-    found.push({ revision, at, appId: release.appId, title, actor: again ? change.actor : release.actor, status });
+    found.push({
+      revision,
+      at,
+      appId: release.appId,
+      release: release.number,
+      title,
+      actor: again ? change.actor : release.actor,
+      status,
+    });
   }
   return found;
 }
 
+// Entry shows a rollout with the verdict on the version of its project that has brought it.
+function Entry({ of: d, path, project }: { of: Deployment; path: string; project: string }): ReactNode {
+  const versions = useQuery(HomeVersions, { project }, ofKinds('PROJECT_VERSION')).data?.project?.versions ?? [];
+  const withRelease = versions.filter((v) =>
+    v.apps.some((app) => app.name === path.split('/').at(-1) && app.release === d.release),
+  );
+  const restored = withRelease.at(-1)?.rollbackOf;
+  const hasRun = d.status === 'CURRENT' || d.status === 'REPLACED';
+  const isBroken = hasRun && withRelease.length > 0 && withRelease.every((v) => v.verdict?.result === 'BROKEN');
+  return (
+    <li className="home-deployment">
+      <div className="home-label">
+        <bdi className="name">
+          <a href={hrefOf('APP', d.appId, { tab: 'releases' })}>{path}</a>
+        </bdi>
+        <small>
+          {restored ? `Back to version ${restored}` : d.title} · <Ago at={d.at} />
+          {d.actor !== 'muster' && (
+            <>
+              {' '}
+              · <bdi>{d.actor.replace(/ \(browser\)$/, '')}</bdi>
+            </>
+          )}
+        </small>
+      </div>
+      <State of={outcomes[isBroken ? 'BROKEN' : d.status] ?? { state: d.status, severity: 'IDLE' }} />
+    </li>
+  );
+}
+
 export function Deployments(): ReactNode {
   const { at, lines } = useCluster();
-  const loaded = useQuery(HomeDeployments, { until: at }, ofKinds('RELEASE'));
   const originals = useOriginals();
-  const shown = listDeployments(loaded.data)
-    .filter((d) => lines.APP.get(d.appId) && !originals.has(projectOf(lines.APP.get(d.appId)!)))
-    .slice(0, mostDeployments);
+  const choose = (edges: Edge[]): Deployment[] =>
+    listDeployments(edges)
+      .filter((d) => lines.APP.get(d.appId) && !originals.has(projectOf(lines.APP.get(d.appId)!)))
+      .slice(0, mostDeployments);
+  const loaded = usePages(
+    HomeDeployments,
+    { until: at },
+    {
+      pick: (result) => result.timeline,
+      concerns: ofKinds('RELEASE'),
+      pages: mostPages,
+      suffices: (edges) => choose(edges).length === mostDeployments,
+    },
+  );
+  const shown = choose(loaded.data ?? []);
   return (
     <Card icon={Rocket} title="Deployments">
       <Trouble of={loaded} />
-      {loaded.data && shown.length === 0 && <p className="muted">Nothing was deployed recently.</p>}
+      {loaded.data && shown.length === 0 && (
+        <p className="muted">
+          {loaded.more ? 'The timeline has the earlier deployments.' : 'Nothing was deployed recently.'}
+        </p>
+      )}
       <ul className="home-list" hidden={shown.length === 0}>
-        {shown.map((d) => (
-          <li key={d.revision} className="home-deployment">
-            <div className="home-label">
-              <bdi className="name">
-                <a href={hrefOf('APP', d.appId, { tab: 'releases' })}>{lines.APP.get(d.appId)?.name}</a>
-              </bdi>
-              <small>
-                {d.title} · <Ago at={d.at} />
-                {d.actor !== 'muster' && (
-                  <>
-                    {' '}
-                    · <bdi>{d.actor.replace(/ \(browser\)$/, '')}</bdi>
-                  </>
-                )}
-              </small>
-            </div>
-            <State of={outcomes[d.status] ?? { state: d.status, severity: 'IDLE' }} />
-          </li>
-        ))}
+        {shown.map((d) => {
+          const app = lines.APP.get(d.appId)!;
+          return <Entry key={d.revision} of={d} path={app.name} project={projectOf(app)} />;
+        })}
       </ul>
     </Card>
   );

@@ -188,13 +188,21 @@ function Problems({ project }: { project: Project }): ReactNode {
     versions: [latest],
   } = project;
   const apps = inOrder(project.apps).filter(isProblem).reverse();
-  if (apps.length === 0) return null;
-  const former = applied?.status === 'FAILED' && !latest?.completed ? applied.formerVersion : 0;
-  const good = latest?.completed && hasDrifted(project) ? latest.number : former;
+  const isBroken = applied?.verdict?.result === 'BROKEN' && applied.status !== 'STOPPED';
+  if (apps.length === 0 && !isBroken) return null;
+  const hasFailed = applied?.status === 'FAILED' && !latest?.completed;
+  const former = hasFailed || isBroken ? applied.formerVersion : 0;
+  const good = latest?.completed && !isBroken && hasDrifted(project) ? latest.number : former;
   const recover = `muster project recover ${name}`;
   return (
     <section className={`card project-problems ${verdictOf(project).severity.toLowerCase()}`} aria-label="Problems">
       <ul>
+        {isBroken && (
+          <li>
+            <State of={{ state: 'BROKEN', severity: 'CRITICAL' }} /> Version {applied.version}:{' '}
+            <bdi>{applied.verdict?.reason}</bdi>
+          </li>
+        )}
         {apps.slice(0, 5).map((app, k) => (
           <li key={app.id}>
             <State of={app} /> <Name kind="APP" id={app.id} name={app.name} />

@@ -18,6 +18,7 @@ export function verdictOf({ applied, apps, copy }: ProjectSummaryFragment): Verd
   const state = applied?.status;
   if (state === 'FAILED') return { state, severity: 'CRITICAL' };
   if (state === 'DEPLOYING' || state === 'REMOVING') return { state, severity: 'BUSY' };
+  if (state === 'DEGRADED' && applied?.verdict?.result === 'BROKEN') return { state, severity: 'CRITICAL' };
   if (state === 'DEGRADED' || apps.some(isProblem)) return { state: 'DEGRADED', severity: 'WARNING' };
   if (apps.some((app) => app.severity === 'BUSY')) return { state: 'DEPLOYING', severity: 'BUSY' };
   if (apps.some((app) => app.severity === 'OK')) return { state: 'RUNNING', severity: 'OK' };

@@ -26,9 +26,11 @@ export function hasDrifted({ versions: [latest], apps }: Project): boolean {
 }
 
 function stateOf(project: Project, version: Version): Verdict {
+  if (version.verdict?.result === 'BROKEN') return { state: 'BROKEN', severity: 'CRITICAL' };
   if (version !== project.versions[0])
     return { state: version.completed ? 'REPLACED' : 'NOT_COMPLETED', severity: 'IDLE' };
   if (!version.completed) return verdictOf(project);
+  if (version.verdict?.result === 'PENDING') return { state: 'CHECKING', severity: 'BUSY' };
   return hasDrifted(project) ? { state: 'CHANGED_SINCE', severity: 'BUSY' } : { state: 'CURRENT', severity: 'OK' };
 }
 
@@ -95,6 +97,7 @@ export function Versions({ project }: { project: Project }): ReactNode {
           cell: (v) => (
             <>
               {describeChanges(v, versions)}
+              <Note>{v.verdict?.reason}</Note>
               <Note>{v.commit && <Commit of={v.commit} />}</Note>
             </>
           ),

@@ -1,0 +1,77 @@
+package e2e_test
+
+import (
+	"path/filepath"
+	"testing"
+)
+
+// proxiedProject has nginx before an app without a check, which listens only after $PAUSE seconds.
+const proxiedProject = `
+name: shop
+services:
+  proxy:
+    image: nginx
+    configs: [{source: nginx, target: /etc/nginx/nginx.conf}]
+    depends_on: [web]
+    x-muster: {stable_for: 0s, drain_for: 0s, deadline: "${DEADLINE:-2m}", hosts: [shop.localhost]}
+  web:
+    image: toolbox
+    command: sh -c "sleep ${PAUSE:-0}; exec httpd -f -p 3000 -h /www"
+    environment: [STATUS]
+    configs: [{source: page, target: /www/cgi-bin/index.cgi, mode: 0755}]
+    stop_grace_period: 1s
+    deploy: {update_config: {order: start-first}}
+    x-muster: {stable_for: 1s, drain_for: 0s, deadline: "${DEADLINE:-2m}"}
+configs:
+  nginx:
+    content: |
+      user root;
+      pid /tmp/pid;
+      error_log stderr notice;
+      events {}
+      http { access_log off; server { location / { proxy_pass http://web:3000; } } }
+  page:
+    content: |
+      #!/bin/sh
+      echo "the page gives $$STATUS" >&2
+      printf "Status: $$STATUS Page\r\n\r\n"
+`
+
+func TestVerdict_BehindNginx(t *testing.T) {
+	site := newAppSite(t, 1, "--volume-backup-to", t.TempDir())
+	site.createKey()
+	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
+	site.mustCLI("image", "import", "nginx", stackLayout(t, "nginx"))
+	runComposeSteps(t, site, proxiedProject, []composeStep{
+		{`STATUS=200 PAUSE=0 DEADLINE=2m muster up --wait`, 0, "shop.localhost"},
+		{
+			`STATUS=500 PAUSE=0 DEADLINE=15s muster up --rehearse 2>&1 | grep -oE '^  (web|proxy) [|]' | uniq`,
+			0, "  web |\n  proxy |",
+		},
+		{`STATUS=200 PAUSE=8 DEADLINE=2m c up --wait && muster project history shop | grep '^2 *yes'`, 0, "~web"},
+		{`STATUS=500 PAUSE=0 DEADLINE=15s muster up --wait`, 7, "| the page gives 500"},
+		{`muster why shop`, 0, "(500)"},
+		{`muster project rollback shop --wait`, 0, "returns to version 2"},
+	})
+}
+
+// crashingProject prints the recorded crash of Node.js, and exits with $END.
+const crashingProject = `
+name: shop
+x-base: &base {image: toolbox, stop_grace_period: 1s, environment: [END], x-muster: {stable_for: 0s}}
+services:
+  migrate: {<<: *base, command: sh -c "cat /crash; exit $$END", restart: "no", volumes: ["./crash:/crash:ro"]}
+  web: {<<: *base, command: sleep 1d, depends_on: {migrate: {condition: service_completed_successfully}}}
+`
+
+func TestVerdict_ACrashIsToldBriefly(t *testing.T) {
+	recorded, err := filepath.Abs("../../text/crashlog/testdata/node.txt")
+	check(t, err)
+	site := newAppSite(t, 1)
+	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
+	runComposeSteps(t, site, crashingProject, []composeStep{
+		{`cp '` + recorded + `' crash && END=0 muster up --wait`, 0, "COMPLETED"},
+		{`END=1 muster up --wait 2>&1 | tee out && test $(wc -l <out) -le 22 && grep -q 'status 1: .*"mailed"' out`, 0, "FAILED"},
+		{`END=2 c up -d 2>&1 | grep 'migrate-1 | '`, 0, `column "mailed"`},
+	})
+}

@@ -1,0 +1,139 @@
+package apps_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/verdicts"
+)
+
+// answerAsProxy gives the front page of the oldest running replica of web, whose command names it. One that is "slow"
+// gives 502 for two minutes.
+func answerAsProxy(r *registry.Registry, request model.PageRequest) model.PageAnswer {
+	v := r.View()
+	for s := range v.ReplicasOf(v.AppAt("shop/web").ID) {
+		isStarting := s.Command[0] == "slow" && time.Since(s.CreatedAt) < 2*time.Minute
+		if s.Status == model.ServiceRunning && !isStarting {
+			return answerFrontPage(s.Command[0], request)
+		}
+	}
+	return model.PageAnswer{Status: 502}
+}
+
+func proxiedFile(web string) model.ApplyProjectInput {
+	return hostedAt(80, fixture.ShopFile("proxy web:STARTED", "web="+web))
+}
+
+func plantBrokenVersion(p *faultyCluster, on bool) {
+	p.attach(func(r *registry.Registry) {
+		r.FetchPage = func(_ context.Context, request model.PageRequest) (model.PageAnswer, error) {
+			return answerAsProxy(r, request), nil
+		}
+	})
+	p.Up(proxiedFile("good"))
+	if on {
+		p.Apply(proxiedFile("500"))
+	}
+}
+
+// wantVerdicts compares the results of all versions, oldest first, and whether the problem holds.
+func (f *frontPageShop) wantVerdicts(want string, hasProblem bool) {
+	f.T.Helper()
+	var got []string
+	for _, version := range slices.Backward(core.VersionsOf(f.View(), "shop")) {
+		got = append(got, string(version.Verdict.Result))
+	}
+	fixture.Equal(f.T, "the verdicts", want, strings.Join(got, " "))
+	fixture.Equal(f.T, "the problem", hasProblem, len(verdicts.Symptoms(f.View())) > 0)
+}
+
+func behindProxy(t *testing.T, test func(*testing.T, *frontPageShop)) {
+	t.Parallel()
+	inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
+		f.Up(proxiedFile("good"))
+		f.wantVerdicts("WORKED", false)
+		test(t, f)
+	})
+}
+
+func TestVerdict_ARollbackSkipsBrokenVersions(t *testing.T) {
+	behindProxy(t, func(t *testing.T, f *frontPageShop) {
+		f.Up(proxiedFile("500"))
+		f.restart()
+		f.Reach(model.ProjectDegraded, "used to work, and now gets a server error (500)")
+		f.Advance(5 * time.Second)
+		f.Running("500 n1, proxy n1")
+		why, _ := f.Why(fixture.Ctx, "shop", false)
+		fixture.Equal(t, "the severity", model.SeverityCritical, why.Severity)
+		f.Has(f.Explain("shop"), "version 2 of project shop is broken after a change of web", "muster project rollback shop")
+		f.WritesNothing()
+
+		f.Up(proxiedFile("400"))
+		f.wantVerdicts("WORKED BROKEN PENDING", true)
+		f.Up(proxiedFile("loop")) // before the verdict
+		f.Reach(model.ProjectDegraded, "a redirect loop")
+		f.Must(f.Versions().Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"}))
+		f.Reach(model.ProjectRunning, "")
+		f.Running("good n1, proxy n1")
+		f.wantVerdicts("WORKED BROKEN BROKEN BROKEN WORKED", false)
+	})
+}
+
+func TestVerdict_ABrokenVersionRecovers(t *testing.T) {
+	behindProxy(t, func(_ *testing.T, f *frontPageShop) {
+		f.Apply(proxiedFile("500"))
+		f.Reach(model.ProjectDegraded, "(500)")
+		f.repaired.Store(true)
+		f.Reach(model.ProjectRunning, "")
+		f.wantVerdicts("WORKED WORKED", false)
+	})
+}
+
+func TestVerdict_ASlowStartGetsItsDeadline(t *testing.T) {
+	behindProxy(t, func(_ *testing.T, f *frontPageShop) {
+		in := proxiedFile("slow")
+		in.Apps[1].App.Deadline = nil
+		f.Up(in)
+		f.Advance(100 * time.Second)
+		f.wantVerdicts("WORKED PENDING", false)
+		f.Advance(25 * time.Second)
+		f.wantVerdicts("WORKED WORKED", false)
+	})
+}
+
+func TestVerdict_AStopIsNoFaultAndHidesNone(t *testing.T) {
+	behindProxy(t, func(_ *testing.T, f *frontPageShop) {
+		in := proxiedFile("good")
+		in.Apps[1].App.Replicas = new(0)
+		f.Apply(in)
+		f.Advance(45 * time.Second)
+		f.wantVerdicts("WORKED INCONCLUSIVE", false)
+		f.Apply(proxiedFile("500"))
+		f.Reach(model.ProjectDegraded, "(500)")
+	})
+}
+
+func TestVerdict_BlamesNoUpdateForWhatMayBeIntendedOrFailedBefore(t *testing.T) {
+	behindProxy(t, func(_ *testing.T, f *frontPageShop) {
+		f.Up(proxiedFile("401"))
+		f.Up(proxiedFile("500"))
+		f.wantVerdicts("WORKED INCONCLUSIVE INCONCLUSIVE", false)
+	})
+}
+
+func TestVerdict_AFailedRolloutGetsOne(t *testing.T) {
+	behindProxy(t, func(_ *testing.T, f *frontPageShop) {
+		f.Acts["worker"] = "fail"
+		f.Apply(hostedAt(80, fixture.ShopFile("proxy web:STARTED", "web=500", "worker")))
+		f.Reach(model.ProjectFailed, "worker")
+		f.Advance(40 * time.Second)
+		f.wantVerdicts("WORKED BROKEN", true)
+	})
+}

@@ -1,0 +1,112 @@
+package verdicts
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/history"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Short names for the parameters of mutations.
+type (
+	View   = state.View
+	Writes = state.Writes
+)
+
+// Area is this part of the registry.
+type Area struct {
+	core    *core.Core
+	open    controller.Queue[string] // names of projects, in lower case
+	running sync.Map                 // of task
+	workers sync.WaitGroup
+}
+
+// task identifies a worker. A request that hangs for one version must not delay the next.
+type task struct {
+	project    string
+	version    int
+	isBaseline bool
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core) *Area { return &Area{core: c} }
+
+// Run judges the latest versions until ctx ends.
+func (r *Area) Run(ctx context.Context) error {
+	defer r.workers.Wait()
+	return controller.Loop{Hub: r.core.Hub, Pass: r.startDueTasks, LongestRest: controller.RetryAfter / 4}.Run(ctx)
+}
+
+func (r *Area) startDueTasks(ctx context.Context) time.Duration {
+	work := r.open.Take(ctx, r.core.Hub)
+	v := r.core.View()
+	if work.All {
+		for name := range core.Projects.From(v, "") {
+			work.Keys[name] = true
+		}
+	}
+	for _, c := range work.Changes {
+		if version := core.ProjectVersions.Changed(c); version != nil && isOpen(*version) {
+			work.Keys[strings.ToLower(version.Project)] = true
+		}
+	}
+	next := controller.FullPassEvery
+	for name := range work.Keys {
+		version := history.Latest(v, name)
+		if !isOpen(version) {
+			continue
+		}
+		r.open.Add(name)
+		next = controller.RetryAfter
+		if version.Pages.AwaitsBaseline {
+			r.startTask(task{name, version.Number, true}, func() { r.recordBaseline(ctx, v, version) })
+		} else if hasRolloutEnded(v, name) {
+			r.startTask(task{name, version.Number, false}, func() { r.judgeVersion(ctx, name, version.Number) })
+		}
+	}
+	return next
+}
+
+func (r *Area) startTask(key task, work func()) {
+	if _, runs := r.running.LoadOrStore(key, true); runs {
+		return
+	}
+	r.workers.Go(func() {
+		defer r.running.Delete(key)
+		work()
+	})
+}
+
+// isOpen reports whether the verdict on a latest version can still change.
+func isOpen(version model.ProjectVersion) bool {
+	return version.Verdict.Is(model.VersionPending) || version.Verdict.Is(model.VersionBroken)
+}
+
+// hasRolloutEnded also waits for retired replicas, to which a proxy may still have connections.
+func hasRolloutEnded(v View, project string) bool {
+	if projects.AppliedOf(v, project).Status == model.ProjectDeploying {
+		return false
+	}
+	for _, a := range projects.MembersOf(v, project) {
+		for s := range v.ReplicasOf(a.ID) {
+			isRetired := s.Replica.Number > 0 && s.Desired != model.WantRunning
+			if isRetired && s.Status == model.ServiceRunning && hosts.CanProbeNodeOf(v, s) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func putVersion(v View, w *Writes, version model.ProjectVersion, reason string) error {
+	key := core.VersionKey(version.Project, version.Number)
+	return core.ProjectVersions.Put(w, key, &version, history.SealedOf(v, &version), reason)
+}

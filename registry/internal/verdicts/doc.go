@@ -1,0 +1,9 @@
+// Package verdicts judges the versions of projects by their front pages.
+//
+// It requests the pages before a rollout, and again when the old replicas have stopped. That finds what the probe of a
+// single replica cannot: a proxy passes while the old app behind it still serves, and a migration can break an app that
+// does not change.
+//
+// It never rolls a version back, because that may have migrated data. It sends nothing after a verdict, unless the
+// version is broken.
+package verdicts

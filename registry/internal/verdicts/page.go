@@ -1,0 +1,107 @@
+package verdicts
+
+import (
+	"context"
+	"sync"
+
+	"github.com/muster-cloud/muster/internal/net/pagecheck"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+)
+
+// page is a front page of a project.
+type page struct {
+	name    string // NAME[/PATH]
+	app     *model.App
+	host    model.Host
+	replica *model.Service // nil: none can be asked
+
+	fromNode  bool
+	hasResult bool // false if its agent could not be asked
+	status    int  // as package pagecheck has it
+}
+
+func (p *page) works() bool { return p.hasResult && pagecheck.Works(p.status) }
+
+// pagesOf lists the front pages of a project.
+func pagesOf(v View, project string) (all []*page) {
+	for _, a := range projects.MembersOf(v, project) {
+		if a.Member.OneShot {
+			continue
+		}
+		s := chooseReplica(v, a)
+		if s != nil {
+			for _, h := range hosts.FrontsOf(v, s) {
+				all = append(all, &page{name: h.Name + h.Path, app: a, host: h, replica: s})
+			}
+			continue
+		}
+		for _, h := range hosts.Of(v, a.ID) {
+			all = append(all, &page{name: h.Name + h.Path, app: a})
+		}
+	}
+	return all
+}
+
+// chooseReplica prefers one that gets visitors. It returns nil if none can be asked.
+func chooseReplica(v View, a *model.App) (chosen *model.Service) {
+	for s := range v.ReplicasOf(a.ID) {
+		if s.Replica.Number == 0 || !hosts.CanProbe(v, s) {
+			continue
+		}
+		if s.Replica.Serving {
+			return s
+		}
+		chosen = s
+	}
+	return chosen
+}
+
+// parallelRequests leaves sessions for people while a large project is judged.
+const parallelRequests = 16
+
+// requestPages returns the pages of a project with their results. Those in owed get more time, and are requested from
+// the same side as when they worked.
+func (r *Area) requestPages(ctx context.Context, v View, project string, owed map[string]model.WorkingPage) []*page {
+	all, fetch := pagesOf(v, project), core.FetcherForRollouts(r.core)
+	slots := make(chan struct{}, parallelRequests)
+	var requests sync.WaitGroup
+	for _, p := range all {
+		if p.replica == nil || fetch == nil {
+			continue
+		}
+		limit := hosts.FormerAnswerTime
+		p.fromNode = hosts.CanProbeFromNode(v, p.replica)
+		if before, isOwed := owed[p.name]; isOwed {
+			limit, p.fromNode = hosts.FrontAnswerTime, before.FromNode
+		}
+		slots <- struct{}{}
+		requests.Go(func() {
+			defer func() { <-slots }()
+			ctx, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			status, err := hosts.FrontProbe{Fetch: fetch, Replica: p.replica, FromNode: p.fromNode}.Request(ctx, v, p.host)
+			if err == nil {
+				p.status = status
+			}
+			p.hasResult = err == nil || ctx.Err() != nil
+		})
+	}
+	requests.Wait()
+	return all
+}
+
+// isIdle reports whether a person has stopped an app, or left it without replicas.
+func isIdle(a *model.App) bool { return a.Desired != model.WantRunning || a.Replicas == 0 }
+
+// runningApps returns the names of the apps that have a running replica.
+func runningApps(v View, project string) (names []string) {
+	for _, a := range projects.MembersOf(v, project) {
+		if chooseReplica(v, a) != nil {
+			names = append(names, a.Name)
+		}
+	}
+	return core.Sorted(names)
+}

@@ -6384,7 +6384,7 @@ func (v *ProjectBackup) __premarshalJSON() (*__premarshalProjectBackup, error) {
 //
 // The result of `recoverProject`.
 type ProjectRecovery struct {
-	// The apps that are recovered.
+	// The apps that are recovered, including the one-shots that will run again.
 	Apps []App `json:"apps"`
 	// The restores for which their replicas wait.
 	Jobs []model.VolumeJob `json:"-"`
@@ -7184,6 +7184,7 @@ func (v *ReadServerInfoResponse) GetServerInfo() *ServerInfo { return v.ServerIn
 type RecoverAppResponse struct {
 	// Gives up the replicas of an app on nodes that are not HEALTHY, restores their volumes elsewhere, and starts them
 	// there. A node that returns stops its replicas, and keeps its volumes under other names.
+	// A one-shot that other apps wait for runs again if it is newer than the backup, unless the input has chosen that.
 	RecoverApp *Recovery `json:"recoverApp"`
 }
 
@@ -7193,7 +7194,7 @@ func (v *RecoverAppResponse) GetRecoverApp() *Recovery { return v.RecoverApp }
 // RecoverInstanceResponse is returned by RecoverInstance on success.
 type RecoverInstanceResponse struct {
 	// Restores the lost volumes of a persistent instance, and starts it on their node unless it was stopped. If its own node
-	// returns first, the job fails and nothing changes, unless the input has chosen a backup or given up a volume.
+	// returns first, the job fails and nothing changes, unless the input has chosen a backup.
 	RecoverInstance *InstanceRecovery `json:"recoverInstance"`
 }
 
@@ -12305,7 +12306,7 @@ type Why struct {
 	Changes []Change `json:"changes"`
 	// Of the cluster: the number of all its problems.
 	ProblemCount int `json:"problemCount"`
-	// Of the cluster: its problems, worst first. A silent node stands for its instances, and an app for its replicas.
+	// Of the cluster: its problems, worst first. A lost node stands for what follows from it, and an app for its replicas.
 	Problems []Explanation `json:"problems"`
 	// Of the cluster: missing precautions, and states that may be intended.
 	Notices []Explanation `json:"notices"`
@@ -17142,6 +17143,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -18768,6 +18773,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -20809,6 +20818,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -21517,6 +21530,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -24515,6 +24532,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -26078,6 +26099,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt
@@ -27195,6 +27220,10 @@ query ProjectVersions ($name: String!) {
 					tracked
 				}
 				profiles
+			}
+			verdict {
+				result
+				reason
 			}
 		}
 	}
@@ -37350,6 +37379,10 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	verdict {
+		result
+		reason
+	}
 	undo {
 		version
 		dataAt

@@ -592,7 +592,7 @@ type RecoverNodePayload struct {
 
 // The result of `recoverProject`.
 type RecoverProjectPayload struct {
-	// The apps that are recovered.
+	// The apps that are recovered, including the one-shots that will run again.
 	Apps []*model.App `json:"apps"`
 	// The restores for which their replicas wait.
 	Jobs []*model.VolumeJob `json:"jobs"`

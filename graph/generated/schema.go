@@ -849,7 +849,7 @@ type Mutation {
 
   """
   Restores the lost volumes of a persistent instance, and starts it on their node unless it was stopped. If its own node
-  returns first, the job fails and nothing changes, unless the input has chosen a backup or given up a volume.
+  returns first, the job fails and nothing changes, unless the input has chosen a backup.
   """
   recoverInstance(
     "The instance."
@@ -1440,6 +1440,7 @@ type Mutation {
   """
   Gives up the replicas of an app on nodes that are not HEALTHY, restores their volumes elsewhere, and starts them
   there. A node that returns stops its replicas, and keeps its volumes under other names.
+  A one-shot that other apps wait for runs again if it is newer than the backup, unless the input has chosen that.
   """
   recoverApp(
     "The app."
@@ -2421,7 +2422,7 @@ type RecoveryPart {
   volumes: [RecoveredVolume!]!
   "Why it is not recovered; empty if it is."
   obstacle: String!
-  "The ids of the apps that start again."
+  "The ids of the apps that start again, including the one-shots that will run again."
   appIds: [ID!]!
   "The ids of its restores; empty in a plan."
   jobIds: [ID!]!
@@ -2503,7 +2504,7 @@ type Move {
   action: MoveAction!
   "The node of its replacement; empty if it stays."
   node: ID!
-  "For STAY: why it cannot move."
+  "For STAY: why it cannot move. Otherwise the published ports that change their node; empty for none."
   reason: String!
   "The code of ` + "`" + `reason` + "`" + `."
   reasonCode: ReasonCode!
@@ -3973,7 +3974,7 @@ type RegisterServicePayload {
 input UpdateServiceInput {
   "The id or name of the service."
   id: ID!
-  "The port of the service in the instance; -1 for none. If the service has one node port, that leads to the new port."
+  "The port of the service in the instance; -1 for none. Node ports that led to the previous one follow it."
   port: Int
   "The only port of the node to forward to the service. Without a number, an assigned port stays."
   publish: PublishInput
@@ -4598,7 +4599,7 @@ type Why {
   cause: Change
   "What an operator can do, in the order in which to try it."
   remedies: [Remedy!]!
-  "Of the cluster: its problems, worst first. A silent node stands for its instances, and an app for its replicas."
+  "Of the cluster: its problems, worst first. A lost node stands for what follows from it, and an app for its replicas."
   problems(
     "The number of problems, 1 to 100."
     first: Int = 20
@@ -6670,7 +6671,7 @@ type AppliedProject {
   source: String!
   "The number of its latest version."
   version: Int!
-  "The newest earlier version that has completed, to which ` + "`" + `rollbackProject` + "`" + ` returns; 0 for none."
+  "The newest earlier version that has completed and is not BROKEN, to which ` + "`" + `rollbackProject` + "`" + ` returns; 0 for none."
   formerVersion: Int!
   "The observed status."
   status: ProjectStatus!
@@ -6690,6 +6691,8 @@ type AppliedProject {
   undoVersion: Int!
   "The rollback with data that runs, or that has ended since the last deployment."
   undo: ProjectUndo
+  "The verdict on its latest version; null if that has none. It can still be PENDING when the project is RUNNING."
+  verdict: VersionVerdict
 }
 
 "The observed status of an applied project."
@@ -6812,6 +6815,28 @@ type ProjectVersion {
   commit: GitCommit
   "The files from which it was made; null if its client has not described them."
   origin: Origin
+  "Whether its front pages work; null if a server before 0.7.0 has applied it."
+  verdict: VersionVerdict
+}
+
+"The comparison of a project's front pages before and after the rollout of a version."
+type VersionVerdict {
+  "The result."
+  result: VersionResult!
+  "Names a page that fails or could not be judged; empty if there is nothing to say."
+  reason: String!
+}
+
+"The result of a ` + "`" + `VersionVerdict` + "`" + `."
+enum VersionResult {
+  "The rollout has not ended, or a failing page still has time."
+  PENDING
+  "The front pages work. ` + "`" + `completed` + "`" + ` says whether the rollout has succeeded."
+  WORKED
+  "A front page that used to work fails. Nothing is rolled back. The latest version becomes WORKED once its pages work."
+  BROKEN
+  "The server could not tell, as for a project without a domain. This fails nothing."
+  INCONCLUSIVE
 }
 
 "An app in a version of a project."
@@ -6929,6 +6954,16 @@ input ApplyProjectInput {
   backup: Boolean
   "The mode of the apps for which ` + "`" + `apps` + "`" + ` has none; default BESIDE. Followed tags use the last one that was given."
   migrations: MigrationMode
+  """
+  The stored images that replace those of ` + "`" + `apps` + "`" + `, by the names of the latter. Each name moves to its replacement when the
+  input is applied or passes its rehearsal. All names begin with that of the project and a dot.
+  """
+  builds: Map
+  """
+  Whether an app keeps its image if the named one has failed in a release or a rehearsal, or was rolled back. CONFLICT if
+  an update has added the app, so that it has no other image.
+  """
+  avoidRejectedImages: Boolean = false
 }
 
 "An app of ` + "`" + `applyProject` + "`" + `."
@@ -9096,7 +9131,7 @@ type VolumeJob {
   status: VolumeJobStatus!
   "What it does, or why it has failed."
   statusReason: String!
-  "The id of its node."
+  "The id of its node. A recovery that lacks disk space continues on another, unless the request has chosen this one."
   node: ID!
   "The id of the app whose volumes these are; empty for none."
   appId: ID!
@@ -9471,7 +9506,7 @@ input RecoverProjectInput {
 
 "The result of ` + "`" + `recoverProject` + "`" + `."
 type RecoverProjectPayload {
-  "The apps that are recovered."
+  "The apps that are recovered, including the one-shots that will run again."
   apps: [App!]!
   "The restores for which their replicas wait."
   jobs: [VolumeJob!]!
@@ -11593,6 +11628,8 @@ input HostOutageInput {
   replica: String!
   "Whether other replicas, or the front page, still answer."
   partial: Boolean!
+  "The number of paths that fail while most requests succeed; 0 for any other outage."
+  paths: Int = 0
 }
 
 "The result of ` + "`" + `reportIngress` + "`" + `."

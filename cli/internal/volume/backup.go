@@ -101,7 +101,7 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return awaitInstancesOf(c.Context(), api, job)
+			return awaitUsersOf(c.Context(), api, job)
 		},
 	}
 	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of the backup; if unset, the newest")

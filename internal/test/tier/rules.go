@@ -109,6 +109,7 @@ func realPartRules() Table {
 func inProcessRules() Table {
 	return Table{
 		newRule(CI, "checks of the repository and its tools", `internal/(test/deptest|test/runner|build/reference)\..*`),
+		newRule(CI, "each shape of an update, in real time", `cli/internal/stack\.TestVerdict_.*`),
 		newRule(Quick, "the simulation", `internal/test/simulation\.Test(Simulation|Mutations_.*)`),
 		newRule(All, "scenarios that the simulation covers for the most part",
 			`internal/test/simulation\.Test(Exclusive|Volumes|Move_LeavesOneLiveCopy)`),

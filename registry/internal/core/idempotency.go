@@ -1,9 +1,9 @@
 package core
 
 import (
-	"strings"
 	"crypto/sha256"
 	"encoding/hex"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/model"

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/text/crashlog"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -122,11 +123,10 @@ func Mutation(name string, input ...any) string {
 
 func orNothing(reason string) string { return cmp.Or(reason, "no reason given") }
 
-// lastLines returns the last lines of an output.
+// lastLines returns the error of a crash in an output, or else its last lines.
 func lastLines(text string) string {
 	const most = 5
-	lines := strings.Split(strings.TrimRight(text, " \t\r\n"), "\n")
-	return strings.Join(lines[max(len(lines)-most, 0):], "\n")
+	return strings.Join(crashlog.Excerpt(text, most), "\n")
 }
 
 // named is the number of objects that a sentence names. It counts the others.

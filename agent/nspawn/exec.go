@@ -36,6 +36,9 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 	}
 	o.Setuid, o.CreatesDir = spec.Setuid, spec.CreatesDir
 	o.KeepsBackground = spec.KeepsBackground && r.IsBootedSystem()
+	if o.KeepsBackground {
+		o.Group = r.Group.ForSession(machine.ExecGroupPrefix+rand.Text(), o.Group.Limits)
+	}
 	if spec.Window != nil { // programs on a terminal need TERM
 		o.Env = map[string]string{"TERM": "xterm"}
 		maps.Copy(o.Env, spec.Env)

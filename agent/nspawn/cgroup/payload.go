@@ -32,6 +32,16 @@ func (g Group) ForProcess(name string, l Limits) Group {
 	return down
 }
 
+// ForSession is ForProcess for a command that a booted systemd may move to a login session, as for `su -`. In a user
+// namespace, systemd can only move what is inside the payload. That also holds for the v2 tree of a host with v1.
+func (g Group) ForSession(name string, l Limits) Group {
+	down := g.ForProcess(name, l)
+	if payload := g.Below(payloadGroup); !g.V2 && payload.Below(initGroup).exists() {
+		down.Dirs[unified] = payload.Below(name).Dirs[unified]
+	}
+	return down
+}
+
 func (g Group) exists() bool {
 	_, err := os.Stat(g.Dirs[unified])
 	return err == nil

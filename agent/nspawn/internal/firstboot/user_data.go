@@ -3,6 +3,7 @@ package firstboot
 import (
 	"cmp"
 	"encoding/base64"
+	"encoding/json"
 	"io"
 	"mime"
 	"mime/multipart"
@@ -15,6 +16,23 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/internal/text/lazy"
 )
+
+// HasPendingUserData reports whether the next boot runs user data. That includes the boot after one that was ended before
+// cloud-init had reached the commands.
+func HasPendingUserData(root machine.Rootfs) bool {
+	if root.Has(scriptFile) {
+		return true
+	}
+	if userData, _ := root.Text(seedDir+"user-data", maxSeedBytes); userData == "" || !hasCloudInit(root) {
+		return false
+	}
+	var seed struct {
+		ID string `json:"instance-id"`
+	}
+	metaData, _ := root.Text(seedDir+"meta-data", maxSeedBytes)
+	_ = json.Unmarshal([]byte(metaData), &seed) // without an id, it counts as pending
+	return !root.Has("/var/lib/cloud/instances/" + seed.ID + "/sem/config_scripts_user")
+}
 
 // cloudLogins has the settings of user data that decide who may log in as root.
 type cloudLogins struct {

@@ -1,6 +1,10 @@
 package firstboot_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/agent/nspawn/internal/firstboot"
+)
 
 func TestApply_FailsUserDataThatWouldNeverRun(t *testing.T) {
 	for userData, fails := range map[string]bool{
@@ -46,6 +50,26 @@ func TestApply_ListsTheHostNameOfUserData(t *testing.T) {
 			if err := apply(root, "#cloud-config\n"+config); err != nil || read(root, "/etc/hosts") != want {
 				t.Errorf("%q gives %q, %v", config, read(root, "/etc/hosts"), err)
 			}
+		}
+	}
+}
+
+func TestHasPendingUserData(t *testing.T) {
+	const cloudInit, instances = "/usr/bin/cloud-init", "/var/lib/cloud/instances/"
+	for name, c := range map[string]struct {
+		files    []string
+		userData string
+		want     bool
+	}{
+		"none":                  {[]string{cloudInit}, "", false},
+		"a script":              {nil, "#!/bin/sh", true},
+		"after an ended boot":   {[]string{cloudInit, instances + "k3f9-i-1/sem/consume_data"}, "#cloud-config", true},
+		"in an exported image":  {[]string{cloudInit, instances + "other/sem/config_scripts_user"}, "#cloud-config", true},
+		"cloud-init has run it": {[]string{cloudInit, instances + "k3f9-i-1/sem/config_scripts_user"}, "#cloud-config", false},
+	} {
+		root := newRoot(t, c.files...)
+		if err := apply(root, c.userData); err != nil || firstboot.HasPendingUserData(root) != c.want {
+			t.Errorf("%s: want %t; %v", name, c.want, err)
 		}
 	}
 }

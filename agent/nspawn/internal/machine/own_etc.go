@@ -104,8 +104,10 @@ func (r Rootfs) SyncFile(name string) error {
 // OwnHostname returns the name in /etc/hostname, or "" if that has no valid one.
 func (r Rootfs) OwnHostname() string {
 	text, _ := r.Text("/etc/hostname", 1<<10)
-	if name := strings.TrimSpace(text); IsHostname(name) {
-		return name
+	for line := range strings.Lines(text) { // it may have comments
+		if name := strings.TrimSpace(line); IsHostname(name) {
+			return name
+		}
 	}
 	return ""
 }

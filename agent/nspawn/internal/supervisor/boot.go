@@ -140,10 +140,7 @@ func readFirstBoot(r machine.Record) (*machine.FirstBoot, error) {
 // markRoutineBoot lets the ports of a system open although its boot hangs. User data often sets the passwords, so a boot
 // with that gets no mark.
 func (s *supervisor) markRoutineBoot() {
-	if !s.record.IsBootedSystem() {
-		return
-	}
-	if first, err := readFirstBoot(s.record); err == nil && len(machine.OrZero(first).UserData) == 0 {
+	if s.record.IsBootedSystem() && !firstboot.HasPendingUserData(machine.Rootfs(s.Path("root"))) {
 		_ = s.Mark(machine.RoutineBootFile) // without it, the ports wait for the end of the boot
 	}
 }

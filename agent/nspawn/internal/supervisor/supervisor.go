@@ -130,10 +130,10 @@ func (s *supervisor) run() (err error) {
 	if err := mountRoot(s.Machine, s.record, s.ready); err != nil {
 		return err
 	}
-	s.markRoutineBoot()
 	if err := s.record.Shift().RunAsRoot(s.writeRootFiles); err != nil {
 		return err
 	}
+	s.markRoutineBoot()
 	s.ReportStep(failpoint.SuperviseMounted)
 	if s.notices, err = listenForNotices(); err != nil {
 		return fmt.Errorf("listen for systemd-nspawn: %w", err)

@@ -66,8 +66,6 @@ func systemdDropIns(r machine.Record) map[string]string {
 	dropIns := map[string]string{
 		// The fstab of a cloud image names a disk that a container lacks.
 		"system/systemd-remount-fs.service.d": "[Service]\nSuccessExitStatus=1\n",
-		// The session of a `su -` cannot start in a command of exec that is outside of systemd's cgroups.
-		"system/session-.scope.d": "[Unit]\nCollectMode=inactive-or-failed\n",
 	}
 	var servers []string
 	for line := range strings.Lines(r.WithSettings(r.ResolvConf)) {

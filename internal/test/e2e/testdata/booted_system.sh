@@ -25,7 +25,11 @@ instance launch --persistent --image debian --name dev --ssh-key key.pub --user-
 [ "$(login -l debian id -un)" = debian ]
 instance terminate other
 
-inside 'su - debian -c true; sleep 2; systemctl is-system-running'
+inside 'su - debian -c "systemctl --user list-units" >/dev/null; systemctl is-system-running'
+muster exec dev -- su - debian -c 'setsid sleep 4711 & wait' &
+until inside 'pgrep -fx "sleep 4711"'; do kill -0 $!; done
+kill -KILL $!
+inside 'timeout 60 sh -c "while pgrep -fx \"sleep 4711\"; do sleep 1; done"'
 inside 'for dir in /dev/shm /run; do cat /dev/zero 2>&1 >$dir/full | grep "No space"; done; rm /dev/shm/full /run/full'
 
 inside 'hostnamectl set-hostname post; echo search corp.example >>/etc/resolv.conf; echo 127.0.9.9 dev >>/etc/hosts

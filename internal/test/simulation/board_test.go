@@ -104,7 +104,10 @@ func (b *board) compare(l *serverRun) string {
 		pass(time.Millisecond)
 	}
 	defer b.mu.Unlock()
-	isSynced := b.read(l, 0) || b.read(l, 0)
+	isSynced := b.read(l, 0)
+	if !isSynced { // it has a new filter now
+		isSynced = b.read(l, 0)
+	}
 	fresh := &board{random: b.random, filter: b.filter}
 	if !isSynced || !fresh.read(l, 0) {
 		return "a board cannot subscribe"

@@ -89,6 +89,9 @@ func describeFrontChange(w way, before, status int) string {
 	if status == pagecheck.StatusLoop {
 		answer = loopFinding
 	}
+	if status == before {
+		return fmt.Sprintf("%s answers with %s, as before the update", w.name, answer)
+	}
 	return fmt.Sprintf("%s answers with %s instead of %s", w.name, answer, pagecheck.Describe(before))
 }
 

@@ -68,7 +68,7 @@ func (r *Area) startDueTasks(ctx context.Context) time.Duration {
 		next = controller.RetryAfter
 		if version.Pages.AwaitsBaseline {
 			r.startTask(task{name, version.Number, true}, func() { r.recordBaseline(ctx, v, version) })
-		} else if hasRolloutEnded(v, name) {
+		} else if isDue(v, version) {
 			r.startTask(task{name, version.Number, false}, func() { r.judgeVersion(ctx, name, version.Number) })
 		}
 	}
@@ -88,6 +88,27 @@ func (r *Area) startTask(key task, work func()) {
 // isOpen reports whether the verdict on a latest version can still change.
 func isOpen(version model.ProjectVersion) bool {
 	return version.Verdict.Is(model.VersionPending) || version.Verdict.Is(model.VersionBroken)
+}
+
+// isDue reports whether the pages of an open version are to be requested now.
+func isDue(v View, version model.ProjectVersion) bool {
+	return hasRolloutEnded(v, version.Project) || version.Verdict.Is(model.VersionBroken) || isStalled(v, version.Project)
+}
+
+// isStalled reports whether an old replica still serves because a new one fails its front page. If an app behind both
+// is the cause, the visitors get errors until the rollout's deadline.
+func isStalled(v View, project string) bool {
+	for _, a := range projects.MembersOf(v, project) {
+		if serving := chooseReplica(v, a); serving == nil || !serving.Replica.Serving {
+			continue
+		}
+		for s := range v.ReplicasOf(a.ID) {
+			if s.Desired == model.WantRunning && !s.Replica.Serving && s.Replica.Front.Failure != "" {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // hasRolloutEnded also waits for retired replicas, to which a proxy may still have connections.

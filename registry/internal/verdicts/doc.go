@@ -2,7 +2,7 @@
 //
 // It requests the pages before a rollout, and again when the old replicas have stopped. That finds what the probe of a
 // single replica cannot: a proxy passes while the old app behind it still serves, and a migration can break an app that
-// does not change.
+// does not change. A rollout that stalls on a front page can be found broken earlier.
 //
 // It never rolls a version back, because that may have migrated data. It sends nothing after a verdict, unless the
 // version is broken.

@@ -28,15 +28,20 @@ func (r *Area) judgeVersion(ctx context.Context, project string, number int) {
 	for {
 		j.view = r.core.View()
 		j.version = history.Latest(j.view, project)
-		if j.version.Number != number || !isOpen(j.version) || !hasRolloutEnded(j.view, project) {
+		if j.version.Number != number || !isOpen(j.version) || !isDue(j.view, j.version) {
 			return
 		}
 		next := j.judgePages(r.requestPages(ctx, j.view, project, j.version.Pages.Baseline))
+		hasEnded := hasRolloutEnded(j.view, project)
+		if !hasEnded && !next.Verdict.Is(model.VersionBroken) { // old replicas prove nothing in its favour
+			next = j.version
+			next.Verdict, next.Pages.Failing = &model.VersionVerdict{Result: model.VersionPending}, false
+		}
 		if !core.SameJSON(j.version, next) {
 			r.commitVerdict(ctx, j.version, next)
 		}
 		pause := pendingPause
-		if next.Verdict.Is(model.VersionBroken) {
+		if hasEnded && next.Verdict.Is(model.VersionBroken) {
 			pause = brokenPause
 		}
 		if !isOpen(next) || !delay.Sleep(ctx, pause) {
@@ -48,8 +53,9 @@ func (r *Area) judgeVersion(ctx context.Context, project string, number int) {
 // commitVerdict writes nothing if the project has moved on during the requests. A later round then repeats them.
 func (r *Area) commitVerdict(ctx context.Context, seen, next model.ProjectVersion) {
 	r.core.CommitStep(ctx, "record the verdict on "+seen.Project, func(v View, w *Writes) error {
-		isCurrent := core.SameJSON(seen, history.Latest(v, seen.Project)) && hasRolloutEnded(v, seen.Project)
-		if ctx.Err() != nil || !isCurrent {
+		isCurrent := core.SameJSON(seen, history.Latest(v, seen.Project)) && isDue(v, seen)
+		isPremature := !isOpen(next) && !hasRolloutEnded(v, seen.Project)
+		if ctx.Err() != nil || !isCurrent || isPremature {
 			return nil
 		}
 		return putVersion(v, w, next, Describe(*next.Verdict))

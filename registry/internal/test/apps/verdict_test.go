@@ -137,3 +137,20 @@ func TestVerdict_AFailedRolloutGetsOne(t *testing.T) {
 		f.wantVerdicts("WORKED BROKEN", true)
 	})
 }
+
+func TestVerdict_AnOutageIsToldWhileTheRolloutOfTheProxyStalls(t *testing.T) {
+	behindProxy(t, func(t *testing.T, f *frontPageShop) {
+		in := proxiedFile("500")
+		in.Apps[0].App.Env, in.Apps[0].App.Deadline = model.Map{"CHANGED": "yes"}, nil
+		in.Apps[0].App.Surge, in.Apps[1].App.Surge = new(1), new(0)
+		f.Apply(in)
+		f.Advance(time.Minute)
+		fixture.Equal(t, "the status", model.ProjectDeploying, f.Applied().Status)
+		f.wantVerdicts("WORKED BROKEN", true)
+
+		f.repaired.Store(true)
+		f.Reach(model.ProjectRunning, "")
+		f.Advance(10 * time.Second)
+		f.wantVerdicts("WORKED WORKED", false)
+	})
+}

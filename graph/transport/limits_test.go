@@ -50,7 +50,7 @@ func TestLimits_RefuseBombsBeforeTheyCost(t *testing.T) {
 }
 
 func TestLimits_ALongAliasCostsForEachObject(t *testing.T) {
-	query := "{ nodes { nodes { instances { nodes { " + strings.Repeat("a", 60_000) + ": id } } } } }"
+	query := "{ nodes(first: 100) { nodes { instances(first: 100) { nodes { " + strings.Repeat("a", 60_000) + ": id } } } } }"
 	if answer := defuse(newFixture(t, transport.Options{}).handler, audit.Body(query)); !strings.Contains(answer, `"limit":"complexity"`) {
 		t.Errorf("got %.300s", answer)
 	}

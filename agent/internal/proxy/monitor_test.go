@@ -45,7 +45,7 @@ func TestCheckHosts_FollowsTheReplicas(t *testing.T) {
 		for range 2 {
 			expect(t, "a request", s.get(home+"/api/pay?all", "Cookie", "secret"), "500")
 		}
-		await("[{shop.internal/api app-1 {errors app-1-1 false}}]")
+		await("[{shop.internal/api app-1 {errors app-1-1 false 0}}]")
 	}
 	fail()
 	broken.Store(false)
@@ -54,9 +54,9 @@ func TestCheckHosts_FollowsTheReplicas(t *testing.T) {
 	fail()
 	s.setRoutes(route)
 	s.setReplica(1, s.closedPort(), directory.Published)
-	await("[{shop.internal/api app-1 {no-connection app-1-1 false}}]")
+	await("[{shop.internal/api app-1 {no-connection app-1-1 false 0}}]")
 	s.setReplica(1, s.closedPort(), directory.Down)
-	await("[{shop.internal/api app-1 {no-replica  false}}]")
+	await("[{shop.internal/api app-1 {no-replica  false 0}}]")
 	route.Stopped = true
 	s.setRoutes(route)
 	await("[]")

@@ -104,7 +104,7 @@ type composeUp struct {
 	scales      []string
 	waitSeconds int
 
-	detach                        bool
+	detach, onlyScales            bool
 	recreate, recreateDeps, renew bool
 }
 
@@ -141,7 +141,7 @@ func composeUpCommand(cc *composeCLI) *cobra.Command {
 }
 
 func scaleCommand(cc *composeCLI) *cobra.Command {
-	u := &composeUp{detach: true, attach: attachFlags{grace: graceFlag{-1}}}
+	u := &composeUp{detach: true, onlyScales: true, attach: attachFlags{grace: graceFlag{-1}}}
 	c := &cobra.Command{
 		Use:         "scale SERVICE=NUMBER...",
 		Short:       "Deploy services with a number of replicas (up -d --scale)",
@@ -189,6 +189,10 @@ func (u *composeUp) start(ctx context.Context, cc *composeCLI, services []string
 		return err
 	}
 	u.style = composeStyle()
+	u.style.repeatsCompleted = !u.onlyScales
+	if err := u.keepCompletedAfterRollback(ctx); err != nil {
+		return err
+	}
 	u.chooseReplacements()
 	u.flags.wait.Timeout = cmp.Or(toDuration(max(u.waitSeconds, 0)), waitTimeout)
 	u.around = u.stopForMigrations
@@ -207,6 +211,23 @@ func (u *composeUp) isNamed(s *compose.Service) bool {
 	return len(named) == 0 || slices.Contains(named, s.Name) || slices.Contains(named, s.App.Name)
 }
 
+// keepCompletedAfterRollback keeps the migration of an older version from running on the data of a newer one.
+func (u *composeUp) keepCompletedAfterRollback(ctx context.Context) error {
+	hasCompleted := func(s *compose.Service) bool {
+		a := u.live.app(s.Name)
+		return a != nil && a.Status == model.AppCompleted
+	}
+	if u.onlyScales || u.flags.build || !slices.ContainsFunc(u.project.Services, hasCompleted) {
+		return nil
+	}
+	versions, err := u.api.ProjectVersions(ctx, u.live.name)
+	if err != nil {
+		return err
+	}
+	u.style.repeatsCompleted = len(versions) == 0 || versions[0].RollbackOf == 0
+	return nil
+}
+
 func (u *composeUp) chooseReplacements() {
 	for _, s := range u.project.Services {
 		a := u.live.app(s.Name)
@@ -215,7 +236,8 @@ func (u *composeUp) chooseReplacements() {
 		}
 		s.Skip = u.flags.noRecreate && a.exists() && a.TargetRelease > 0
 		s.RenewVolumes = u.renew && (u.isNamed(s) || u.recreateDeps)
-		ended := u.style.repeatsCompleted && a.Status == model.AppCompleted
+		isAskedFor := len(u.flags.services) > 0 && u.isNamed(s)
+		ended := (u.style.repeatsCompleted || isAskedFor) && a.Status == model.AppCompleted
 		isForced := u.recreateDeps
 		if u.isNamed(s) {
 			isForced = u.recreate

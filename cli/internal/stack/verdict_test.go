@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"sync"
 	"testing"
@@ -144,6 +145,23 @@ func (s siteShape) checkUpdates(c *cluster, project string) {
 		c.muster(failure, line, "is broken", "return to version 2")
 	}
 	c.muster(0, "project rollback --wait "+project, "version 2")
+	if s.migrates && s.command != "up" {
+		c.write(path, s.file(project, "slow", "2m"))
+		c.checkKeepsMigration(project, line, "compose -f "+path+" scale web=2", "compose -f "+path+" scale web=1")
+	}
+}
+
+func (c *cluster) checkKeepsMigration(project string, lines ...string) {
+	release := func() string {
+		return regexp.MustCompile(`"targetRelease": ?\d+`).FindString(c.muster(0, "app show -o json "+project+"/migrate"))
+	}
+	before := release()
+	for _, line := range lines {
+		said := c.muster(0, line)
+		if after := release(); after == "" || after != before {
+			c.t.Fatalf("%s: the migration went from %s to %s\n%s", line, before, after, said)
+		}
+	}
 }
 
 func TestVerdict_IsTheSameForEachShapeOfUpdate(t *testing.T) {

@@ -144,7 +144,7 @@ func TestVerdict_AnOutageIsToldWhileTheRolloutOfTheProxyStalls(t *testing.T) {
 		in.Apps[0].App.Env, in.Apps[0].App.Deadline = model.Map{"CHANGED": "yes"}, nil
 		in.Apps[0].App.Surge, in.Apps[1].App.Surge = new(1), new(0)
 		f.Apply(in)
-		f.Advance(time.Minute)
+		f.Advance(80 * time.Second)
 		fixture.Equal(t, "the status", model.ProjectDeploying, f.Applied().Status)
 		f.wantVerdicts("WORKED BROKEN", true)
 

@@ -56,6 +56,22 @@ func TestNames_ARemovingServiceDoesNotBlockItsName(t *testing.T) {
 	}
 }
 
+func TestNames_AServiceOfATerminatingInstanceDoesNotBlockItsName(t *testing.T) {
+	t.Parallel()
+	w := fixture.Open(t, fixture.Setup{})
+	w.Join(t, "n1", 8, 8192)
+	launchNamed(w, t, "box")
+	deployInto(w, t, "box", "")
+	if i, _, err := w.TerminateInstance(fixture.Ctx, "box"); err != nil || i.Status != model.Terminating {
+		t.Fatalf("terminated %+v, %v", i, err)
+	}
+	launchNamed(w, t, "box")
+	next := deployInto(w, t, "box", "")
+	if s, err := w.Seen(fixture.Ctx).FindService("app"); err != nil || s.ID != next {
+		t.Errorf("found %+v, %v", s, err)
+	}
+}
+
 func TestNames_ARepeatedRequestFindsItsFirstResult(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -138,6 +138,7 @@ func serviceCandidates(choice *naming.Choice, v View, given string) {
 		}
 		candidate := naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)
 		candidate.Replica = s.Replica != nil
+		candidate.Ending = candidate.Ending || IsEnding(s, v.Instance(s.InstanceID))
 		if !choice.Add(candidate) {
 			return
 		}

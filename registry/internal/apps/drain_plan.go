@@ -55,8 +55,11 @@ func TryDrain(r *Area, v View, w *Writes, n *model.Node) (moves []*model.Move) {
 	placers := map[model.AppID]*Placer{}
 	for i := range v.InstancesOn(n.UID) {
 		s := core.ReplicaIn(v, i)
+		if !i.Reserved || i.Status == model.Unknown {
+			continue
+		}
 		isEndingReplica := s != nil && core.IsEnding(s, i)
-		if !i.Reserved || i.Status == model.Unknown || isEndingReplica {
+		if isEndingReplica && !awaitsSuccessor(v, s) {
 			continue
 		}
 		m := &model.Move{Instance: i.ID, Name: i.Name, Action: model.MoveStay, Reason: "it belongs to no app"}
@@ -66,7 +69,9 @@ func TryDrain(r *Area, v View, w *Writes, n *model.Node) (moves []*model.Move) {
 		if state.IsPersistent(i) {
 			m.Reason, m.ReasonCode = "its root volume is on this node", model.BecauseVolumeOnNode
 		}
-		moves = append(moves, m)
+		if !isEndingReplica { // it is not listed, but its successor takes room
+			moves = append(moves, m)
+		}
 		if s == nil {
 			continue
 		}
@@ -77,6 +82,21 @@ func TryDrain(r *Area, v View, w *Writes, n *model.Node) (moves []*model.Move) {
 		w.Then(func(v View, w *Writes) error { return placers[a.ID].planDrainedReplica(v, w, s, m) })
 	}
 	return moves
+}
+
+// awaitsSuccessor reports whether the app of an ending replica has yet to start the next one with its number.
+func awaitsSuccessor(v View, s *model.Service) bool {
+	a := v.App(s.Replica.AppID)
+	isWanted := a != nil && a.Desired == model.WantRunning && s.Replica.Number <= a.Replicas
+	if !isWanted || v.Release(a.ID, s.Replica.Release) == nil {
+		return false
+	}
+	for other := range v.ReplicasOf(a.ID) {
+		if other.Replica.Number == s.Replica.Number && !core.IsEnding(other, v.Instance(other.InstanceID)) {
+			return false
+		}
+	}
+	return true
 }
 
 // idleUsers returns the jobs, and the stopped or scaled-down apps, that have a volume on a node. Their entries name no

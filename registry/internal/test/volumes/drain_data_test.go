@@ -54,7 +54,11 @@ func TestDrain_AfterTheDeadlineOnlyAMovedInstanceRuns(t *testing.T) {
 	}
 }
 
-func TestDrain_FollowsItsPlan(t *testing.T) {
+func TestDrain_FollowsItsPlan(t *testing.T) { checkDrainPlan(t, false) }
+
+func TestDrain_FollowsItsPlanIfAppsNoticeItFirst(t *testing.T) { checkDrainPlan(t, true) }
+
+func checkDrainPlan(t *testing.T, appsAreFirst bool) {
 	t.Parallel()
 	fixture.WithShop(t, nil, func(t *testing.T, shop *fixture.Shop) {
 		s := &lossSite{Shop: shop}
@@ -73,6 +77,16 @@ func TestDrain_FollowsItsPlan(t *testing.T) {
 		fixture.WantCode(t, err, "")
 		web := others[slices.IndexFunc(others, func(m *model.Move) bool { return m.Name == "web-1" })]
 		s.Has(web.Reason, "its published ports move to", "8080")
+		if appsAreFirst {
+			s.Must(s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"}))
+			for range 20 {
+				s.AdvanceUnreported(time.Second)
+				now, err := backups.PartsOf(s.Backups()).Moves.PlanDrain(fixture.Ctx, "n1")
+				fixture.WantCode(t, err, "")
+				fixture.Equal(t, "the node of db while web is replaced", plan[0].To, now[0].To)
+				s.Advance(time.Second)
+			}
+		}
 		s.Must(s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", MoveData: true}))
 		s.Advance(time.Minute)
 		s.Running(fmt.Sprintf("db %s, web %s", plan[0].To, web.Node))

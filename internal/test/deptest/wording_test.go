@@ -41,8 +41,7 @@ var readsWording = map[string]string{
 	"registry/internal/explain/cluster.go:feed":     foreignText,
 	"registry/internal/explain/service.go:listened": foreignText,
 
-	"agent/nspawn/internal/supervisor/hostname.go:withHost": fileFormat,
-	"internal/volume/upload/verify.go:Verify":               fileFormat,
+	"internal/volume/upload/verify.go:Verify": fileFormat,
 
 	"cli/internal/daemon/join.go:explain":                   rewording,
 	"cli/internal/exit/advice.go":                           rewording,

@@ -27,7 +27,17 @@ func (c *Client) AppTraffic(ctx context.Context, id model.AppID) ([]model.Host, 
 	return app.Hosts, app.Requests, err
 }
 
-// Hosts returns the hosts of all apps and of the console, sorted by name and path.
+// InstanceHosts returns the domains of an instance. An older server has none.
+func (c *Client) InstanceHosts(ctx context.Context, id model.InstanceID) ([]model.Host, error) {
+	pick := func(r *operations.InstanceHostsResponse) *operations.InstanceHostsResponse { return r }
+	answer, err := repeat(ctx, c, newCall(operations.InstanceHosts, string(id), pick))
+	if err == nil && answer.Instance == nil {
+		err = missing("there is no instance %q: see muster instance list", id)
+	}
+	return orZero(orZero(answer).Instance).Hosts, err
+}
+
+// Hosts returns the hosts of all apps and instances and of the console, sorted by name and path.
 func (c *Client) Hosts(ctx context.Context) ([]model.Host, error) {
 	pick := func(r *operations.ListHostsResponse) *model.HostConnection { return r.Hosts }
 	all := []model.Host{}

@@ -26,6 +26,10 @@ func (r *appResolver) Hosts(ctx context.Context, a *model.App) ([]*model.Host, e
 	return r.at(ctx).Hosts().OfApp(ctx, a.ID), nil
 }
 
+func (r *instanceResolver) Hosts(ctx context.Context, i *model.Instance) ([]*model.Host, error) {
+	return r.at(ctx).Hosts().OfApp(ctx, model.AppID(i.ID)), nil
+}
+
 func (r *appResolver) Requests(ctx context.Context, a *model.App) (*model.RequestStats, error) {
 	return r.at(ctx).Hosts().Requests(a.ID), nil
 }

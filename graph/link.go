@@ -142,6 +142,10 @@ func (r *hostResolver) OfApp(ctx context.Context, h *model.Host) (*model.App, er
 	return r.seen(ctx).App(h.AppID), nil
 }
 
+func (r *hostResolver) OfInstance(ctx context.Context, h *model.Host) (*model.Instance, error) {
+	return r.seen(ctx).Instance(model.InstanceID(h.AppID)), nil
+}
+
 func (r *hostResolver) Changes(ctx context.Context, h *model.Host, first *int) ([]*model.Change, error) {
 	return r.lastChanges(ctx, h.ObjectID(), first)
 }

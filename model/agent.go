@@ -144,6 +144,8 @@ type Assignment struct {
 	FirstBoot *FirstBoot
 	// Rescue reports that neither the command or init of the instance, nor its services must run.
 	Rescue bool
+	// Nesting reports that the instance can run containers. It applies at a start.
+	Nesting bool
 }
 
 // MaxMachineUsages is the maximum number of machines in a UsageInput.

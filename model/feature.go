@@ -34,6 +34,8 @@ const (
 	FeatureFirstBoot = "first-boot"
 	// FeatureRescue is advertised by agents that apply Assignment.Rescue.
 	FeatureRescue = "rescue"
+	// FeatureNesting is advertised by agents that apply Assignment.Nesting.
+	FeatureNesting = "nesting"
 	// FeatureServiceUpdates means that the agent applies new ports and checks of a registered service.
 	FeatureServiceUpdates = "service-updates"
 	// FeatureSSHKeyOptions means that the options of an ssh key, such as command=, also hold in an image with cloud-init.
@@ -49,7 +51,7 @@ func Features() []string {
 		architectureFeature+runtime.GOARCH, FeatureAppSessions, FeatureCheckHost, FeatureIsolation,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
-		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue, FeatureServiceUpdates, FeatureSSHKeyOptions,
+		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue, FeatureServiceUpdates, FeatureSSHKeyOptions, FeatureNesting,
 	)
 	slices.Sort(features)
 	return features

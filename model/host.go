@@ -41,7 +41,8 @@ const (
 	WarnProxyUnknown = "PROXY_UNKNOWN"
 )
 
-// HostInput adds a host to an app, or changes it. A nil field keeps its value, unless DeployAppInput.Replace is set.
+// HostInput adds a host to an app or an instance, or changes it. A nil field keeps its value, unless
+// DeployAppInput.Replace is set.
 type HostInput struct {
 	Host       string        `json:"host"`          // NAME[/PATH]
 	Port       *int          `json:"port,omitzero"` // 0: the port of the app
@@ -129,12 +130,12 @@ const (
 	HostHTTPS HostProtocol = "HTTPS"
 )
 
-// Host is a name and a path under which the ingress serves an app, or console and API.
+// Host is a name and a path under which the ingress serves an app, an instance, or console and API.
 type Host struct {
-	Name       string       `json:"name"` // in ASCII and lower case
-	Path       string       `json:"path"` // empty: all paths
-	AppID      AppID        `json:"appId"`
-	AppName    string       `json:"appName"` // see AppPath; empty for the console
+	Name       string       `json:"name"`    // in ASCII and lower case
+	Path       string       `json:"path"`    // empty: all paths
+	AppID      AppID        `json:"appId"`   // or the id of the instance; empty for the console
+	AppName    string       `json:"appName"` // see AppPath, or instance:NAME; empty for the console
 	Port       int          `json:"port"`
 	Protocol   HostProtocol `json:"protocol"`
 	StripPath  bool         `json:"stripPath"`
@@ -172,6 +173,15 @@ type Host struct {
 	// FrontPageNote says how the last update has changed the answer of its front page. It is computed too.
 	FrontPageNote string           `json:"frontPageNote,omitempty"`
 	Certificate   *HostCertificate `json:"certificate,omitempty"`
+}
+
+// InstanceID returns the id of the instance that has the host, or nil for an app and for the console.
+func (h *Host) InstanceID() *InstanceID {
+	id := InstanceID(h.AppID)
+	if _, isInstance := id.Number(); !isInstance {
+		return nil
+	}
+	return &id
 }
 
 // HostTarget says where the replicas of one release get the requests of a host.

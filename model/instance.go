@@ -115,6 +115,8 @@ type Instance struct {
 	NextSize *InstanceTypeInfo `gorm:"column:next_size;serializer:json" json:"nextSize,omitempty"`
 	// FirstBoot is nil for an instance without ssh keys and user data. It is shared between clones.
 	FirstBoot *FirstBoot `gorm:"column:first_boot;serializer:json" json:"firstBoot,omitempty"`
+	// Nesting reports that the instance can run containers. A change applies at its next start.
+	Nesting bool `gorm:"column:nesting" json:"nesting,omitempty"`
 }
 
 // LeaseExpired is the reason of an instance that was stopped because its lease was not renewed.
@@ -318,6 +320,9 @@ type LaunchInstanceInput struct {
 
 	// IfMissing returns the instance that already has Name, in place of launching a second one.
 	IfMissing bool `json:"ifMissing,omitempty"`
+
+	Nesting bool        `json:"nesting,omitempty"` // see Instance.Nesting
+	Hosts   []HostInput `json:"hosts,omitempty"`   // its domains, each with a port
 }
 
 // Validate refuses invalid settings.

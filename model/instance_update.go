@@ -16,6 +16,9 @@ type UpdateInstanceInput struct {
 	Restart      RestartWhen    `json:"restart,omitempty"`
 	StopGrace    *time.Duration `json:"stopGrace,omitempty"`
 	Protected    *bool          `json:"protected,omitempty"`
+	Nesting      *bool          `json:"nesting,omitempty"`     // applies at the next start
+	Hosts        []HostInput    `json:"hosts,omitempty"`       // the domains to add or change
+	RemoveHosts  []string       `json:"removeHosts,omitempty"` // NAME[/PATH]
 }
 
 // Validate refuses invalid settings.

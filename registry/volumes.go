@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 )
 
 // This file forwards to package volumes, which documents details and errors.
@@ -62,11 +63,12 @@ func (r *Registry) VolumeRecordsOf(a *model.App) []*model.VolumeRecord {
 func (r *Registry) VolumeSize(o *model.Volume) *int64 { return r.volumes.VolumeSize(o) }
 
 // InstanceWarnings warns of each volume of an app to which an instance outside of apps can write, and of
-// an anonymous one that a one-off command shares with a running replica.
+// an anonymous one that a one-off command shares with a running replica. It also names the ways around the
+// restrictions of the instance's domains.
 func (s Seen) InstanceWarnings(i *model.Instance) (warnings []model.Warning) {
 	v := s.r.core.ViewOf(s.scope)
 	if services := v.ServicesOf(i.ID); len(services) > 0 && services[0].OneOff() {
 		return apps.OneOffWarnings(v, services[0])
 	}
-	return s.r.volumes.InstanceWarnings(s.scope, i)
+	return append(s.r.volumes.InstanceWarnings(s.scope, i), hosts.InstanceWarnings(v, i)...)
 }

@@ -3579,6 +3579,8 @@ type Instance struct {
 	SSHKeys []string `json:"sshKeys"`
 	// Whether the instance was launched with user data. No query returns the data.
 	HasUserData bool `json:"hasUserData"`
+	// Whether it can run containers, such as those of Docker. A change applies at its next start.
+	Nesting bool `json:"nesting"`
 }
 
 // GetID returns Instance.ID, and is useful for accessing the field via an interface.
@@ -3722,6 +3724,9 @@ func (v *Instance) GetSSHKeys() []string { return v.SSHKeys }
 // GetHasUserData returns Instance.HasUserData, and is useful for accessing the field via an interface.
 func (v *Instance) GetHasUserData() bool { return v.HasUserData }
 
+// GetNesting returns Instance.Nesting, and is useful for accessing the field via an interface.
+func (v *Instance) GetNesting() bool { return v.Nesting }
+
 func (v *Instance) UnmarshalJSON(b []byte) error {
 
 	if string(b) == "null" {
@@ -3850,6 +3855,8 @@ type __premarshalInstance struct {
 	SSHKeys []string `json:"sshKeys"`
 
 	HasUserData bool `json:"hasUserData"`
+
+	Nesting bool `json:"nesting"`
 }
 
 func (v *Instance) MarshalJSON() ([]byte, error) {
@@ -3923,6 +3930,7 @@ func (v *Instance) __premarshalJSON() (*__premarshalInstance, error) {
 	retval.UserNamespace = v.UserNamespace
 	retval.SSHKeys = v.SSHKeys
 	retval.HasUserData = v.HasUserData
+	retval.Nesting = v.Nesting
 	return &retval, nil
 }
 
@@ -3973,6 +3981,110 @@ func (v *InstanceEdge) GetCursor() string { return v.Cursor }
 
 // GetNode returns InstanceEdge.Node, and is useful for accessing the field via an interface.
 func (v *InstanceEdge) GetNode() *Instance { return v.Node }
+
+// InstanceHostsInstance includes the requested fields of the GraphQL type Instance.
+// The GraphQL type's documentation follows.
+//
+// A systemd-nspawn container on a node.
+type InstanceHostsInstance struct {
+	// The id of the instance, such as `i-1`; never reused.
+	Id string `json:"id"`
+	// Its domains, sorted by name and path; empty for a key that is limited to some nodes.
+	Hosts []model.Host `json:"-"`
+}
+
+// GetId returns InstanceHostsInstance.Id, and is useful for accessing the field via an interface.
+func (v *InstanceHostsInstance) GetId() string { return v.Id }
+
+// GetHosts returns InstanceHostsInstance.Hosts, and is useful for accessing the field via an interface.
+func (v *InstanceHostsInstance) GetHosts() []model.Host { return v.Hosts }
+
+func (v *InstanceHostsInstance) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*InstanceHostsInstance
+		Hosts []json.RawMessage `json:"hosts"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.InstanceHostsInstance = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Hosts
+		src := firstPass.Hosts
+		*dst = make(
+			[]model.Host,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			if len(src) != 0 && string(src) != "null" {
+				err = UnmarshalHost(
+					src, dst)
+				if err != nil {
+					return fmt.Errorf(
+						"unable to unmarshal InstanceHostsInstance.Hosts: %w", err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalInstanceHostsInstance struct {
+	Id string `json:"id"`
+
+	Hosts []json.RawMessage `json:"hosts"`
+}
+
+func (v *InstanceHostsInstance) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *InstanceHostsInstance) __premarshalJSON() (*__premarshalInstanceHostsInstance, error) {
+	var retval __premarshalInstanceHostsInstance
+
+	retval.Id = v.Id
+	{
+
+		dst := &retval.Hosts
+		src := v.Hosts
+		*dst = make(
+			[]json.RawMessage,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			var err error
+			*dst, err = MarshalHost(
+				&src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal InstanceHostsInstance.Hosts: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// InstanceHostsResponse is returned by InstanceHosts on success.
+type InstanceHostsResponse struct {
+	// Returns an instance, or null if it does not exist.
+	Instance *InstanceHostsInstance `json:"instance"`
+}
+
+// GetInstance returns InstanceHostsResponse.Instance, and is useful for accessing the field via an interface.
+func (v *InstanceHostsResponse) GetInstance() *InstanceHostsInstance { return v.Instance }
 
 // InstanceLogsResponse is returned by InstanceLogs on success.
 type InstanceLogsResponse struct {
@@ -4227,7 +4339,8 @@ func (v *InstanceUsageEdge) GetNode() *InstanceUsage { return v.Node }
 type InstanceWarningsInstance struct {
 	// The name of the instance; not unique.
 	Name string `json:"name"`
-	// A warning for each volume of an app to which this instance, which is no replica, can write without `shared`.
+	// A warning for each volume of an app to which this instance, which is no replica, can write without `shared`, and for
+	// each published port or domain that bypasses the restrictions of its domains.
 	Warnings []model.Warning `json:"warnings"`
 }
 
@@ -13538,6 +13651,14 @@ type __InstanceByIDInput struct {
 // GetId returns __InstanceByIDInput.Id, and is useful for accessing the field via an interface.
 func (v *__InstanceByIDInput) GetId() string { return v.Id }
 
+// __InstanceHostsInput is used internally by genqlient
+type __InstanceHostsInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __InstanceHostsInput.Id, and is useful for accessing the field via an interface.
+func (v *__InstanceHostsInput) GetId() string { return v.Id }
+
 // __InstanceLogsInput is used internally by genqlient
 type __InstanceLogsInput struct {
 	Id     string  `json:"id"`
@@ -16904,6 +17025,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -21309,6 +21431,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -21334,6 +21457,88 @@ func InstanceByID(
 	}
 
 	data_ = &InstanceByIDResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by InstanceHosts.
+const InstanceHosts_Operation = `
+query InstanceHosts ($id: ID!) {
+	instance(id: $id) {
+		id
+		hosts {
+			... HostFields
+		}
+	}
+}
+fragment HostFields on Host {
+	name
+	path
+	appId
+	appName
+	port
+	protocol
+	stripPath
+	redirectTo
+	allowHttp
+	users
+	allowFrom
+	pinned
+	url
+	status
+	statusReason
+	headers
+	redirects
+	rateLimit
+	rateBurst
+	forwardAuth
+	authHeaders
+	withheld
+	waived
+	sticky
+	noCompression
+	requestGrace
+	certificate {
+		... CertificateFields
+	}
+	state
+	stateReason
+	frontPageNote
+}
+fragment CertificateFields on HostCertificate {
+	name
+	names
+	source
+	issuer
+	serial
+	notAfter
+	renewAt
+	problem
+	retryAt
+}
+`
+
+func InstanceHosts(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *InstanceHostsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "InstanceHosts",
+		Query:  InstanceHosts_Operation,
+		Variables: &__InstanceHostsInput{
+			Id: id,
+		},
+	}
+
+	data_ = &InstanceHostsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -21885,6 +22090,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -22105,6 +22311,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -23645,6 +23852,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -23779,6 +23987,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -27797,6 +28006,7 @@ fragment AssignmentsFields on Assignments {
 			userDataId
 		}
 		rescue
+		nesting
 		project
 		app
 		name
@@ -28072,6 +28282,7 @@ fragment AssignmentsFields on Assignments {
 			userDataId
 		}
 		rescue
+		nesting
 		project
 		app
 		name
@@ -29180,6 +29391,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment VolumeJobFields on VolumeJob {
 	id
@@ -31354,6 +31566,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -31720,6 +31933,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -34272,6 +34486,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -34786,6 +35001,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -35198,6 +35414,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -35519,6 +35736,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -36197,6 +36415,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Service on Service {
 	id
@@ -36748,6 +36967,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Service on Service {
 	id
@@ -37121,6 +37341,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason

@@ -31,10 +31,11 @@ func MarshalLaunchInstanceInput(in *model.LaunchInstanceInput) ([]byte, error) {
 	type plain model.LaunchInstanceInput
 	out := struct {
 		*plain
-		Image        string `json:"image,omitempty"`
-		QueueTimeout string `json:"queueTimeout,omitempty"`
-		StopGrace    string `json:"stopGrace,omitempty"`
-	}{plain: (*plain)(in), Image: in.Image}
+		Image        string     `json:"image,omitempty"`
+		QueueTimeout string     `json:"queueTimeout,omitempty"`
+		StopGrace    string     `json:"stopGrace,omitempty"`
+		Hosts        hostInputs `json:"hosts,omitempty"`
+	}{plain: (*plain)(in), Image: in.Image, Hosts: in.Hosts}
 	if in.StopGrace != nil {
 		out.StopGrace = in.StopGrace.String()
 	}
@@ -49,13 +50,19 @@ func MarshalUpdateInstanceInput(in *model.UpdateInstanceInput) ([]byte, error) {
 	type plain model.UpdateInstanceInput
 	out := struct {
 		*plain
-		StopGrace string `json:"stopGrace,omitempty"`
-	}{plain: (*plain)(in)}
+		StopGrace string     `json:"stopGrace,omitempty"`
+		Hosts     hostInputs `json:"hosts,omitempty"`
+	}{plain: (*plain)(in), Hosts: in.Hosts}
 	if in.StopGrace != nil {
 		out.StopGrace = in.StopGrace.String()
 	}
 	return json.Marshal(out)
 }
+
+// hostInputs writes its durations as text.
+type hostInputs []model.HostInput
+
+func (h hostInputs) MarshalJSON() ([]byte, error) { return marshal([]model.HostInput(h)) }
 
 // MarshalDrainNodeInput writes the deadline as text.
 func MarshalDrainNodeInput(in *model.DrainNodeInput) ([]byte, error) {

@@ -1808,7 +1808,7 @@ type Subscription {
   that does not answer causes a note, and no error.
   """
   appLogs(
-    "The id or name of the app."
+    "The id or name of the app. With the filter ` + "`" + `access` + "`" + `, also the id of an instance that has a domain."
     id: ID!
     "Return only matching lines."
     filter: LogFilterInput
@@ -2698,7 +2698,10 @@ type Instance {
   ): [Change!]!
   "Explains the present state of the instance, and what to do about it."
   why: Why!
-  "A warning for each volume of an app to which this instance, which is no replica, can write without ` + "`" + `shared` + "`" + `."
+  """
+  A warning for each volume of an app to which this instance, which is no replica, can write without ` + "`" + `shared` + "`" + `, and for
+  each published port or domain that bypasses the restrictions of its domains.
+  """
   warnings: [Warning!]!
   "Its project; null for a key that is limited to some nodes."
   inProject: Project @backLink
@@ -2715,6 +2718,10 @@ type Instance {
     "Another order of the list. Pass the same one for each page."
     orderBy: Order
   ): ServiceConnection!
+  "Whether it can run containers, such as those of Docker. A change applies at its next start."
+  nesting: Boolean!
+  "Its domains, sorted by name and path; empty for a key that is limited to some nodes."
+  hosts: [Host!]!
 }
 
 "The reason why a node does not accept an instance."
@@ -2865,6 +2872,16 @@ input UpdateInstanceInput {
   stopGrace: Duration
   "Whether ` + "`" + `terminateInstance` + "`" + ` refuses the instance."
   protected: Boolean
+  "Whether the instance can run containers, from its next start on. See ` + "`" + `LaunchInstanceInput.nesting` + "`" + `."
+  nesting: Boolean
+  """
+  The domains to add or change, at most 100, with a key that is not limited to some nodes. Each needs ` + "`" + `port` + "`" + ` or
+  ` + "`" + `redirectTo` + "`" + `, and cannot have ` + "`" + `forwardAuth` + "`" + ` or ` + "`" + `requestGrace` + "`" + `. CONFLICT: the domain is taken, or it would make
+  restricted pages public; to mean that, set its ` + "`" + `logins` + "`" + ` or ` + "`" + `allowFrom` + "`" + ` to an empty list.
+  """
+  hosts: [HostInput!]
+  "The domains to remove, as ` + "`" + `NAME[/PATH]` + "`" + `. A termination removes them all."
+  removeHosts: [String!]
 }
 
 "The result of ` + "`" + `updateInstance` + "`" + `."
@@ -2966,6 +2983,13 @@ input LaunchInstanceInput {
   they are. An instance that is being terminated and a replica of an app do not count.
   """
   ifMissing: Boolean = false
+  """
+  Whether the instance can run containers, such as those of Docker. It must be persistent, boot systemd and have a user
+  namespace. It then sees more of the node's sysfs, and a node that is out of memory kills apps first.
+  """
+  nesting: Boolean = false
+  "Its domains. See ` + "`" + `UpdateInstanceInput.hosts` + "`" + `."
+  hosts: [HostInput!]
 }
 
 "The result of ` + "`" + `launchInstance` + "`" + `."
@@ -9949,7 +9973,7 @@ input HostInput {
   any one label.
   """
   host: String!
-  "The port of the replicas; 0, the default, for the port of the app."
+  "The port of the replicas or the instance; 0, the default, for the port of the app."
   port: Int
   "What the replicas speak; HTTP by default."
   protocol: HostProtocol
@@ -10036,11 +10060,11 @@ type Host {
   name: String!
   "The path, such as ` + "`" + `/api` + "`" + `; empty for all paths. The longest matching path of a name gets a request."
   path: String!
-  "The id of the app; empty for the console."
+  "The id of the app or instance; empty for the console."
   appId: ID!
-  "The app as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `; empty for the console."
+  "The app as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `, or the instance as ` + "`" + `instance:NAME` + "`" + `; empty for the console."
   appName: String!
-  "The port of the replicas; 0 for the port of the app."
+  "The port of the replicas or the instance; 0 for the port of the app."
   port: Int!
   "What the replicas speak."
   protocol: HostProtocol!
@@ -10080,10 +10104,14 @@ type Host {
   statusReason: String!
   "Its present certificate; null before the first attempt to get one."
   certificate: HostCertificate
-  "The project of its app; null for the console."
+  "The project of its app or instance; null for the console."
   inProject: Project @backLink
-  "Its app; null for the console."
+  "Its app; null for an instance and for the console."
   ofApp: App @backLink
+  "The id of its instance; null for an app and for the console."
+  instanceId: ID
+  "Its instance; null for an app and for the console."
+  ofInstance: Instance @backLink
   "Its latest changes, newest first."
   changes(
     "The maximum number of changes, from 1 to 100."
@@ -11048,6 +11076,8 @@ type Assignment {
   firstBoot: FirstBoot
   "Whether to start the instance without its init, command and services. It needs the feature ` + "`" + `rescue` + "`" + `."
   rescue: Boolean!
+  "Whether the instance can run containers. It applies at a start, and needs the feature ` + "`" + `nesting` + "`" + `."
+  nesting: Boolean!
 }
 
 "What an instance gets at its first boot."

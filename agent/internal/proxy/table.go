@@ -190,6 +190,9 @@ func (p *Proxy) backendsOf(r *routing.Route) map[string]endpoint {
 		if port := cmp.Or(target.Port, m.Port); port != 0 {
 			address := netip.AddrPortFrom(m.Address, uint16(port))
 			name := fmt.Sprintf("%s-%d/%s", app.Name, m.Number, m.ID)
+			if m.App == m.ID { // the domain is the instance's own
+				name = m.ID
+			}
 			all[address.String()] = endpoint{name: name, protocol: target.Protocol}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"io"
 	"maps"
 
-	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/spec"
 	"github.com/muster-cloud/muster/cli/internal/yamlfile"
 	"github.com/muster-cloud/muster/model"
@@ -32,11 +31,7 @@ func readAppFile(
 	}
 	rules := spec.InputFileRules()
 	addSizeRules(rules)
-	rules["hosts.protocol"] = yamlfile.Enum(host.Protocols()...)
-	rules["hosts"] = yamlfile.Field{
-		Example: "shop.example",
-		Parse:   func(text string) (any, error) { return model.HostInput{Host: text}, nil },
-	}
+	spec.AddHostRules(rules)
 	maps.Copy(rules, map[string]yamlfile.Field{
 		"project": {Example: model.DefaultProject}, "replicas": {Example: "3"}, "deadline": {Example: "5m"},
 		"alertAfter":  {Example: "5m"},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/cli/internal/spec"
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/internal/text/textfile"
 	"github.com/muster-cloud/muster/internal/text/units"
@@ -13,11 +14,6 @@ import (
 )
 
 const maxFileBytes = 48 << 10
-
-// Protocols returns what the ingress can speak to replicas.
-func Protocols() []model.HostProtocol {
-	return []model.HostProtocol{model.HostHTTP, model.HostH2C, model.HostHTTPS}
-}
 
 // Parse reads a value of --host: NAME[/PATH][,KEY=VALUE]….
 func Parse(text string) (model.HostInput, error) {
@@ -56,7 +52,9 @@ func parseSettings(h *model.HostInput, text string) error {
 	if text == "" {
 		return nil
 	}
-	protocol := func(to *model.HostProtocol) func(string) error { return flagvalue.WordKey(to, Protocols()...) }
+	protocol := func(to *model.HostProtocol) func(string) error {
+		return flagvalue.WordKey(to, spec.HostProtocols()...)
+	}
 	lists := map[string]*[]string{ // these keys may be repeated
 		units.Fold("allow-from"):  &h.AllowFrom,
 		units.Fold("header"):      &h.Headers,

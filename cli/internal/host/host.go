@@ -25,10 +25,10 @@ muster node label NODE ingress=off makes a node free ports 80 and 443.`
 
 // Command returns `muster host`.
 func Command(cli *kit.CLI) *cobra.Command {
-	return kit.NewGroup("host", "Domains that apps serve by HTTPS; add one with --host of up or deploy",
+	return kit.NewGroup("host", "Domains of apps and instances; add one with --host of up, deploy or instance update",
 		&cobra.Command{
 			Use:   "list",
-			Short: "List the domains of all apps",
+			Short: "List the domains of all apps and instances",
 			Args:  kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
 				return printQuery(cli, listHosts, PrintHosts)(c, args)

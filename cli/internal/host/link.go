@@ -16,11 +16,22 @@ import (
 const patience = 90 * time.Second
 
 // Await returns the hosts of an app when none is PENDING, or else as they were last seen.
-func Await(ctx context.Context, api *client.Client, app model.AppID) (hosts []model.Host) {
+func Await(ctx context.Context, api *client.Client, app model.AppID) []model.Host {
+	return await(ctx, app, api.AppHosts)
+}
+
+// AwaitOfInstance is Await for an instance.
+func AwaitOfInstance(ctx context.Context, api *client.Client, id model.InstanceID) []model.Host {
+	return await(ctx, id, api.InstanceHosts)
+}
+
+func await[ID any](
+	ctx context.Context, owner ID, read func(context.Context, ID) ([]model.Host, error),
+) (hosts []model.Host) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
-		seen, err := api.AppHosts(ctx, app)
+		seen, err := read(ctx, owner)
 		if err != nil {
 			return hosts
 		}

@@ -78,7 +78,9 @@ func printAppLogs(
 	if err != nil {
 		return err
 	}
-	if cli.Format != output.AsTable {
+	if naming.IsInstanceID(string(app)) {
+		p.app = &client.App{Name: id}
+	} else if cli.Format != output.AsTable {
 		if p.app, err = api.App(ctx, app); err != nil {
 			return err
 		}
@@ -104,7 +106,7 @@ func (p *appLogPrinter) selectApp(ctx context.Context, id string) (model.AppID, 
 		return model.AppID(id), nil
 	}
 	if p.filter.Access {
-		return "", exit.UsageError("--access needs an app, and %s is none; see muster host list", id)
+		return p.selectInstanceWithDomain(ctx, id)
 	}
 	if naming.IsServiceID(id) {
 		s, err := p.api.Service(ctx, model.ServiceID(id))
@@ -119,6 +121,19 @@ func (p *appLogPrinter) selectApp(ctx context.Context, id string) (model.AppID, 
 	}
 	return "", exit.UsageError("--since, --until, --release, --stream, --grep and --timestamps need an app or a "+
 		"replica, and %s is neither; omit them", id)
+}
+
+// selectInstanceWithDomain returns the id under which the server has the requests to an instance.
+func (p *appLogPrinter) selectInstanceWithDomain(ctx context.Context, id string) (model.AppID, error) {
+	domains, err := p.api.InstanceHosts(ctx, model.InstanceID(id))
+	if err != nil && model.CodeOf(err) != model.NotFound {
+		return "", err
+	}
+	if len(domains) == 0 {
+		return "", exit.UsageError("--access needs an app, or an instance with a domain, and %s is neither; "+
+			"see muster host list", id)
+	}
+	return domains[0].AppID, nil
 }
 
 // noteFormerReplicas says where the lines are if the filter reaches back before the start of a replica.

@@ -26,7 +26,7 @@ func (l *lineFlags) declare(f *pflag.FlagSet) {
 	f.IntVar(&l.release, "release", 0, "print only lines of the release with this `NUMBER`")
 	f.StringVar(&l.stream, "stream", "", "print only lines of this `STREAM`: stdout or stderr")
 	f.StringVar(&l.grep, "grep", "", "print only lines that match this regular `EXPRESSION`; (?i) in it ignores case")
-	f.BoolVar(&l.access, "access", false, "print the requests to the domains of an app instead of its log")
+	f.BoolVar(&l.access, "access", false, "print the requests to the domains of an app or instance instead of its log")
 	f.BoolVarP(&l.timestamps, "timestamps", "t", false, "print the time of each line, in UTC")
 }
 

@@ -40,7 +40,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		}),
 		verbCommand(cli, verb{
 			use: "terminate", also: []string{"remove"}, short: "Terminate an instance and its disk; volumes stay",
-			goal: Terminated, call: (*client.Client).TerminateInstance,
+			goal: Terminated, call: terminateWithNotes(cli),
 		}),
 		verbCommand(cli, verb{
 			use: "rescue", short: "Restart an instance once without its init, command and services", goal: Running,
@@ -62,8 +62,10 @@ type verb struct {
 	use, short string
 	also       []string // aliases
 	goal       Goal
-	call       func(*client.Client, context.Context, model.InstanceID) (*client.Instance, error)
+	call       verbCall
 }
+
+type verbCall func(*client.Client, context.Context, model.InstanceID) (*client.Instance, error)
 
 func verbCommand(cli *kit.CLI, v verb) *cobra.Command {
 	var w kit.WaitFlags
@@ -77,9 +79,6 @@ func verbCommand(cli *kit.CLI, v verb) *cobra.Command {
 			instance, err := v.call(api, c.Context(), model.InstanceID(args[0]))
 			if err != nil {
 				return err
-			}
-			if v.goal == Terminated {
-				noteKeptRoot(cli, instance)
 			}
 			return finishInstance(c.Context(), cli, api, instance, newWait(w, v.goal))
 		},
@@ -168,7 +167,11 @@ func instanceShowCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return cli.PrintResult(instance, func(w io.Writer) { printInstance(cli, w, instance) })
+			domains, err := api.InstanceHosts(c.Context(), instance.ID)
+			if err != nil {
+				return err
+			}
+			return printWithDomains(cli, instance, domains, printInstance)
 		},
 	}
 }

@@ -50,6 +50,7 @@ type launchFlags struct {
 	firstBoot             firstBootFlags
 	userNamespace         bool
 	root                  rootFlags
+	domains               domainFlags
 	wait                  kit.WaitFlags
 	origin                spec.InputOrigin
 }
@@ -81,10 +82,15 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 			}
 			noteKeptLogins(cli, input)
 			warnOfDuplicateName(c.Context(), cli, api, instance.ID, input.Name)
-			volume.PrintInstanceWarnings(c.Context(), cli, api, instance.ID, input.Volumes)
+			if len(instance.Volumes)+len(input.Hosts) > 0 {
+				volume.PrintInstanceWarnings(c.Context(), cli, api, instance.ID)
+			}
 			noteMissingSystemd(c.Context(), cli, api, input)
 			if err := finishInstance(c.Context(), cli, api, instance, newWait(l.wait, Running)); err != nil {
 				return err
+			}
+			if l.wait.Wanted && len(input.Hosts) > 0 {
+				printAddresses(c.Context(), cli, api, instance.ID)
 			}
 			if !l.wait.Wanted || input.UserData == "" {
 				return nil
@@ -107,6 +113,7 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 	l.lifeCycle.declare(f)
 	l.firstBoot.declare(f)
 	l.root.declare(f)
+	l.domains.declare(f)
 	l.wait.Declare(f)
 	return c
 }
@@ -157,6 +164,9 @@ func (l *launchFlags) input(
 		return in, err
 	}
 	if err := l.firstBoot.applyTo(&in); err != nil {
+		return in, err
+	}
+	if err := l.domains.applyTo(&in.Hosts); err != nil {
 		return in, err
 	}
 	env, err := l.env.Load(cli.Std)

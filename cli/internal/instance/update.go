@@ -14,9 +14,11 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/spec"
+	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
@@ -25,13 +27,15 @@ const updateLong = `Change settings of an instance. It keeps its disk, and is no
 reserves its new size at once, and gets it at its next restart or reboot.`
 
 const updateExamples = `  muster instance update dev --memory 2G
-  muster instance update dev --restart on-failure --protected`
+  muster instance update dev --restart on-failure --protected
+  muster instance update dev --host dev.example,port=80,logins=users.txt`
 
 // lifeCycleFlags are the flags that launch and update share.
 type lifeCycleFlags struct {
 	restart   string
 	stopGrace time.Duration
 	protected bool
+	nesting   bool
 }
 
 func (l *lifeCycleFlags) declare(f *pflag.FlagSet) {
@@ -40,6 +44,7 @@ func (l *lifeCycleFlags) declare(f *pflag.FlagSet) {
 	f.DurationVar(&l.stopGrace, "stop-grace", 0,
 		"time to stop before the instance is killed, up to 1h; at first 90s if it boots, else the agent's --stop-grace")
 	f.BoolVar(&l.protected, "protected", false, "refuse to terminate the instance")
+	f.BoolVar(&l.nesting, "nesting", false, "let a persistent instance run Docker or Podman; applies at its next start")
 }
 
 // changes returns the settings that were given.
@@ -55,6 +60,9 @@ func (l *lifeCycleFlags) changes(f *pflag.FlagSet) (in model.UpdateInstanceInput
 	if f.Changed("protected") {
 		in.Protected = &l.protected
 	}
+	if f.Changed("nesting") {
+		in.Nesting = &l.nesting
+	}
 	return in, nil
 }
 
@@ -65,6 +73,9 @@ func (l *lifeCycleFlags) applyTo(f *pflag.FlagSet, in *model.LaunchInstanceInput
 	if given.Protected != nil {
 		in.Protected = *given.Protected
 	}
+	if given.Nesting != nil {
+		in.Nesting = *given.Nesting
+	}
 	return err
 }
 
@@ -73,6 +84,8 @@ type updateFlags struct {
 	size        string
 	cpu, memory int
 	labels      map[string]string
+	domains     domainFlags
+	removeHosts []string
 }
 
 func updateCommand(cli *kit.CLI) *cobra.Command {
@@ -95,9 +108,14 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 			}
 			i, err := api.UpdateInstance(c.Context(), in)
 			if err != nil {
-				return err
+				return (&spec.InputOrigin{Flags: c.Flags()}).ExplainError(err)
 			}
-			return cli.PrintResult(i, func(w io.Writer) { printSettings(cli, w, i) })
+			var domains host.List
+			if len(in.Hosts)+len(in.RemoveHosts) > 0 {
+				domains = host.AwaitOfInstance(c.Context(), api, i.ID)
+			}
+			volume.PrintInstanceWarnings(c.Context(), cli, api, i.ID)
+			return printWithDomains(cli, i, domains, printSettings)
 		},
 	}
 	f := c.Flags()
@@ -108,6 +126,8 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 		"memory limit, a `SIZE` such as 3G, or MiB without a unit")
 	f.StringToStringVar(&u.labels, "label", nil, "label `KEY=VALUE` to set; may be repeated")
 	u.lifeCycle.declare(f)
+	u.domains.declare(f)
+	f.StringSliceVar(&u.removeHosts, "remove-host", nil, "`NAME[/PATH]` of a domain to remove; may be repeated")
 	return c
 }
 
@@ -118,6 +138,10 @@ func (u *updateFlags) input(f *pflag.FlagSet, name string) (model.UpdateInstance
 	}
 	in.Type, in.CPULimit, in.MemLimitMB = model.InstanceType(strings.ToUpper(u.size)), u.cpu, u.memory
 	in.SetLabels = u.labels
+	in.RemoveHosts = u.removeHosts
+	if err := u.domains.applyTo(&in.Hosts); err != nil {
+		return in, err
+	}
 	if reflect.ValueOf(in).IsZero() {
 		return in, exit.UsageError("there is nothing to change; give for example --memory 2G")
 	}
@@ -152,6 +176,9 @@ func settingFields(i *client.Instance) (fields []string) {
 	}
 	if i.Protected {
 		fields = append(fields, "protected", "yes")
+	}
+	if i.Nesting {
+		fields = append(fields, "nesting", "yes")
 	}
 	if len(i.SSHKeys) > 0 {
 		fields = append(fields, "ssh keys", strconv.Itoa(len(i.SSHKeys)))

@@ -88,7 +88,7 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return d.Origin.ExplainError(err)
 			}
-			volume.PrintInstanceWarnings(c.Context(), cli, api, service.InstanceID, input.Volumes)
+			volume.PrintInstanceWarnings(c.Context(), cli, api, service.InstanceID)
 			return finishService(c.Context(), cli, api, service, newWait(d.Wait, Healthy))
 		},
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/spec"
+	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -51,5 +52,6 @@ func registerService(ctx context.Context, cli *kit.CLI, input model.RegisterServ
 	if err != nil {
 		return x.Origin.ExplainError(err)
 	}
+	volume.PrintInstanceWarnings(ctx, cli, api, service.InstanceID)
 	return finishService(ctx, cli, api, service, newWait(x.Wait, Healthy))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/spec"
+	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -37,6 +38,7 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return x.Origin.ExplainError(err)
 			}
+			volume.PrintInstanceWarnings(c.Context(), cli, api, service.InstanceID)
 			return finishService(c.Context(), cli, api, service, newWait(kit.WaitFlags{}, Healthy))
 		},
 	}

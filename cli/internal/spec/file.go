@@ -44,11 +44,26 @@ func ReadLaunchFile(stdin io.Reader, name string) (model.LaunchInstanceInput, *y
 	}
 	rules := InputFileRules()
 	rules["restart"] = yamlfile.Field{Example: "always", Parse: parsedBy(ParseRestartWhen)}
+	AddHostRules(rules)
 	file, err := DecodeFile(stdin, name, &in, rules)
 	if err == nil {
 		err = in.ApplyTo(file, &in.CPULimit, &in.MemLimitMB, &in.DiskLimitMB)
 	}
 	return in.LaunchInstanceInput, file, err
+}
+
+// HostProtocols returns what the ingress can speak to replicas and instances.
+func HostProtocols() []model.HostProtocol {
+	return []model.HostProtocol{model.HostHTTP, model.HostH2C, model.HostHTTPS}
+}
+
+// AddHostRules adds the rules for the key hosts of a file.
+func AddHostRules(rules map[string]yamlfile.Field) {
+	rules["hosts.protocol"] = yamlfile.Enum(HostProtocols()...)
+	rules["hosts"] = yamlfile.Field{
+		Example: "shop.example",
+		Parse:   func(text string) (any, error) { return model.HostInput{Host: text}, nil },
+	}
 }
 
 // deployFile is the content of the file of `service deploy`.

@@ -68,7 +68,7 @@ func FlagOfField(field string) (flag, below string) {
 		"restart.onCheck": "--restart-on-check",
 		"replicas":        "--replicas", "surge": "--surge", "unavailable": "--unavailable", "deadline": "--deadline",
 		"beforeDeploy": "--before-deploy", "removeEnv": "--remove-env", "project": "NAME",
-		"hosts": "--host", "removeHosts": "--remove-host",
+		"hosts": "--host", "removeHosts": "--remove-host", "nesting": "--nesting",
 		"exclusive": "--exclusive", "onePerNode": "--one-per-node", "backupEvery": "--backup-every",
 		"backupKeep": "--backup-keep", "backupKeepDays": "--backup-keep-days", "backupPause": "--backup-pause",
 		"alerts": "--alerts", "alertAfter": "--alert-after",

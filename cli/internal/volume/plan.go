@@ -55,12 +55,8 @@ func PrintPlanOutcome(cli *kit.CLI, d *client.Deployment) {
 	PrintWarnings(cli, d.Warnings)
 }
 
-// PrintInstanceWarnings prints the warnings about the volumes of a new instance.
-func PrintInstanceWarnings(
-	ctx context.Context, cli *kit.CLI, api *client.Client, id model.InstanceID, mounts []model.VolumeMount,
-) {
-	if len(mounts) > 0 {
-		warnings, _ := api.InstanceWarnings(ctx, id) // the launch has succeeded in any case
-		PrintWarnings(cli, warnings)
-	}
+// PrintInstanceWarnings prints the warnings about the volumes and the domains of an instance, after a change.
+func PrintInstanceWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, id model.InstanceID) {
+	warnings, _ := api.InstanceWarnings(ctx, id) // the change has succeeded in any case
+	PrintWarnings(cli, warnings)
 }

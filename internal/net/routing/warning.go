@@ -8,6 +8,12 @@ const (
 	WarnRuleInvalid = "HOST_RULE_INVALID"
 )
 
+// The codes of the warnings that last as long as their cause.
+const (
+	// WarnBypassed: a published port or another domain of an instance bypasses the restrictions of its domain.
+	WarnBypassed = "HOST_BYPASSED"
+)
+
 // NoAuthService begins the name of a forward authentication that is untranslated because the file lacks its service.
 const NoAuthService = "no-service."
 

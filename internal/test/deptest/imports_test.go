@@ -114,6 +114,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"cmd/muster", []string{"cli"}, "main hands over"},
 	{"examples/systemd", nil, "only files"},
 	{"internal/net/pagecheck", []string{"model"}, "server and ingress judge a page alike, and each sends its own requests"},
+	{"internal/net/bypass", []string{"model", "internal/net/pagecheck"}, "server and commands warn of the same bypasses"},
 	{"internal/net/keepalive", nil, "both ends of a connection tell a dead peer in the same way"},
 	{"internal/test/compat/consumer", []string{".", "agent", "agent/driver", "agent/hollow", "cli", "client", "graph/generated", "registration", "server"}, "it is a program of somebody outside"},
 	{"internal/test/compat", []string{"internal/test/compat/goapi", "internal/test/compat/program", "internal/test/compat/promise", "internal/test/compat/schema", "internal/test/program"}, "it runs the checks"},
@@ -180,7 +181,7 @@ func areaLayers() (rows []layer) {
 		"internal/notify", "internal/net/hostcert", "internal/net/pagecheck", "internal/backup/inventory", "internal/protocol/mailbox", "internal/net/routing", "internal/text/redact",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/text/schedule", "internal/text/phrase", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
-		"registry/internal/problemcode", "registry/internal/comparison", "internal/text/sshkeys", "internal/text/textfile",
+		"registry/internal/problemcode", "registry/internal/comparison", "internal/net/bypass", "internal/text/sshkeys", "internal/text/textfile",
 	}
 	for area := range strings.FieldsSeq(`controller confine core claims network volumes heartbeats access catalog agentcalls
 		hosts fleet discovery projects traffic swap apps moves backups restores testrestores
@@ -201,7 +202,7 @@ func commandLayers() (rows []layer) {
 		"internal/backup", "internal/text/naming", "internal/text/phrase", "internal/text/textfile", "internal/text/units", "internal/volume/upload",
 		"internal/image/imageref", "internal/sys/distro", "internal/net/mesh", "internal/protocol/agentport", "internal/applog",
 		"internal/text/schedule", "internal/compose", "internal/compose/composefile", "internal/net/routing", "internal/volume/volumefill",
-		"internal/volume/filemeta", "internal/volume/volumetar", "internal/protocol/userdata",
+		"internal/volume/filemeta", "internal/volume/volumetar", "internal/protocol/userdata", "internal/net/bypass",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue failover kit help projectdir localpath spec access
 		migration image discovery volume host inspect session instance service app job project secret stack alert

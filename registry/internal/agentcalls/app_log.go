@@ -32,7 +32,11 @@ func (r *Area) AppLogs(ctx context.Context, in model.AppLogsInput, yield func(*m
 	if err != nil {
 		return err
 	}
-	app := core.FindApp(r.ViewOf(state.ScopeOf(ctx)), in.ID)
+	v := r.ViewFor(ctx)
+	if i := v.Instance(model.InstanceID(in.ID)); i != nil && in.Filter.Access && state.HasDomain(v, i) {
+		return r.streamLog(ctx, accessLogOf(i), in, places, yield)
+	}
+	app := core.FindApp(v, in.ID)
 	if app == nil {
 		return model.Errorf(model.NotFound, "there is no app %.200q: see the list of apps", in.ID)
 	}
@@ -52,7 +56,16 @@ func (r *Area) AppLogs(ctx context.Context, in model.AppLogsInput, yield func(*m
 	return r.streamLog(ctx, source, in, places, yield)
 }
 
-// logSource is an app, or the run of a job.
+func accessLogOf(i *model.Instance) logSource {
+	return logSource{
+		owner:   string(i.ID),
+		key:     state.AccessLogKey(i),
+		writers: func(View) iter.Seq[*model.Service] { return slices.Values([]*model.Service{}) },
+		isOpen:  func(v View) bool { return state.HasDomain(v, i) },
+	}
+}
+
+// logSource is an app, the run of a job, or the domains of an instance.
 type logSource struct {
 	owner   string
 	key     string // the name of the log on nodes

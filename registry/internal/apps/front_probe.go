@@ -69,7 +69,7 @@ func (r *Area) requestFronts(
 ) []frontAnswer {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	probe := hosts.FrontProbe{Fetch: core.FetcherForRollouts(r.Core), Replica: s, FromNode: fromNode}
+	probe := hosts.FrontProbe{Fetch: core.FetcherForRollouts(r.Core), Instance: s.InstanceID, FromNode: fromNode}
 	answers := make([]frontAnswer, len(all))
 	var requests sync.WaitGroup
 	for k, h := range all {

@@ -38,6 +38,9 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 	if i.UserNamespace {
 		features = append(features, model.FeatureUserNamespace)
 	}
+	if i.Nesting {
+		features = append(features, model.FeatureNesting)
+	}
 	if i.Lease > 0 {
 		features = append(features, model.FeatureLeases)
 	}

@@ -43,7 +43,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 	w.explainDependencies(a)
 	sick := w.replicas(a)
 	w.Well = w.Well && !w.failsUnseen(a)
-	w.explainSymptoms(a)
+	w.explainSymptoms(e.Facts.SymptomsOf(a.ID))
 	w.explainLastKill(a)
 	for _, o := range e.Facts.VolumeRecordsOf(a) {
 		for _, kept := range o.Kept {

@@ -27,7 +27,7 @@ type Facts interface {
 	VolumeRecordsOf(*model.App) []*model.VolumeRecord
 	WarningsOf(*model.App) []model.Warning
 	Symptoms() []state.Symptom
-	SymptomsOf(*model.App) []state.Symptom
+	SymptomsOf(owner model.AppID) []state.Symptom
 	// HasIngressReports reports whether the symptoms have the reports of all ingresses.
 	HasIngressReports() bool
 	ProjectOf(*model.App) *model.Project

@@ -22,8 +22,9 @@ func (e Explainer) Instance(i *model.Instance) *model.Why {
 	w.adviseOnMemory(i)
 	w.instance(i, n)
 	w.itsServices(i, n)
+	w.Well = len(w.Because) == 0
+	w.explainSymptoms(e.domainSymptoms(i))
 	said := len(w.Because)
-	w.Well = said == 0
 	if n != nil {
 		w.nodeConditions(n, w.ID)
 	}

@@ -116,6 +116,10 @@ func (s *surveyor) instance(i *model.Instance) {
 			}
 		}
 	}
+	if own.Severity == model.SeverityOK {
+		o.Verdict = withOutages(o.Verdict, s.domainSymptoms(i))
+		o.Reason = cmp.Or(o.Outage, o.Reason)
+	}
 }
 
 // service adds a service. in is the summary of its instance.

@@ -65,6 +65,9 @@ func (e Explainer) judgeSymptom(s state.Symptom) *Finding {
 	if a := e.View.App(s.App); a != nil {
 		f.Project = strings.ToLower(a.Project)
 	}
+	if i := e.View.Instance(model.InstanceID(s.App)); i != nil {
+		f.Project, f.Instance = ProjectOfPath(i.AppPath), i.ID
+	}
 	kind, id := s.Kind, s.Name
 	switch s.Kind {
 	case model.KindCluster:
@@ -114,9 +117,17 @@ func failsVisitors(s state.Symptom) bool {
 	return s.Kind == model.KindHost && !s.Notice && !IsCondition(s.Code)
 }
 
-// explainSymptoms adds those of the hosts and the volumes of an app.
-func (w answer) explainSymptoms(a *model.App) {
-	for _, s := range w.Facts.SymptomsOf(a) {
+// domainSymptoms returns the symptoms of an instance's own domains.
+func (e Explainer) domainSymptoms(i *model.Instance) []state.Symptom {
+	if !state.HasDomain(e.View, i) { // observing the symptoms of the cluster is costly
+		return nil
+	}
+	return e.Facts.SymptomsOf(model.AppID(i.ID))
+}
+
+// explainSymptoms adds the symptoms of an app or an instance.
+func (w answer) explainSymptoms(all []state.Symptom) {
+	for _, s := range all {
 		w.Well = w.Well && !failsVisitors(s)
 		w.because("%s", s.Summary)
 		w.addSymptom(s)
@@ -126,15 +137,13 @@ func (w answer) explainSymptoms(a *model.App) {
 func (t tracer) traceSymptom(f *Finding, s state.Symptom) {
 	if a := t.View.App(s.App); a != nil && failsVisitors(s) {
 		f.Settings = a.AlertSettings
-		f.Owner = AppSubject(a)
-		// A mere warning about the app must not stand for its outage.
-		own := t.Problems[AppSubject(a)]
-		if own != nil && (own.Severity == model.SeverityCritical || own.Severity == f.Severity) {
-			f.Cause, f.Covered = own.Key, true
-		}
+		t.traceToOwner(f, AppSubject(a))
 		t.setCause(f, keyOf(SubjectOf(f.Key), problemcode.AuthMissing))
 		t.traceDependencies(f, a)
 		t.setCause(f, keyOf("project/"+f.Project, problemcode.VersionBroken))
+	}
+	if f.Instance != "" && failsVisitors(s) {
+		t.traceToOwner(f, "instance/"+string(f.Instance))
 	}
 	t.setCause(f, t.deadNode(s.Node))
 	if s.Cause != "" {
@@ -142,5 +151,14 @@ func (t tracer) traceSymptom(f *Finding, s state.Symptom) {
 	}
 	if n := t.View.NodeByUID(s.Node); n != nil && s.NodeCondition != "" {
 		t.setCause(f, nodeConditionKey(n, s.NodeCondition, ""))
+	}
+}
+
+// traceToOwner lets the problem of an app or an instance stand for the outage of its domain, unless it is less severe.
+func (t tracer) traceToOwner(f *Finding, subject string) {
+	f.Owner = subject
+	own := t.Problems[subject]
+	if own != nil && (own.Severity == model.SeverityCritical || own.Severity == f.Severity) {
+		f.Cause, f.Covered = own.Key, true
 	}
 }

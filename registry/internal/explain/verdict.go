@@ -76,7 +76,7 @@ func (e Explainer) isStuck(id string, revision int64, drainUntil *time.Time) boo
 	return !at.IsZero() && e.Now.Sub(at) >= stuckAfter
 }
 
-// InstanceVerdict judges an instance with its services.
+// InstanceVerdict judges an instance with its services and domains.
 func (e Explainer) InstanceVerdict(i *model.Instance) model.Verdict {
 	n := e.View.NodeByUID(i.NodeUID)
 	v := e.machineVerdict(i, n)
@@ -86,7 +86,7 @@ func (e Explainer) InstanceVerdict(i *model.Instance) model.Verdict {
 	for _, s := range e.View.ServicesOf(i.ID) {
 		v = withService(v, e.serviceVerdict(s, i, n))
 	}
-	return v
+	return withOutages(v, e.domainSymptoms(i))
 }
 
 // withService returns the verdict of a running instance with one more of its services taken into account.
@@ -218,7 +218,12 @@ func (e Explainer) AppVerdict(a *model.App) model.Verdict {
 	if v.Severity == model.SeverityOK && len(e.missedSecrets(a)) > 0 {
 		v = is(degraded, model.SeverityWarning)
 	}
-	for _, s := range e.Facts.SymptomsOf(a) {
+	return withOutages(v, e.Facts.SymptomsOf(a.ID))
+}
+
+// withOutages returns the verdict of an app or an instance with the failures of its domains taken into account.
+func withOutages(v model.Verdict, symptoms []state.Symptom) model.Verdict {
+	for _, s := range symptoms {
 		if failsVisitors(s) && v.Severity != model.SeverityCritical && v.Severity != model.SeverityIdle {
 			v = is(degraded, s.Severity)
 			v.Outage = s.Summary
@@ -266,7 +271,7 @@ func (e Explainer) replicasVerdict(a *model.App) model.Verdict {
 func (e Explainer) absenceVerdict(a *model.App, sick []*model.Service) model.Verdict {
 	v := is("DOWN", model.SeverityCritical)
 	isOutage := func(s state.Symptom) bool { return failsVisitors(s) && s.Severity == model.SeverityCritical }
-	if slices.ContainsFunc(e.Facts.SymptomsOf(a), isOutage) {
+	if slices.ContainsFunc(e.Facts.SymptomsOf(a.ID), isOutage) {
 		return v
 	}
 	for _, s := range sick {

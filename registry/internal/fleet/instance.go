@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -104,6 +105,10 @@ func (r *Area) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput)
 		return nil, 0, model.InvalidField("nodeId",
 			"a key that is limited to some nodes cannot queue an instance for any node; specify a node, or omit queue")
 	}
+	domains, err := hosts.PrepareForInstance(ctx, r.View(), in.Hosts, nil)
+	if err != nil {
+		return nil, 0, err
+	}
 	existing, _ := existingInstance(r.ViewFor(ctx), &in) // the mutation looks again, and returns the error
 	if earlier, err := request.EarlierResult(r.View()); earlier == "" && err == nil && existing == nil {
 		if err := r.catalog.ProvideImage(ctx, &in); err != nil {
@@ -144,7 +149,7 @@ func (r *Area) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput)
 		}
 		volumes.NoteInstanceVolumes(w, out)
 		request.Record(w, string(out.ID))
-		return nil
+		return domains.Apply(v, w, out)
 	})
 	if err != nil {
 		return nil, 0, err
@@ -167,6 +172,9 @@ func (r *Area) launch(v View, in *model.LaunchInstanceInput, service *model.Serv
 		i.PinnedNode = n.UID
 	}
 	if err := addRoot(v, i, in); err != nil {
+		return nil, err
+	}
+	if err := checkNesting(v, i); err != nil {
 		return nil, err
 	}
 	if err := volumes.CheckExclusiveRoots(v, i); err != nil {
@@ -207,7 +215,7 @@ func (r *Area) NewInstance(v View, in *model.LaunchInstanceInput) *model.Instanc
 		Desired: model.WantRunning, CreatedAt: now,
 	}
 	i.Entrypoint = slices.Clone(in.Entrypoint)
-	i.UserNamespace = in.HasUserNamespace()
+	i.UserNamespace, i.Nesting = in.HasUserNamespace(), in.Nesting
 	i.RestartWhen, i.StopGrace, i.Protected = in.Restart, in.StopGrace, in.Protected
 	if len(in.SSHKeys) > 0 || in.UserData != "" {
 		i.FirstBoot = &model.FirstBoot{SSHKeys: in.SSHKeys} // for placement; catalog.SealFirstBoot completes it

@@ -8,11 +8,16 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 )
 
 // UpdateInstance changes settings of an instance, and restarts nothing.
 func UpdateInstance(ctx context.Context, r *Area, in model.UpdateInstanceInput) (*model.Instance, int64, error) {
 	if err := in.Validate(); err != nil {
+		return nil, 0, err
+	}
+	domains, err := hosts.PrepareForInstance(ctx, r.View(), in.Hosts, in.RemoveHosts)
+	if err != nil {
 		return nil, 0, err
 	}
 	return r.changeInstance(ctx, in.ID, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
@@ -23,14 +28,21 @@ func UpdateInstance(ctx context.Context, r *Area, in model.UpdateInstanceInput) 
 		if err != nil {
 			return nil, err
 		}
+		if err := checkNesting(v, next); err != nil && !i.Nesting {
+			return nil, err
+		}
 		if err := r.resize(v, next, in); err != nil {
 			return nil, err
 		}
+		if err := domains.Apply(v, w, i); err != nil {
+			return nil, err
+		}
 		reason := "updated by " + model.PrincipalOf(ctx).Name
+		concernsNode := in.StopGrace != nil || next.Nesting != i.Nesting
 		switch {
 		case reflect.DeepEqual(next, i.Clone()):
 			return i, nil
-		case in.StopGrace != nil && i.NodeUID != "":
+		case concernsNode && i.NodeUID != "":
 			w.Assign(next, reason)
 		default:
 			w.Instance(next, reason)
@@ -80,6 +92,9 @@ func withSettings(i *model.Instance, in model.UpdateInstanceInput) (*model.Insta
 	next.StopGrace = cmp.Or(in.StopGrace, i.StopGrace)
 	if in.Protected != nil {
 		next.Protected = *in.Protected
+	}
+	if in.Nesting != nil {
+		next.Nesting = *in.Nesting
 	}
 	if !restartsByItself(next) {
 		cancelRestart(next)

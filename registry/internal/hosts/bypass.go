@@ -9,19 +9,19 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// Bypasses returns the new public hosts that lead to pages which their app has served only with a restriction. It
+// Bypasses returns the new public hosts that lead to pages which their owner has served only with a restriction. It
 // omits those whose inputs expressly have none.
 func Bypasses(v View, before, after Routes, inputs ...*model.DeployAppInput) (all []Opening) {
-	given, formerByApp := givenHosts(inputs), map[string][]*model.Host{}
+	given, formerByOwner := givenHosts(inputs), map[string][]*model.Host{}
 	for _, h := range before.servingHosts() {
-		formerByApp[h.AppName] = append(formerByApp[h.AppName], h)
+		formerByOwner[ownerArgument(h)] = append(formerByOwner[ownerArgument(h)], h)
 	}
 	for _, now := range after.servingHosts() {
 		key := keyOf(now)
-		if isRestricted(now) || before.leadsTo(key, now.AppName) {
+		if isRestricted(now) || before.leadsTo(key, ownerArgument(now)) {
 			continue
 		}
-		former := slices.DeleteFunc(slices.Clone(formerByApp[now.AppName]),
+		former := slices.DeleteFunc(slices.Clone(formerByOwner[ownerArgument(now)]),
 			func(h *model.Host) bool { return portInApp(v, h) != portInApp(v, now) })
 		for _, old := range former {
 			page := max(pathInApp(old), pathInApp(now)) // the longer one, if they overlap
@@ -53,10 +53,10 @@ func (r Routes) servingHosts() (all []*model.Host) {
 	return slices.DeleteFunc(all, func(h *model.Host) bool { return h.RedirectTo != "" || len(h.Withheld) > 0 })
 }
 
-// leadsTo reports whether the requests for NAME[/PATH] are meant for an app.
-func (r Routes) leadsTo(key, appPath string) bool {
+// leadsTo reports whether the requests for NAME[/PATH] are meant for an owner.
+func (r Routes) leadsTo(key, owner string) bool {
 	h := r.find(key)
-	return h != nil && h.AppName == appPath && h.RedirectTo == ""
+	return h != nil && ownerArgument(h) == owner && h.RedirectTo == ""
 }
 
 // reaches reports whether visitors get a path of an app through one of its hosts.

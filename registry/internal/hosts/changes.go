@@ -56,7 +56,7 @@ func affectsAll(c *model.Change) bool {
 	return c.Kind == model.KindIssuer || changed != nil && changed.Source == model.CertificateOwn
 }
 
-// addChangedNames adds the names whose hosts, certificates or apps have changed.
+// addChangedNames adds the names whose hosts, certificates or owners have changed.
 func addChangedNames(v View, changes []*model.Change, to map[string]bool) {
 	apps := map[model.AppID]*model.App{}
 	for _, c := range changes {
@@ -67,6 +67,10 @@ func addChangedNames(v View, changes []*model.Change, to map[string]bool) {
 			to[certificates.Changed(c).Name] = true
 		case c.App != nil:
 			apps[c.App.ID] = c.App
+		case c.Instance != nil && c.Instance.AppPath == "":
+			for _, h := range Of(v, model.AppID(c.Instance.ID)) {
+				addHostName(v, h, to)
+			}
 		case c.Service != nil && c.Service.Replica != nil && c.Status != c.PreviousStatus:
 			if a := v.App(c.Service.Replica.AppID); a != nil {
 				apps[a.ID] = a

@@ -34,7 +34,7 @@ func FollowChanges(
 		}
 	}
 	for h := range storedNamed(v, names) {
-		if !isConsole(h) {
+		if !isConsole(h) && !isOfInstance(h) {
 			apps[h.AppID] = true
 		}
 	}

@@ -104,7 +104,7 @@ func storeFormer(v View, w *Writes, project string, ended []*model.Host, inputs 
 
 // isDropped reports whether a host has lost its app, while muster up has deployed its project and that stays.
 func isDropped(v View, h *model.Host) bool {
-	if isLive(v, h) {
+	if isLive(v, h) || isOfInstance(h) {
 		return false
 	}
 	v.Scope = state.Scope{}

@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -69,15 +70,17 @@ func RouteOf(v View, name, path string) (found *model.Host) {
 }
 
 // CanProbeFromNode reports whether the agent of a replica can connect to it as the ingress does.
-func CanProbeFromNode(v View, s *model.Service) bool {
-	n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID)))
+func CanProbeFromNode(v View, s *model.Service) bool { return hasNodeProbes(v, s.InstanceID) }
+
+func hasNodeProbes(v View, id model.InstanceID) bool {
+	n := v.NodeByUID(state.NodeOf(v.AnyInstance(id)))
 	return n != nil && slices.Contains(n.Features, model.FeatureNodeProbes)
 }
 
-// FrontProbe requests front pages of one replica.
+// FrontProbe requests front pages of one instance, usually a replica.
 type FrontProbe struct {
-	Fetch   core.PageFetcher
-	Replica *model.Service
+	Fetch    core.PageFetcher
+	Instance model.InstanceID
 	// FromNode asks from the node's side, if the agent can.
 	FromNode bool
 }
@@ -94,8 +97,8 @@ func (p FrontProbe) Request(ctx context.Context, v View, h model.Host) (status i
 			return &h
 		},
 		Send: func(r model.PageRequest) (model.PageAnswer, error) {
-			r.Instance = p.Replica.InstanceID
-			r.FromNode = p.FromNode && CanProbeFromNode(v, p.Replica)
+			r.Instance = p.Instance
+			r.FromNode = p.FromNode && hasNodeProbes(v, p.Instance)
 			return p.Fetch(agentcalls.AsProbe(ctx), r)
 		},
 	}
@@ -109,7 +112,8 @@ func (p FrontProbe) hasLongerRoute(v View, h model.Host, path string) bool {
 		return true
 	}
 	var others []model.Host
-	if o := state.RehearsalOfCopy(v, core.ValueOrZero(v.App(p.Replica.Replica.AppID)).Project); o != nil {
+	project, _ := core.OwnerOf(v, cmp.Or(v.AnyInstance(p.Instance), &model.Instance{}))
+	if o := state.RehearsalOfCopy(v, project); o != nil {
 		for _, app := range o.Work.After {
 			others = append(others, app.Hosts...)
 		}

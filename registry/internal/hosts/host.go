@@ -11,7 +11,6 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -26,14 +25,8 @@ func secretsOf(v View, key string) hostSecrets { return unseal[hostSecrets](stor
 
 func isConsole(h *model.Host) bool { return h.AppID == "" }
 
-// isLive reports false for the host of a removed app, until that is deleted too.
-func isLive(v View, h *model.Host) bool {
-	if isConsole(h) {
-		return true
-	}
-	a := v.App(h.AppID)
-	return a != nil && a.Desired != model.WantTerminated
-}
+// isLive reports false for the host of a removed app or a terminated instance, until that host is deleted too.
+func isLive(v View, h *model.Host) bool { return isConsole(h) || ownerOf(v, h.AppID).isLive }
 
 // liveHosts is listedHosts without those that the ingress does not get.
 func liveHosts(v View, prefix string) iter.Seq[*model.Host] {
@@ -62,7 +55,7 @@ func anyHost(v View) bool {
 	return false
 }
 
-// Of returns the stored hosts of an app, sorted by name and path.
+// Of returns the stored hosts of an app or an instance, sorted by name and path.
 func Of(v View, app model.AppID) (found []*model.Host) {
 	for _, h := range storedHosts.Tagged(v, state.OfApp.Is(string(app))) {
 		found = append(found, h)
@@ -88,6 +81,13 @@ func removes(in *model.DeployAppInput, h *model.Host) bool {
 // Apply writes the hosts of a deployment that Prepare has seen, and returns what changes. CONFLICT: a host is taken.
 func Apply(
 	v View, w *Writes, a *model.App, release *model.Release, in *model.DeployAppInput,
+) ([]model.FieldChange, error) {
+	return applyTo(v, w, appOwner(a), release.Spec.Port, in)
+}
+
+// applyTo is Apply for both kinds of owner. defaultPort is for the hosts that have none.
+func applyTo(
+	v View, w *Writes, o owner, defaultPort int, in *model.DeployAppInput,
 ) (changes []model.FieldChange, err error) {
 	own := map[string]*model.Host{}
 	remove := func(h *model.Host) {
@@ -95,7 +95,7 @@ func Apply(
 		storedHosts.Delete(v, w, keyOf(h), "removed from "+h.AppName)
 		changes = append(changes, model.FieldChange{Field: "host", From: describeSettings(h)})
 	}
-	for _, h := range Of(v, a.ID) {
+	for _, h := range Of(v, o.id) {
 		own[keyOf(h)] = h
 		if removes(in, h) {
 			remove(h)
@@ -104,8 +104,7 @@ func Apply(
 	for _, given := range in.Hosts {
 		before := own[given.Host]
 		h, secrets := mergeHost(v, before, given, in.Replace)
-		h.AppID = a.ID
-		h.AppName = core.AppPath(a)
+		h.AppID, h.AppName = o.id, o.name
 		if err := applyWaiver(before, h, given, in.Replace); err != nil {
 			return nil, err
 		}
@@ -135,7 +134,7 @@ func Apply(
 			return nil, err
 		}
 	}
-	return changes, checkTargets(v, own, release)
+	return changes, checkTargets(v, own, defaultPort)
 }
 
 func mergeHost(v View, before *model.Host, given model.HostInput, replace bool) (*model.Host, hostSecrets) {
@@ -165,7 +164,7 @@ func mergeHost(v View, before *model.Host, given model.HostInput, replace bool) 
 	return h, secrets
 }
 
-// checkFree refuses a host that another app has. The console shares its name with no app, because pages of the same
+// checkFree refuses a host that has another owner. The console shares its name with nobody, because pages of the same
 // origin could read its sessions.
 func checkFree(v View, h *model.Host, takeFrom model.AppID) error {
 	for other := range listedHosts(v, h.Name) {
@@ -175,8 +174,8 @@ func checkFree(v View, h *model.Host, takeFrom model.AppID) error {
 		case isConsole(other):
 			return model.Errorf(model.Conflict, "%s is the host of the console: choose another name", h.Name)
 		case isConsole(h), other.Path == h.Path && other.AppID != takeFrom:
-			return model.Errorf(model.Conflict, "the app %s has the host %s: choose another one, "+
-				"or free it with muster deploy %[1]s --remove-host %[2]s", other.AppName, quoteHost(keyOf(other)))
+			return model.Errorf(model.Conflict, "%s has the domain %s: choose another domain, or free it with "+
+				"%s --remove-host %[2]s", describeOwner(other), quoteHost(keyOf(other)), changeCommand(other))
 		}
 	}
 	return nil
@@ -191,13 +190,18 @@ func quoteHost(key string) string {
 }
 
 // checkTargets refuses hosts that would lead nowhere.
-func checkTargets(v View, own map[string]*model.Host, release *model.Release) error {
+func checkTargets(v View, own map[string]*model.Host, defaultPort int) error {
 	if len(own) > maxHosts {
 		return tooManyHosts(len(own))
 	}
 	for _, key := range slices.Sorted(maps.Keys(own)) {
 		h := own[key]
-		if h.RedirectTo == "" && len(h.Withheld) == 0 && cmp.Or(h.Port, release.Spec.Port) == 0 {
+		lacksPort := h.RedirectTo == "" && len(h.Withheld) == 0 && cmp.Or(h.Port, defaultPort) == 0
+		if lacksPort && isOfInstance(h) {
+			return model.InvalidField("hosts", "%s needs the port of the web server in the instance, as in %s,port=80",
+				key, quoteHost(key))
+		}
+		if lacksPort {
 			return model.InvalidField("hosts", "the app has no port to which %s could lead; give the app a port, "+
 				"or the host", key)
 		}
@@ -263,10 +267,14 @@ func describeSettings(h *model.Host) string {
 	return fmt.Sprintf("%s (%s)", keyOf(h), strings.Join(parts, ", "))
 }
 
-// deleteOrphanedHosts deletes the hosts of removed apps, among those with some names.
+// deleteOrphanedHosts deletes the hosts of removed apps and terminated instances, among those with some names.
 func deleteOrphanedHosts(v View, w *Writes, names map[string]bool) {
 	for h := range storedNamed(v, names) {
 		if isLive(v, h) {
+			continue
+		}
+		if isOfInstance(h) {
+			storedHosts.Delete(v, w, keyOf(h), "its instance was terminated")
 			continue
 		}
 		if isDropped(v, h) && isRestricted(h) {

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxHosts         = 100 // of an app
+	maxHosts         = 100 // of an app or an instance
 	maxLogins        = 32
 	maxNetworks      = 256
 	maxPasswordBytes = 72 // the limit of bcrypt
@@ -36,6 +36,9 @@ func Prepare(v View, inputs ...*model.DeployAppInput) error {
 	for _, in := range inputs {
 		if err := normalizeInput(v, in); err != nil {
 			return err
+		}
+		for k := range in.Hosts {
+			continueHost(v, in, &in.Hosts[k])
 		}
 	}
 	givenUp := map[string]model.AppID{}
@@ -89,7 +92,6 @@ func normalizeInput(v View, in *model.DeployAppInput) error {
 			return model.InvalidField("hosts", "%s is given twice; set or remove it once", h.Host)
 		}
 		named[h.Host] = true
-		continueHost(v, in, h)
 	}
 	return nil
 }

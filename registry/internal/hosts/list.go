@@ -12,7 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// OfApp returns the hosts of an app with their status.
+// OfApp returns the hosts of an app, or of the instance with that id, with their status.
 func (r *Area) OfApp(ctx context.Context, id model.AppID) []*model.Host {
 	v := r.core.ViewFor(ctx)
 	return r.describeHosts(v, Of(v, id))

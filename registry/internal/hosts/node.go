@@ -76,8 +76,12 @@ func awaitsReplacement(v View, n *model.Node, s *model.Service) bool {
 func PortRefusal(v View, n *model.Node, services ...*model.Service) string {
 	for _, s := range services {
 		if port := claimedPort(n, s); port != 0 && anyHost(v) && whyExcluded(v, n) == "" {
-			return fmt.Sprintf("its ingress has port %d: use --host instead of the port, "+
-				"or free it with muster node label %s ingress=off", port, n.ID)
+			advice := "use --host instead of the port"
+			if s.Replica == nil {
+				advice = "add a domain instead, with muster instance update INSTANCE --host DOMAIN,port=PORT"
+			}
+			return fmt.Sprintf("its ingress has port %d: %s, or free the port with muster node label %s ingress=off",
+				port, advice, n.ID)
 		}
 	}
 	return ""

@@ -48,8 +48,8 @@ type PathReview struct {
 	Before, After Routes
 	Inputs        []*model.DeployAppInput
 	Openings      []Opening // these have their own warnings
-	// Project or App, as [PROJECT/]NAME, is what is deployed.
-	Project, App string
+	// Either a Project is deployed, or one Owner changes: an app as [PROJECT/]NAME, or an instance by its id.
+	Project, Owner string
 }
 
 // Warnings names each public path of the deployed apps, and below their hosts. One whose input expressly has no
@@ -78,10 +78,10 @@ func (r PathReview) Warnings() (all []model.Warning) {
 }
 
 func (r PathReview) deploys(h *model.Host) bool {
-	if r.App != "" {
-		return strings.EqualFold(h.AppName, r.App)
+	if r.Owner != "" {
+		return strings.EqualFold(ownerArgument(h), r.Owner)
 	}
-	return strings.EqualFold(h.AppName, model.AppPath(r.Project, path.Base(h.AppName)))
+	return !isOfInstance(h) && strings.EqualFold(h.AppName, model.AppPath(r.Project, path.Base(h.AppName)))
 }
 
 func (r PathReview) advise(p publicPath) string {
@@ -91,7 +91,7 @@ func (r PathReview) advise(p publicPath) string {
 	case r.deploys(p.host) && r.Project != "":
 		return "restrict it in the file, or with --host " + path.Base(p.host.AppName) + "=" + value
 	case r.deploys(p.host), inSameProject(p.host, p.above):
-		return "restrict it with muster deploy " + p.host.AppName + " --host " + value
+		return "restrict it with " + changeCommand(p.host) + " --host " + value
 	}
 	return "restrict it in the project that serves it" // the caller may not see that project
 }

@@ -42,7 +42,7 @@ func (p *publisher) publishChanges(ctx context.Context) time.Duration {
 		p.feed.reviewNodes(v)
 	}
 	if work.All || slices.ContainsFunc(work.Changes, func(c *model.Change) bool { return c.App != nil && c.Deleted }) {
-		p.requests.forgetRemovedApps(v)
+		p.requests.forgetRemovedOwners(v)
 	}
 	p.core.CommitStep(ctx, "delete the hosts of removed apps", func(v View, w *Writes) error {
 		deleteOrphanedHosts(v, w, work.Keys)
@@ -127,11 +127,12 @@ func routeOf(v View, h *model.Host) routing.Route {
 		network, _ := netip.ParsePrefix(text) // an invalid one contains no address
 		route.AllowFrom = append(route.AllowFrom, network)
 	}
-	if a := v.App(h.AppID); a != nil {
-		route.LogKey = a.AccessLogKey()
-		route.Stopped = isStopped(a)
-		addTargets(v, &route, h, a)
-		routeToPredecessor(v, &route, h, a)
+	o := ownerOf(v, h.AppID)
+	route.LogKey, route.Stopped = o.logKey, o.isLive && !o.isWanted
+	route.Port, route.Protocol = h.Port, routingProtocol(h.Protocol)
+	if o.app != nil {
+		addTargets(v, &route, h, o.app)
+		routeToPredecessor(v, &route, h, o.app)
 	}
 	addRules(v, &route, h)
 	return route

@@ -177,7 +177,7 @@ func (t *trace) examineRoute(ctx context.Context) bool {
 		return t.addBroken(model.LinkRoute, keyOf(h)+": "+refusal, advice)
 	case h == nil:
 		return t.addBroken(model.LinkRoute, t.name+" has only the paths "+joinSome(paths, ", "),
-			"give an app all other paths: muster deploy APP --host "+quoteHost(t.hosts[0].Name))
+			"to serve all other paths too, run "+changeCommand(t.hosts[0])+" --host "+quoteHost(t.hosts[0].Name))
 	case isConsole(h) && t.core.Keyless:
 		return t.addBroken(model.LinkRoute, keylessConsole, "start the server without that flag")
 	case isConsole(h):
@@ -188,7 +188,11 @@ func (t *trace) examineRoute(ctx context.Context) bool {
 	if gap := t.whyNoAuth(h); gap != "" {
 		return t.addBroken(model.LinkRoute, keyOf(h)+": "+gap, "let that app run; see muster why "+h.AppName)
 	}
-	return t.addOK(model.LinkRoute, describeSettings(h)+" leads to the app "+h.AppName) && t.examineReplicas(ctx, h)
+	t.addOK(model.LinkRoute, describeSettings(h)+" leads to "+describeOwner(h))
+	if i := ownerOf(t.stock.view, h.AppID).instance; i != nil {
+		return t.examineInstance(ctx, h, i)
+	}
+	return t.examineReplicas(ctx, h)
 }
 
 func (t *trace) examineChecks(h *model.Host, replicas []*model.Service) bool {
@@ -203,14 +207,18 @@ func (t *trace) examineChecks(h *model.Host, replicas []*model.Service) bool {
 	if len(failing) == len(replicas) {
 		return t.addBroken(model.LinkCheck, joinSome(failing, "; "), "see the checks: muster why "+h.AppName)
 	}
+	return t.examineRequests(h, fmt.Sprintf("%d of %d healthy", len(replicas)-len(failing), len(replicas)))
+}
+
+// examineRequests adds what the ingresses have seen. Without an outage, the link begins with text.
+func (t *trace) examineRequests(h *model.Host, text string) bool {
 	if reported := t.outages[keyOf(h)]; reported != nil {
 		return t.addOutage(describeOutages(t.stock.view, h, reported), worstOutage(reported).extent())
 	}
-	text := fmt.Sprintf("%d of %d healthy", len(replicas)-len(failing), len(replicas))
 	recent := t.Requests(h.AppID)
 	if recent.ServerErrors > 0 {
 		text += fmt.Sprintf("; %d of %d recent requests have failed, see muster logs %s --access",
-			recent.ServerErrors, recent.Count, h.AppName)
+			recent.ServerErrors, recent.Count, ownerArgument(h))
 	}
 	if 2*recent.ServerErrors > recent.Count {
 		t.caveat = "most of its recent requests have failed"

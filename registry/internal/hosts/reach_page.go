@@ -12,14 +12,14 @@ import (
 
 // examineFrontPage adds the answer of the app to the last link, and returns whether the URL may be served. It never
 // requests the URL itself, which could have an effect, and would get past the logins of the ingress.
-func (t *trace) examineFrontPage(ctx context.Context, h *model.Host, replicas []*model.Service) bool {
+func (t *trace) examineFrontPage(ctx context.Context, h *model.Host, backends []backend) bool {
 	link := t.links[len(t.links)-1]
-	statuses := t.requestFrontPages(ctx, h, replicas)
+	statuses := t.requestFrontPages(ctx, backends)
 	if len(statuses) == 0 {
 		t.isUnproven = true
 		link.Status = model.LinkUnknown
 		link.Text += "; no replica could be asked for the front page, or none answered in " + replicaProbeTime.String()
-		link.Advice = cmp.Or(link.Advice, "see muster why "+h.AppName)
+		link.Advice = cmp.Or(link.Advice, "see muster why "+ownerArgument(h))
 		return true
 	}
 	isFailure := func(status int) bool { return pagecheck.Classify(status).IsFailure() }
@@ -41,11 +41,11 @@ func (t *trace) addFrontFailure(link *model.Link, h *model.Host, status int) (ma
 		link.Status = model.LinkBroken
 		link.Text += "; the port gives no answer in " + string(cmp.Or(h.Protocol, model.HostHTTP))
 		link.Advice = "name the port and the protocol of the web server, as in --host " + quoteHost(keyOf(h)) +
-			",port=PORT,protocol=https; or see muster logs " + h.AppName
+			",port=PORT,protocol=https; or see muster logs " + ownerArgument(h)
 		return false
 	}
 	link.Text += "; the front page gives " + pagecheck.Describe(status)
-	link.Advice = cmp.Or(pagecheck.Advise(status), "see muster logs "+h.AppName)
+	link.Advice = cmp.Or(pagecheck.Advise(status), "see muster logs "+ownerArgument(h))
 	isCertain := status == pagecheck.StatusLoop || pagecheck.Classify(status) == pagecheck.Broken
 	if isCertain && t.path == cmp.Or(h.Path, "/") {
 		link.Status = model.LinkBroken
@@ -57,8 +57,8 @@ func (t *trace) addFrontFailure(link *model.Link, h *model.Host, status int) (ma
 	return true
 }
 
-// requestFrontPages returns the statuses of the first replicas, without those that could not be asked in time.
-func (t *trace) requestFrontPages(ctx context.Context, h *model.Host, replicas []*model.Service) (statuses []int) {
+// requestFrontPages returns the statuses of the first backends, without those that could not be asked in time.
+func (t *trace) requestFrontPages(ctx context.Context, backends []backend) (statuses []int) {
 	if t.core.FetchPage == nil {
 		return nil
 	}
@@ -66,9 +66,9 @@ func (t *trace) requestFrontPages(ctx context.Context, h *model.Host, replicas [
 	defer cancel()
 	var mu sync.Mutex
 	var requests sync.WaitGroup
-	for _, s := range replicas[:min(len(replicas), parallelProbes)] {
+	for _, b := range backends[:min(len(backends), parallelProbes)] {
 		requests.Go(func() {
-			status, err := t.requestFrontPage(ctx, h, s)
+			status, err := t.requestFrontPage(ctx, b)
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -81,9 +81,9 @@ func (t *trace) requestFrontPages(ctx context.Context, h *model.Host, replicas [
 	return statuses
 }
 
-func (t *trace) requestFrontPage(ctx context.Context, h *model.Host, s *model.Service) (int, error) {
-	probe := FrontProbe{Fetch: t.core.FetchPage, Replica: s, FromNode: true}
-	front := frontOf(h, s)
+func (t *trace) requestFrontPage(ctx context.Context, b backend) (int, error) {
+	probe := FrontProbe{Fetch: t.core.FetchPage, Instance: b.instance.ID, FromNode: true}
+	front := b.front
 	front.Name = t.name
 	status, err := probe.Request(ctx, t.stock.view, front)
 	if err != nil || status != pagecheck.StatusNone || front.Protocol != model.HostHTTP {

@@ -22,6 +22,17 @@ const (
 	parallelProbes   = 8
 )
 
+// backend is a replica or a plain instance to which a host leads.
+type backend struct {
+	name     string
+	instance *model.Instance
+	front    model.Host // with the port and the protocol of this backend
+}
+
+func (t *trace) backendOf(h *model.Host, s *model.Service) backend {
+	return backend{s.Name, t.stock.view.AnyInstance(s.InstanceID), frontOf(h, s)}
+}
+
 // replicaProbe says whether a running replica accepts connections at the port of a host.
 type replicaProbe struct {
 	service         *model.Service
@@ -64,8 +75,25 @@ func (t *trace) examineReplicas(ctx context.Context, h *model.Host) bool {
 		text = strings.TrimSuffix("no replica runs: "+a.StatusReason, ": ")
 		advice = "muster why " + h.AppName
 	}
+	var visited []backend
+	for _, s := range visitedOf(usable) {
+		visited = append(visited, t.backendOf(h, s))
+	}
 	return t.addLink(model.LinkReplica, status, text, advice) && t.examineChecks(h, usable) &&
-		t.examineFrontPage(ctx, h, visitedOf(usable))
+		t.examineFrontPage(ctx, h, visited)
+}
+
+func (t *trace) examineInstance(ctx context.Context, h *model.Host, i *model.Instance) bool {
+	if word, reason := judgeInstance(t.stock.view, i); word != "" && word != "DEGRADED" {
+		return t.addBroken(model.LinkReplica, reason, "muster why "+string(i.ID))
+	}
+	b := backend{"instance " + i.Name, i, *h}
+	probing, cancel := context.WithTimeout(ctx, replicaProbeTime)
+	defer cancel()
+	status, problem, advice := t.probeBackend(probing, b)
+	text := cmp.Or(problem, fmt.Sprintf("%s accepts connections on port %d", b.name, h.Port))
+	return t.addLink(model.LinkReplica, status, text, advice) && t.examineRequests(h, "no ingress reports an outage") &&
+		t.examineFrontPage(ctx, h, []backend{b})
 }
 
 // visitedOf returns the replicas that get requests, or all if none does yet.
@@ -89,7 +117,7 @@ func (t *trace) probeReplicas(ctx context.Context, h *model.Host) (probes []*rep
 		p := &replicaProbe{service: s}
 		probes = append(probes, p)
 		group.Go(func() error {
-			p.status, p.problem, p.advice = t.probeReplica(ctx, h, s)
+			p.status, p.problem, p.advice = t.probeBackend(ctx, t.backendOf(h, s))
 			return nil
 		})
 	}
@@ -97,16 +125,14 @@ func (t *trace) probeReplicas(ctx context.Context, h *model.Host) (probes []*rep
 	return probes
 }
 
-// probeReplica connects from inside the instance, because an ingress notices a closed port only with a request.
-func (t *trace) probeReplica(
-	ctx context.Context, h *model.Host, s *model.Service,
-) (status model.LinkStatus, problem, advice string) {
-	i := t.stock.view.AnyInstance(s.InstanceID)
+// probeBackend connects from inside the instance, because an ingress notices a closed port only with a request.
+func (t *trace) probeBackend(ctx context.Context, b backend) (status model.LinkStatus, problem, advice string) {
+	h, i := &b.front, b.instance
 	n := t.stock.view.NodeByUID(i.NodeUID)
-	port := strconv.Itoa(cmp.Or(targetOf(h, s.Replica.Release).Port, s.Port))
+	port := strconv.Itoa(h.Port)
 	target := net.JoinHostPort(i.Addr, port)
 	if n == nil || n.Status == model.Unhealthy {
-		problem, advice = "the node of "+s.Name+" is UNHEALTHY", "muster why "+h.AppName
+		problem, advice = "the node of "+b.name+" is UNHEALTHY", "muster why "+ownerArgument(h)
 		if n == nil || i.Lease > 0 || t.outages[keyOf(h)] != nil || t.findUnconnected(target) != nil {
 			return model.LinkBroken, problem, advice
 		}
@@ -114,23 +140,24 @@ func (t *trace) probeReplica(
 	}
 	result, answered := t.askAgent(ctx, i, model.LinkRoute, target)
 	if answered && result != model.ProbeConnected {
-		problem = s.Name + " accepts no connection on port " + port
+		problem = b.name + " accepts no connection on port " + port
 		if listeners, known := t.askAgent(ctx, i, model.LinkListener, target); known {
 			if result == model.ProbeNoAnswer && listensAt(listeners, target) {
-				return model.LinkBroken, s.Name + " listens on port " + port + ", but answers nothing: it is frozen or " +
-					"overloaded", "unless a backup has paused it, restart it with muster app restart " + h.AppName
+				return model.LinkBroken, b.name + " listens on port " + port + ", but answers nothing: it is frozen or " +
+						"overloaded",
+					"unless a backup has paused it, restart it with " + ownerOf(t.stock.view, h.AppID).restartCommand()
 			}
 			problem += ", and listens on " + cmp.Or(strings.ReplaceAll(listeners, " ", ", "), "no TCP port")
 		}
 		return model.LinkBroken, problem, fmt.Sprintf("make the program listen on 0.0.0.0:%s, or name its port: "+
-			"muster deploy %s --host %s,port=PORT", port, h.AppName, quoteHost(keyOf(h)))
+			"%s --host %s,port=PORT", port, changeCommand(h), quoteHost(keyOf(h)))
 	}
 	if from := t.findUnconnected(target); from != nil {
-		return model.LinkBroken, fmt.Sprintf("%s cannot connect to %s at %s", from.ID, s.Name, target),
+		return model.LinkBroken, fmt.Sprintf("%s cannot connect to %s at %s", from.ID, b.name, target),
 			connectionAdvice(from, n)
 	}
 	if !answered {
-		return model.LinkUnknown, fmt.Sprintf("%s runs, but its agent has not examined port %s", s.Name, port),
+		return model.LinkUnknown, fmt.Sprintf("%s runs, but its agent has not examined port %s", b.name, port),
 			"see muster why " + string(n.ID)
 	}
 	return model.LinkOK, "", ""

@@ -63,7 +63,7 @@ func (c *requestCounts) add(v View, now time.Time, all []model.RequestCountInput
 	defer c.mu.Unlock()
 	slot := now.Unix() / slotSeconds
 	for _, more := range all {
-		if v.App(more.App) == nil {
+		if ownerOf(v, more.App).id == "" {
 			continue
 		}
 		a := c.byApp[more.App]
@@ -94,10 +94,10 @@ func ServedAt(r *Area, id model.AppID) time.Time {
 	return time.Time{}
 }
 
-func (c *requestCounts) forgetRemovedApps(v View) {
+func (c *requestCounts) forgetRemovedOwners(v View) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.byApp, func(id model.AppID, _ *appCounts) bool { return v.App(id) == nil })
+	maps.DeleteFunc(c.byApp, func(id model.AppID, _ *appCounts) bool { return ownerOf(v, id).id == "" })
 }
 
 // RequestTotals returns the requests to each app with a host, since this server began to lead.

@@ -243,7 +243,7 @@ func (o Opening) Warning(ofProject bool) model.Warning {
 
 // Removal returns the command that removes the host which has the restriction.
 func (o Opening) Removal() string {
-	return "muster deploy " + o.before.AppName + " --remove-host " + quoteHost(keyOf(o.before))
+	return changeCommand(o.before) + " --remove-host " + quoteHost(keyOf(o.before))
 }
 
 // OpeningWarnings names the paths that the deployment of a single app opens or leaves public. Apply must have
@@ -252,9 +252,18 @@ func OpeningWarnings(v View, a *model.App, in *model.DeployAppInput) (all []mode
 	if len(in.Hosts) == 0 && !in.Replace {
 		return nil
 	}
-	keys := KeysOf(in.Hosts, InputsOf(v, a.ID))
+	review := reviewChange(v, appOwner(a), in)
+	for _, o := range review.Openings {
+		all = append(all, o.Warning(false))
+	}
+	return append(all, review.Warnings()...)
+}
+
+// reviewChange compares the routes before and after the change of one owner's hosts.
+func reviewChange(v View, o owner, in *model.DeployAppInput) PathReview {
+	keys := KeysOf(in.Hosts, InputsOf(v, o.id))
 	after, own := RoutesOf(v, keys), map[string]*model.Host{}
-	for _, h := range Of(v, a.ID) {
+	for _, h := range Of(v, o.id) {
 		own[keyOf(h)] = h
 		if removes(in, h) {
 			delete(after[h.Name], h.Path)
@@ -262,22 +271,18 @@ func OpeningWarnings(v View, a *model.App, in *model.DeployAppInput) (all []mode
 	}
 	for _, given := range in.Hosts {
 		h, _ := mergeHost(v, own[given.Host], given, in.Replace)
-		h.AppName = core.AppPath(a)
+		h.AppID, h.AppName = o.id, o.name
 		_ = applyWaiver(own[given.Host], h, given, in.Replace) // Apply has returned its error
 		after.put(h)
 	}
 	before := RoutesOf(v, keys)
-	review := PathReview{
+	return PathReview{
 		Before:   before,
 		After:    after,
 		Inputs:   []*model.DeployAppInput{in},
 		Openings: slices.Concat(Openings(before, after, in), Bypasses(v, before, after, in)),
-		App:      core.AppPath(a),
+		Owner:    o.argument(),
 	}
-	for _, o := range review.Openings {
-		all = append(all, o.Warning(false))
-	}
-	return append(all, review.Warnings()...)
 }
 
 // AuthGap is a host that answers 503, because the app of its forward authentication is missing or stopped.

@@ -71,7 +71,7 @@ func checkRules(v View, before, h *model.Host, given model.HostInput) error {
 // authApp returns the app that admits the requests of a live host, or nil, and its name.
 func authApp(v View, h *model.Host) (*model.App, string) {
 	project, name := routing.AppOfURL(h.ForwardAuth)
-	path := model.AppPath(cmp.Or(project, v.App(h.AppID).Project), name)
+	path := model.AppPath(cmp.Or(project, ownerOf(v, h.AppID).project), name)
 	return v.AppAt(path), path
 }
 

@@ -50,16 +50,20 @@ func WhyStillServing(ctx context.Context, r *Area, n *model.Node) string {
 		since = core.Later(n.StatusSince.Add(requestReportLag), r.now().Add(-requestReportLag))
 	}
 	for _, i := range instances {
-		s := core.ReplicaIn(v, i)
-		if s == nil {
-			continue
-		}
-		at := ServedAt(r, s.Replica.AppID)
-		if at.After(since) && !runsOnHealthyNode(v, s.Replica.AppID) {
+		id, _ := servedBy(v, i)
+		if at := ServedAt(r, id); at.After(since) && !runsOnHealthyNode(v, id) {
 			return fmt.Sprintf("%s has answered a visitor %s ago", visibleName(ctx, v, i), phrase.Ago(r.now(), at))
 		}
 	}
 	return ""
+}
+
+// servedBy returns the owner of the hosts that lead to an instance: its app, or the instance itself.
+func servedBy(v View, i *model.Instance) (_ model.AppID, release int) {
+	if s := core.ReplicaIn(v, i); s != nil {
+		return s.Replica.AppID, s.Replica.Release
+	}
+	return model.AppID(i.ID), 0
 }
 
 // unleasedInstancesOn returns the instances that a node may run without the server, also those that it was told to
@@ -136,10 +140,9 @@ func silentPorts(ctx context.Context, v View, n *model.Node, instances []*model.
 
 // mainPort returns the port of an instance that a firewall in it is least likely to hide.
 func mainPort(v View, i *model.Instance) (port int, hasDomain bool) {
-	if s := core.ReplicaIn(v, i); s != nil {
-		for _, h := range Of(v, s.Replica.AppID) {
-			port, hasDomain = cmp.Or(port, targetOf(h, s.Replica.Release).Port), true
-		}
+	id, release := servedBy(v, i)
+	for _, h := range Of(v, id) {
+		port, hasDomain = cmp.Or(port, targetOf(h, release).Port), true
 	}
 	for _, s := range v.ServicesOf(i.ID) {
 		port = cmp.Or(port, s.Port)

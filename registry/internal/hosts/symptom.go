@@ -86,7 +86,7 @@ func (s *survey) findOutage(h *model.Host) *state.Symptom {
 	if reported := s.outages[keyOf(h)]; reported != nil {
 		return new(describeOutages(v, h, reported))
 	}
-	if !h.AllowHTTP || !s.lacksHTTP() || !needsApp(v, h, h.AppID) {
+	if !h.AllowHTTP || !s.lacksHTTP() || !sendsTo(v, h, h.AppID) {
 		return nil
 	}
 	n := s.serving[0]
@@ -130,7 +130,7 @@ func (s *survey) judgeRequests(h *model.Host) (word, reason string) {
 	}
 	outage := s.findOutage(h)
 	isDown := outage != nil && outage.Severity == model.SeverityCritical
-	if word, reason := judgeApp(s.stock.view, h); word != "" && !isDown {
+	if word, reason := judgeOwner(s.stock.view, h); word != "" && !isDown {
 		return word, reason
 	}
 	switch {
@@ -145,13 +145,20 @@ func (s *survey) judgeRequests(h *model.Host) (word, reason string) {
 	}
 }
 
-// judgeApp returns the state of a host whose app has no replica for visitors, and otherwise "". An ingress notices
+// judgeOwner returns the state of a host whose owner cannot serve visitors, and otherwise "". An ingress notices
 // that only with a request.
-func judgeApp(v View, h *model.Host) (word, reason string) {
-	a := v.App(h.AppID)
-	if a == nil || h.RedirectTo != "" {
-		return "", ""
+func judgeOwner(v View, h *model.Host) (word, reason string) {
+	switch o := ownerOf(v, h.AppID); {
+	case h.RedirectTo != "":
+	case o.app != nil:
+		return judgeApp(v, h, o.app)
+	case o.instance != nil:
+		return judgeInstance(v, o.instance)
 	}
+	return "", ""
+}
+
+func judgeApp(v View, h *model.Host, a *model.App) (word, reason string) {
 	reason = h.AppName + " has no replica that serves"
 	for s := range v.ReplicasOf(a.ID) {
 		runs := s.Replica.Number > 0 && s.Status == model.ServiceRunning && s.Desired == model.WantRunning
@@ -187,7 +194,7 @@ func (f *feed) listOutages(v View) map[string][]nodeOutage {
 	for uid, report := range f.reports {
 		for _, o := range report.Outages {
 			n := v.NodeByUID(uid)
-			if n == nil || n.Status != model.Healthy || !needsApp(v, storedHosts.Get(v, o.Host), o.App) {
+			if n == nil || n.Status != model.Healthy || !sendsTo(v, storedHosts.Get(v, o.Host), o.App) {
 				continue
 			}
 			if o.Paths == 0 || !isBeingUpdated(v, v.App(o.App)) {
@@ -200,13 +207,19 @@ func (f *feed) listOutages(v View) map[string][]nodeOutage {
 
 // isBeingUpdated reports whether an app or its project is in a rollout. Some pages may fail during a migration.
 func isBeingUpdated(v View, a *model.App) bool {
+	if a == nil {
+		return false
+	}
 	p := core.ValueOrZero(state.Projects.Get(v, strings.ToLower(a.Project)))
 	return a.Status == model.AppDeploying || core.ValueOrZero(p.Applied).Status == model.ProjectDeploying
 }
 
-// needsApp reports whether a host exists, should be served, and sends requests to an app.
-func needsApp(v View, h *model.Host, app model.AppID) bool {
-	if h == nil || isStopped(v.App(h.AppID)) || core.IsIsolated(v, v.App(h.AppID).Project) {
+// sendsTo reports whether a host exists, should be served, and sends requests to an app or an instance.
+func sendsTo(v View, h *model.Host, app model.AppID) bool {
+	if h == nil {
+		return false
+	}
+	if o := ownerOf(v, h.AppID); !o.isWanted || core.IsIsolated(v, o.project) {
 		return false
 	}
 	if h.AppID == app || h.ForwardAuth == "" {
@@ -219,14 +232,16 @@ func needsApp(v View, h *model.Host, app model.AppID) bool {
 func describeOutages(v View, h *model.Host, all []nodeOutage) state.Symptom {
 	slices.SortStableFunc(all, func(a, b nodeOutage) int { return cmp.Compare(a.node, b.node) })
 	worst := worstOutage(all)
+	failing := ownerOf(v, worst.App)
 	s := state.Symptom{
 		Code:     model.HostNotServed,
 		Kind:     model.KindHost,
 		Name:     keyOf(h),
 		App:      h.AppID,
+		Node:     state.NodeOf(failing.instance),
 		Severity: model.SeverityCritical,
 		Summary:  fmt.Sprintf("requests to %s fail: %s", keyOf(h), describeCause(v, worst)),
-		Remedies: outageRemedies(h, core.AppPath(v.App(worst.App)), routing.Cause(worst.Cause)),
+		Remedies: outageRemedies(h, failing, routing.Cause(worst.Cause)),
 	}
 	if worst.extent() != failsWholly {
 		s.Severity = model.SeverityWarning
@@ -253,10 +268,17 @@ func describeOutages(v View, h *model.Host, all []nodeOutage) state.Symptom {
 }
 
 func describeCause(v View, o nodeOutage) string {
-	app := core.AppPath(v.App(o.App))
-	replica := model.AppPath(v.App(o.App).Project, model.Printable(o.Replica, 80))
+	failing := ownerOf(v, o.App)
+	app, replica := failing.name, model.AppPath(failing.project, model.Printable(o.Replica, 80))
+	if failing.instance != nil {
+		app = "instance " + failing.instance.Name
+		replica = app
+	}
 	switch routing.Cause(o.Cause) {
 	case routing.NoReplica:
+		if failing.instance != nil {
+			return app + " is not running"
+		}
 		return app + " has no running replica"
 	case routing.NoConnection:
 		return replica + " accepts no connection"
@@ -291,7 +313,8 @@ func describeCause(v View, o nodeOutage) string {
 
 const traceTitle = "Trace a request"
 
-func outageRemedies(h *model.Host, app string, cause routing.Cause) []model.Remedy {
+func outageRemedies(h *model.Host, failing owner, cause routing.Cause) []model.Remedy {
+	app := failing.argument()
 	url := "https://" + strings.Replace(keyOf(h), "*.", "any.", 1)
 	trace := model.Remedy{Title: traceTitle, Text: "trace a request with %s", Command: "muster why " + url}
 	log := model.Remedy{Title: "Read the log", Text: "read its log with %s", Command: "muster logs " + app}
@@ -301,9 +324,9 @@ func outageRemedies(h *model.Host, app string, cause routing.Cause) []model.Reme
 		Command: "muster logs " + app + " --access",
 	}
 	restart := model.Remedy{
-		Title:   "Restart the app",
+		Title:   "Restart the " + failing.kind(),
 		Text:    "if it hangs, and no backup has paused it, restart it with %s",
-		Command: "muster app restart " + app,
+		Command: failing.restartCommand(),
 	}
 	switch cause {
 	case routing.NoReplica:

@@ -93,7 +93,7 @@ func (f facts) Refusals(i *model.Instance) []*model.Refusal {
 
 func (f facts) Symptoms() []state.Symptom { return f.observed().all }
 
-func (f facts) SymptomsOf(a *model.App) []state.Symptom { return f.observed().byApp[a.ID] }
+func (f facts) SymptomsOf(owner model.AppID) []state.Symptom { return f.observed().byApp[owner] }
 
 func (f facts) HasIngressReports() bool { return f.observed().hasIngressReports }
 

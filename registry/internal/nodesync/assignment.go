@@ -96,7 +96,7 @@ func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 		Idle:  slices.ContainsFunc(services, func(s *model.Service) bool { return s.OwnsInstance }),
 		Drain: fleet.DrainTimeLeft(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
 		Runtime: runtime, StartsOffline: startsOffline(v, i, services), Project: project, App: app,
-		FirstBoot: i.FirstBoot, Rescue: i.Rescue,
+		FirstBoot: i.FirstBoot, Rescue: i.Rescue, Nesting: i.Nesting,
 	}
 }
 

@@ -156,6 +156,10 @@ func (p *publisher) addAffected(v View, c *model.Change, to map[model.InstanceID
 		for i := range v.InstancesIn(model.Unknown) { // they may be replicas of a new or a removed app
 			to[i.ID] = true
 		}
+	case c.Kind == model.KindHost:
+		if id := state.Kind[model.Host](c.Kind).Changed(c).InstanceID(); id != nil {
+			to[*id] = true
+		}
 	case c.Kind == model.KindProject:
 		for m := range p.stream.directory.Group(core.Projects.Changed(c).Name) {
 			to[model.InstanceID(m.ID)] = true

@@ -72,6 +72,9 @@ func memberRecord(v View, i *model.Instance) (_ *directory.Member, found []direc
 	if o := state.CopyNamed(v, project); o != nil {
 		m.Original = o.CopyOf
 	}
+	if state.HasDomain(v, i) {
+		m.App = m.ID // as in its routes
+	}
 	var settings model.Runtime
 	for _, s := range v.ServicesOf(i.ID) {
 		if s.OwnsInstance {

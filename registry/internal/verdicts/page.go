@@ -82,7 +82,8 @@ func (r *Area) requestPages(ctx context.Context, v View, project string, owed ma
 			defer func() { <-slots }()
 			ctx, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
-			status, err := hosts.FrontProbe{Fetch: fetch, Replica: p.replica, FromNode: p.fromNode}.Request(ctx, v, p.host)
+			probe := hosts.FrontProbe{Fetch: fetch, Instance: p.replica.InstanceID, FromNode: p.fromNode}
+			status, err := probe.Request(ctx, v, p.host)
 			if err == nil {
 				p.status = status
 			}

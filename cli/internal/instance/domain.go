@@ -1,0 +1,70 @@
+package instance
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/pflag"
+
+	"github.com/muster-cloud/muster/cli/internal/host"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+// domainFlags are the values of --host.
+type domainFlags []string
+
+func (d *domainFlags) declare(f *pflag.FlagSet) {
+	f.StringArrayVar((*[]string)(d), "host", nil,
+		"serve HTTPS for `NAME[/PATH],port=PORT[,KEY=VALUE,…]`, with the keys of muster deploy; may be repeated")
+}
+
+func (d domainFlags) applyTo(hosts *[]model.HostInput) (err error) {
+	for _, text := range d {
+		if *hosts, err = host.Merge(*hosts, text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// printWithDomains prints an instance by show, and below it a table of its domains.
+func printWithDomains(
+	cli *kit.CLI, i *client.Instance, domains host.List, show func(*kit.CLI, io.Writer, *client.Instance),
+) error {
+	return cli.PrintResult(i, func(w io.Writer) {
+		show(cli, w, i)
+		if len(domains) > 0 {
+			_, _ = fmt.Fprintln(w)
+			host.PrintHosts(cli, w, domains)
+		}
+	})
+}
+
+// printAddresses waits for the certificates of an instance's domains, and prints their links.
+func printAddresses(ctx context.Context, cli *kit.CLI, api *client.Client, id model.InstanceID) {
+	for _, h := range host.AwaitOfInstance(ctx, api, id) {
+		if cli.Format == output.AsTable {
+			_, _ = fmt.Fprintf(cli.Std.Out, "address: %s\n", host.Describe(h))
+		}
+	}
+}
+
+// terminateWithNotes returns a call that terminates an instance, and says what stays and what goes with it.
+func terminateWithNotes(cli *kit.CLI) verbCall {
+	return func(api *client.Client, ctx context.Context, id model.InstanceID) (*client.Instance, error) {
+		domains, _ := api.InstanceHosts(ctx, id) // the termination returns the same error
+		i, err := api.TerminateInstance(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		noteKeptRoot(cli, i)
+		for _, h := range domains {
+			cli.Notify("its domain %s is removed, with its settings", h.Name+h.Path)
+		}
+		return i, nil
+	}
+}

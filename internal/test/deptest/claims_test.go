@@ -21,7 +21,8 @@ func TestClaims_AreTheOnlyWayToAskForAnOperation(t *testing.T) {
 	eachFile(t, func(path string, data []byte) {
 		rest, isArea := strings.CutPrefix(path, "registry/internal/")
 		area, _, _ := strings.Cut(rest, "/")
-		if !isArea || !strings.HasSuffix(path, ".go") || slices.Contains([]string{"claims", "state", "test"}, area) {
+		isSource := strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go")
+		if !isArea || !isSource || slices.Contains([]string{"claims", "state", "test"}, area) {
 			return
 		}
 		for pattern, allowed := range owners {

@@ -115,21 +115,21 @@ func inProcessRules() Table {
 			`internal/test/simulation\.Test(Exclusive|Volumes|Move_LeavesOneLiveCopy)`),
 		newRule(CI, "further simulations", `internal/test/simulation\..*`),
 		newRule(CI, "exhaustive tables",
-			`registry(/internal/test/.*)?\.Test(Problems_EachCode|Rehearsal_StopsAllButAPass|.*At(Each|Any)Step|Runtime_EachField.*|`+
+			`registry(/internal/.*)?\.Test(Problems_EachCode|Rehearsal_StopsAllButAPass|.*At(Each|Any)Step|Runtime_EachField.*|`+
 				`PublishPolicy_FollowsChanges|Users_EveryKind.*|Recovery_EachWay.*|WatchHealth_AMirror.*)|`+
 				`registry/store\.Test(Open_AcceptsWhatAKillLeaves|Replica_EntriesHaveEveryColumn)|`+
 				`server\.Test(Matrix_Deployer.*|Names_EveryID.*)|graph\.TestRequestID_RepetitionHasNoEffect|`+
 				`cli\.Test(Flags_HaveAnEffect|Docs_CommandsAreThere)|internal/compose\.TestTranslate_AnyValueAtAnyKey|`+
 				`internal/volume/volumefill\.TestFill_(NeverMixesDatabases|ContinuesAfterAnInterruption)`),
 		newRule(CI, "tables with a rollout in each row",
-			`registry/internal/test/projects\.Test(Undo_ReturnsToTheDataBeforeTheFirstAttempt|`+
+			`registry/internal/(undo|rehearsals)\.Test(Undo_ReturnsToTheDataBeforeTheFirstAttempt|`+
 				`Rehearsal_(ComparesPagesAndRows|AsksAsAVisitorDoes))`),
 		newRule(CI, "large clusters and loads",
-			`registry(/internal/test/.*)?\.Test((Scale|Growth)_.*|Session_ThereAreOnlySoMany|Commit_ManyCallers.*)|`+
+			`registry(/internal/.*)?\.Test((Scale|Growth)_.*|Session_ThereAreOnlySoMany|Commit_ManyCallers.*)|`+
 				`registry/store\.TestStore_CompactKeepsWhatReplayNeeds|graph/transport\.TestDelivery_ASlowClient|`+
 				`archive\.TestRefusesBombs`),
 		newRule(CI, "hours and days in virtual time",
-			`registry(/internal/test/.*)?\.Test(Liveness_RestartsDoNotHideADeadNode|Node_TombstoneAndForget|Audit_IsKeptByAge|Brake|`+
+			`registry(/internal/.*)?\.Test(Liveness_RestartsDoNotHideADeadNode|Node_TombstoneAndForget|Audit_IsKeptByAge|Brake|`+
 				`Brake_ARealLoss.*|Gate_HoldsAFlapping.*|Key_(EndedOnes|LastUsed|AHeartbeat).*|(Following|Daily)_.*|`+
 				`SlowStart_FailsAfterAnHour.*)`),
 		newRule(CI, "the feed with a NATS server for each test", `registration\.Test(Feed|Keeper|Mirror|Connect)_.*`),

@@ -12,7 +12,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area authenticates callers, and issues and revokes their credentials. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
 	heartbeats *heartbeats.Area

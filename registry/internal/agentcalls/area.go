@@ -15,7 +15,8 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area sends notifications and requests to agents, and waits for their answers. Its methods are safe for concurrent
+// use.
 type Area struct {
 	*core.Core
 

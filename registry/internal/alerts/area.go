@@ -36,7 +36,8 @@ const (
 	idleEvery = time.Minute
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area turns lasting problems into messages, and delivers them to the alert targets. Its methods are safe for
+// concurrent use.
 type Area struct {
 	core *core.Core
 	wake chan struct{}

@@ -5,4 +5,6 @@
 //
 // The first all-clear is sent promptly, so that people know that their repair has worked. Only a problem that returns
 // is held open as flapping.
+//
+// Its tests are in package problems.
 package alerts

@@ -18,7 +18,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area deploys apps, and reconciles their replicas with their releases. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
 	network    *network.Area

@@ -22,7 +22,8 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area schedules the backups of volumes, and tracks the jobs that nodes run on volumes. Its methods are safe for
+// concurrent use.
 type Area struct {
 	*core.Core
 	pace       schedulePace

@@ -13,7 +13,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area keeps the images, uploads, secrets and variables that workloads use. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
 

@@ -12,7 +12,7 @@ import (
 // View is a short name for the state that a function reads.
 type View = state.View
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area compares the directory of a deployment with that of the live version. Its methods are safe for concurrent use.
 type Area struct {
 	core       *core.Core
 	agentCalls *agentcalls.Area

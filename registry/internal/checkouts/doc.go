@@ -3,4 +3,6 @@
 //
 // Only a difference from the live version needs a confirmation, because untracked files are normal on a server. Values
 // from checkouts are stored as keyed checksums, so a reader cannot test guesses.
+//
+// Its tests are in package cli/internal/stack.
 package checkouts

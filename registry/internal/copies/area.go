@@ -17,7 +17,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area creates, starts and removes the isolated copies of projects. Its methods are safe for concurrent use.
 type Area struct {
 	core *core.Core
 	uses Areas

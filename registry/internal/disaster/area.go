@@ -1,7 +1,3 @@
-// Package disaster backs up the whole cluster to one place, and recovers it from there.
-//
-// It decides when the server is backed up: soon after each change of what the cluster runs, and before any volume's
-// backup that could need that change. The server writes the files, and package backups handles the volumes.
 package disaster
 
 import (
@@ -38,7 +34,7 @@ type fileChecker interface {
 	RemoveIfDamaged(ctx context.Context, name, key string) (bool, error)
 }
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area schedules the server's own backups, and recovers a cluster from them. Its methods are safe for concurrent use.
 type Area struct {
 	core     *core.Core
 	fleet    *fleet.Area

@@ -14,7 +14,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area publishes healthy services to the discovery feed, and answers lookups. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
 	heartbeats *heartbeats.Area

@@ -18,7 +18,8 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area launches, changes and lists instances and services, and manages the nodes that they run on. Its methods are safe
+// for concurrent use.
 type Area struct {
 	*core.Core
 	network    *network.Area

@@ -25,7 +25,8 @@ type (
 // maxSearches is the number of projects that ask registries and pull at a time.
 const maxSearches = 4
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area checks the image tags of projects on their schedules, and starts their automatic updates. Its methods are safe
+// for concurrent use.
 type Area struct {
 	core *core.Core
 	uses Areas

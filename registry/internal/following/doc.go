@@ -4,4 +4,6 @@
 //
 // Moving that tag would hand the image to other projects, about which the rehearsal says nothing. All moved tags share
 // one rehearsal, because images that are released together often need each other.
+//
+// Its tests are in package rehearsals.
 package following

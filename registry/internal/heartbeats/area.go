@@ -19,7 +19,8 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area records the heartbeats of nodes, and marks and prunes the nodes that stay silent. Its methods are safe for
+// concurrent use.
 type Area struct {
 	*core.Core
 	network *network.Area

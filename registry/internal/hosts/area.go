@@ -29,7 +29,8 @@ const (
 // longestRest limits the time that a change waits for the next pass.
 const longestRest = 100 * time.Millisecond
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area manages domains and their certificates, and sends their routes to the nodes. Its methods are safe for concurrent
+// use.
 type Area struct {
 	core     *core.Core
 	agents   *agentcalls.Area

@@ -25,7 +25,8 @@ type (
 	View = state.View
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area answers the queries and subscriptions about the health and the history of the cluster. Its methods are safe for
+// concurrent use.
 type Area struct {
 	*core.Core
 	network    *network.Area

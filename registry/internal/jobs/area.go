@@ -23,7 +23,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area stores jobs, starts their runs, and records the results. Its methods are safe for concurrent use.
 type Area struct {
 	core *core.Core
 	uses Areas

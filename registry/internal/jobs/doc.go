@@ -6,4 +6,6 @@
 //
 // Timers on nodes could not prevent overlap between nodes, and a lease for each run would end a long task whenever the
 // server is away.
+//
+// Its tests are in the packages apps and restores.
 package jobs

@@ -10,7 +10,7 @@ import (
 // View is a short name for a snapshot of the state.
 type View = state.View
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area looks up the objects that an object uses or belongs to. Its methods are safe for concurrent use.
 type Area struct {
 	core    *core.Core
 	catalog *catalog.Area

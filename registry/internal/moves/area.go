@@ -15,7 +15,8 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry. Its methods are safe for concurrent use, but for Advance.
+// Area plans and runs the moves of workloads and their volumes between nodes. Its methods are safe for concurrent use,
+// but for Advance.
 type Area struct {
 	*core.Core
 	uses   Areas

@@ -3,4 +3,6 @@
 // which stores none of them.
 //
 // A failure after the switch does not return to the originals, because the new replicas may have written.
+//
+// Its tests are in the packages restores and claims.
 package moves

@@ -11,7 +11,7 @@ type (
 	View = state.View
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area assigns subnets and addresses, and streams each node's peers to it. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
 

@@ -20,7 +20,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area registers nodes, returns their assignments, and applies their reports. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
 	network    *network.Area

@@ -22,7 +22,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area computes the writes, refusals and warnings of a change to a project. Its methods are safe for concurrent use.
 type Area struct {
 	core *core.Core
 	uses Areas

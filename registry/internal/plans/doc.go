@@ -2,4 +2,6 @@
 //
 // A plan is a trial of the same writes on a copy of the state, so it shows what the commit would do. Package versions
 // commits them.
+//
+// Its tests are in package versions.
 package plans

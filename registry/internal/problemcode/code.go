@@ -1,7 +1,3 @@
-// Package problemcode has the one table of the codes of problems and conditions, with what follows from each code.
-//
-// Codes that agents or clients use are declared in package model, and the others here. The package does not decide
-// whether a problem exists.
 package problemcode
 
 // The codes of problems that only the server uses.

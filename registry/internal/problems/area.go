@@ -19,7 +19,7 @@ const (
 	pollRest               = 200
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area keeps the list of problems current, and records its changes. Its methods are safe for concurrent use.
 type Area struct {
 	core *core.Core
 	// explainer returns one for the whole, newest state. With poll, it also observes the symptoms again.

@@ -4,4 +4,6 @@
 //
 // Isolation changes only while a project is empty. Otherwise the change would be acknowledged before an absent node has
 // applied it.
+//
+// Its tests are in the packages versions and copies.
 package projects

@@ -17,7 +17,7 @@ import (
 // View is a short name for the parameter of mutations.
 type View = state.View
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area lists projects, and changes who may connect to them. Its methods are safe for concurrent use.
 type Area struct{ core *core.Core }
 
 // New returns the area.

@@ -20,7 +20,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area tries an update on a copy of its project, and applies it if it passes. Its methods are safe for concurrent use.
 type Area struct {
 	core *core.Core
 	uses Areas

@@ -17,7 +17,8 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area restores and imports volumes, and recovers workloads from their backups. Its methods are safe for concurrent
+// use.
 type Area struct {
 	*core.Core
 	jobs  backups.Jobs

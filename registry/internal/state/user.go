@@ -30,7 +30,7 @@ const (
 // UserKind is a reason for which a resource is needed.
 type UserKind int
 
-// The kinds of users. Each needs a row in the table of registry/user_test.go.
+// The kinds of users. Each needs a row in the table of ../restores/user_test.go.
 const (
 	// AppUser is the target or the current release of an app, which may be stopped. It stands for the app's jobs too.
 	AppUser UserKind = iota

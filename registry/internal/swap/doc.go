@@ -3,4 +3,6 @@
 //
 // It stores nothing. Each operation describes its record as a Swap, and writes the step that Next returns. A failure
 // before the switch leaves the data as it was.
+//
+// Its tests are in the packages claims, restores and undo.
 package swap

@@ -14,7 +14,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area restores backups into temporary volumes, and tries their apps on them. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
 	jobs   backups.Jobs

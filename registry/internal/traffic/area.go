@@ -18,7 +18,8 @@ type View = state.View
 // longestRest limits the time that a change waits for the next pass.
 const longestRest = 100 * time.Millisecond
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area streams the directory of apps and instances to the nodes, and diagnoses connections. Its methods are safe for
+// concurrent use.
 type Area struct {
 	core       *core.Core
 	network    *network.Area

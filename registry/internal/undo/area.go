@@ -17,7 +17,8 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area records the undo points of projects, and rolls a project back with its data. Its methods are safe for concurrent
+// use.
 type Area struct {
 	core *core.Core
 	uses Areas

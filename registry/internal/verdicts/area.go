@@ -21,7 +21,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry.
+// Area probes the front pages of a project before and after an update, and stores the verdict.
 type Area struct {
 	core    *core.Core
 	open    controller.Queue[string] // names of projects, in lower case

@@ -28,7 +28,7 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area applies, restarts, rolls back and removes projects. Its methods are safe for concurrent use.
 type Area struct {
 	core      *core.Core
 	uses      Areas

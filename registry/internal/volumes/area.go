@@ -13,7 +13,8 @@ type (
 	Writes = state.Writes
 )
 
-// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+// Area creates, lists and removes volumes, and tracks their identity and their node. Its methods are safe for
+// concurrent use.
 type Area struct {
 	*core.Core
 

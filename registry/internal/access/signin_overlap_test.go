@@ -1,0 +1,22 @@
+package access_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+)
+
+func TestSession_EndsWithTheOverlapOfARotation(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		k, holder := key(s.Cluster.Server, t, "team", model.Operator)
+		session, _ := s.Session(t, holder)
+		_, text, _, err := s.RotateAccessKey(fixture.Ctx, k.ID, 10*time.Second)
+		fixture.WantCode(t, err, "")
+		s.Advance(time.Minute)
+		fixture.Equal(t, "the session works", false, s.Opens(session))
+		fixture.Equal(t, "the new secret works", true, s.Opens(text))
+	})
+}

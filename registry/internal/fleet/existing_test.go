@@ -1,0 +1,44 @@
+package fleet_test
+
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+)
+
+func TestIfMissing_ReturnsTheLiveInstance(t *testing.T) {
+	h := fixture.NewHost(t, fixture.Setup{})
+	in := fixture.Launch(model.Nano)
+	in.IfMissing = true
+	fixture.WantField(t, fixture.ErrOf3(h.LaunchInstance(fixture.Ctx, in)), "ifMissing")
+
+	in.Name = "box"
+	first := h.Launch(t, in)
+	fixture.Equal(t, "the second launch", first.ID, h.Launch(t, in).ID)
+	fixture.WantCode(t, fixture.ErrOf3(h.TerminateInstance(fixture.Ctx, "box")), "")
+	if h.Launch(t, in).ID == first.ID {
+		t.Error("the launch returns an instance that is being terminated")
+	}
+
+	duplicate := in
+	duplicate.IfMissing = false
+	h.Launch(t, duplicate)
+	fixture.WantCode(t, fixture.ErrOf3(h.LaunchInstance(fixture.Ctx, in)), model.Conflict)
+}
+
+func TestIfMissing_ReturnsOnlyAServiceOfTheSameKindAndOwner(t *testing.T) {
+	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
+		ifMissing := func(in *model.DeployServiceInput) { in.IfMissing = true }
+		fixture.Equal(t, "the second deployment", n.Deploy(t, ifMissing).ID, n.Deploy(t, ifMissing).ID)
+		in := n.cache()
+		in.IfMissing = true
+		fixture.Equal(t, "the second registration", n.publish(in).ID, n.publish(in).ID)
+
+		in.Name, in.Port = "web", 81
+		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(fixture.Ctx, in)), model.AlreadyExists)
+		in.Name = "of-an-operator"
+		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(fixture.Ctx, in)), "")
+		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), in)), model.Forbidden)
+	})
+}

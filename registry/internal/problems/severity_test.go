@@ -1,0 +1,108 @@
+package problems_test
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// severities describes the events of a kind.
+func severities(w *fixture.Server, events []*model.Event, kind model.ChangeKind) (all []string) {
+	for _, e := range events {
+		if e.Kind == kind {
+			all = append(all, fmt.Sprint(*e.SubjectName(), " ", e.Status, " ", *w.EventSeverity(fixture.Ctx, e)))
+		}
+	}
+	return all
+}
+
+func TestSeverity_OfAService(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := fixture.NewHost(t, fixture.Setup{})
+		changes := h.Follow(t, fixture.Ctx, nil, watch.Request{})
+		problems := h.Follow(t, fixture.Ctx, &model.HealthFilter{Kinds: []model.ChangeKind{model.KindProblem}}, watch.Request{})
+		changes()
+		s := h.Deploy(t, nil)
+		for _, health := range []model.ServiceHealth{model.HealthWarning, model.HealthBad, model.HealthOK} {
+			h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, health))
+			time.Sleep(20 * time.Second)
+		}
+		fixture.Equal(t, "late events", []string{"web DEPLOYING BUSY", "web RUNNING WARNING", "web RUNNING CRITICAL", "web RUNNING OK"},
+			severities(h.Server, changes(), model.KindService))
+		seen := problems()
+		fixture.Equal(t, "its problem", []string{"web WARNING WARNING", "web CRITICAL CRITICAL", "web RESOLVED OK"},
+			severities(h.Server, seen, model.KindService))
+
+		time.Sleep(time.Minute)
+		fixture.Equal(t, "the node", []string{"n1 UNHEALTHY CRITICAL"}, severities(h.Server, changes(), model.KindNode))
+		present := h.Follow(t, fixture.Ctx, nil, watch.Request{Initial: true})()
+		fixture.Equal(t, "on a silent node", []string{"web RUNNING CRITICAL"}, severities(h.Server, present, model.KindService))
+		fixture.Equal(t, "the end of one problem", "web RESOLVED CRITICAL", severities(h.Server, seen, model.KindService)[2])
+	})
+}
+
+func TestSeverity_ATaskThatSucceedsIsNotUnhealthy(t *testing.T) {
+	t.Parallel()
+	fixture.WithJob(t, fixture.TidyJob(""), func(t *testing.T, s *fixture.Shop) {
+		changes := s.Follow(t, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{})
+		changes()
+		isBad := func(e *model.Event) bool {
+			isUnhealthy := e.Service != nil && e.Service.Health == model.HealthBad
+			return isUnhealthy || *s.EventSeverity(fixture.Ctx, e) == model.SeverityCritical
+		}
+		s.RunJob()
+		s.Acts["tidy"] = "exit 0"
+		s.Advance(4 * time.Second)
+		s.WantRuns("SUCCEEDED", "")
+		fixture.Equal(t, "bad events of a run", false, slices.ContainsFunc(changes(), isBad))
+		s.Up(fixture.ShopFile("migrate", "web migrate:COMPLETED", "seed=migrate"))
+		fixture.Equal(t, "bad events of one-shots", false, slices.ContainsFunc(changes(), isBad))
+		s.Acts["tidy"] = "fail"
+		s.RunJob()
+		fixture.Equal(t, "bad events of a failed run", true, slices.ContainsFunc(changes(), isBad))
+	})
+}
+
+func TestSeverity_AServerThatEndsIsUnhealthy(t *testing.T) {
+	t.Parallel()
+	h := fixture.NewHost(t, fixture.Setup{})
+	s := h.Deploy(t, func(in *model.DeployServiceInput) { in.Restart = &model.RestartPolicy{When: model.RestartNever} })
+	ended := fixture.ServiceReport(s, model.ServiceStopped, model.HealthBad)
+	ended.ExitCode = new(0)
+	h.ReportStatus(t, model.Running, ended)
+	fixture.WantService(t, h, s.ID, model.ServiceStopped, model.HealthBad)
+}
+
+func TestSeverity_OverviewFollowsASilentNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := fixture.NewHost(t, fixture.Setup{})
+		well := fixture.ServiceReport(h.Deploy(t, nil), model.ServiceRunning, model.HealthOK)
+		h.ReportStatus(t, model.Running, well)
+		var shown atomic.Value
+		go func() {
+			_ = h.Overview(fixture.UntilEnd(t), nil, func(e *model.Overview) error {
+				for _, line := range e.Updated {
+					if line.Kind == model.KindService {
+						shown.Store(line.Severity)
+					}
+				}
+				return nil
+			})
+		}()
+		time.Sleep(time.Minute)
+		fixture.Equal(t, "a problem while it is silent", true, shown.Load().(model.Severity).IsProblem())
+		fixture.WantCode(t, fixture.ErrOf(h.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation})), "")
+		h.ReportStatus(t, model.Running, well)
+		time.Sleep(5 * time.Second)
+		fixture.Equal(t, "after its return", model.SeverityOK, shown.Load().(model.Severity))
+	})
+}

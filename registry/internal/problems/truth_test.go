@@ -1,0 +1,96 @@
+package problems_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// courseSince returns the statuses that a watcher gets for the problems with a code.
+func (p *faultyCluster) courseSince(start model.Cursor, code string) string {
+	told, _ := ofCode(p.Follow(p.T, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})(), code)
+	var statuses []string
+	for _, o := range told {
+		statuses = append(statuses, o.Status())
+	}
+	return strings.Join(statuses, " ")
+}
+
+func TestProblems_ACrashLoopIsOneProblem(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+		p.keepHost(true, model.HostInput{Host: "a.localhost"})
+		p.run(time.Minute)
+		restarts, isDown := 1, false
+		p.tick = func() { p.reportOutage(fixture.When(isDown && restarts > 3, "no-replica")) }
+		p.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
+			fixture.ApplyBehaviour(&m.Services[0], fixture.When(isDown, "crash"))
+			m.Services[0].Restarts = restarts
+		}
+		start := p.ServerInfo().Cursor
+		for k := range 10 {
+			if k == 6 {
+				reopen(p.AlertCluster, p.setup)
+			}
+			p.run(40 * time.Second)
+			isDown = true
+			p.run(min(time.Second<<restarts, time.Minute))
+			isDown = false
+			restarts++
+		}
+		p.run(40 * time.Second)
+		fixture.Equal(t, "the app", "CRITICAL", p.courseSince(start, "APP_UNHEALTHY"))
+		fixture.Equal(t, "its host", "CRITICAL", p.courseSince(start, "HOST_NOT_SERVED"))
+		fixture.Equal(t, "its replica", "", p.courseSince(start, "SERVICE_FLAPPING"))
+		mentions(p.AlertCluster, p.Explain("web"), "is UNSTABLE")
+		p.awaitProblems("APP_UNHEALTHY", 0)
+		p.awaitProblems("HOST_NOT_SERVED", 0)
+	})
+}
+
+func TestProblems_AnOutageThatWasNotSeenToEnd(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+		start := p.ServerInfo().Cursor
+		plantOutage("pages-hang")(p, true)
+		p.run(2 * time.Minute)
+		mentions(p.AlertCluster, p.Explain("web"), "that used to work get no answer")
+		for _, cause := range []string{"unconfirmed", ""} {
+			p.tick = func() { p.reportOutage(cause) }
+			p.run(2 * time.Minute)
+		}
+		fixture.Equal(t, "its course", "WARNING NOTICE RESOLVED", p.courseSince(start, "HOST_NOT_SERVED"))
+		mentions(p.AlertCluster, fmt.Sprint(p.Decode(p.Hook.Accepted())), "a.localhost was not seen to recover")
+	})
+}
+
+func TestWhy_AnAppThatLooksHealthy(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+		plants()["DATA_NOT_BACKED_UP"](p, true)
+		p.run(time.Minute)
+		mentions(p.AlertCluster, p.WhyCluster(fixture.Ctx).Summary, "some data has no backup")
+		for _, text := range []string{"the volume data has no backup", "cannot tell whether clients get answers", "--check"} {
+			mentions(p.AlertCluster, p.Explain("web"), text)
+		}
+
+		p.MustDeploy(model.DeployAppInput{BackupSettings: model.BackupSettings{BackupEvery: new(time.Duration)}})
+		p.awaitProblems("DATA_NOT_BACKED_UP", 0)
+
+		full := []model.NodeConditionInput{{Code: model.MountFull, Object: "i-1", Message: "its disk is full"}}
+		full[0].ReasonSubject = "/data"
+		p.tick = func() {
+			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &full})
+			fixture.WantCode(t, err, "")
+		}
+		p.awaitProblems("APP_UNHEALTHY", 1)
+		for _, name := range []string{"web", "main", "data"} {
+			mentions(p.AlertCluster, p.Explain(name), "its disk is full")
+		}
+	})
+}

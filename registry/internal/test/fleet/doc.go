@@ -1,2 +1,0 @@
-// Package fleet has the registry's tests of nodes, instances, services and keys.
-package fleet

@@ -1,2 +1,0 @@
-// Package projects has the registry's tests of projects: versions, migrations, undo, copies, rehearsals and followed tags.
-package projects

@@ -1,2 +1,0 @@
-// Package volumes has the registry's tests of volumes: backups, restores, moves and recovery.
-package volumes

@@ -16,6 +16,7 @@ func (j *journey) nameShop() {
 		})
 	}
 	j.guardShop(root)
+	j.nameAnInstance(root)
 	j.muster("app", "start", j.blog.web)
 	until(j.t, "the blog is told how to get its port", func() bool {
 		why, _ := j.try("why", j.blog.web)
@@ -38,4 +39,15 @@ func (j *journey) guardShop(root string) {
 	j.muster("deploy", j.shop.web, "--host", "shop.internal/admin,rate-limit=1/h")
 	awaitStatus("429")
 	j.muster("deploy", j.shop.web, "--remove-host", "shop.internal/admin")
+}
+
+// nameAnInstance serves an instance on one machine through the ingress of the other.
+func (j *journey) nameAnInstance(root string) {
+	says(j.t, j.muster("instance", "launch", "--type", "NANO", "--name", "notes", "--node", j.second.name, "--wait",
+		"--host", "notes.internal,port=80", "--", "httpd", "-f", "-h", "/etc"), "address: https://notes.internal")
+	until(j.t, "the instance answers", func() bool {
+		page, _ := visitHTTPS(transportToIngress(j.net, laptop, j.first.number, root), "https://notes.internal/passwd")
+		return strings.HasPrefix(page, "200 root:")
+	})
+	j.muster("instance", "terminate", "notes", "--wait")
 }

@@ -61,6 +61,7 @@ func scenarioRules() Table {
 		newRule(All, "from a laptop to HTTPS", e2e+`\.TestLaptop(_.*)?`, root, "mmdebstrap", "ssh", "skopeo", "weed"),
 		newRule(All, "the packaging matrix", e2e+`\.TestPackages_.*`, root),
 		newRule(CI, "the recovery of a cluster", e2e+`\.TestFire_OneMachine`, root, "buildah"),
+		newRule(All, "the domain of an instance through each failure", e2e+`\.TestFire_DomainOfAnInstance`, root),
 		newRule(All, "the recovery of three machines from S3", e2e+`\.TestFire_.*`, root, "buildah", "weed"),
 		newRule(All, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, root, "weed"),
 		newRule(CI, "end-to-end scenarios", e2e+`\..*`, root),

@@ -174,11 +174,21 @@ func checkFree(v View, h *model.Host, takeFrom model.AppID) error {
 		case isConsole(other):
 			return model.Errorf(model.Conflict, "%s is the host of the console: choose another name", h.Name)
 		case isConsole(h), other.Path == h.Path && other.AppID != takeFrom:
-			return model.Errorf(model.Conflict, "%s has the domain %s: choose another domain, or free it with "+
-				"%s --remove-host %[2]s", describeOwner(other), quoteHost(keyOf(other)), changeCommand(other))
+			return takenBy(other, h)
 		}
 	}
 	return nil
+}
+
+// takenBy refuses a wanted host. It names no instance to a project, whose key must not see one.
+func takenBy(other, wanted *model.Host) error {
+	key := quoteHost(keyOf(other))
+	if isOfInstance(other) && !inSameProject(other, wanted) {
+		return model.Errorf(model.Conflict,
+			"the domain %s is in use outside of this project: choose another domain, or see muster host list", key)
+	}
+	return model.Errorf(model.Conflict, "%s has the domain %s: choose another domain, or free it with "+
+		"%s --remove-host %[2]s", describeOwner(other), key, changeCommand(other))
 }
 
 // quoteHost protects a wildcard from the shell.

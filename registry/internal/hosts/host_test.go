@@ -12,10 +12,9 @@ import (
 )
 
 func TestHosts_Refusals(t *testing.T) {
-	t.Parallel()
-	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+	withBothOwners(t, func(t *testing.T, f owners) {
 		f.GiveHost("web", "bücher.internal")
-		_, err := f.TryHosts("other", model.HostInput{Host: "XN--bcher-kva.internal./"})
+		err := f.set("other", model.HostInput{Host: "XN--bcher-kva.internal./"})
 		fixture.WantCode(t, err, model.Conflict)
 		for _, bad := range [][]model.HostInput{
 			{{Host: "a"}},
@@ -28,40 +27,48 @@ func TestHosts_Refusals(t *testing.T) {
 			{{Host: "a.internal", RedirectTo: new("a.internal/new")}},
 			{{Host: "a.internal", RedirectTo: new("b.internal")}, {Host: "b.internal", RedirectTo: new("a.internal")}},
 		} {
-			_, err := f.TryHosts("other", bad...)
+			err := f.set("other", bad...)
 			fixture.WantCode(t, err, model.Invalid)
 			fixture.Equal(t, "the error has a password", false, strings.Contains(err.Error(), "hunter2"))
 		}
-		_, err = f.DeployApp(fixture.Ctx, model.DeployAppInput{Name: "web", Reset: []string{"port"}})
+		if f.areInstances {
+			err = f.set("web", model.HostInput{Host: "bücher.internal", Port: new(0)})
+		} else {
+			_, err = f.DeployApp(fixture.Ctx, model.DeployAppInput{Name: "web", Reset: []string{"port"}})
+		}
 		fixture.WantCode(t, err, model.Invalid)
 		fixture.Equal(t, "sites", 1, len(f.Table.Sites))
 
 		f.GiveHost("other", "bücher.internal/api")
 		site := f.Table.Site("xn--bcher-kva.internal")
-		fixture.Equal(t, "apps", "app-2 app-1", site.Route("/api/v1").App+" "+site.Route("/apis").App)
+		fixture.Equal(t, "owners", f.id("other")+" "+f.id("web"), site.Route("/api/v1").App+" "+site.Route("/apis").App)
 	})
 }
 
 func TestHosts_KeepTheirProtectionAndTheirSecrets(t *testing.T) {
-	t.Parallel()
-	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+	withBothOwners(t, func(t *testing.T, f owners) {
 		locked := model.HostInput{Host: "a.example", Logins: []string{"ann:hunter2"}, AllowFrom: []string{"10.1.2.3/8"}}
-		_, err := f.TryHosts("web", locked, model.HostInput{Host: "b.internal", Pinned: new(true)})
+		err := f.set("web", locked, model.HostInput{Host: "b.internal", Pinned: new(true)})
 		fixture.Equal(t, "the error", nil, err)
 		head := f.View().Head().Revision
-		again, _ := f.TryHosts("web", locked)
-		fixture.Equal(t, "the revision after a repetition", head, again.Revision)
+		fixture.WantCode(t, f.set("web", locked), "")
+		fixture.Equal(t, "the revision after a repetition", head, f.View().Head().Revision)
 
-		d, _ := f.TryHosts("web", model.HostInput{Host: "a.example", Port: new(81)})
-		fixture.Equal(t, "the change", "a.example (port 81, login for ann, only from 10.0.0.0/8)", d.Changes[0].To)
-		fixture.Equal(t, "the release", 1, d.Release.Number)
+		fixture.WantCode(t, f.set("web", model.HostInput{Host: "a.example", Port: new(81)}), "")
+		route := f.Table.Site("a.example").Routes[0]
+		fixture.Equal(t, "the route", "81 [10.0.0.0/8]", fmt.Sprint(route.Port, route.AllowFrom))
 		fixture.Equal(t, "the hash", true, strings.HasPrefix(f.Table.Site("a.example").Routes[0].Users["ann"], "$2a$"))
 
-		whole := fixture.WebApp(0)
-		whole.Replace = true
-		f.MustDeploy(whole)
-		f.Wait(time.Second)
-		fixture.Equal(t, "only the pinned host is left", true, len(f.Table.Sites) == 1 && f.Table.Site("b.internal") != nil)
+		if !f.areInstances {
+			d, _ := f.TryHosts("web", model.HostInput{Host: "a.example", Port: new(82)})
+			fixture.Equal(t, "the change", "a.example (port 82, login for ann, only from 10.0.0.0/8)", d.Changes[0].To)
+			fixture.Equal(t, "the release", 1, d.Release.Number)
+			whole := fixture.WebApp(0)
+			whole.Replace = true
+			f.MustDeploy(whole)
+			f.Wait(time.Second)
+			fixture.Equal(t, "only the pinned host is left", true, len(f.Table.Sites) == 1 && f.Table.Site("b.internal") != nil)
+		}
 		fixture.Equal(t, "outdated records of the directory", 0, f.Traffic().Outdated().Len())
 
 		changes, err := f.Database.ChangesAfter(fixture.Ctx, 0, 1000)
@@ -165,8 +172,7 @@ func TestHosts_WhyAndRequests(t *testing.T) {
 }
 
 func TestHosts_OfTheConsole(t *testing.T) {
-	t.Parallel()
-	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+	withBothOwners(t, func(t *testing.T, f owners) {
 		set := func(name string, allowed ...string) error {
 			defer f.Wait(time.Second)
 			_, _, err := f.Hosts().SetConsole(fixture.Ctx, name, allowed)
@@ -176,7 +182,7 @@ func TestHosts_OfTheConsole(t *testing.T) {
 		fixture.WantCode(t, set("shop.internal"), model.Conflict)
 		fixture.Equal(t, "the errors", []error{nil, nil}, []error{set("old.internal", "192.0.2.1"), set("ops.internal")})
 		fixture.Equal(t, "allowed", "[192.0.2.1/32]", fmt.Sprint(f.Table.Site("ops.internal").Routes[0].AllowFrom))
-		_, err := f.TryHosts("web", model.HostInput{Host: "ops.internal/app"})
+		err := f.set("web", model.HostInput{Host: "ops.internal/app"})
 		fixture.WantCode(t, err, model.Conflict)
 		secret, accepts := f.Table.ConsoleSecret, f.Hosts().IsConsoleRequest
 		fixture.Equal(t, "accepted", []bool{true, false, false, false}, []bool{

@@ -1,11 +1,12 @@
 import type { ReactNode } from 'react';
-import { useConsole } from '../context';
+import { type Console, useConsole } from '../context';
 import { some } from '../format';
 import * as api from '../operations';
 import { Code } from '../parts/copy';
 import { Ask, Field, numberOf, textOf } from '../parts/dialog';
 import { Advanced, AppOptions, Check, download, Input, linesOf, pathOf, wordsOf } from '../parts/resource';
 import { changeSetting } from '../parts/setting';
+import { warningsDialog } from '../parts/warnings';
 
 export type Host = NonNullable<api.HostListQuery['hosts']>['edges'][number]['node'];
 
@@ -35,6 +36,23 @@ function readHost(form: FormData, before?: Host): api.HostInput {
   };
 }
 
+// ownerName returns the name of the app or the instance that has a domain.
+export const ownerName = (host: Host): string => host.appName.replace(/^instance:/, '');
+
+// changeHosts changes the domains of an instance if there is an id of one, and otherwise those of an app.
+async function changeHosts(
+  context: Console,
+  { instanceId: id, appName }: { instanceId?: string | null; appName: string },
+  change: Pick<api.UpdateInstanceInput, 'hosts' | 'removeHosts'>,
+  done: string,
+): Promise<ReactNode> {
+  if (!id) return changeSetting(context, appName, change, done);
+  await context.client.run(api.UpdateInstance, { input: { id, ...change } });
+  context.say(done);
+  const { instance } = await context.client.run(api.InstanceWarnings, { id });
+  return warningsDialog('The change', instance?.warnings);
+}
+
 const Networks = ({ host }: { host?: Host }): ReactNode => (
   <Input
     label="Allowed addresses"
@@ -45,8 +63,16 @@ const Networks = ({ host }: { host?: Host }): ReactNode => (
   />
 );
 
-const Rules = ({ host }: { host?: Host }): ReactNode => (
+const AppRules = ({ host }: { host?: Host }): ReactNode => (
   <>
+    <Check label="Keep each client with one replica" name="sticky" defaultChecked={host?.sticky} />
+    <Input
+      label="Time for open requests"
+      name="grace"
+      defaultValue={host?.requestGrace === '0s' ? '' : host?.requestGrace}
+      placeholder="1m"
+      hint="An old replica waits this long for uploads."
+    />
     <div className="fields">
       <Input
         label="Forward authentication"
@@ -63,6 +89,11 @@ const Rules = ({ host }: { host?: Host }): ReactNode => (
         hint="Copied from its answer, such as Remote-User."
       />
     </div>
+  </>
+);
+
+const Rules = ({ host }: { host?: Host }): ReactNode => (
+  <>
     <div className="fields">
       <Input
         label="Rate limit"
@@ -93,17 +124,34 @@ const Rules = ({ host }: { host?: Host }): ReactNode => (
   </>
 );
 
-export function HostDialog({ host, project, app }: { host?: Host; project?: string; app?: string }): ReactNode {
+interface HostDialogProps {
+  host?: Host;
+  project?: string;
+  app?: string;
+  instanceId?: string | null;
+}
+
+export function HostDialog({ host, project, app, instanceId = host?.instanceId }: HostDialogProps): ReactNode {
   const context = useConsole();
   const users = host?.users ?? [];
   const submit = (form: FormData): Promise<ReactNode> => {
     const input = readHost(form, host);
-    return changeSetting(context, host?.appName ?? textOf(form, 'app'), { hosts: [input] }, `Saved ${input.host}.`);
+    if (instanceId) input.pinned = undefined;
+    if (form.has('public')) {
+      input.logins ??= [];
+      input.allowFrom ??= [];
+    }
+    return changeHosts(
+      context,
+      host ?? { instanceId, appName: textOf(form, 'app') },
+      { hosts: [input] },
+      `Saved ${input.host}.`,
+    );
   };
-  if (context.cluster.all('APP').length === 0)
+  if (!instanceId && context.cluster.all('APP').length === 0)
     return (
       <Ask title="Add a domain">
-        <p>A domain leads to an app. Deploy one first.</p>
+        <p>Deploy an app first, or add the domain on the page of an instance.</p>
       </Ask>
     );
   return (
@@ -123,7 +171,7 @@ export function HostDialog({ host, project, app }: { host?: Host; project?: stri
         />
       )}
       <div className="fields">
-        {!host && (
+        {!host && !instanceId && (
           <Field label="App">
             <select name="app" defaultValue={app && pathOf({ project: project ?? 'main', name: app })}>
               <AppOptions project={project} />
@@ -136,13 +184,13 @@ export function HostDialog({ host, project, app }: { host?: Host; project?: stri
           type="number"
           min={1}
           max={65535}
-          defaultValue={host?.port || ''}
-          placeholder="That of the app"
+          defaultValue={host?.port || (instanceId ? 80 : '')}
+          placeholder={instanceId ? undefined : 'That of the app'}
         />
       </div>
       <Advanced open={Boolean(host)}>
         <div className="fields">
-          <Field label="Protocol of the app">
+          <Field label={`Protocol of the ${instanceId ? 'web server' : 'app'}`}>
             <select name="protocol" defaultValue={host?.protocol}>
               <option>HTTP</option>
               <option value="H2C">HTTP/2 without TLS</option>
@@ -159,17 +207,11 @@ export function HostDialog({ host, project, app }: { host?: Host; project?: stri
           <textarea name="logins" rows={2} spellCheck={false} />
         </Field>
         {users.length > 0 && <Check label="Remove all logins" name="open" />}
+        {instanceId && !host && <Check label="Public, even if another domain restricts these pages" name="public" />}
         <Check label="Remove the path from requests" name="strip" defaultChecked={host?.stripPath} />
         <Check label="Also serve plain HTTP" name="http" defaultChecked={host?.allowHttp} />
-        <Check label="Keep each client with one replica" name="sticky" defaultChecked={host?.sticky} />
         <Check label="Do not compress responses" name="uncompressed" defaultChecked={host?.noCompression} />
-        <Input
-          label="Time for open requests"
-          name="grace"
-          defaultValue={host?.requestGrace === '0s' ? '' : host?.requestGrace}
-          placeholder="1m"
-          hint="An old replica waits this long for uploads."
-        />
+        {!instanceId && <AppRules host={host} />}
         <Rules host={host} />
       </Advanced>
     </Ask>
@@ -184,10 +226,10 @@ export function RemoveHostDialog({ host }: { host: Host }): ReactNode {
       title={`Remove ${name}?`}
       submit="Remove"
       danger
-      onSubmit={() => changeSetting(context, host.appName, { removeHosts: [name] }, `Removed ${name}.`)}
+      onSubmit={() => changeHosts(context, host, { removeHosts: [name] }, `Removed ${name}.`)}
     >
       <p>
-        Requests for this name no longer reach <bdi>{host.appName}</bdi>.
+        Requests for this name no longer reach <bdi>{ownerName(host)}</bdi>.
       </p>
     </Ask>
   );

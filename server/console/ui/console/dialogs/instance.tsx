@@ -27,6 +27,7 @@ export function InstanceSettings({ of }: { of: Instance }): ReactNode {
       restart: textOf(form, 'restart') as api.RestartWhen,
       stopGrace: textOf(form, 'grace') || undefined,
       protected: form.has('protected'),
+      nesting: form.has('nesting'),
     };
     await client.run(api.UpdateInstance, { input });
     say(`The settings of ${of.name} are saved.`);
@@ -68,6 +69,9 @@ export function InstanceSettings({ of }: { of: Instance }): ReactNode {
         </Field>
       </div>
       <Check label="Protect it from termination" name="protected" defaultChecked={of.protected} />
+      {of.rootVolume && of.userNamespace && of.command.length === 0 && (
+        <Check label="Let it run Docker, from its next start on" name="nesting" defaultChecked={of.nesting} />
+      )}
     </Ask>
   );
 }

@@ -28,6 +28,8 @@ export function Projects({ reach }: { reach?: Map<string, Reach> }): ReactNode {
   const cluster = useCluster();
   const originals = useOriginals();
   const published = findPublished(cluster);
+  const isBroken = (name: string): boolean =>
+    Boolean(cluster.why?.problems.some((p) => p.code === 'VERSION_BROKEN' && p.name === name));
   const projects = new Map<string, Line[]>();
   for (const app of cluster.all('APP')) {
     if (!projects.has(projectOf(app))) projects.set(projectOf(app), []);
@@ -46,11 +48,14 @@ export function Projects({ reach }: { reach?: Map<string, Reach> }): ReactNode {
             hint={originals.has(name) && `Copy of ${originals.get(name)}`}
             title={<Name kind="PROJECT" id={name} />}
             actions={
-              apps.length > mostApps ? (
-                <a href={href('projects', name)}>All {apps.length} apps</a>
-              ) : (
-                <span className="muted">{counted(apps.length, 'app')}</span>
-              )
+              <>
+                {isBroken(name) && <State of={{ state: 'BROKEN', severity: 'CRITICAL' }} />}
+                {apps.length > mostApps ? (
+                  <a href={href('projects', name)}>All {apps.length} apps</a>
+                ) : (
+                  <span className="muted">{counted(apps.length, 'app')}</span>
+                )}
+              </>
             }
           >
             <ul className="home-list">

@@ -6,6 +6,7 @@ import {
   ConsoleHostDialog,
   type Host,
   HostDialog,
+  ownerName,
   RemoveHostDialog,
   RootDialog,
 } from '../dialogs/host';
@@ -20,6 +21,7 @@ import { Buttons, Note, pollEvery, Subject, Totals, useFilter } from '../parts/r
 import { Name, State, type Verdict } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
+import { Warnings } from '../parts/warnings';
 import { ofKinds, usePages, useQuery } from '../query';
 
 type Certificate = NonNullable<api.CertificateListQuery['hostCertificates']>['edges'][number]['node'];
@@ -47,7 +49,7 @@ export function HostsPage(): ReactNode {
   return (
     <Page
       title="Domains"
-      below="The names under which your apps are served by HTTPS."
+      below="The names under which your apps and instances are served by HTTPS."
       source={{ op: api.HostList, command: 'muster host list' }}
       actions={
         <>
@@ -150,6 +152,20 @@ function Access({ users, allowFrom, allowHttp, forwardAuth, withheld, waived }: 
   );
 }
 
+// InstanceHosts lists the domains of an instance, and the ways around their restrictions.
+export function InstanceHosts({ id }: { id: string }): ReactNode {
+  const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: pollEvery, pages: 100 });
+  const warnings = useQuery(api.InstanceWarnings, { id }, ofKinds('HOST', 'SERVICE')).data?.instance?.warnings ?? [];
+  const hosts = loaded.data?.map(({ node }) => node).filter((h) => h.instanceId === id);
+  return (
+    <>
+      <Trouble of={loaded} />
+      <Warnings warnings={warnings} brief />
+      {hosts && <Table label="Domains" rows={hosts} columns={columns} id={(h) => h.name + h.path} />}
+    </>
+  );
+}
+
 const columns: Column<Host>[] = [
   {
     title: 'Domain',
@@ -167,10 +183,10 @@ const columns: Column<Host>[] = [
     ),
   },
   {
-    title: 'App',
+    title: 'Leads to',
     cell: (h) => (
       <>
-        <Name kind="APP" id={h.appId} name={h.appName || 'This console'} />
+        <Name kind={h.instanceId ? 'INSTANCE' : 'APP'} id={h.appId} name={ownerName(h) || 'This console'} />
         <Note>{h.port > 0 && `Port ${h.port}`}</Note>
       </>
     ),

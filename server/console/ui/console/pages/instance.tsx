@@ -1,5 +1,6 @@
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
+import { HostDialog } from '../dialogs/host';
 import { CloneDialog, InstanceSettings, MoveDialog, restartPolicies } from '../dialogs/instance';
 import { shownCommand, cores, mebibytes, some, word } from '../format';
 import * as api from '../operations';
@@ -18,12 +19,17 @@ import { Why } from '../parts/why';
 import { about, ofKinds, useQuery } from '../query';
 import { href } from '../route';
 import { Volumes } from './data';
+import { InstanceHosts } from './hosts';
 
 type Instance = NonNullable<api.InstancePageQuery['instance']>;
 
 export function InstancePage({ id }: { id: string }): ReactNode {
   const line = useCluster().lines.INSTANCE.get(id);
-  const loaded = useQuery(api.InstancePage, { id }, (update) => about(id)(update) || ofKinds('PROJECT_MOVE')(update));
+  const loaded = useQuery(
+    api.InstancePage,
+    { id },
+    (update) => about(id)(update) || ofKinds('PROJECT_MOVE', 'HOST')(update),
+  );
   const i = loaded.data?.instance;
   const above = <a href={href('instances')}>Instances</a>;
   if (!i) return <Missing id={id} above={above} of={loaded} />;
@@ -50,6 +56,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
           'Restart policy': !line?.appId && restartPolicies[i.restart],
           'Stop grace': i.stopGrace,
           'Root inside': describeRoot(i),
+          Nesting: i.nesting && 'It can run containers',
           Protection: i.protected && 'It cannot be terminated',
           Login: i.sshKeys.length > 0 && <code>muster ssh {i.name}</code>,
           Move:
@@ -72,6 +79,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
           Services: Boolean(line?.count) && (
             <Lines kind="SERVICE" noun="service" where={(l) => l.instanceId === i.id} empty="It has no services." />
           ),
+          Domains: i.hosts.length > 0 && <InstanceHosts id={i.id} />,
           Logs: <Logs key={i.status} source={i} />,
           Terminal: isUp(i) && <Terminal instance={i.id} />,
           Backups: Boolean(i.rootVolume) && <Volumes only={i.volumes.map((v) => v.name)} />,
@@ -91,6 +99,7 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
     .flatMap((l) => (l.instanceId === of.id ? [l.name] : []));
   const both = `instance ${of.name}${services.length > 0 ? `, with its services ${some(services)},` : ''}`;
   const disk = of.rootVolume ? `its root stays in ${of.rootVolume}` : 'its disk is deleted';
+  const domains = of.hosts.length > 0 ? `. Its domains are removed: ${some(of.hosts.map((h) => h.url))}` : '';
   const hasEnded = of.status === 'STOPPED' || of.status === 'FAILED';
   const canBeRescued = !replica && (hasEnded || (isUp(of) && !of.rescue));
   const common = (verb: string): { about: string; variables: { id: string }; command: string } => ({
@@ -101,7 +110,15 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
   return (
     <>
       {!replica && (
-        <Opens label="Settings" sends={api.UpdateInstance.text} dialog={() => <InstanceSettings of={of} />} />
+        <>
+          <Opens label="Settings" sends={api.UpdateInstance.text} dialog={() => <InstanceSettings of={of} />} />
+          <Opens
+            label="Add domain"
+            whole
+            sends={api.UpdateInstance.text}
+            dialog={() => <HostDialog instanceId={of.id} />}
+          />
+        </>
       )}
       {isUp(of) && !replica && (
         <>
@@ -138,7 +155,7 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
           label="Terminate"
           op={api.TerminateInstance}
           {...common('terminate')}
-          affects={`${both} ends, and ${disk}; volumes stay${replica ? '. Its app starts another replica' : ''}`}
+          affects={`${both} ends, and ${disk}; volumes stay${replica ? '. Its app starts another replica' : domains}`}
         />
       )}
       <WhoCan what="start, stop and terminate instances" />

@@ -323,6 +323,12 @@ bindings:
     type: github.com/muster-cloud/muster/model.RecoveryPart
   RecoveredVolume:
     type: github.com/muster-cloud/muster/model.RecoveredVolume
+  BackUpInstanceInput:
+    type: github.com/muster-cloud/muster/model.BackUpInstanceInput
+  RestoreInstanceInput:
+    type: github.com/muster-cloud/muster/model.RestoreInstanceInput
+  CloneInstanceInput:
+    type: github.com/muster-cloud/muster/model.CloneInstanceInput
   MoveInstanceInput:
     type: github.com/muster-cloud/muster/model.MoveInstanceInput
   RecoverInstanceInput:

@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
@@ -30,4 +32,26 @@ func (c *Client) InstanceMove(ctx context.Context, id model.InstanceID) (*model.
 func (c *Client) RecoverInstance(ctx context.Context, input model.RecoverInstanceInput) (*InstanceRecovery, error) {
 	return unwrap(ctx, c, once, with(operations.RecoverInstance, input),
 		func(a *operations.RecoverInstanceResponse) *InstanceRecovery { return a.RecoverInstance })
+}
+
+// BackUpInstance starts a backup of the root and the volumes of a persistent instance.
+func (c *Client) BackUpInstance(ctx context.Context, input model.BackUpInstanceInput) (*model.VolumeJob, error) {
+	return unwrap(ctx, c, once, with(operations.BackUpInstance, input),
+		func(a *operations.BackUpInstanceResponse) *model.VolumeJob { return a.BackUpInstance.Job })
+}
+
+// InstanceRestore is the result of RestoreInstance.
+type InstanceRestore = operations.InstanceRestore
+
+// RestoreInstance starts to return a persistent instance to a backup. If it runs, it starts again after the job.
+func (c *Client) RestoreInstance(ctx context.Context, input model.RestoreInstanceInput) (*InstanceRestore, error) {
+	return unwrap(ctx, c, once, with(operations.RestoreInstance, input),
+		func(a *operations.RestoreInstanceResponse) *InstanceRestore { return a.RestoreInstance })
+}
+
+// CloneInstance returns the clone of a persistent instance, which is PENDING until it has its volumes.
+func (c *Client) CloneInstance(ctx context.Context, input model.CloneInstanceInput) (*Instance, error) {
+	input.RequestID = cmp.Or(input.RequestID, rand.Text())
+	return unwrap(ctx, c, repeat, with(operations.CloneInstance, input),
+		func(a *operations.CloneInstanceResponse) *Instance { return a.CloneInstance.Instance })
 }

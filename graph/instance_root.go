@@ -35,3 +35,34 @@ func (r *mutationResolver) RecoverInstance(
 		Revision: out.Revision,
 	}, nil
 }
+
+func (r *mutationResolver) BackUpInstance(
+	ctx context.Context, input model.BackUpInstanceInput,
+) (*generated.BackUpInstancePayload, error) {
+	j, revision, err := r.registry.BackUpInstance(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.BackUpInstancePayload{Job: j, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RestoreInstance(
+	ctx context.Context, input model.RestoreInstanceInput,
+) (*generated.RestoreInstancePayload, error) {
+	j, revision, err := r.registry.RestoreInstance(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	warnings := pointers(r.registry.RestoreWarnings(j))
+	return &generated.RestoreInstancePayload{Job: j, Warnings: warnings, Revision: revision}, nil
+}
+
+func (r *mutationResolver) CloneInstance(
+	ctx context.Context, input model.CloneInstanceInput,
+) (*generated.CloneInstancePayload, error) {
+	i, revision, err := r.registry.CloneInstance(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.CloneInstancePayload{Instance: i, Revision: revision}, nil
+}

@@ -71,6 +71,10 @@ func (g gate) replayOf(ctx context.Context, input any) replay {
 		return func(e *model.RequestResult) (any, error) {
 			return ifRetained(e.Instance, &generated.RestartInstancePayload{Instance: e.Instance, Revision: e.Revision})
 		}
+	case model.CloneInstanceInput:
+		return func(e *model.RequestResult) (any, error) {
+			return ifRetained(e.Instance, &generated.CloneInstancePayload{Instance: e.Instance, Revision: e.Revision})
+		}
 	case generated.RestartServiceInput:
 		return func(e *model.RequestResult) (any, error) {
 			return ifRetained(e.Service, &generated.RestartServicePayload{Service: e.Service, Revision: e.Revision})
@@ -147,6 +151,14 @@ func volumeReplayOf(input any) replay {
 	case model.RestoreVolumeInput:
 		return func(e *model.RequestResult) (any, error) {
 			return ifRetained(firstJob(e), &generated.RestoreVolumePayload{Job: firstJob(e), Revision: e.Revision})
+		}
+	case model.BackUpInstanceInput:
+		return func(e *model.RequestResult) (any, error) {
+			return ifRetained(firstJob(e), &generated.BackUpInstancePayload{Job: firstJob(e), Revision: e.Revision})
+		}
+	case model.RestoreInstanceInput:
+		return func(e *model.RequestResult) (any, error) {
+			return ifRetained(firstJob(e), &generated.RestoreInstancePayload{Job: firstJob(e), Revision: e.Revision})
 		}
 	case model.ImportVolumeInput:
 		return func(e *model.RequestResult) (any, error) {

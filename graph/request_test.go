@@ -41,6 +41,9 @@ func requestCases() map[string][2]string {
 	return map[string][2]string{
 		"launchInstance":        {`type: NANO`, "instance { id }"},
 		"restartInstance":       {`id: "box"`, "instance { id generation }"},
+		"backUpInstance":        {`id: "dev"`, job},
+		"restoreInstance":       {`id: "dev", backup: "4f1c9a02"`, job},
+		"cloneInstance":         {`id: "dev", name: "twin"`, "instance { id }"},
 		"deployService":         {`name: "b", type: NANO, command: ["serve"]`, "service { id }"},
 		"registerService":       {`name: "c", instanceId: "box"`, "service { id }"},
 		"restartService":        {`id: "plain"`, "service { id generation }"},
@@ -96,6 +99,7 @@ func TestRequestID_RepetitionHasNoEffect(t *testing.T) {
 				s.change(`setVolumeBackupKey(input: {})`)
 				s.change(`createAccessKey(input: {name: "bot", role: VIEWER})`)
 				s.change(`launchInstance(input: {name: "box", type: NANO})`)
+				s.change(fmt.Sprintf(`launchInstance(input: {name: "dev", type: NANO, persistent: true, nodeId: %q})`, s.nodes[0]))
 				s.change(`deployService(input: {name: "plain", type: NANO, command: ["serve"]})`)
 				s.change(`deployApp(input: {project: "blog", name: "web", env: {A: "b"}})`)
 				s.change(`applyProject(input: {name: "vars", apps: {app: {name: "a", command: "serve"}, variableUses: {envFile: true}}})`)

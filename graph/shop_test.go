@@ -75,7 +75,7 @@ func (s *shop) addNode(id model.NodeID) {
 		CPUCount: 64, MemoryMB: 1 << 16, Incarnation: 1, Images: []string{"minimal"},
 		Features: append(model.Features(), model.IngressFeature(80, 443), model.FeatureRestic, model.FeatureNames,
 			model.FeatureFilter, model.FeatureForwarding, model.FeatureProjectData, model.FeatureVolumeFiles,
-			model.FeatureVolumeIDs),
+			model.FeatureVolumeIDs, model.FeatureRootVolumes),
 	})
 	s.check(err)
 	s.nodes = append(s.nodes, out.Node.UID)
@@ -102,6 +102,11 @@ func (s *shop) report(uid model.NodeUID) {
 	}
 	if uid == s.nodes[0] {
 		in.Volumes = []string{"blog-data", "blog-out", "shop-data", "shop-out"}
+		for _, i := range wanted.Instances {
+			if i.Root != nil {
+				in.Volumes = append(in.Volumes, i.Root.Volume)
+			}
+		}
 		for n, name := range in.Volumes {
 			directory := model.VolumeDirectory{Name: name, ID: fmt.Sprintf("vol-%016d", n)}
 			for _, assigned := range wanted.Volumes {

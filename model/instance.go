@@ -96,6 +96,10 @@ type Instance struct {
 	Output string `gorm:"column:output" json:"-"`
 	// Root is nil unless the instance is persistent. It is shared between clones.
 	Root *InstanceRoot `gorm:"column:root;serializer:json" json:"root,omitempty"`
+	// LeftOutMounts has the previous mounts of its root that its launch has not mounted again.
+	LeftOutMounts []VolumeMount `gorm:"column:left_out_mounts;serializer:json" json:"leftOutMounts,omitempty"`
+	// DetachedVolumes has the volumes that its stopped container still holds on the node, until its next start.
+	DetachedVolumes []string `gorm:"column:detached_volumes;serializer:json" json:"detachedVolumes,omitempty"`
 	// StoredCode is read with ReasonCode.
 	StoredCode *StoredCode `gorm:"column:stored_code;serializer:json" json:"storedCode,omitempty"`
 	// RestartWhen is read with Restart.
@@ -307,6 +311,8 @@ type LaunchInstanceInput struct {
 	Persistent bool `json:"persistent,omitempty"`
 	// RootVolume is an existing volume to use as the root file system, in place of an image. It implies Persistent.
 	RootVolume string `json:"rootVolume,omitempty"`
+	// RemoveVolumes selects the previous mounts of RootVolume to leave out, by volume name, path or path on the node.
+	RemoveVolumes []string `json:"removeVolumes,omitempty"`
 
 	UserNamespace *bool `json:"userNamespace,omitempty"` // read with HasUserNamespace
 
@@ -333,6 +339,9 @@ func (in *LaunchInstanceInput) Validate() error {
 	if in.IfMissing && in.Name == "" {
 		return InvalidField("ifMissing", "it looks for an instance by name; give a name")
 	}
+	if len(in.RemoveVolumes) > 0 && in.RootVolume == "" {
+		return InvalidField("removeVolumes", "only an existing root has previous volumes to leave out")
+	}
 	if in.QueueTimeout != nil && *in.QueueTimeout <= 0 {
 		return InvalidField("queueTimeout", "%s is not positive; use a duration such as 10m", *in.QueueTimeout)
 	}
@@ -348,6 +357,7 @@ func (in *LaunchInstanceInput) Validate() error {
 		CheckMap("labels", in.Labels),
 		CheckMap("nodeSelector", in.NodeSelector),
 		CheckVolumeMounts("volumes", in.Volumes),
+		checkRemovedMounts(in.RemoveVolumes),
 		Runtime{UserNamespace: new(in.HasUserNamespace())}.CheckUserNamespace(in.Volumes),
 		CheckDiskLimit("diskLimitMb", in.DiskLimitMB),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),

@@ -1,5 +1,9 @@
 package model
 
+import (
+	"time"
+)
+
 // FeatureRootVolumes is advertised by agents that apply Assignment.Root.
 const FeatureRootVolumes = "root-volumes"
 
@@ -16,6 +20,25 @@ type InstanceRoot struct {
 	Resume bool `json:"resume,omitempty"`
 	// Since is the first generation after the last restore, move or recovery. Nodes remove the earlier ones.
 	Since int64 `json:"since,omitempty"`
+	// Cloning is set in a clone until it has its volumes.
+	Cloning *Cloning `json:"cloning,omitempty"`
+}
+
+// Cloning has what the server needs to complete a clone. It is not part of the API.
+type Cloning struct {
+	Original string `json:"original"` // its name
+	Volumes  Map    `json:"volumes"`  // the names of the clone's volumes, by those of the original's
+	Job      string `json:"job"`      // the backup, and then the restore
+	Actor    string `json:"actor"`
+}
+
+// RootMount is a mount of the instance that last ran on a root volume. It is not part of the API.
+type RootMount struct {
+	VolumeMount
+	VolumeID string `json:"volumeId,omitempty"` // empty: unknown
+	Owner    string `json:"owner,omitempty"`    // the app, job or other instance that had the volume; empty: none
+	// AttachedAt is zero if the root has always had the volume.
+	AttachedAt time.Time `json:"attachedAt,omitzero"`
 }
 
 // RootVolume returns the volume that has the root file system of a persistent instance, and "" for other instances.
@@ -70,4 +93,37 @@ type RecoverInstanceInput struct {
 // Validate refuses invalid input.
 func (in *RecoverInstanceInput) Validate() error {
 	return first(CheckID("id", string(in.ID)), checkBackupID(in.Backup), CheckID("nodeId", valueOr(in.NodeID, "any")))
+}
+
+// BackUpInstanceInput requests a backup of a persistent instance.
+type BackUpInstanceInput struct {
+	ID        InstanceID `json:"id"`                 // or its name
+	RequestID string     `json:"requestId,omitzero"` // an idempotency key; empty: none
+}
+
+// RestoreInstanceInput requests that a persistent instance returns to a backup.
+type RestoreInstanceInput struct {
+	ID        InstanceID `json:"id"`                 // or its name
+	Backup    string     `json:"backup,omitzero"`    // the id of a backup of its root; empty: the newest
+	RequestID string     `json:"requestId,omitzero"` // an idempotency key; empty: none
+}
+
+// Validate refuses invalid input.
+func (in *RestoreInstanceInput) Validate() error {
+	return first(CheckID("id", string(in.ID)), checkBackupID(in.Backup))
+}
+
+// CloneInstanceInput requests a clone of a persistent instance.
+type CloneInstanceInput struct {
+	ID        InstanceID `json:"id"`                 // of the original, or its name
+	Name      string     `json:"name"`               // of the clone
+	NodeID    *string    `json:"nodeId,omitzero"`    // nil: that of the original if the clone fits there, else any
+	SSHKeys   []string   `json:"sshKeys,omitempty"`  // lines of authorized_keys, in place of the original's
+	RequestID string     `json:"requestId,omitzero"` // an idempotency key; empty: none
+}
+
+// Validate refuses invalid input.
+func (in *CloneInstanceInput) Validate() error {
+	return first(CheckID("id", string(in.ID)), CheckName("name", in.Name), CheckID("nodeId", valueOr(in.NodeID, "any")),
+		checkFirstBoot(in.SSHKeys, ""))
 }

@@ -2,20 +2,25 @@ package model
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
 // UpdateInstanceInput has changes of an instance. A field with its zero value changes nothing.
 type UpdateInstanceInput struct {
-	ID           InstanceID     `json:"id"` // or its name
-	Type         InstanceType   `json:"type,omitempty"`
-	CPULimit     int            `json:"cpuLimit,omitempty"`   // percent of one core; replaces that of Type
-	MemLimitMB   int            `json:"memLimitMb,omitempty"` // replaces that of Type
-	SetLabels    Map            `json:"setLabels,omitempty"`
-	RemoveLabels []string       `json:"removeLabels,omitempty"`
-	Restart      RestartWhen    `json:"restart,omitempty"`
-	StopGrace    *time.Duration `json:"stopGrace,omitempty"`
-	Protected    *bool          `json:"protected,omitempty"`
+	ID           InstanceID   `json:"id"` // or its name
+	Type         InstanceType `json:"type,omitempty"`
+	CPULimit     int          `json:"cpuLimit,omitempty"`   // percent of one core; replaces that of Type
+	MemLimitMB   int          `json:"memLimitMb,omitempty"` // replaces that of Type
+	SetLabels    Map          `json:"setLabels,omitempty"`
+	RemoveLabels []string     `json:"removeLabels,omitempty"`
+
+	Volumes       []VolumeMount `json:"volumes,omitempty"`       // to attach
+	RemoveVolumes []string      `json:"removeVolumes,omitempty"` // to detach, by volume name, path or path on the node
+
+	Restart   RestartWhen    `json:"restart,omitempty"`
+	StopGrace *time.Duration `json:"stopGrace,omitempty"`
+	Protected *bool          `json:"protected,omitempty"`
 }
 
 // Validate refuses invalid settings.
@@ -29,7 +34,18 @@ func (in *UpdateInstanceInput) Validate() error {
 		}
 	}
 	size := LaunchInstanceInput{Type: cmp.Or(in.Type, Nano), CPULimit: in.CPULimit, MemLimitMB: in.MemLimitMB}
-	return first(size.validateSize(), checkLifeCycle(in.Restart, in.StopGrace))
+	return first(size.validateSize(), checkLifeCycle(in.Restart, in.StopGrace),
+		CheckVolumeMounts("volumes", in.Volumes), checkRemovedMounts(in.RemoveVolumes))
+}
+
+func checkRemovedMounts(removed []string) error {
+	if len(removed) > MaxVolumeMounts {
+		return InvalidField("removeVolumes", "there are %d, at most %d are allowed", len(removed), MaxVolumeMounts)
+	}
+	if slices.Contains(removed, "") {
+		return InvalidField("removeVolumes", "give the name or the path of a volume")
+	}
+	return nil
 }
 
 // Restart returns the restart policy of the instance.

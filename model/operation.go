@@ -58,6 +58,7 @@ const (
 	OperationRehearsal   OperationKind = "REHEARSAL"
 	OperationDrain       OperationKind = "DRAIN"
 	OperationRecovery    OperationKind = "RECOVERY"
+	OperationClone       OperationKind = "CLONE"
 )
 
 // OperationKinds returns all kinds.
@@ -65,5 +66,6 @@ func OperationKinds() []OperationKind {
 	return []OperationKind{
 		OperationRollout, OperationMigration, OperationBackup, OperationTestRestore, OperationRestore, OperationImport,
 		OperationMove, OperationUndo, OperationCopy, OperationRehearsal, OperationDrain, OperationRecovery,
+		OperationClone,
 	}
 }

@@ -187,6 +187,8 @@ type VolumeRecord struct {
 	Revision int64 `gorm:"column:revision" json:"revision"`
 	// FailureOutput is the part of Failure that a program has printed.
 	FailureOutput string `gorm:"column:failure_output" json:"failureOutput,omitempty"`
+	// Mounts has those of the instance that last ran on this root volume, the root first; empty: unknown.
+	Mounts []RootMount `gorm:"column:mounts;serializer:json" json:"mounts,omitempty"`
 }
 
 // TableName returns the name of the database table.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/backups"
 )
 
 // MoveInstance starts to move a persistent instance and its volumes to a node, or returns the same move if that is in
@@ -30,4 +31,21 @@ type InstanceRecovery struct {
 func (r *Registry) RecoverInstance(ctx context.Context, in model.RecoverInstanceInput) (*InstanceRecovery, error) {
 	out, err := r.restores.RecoverInstance(ctx, in)
 	return (*InstanceRecovery)(out), err
+}
+
+// BackUpInstance starts a backup of the root and the volumes of a persistent instance. CONFLICT: backups are not set
+// up, or its node is not HEALTHY.
+func (r *Registry) BackUpInstance(ctx context.Context, in model.BackUpInstanceInput) (*model.VolumeJob, int64, error) {
+	return backups.BackUpInstance(ctx, r.backups, in.ID)
+}
+
+// RestoreInstance starts to return a persistent instance to a backup. CONFLICT: it has none, or a volume is lost.
+func (r *Registry) RestoreInstance(ctx context.Context, in model.RestoreInstanceInput) (*model.VolumeJob, int64, error) {
+	return r.restores.RestoreInstance(ctx, in)
+}
+
+// CloneInstance returns the clone of a persistent instance, which is PENDING until a new backup is restored as its
+// volumes. CONFLICT: a name is taken, or the original cannot be backed up. NO_CAPACITY: no node fits.
+func (r *Registry) CloneInstance(ctx context.Context, in model.CloneInstanceInput) (*model.Instance, int64, error) {
+	return r.restores.CloneInstance(ctx, in)
 }

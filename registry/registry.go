@@ -175,6 +175,7 @@ func (r *Registry) connectProjectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 		Apps:       r.apps,
 		Backups:    r.backups,
+		Restores:   r.restores,
 		Versions:   r.versions,
 		Rehearsals: r.rehearsals,
 	})

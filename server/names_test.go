@@ -42,7 +42,7 @@ var nameless = regexp.MustCompile(
 	`\.(nodeId|uid|to|from|accept)$|^(node|\w+Node|revokeJoinToken|reportInstances|reportIngress|reportPaths|host|secret|app|apps|appChanges|appLogs|appSettings|planRollback|\w+App|\w+Rollout|planDrain|planDataMoves|planNodeRecovery|launchOneOff|rehearsal|rehearsalLog|cancelRehearsal|cancelOperation|pruneBackups|\w*[vV]olumeJob)\.`)
 
 // refusesScopes matches the paths that take names, but no key with a scope. Their own tests use names.
-var refusesScopes = regexp.MustCompile(`^(reach|moveInstance|recoverInstance)\.`)
+var refusesScopes = regexp.MustCompile(`^(reach|(move|recover|backUp|restore|clone)Instance)\.`)
 
 // namedCall is an operation with a %q for a name. Its answer contains the id of the named object.
 type namedCall struct{ kind, operation string }

@@ -20,18 +20,27 @@ func (b *firstBootFlags) declare(f *pflag.FlagSet) {
 	f.StringVar(&b.userData, "user-data", "", "`FILE` to run at the first boot: a #! script, or #cloud-config")
 }
 
-func (b *firstBootFlags) applyTo(in *model.LaunchInstanceInput) error {
-	for _, file := range b.sshKeys {
+func readSSHKeys(files []string) (all []string, err error) {
+	for _, file := range files {
 		text, err := textfile.Read(file, model.MaxSSHKeys*model.MaxSSHKeyBytes)
 		if err != nil {
-			return exit.UsageError("--ssh-key: %w", err)
+			return nil, exit.UsageError("--ssh-key: %w", err)
 		}
 		keys, err := sshkeys.Parse(string(text))
 		if err != nil {
-			return exit.UsageError("--ssh-key %s: %w", file, err)
+			return nil, exit.UsageError("--ssh-key %s: %w", file, err)
 		}
-		in.SSHKeys = append(in.SSHKeys, keys...)
+		all = append(all, keys...)
 	}
+	return all, nil
+}
+
+func (b *firstBootFlags) applyTo(in *model.LaunchInstanceInput) error {
+	keys, err := readSSHKeys(b.sshKeys)
+	if err != nil {
+		return err
+	}
+	in.SSHKeys = append(in.SSHKeys, keys...)
 	if b.userData == "" {
 		return nil
 	}

@@ -46,6 +46,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 			use: "rescue", short: "Restart an instance once without its init, command and services", goal: Running,
 			call: (*client.Client).RescueInstance,
 		}),
+		volume.InstanceBackupCommand(cli), volume.InstanceRestoreCommand(cli), cloneCommand(cli),
 		moveCommand(cli), recoverCommand(cli),
 		updateCommand(cli), instanceLabelCommand(cli), instanceAdoptCommand(cli), inspect.LogsCommand(cli, "INSTANCE"),
 		inspect.InstanceTopCommand(cli),

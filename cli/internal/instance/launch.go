@@ -81,7 +81,7 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 			}
 			noteKeptLogins(cli, input)
 			warnOfDuplicateName(c.Context(), cli, api, instance.ID, input.Name)
-			volume.PrintInstanceWarnings(c.Context(), cli, api, instance.ID, input.Volumes)
+			volume.PrintInstanceWarnings(c.Context(), cli, api, instance.ID, instance.Volumes)
 			noteMissingSystemd(c.Context(), cli, api, input)
 			if err := finishInstance(c.Context(), cli, api, instance, newWait(l.wait, Running)); err != nil {
 				return err

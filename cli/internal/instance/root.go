@@ -23,12 +23,16 @@ import (
 type rootFlags struct {
 	persistent bool
 	volume     string
+	removed    []string
 }
 
 func (r *rootFlags) declare(f *pflag.FlagSet) {
 	f.BoolVar(&r.persistent, "persistent", false,
 		"keep the whole system in the volume NAME.root, which can be backed up, restored and moved")
-	f.StringVar(&r.volume, "root", "", "existing `VOLUME` to boot in place of an image; under a new --name, as a clone")
+	f.StringVar(&r.volume, "root", "",
+		"existing `VOLUME` to boot in place of an image: with its volumes, or under a new --name as a clone")
+	f.StringArrayVar(&r.removed, "remove-volume", nil,
+		"with --root: previous `VOLUME` to leave out, by name or path; may be repeated")
 }
 
 func (r *rootFlags) applyTo(f *pflag.FlagSet, in *model.LaunchInstanceInput) {
@@ -36,12 +40,13 @@ func (r *rootFlags) applyTo(f *pflag.FlagSet, in *model.LaunchInstanceInput) {
 		in.Persistent = r.persistent
 	}
 	in.RootVolume = cmp.Or(r.volume, in.RootVolume)
+	in.RemoveVolumes = append(in.RemoveVolumes, r.removed...)
 }
 
-// noteKeptRoot prints a launch with the size and all mounts, because a root does not remember them.
+// noteKeptRoot prints a launch with the size and all mounts, which also works with a server that has recorded none.
 func noteKeptRoot(cli *kit.CLI, i *client.Instance) {
 	root, others := model.SplitRoot(i.Volumes)
-	if root == "" {
+	if root == "" || i.Generation == 0 {
 		return
 	}
 	launch := []string{

@@ -17,15 +17,19 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/spec"
+	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
 
 const updateLong = `Change settings of an instance. It keeps its disk, and is not restarted: a running instance
-reserves its new size at once, and gets it at its next restart or reboot.`
+reserves its new size at once, and gets it at its next restart or reboot.
+
+Volumes can be attached and detached while the instance is stopped. Detaching deletes nothing.`
 
 const updateExamples = `  muster instance update dev --memory 2G
-  muster instance update dev --restart on-failure --protected`
+  muster instance update dev --restart on-failure --protected
+  muster instance update dev --volume data:/srv`
 
 // lifeCycleFlags are the flags that launch and update share.
 type lifeCycleFlags struct {
@@ -73,14 +77,16 @@ type updateFlags struct {
 	size        string
 	cpu, memory int
 	labels      map[string]string
+	attached    []string
+	detached    []string
 }
 
 func updateCommand(cli *kit.CLI) *cobra.Command {
 	var u updateFlags
 	c := &cobra.Command{
 		Use:        "update INSTANCE",
-		SuggestFor: []string{"resize", "protect"},
-		Short:      "Resize an instance, protect it, or change its restart policy",
+		SuggestFor: []string{"resize", "protect", "attach", "detach"},
+		Short:      "Resize an instance, protect it, or change its volumes or restart policy",
 		Long:       updateLong,
 		Example:    updateExamples,
 		Args:       kit.ExactArgs(1, kit.InstanceArgument),
@@ -95,8 +101,10 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 			}
 			i, err := api.UpdateInstance(c.Context(), in)
 			if err != nil {
-				return err
+				origin := spec.InputOrigin{Flags: c.Flags()}
+				return origin.ExplainError(err)
 			}
+			volume.PrintInstanceWarnings(c.Context(), cli, api, i.ID, in.Volumes)
 			return cli.PrintResult(i, func(w io.Writer) { printSettings(cli, w, i) })
 		},
 	}
@@ -107,6 +115,8 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 	f.Var(flagvalue.Amount{To: &u.memory, Kind: "size", Parse: flagvalue.ParseMemory}, "memory",
 		"memory limit, a `SIZE` such as 3G, or MiB without a unit")
 	f.StringToStringVar(&u.labels, "label", nil, "label `KEY=VALUE` to set; may be repeated")
+	f.StringArrayVarP(&u.attached, "volume", "v", nil, "volume to attach, as `NAME:/PATH` like at a launch; may be repeated")
+	f.StringArrayVar(&u.detached, "remove-volume", nil, "`VOLUME` to detach, by name or path; may be repeated")
 	u.lifeCycle.declare(f)
 	return c
 }
@@ -117,7 +127,10 @@ func (u *updateFlags) input(f *pflag.FlagSet, name string) (model.UpdateInstance
 		return in, err
 	}
 	in.Type, in.CPULimit, in.MemLimitMB = model.InstanceType(strings.ToUpper(u.size)), u.cpu, u.memory
-	in.SetLabels = u.labels
+	in.SetLabels, in.RemoveVolumes = u.labels, u.detached
+	if in.Volumes, err = spec.ParseMounts(u.attached); err != nil {
+		return in, err
+	}
 	if reflect.ValueOf(in).IsZero() {
 		return in, exit.UsageError("there is nothing to change; give for example --memory 2G")
 	}
@@ -129,7 +142,7 @@ func (u *updateFlags) input(f *pflag.FlagSet, name string) (model.UpdateInstance
 func printSettings(cli *kit.CLI, w io.Writer, i *client.Instance) {
 	fields := []string{
 		"id", string(i.ID), "name", i.Name, "status", string(i.Status), "labels", output.FormatPairs(i.Labels),
-		"type", formatSize(i.Type, i.CPULimit, i.MemLimitMB),
+		"type", formatSize(i.Type, i.CPULimit, i.MemLimitMB), "volumes", volume.FormatMounts(i.Volumes),
 	}
 	output.PrintFields(w, cli.Painter(), append(fields, settingFields(i)...)...)
 }

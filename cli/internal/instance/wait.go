@@ -22,6 +22,8 @@ const (
 	Running    Goal = "RUNNING"
 	Stopped    Goal = "STOPPED"
 	Terminated Goal = "TERMINATED"
+
+	cloned Goal = "cloned" // of a clone that is to stay stopped
 )
 
 // judge decides whether an instance has reached the goal, can no longer reach it, or still can. i is nil if the
@@ -34,6 +36,9 @@ func (g Goal) judge(i *client.Instance) kit.Verdict {
 	case model.InstanceStatus(g):
 		return kit.Reached
 	case model.Stopped:
+		if g == cloned {
+			return kit.Reached
+		}
 		if g == Running && i.ReasonCode == model.BecauseRebooted && i.RestartAt != nil {
 			return kit.Undecided
 		}

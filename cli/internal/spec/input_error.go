@@ -58,7 +58,7 @@ func FlagOfField(field string) (flag, below string) {
 		"cpuReservation": "--reserve-cpus", "memReservationMb": "--reserve-memory",
 		"entrypoint": "--entrypoint", "capabilities": "--capability", "stopSignal": "--stop-signal",
 		"image": "--image", "volumes": "--volume", "labels": "--label", "setLabels": "--label",
-		"sshKeys": "--ssh-key", "userData": "--user-data", "rootVolume": "--root",
+		"sshKeys": "--ssh-key", "userData": "--user-data", "rootVolume": "--root", "removeVolumes": "--remove-volume",
 		"temporaryVolumes": "--temporary-volume", "acknowledge": "--acknowledge",
 		"nodeId": "--node", "nodeSelector": "--selector", "queueTimeout": "--queue-timeout",
 		"deployUrl": "--url", "sha256": "--sha256", "env": "--env", "user": "--user", "dir": "--dir",

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/client"
@@ -14,6 +16,71 @@ import (
 
 // bootPatience limits the wait for an instance or the apps after their volumes were restored.
 const bootPatience = 5 * time.Minute
+
+const instanceBackupLong = `Back up the root and the volumes of a persistent instance as of one moment, and wait for
+the result. The instance is paused at the end, usually for a second or two.`
+
+// InstanceBackupCommand returns `muster instance backup`.
+func InstanceBackupCommand(cli *kit.CLI) *cobra.Command {
+	var detach bool
+	backUp := func(api *client.Client, ctx context.Context, name string) (*model.VolumeJob, error) {
+		return api.BackUpInstance(ctx, model.BackUpInstanceInput{ID: model.InstanceID(name)})
+	}
+	c := &cobra.Command{
+		Use:   "backup INSTANCE",
+		Short: "Back up a persistent instance with its volumes",
+		Long:  instanceBackupLong,
+		Args:  kit.ExactArgs(1, kit.InstanceArgument),
+		RunE: func(c *cobra.Command, args []string) error {
+			return runJob(c.Context(), cli, detach, backUp, args[0])
+		},
+	}
+	DeclareDetachFlag(c, &detach)
+	return c
+}
+
+const instanceRestoreLong = `Return a persistent instance to a backup, and wait until it runs again. It stops only after
+the download. The replaced volumes are renamed and kept. Shared volumes, and those attached
+after the backup, stay as they are.`
+
+// InstanceRestoreCommand returns `muster instance restore`.
+func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
+	var in model.RestoreInstanceInput
+	var detach bool
+	restore := func(api *client.Client, ctx context.Context, _ string) (*model.VolumeJob, error) {
+		begun, err := api.RestoreInstance(ctx, in)
+		if err != nil {
+			return nil, err
+		}
+		PrintWarnings(cli, begun.Warnings)
+		return begun.Job, nil
+	}
+	c := &cobra.Command{
+		Use:     "restore INSTANCE",
+		Short:   "Return a persistent instance to a backup",
+		Long:    instanceRestoreLong,
+		Example: "  muster volume list-backups dev.root\n  muster instance restore dev --backup 4f1c9a02",
+		Args:    kit.ExactArgs(1, kit.InstanceArgument),
+		RunE: func(c *cobra.Command, args []string) error {
+			in.ID = model.InstanceID(args[0])
+			if err := runJob(c.Context(), cli, detach, restore, args[0]); err != nil || detach {
+				return err
+			}
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			i, err := AwaitResume(c.Context(), api, in.ID)
+			if err == nil {
+				cli.Notify("%s is %s", i.Name, i.Status)
+			}
+			return err
+		},
+	}
+	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of a backup of its root volume; if unset, the newest")
+	DeclareDetachFlag(c, &detach)
+	return c
+}
 
 // AwaitResume waits until a persistent instance runs on its restored volumes, unless it is to stay stopped. The
 // instance is nil if it could not be read.

@@ -63,7 +63,7 @@ func AwaitJob(ctx context.Context, cli *kit.CLI, api *client.Client, j *model.Vo
 		next, err := kit.PollAgain(ctx, j, func() (*model.VolumeJob, error) { return api.VolumeJob(ctx, j.ID) })
 		if err != nil {
 			if ctx.Err() != nil {
-				cli.Notify("%s continues; to end it, run muster volume cancel %[1]s", j.ID)
+				cli.Notify("%s continues; to cancel it, run muster volume cancel %[1]s", j.ID)
 			}
 			return j, err
 		}
@@ -134,7 +134,7 @@ func printKept(ctx context.Context, w io.Writer, api *client.Client, o model.Job
 	}
 	for _, kept := range record.Kept {
 		if kept.Name == o.KeptAs {
-			_, _ = fmt.Fprintf(w, "%s: the former volume on %s is kept as %s\n", o.As, kept.Node, kept.Name)
+			_, _ = fmt.Fprintf(w, "%s: the previous volume on %s is kept as %s\n", o.As, kept.Node, kept.Name)
 		}
 	}
 }

@@ -15,12 +15,24 @@ func (j *journey) keepAnInstance() {
 	j.muster("instance", "terminate", "worker", "--wait")
 }
 
-// launchPersistent puts a system with a user namespace on the host that later loses its disk, and backs it up.
+// launchPersistent puts a system with a user namespace on the host that later loses its disk, and tries a volume
+// in its clone. That also backs it up.
 func (j *journey) launchPersistent() {
 	j.muster("instance", "launch", "--persistent", "--type", "NANO", "--name", "desk", "--node", j.second.name,
 		"--restart", "on-failure", "--wait")
 	j.muster("exec", "desk", "--", "sh", "-c", "echo my notes >/notes")
-	j.muster("volume", "backup", "desk.root")
+	j.muster("instance", "clone", "desk", "trial", "--wait")
+	j.muster("instance", "stop", "trial", "--wait")
+	j.muster("instance", "update", "trial", "--volume", "drafts:/drafts")
+	j.muster("instance", "start", "trial", "--wait")
+	says(j.t, j.muster("exec", "trial", "--", "cat", "/notes", "/proc/mounts"), "my notes", " /drafts ")
+	j.muster("instance", "terminate", "trial", "--wait")
+	for _, volume := range []string{"trial.root", "drafts"} {
+		until(j.t, "no backup reads "+volume, func() bool {
+			_, err := j.try("volume", "remove", volume)
+			return err == nil
+		})
+	}
 }
 
 func (j *journey) checkPersistent() {

@@ -38,23 +38,27 @@ func TestPersistent_Busybox(t *testing.T) {
 	const state = "cat /note /srv/note /etc/machine-id; stat -c '%u %a' /note"
 	saved := run("dev", "echo saved | tee /note >/srv/note; chown 70000 /note; chmod 4755 /note; "+state)
 	s.createKey()
-	s.prints("writers were paused", "volume", "backup", "dev.root")
+	s.prints("writers were paused", "instance", "backup", "dev")
 	run("dev", "rm /note /srv/note")
-	s.mustCLI("volume", "restore", "dev.root", "--stop-apps")
+	s.mustCLI("instance", "restore", "dev")
 	says(t, run("dev", state), saved)
 
 	s.mustCLI("volume", "restore", "dev.root", "--as", "twin.root", "--node", to.id())
-	s.mustCLI("instance", "launch", "--root", "twin.root", "--name", "twin", "--type", "NANO", "--wait")
+	s.prints("lacks the volume data", "instance", "launch", "--root", "twin.root", "--name", "twin", "--type", "NANO", "--wait")
 	says(t, run("twin", "cat /note /proc/1/uid_map; stat -c '%u %a' /note"), "saved", "268435456", "70000 4755")
 	if strings.Contains(saved, run("twin", "cat /etc/machine-id")) {
 		t.Error("the clone has the machine id of its original")
 	}
 
+	s.mustCLI("instance", "clone", "dev", "test", "--wait")
+	says(t, run("test", "cat /note /srv/note; echo other >/srv/note"), "saved\nsaved")
+	says(t, run("dev", state), saved)
+
 	newer := run("dev", "echo newer >/srv/note; "+state)
 	s.prints("dev is on "+to.id(), "instance", "move", "dev", "--to", to.id())
 	says(t, run("dev", state), newer)
 	s.prints("its root stays", "instance", "terminate", "dev", "--wait")
-	s.mustCLI("instance", "launch", "--root", "dev.root", "--name", "dev", "--volume", "data:/srv", "--wait")
+	s.mustCLI("instance", "launch", "--root", "dev.root", "--name", "dev", "--wait")
 	says(t, run("dev", state), newer)
 }
 
@@ -89,8 +93,8 @@ type debianSite struct {
 	files string // the result of describe after the first boot
 }
 
-// TestPersistent_Debian is the life of a machine: it is backed up, damaged, restored, cloned, moved, and recovered
-// after the loss of its node and of the cluster.
+// TestPersistent_Debian is the life of a machine: it is backed up, damaged, restored, given a volume, cloned, moved,
+// and recovered after the loss of its node and of the cluster.
 func TestPersistent_Debian(t *testing.T) {
 	d := &debianSite{disasterSite: newDisasterSite(t, 2), home: t.TempDir()}
 	second := d.machines[1]
@@ -100,32 +104,34 @@ func TestPersistent_Debian(t *testing.T) {
 	_, repair, _ := strings.Cut(d.shell(d.first, "! "+setup), "\n")
 	d.key = regexp.MustCompile(`key: +(\S+)`).FindStringSubmatch(d.shell(d.first, repair+setup))[1]
 	rows := d.verify("the launch", 0)
-	t.Log(d.muster("volume", "backup", "dev.root"))
+	t.Log(d.muster("instance", "backup", "dev"))
 	d.restoreWithoutMuster()
 
 	d.muster("exec", "dev", "--", "rm", "-r", "/srv/files", "/etc/ssh", "/lib/systemd/systemd")
 	out, _ := d.try("instance", "restart", "dev", "--wait")
 	says(t, out, "FAILED", "no systemd")
-	t.Log(d.muster("volume", "restore", "dev.root", "--stop-apps"))
+	t.Log(d.muster("instance", "restore", "dev"))
 	d.verify("the restore", rows)
+	d.attachVolume()
 	d.clone()
 
 	rows = d.verify("the clone", rows)
 	t.Log(d.muster("instance", "move", "dev", "--to", second.name))
 	rows = d.verify("the move", rows)
-	d.muster("volume", "backup", "dev.root")
+	d.muster("instance", "backup", "dev")
 	d.destroy(second)
 	d.machines = d.machines[:1]
 	until(t, "the node is silent", func() bool { return strings.Contains(d.muster("node", "list"), "UNHEALTHY") })
 	t.Log(d.muster("instance", "recover", "dev"))
 	rows = d.verify("the loss of its node", rows)
 
-	d.muster("volume", "backup", "dev.root")
+	d.muster("instance", "backup", "dev")
 	blank := d.burn()
 	t.Log(d.shell(blank, d.withKey(d.commands("Disaster recovery", 0)+" --yes")))
 	t.Setenv("MUSTER_SERVER", "https://"+addressOf(blank.number)+":9000")
 	t.Setenv("MUSTER_CA", blank.Dir+"/var-tmp/private/muster-server/ca/ca.crt")
 	d.verify("the loss of the cluster", rows)
+	says(t, d.login("dev", "yes", "cat /opt/note"), "attached")
 }
 
 // launch kills the agent in the middle of the first copy.
@@ -173,20 +179,44 @@ chroot /var/tmp/plain/dev.root /srv/describe; rm -r /var/tmp/plain`)
 	}
 }
 
+// update changes the volumes of an instance, and boots it again.
+func (d *debianSite) update(name, flag, value string) {
+	d.muster("instance", "stop", name, "--wait")
+	d.muster("instance", "update", name, flag, value)
+	d.muster("instance", "start", name, "--wait", "--wait-timeout", "10m")
+}
+
+func (d *debianSite) attachVolume() {
+	d.update("dev", "--volume", "data:/opt")
+	d.login("dev", "yes", "echo attached | sudo tee /opt/note")
+}
+
+// clone gives a colleague a clone, refreshes its root from the original, and detaches its volume.
 func (d *debianSite) clone() {
-	d.muster("volume", "restore", "dev.root", "--as", "twin.root")
-	d.muster("instance", "launch", "--root", "twin.root", "--name", "twin", "--wait", "--wait-timeout", "10m")
+	command(d.t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "ann", "-f", d.home+"/ann")
+	d.t.Log(d.muster("instance", "clone", "dev", "twin", "--ssh-key", d.home+"/ann.pub", "--wait"))
+	inClone := func(script string) string { return d.muster("exec", "twin", "--", "sh", "-c", script) }
 	for file, isSame := range map[string]bool{
 		"/etc/machine-id": false, "/etc/ssh/ssh_host_ed25519_key.pub": false, "/etc/hostname": false, "/root/ran": true,
+		"/opt/note": true,
 	} {
-		original, clone := d.login("dev", "yes", "sudo cat "+file), d.login("twin", "accept-new", "sudo cat "+file)
+		original, clone := d.login("dev", "yes", "sudo cat "+file), inClone("cat "+file)
 		if (original == clone) != isSame {
 			d.t.Errorf("%s is %q, and in the clone %q", file, original, clone)
 		}
 	}
+	d.muster("volume", "restore", "dev.root", "--as", "twin.root", "--stop-apps")
+	keys := inClone("find /root /home -name authorized_keys -exec cat {} +")
+	if want := command(d.t, "cat", d.home+"/ann.pub"); strings.TrimSpace(keys) != strings.TrimSpace(want) {
+		d.t.Errorf("keys of the refreshed clone = %q, want %q", keys, want)
+	}
+	d.update("twin", "--remove-volume", "twin-data")
+	inClone("test ! -e /opt/note")
 	d.muster("instance", "terminate", "twin", "--wait")
-	until(d.t, "its first backup lets the clone be removed", func() bool {
-		_, err := d.try("volume", "remove", "twin.root")
-		return err == nil
-	})
+	for _, volume := range []string{"twin.root", "twin-data"} {
+		until(d.t, "no backup reads "+volume, func() bool {
+			_, err := d.try("volume", "remove", volume)
+			return err == nil
+		})
+	}
 }

@@ -44,7 +44,7 @@ func persistentSteps(seed uint64) (steps script.Script) {
 	}
 	add(0, "system-launch", "")
 	for demanded := range strings.FieldsSeq(operationNamed("system-demand").variants) {
-		add(0, "system", "move restore")
+		add(0, "system", "move restore clone")
 		for range 1 + d.below(6) {
 			after := pick(d, []time.Duration{0, 0, 0, time.Second, 45 * time.Second})
 			if after == 0 {
@@ -121,6 +121,7 @@ func (s *system) settle() {
 		s.wantAccepted("recover", s.ask("recover"), s.isIdle)
 	}
 	s.reach("the faults", s.isIdle)
+	s.terminateClones()
 	if s.mayStop || s.wasEvicted() {
 		s.wantAccepted("start", s.ask("start"), s.runs)
 	}
@@ -150,11 +151,17 @@ func (w *world) demandOfSystem(_ *project, variant string) {
 			return cmp.Or(s.runs(), want(s.state().host == to, "it is not on %s", to.name))
 		})
 	case "clone":
-		s.clone()
+		s.cloneDuring("move")
+		s.cloneDuring("restore")
+	case "attach":
+		s.attachAndRestore()
+	case "detach":
+		s.detachAndAttach()
 	case "relaunch":
 		s.terminate(systemName)
 		input := launchInput()
 		input["rootVolume"] = systemRoot
+		delete(input, "volumes")
 		s.demand("launchInstance", input, s.runs)
 	default:
 		s.returnToBackup(variant)
@@ -181,17 +188,6 @@ func (s *system) returnToBackup(variant string) {
 		return cmp.Or(s.runs(), want(h.works() && isSetAside, "%s has not set its root aside", h.name))
 	})
 	s.w.edit(func() { s.mayRestore = false })
-}
-
-func (s *system) clone() {
-	saved, starts, h := s.backUp(), s.state().starts, s.hostAfter(1)
-	twin := &plainInstance{s.w, h, "twin", instanceState{generation: 1, memoryMB: 128}}
-	hasData := func() error { return want(rowsIn(h.path("twin.root")) == saved, "the clone lacks its data") }
-	s.demand("restoreVolume", fields{"name": systemRoot, "as": "twin.root", "nodeId": h.name}, hasData)
-	s.demand("launchInstance", fields{"name": twin.name, "rootVolume": "twin.root", "type": model.Nano}, func() error {
-		return cmp.Or(twin.runs(), hasData(), want(s.state().starts == starts, "its original was restarted"))
-	})
-	s.terminate(twin.name)
 }
 
 func (s *system) terminate(name string) {

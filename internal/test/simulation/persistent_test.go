@@ -13,7 +13,6 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
-	"github.com/muster-cloud/muster/internal/test/snapshottest"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -32,16 +31,17 @@ func persistentOperations() []operation {
 			name:      "system",
 			weight:    30,
 			run:       (*world).askSystem,
-			mutations: "moveInstance recoverInstance",
-			variants:  "move move move restore restore backup recover recover stop start restart cancel",
+			mutations: "moveInstance recoverInstance backUpInstance restoreInstance cloneInstance",
+			variants: "move move move restore restore backup recover recover stop start start restart cancel " +
+				"attach attach detach clone clone",
 		},
 		{name: "system-await", run: (*world).awaitSystemStep, variants: "STOPPING RECEIVE_REST RENAME PROVISIONING"},
-		{name: "system-demand", run: (*world).demandOfSystem, variants: "move restore recover clone relaunch"},
+		{name: "system-demand", run: (*world).demandOfSystem, variants: "attach move restore recover clone relaunch detach"},
 		{name: "turn-on", weight: 4, run: (*world).turnOn},
 	}
 }
 
-// system is the model of that instance. Its program writes one new number to both of its volumes each second.
+// system is the model of that instance. Its program writes one new number to all of its volumes each second.
 type system struct {
 	w *world
 
@@ -54,6 +54,9 @@ type system struct {
 	starts     int
 	host       *host // on which it runs; nil: none
 	mayRestore bool
+	attached   string            // the volume at extraPath, by the acknowledged requests; empty: none
+	extras     map[string]string // what it has written last to each volume that was attached
+	clones     map[string]int    // the number of backups at the request of each clone
 }
 
 var _ driver.Roots = containers{}
@@ -71,7 +74,11 @@ func (d containers) FillRoot(_ context.Context, spec driver.Spec) error {
 
 func (s *system) programOn(h *host) drivertest.Program {
 	return func(process *drivertest.Process) int {
+		if process.Spec.Hostname != systemName {
+			return s.runClone(h, process)
+		}
 		s.checkStart(h)
+		s.checkExtra(h, process.Spec)
 		defer s.w.edit(func() { s.host = nil })
 		p := &program{Process: process}
 		for pause := firstWrite; p.wait(pause); pause = writeInterval {
@@ -93,8 +100,11 @@ func (s *system) write(h *host, process *drivertest.Process) {
 	s.w.edit(func() {
 		s.writes++
 		s.last = strconv.Itoa(s.writes)
-		for _, volume := range []string{systemRoot, systemHome} {
-			must(os.WriteFile(filepath.Join(h.path(volume), rowsFile), []byte(s.last), 0o600))
+		for _, m := range process.Spec.Mounts() {
+			must(os.WriteFile(filepath.Join(h.path(m.Name), rowsFile), []byte(s.last), 0o600))
+			if m.Path == extraPath {
+				s.extras[m.Name] = s.last
+			}
 		}
 	})
 }
@@ -109,9 +119,7 @@ func (s *system) checkStart(h *host) {
 	root, home := rowsIn(h.path(systemRoot)), cmp.Or(rowsIn(h.path(systemHome)), "0")
 	s.w.note("%s starts on %s with %q and %q", systemName, h.name, root, home)
 	before := s.state()
-	isRestored := before.mayRestore && slices.ContainsFunc(s.w.place.Made(), func(b *snapshottest.Snapshot) bool {
-		return b.Volume == systemRoot && b.Files[rowsFile] == root
-	})
+	isRestored := before.mayRestore && hasRows(s.w.backupsOf(systemRoot), root)
 	isExpected := root == before.last || isRestored
 	if root != home || !isExpected {
 		text := fmt.Sprintf("%s has written %s, and starts on %s with %q and %q",
@@ -152,7 +160,7 @@ func launchInput() fields {
 }
 
 func (w *world) launchSystem(*project, string) {
-	s := &system{w: w, last: "0"}
+	s := &system{w: w, last: "0", extras: map[string]string{}, clones: map[string]int{}}
 	w.system = s
 	for _, h := range w.hosts {
 		h.host.Program("system", s.programOn(h))
@@ -167,16 +175,19 @@ func (s *system) requestOf(variant string) (mutation string, input fields) {
 	case "move":
 		return "moveInstance", fields{"id": systemName, "to": s.hostAfter(1).name}
 	case "backup":
-		return "backUpVolume", fields{"name": systemRoot}
-	case "restore":
-		return "restoreVolume", fields{"name": systemRoot, "stopApps": true}
+		return "backUpInstance", fields{"id": systemName}
+	case "recover": // a volume that was just attached has no backup
+		return "recoverInstance", fields{"id": systemName, "allowEmpty": true}
+	case "clone":
+		name, h := s.planClone()
+		return "cloneInstance", fields{"id": systemName, "name": name, "nodeId": h.name}
 	case "cancel":
 		return "cancelOperation", fields{"id": s.firstOperation()}
 	}
 	return variant + "Instance", fields{"id": systemName}
 }
 
-// firstOperation returns the id of the oldest operation on the instance or its root, or "".
+// firstOperation returns the id of the oldest operation on the instance, its volumes or its clones, or "".
 func (s *system) firstOperation() string {
 	all, err := s.w.server().Operations(s.w.ctx, "")
 	must(err)
@@ -189,8 +200,14 @@ func (s *system) firstOperation() string {
 }
 
 func (w *world) askSystem(_ *project, variant string) {
-	if w.system != nil {
-		w.system.ask(variant)
+	switch s := w.system; {
+	case s == nil:
+	case variant == "attach":
+		s.changeExtra(s.newExtra())
+	case variant == "detach":
+		s.changeExtra("")
+	default:
+		s.ask(variant)
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 // app's settings. CONFLICT: backups are not set up, or the volume's node is not HEALTHY or lacks restic.
 func (r *Area) BackUpVolume(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
 	return r.jobs.Order(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
-		if len(volumes.HoldingNodes(v, name)) == 0 && volumes.WhereLost(v, name) == "" {
+		if volumes.AwaitsCreation(v, name) {
 			return nil, volumes.NotFound(name)
 		}
 		if volumes.AwaitsFill(v, name) {

@@ -149,9 +149,9 @@ func (r Jobs) Start(v View, w *Writes, j *model.VolumeJob) {
 	case model.ImportJob:
 		j.Task, j.StatusReason = model.ImportTask, "receiving the files"
 	case model.SendJob:
-		j.Task, j.StatusReason = model.SendTask, "sending the volumes of a project that moves"
+		j.Task, j.StatusReason = model.SendTask, "sending the volumes of a move"
 	case model.ReceiveJob:
-		j.Task, j.StatusReason = model.ReceiveTask, "copying while the apps run"
+		j.Task, j.StatusReason = model.ReceiveTask, "copying while the volumes are in use"
 	case model.SetAsideJob:
 		j.Task, j.StatusReason = model.RenameTask, "renaming, when the node answers and no instance uses the volume"
 	default:
@@ -257,7 +257,7 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 			case j.Kind == model.VerifyJob:
 				r.parts.Tests.StartChecks(v, w, j)
 			case j.Task == model.FetchTask && installsAfterStop(j):
-				j.Task, j.StatusReason = "", "it waits for the apps of its project to stop"
+				j.Task, j.StatusReason = "", "the download is complete"
 				w.VolumeJob(j, j.StatusReason)
 			case j.Kind == model.RestoreJob && j.Task == model.FetchTask, j.Task == model.ImportTask:
 				r.parts.Restores.Install(v, w, j)

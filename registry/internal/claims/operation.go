@@ -61,13 +61,14 @@ type kind struct {
 }
 
 // kinds lists an operation before the jobs that do its work, so that a refusal names it.
-func kinds() [11]kind {
+func kinds() [12]kind {
 	return [...]kind{
 		{recovers | downs, findClusterRecovery},
 		{locks | prepares | swaps | downs, findMoves},
 		{locks | swaps | downs, findUndos},
 		{protects, findUndoPoints},
 		{rehearses | reserves, findRehearsals},
+		{swaps | downs, findClones},
 		{replaces | swaps | downs | revives, findReplacingJobs},
 		{occupies, findDirectoryUsers},
 		{reads | captures, findReadingJobs},

@@ -70,12 +70,13 @@ func jobsOfCopy(c *model.ProjectCopy) (ids []string) {
 	return ids
 }
 
-// LocalRestoresAfter returns the volumes of a backup that a rehearsal will restore on the same node, with their new names.
+// LocalRestoresAfter returns the volumes of a backup that a rehearsal or a clone will restore on the same node, with
+// their new names.
 func LocalRestoresAfter(v View, job string) model.Map {
 	for _, r := range state.Rehearsals.From(v, "") {
 		if r.Work != nil && slices.Contains(r.Work.Jobs, job) {
 			return r.Work.LocalRestores
 		}
 	}
-	return nil
+	return localCloneAfter(v, job)
 }

@@ -63,7 +63,7 @@ func sumDefinitions(v View) uint64 {
 		add(i.Name, i.Revision)
 	}
 	for o := range v.VolumeRecords() {
-		add(o.Name, o.VolumeID, o.Every)
+		add(o.Name, o.VolumeID, o.Every, o.Mounts)
 	}
 	return sum.Sum64()
 }

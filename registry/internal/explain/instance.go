@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Instance explains an instance.
@@ -171,6 +172,10 @@ func (w answer) supplyImage(name string) {
 
 // waits explains why no node accepts the instance.
 func (w answer) waits(i *model.Instance) {
+	if state.IsPendingClone(i) {
+		w.explainClone(i)
+		return
+	}
 	refusals := w.Facts.Refusals(i)
 	w.refused(refusals)
 	for _, r := range refusals {
@@ -222,6 +227,10 @@ func (w answer) ended(i *model.Instance) {
 	w.because("%s", orNothing(i.StatusReason))
 	if i.Resumes() {
 		w.because("a restore or a move has stopped it, and it starts again by itself")
+		return
+	}
+	if i.NodeUID == "" && i.Root != nil {
+		w.terminate(i, "free its name: %s")
 		return
 	}
 	// A start that fails after a reboot of the node leaves the status of the run before it.

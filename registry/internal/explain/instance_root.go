@@ -25,3 +25,16 @@ func (w answer) adviseInstanceRecovery(i *model.Instance) {
 		Affects:  "instance " + i.Name + " starts on another node, without what was written after that backup",
 	})
 }
+
+// explainClone explains a clone that waits for its volumes.
+func (w answer) explainClone(i *model.Instance) {
+	w.because("it is a clone that waits for its volumes: %s", i.StatusReason)
+	operation := state.ClonePrefix + string(i.ID)
+	w.advise(model.Remedy{
+		Title:    "Cancel the clone",
+		Text:     "wait for the clone, or cancel it: %s",
+		Command:  "muster operations " + operation + " --cancel",
+		Mutation: Mutation("cancelOperation", "id", operation),
+		Affects:  "the clone is terminated, and its original stays as it is",
+	})
+}

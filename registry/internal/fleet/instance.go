@@ -142,7 +142,7 @@ func (r *Area) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput)
 		} else {
 			w.Assign(out, "launched")
 		}
-		volumes.NoteInstanceVolumes(w, out)
+		r.noteVolumes(w, out)
 		request.Record(w, string(out.ID))
 		return nil
 	})
@@ -304,6 +304,7 @@ func (r *Area) nextGeneration(v View, i *model.Instance) (*model.Instance, error
 	next.Status, next.StatusReason, next.Desired, next.Reserved = model.Provisioning, "", model.WantRunning, true
 	next.PID, next.ExitCode, next.StartedAt, next.EndedAt, next.Output = nil, nil, nil, nil, ""
 	next.RestartAt, next.Restarts, next.Rescue = nil, 0, false
+	next.DetachedVolumes = nil
 	return next, nil
 }
 
@@ -344,6 +345,9 @@ func (r *Area) TerminateInstance(ctx context.Context, id model.InstanceID) (*mod
 		if err := checkUnprotected(i); err != nil {
 			return nil, err
 		}
+		if state.IsPendingClone(i) {
+			return nil, claims.OfClone(v, i).Refusal()
+		}
 		return r.BeginTermination(v, w, i, "termination was requested"), nil
 	})
 }
@@ -352,6 +356,9 @@ func (r *Area) TerminateInstance(ctx context.Context, id model.InstanceID) (*mod
 func (r *Area) BeginTermination(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
 	if i.Status == model.Terminating || i.Status == model.Terminated {
 		return i
+	}
+	if state.IsPersistent(i) {
+		volumes.NoteRootMounts(w, i, r.Opts.Now())
 	}
 	next := i.Clone()
 	next.Desired = model.WantTerminated

@@ -29,13 +29,11 @@ func addRoot(v View, i *model.Instance, in *model.LaunchInstanceInput) error {
 	i.Volumes = slices.Insert(i.Volumes, 0, model.VolumeMount{Name: root.Volume, Path: "/"})
 	if !root.Fill {
 		i.BaseImage = ""
-	}
-	for _, name := range volumes.NamesOf(i.Volumes) {
-		if where := volumes.WhereLost(v, name); where != "" {
-			return model.Errorf(model.Conflict, "the volume %s %s: restore it, or remove it", name, where)
+		if err := remountVolumes(v, i, in.RemoveVolumes); err != nil {
+			return err
 		}
 	}
-	return nil
+	return checkNoneLost(v, i)
 }
 
 func checkRootSettings(in *model.LaunchInstanceInput, root *model.InstanceRoot) error {
@@ -47,7 +45,7 @@ func checkRootSettings(in *model.LaunchInstanceInput, root *model.InstanceRoot) 
 	case slices.Contains(volumes.NamesOf(in.Volumes), root.Volume):
 		return model.InvalidField("volumes", "%s is the root of the instance; mount another volume", root.Volume)
 	case root.Fill && len(root.Volume) > model.MaxNameBytes:
-		return model.InvalidField("name", "that of a persistent instance has at most %d characters",
+		return model.InvalidField("name", "the name of a persistent instance has at most %d characters",
 			model.MaxNameBytes-len(rootSuffix))
 	case root.Fill:
 		return nil
@@ -86,7 +84,7 @@ func checkRootVolume(v View, root *model.InstanceRoot) error {
 		return model.Errorf(model.Conflict, "the volume %s exists: continue with it by --root %[1]s in place of an "+
 			"image, choose another name, or delete it with muster volume remove %[1]s", name)
 	}
-	if !root.Fill && len(volumes.HoldingNodes(v, name)) == 0 && volumes.WhereLost(v, name) == "" {
+	if !root.Fill && volumes.AwaitsCreation(v, name) {
 		return volumes.NotFound(name)
 	}
 	return nil
@@ -117,8 +115,8 @@ func FindPersistent(v View, id model.InstanceID, verb string) (*model.Instance, 
 	case i == nil:
 		return nil, core.InstanceNotFound(id)
 	case i.Root == nil:
-		return nil, model.Errorf(model.Conflict, "instance %s cannot be %s, because its disk is no volume: that needs "+
-			"a launch with --persistent", i.ID, verb)
+		return nil, model.Errorf(model.Conflict, "instance %s cannot be %s, because it was launched without "+
+			"--persistent", i.ID, verb)
 	case !state.IsPersistent(i):
 		return nil, refused(i, verb)
 	default:
@@ -135,7 +133,11 @@ func checkRootStart(v View, i *model.Instance) error {
 	if o := claims.Holder(v, claims.Start, claims.Instance(i)); o != nil {
 		return o.Refusal()
 	}
+	stager := claims.Holder(v, claims.Mount, claims.Instance(i))
 	for _, name := range volumes.NamesOf(i.Volumes) {
+		if stager != nil && volumes.AwaitsCreation(v, name) { // it could stay behind on this node
+			return stager.Refusal()
+		}
 		if where := volumes.WhereLost(v, name); where != "" {
 			return model.Errorf(model.Conflict, "its volume %s %s. To continue from a backup, run muster instance "+
 				"recover %s", name, where, i.ID)

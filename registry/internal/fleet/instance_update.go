@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"reflect"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/claims"
@@ -30,6 +31,11 @@ func UpdateInstance(ctx context.Context, r *Area, in model.UpdateInstanceInput) 
 		switch {
 		case reflect.DeepEqual(next, i.Clone()):
 			return i, nil
+		case !slices.Equal(i.Volumes, next.Volumes):
+			if err := r.checkMountChange(v, i, next); err != nil {
+				return nil, err
+			}
+			r.writeMountChange(w, i, next, reason)
 		case in.StopGrace != nil && i.NodeUID != "":
 			w.Assign(next, reason)
 		default:
@@ -83,6 +89,9 @@ func withSettings(i *model.Instance, in model.UpdateInstanceInput) (*model.Insta
 	}
 	if !restartsByItself(next) {
 		cancelRestart(next)
+	}
+	if err := editMounts(next, in); err != nil {
+		return nil, err
 	}
 	return next, model.CheckMap("setLabels", next.Labels)
 }

@@ -15,6 +15,9 @@ func (r *Area) PendingBecause(scope state.Scope, i *model.Instance, first *int) 
 	if err != nil || i.Status != model.Pending {
 		return nil, err
 	}
+	if state.IsPendingClone(i) {
+		return []*model.Refusal{}, nil
+	}
 	v := r.ViewOf(scope)
 	need := r.needBesideReplicas(v, i)
 	ports := need.Refuse

@@ -137,6 +137,9 @@ func (r *Area) candidate(v View, n *model.Node, u *state.Allocation) scheduler.C
 // PlaceInstance assigns a node, an address and the first machine name to i, which must be a clone. If no node fits, it
 // leaves i as it is and returns the reasons.
 func (r *Area) PlaceInstance(v View, i *model.Instance, services ...*model.Service) scheduler.Verdict {
+	if state.IsPendingClone(i) {
+		return scheduler.Verdict{}
+	}
 	choose := func(need scheduler.Ask) scheduler.Verdict { return r.ChooseNode(v, need) }
 	return PlaceBy(r, v, i, r.needBesideReplicas(v, i, services...), choose)
 }

@@ -50,6 +50,9 @@ func (r *Area) PlanInstance(v View, in model.MoveInstanceInput) (*state.Move, er
 		return nil, model.Errorf(model.Conflict, "instance %s has not run yet: wait for its start", i.Name)
 	}
 	for _, name := range volumes.NamesOf(i.Volumes) {
+		if i.HasEnded() && volumes.AwaitsCreation(v, name) {
+			continue
+		}
 		if err := r.addVolume(v, m, name); err != nil {
 			return nil, err
 		}
@@ -67,7 +70,7 @@ func (r *Area) PlanInstance(v View, in model.MoveInstanceInput) (*state.Move, er
 func checkNoHostData(i *model.Instance) error {
 	for _, mount := range i.Volumes {
 		if mount.HostPath != "" && !mount.ReadOnly {
-			return model.Errorf(model.Conflict, "instance %s writes to the host path %s, which a move does not copy: "+
+			return model.Errorf(model.Conflict, "instance %s writes to the bind mount %s, which a move does not copy: "+
 				"keep these files in a volume", i.Name, mount.HostPath)
 		}
 	}

@@ -210,7 +210,7 @@ func checkOtherUsers(v View, m *state.Move) error {
 			}
 			if state.IsPersistent(i) {
 				return model.Errorf(model.Conflict, "instance %s uses the volume %s too, which keeps both on %s: to move "+
-					"one, launch the other again from its root, without that volume", i.Name, o.Name, o.From)
+					"one, detach it with muster instance update %[1]s --remove-volume %[2]s", i.Name, o.Name, o.From)
 			}
 			if core.ReplicaIn(v, i) == nil && i.Desired != model.WantTerminated && !core.EndsWithService(v, i.ID) {
 				return model.Errorf(model.Conflict, "instance %s, which is no replica, uses the volume %s: wait for "+

@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/rehearsals"
+	"github.com/muster-cloud/muster/registry/internal/restores"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/versions"
 )
@@ -39,6 +40,7 @@ type Areas struct {
 	Fleet      *fleet.Area
 	Apps       *apps.Area
 	Backups    *backups.Area
+	Restores   *restores.Area
 	Versions   *versions.Area
 	Rehearsals *rehearsals.Area
 }

@@ -81,6 +81,8 @@ func (r *Area) cancel(ctx context.Context, v state.View, o *claims.Operation) (r
 	case model.OperationMove:
 		_, revision, err = r.uses.Backups.CancelMove(ctx, o.Record)
 		return revision, err
+	case model.OperationClone:
+		return r.uses.Restores.CancelClone(ctx, model.InstanceID(o.Record))
 	case model.OperationRehearsal:
 		_, revision, err = r.uses.Rehearsals.Cancel(ctx, o.Record)
 		return revision, err

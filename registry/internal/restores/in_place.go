@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/swap"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // The job of a restore in place is its only record. Its volumes are Staged until the apps begin to stop. A job of 0.4.0
@@ -44,8 +45,9 @@ func plainUser(v View, name string) *model.Instance {
 	return nil
 }
 
-// Advance takes the next step of each restore in place and each recovery, and reports whether any is under way.
+// Advance takes the next step of each restore in place, recovery and clone, and reports whether any is in progress.
 func (r *Area) Advance(ctx context.Context) (busy bool) {
+	busy = r.advanceClones(ctx)
 	for seen := range r.View().ReplacingJobs() {
 		if mayBeWithdrawn(seen) {
 			busy = true
@@ -79,7 +81,11 @@ func (r *Area) advanceRestoreInPlace(v View, w *Writes, j *model.VolumeJob) {
 			j.Volumes[k].Staged = false
 		}
 	}
-	reason := cmp.Or(action.Reason, "stopping the apps")
+	stopped := "the apps"
+	if i := volumes.InstanceOf(v, j.Volumes[0].As); i != nil {
+		stopped = "instance " + i.Name
+	}
+	reason := cmp.Or(action.Reason, "stopping "+stopped)
 	if reason != j.StatusReason || action.Kind == swap.BeginStop {
 		j.StatusReason = reason
 		w.VolumeJob(j, reason)

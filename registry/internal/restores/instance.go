@@ -1,15 +1,71 @@
 package restores
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
+
+// RestoreInstance is RestoreVolume in place, for the root of a persistent instance and the volumes that only it uses.
+// CONFLICT: it has no backup, or a volume is lost.
+func (r *Area) RestoreInstance(ctx context.Context, in model.RestoreInstanceInput) (*model.VolumeJob, int64, error) {
+	return r.jobs.Order(ctx, in.Validate(), func(v View, w *Writes) (*model.VolumeJob, error) {
+		i, err := fleet.FindPersistent(v, in.ID, "restored")
+		if err != nil {
+			return nil, err
+		}
+		if err := cmp.Or(claims.Check(v, claims.Restore, claims.Instance(i)), r.jobs.CheckTarget()); err != nil {
+			return nil, err
+		}
+		own := slices.DeleteFunc(volumes.NamesOf(i.Volumes), func(name string) bool { return volumes.IsShared(v, name) })
+		for _, name := range own {
+			if where := volumes.WhereLost(v, name); where != "" {
+				return nil, model.Errorf(model.Conflict, "the volume %s %s: run muster instance recover %s", name, where, i.Name)
+			}
+		}
+		if in.Backup == "" && len(backups.Of(v, i.Root.Volume)) == 0 {
+			return nil, model.Errorf(model.Conflict, "instance %s has no backup: see muster volume list-backups %s",
+				i.Name, i.Root.Volume)
+		}
+		restore := model.RestoreVolumeInput{Name: i.Root.Volume, Backup: in.Backup, StopApps: true}
+		return r.enqueueRestore(v, w, restore, volumes.Set{BackedUp: own})
+	})
+}
+
+// unrestoredWarnings names the volumes that keep their data when a job replaces the root of their instance. It omits
+// those that the caller has chosen to leave out.
+func unrestoredWarnings(v View, j *model.VolumeJob) (warnings []model.Warning) {
+	root := j.Volumes[0]
+	i := volumes.InstanceOf(v, root.As)
+	if i == nil || i.Root.Volume != root.As {
+		return nil
+	}
+	for _, name := range volumes.NamesOf(i.Volumes) {
+		reason := "it was attached later, or is not in that backup"
+		switch {
+		case slices.Contains(claims.ReplacedNames(j), name):
+			continue
+		case volumes.IsShared(v, name):
+			reason = "it is shared"
+		case root.Name == root.As && len(backedUpWith(v, volumes.SingleSet(name), root.Name, root.Backup)) > 0:
+			continue
+		}
+		warnings = append(warnings, model.Warning{
+			Code:        model.WarnVolumeNotRestored,
+			Message:     "the volume " + name + " of " + i.Name + " keeps its present data, because " + reason,
+			Avoid:       "run muster volume restore " + name + " --alone --stop-apps afterwards",
+			Acknowledge: "do nothing",
+		})
+	}
+	return warnings
+}
 
 // InstanceRecovery is the result of RecoverInstance.
 type InstanceRecovery struct {
@@ -57,7 +113,7 @@ func selectInstance(v View, id model.InstanceID) (workload, error) {
 	}
 	if len(lost) == 0 {
 		return o, model.Errorf(model.Conflict, "no volume of instance %s is lost, so there is nothing to recover. "+
-			"To return to a backup, run muster volume restore %s --stop-apps", i.Name, i.Root.Volume)
+			"To return to a backup, run muster instance restore %[1]s", i.Name)
 	}
 	return o, nil
 }

@@ -18,47 +18,52 @@ import (
 // with it are restored too. CONFLICT: an instance uses one of them, or it is unclear which backup is meant.
 func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error) {
 	return r.jobs.Order(ctx, r.checkRestore(ctx, &in), func(v View, w *Writes) (*model.VolumeJob, error) {
-		name := cmp.Or(in.As, in.Name)
-		if err := claims.Check(v, claims.Restore, claims.Volumes(name)); err != nil {
-			return nil, err
-		}
-		if err := r.jobs.CheckTarget(); err != nil {
-			return nil, err
-		}
-		if err := backups.CheckUnambiguous(v, in.Name); err != nil && in.Backup == "" {
-			return nil, err
-		}
-		if err := checkUnused(v, name); err != nil && !in.StopApps {
-			return nil, err
-		}
-		n, err := backups.ResticNode(v, in.NodeID, func(n *model.Node) bool {
-			return volumes.IsOnNode(v, n, name) || volumes.DirectoryStatus(v, n, name) != model.VolumePresent
-		})
-		if err != nil {
-			return nil, err
-		}
-		j := r.jobs.New(v, model.RestoreJob, n, 0)
-		backup := in.Backup
-		if backup == "" && name == in.Name {
-			backup = newestBeforeOpenBackup(v, name)
-		}
-		j.Volumes = []model.JobVolume{{Name: in.Name, Backup: backup, As: name}}
-		if name == in.Name && !in.Alone {
-			j.Volumes = append(j.Volumes, backedUpWith(v, volumes.SetOf(v, name), name, backup)...)
-		}
-		if err := cmp.Or(checkNotShared(v, j), r.checkInstances(v, j)); err != nil {
-			return nil, err
-		}
-		if in.StopApps {
-			return j, r.restoreInPlace(v, w, j)
-		}
-		for _, o := range j.Volumes[1:] {
-			if err := checkUnused(v, o.Name); err != nil {
-				return nil, err
-			}
-		}
-		return j, r.jobs.EnqueueRestores(v, w, j)
+		return r.enqueueRestore(v, w, in, volumes.SetOf(v, in.Name))
 	})
+}
+
+// enqueueRestore returns the job of RestoreVolume. set has the volumes that may be restored together.
+func (r *Area) enqueueRestore(v View, w *Writes, in model.RestoreVolumeInput, set volumes.Set) (*model.VolumeJob, error) {
+	name := cmp.Or(in.As, in.Name)
+	if err := claims.Check(v, claims.Restore, claims.Volumes(name)); err != nil {
+		return nil, err
+	}
+	if err := r.jobs.CheckTarget(); err != nil {
+		return nil, err
+	}
+	if err := backups.CheckUnambiguous(v, in.Name); err != nil && in.Backup == "" {
+		return nil, err
+	}
+	if err := checkUnused(v, name); err != nil && !in.StopApps {
+		return nil, err
+	}
+	n, err := backups.ResticNode(v, in.NodeID, func(n *model.Node) bool {
+		return volumes.IsOnNode(v, n, name) || volumes.DirectoryStatus(v, n, name) != model.VolumePresent
+	})
+	if err != nil {
+		return nil, err
+	}
+	j := r.jobs.New(v, model.RestoreJob, n, 0)
+	backup := in.Backup
+	if backup == "" && name == in.Name {
+		backup = newestBeforeOpenBackup(v, name)
+	}
+	j.Volumes = []model.JobVolume{{Name: in.Name, Backup: backup, As: name}}
+	if name == in.Name && !in.Alone {
+		j.Volumes = append(j.Volumes, backedUpWith(v, set, name, backup)...)
+	}
+	if err := cmp.Or(checkNotShared(v, j), r.checkInstances(v, j)); err != nil {
+		return nil, err
+	}
+	if in.StopApps {
+		return j, r.restoreInPlace(v, w, j)
+	}
+	for _, o := range j.Volumes[1:] {
+		if err := checkUnused(v, o.Name); err != nil {
+			return nil, err
+		}
+	}
+	return j, r.jobs.EnqueueRestores(v, w, j)
 }
 
 // newestBeforeOpenBackup returns the id of a volume's newest backup if another one is in progress, and otherwise "". That
@@ -89,7 +94,12 @@ func checkNotShared(v View, j *model.VolumeJob) error {
 // backedUpWith returns the other volumes of a set that have a backup of the same moment as a backup of one volume. With
 // an empty id, any backup counts, and the node chooses the newest moment that is complete.
 func backedUpWith(v View, set volumes.Set, name, id string) (others []model.JobVolume) {
+	chosen := backups.BackupForCopy(v, name, id, nil)
+	isAttachedLater := func(name string) bool { return chosen != nil && chosen.At.Before(volumes.AttachedAt(v, name)) }
 	for _, other := range set.BackedUp {
+		if isAttachedLater(name) || isAttachedLater(other) { // a daily backup has unrelated volumes at one moment
+			continue
+		}
 		for _, b := range backups.Of(v, other) {
 			matches := func(own model.VolumeBackup) bool {
 				isChosen := id == "" || own.ID == id

@@ -10,7 +10,8 @@ import (
 const (
 	tableInstance table[model.Instance] = "instance"
 
-	byStatus = "status"
+	byStatus  = "status"
+	byCloning = "cloning" // see PendingClones
 )
 
 func instances() kind[model.InstanceID, model.Instance] {
@@ -43,6 +44,7 @@ func instanceIndexes() []*tableIndex {
 		index(byNode, func(i *model.Instance) model.NodeUID { return i.NodeUID }, optional),
 		index(byName, givenName, optional),
 		index(byStatus, func(i *model.Instance) model.InstanceStatus { return i.Status }, text),
+		index(byCloning, cloningKey, optional),
 	}
 }
 

@@ -9,6 +9,9 @@ const restartLoop = 5
 
 // InstanceSeverity judges an instance by its record alone. Events, explanations and its services start from it.
 func InstanceSeverity(i *model.Instance) model.Severity {
+	if IsPendingClone(i) {
+		return model.SeverityBusy
+	}
 	switch i.Status {
 	case model.Running:
 		if i.Rescue {

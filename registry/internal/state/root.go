@@ -1,6 +1,7 @@
 package state
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
@@ -9,8 +10,11 @@ import (
 // InstancePrefix begins the owner of a root volume, and the key of an instance's move. No project has such a name.
 const InstancePrefix = "instance:"
 
-// IsDetached reports whether a volume of a persistent instance was replaced since its last start. No node is assigned
-// the instance until its next one.
+// ClonePrefix precedes the id of a clone in that of its operation.
+const ClonePrefix = "clone:"
+
+// IsDetached reports whether a volume of a persistent instance was replaced or detached since its last start. No node
+// is assigned the instance until its next one.
 func IsDetached(i *model.Instance) bool { return i.Root != nil && i.Generation < i.Root.Since }
 
 // IsPersistent reports whether operations stop an instance and start it again, instead of ending it.
@@ -38,6 +42,23 @@ func PersistentUsers(v View, volumes ...string) (users []*model.Instance) {
 		}
 	}
 	return users
+}
+
+// IsPendingClone reports whether an instance is a clone that waits for its volumes. i may be nil.
+func IsPendingClone(i *model.Instance) bool {
+	return i != nil && i.Status == model.Pending && i.Root != nil && i.Root.Cloning != nil
+}
+
+func cloningKey(i *model.Instance) string {
+	if IsPendingClone(i) {
+		return byCloning
+	}
+	return ""
+}
+
+// PendingClones walks the clones that wait for their volumes, whatever the scope of the view.
+func PendingClones(v View) iter.Seq[*model.Instance] {
+	return tableInstance.all(v, byCloning, byCloning)
 }
 
 // MoveKey returns the key of a move in Moves.

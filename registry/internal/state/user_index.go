@@ -115,6 +115,7 @@ func instanceUses(_ View, i *model.Instance) *userRow {
 			row.add(ImageDigest, i.ImageDigest)
 		}
 		row.addMounts(User{Instance: i})
+		row.add(Volume, i.DetachedVolumes...)
 		row.add(appHostPaths, hostPathsKey(i))
 		if i.HasUserData() {
 			row.add(SecretValue, i.FirstBoot.UserDataID)

@@ -69,8 +69,10 @@ func NoteInstanceVolumes(w *Writes, i *model.Instance) {
 func NoteCopyOfRoot(w *Writes, original, name string) {
 	w.Then(func(v View, w *Writes) error {
 		if IsRoot(v, original) && !IsRoot(v, name) {
-			ChangeRecord(v, w, name, "it is a copy of "+original,
-				func(o *model.VolumeRecord) { o.Owner = v.VolumeRecord(original).Owner })
+			ChangeRecord(v, w, name, "it is a copy of "+original, func(o *model.VolumeRecord) {
+				o.Owner = v.VolumeRecord(original).Owner
+				_, o.Mounts = RootMounts(v, original)
+			})
 		}
 		return nil
 	})
@@ -87,7 +89,8 @@ func ReleaseRootName(v View, w *Writes, name string) error {
 		}
 	}
 	if !Exists(v, name) && !claims.IsKeptName(v, name) && core.Count(state.InstancesWith(v, name)) == 0 {
-		ChangeRecord(v, w, name, "nothing is left of the root", func(o *model.VolumeRecord) { o.Owner = "" })
+		ChangeRecord(v, w, name, "nothing is left of the root",
+			func(o *model.VolumeRecord) { o.Owner, o.Mounts = "", nil })
 	}
 	return nil
 }
@@ -138,7 +141,7 @@ func CheckExclusiveRoots(v View, i *model.Instance) error {
 			isRoot := name == i.RootVolume() || name == other.RootVolume()
 			if isRoot && other.ID != i.ID && !claims.IsSetAside(v, other.NodeUID, name) {
 				return model.Errorf(model.Conflict, "instance %s uses the volume %s, and a root cannot be shared: "+
-					"terminate that instance, or make a copy with muster volume restore %[2]s --as NAME",
+					"terminate that instance, or restore a backup with muster volume restore %[2]s --as NAME",
 					other.ID, name)
 			}
 		}
@@ -176,10 +179,19 @@ func assignRoots(v View, n *model.Node, a *model.Assignments) {
 			wanted.ImageDigest = ""
 		}
 		if !root.New {
-			wanted.FirstBoot = nil
+			wanted.FirstBoot = onlyKeys(wanted.FirstBoot)
 		}
 		if !slices.Contains(n.Features, model.FeatureRootVolumes) { // an older agent would start the image again
 			wanted.Ended = true
 		}
 	}
+}
+
+// onlyKeys returns the ssh keys of a launch, or nil. A node needs them again if it finds another instance's system in the
+// root volume.
+func onlyKeys(first *model.FirstBoot) *model.FirstBoot {
+	if first == nil || len(first.SSHKeys) == 0 {
+		return nil
+	}
+	return &model.FirstBoot{SSHKeys: first.SSHKeys}
 }

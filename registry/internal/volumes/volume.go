@@ -147,8 +147,16 @@ func checkRemovable(v View, n *model.Node, in *model.RemoveVolumeInput) error {
 			return model.Errorf(model.Conflict, "volume %s is used by the app %s, in %s: remove the app first",
 				in.Name, strings.Join(apps, ", "), listed(users))
 		}
-		if len(users) == 1 && state.IsPersistent(users[0]) {
+		if !IsMounted(users[0], in.Name) {
+			return model.Errorf(model.Conflict, "instance %s releases the detached volume %s at its next start: start it "+
+				"first", users[0].ID, in.Name)
+		}
+		if users[0].RootVolume() == in.Name {
 			return model.Errorf(model.Conflict, "volume %s is used by %s: terminate it first", in.Name, listed(users))
+		}
+		if len(users) == 1 && state.IsPersistent(users[0]) {
+			return model.Errorf(model.Conflict, "volume %s is used by %s: stop it, and run muster instance update %s "+
+				"--remove-volume %[1]s", in.Name, listed(users), users[0].Name)
 		}
 		return model.Errorf(model.Conflict,
 			"volume %s is used by %s: terminate these instances first, which deletes their disks; "+

@@ -291,13 +291,17 @@ func (c *Review) warnOfTmp() {
 	})
 }
 
-// InstanceWarnings warns of each volume of an app or job to which another instance can write. A key that is limited
-// to some nodes gets none.
+// InstanceWarnings names the previous mounts of its root that an instance lacks. For a key without limits, it also
+// warns of each volume of an app or job to which the instance can write.
 func (r *Area) InstanceWarnings(scope state.Scope, i *model.Instance) (warnings []model.Warning) {
 	v := r.ViewOf(scope)
 	isPlain := core.ReplicaIn(v, i) == nil && v.RunIn(i) == nil
-	if !v.Scope.All() || i.Status == model.Terminated || !isPlain {
+	if i.Status == model.Terminated || !isPlain {
 		return nil
+	}
+	warnings = leftOutWarnings(i)
+	if !v.Scope.All() {
+		return warnings
 	}
 	for _, m := range i.Volumes {
 		if m.Name == "" || m.ReadOnly || m.Shared {
@@ -310,7 +314,7 @@ func (r *Area) InstanceWarnings(scope state.Scope, i *model.Instance) (warnings 
 				Code: model.WarnVolumeShared,
 				Message: fmt.Sprintf("%s can write to the data of %s in the volume %s",
 					i.ID, strings.Join(users, " and "), m.Name),
-				Avoid: fmt.Sprintf("run muster instance terminate %s, and mount it as --volume %s",
+				Avoid: fmt.Sprintf("stop it, and run muster instance update %s --volume %s",
 					i.ID, reader.FlagValue()),
 				Acknowledge: sharedAdvice(m),
 			})

@@ -141,6 +141,21 @@ func TestApply_ReplacesTheKeysOfAClone(t *testing.T) {
 	}
 }
 
+func TestTakeOver_GivesARefreshedCloneItsOwnKeys(t *testing.T) {
+	const ofRoot, ofAnn = "/root/.ssh/authorized_keys", "/srv/ann/.ssh/authorized_keys"
+	for previous, want := range map[string]string{"dev": "own\n", "twin": "old\nkey \"quoted\"\nold"} {
+		root := usedRoot(t, previous, ofRoot, ofAnn)
+		spec := driver.Spec{Hostname: "twin", Root: &model.InstanceRoot{}}
+		spec.FirstBoot = &model.FirstBoot{SSHKeys: []string{"own"}}
+		if err := firstboot.TakeOver(root, machine.Record{Spec: spec, Boot: true}); err != nil {
+			t.Fatal(err)
+		}
+		if got := read(root, ofRoot) + read(root, ofAnn); got != want {
+			t.Errorf("keys after a restore from %s = %q, want %q", previous, got, want)
+		}
+	}
+}
+
 func TestApply_DropsTheUserDataOfAnExportedInstance(t *testing.T) {
 	for previous, want := range map[string]string{"dev": "", "": "#!/bin/sh"} {
 		root := usedRoot(t, previous)

@@ -6,7 +6,7 @@ import { Ask, Field, numberOf, textOf } from '../parts/dialog';
 import { Check, Input } from '../parts/resource';
 import { warningsDialog } from '../parts/warnings';
 import { ofKinds, useQuery } from '../query';
-import { restore } from '../restore';
+import { href } from '../route';
 
 type Instance = NonNullable<api.InstancePageQuery['instance']>;
 
@@ -101,27 +101,41 @@ export function MoveDialog({ of }: { of: Instance }): ReactNode {
 
 export function CloneDialog({ of }: { of: Instance }): ReactNode {
   const { client, say } = useConsole();
-  const record = useQuery(api.RootBackups, { name: of.rootVolume }, ofKinds('VOLUME')).data?.volumeRecord;
-  const backups = record?.backups.filter((b) => !b.former && !b.foreign) ?? [];
   const submit = async (form: FormData): Promise<undefined> => {
-    const name = textOf(form, 'name');
-    const rootVolume = `${name}.root`;
-    const taken = await client.run(api.RootBackups, { name: rootVolume });
-    if (taken.volumeRecord) throw new Error(`the name ${rootVolume} is taken by a volume or its backups`);
-    await restore(client, { name: of.rootVolume, backup: textOf(form, 'backup'), as: rootVolume });
-    const { cpuLimit, memLimitMb, userNamespace, command } = of;
-    await client.run(api.CloneInstance, { input: { name, rootVolume, cpuLimit, memLimitMb, userNamespace, command } });
-    say(`${name} is starting.`);
+    const [name, key] = [textOf(form, 'name'), textOf(form, 'key')];
+    const { cloneInstance } = await client.run(api.CloneInstance, { input: { id: of.id, name, sshKeys: key ? [key] : [] } });
+    say(`Cloning ${of.name} as ${name}.`);
+    location.assign(href('instances', cloneInstance!.instance!.id));
   };
   return (
     <Ask title={`Clone ${of.name}`} submit="Clone" onSubmit={submit}>
       <p>
-        Restores its root under a new name, and launches that with its own machine id and host keys. Keep this tab open
-        until then.
+        The clone gets its present files and its settings, but no services, ports or domains. It stays stopped if the
+        original has shared volumes or bind mounts.
       </p>
       <Input label="Name" name="name" required autoFocus />
-      <Field label="Backup" hint={backups.length === 0 ? `Back up ${of.rootVolume} first.` : undefined}>
-        <select name="backup" required>
+      <Input label="Public ssh key" name="key" hint="Replaces the keys in its root volume. Passwords stay." placeholder="the original's keys" />
+    </Ask>
+  );
+}
+
+export function RestoreInstanceDialog({ of }: { of: Instance }): ReactNode {
+  const { client, say } = useConsole();
+  const record = useQuery(api.RootBackups, { name: of.rootVolume }, ofKinds('VOLUME')).data?.volumeRecord;
+  const backups = record?.backups.filter((b) => !b.former && !b.foreign) ?? [];
+  const submit = async (form: FormData): Promise<ReactNode> => {
+    const { restoreInstance } = await client.run(api.RestoreInstance, { input: { id: of.id, backup: textOf(form, 'backup') } });
+    say(`Restoring ${of.name}.`);
+    return warningsDialog(`Restoring ${of.name}`, restoreInstance?.warnings);
+  };
+  return (
+    <Ask title={`Restore ${of.name}`} submit="Restore" danger onSubmit={submit}>
+      <p>
+        If it runs, it shuts down after the download, and boots from the backup. Its present volumes are kept under other
+        names.
+      </p>
+      <Field label="Backup" hint={backups.length === 0 ? 'It has no backup yet.' : undefined}>
+        <select name="backup" required autoFocus>
           {backups.map((b) => (
             <option key={b.id} value={b.id}>
               {moment(b.at)}
@@ -129,6 +143,40 @@ export function CloneDialog({ of }: { of: Instance }): ReactNode {
           ))}
         </select>
       </Field>
+    </Ask>
+  );
+}
+
+export const hasEnded = (i: Instance): boolean => i.status === 'STOPPED' || i.status === 'FAILED';
+
+export function MountsDialog({ of }: { of: Instance }): ReactNode {
+  const { client, say } = useConsole();
+  const title = `Volumes of ${of.name}`;
+  const submit = async (form: FormData): Promise<undefined> => {
+    const mount = { name: textOf(form, 'volume'), path: textOf(form, 'path'), readOnly: form.has('readOnly') };
+    const volumes = mount.name || mount.path ? [mount] : [];
+    const removeVolumes = of.volumes.map((v) => v.path).filter((path) => form.has(path));
+    await client.run(api.UpdateInstance, { input: { id: of.id, volumes, removeVolumes } });
+    say(`The volumes of ${of.name} are saved.`);
+  };
+  if (!hasEnded(of)) {
+    return (
+      <Ask title={title}>
+        <p>To attach or detach a volume, stop the instance first.</p>
+      </Ask>
+    );
+  }
+  return (
+    <Ask title={title} submit="Save" onSubmit={submit}>
+      <p>A new volume is created at the next start. Detaching deletes nothing.</p>
+      <div className="fields">
+        <Input label="Volume to attach" name="volume" autoFocus />
+        <Input label="Path in the instance" name="path" placeholder="/srv" />
+      </div>
+      <Check label="Attach it read-only" name="readOnly" />
+      {of.volumes.filter((v) => v.path !== '/').map((v) => (
+        <Check key={v.path} label={`Detach ${v.name || v.hostPath} from ${v.path}`} name={v.path} />
+      ))}
     </Ask>
   );
 }

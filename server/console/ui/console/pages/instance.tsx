@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
-import { CloneDialog, InstanceSettings, MoveDialog, restartPolicies } from '../dialogs/instance';
+import { CloneDialog, hasEnded, InstanceSettings, MountsDialog, MoveDialog, restartPolicies, RestoreInstanceDialog } from '../dialogs/instance';
 import { shownCommand, cores, mebibytes, some, word } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
@@ -14,6 +14,7 @@ import { Name, State } from '../parts/state';
 import { Terminal } from '../parts/terminal';
 import { Ago } from '../parts/time';
 import { Timeline } from '../parts/timeline';
+import { Warnings } from '../parts/warnings';
 import { Why } from '../parts/why';
 import { about, ofKinds, useQuery } from '../query';
 import { href } from '../route';
@@ -38,6 +39,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
       source={{ op: api.InstancePage, variables: { id }, command: `muster instance show ${i.id}` }}
     >
       <Why of={i.why} />
+      <Warnings warnings={i.warnings} />
       <Facts
         of={{
           Id: i.id,
@@ -91,8 +93,7 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
     .flatMap((l) => (l.instanceId === of.id ? [l.name] : []));
   const both = `instance ${of.name}${services.length > 0 ? `, with its services ${some(services)},` : ''}`;
   const disk = of.rootVolume ? `its root stays in ${of.rootVolume}` : 'its disk is deleted';
-  const hasEnded = of.status === 'STOPPED' || of.status === 'FAILED';
-  const canBeRescued = !replica && (hasEnded || (isUp(of) && !of.rescue));
+  const canBeRescued = !replica && (hasEnded(of) || (isUp(of) && !of.rescue));
   const common = (verb: string): { about: string; variables: { id: string }; command: string } => ({
     about: of.name,
     variables: { id: of.id },
@@ -119,12 +120,8 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
           />
         </>
       )}
-      {of.rootVolume && (
-        <>
-          <Opens label="Move" whole sends={api.MoveInstance.text} dialog={() => <MoveDialog of={of} />} />
-          <Opens label="Clone" whole sends={api.CloneInstance.text} dialog={() => <CloneDialog of={of} />} />
-        </>
-      )}
+      {!replica && <Opens label="Volumes" sends={api.UpdateInstance.text} dialog={() => <MountsDialog of={of} />} />}
+      {of.rootVolume && of.addr && <PersistentActions of={of} />}
       {canBeRescued && (
         <Action
           label="Rescue"
@@ -142,6 +139,17 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
         />
       )}
       <WhoCan what="start, stop and terminate instances" />
+    </>
+  );
+}
+
+function PersistentActions({ of }: { of: Instance }): ReactNode {
+  return (
+    <>
+      <Action label="Back up" whole op={api.BackUpInstance} about={of.name} variables={{ id: of.id }} />
+      <Opens label="Restore" whole sends={api.RestoreInstance.text} dialog={() => <RestoreInstanceDialog of={of} />} />
+      <Opens label="Clone" whole sends={api.CloneInstance.text} dialog={() => <CloneDialog of={of} />} />
+      <Opens label="Move" whole sends={api.MoveInstance.text} dialog={() => <MoveDialog of={of} />} />
     </>
   );
 }

@@ -1,0 +1,132 @@
+package volumes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// NoteRootMounts stores the mounts of a persistent instance in the record of its root, where they outlast it.
+func NoteRootMounts(w *Writes, i *model.Instance, now time.Time) {
+	if i.Root == nil {
+		return
+	}
+	w.Then(func(v View, w *Writes) error {
+		ChangeRecord(v, w, i.Root.Volume, "it records the mounts of its instance",
+			func(o *model.VolumeRecord) { o.Mounts = describeMounts(v, i, state.Stamp(now)) })
+		return nil
+	})
+}
+
+// describeMounts returns the mounts of an instance for the record of its root. One that is new there is attached now.
+func describeMounts(v View, i *model.Instance, now time.Time) (mounts []model.RootMount) {
+	known := core.ValueOrZero(v.VolumeRecord(i.Root.Volume)).Mounts
+	for _, m := range i.Volumes {
+		described := model.RootMount{VolumeMount: m}
+		if m.Name != "" && m.Name != i.Root.Volume {
+			described.VolumeID = core.ValueOrZero(v.VolumeRecord(m.Name)).VolumeID
+			described.Owner = ownerBeside(v, m.Name, i.Name)
+			if k := mountIndex(known, m.Name); k >= 0 {
+				described.AttachedAt = known[k].AttachedAt
+			} else if len(known) > 0 {
+				described.AttachedAt = now
+			}
+		}
+		mounts = append(mounts, described)
+	}
+	return mounts
+}
+
+func mountIndex(mounts []model.RootMount, volume string) int {
+	return slices.IndexFunc(mounts, func(m model.RootMount) bool { return m.Name == volume })
+}
+
+// ownerBeside returns the app or job that owns a volume, or else the oldest instance of another name that mounts it.
+func ownerBeside(v View, volume, instance string) string {
+	if owner := OwnerOf(v, volume); owner != "" {
+		return owner
+	}
+	for other := range state.InstancesWith(v, volume) {
+		if other.Name != instance {
+			return state.InstancePrefix + other.Name
+		}
+	}
+	return ""
+}
+
+// RootMounts returns the name of the instance that last ran on a root volume, and its mounts, the root first. Both are
+// empty for any other volume.
+func RootMounts(v View, root string) (instance string, mounts []model.RootMount) {
+	if !IsRoot(v, root) {
+		return "", nil
+	}
+	record := v.VolumeRecord(root)
+	instance, mounts = record.Owner[len(state.InstancePrefix):], record.Mounts
+	for i := range v.InstancesNamed(instance) {
+		if i.RootVolume() == root && len(record.Mounts) == 0 { // release 0.6.0 has recorded none
+			mounts = describeMounts(v, i, time.Time{})
+		}
+	}
+	return instance, mounts
+}
+
+// WhyNotRemounted returns why a previous volume of an instance may no longer have its data, or "".
+func WhyNotRemounted(v View, m model.RootMount, instance string) string {
+	if !Exists(v, m.Name) {
+		return "is gone"
+	}
+	record := core.ValueOrZero(v.VolumeRecord(m.Name))
+	isSame := m.VolumeID == "" || m.VolumeID == record.VolumeID || slices.Contains(record.Superseded, m.VolumeID)
+	if !isSame {
+		return "was removed and created again"
+	}
+	if owner := ownerBeside(v, m.Name, instance); owner != "" && owner != m.Owner {
+		return "now belongs to " + owner
+	}
+	return ""
+}
+
+// AttachedAt returns when a volume was attached to its persistent instance. It is zero if that has always had it, and
+// for any other volume.
+func AttachedAt(v View, name string) time.Time {
+	if i := InstanceOf(v, name); i != nil {
+		mounts := core.ValueOrZero(v.VolumeRecord(i.Root.Volume)).Mounts
+		if k := mountIndex(mounts, name); k >= 0 {
+			return mounts[k].AttachedAt
+		}
+	}
+	return time.Time{}
+}
+
+// IsShared reports whether an app, a job or another instance uses a volume of an instance too.
+func IsShared(v View, name string) bool {
+	return len(ClaimantsOf(v, name)) > 0 || core.Count(state.InstancesWith(v, name)) > 1
+}
+
+// AwaitsCreation reports whether no node has had a volume yet. The first start of an instance with it creates it.
+func AwaitsCreation(v View, name string) bool {
+	return len(HoldingNodes(v, name)) == 0 && WhereLost(v, name) == ""
+}
+
+// leftOutWarnings names the previous mounts of its root that an instance lacks.
+func leftOutWarnings(i *model.Instance) (warnings []model.Warning) {
+	for _, m := range i.LeftOutMounts {
+		source, replacement := "the bind mount or device "+m.HostPath, m
+		if m.Name != "" {
+			source, replacement.Name = "the volume "+m.Name, "VOLUME"
+		}
+		update := "muster instance update " + i.Name
+		warnings = append(warnings, model.Warning{
+			Code:        model.WarnVolumeLeftBehind,
+			Message:     fmt.Sprintf("%s lacks %s, so its files at %s are outdated or missing", i.Name, source, m.Path),
+			Avoid:       "run " + update + " --volume " + replacement.FlagValue() + " while it is stopped",
+			Acknowledge: "run " + update + " --remove-volume " + cmp.Or(m.Name, m.HostPath),
+		})
+	}
+	return warnings
+}

@@ -8,19 +8,21 @@ import (
 
 // UpdateInstanceInput has changes of an instance. A field with its zero value changes nothing.
 type UpdateInstanceInput struct {
-	ID           InstanceID   `json:"id"` // or its name
-	Type         InstanceType `json:"type,omitempty"`
-	CPULimit     int          `json:"cpuLimit,omitempty"`   // percent of one core; replaces that of Type
-	MemLimitMB   int          `json:"memLimitMb,omitempty"` // replaces that of Type
-	SetLabels    Map          `json:"setLabels,omitempty"`
-	RemoveLabels []string     `json:"removeLabels,omitempty"`
+	ID           InstanceID     `json:"id"` // or its name
+	Type         InstanceType   `json:"type,omitempty"`
+	CPULimit     int            `json:"cpuLimit,omitempty"`   // percent of one core; replaces that of Type
+	MemLimitMB   int            `json:"memLimitMb,omitempty"` // replaces that of Type
+	SetLabels    Map            `json:"setLabels,omitempty"`
+	RemoveLabels []string       `json:"removeLabels,omitempty"`
+	Restart      RestartWhen    `json:"restart,omitempty"`
+	StopGrace    *time.Duration `json:"stopGrace,omitempty"`
+	Protected    *bool          `json:"protected,omitempty"`
+	Nesting      *bool          `json:"nesting,omitempty"`     // applies at the next start
+	Hosts        []HostInput    `json:"hosts,omitempty"`       // the domains to add or change
+	RemoveHosts  []string       `json:"removeHosts,omitempty"` // NAME[/PATH]
 
 	Volumes       []VolumeMount `json:"volumes,omitempty"`       // to attach
 	RemoveVolumes []string      `json:"removeVolumes,omitempty"` // to detach, by volume name, path or path on the node
-
-	Restart   RestartWhen    `json:"restart,omitempty"`
-	StopGrace *time.Duration `json:"stopGrace,omitempty"`
-	Protected *bool          `json:"protected,omitempty"`
 }
 
 // Validate refuses invalid settings.

@@ -1084,6 +1084,95 @@ func (v *AuditEntry) GetReason() string { return v.Reason }
 // GetCount returns AuditEntry.Count, and is useful for accessing the field via an interface.
 func (v *AuditEntry) GetCount() int { return v.Count }
 
+// BackUpInstanceBackUpInstanceBackUpInstancePayload includes the requested fields of the GraphQL type BackUpInstancePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `backUpInstance`.
+type BackUpInstanceBackUpInstanceBackUpInstancePayload struct {
+	// The job.
+	Job *model.VolumeJob `json:"-"`
+}
+
+// GetJob returns BackUpInstanceBackUpInstanceBackUpInstancePayload.Job, and is useful for accessing the field via an interface.
+func (v *BackUpInstanceBackUpInstanceBackUpInstancePayload) GetJob() *model.VolumeJob { return v.Job }
+
+func (v *BackUpInstanceBackUpInstanceBackUpInstancePayload) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*BackUpInstanceBackUpInstanceBackUpInstancePayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.BackUpInstanceBackUpInstanceBackUpInstancePayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal BackUpInstanceBackUpInstanceBackUpInstancePayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalBackUpInstanceBackUpInstanceBackUpInstancePayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *BackUpInstanceBackUpInstanceBackUpInstancePayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *BackUpInstanceBackUpInstanceBackUpInstancePayload) __premarshalJSON() (*__premarshalBackUpInstanceBackUpInstanceBackUpInstancePayload, error) {
+	var retval __premarshalBackUpInstanceBackUpInstanceBackUpInstancePayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal BackUpInstanceBackUpInstanceBackUpInstancePayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// BackUpInstanceResponse is returned by BackUpInstance on success.
+type BackUpInstanceResponse struct {
+	// Starts a backup of a persistent instance: its root and its volumes, as of one moment.
+	BackUpInstance *BackUpInstanceBackUpInstanceBackUpInstancePayload `json:"backUpInstance"`
+}
+
+// GetBackUpInstance returns BackUpInstanceResponse.BackUpInstance, and is useful for accessing the field via an interface.
+func (v *BackUpInstanceResponse) GetBackUpInstance() *BackUpInstanceBackUpInstanceBackUpInstancePayload {
+	return v.BackUpInstance
+}
+
 // BackUpProjectResponse is returned by BackUpProject on success.
 type BackUpProjectResponse struct {
 	// Backs up all volumes of a project. Those on one node are of one moment, except for apps that allow no pause.
@@ -1622,6 +1711,34 @@ type CheckProjectTagsResponse struct {
 // GetCheckProjectTags returns CheckProjectTagsResponse.CheckProjectTags, and is useful for accessing the field via an interface.
 func (v *CheckProjectTagsResponse) GetCheckProjectTags() *CheckProjectTagsCheckProjectTagsCheckProjectTagsPayload {
 	return v.CheckProjectTags
+}
+
+// CloneInstanceCloneInstanceCloneInstancePayload includes the requested fields of the GraphQL type CloneInstancePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `cloneInstance`.
+type CloneInstanceCloneInstanceCloneInstancePayload struct {
+	// The clone.
+	Instance *Instance `json:"instance"`
+}
+
+// GetInstance returns CloneInstanceCloneInstanceCloneInstancePayload.Instance, and is useful for accessing the field via an interface.
+func (v *CloneInstanceCloneInstanceCloneInstancePayload) GetInstance() *Instance { return v.Instance }
+
+// CloneInstanceResponse is returned by CloneInstance on success.
+type CloneInstanceResponse struct {
+	// Clones a persistent instance: backs it up, restores that under new names, and starts the clone. Until then the clone
+	// is PENDING, and `cancelOperation` terminates it. It becomes FAILED if the backup or the restore fails.
+	//
+	// It gets the root, the volumes that only the original uses, and the size and settings, but no services, ports, domains
+	// or protection. If the original has shared volumes, bind mounts or devices, the clone stays STOPPED, and its `warnings`
+	// name them. CONFLICT: a name is taken, or backups are not set up. NO_CAPACITY: no node fits.
+	CloneInstance *CloneInstanceCloneInstanceCloneInstancePayload `json:"cloneInstance"`
+}
+
+// GetCloneInstance returns CloneInstanceResponse.CloneInstance, and is useful for accessing the field via an interface.
+func (v *CloneInstanceResponse) GetCloneInstance() *CloneInstanceCloneInstanceCloneInstancePayload {
+	return v.CloneInstance
 }
 
 // CloseProjectCloseProjectCloseProjectPayload includes the requested fields of the GraphQL type CloseProjectPayload.
@@ -3579,6 +3696,8 @@ type Instance struct {
 	SSHKeys []string `json:"sshKeys"`
 	// Whether the instance was launched with user data. No query returns the data.
 	HasUserData bool `json:"hasUserData"`
+	// Whether it can run containers, such as those of Docker. A change applies at its next start.
+	Nesting bool `json:"nesting"`
 }
 
 // GetID returns Instance.ID, and is useful for accessing the field via an interface.
@@ -3722,6 +3841,9 @@ func (v *Instance) GetSSHKeys() []string { return v.SSHKeys }
 // GetHasUserData returns Instance.HasUserData, and is useful for accessing the field via an interface.
 func (v *Instance) GetHasUserData() bool { return v.HasUserData }
 
+// GetNesting returns Instance.Nesting, and is useful for accessing the field via an interface.
+func (v *Instance) GetNesting() bool { return v.Nesting }
+
 func (v *Instance) UnmarshalJSON(b []byte) error {
 
 	if string(b) == "null" {
@@ -3850,6 +3972,8 @@ type __premarshalInstance struct {
 	SSHKeys []string `json:"sshKeys"`
 
 	HasUserData bool `json:"hasUserData"`
+
+	Nesting bool `json:"nesting"`
 }
 
 func (v *Instance) MarshalJSON() ([]byte, error) {
@@ -3923,6 +4047,7 @@ func (v *Instance) __premarshalJSON() (*__premarshalInstance, error) {
 	retval.UserNamespace = v.UserNamespace
 	retval.SSHKeys = v.SSHKeys
 	retval.HasUserData = v.HasUserData
+	retval.Nesting = v.Nesting
 	return &retval, nil
 }
 
@@ -3973,6 +4098,110 @@ func (v *InstanceEdge) GetCursor() string { return v.Cursor }
 
 // GetNode returns InstanceEdge.Node, and is useful for accessing the field via an interface.
 func (v *InstanceEdge) GetNode() *Instance { return v.Node }
+
+// InstanceHostsInstance includes the requested fields of the GraphQL type Instance.
+// The GraphQL type's documentation follows.
+//
+// A systemd-nspawn container on a node.
+type InstanceHostsInstance struct {
+	// The id of the instance, such as `i-1`; never reused.
+	Id string `json:"id"`
+	// Its domains, sorted by name and path; empty for a key that is limited to some nodes.
+	Hosts []model.Host `json:"-"`
+}
+
+// GetId returns InstanceHostsInstance.Id, and is useful for accessing the field via an interface.
+func (v *InstanceHostsInstance) GetId() string { return v.Id }
+
+// GetHosts returns InstanceHostsInstance.Hosts, and is useful for accessing the field via an interface.
+func (v *InstanceHostsInstance) GetHosts() []model.Host { return v.Hosts }
+
+func (v *InstanceHostsInstance) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*InstanceHostsInstance
+		Hosts []json.RawMessage `json:"hosts"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.InstanceHostsInstance = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Hosts
+		src := firstPass.Hosts
+		*dst = make(
+			[]model.Host,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			if len(src) != 0 && string(src) != "null" {
+				err = UnmarshalHost(
+					src, dst)
+				if err != nil {
+					return fmt.Errorf(
+						"unable to unmarshal InstanceHostsInstance.Hosts: %w", err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalInstanceHostsInstance struct {
+	Id string `json:"id"`
+
+	Hosts []json.RawMessage `json:"hosts"`
+}
+
+func (v *InstanceHostsInstance) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *InstanceHostsInstance) __premarshalJSON() (*__premarshalInstanceHostsInstance, error) {
+	var retval __premarshalInstanceHostsInstance
+
+	retval.Id = v.Id
+	{
+
+		dst := &retval.Hosts
+		src := v.Hosts
+		*dst = make(
+			[]json.RawMessage,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			var err error
+			*dst, err = MarshalHost(
+				&src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal InstanceHostsInstance.Hosts: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// InstanceHostsResponse is returned by InstanceHosts on success.
+type InstanceHostsResponse struct {
+	// Returns an instance, or null if it does not exist.
+	Instance *InstanceHostsInstance `json:"instance"`
+}
+
+// GetInstance returns InstanceHostsResponse.Instance, and is useful for accessing the field via an interface.
+func (v *InstanceHostsResponse) GetInstance() *InstanceHostsInstance { return v.Instance }
 
 // InstanceLogsResponse is returned by InstanceLogs on success.
 type InstanceLogsResponse struct {
@@ -4093,6 +4322,92 @@ func (v *InstanceRecovery) __premarshalJSON() (*__premarshalInstanceRecovery, er
 			if err != nil {
 				return nil, fmt.Errorf(
 					"unable to marshal InstanceRecovery.Job: %w", err)
+			}
+		}
+	}
+	retval.Warnings = v.Warnings
+	return &retval, nil
+}
+
+// InstanceRestore includes the requested fields of the GraphQL type RestoreInstancePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `restoreInstance`.
+type InstanceRestore struct {
+	// The job.
+	Job *model.VolumeJob `json:"-"`
+	// A warning for each volume that stays as it is.
+	Warnings []model.Warning `json:"warnings"`
+}
+
+// GetJob returns InstanceRestore.Job, and is useful for accessing the field via an interface.
+func (v *InstanceRestore) GetJob() *model.VolumeJob { return v.Job }
+
+// GetWarnings returns InstanceRestore.Warnings, and is useful for accessing the field via an interface.
+func (v *InstanceRestore) GetWarnings() []model.Warning { return v.Warnings }
+
+func (v *InstanceRestore) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*InstanceRestore
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.InstanceRestore = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal InstanceRestore.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalInstanceRestore struct {
+	Job json.RawMessage `json:"job"`
+
+	Warnings []model.Warning `json:"warnings"`
+}
+
+func (v *InstanceRestore) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *InstanceRestore) __premarshalJSON() (*__premarshalInstanceRestore, error) {
+	var retval __premarshalInstanceRestore
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal InstanceRestore.Job: %w", err)
 			}
 		}
 	}
@@ -4227,7 +4542,9 @@ func (v *InstanceUsageEdge) GetNode() *InstanceUsage { return v.Node }
 type InstanceWarningsInstance struct {
 	// The name of the instance; not unique.
 	Name string `json:"name"`
-	// A warning for each volume of an app to which this instance, which is no replica, can write without `shared`.
+	// A warning for each volume of an app to which this instance, which is no replica, can write without `shared`, and for
+	// each published port or domain that bypasses the restrictions of its domains. Others name the previous mounts of its
+	// root that it lacks.
 	Warnings []model.Warning `json:"warnings"`
 }
 
@@ -8710,6 +9027,17 @@ func (v *RestartServiceRestartServiceRestartServicePayload) GetService() *Servic
 // GetRevision returns RestartServiceRestartServiceRestartServicePayload.Revision, and is useful for accessing the field via an interface.
 func (v *RestartServiceRestartServiceRestartServicePayload) GetRevision() int64 { return v.Revision }
 
+// RestoreInstanceResponse is returned by RestoreInstance on success.
+type RestoreInstanceResponse struct {
+	// Starts to return a persistent instance to a backup. It stops only after the download, and starts again if it was
+	// running. The replaced volumes are renamed and kept. Shared volumes, and those attached after the backup, stay as they
+	// are. CONFLICT: it has no backup, or needs `recoverInstance`.
+	RestoreInstance *InstanceRestore `json:"restoreInstance"`
+}
+
+// GetRestoreInstance returns RestoreInstanceResponse.RestoreInstance, and is useful for accessing the field via an interface.
+func (v *RestoreInstanceResponse) GetRestoreInstance() *InstanceRestore { return v.RestoreInstance }
+
 // RestoreVolumeResponse is returned by RestoreVolume on success.
 type RestoreVolumeResponse struct {
 	// Starts to restore a backup as a volume. Volumes that have its name are renamed and kept, on every node. Fails with
@@ -11053,7 +11381,8 @@ func (v *UnfollowProjectUnfollowProjectUnfollowProjectPayload) GetFollowing() *m
 type UpdateInstanceResponse struct {
 	// Changes the size, labels, restart policy, stop grace or protection of an instance. It restarts nothing: a running
 	// instance reserves its new size at once, and gets it at its next start. NO_CAPACITY: the size does not fit on its node.
-	// CONFLICT: the instance belongs to an app or a job.
+	// It also attaches and detaches the volumes of a stopped instance. CONFLICT: the instance belongs to an app or a job, or
+	// cannot get these volumes now.
 	UpdateInstance *UpdateInstanceUpdateInstanceUpdateInstancePayload `json:"updateInstance"`
 }
 
@@ -12719,6 +13048,14 @@ type __ApplyProjectVariablesInput struct {
 // GetInput returns __ApplyProjectVariablesInput.Input, and is useful for accessing the field via an interface.
 func (v *__ApplyProjectVariablesInput) GetInput() model.ApplyProjectVariablesInput { return v.Input }
 
+// __BackUpInstanceInput is used internally by genqlient
+type __BackUpInstanceInput struct {
+	Input model.BackUpInstanceInput `json:"input"`
+}
+
+// GetInput returns __BackUpInstanceInput.Input, and is useful for accessing the field via an interface.
+func (v *__BackUpInstanceInput) GetInput() model.BackUpInstanceInput { return v.Input }
+
 // __BackUpProjectInput is used internally by genqlient
 type __BackUpProjectInput struct {
 	Name string `json:"name"`
@@ -12782,6 +13119,14 @@ type __CheckProjectTagsInput struct {
 
 // GetInput returns __CheckProjectTagsInput.Input, and is useful for accessing the field via an interface.
 func (v *__CheckProjectTagsInput) GetInput() model.CheckProjectTagsInput { return v.Input }
+
+// __CloneInstanceInput is used internally by genqlient
+type __CloneInstanceInput struct {
+	Input model.CloneInstanceInput `json:"input"`
+}
+
+// GetInput returns __CloneInstanceInput.Input, and is useful for accessing the field via an interface.
+func (v *__CloneInstanceInput) GetInput() model.CloneInstanceInput { return v.Input }
 
 // __CloseProjectInput is used internally by genqlient
 type __CloseProjectInput struct {
@@ -13537,6 +13882,14 @@ type __InstanceByIDInput struct {
 
 // GetId returns __InstanceByIDInput.Id, and is useful for accessing the field via an interface.
 func (v *__InstanceByIDInput) GetId() string { return v.Id }
+
+// __InstanceHostsInput is used internally by genqlient
+type __InstanceHostsInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __InstanceHostsInput.Id, and is useful for accessing the field via an interface.
+func (v *__InstanceHostsInput) GetId() string { return v.Id }
 
 // __InstanceLogsInput is used internally by genqlient
 type __InstanceLogsInput struct {
@@ -15627,6 +15980,14 @@ type __RestartServiceInput struct {
 // GetId returns __RestartServiceInput.Id, and is useful for accessing the field via an interface.
 func (v *__RestartServiceInput) GetId() string { return v.Id }
 
+// __RestoreInstanceInput is used internally by genqlient
+type __RestoreInstanceInput struct {
+	Input model.RestoreInstanceInput `json:"input"`
+}
+
+// GetInput returns __RestoreInstanceInput.Input, and is useful for accessing the field via an interface.
+func (v *__RestoreInstanceInput) GetInput() model.RestoreInstanceInput { return v.Input }
+
 // __RestoreVolumeInput is used internally by genqlient
 type __RestoreVolumeInput struct {
 	Input model.RestoreVolumeInput `json:"input"`
@@ -16904,6 +17265,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -18195,6 +18557,64 @@ func ApplyProjectVariables(
 	return data_, err_
 }
 
+// The mutation executed by BackUpInstance.
+const BackUpInstance_Operation = `
+mutation BackUpInstance ($input: BackUpInstanceInput!) {
+	backUpInstance(input: $input) {
+		job {
+			... VolumeJobFields
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+		volumeId
+		caution
+	}
+}
+`
+
+func BackUpInstance(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.BackUpInstanceInput,
+) (data_ *BackUpInstanceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "BackUpInstance",
+		Query:  BackUpInstance_Operation,
+		Variables: &__BackUpInstanceInput{
+			Input: input,
+		},
+	}
+
+	data_ = &BackUpInstanceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by BackUpProject.
 const BackUpProject_Operation = `
 mutation BackUpProject ($name: String!) {
@@ -18683,6 +19103,121 @@ func CheckProjectTags(
 	}
 
 	data_ = &CheckProjectTagsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by CloneInstance.
+const CloneInstance_Operation = `
+mutation CloneInstance ($input: CloneInstanceInput!) {
+	cloneInstance(input: $input) {
+		instance {
+			... Instance
+		}
+	}
+}
+fragment Instance on Instance {
+	id
+	name
+	node {
+		id
+		uid
+	}
+	type
+	cpuLimit
+	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
+	baseImage
+	imageDigest
+	entrypoint
+	capabilities
+	command
+	envNames
+	labels
+	nodeSelector
+	volumes {
+		name
+		hostPath
+		path
+		readOnly
+		subpath
+		noCopy
+		createHostPath
+		tmpfs
+	}
+	diskLimitMb
+	status
+	statusReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	machine
+	addr
+	pid
+	exitCode
+	output
+	createdAt
+	startedAt
+	endedAt
+	terminatedAt
+	queueDeadline
+	drainUntil
+	revision
+	reasonCode
+	restart
+	rootVolume
+	resumes
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	userNamespace
+	sshKeys
+	hasUserData
+	nesting
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+func CloneInstance(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.CloneInstanceInput,
+) (data_ *CloneInstanceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CloneInstance",
+		Query:  CloneInstance_Operation,
+		Variables: &__CloneInstanceInput{
+			Input: input,
+		},
+	}
+
+	data_ = &CloneInstanceResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -21309,6 +21844,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -21334,6 +21870,88 @@ func InstanceByID(
 	}
 
 	data_ = &InstanceByIDResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by InstanceHosts.
+const InstanceHosts_Operation = `
+query InstanceHosts ($id: ID!) {
+	instance(id: $id) {
+		id
+		hosts {
+			... HostFields
+		}
+	}
+}
+fragment HostFields on Host {
+	name
+	path
+	appId
+	appName
+	port
+	protocol
+	stripPath
+	redirectTo
+	allowHttp
+	users
+	allowFrom
+	pinned
+	url
+	status
+	statusReason
+	headers
+	redirects
+	rateLimit
+	rateBurst
+	forwardAuth
+	authHeaders
+	withheld
+	waived
+	sticky
+	noCompression
+	requestGrace
+	certificate {
+		... CertificateFields
+	}
+	state
+	stateReason
+	frontPageNote
+}
+fragment CertificateFields on HostCertificate {
+	name
+	names
+	source
+	issuer
+	serial
+	notAfter
+	renewAt
+	problem
+	retryAt
+}
+`
+
+func InstanceHosts(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *InstanceHostsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "InstanceHosts",
+		Query:  InstanceHosts_Operation,
+		Variables: &__InstanceHostsInput{
+			Id: id,
+		},
+	}
+
+	data_ = &InstanceHostsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -21885,6 +22503,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -22105,6 +22724,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -23645,6 +24265,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -23779,6 +24400,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -27797,6 +28419,7 @@ fragment AssignmentsFields on Assignments {
 			userDataId
 		}
 		rescue
+		nesting
 		project
 		app
 		name
@@ -28072,6 +28695,7 @@ fragment AssignmentsFields on Assignments {
 			userDataId
 		}
 		rescue
+		nesting
 		project
 		app
 		name
@@ -29180,6 +29804,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment VolumeJobFields on VolumeJob {
 	id
@@ -31354,6 +31979,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -31720,6 +32346,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -32011,6 +32638,70 @@ func RestartService(
 	}
 
 	data_ = &RestartServiceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RestoreInstance.
+const RestoreInstance_Operation = `
+mutation RestoreInstance ($input: RestoreInstanceInput!) {
+	restoreInstance(input: $input) {
+		job {
+			... VolumeJobFields
+		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+		volumeId
+		caution
+	}
+}
+`
+
+func RestoreInstance(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.RestoreInstanceInput,
+) (data_ *RestoreInstanceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RestoreInstance",
+		Query:  RestoreInstance_Operation,
+		Variables: &__RestoreInstanceInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RestoreInstanceResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -34272,6 +34963,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -34786,6 +35478,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -35198,6 +35891,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -35519,6 +36213,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason
@@ -36197,6 +36892,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Service on Service {
 	id
@@ -36748,6 +37444,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Service on Service {
 	id
@@ -37121,6 +37818,7 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	nesting
 }
 fragment Evidence on Evidence {
 	reason

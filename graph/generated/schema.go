@@ -856,10 +856,40 @@ type Mutation {
     input: RecoverInstanceInput!
   ): RecoverInstancePayload @auth(requires: OPERATOR)
 
+  "Starts a backup of a persistent instance: its root and its volumes, as of one moment."
+  backUpInstance(
+    "The instance."
+    input: BackUpInstanceInput!
+  ): BackUpInstancePayload @auth(requires: OPERATOR)
+
+  """
+  Starts to return a persistent instance to a backup. It stops only after the download, and starts again if it was
+  running. The replaced volumes are renamed and kept. Shared volumes, and those attached after the backup, stay as they
+  are. CONFLICT: it has no backup, or needs ` + "`" + `recoverInstance` + "`" + `.
+  """
+  restoreInstance(
+    "The instance and the backup."
+    input: RestoreInstanceInput!
+  ): RestoreInstancePayload @auth(requires: OPERATOR)
+
+  """
+  Clones a persistent instance: backs it up, restores that under new names, and starts the clone. Until then the clone
+  is PENDING, and ` + "`" + `cancelOperation` + "`" + ` terminates it. It becomes FAILED if the backup or the restore fails.
+
+  It gets the root, the volumes that only the original uses, and the size and settings, but no services, ports, domains
+  or protection. If the original has shared volumes, bind mounts or devices, the clone stays STOPPED, and its ` + "`" + `warnings` + "`" + `
+  name them. CONFLICT: a name is taken, or backups are not set up. NO_CAPACITY: no node fits.
+  """
+  cloneInstance(
+    "The original and the new name."
+    input: CloneInstanceInput!
+  ): CloneInstancePayload @auth(requires: OPERATOR)
+
   """
   Changes the size, labels, restart policy, stop grace or protection of an instance. It restarts nothing: a running
   instance reserves its new size at once, and gets it at its next start. NO_CAPACITY: the size does not fit on its node.
-  CONFLICT: the instance belongs to an app or a job.
+  It also attaches and detaches the volumes of a stopped instance. CONFLICT: the instance belongs to an app or a job, or
+  cannot get these volumes now.
   """
   updateInstance(
     "The instance and the changes."
@@ -1808,7 +1838,7 @@ type Subscription {
   that does not answer causes a note, and no error.
   """
   appLogs(
-    "The id or name of the app."
+    "The id or name of the app. With the filter ` + "`" + `access` + "`" + `, also the id of an instance that has a domain."
     id: ID!
     "Return only matching lines."
     filter: LogFilterInput
@@ -2698,7 +2728,11 @@ type Instance {
   ): [Change!]!
   "Explains the present state of the instance, and what to do about it."
   why: Why!
-  "A warning for each volume of an app to which this instance, which is no replica, can write without ` + "`" + `shared` + "`" + `."
+  """
+  A warning for each volume of an app to which this instance, which is no replica, can write without ` + "`" + `shared` + "`" + `, and for
+  each published port or domain that bypasses the restrictions of its domains. Others name the previous mounts of its
+  root that it lacks.
+  """
   warnings: [Warning!]!
   "Its project; null for a key that is limited to some nodes."
   inProject: Project @backLink
@@ -2715,6 +2749,10 @@ type Instance {
     "Another order of the list. Pass the same one for each page."
     orderBy: Order
   ): ServiceConnection!
+  "Whether it can run containers, such as those of Docker. A change applies at its next start."
+  nesting: Boolean!
+  "Its domains, sorted by name and path; empty for a key that is limited to some nodes."
+  hosts: [Host!]!
 }
 
 "The reason why a node does not accept an instance."
@@ -2859,12 +2897,29 @@ input UpdateInstanceInput {
   setLabels: Map
   "The names of the labels to remove."
   removeLabels: [String!]
+  "The volumes and bind mounts to attach, while the instance is stopped. A new volume is created at its next start."
+  volumes: [VolumeMountInput!]
+  """
+  The mounts to detach, while the instance is stopped, each by its volume name, its path or its path on the node. No
+  data is deleted. An instance that is not persistent counts as a user of the volume until its next start.
+  """
+  removeVolumes: [String!]
   "When to start the instance again after it has ended by itself. It does not start one that has ended already."
   restart: RestartWhen
   "The time between the request to stop and the kill, at most 1 h."
   stopGrace: Duration
   "Whether ` + "`" + `terminateInstance` + "`" + ` refuses the instance."
   protected: Boolean
+  "Whether the instance can run containers, from its next start on. See ` + "`" + `LaunchInstanceInput.nesting` + "`" + `."
+  nesting: Boolean
+  """
+  The domains to add or change, at most 100, with a key that is not limited to some nodes. Each needs ` + "`" + `port` + "`" + ` or
+  ` + "`" + `redirectTo` + "`" + `, and cannot have ` + "`" + `forwardAuth` + "`" + ` or ` + "`" + `requestGrace` + "`" + `. CONFLICT: the domain is taken, or it would make
+  restricted pages public; to mean that, set its ` + "`" + `logins` + "`" + ` or ` + "`" + `allowFrom` + "`" + ` to an empty list.
+  """
+  hosts: [HostInput!]
+  "The domains to remove, as ` + "`" + `NAME[/PATH]` + "`" + `. A termination removes them all."
+  removeHosts: [String!]
 }
 
 "The result of ` + "`" + `updateInstance` + "`" + `."
@@ -2932,8 +2987,14 @@ input LaunchInstanceInput {
   """
   An existing volume to use as the root file system, in place of ` + "`" + `image` + "`" + `. It implies ` + "`" + `persistent` + "`" + `. If it last ran under
   another name, the instance is a clone, and gets a new machine id and new ssh host keys.
+
+  Under the same name, the instance mounts its previous volumes again, except at the paths of ` + "`" + `volumes` + "`" + `. CONFLICT: one
+  of them is gone or has another owner. ` + "`" + `Instance.warnings` + "`" + ` names what is not mounted again: bind mounts, and under
+  another name all volumes.
   """
   rootVolume: String = ""
+  "The previous mounts of ` + "`" + `rootVolume` + "`" + ` to leave out, each by its volume name, its path or its path on the node."
+  removeVolumes: [String!]
   """
   Whether the users of the instance, including root, are unprivileged on the node. Excludes host paths. Absent: only a
   persistent instance has a user namespace.
@@ -2966,6 +3027,13 @@ input LaunchInstanceInput {
   they are. An instance that is being terminated and a replica of an app do not count.
   """
   ifMissing: Boolean = false
+  """
+  Whether the instance can run containers, such as those of Docker. It must be persistent, boot systemd and have a user
+  namespace. It then sees more of the node's sysfs, and a node that is out of memory kills apps first.
+  """
+  nesting: Boolean = false
+  "Its domains. See ` + "`" + `UpdateInstanceInput.hosts` + "`" + `."
+  hosts: [HostInput!]
 }
 
 "The result of ` + "`" + `launchInstance` + "`" + `."
@@ -3048,6 +3116,64 @@ input TerminateInstanceInput {
 "The result of ` + "`" + `terminateInstance` + "`" + `."
 type TerminateInstancePayload {
   "The instance."
+  instance: Instance
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `backUpInstance` + "`" + `."
+input BackUpInstanceInput {
+  "The id or name of the instance."
+  id: ID!
+  "An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect."
+  requestId: String
+}
+
+"The result of ` + "`" + `backUpInstance` + "`" + `."
+type BackUpInstancePayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `restoreInstance` + "`" + `."
+input RestoreInstanceInput {
+  "The id or name of the instance."
+  id: ID!
+  "The id of a backup of its root volume. Absent: the newest."
+  backup: String
+  "An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect."
+  requestId: String
+}
+
+"The result of ` + "`" + `restoreInstance` + "`" + `."
+type RestoreInstancePayload {
+  "The job."
+  job: VolumeJob
+  "A warning for each volume that stays as it is."
+  warnings: [Warning!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `cloneInstance` + "`" + `."
+input CloneInstanceInput {
+  "The id or name of the original."
+  id: ID!
+  "The name of the clone. Its root is the volume ` + "`" + `NAME.root` + "`" + `, and its other volumes begin with ` + "`" + `NAME-` + "`" + `."
+  name: String!
+  "The id or uid of its node. Absent: that of the original if the clone fits there, else any."
+  nodeId: ID
+  "Public keys that may log in as root. They replace the keys of all users in its root volume. Absent: those stay."
+  sshKeys: [String!]
+  "An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect."
+  requestId: String
+}
+
+"The result of ` + "`" + `cloneInstance` + "`" + `."
+type CloneInstancePayload {
+  "The clone."
   instance: Instance
   "The revision at which the change was committed."
   revision: Int64!
@@ -7851,6 +7977,8 @@ enum OperationKind {
   DRAIN
   "Lost volumes, or the whole cluster, come back from backups."
   RECOVERY
+  "A persistent instance is backed up, and restored as a new one."
+  CLONE
 }
 
 "The completed part of an operation."
@@ -9949,7 +10077,7 @@ input HostInput {
   any one label.
   """
   host: String!
-  "The port of the replicas; 0, the default, for the port of the app."
+  "The port of the replicas or the instance; 0, the default, for the port of the app."
   port: Int
   "What the replicas speak; HTTP by default."
   protocol: HostProtocol
@@ -10036,11 +10164,11 @@ type Host {
   name: String!
   "The path, such as ` + "`" + `/api` + "`" + `; empty for all paths. The longest matching path of a name gets a request."
   path: String!
-  "The id of the app; empty for the console."
+  "The id of the app or instance; empty for the console."
   appId: ID!
-  "The app as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `; empty for the console."
+  "The app as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `, or the instance as ` + "`" + `instance:NAME` + "`" + `; empty for the console."
   appName: String!
-  "The port of the replicas; 0 for the port of the app."
+  "The port of the replicas or the instance; 0 for the port of the app."
   port: Int!
   "What the replicas speak."
   protocol: HostProtocol!
@@ -10080,10 +10208,14 @@ type Host {
   statusReason: String!
   "Its present certificate; null before the first attempt to get one."
   certificate: HostCertificate
-  "The project of its app; null for the console."
+  "The project of its app or instance; null for the console."
   inProject: Project @backLink
-  "Its app; null for the console."
+  "Its app; null for an instance and for the console."
   ofApp: App @backLink
+  "The id of its instance; null for an app and for the console."
+  instanceId: ID
+  "Its instance; null for an app and for the console."
+  ofInstance: Instance @backLink
   "Its latest changes, newest first."
   changes(
     "The maximum number of changes, from 1 to 100."
@@ -11048,6 +11180,8 @@ type Assignment {
   firstBoot: FirstBoot
   "Whether to start the instance without its init, command and services. It needs the feature ` + "`" + `rescue` + "`" + `."
   rescue: Boolean!
+  "Whether the instance can run containers. It applies at a start, and needs the feature ` + "`" + `nesting` + "`" + `."
+  nesting: Boolean!
 }
 
 "What an instance gets at its first boot."

@@ -69,7 +69,7 @@ func (o *cloneFlags) run(ctx context.Context, cli *kit.CLI) (err error) {
 		cli.Notify("warning: %s has the passwords and secrets of %s, and any ssh keys outside of its root volume",
 			i.Name, o.input.ID)
 	}
-	volume.PrintInstanceWarnings(ctx, cli, api, i.ID, i.Volumes)
+	volume.PrintInstanceWarnings(ctx, cli, api, i.ID)
 	goal := Running
 	if i.Desired == model.WantStopped {
 		goal = cloned

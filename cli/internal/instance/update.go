@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/spec"
@@ -29,13 +30,15 @@ Volumes can be attached and detached while the instance is stopped. Detaching de
 
 const updateExamples = `  muster instance update dev --memory 2G
   muster instance update dev --restart on-failure --protected
-  muster instance update dev --volume data:/srv`
+  muster instance update dev --volume data:/srv
+  muster instance update dev --host dev.example,port=80,logins=users.txt`
 
 // lifeCycleFlags are the flags that launch and update share.
 type lifeCycleFlags struct {
 	restart   string
 	stopGrace time.Duration
 	protected bool
+	nesting   bool
 }
 
 func (l *lifeCycleFlags) declare(f *pflag.FlagSet) {
@@ -44,6 +47,7 @@ func (l *lifeCycleFlags) declare(f *pflag.FlagSet) {
 	f.DurationVar(&l.stopGrace, "stop-grace", 0,
 		"time to stop before the instance is killed, up to 1h; at first 90s if it boots, else the agent's --stop-grace")
 	f.BoolVar(&l.protected, "protected", false, "refuse to terminate the instance")
+	f.BoolVar(&l.nesting, "nesting", false, "let a persistent instance run Docker or Podman; applies at its next start")
 }
 
 // changes returns the settings that were given.
@@ -59,6 +63,9 @@ func (l *lifeCycleFlags) changes(f *pflag.FlagSet) (in model.UpdateInstanceInput
 	if f.Changed("protected") {
 		in.Protected = &l.protected
 	}
+	if f.Changed("nesting") {
+		in.Nesting = &l.nesting
+	}
 	return in, nil
 }
 
@@ -68,6 +75,9 @@ func (l *lifeCycleFlags) applyTo(f *pflag.FlagSet, in *model.LaunchInstanceInput
 	in.StopGrace = cmp.Or(given.StopGrace, in.StopGrace)
 	if given.Protected != nil {
 		in.Protected = *given.Protected
+	}
+	if given.Nesting != nil {
+		in.Nesting = *given.Nesting
 	}
 	return err
 }
@@ -79,6 +89,8 @@ type updateFlags struct {
 	labels      map[string]string
 	attached    []string
 	detached    []string
+	domains     domainFlags
+	removeHosts []string
 }
 
 func updateCommand(cli *kit.CLI) *cobra.Command {
@@ -101,11 +113,14 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 			}
 			i, err := api.UpdateInstance(c.Context(), in)
 			if err != nil {
-				origin := spec.InputOrigin{Flags: c.Flags()}
-				return origin.ExplainError(err)
+				return (&spec.InputOrigin{Flags: c.Flags()}).ExplainError(err)
 			}
-			volume.PrintInstanceWarnings(c.Context(), cli, api, i.ID, in.Volumes)
-			return cli.PrintResult(i, func(w io.Writer) { printSettings(cli, w, i) })
+			var domains host.List
+			if len(in.Hosts)+len(in.RemoveHosts) > 0 {
+				domains = host.AwaitOfInstance(c.Context(), api, i.ID)
+			}
+			volume.PrintInstanceWarnings(c.Context(), cli, api, i.ID)
+			return printWithDomains(cli, i, domains, printSettings)
 		},
 	}
 	f := c.Flags()
@@ -118,6 +133,8 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 	f.StringArrayVarP(&u.attached, "volume", "v", nil, "volume to attach, as `NAME:/PATH` like at a launch; may be repeated")
 	f.StringArrayVar(&u.detached, "remove-volume", nil, "`VOLUME` to detach, by name or path; may be repeated")
 	u.lifeCycle.declare(f)
+	u.domains.declare(f)
+	f.StringSliceVar(&u.removeHosts, "remove-host", nil, "`NAME[/PATH]` of a domain to remove; may be repeated")
 	return c
 }
 
@@ -129,6 +146,10 @@ func (u *updateFlags) input(f *pflag.FlagSet, name string) (model.UpdateInstance
 	in.Type, in.CPULimit, in.MemLimitMB = model.InstanceType(strings.ToUpper(u.size)), u.cpu, u.memory
 	in.SetLabels, in.RemoveVolumes = u.labels, u.detached
 	if in.Volumes, err = spec.ParseMounts(u.attached); err != nil {
+		return in, err
+	}
+	in.RemoveHosts = u.removeHosts
+	if err := u.domains.applyTo(&in.Hosts); err != nil {
 		return in, err
 	}
 	if reflect.ValueOf(in).IsZero() {
@@ -165,6 +186,9 @@ func settingFields(i *client.Instance) (fields []string) {
 	}
 	if i.Protected {
 		fields = append(fields, "protected", "yes")
+	}
+	if i.Nesting {
+		fields = append(fields, "nesting", "yes")
 	}
 	if len(i.SSHKeys) > 0 {
 		fields = append(fields, "ssh keys", strconv.Itoa(len(i.SSHKeys)))

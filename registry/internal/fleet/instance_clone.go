@@ -52,6 +52,7 @@ func settingsOfClone(original *model.Instance) *model.LaunchInstanceInput {
 		UserNamespace: &i.UserNamespace,
 		Restart:       i.RestartWhen,
 		StopGrace:     i.StopGrace,
+		Nesting:       i.Nesting,
 	}
 }
 

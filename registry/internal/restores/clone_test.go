@@ -33,6 +33,16 @@ func TestClone_HasTheDataAndSettings(t *testing.T) {
 	})
 }
 
+func TestClone_KeepsNesting(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		in := launchOf("builder", "")
+		in.Persistent, in.Nesting = true, true
+		s.must(s.LaunchInstance(fixture.Ctx, in))
+		s.must(s.CloneInstance(fixture.Ctx, model.CloneInstanceInput{ID: "builder", Name: "test"}))
+		fixture.Equal(t, "nesting", true, s.named("test").Nesting)
+	})
+}
+
 func TestClone_StaysStoppedWithoutSharedMounts(t *testing.T) {
 	withDev(t, func(_ *testing.T, s devSite) {
 		s.restartWith("/srv:/mnt")

@@ -25,7 +25,8 @@ func withDev(t *testing.T, test func(*testing.T, devSite)) {
 			in := fixture.NodeInput(fmt.Sprint("n", k+1), 64, memory)
 			in.HostPaths = []string{"/srv"}
 			in.Features = append(model.Features(),
-				model.FeatureRestic, model.FeatureVolumeIDs, model.FeatureProjectData, model.FeatureRootVolumes)
+				model.FeatureRestic, model.FeatureVolumeIDs, model.FeatureProjectData, model.FeatureRootVolumes,
+				model.FeatureNesting)
 			out, err := s.RegisterNode(fixture.Ctx, in)
 			fixture.WantCode(t, err, "")
 			s.Machines = append(s.Machines, out.Node)

@@ -142,9 +142,14 @@ export type UpdateInstanceInput = {
   memLimitMb?: InputMaybe<Scalars['Int']['input']>;
   setLabels?: InputMaybe<Scalars['Map']['input']>;
   removeLabels?: InputMaybe<Array<Scalars['String']['input']>>;
+  volumes?: InputMaybe<Array<VolumeMountInput>>;
+  removeVolumes?: InputMaybe<Array<Scalars['String']['input']>>;
   restart?: InputMaybe<RestartWhen>;
   stopGrace?: InputMaybe<Scalars['Duration']['input']>;
   protected?: InputMaybe<Scalars['Boolean']['input']>;
+  nesting?: InputMaybe<Scalars['Boolean']['input']>;
+  hosts?: InputMaybe<Array<HostInput>>;
+  removeHosts?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type LaunchInstanceInput = {
@@ -167,6 +172,7 @@ export type LaunchInstanceInput = {
   capabilities?: InputMaybe<Array<Scalars['String']['input']>>;
   persistent?: InputMaybe<Scalars['Boolean']['input']>;
   rootVolume?: InputMaybe<Scalars['String']['input']>;
+  removeVolumes?: InputMaybe<Array<Scalars['String']['input']>>;
   userNamespace?: InputMaybe<Scalars['Boolean']['input']>;
   restart?: InputMaybe<RestartWhen>;
   stopGrace?: InputMaybe<Scalars['Duration']['input']>;
@@ -174,6 +180,8 @@ export type LaunchInstanceInput = {
   sshKeys?: InputMaybe<Array<Scalars['String']['input']>>;
   userData?: InputMaybe<Scalars['String']['input']>;
   ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
+  nesting?: InputMaybe<Scalars['Boolean']['input']>;
+  hosts?: InputMaybe<Array<HostInput>>;
 };
 
 export type StartInstanceInput = {
@@ -196,6 +204,25 @@ export type AdoptInstanceInput = {
 
 export type TerminateInstanceInput = {
   id: Scalars['ID']['input'];
+};
+
+export type BackUpInstanceInput = {
+  id: Scalars['ID']['input'];
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type RestoreInstanceInput = {
+  id: Scalars['ID']['input'];
+  backup?: InputMaybe<Scalars['String']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type CloneInstanceInput = {
+  id: Scalars['ID']['input'];
+  name: Scalars['String']['input'];
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+  sshKeys?: InputMaybe<Array<Scalars['String']['input']>>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type MoveInstanceInput = {
@@ -1023,7 +1050,8 @@ export type OperationKind =
   | 'COPY'
   | 'REHEARSAL'
   | 'DRAIN'
-  | 'RECOVERY';
+  | 'RECOVERY'
+  | 'CLONE';
 
 export type ProgressUnit = 'BYTES' | 'REPLICAS';
 
@@ -2176,11 +2204,25 @@ export type MoveInstanceMutation = {
   } | null;
 };
 
-export type CloneInstanceMutationVariables = Exact<{
-  input: LaunchInstanceInput;
+export type BackUpInstanceMutationVariables = Exact<{
+  id: Scalars['ID']['input'];
 }>;
 
-export type CloneInstanceMutation = { launchInstance?: { revision: number } | null };
+export type BackUpInstanceMutation = { backUpInstance?: { revision: number } | null };
+
+export type RestoreInstanceMutationVariables = Exact<{
+  input: RestoreInstanceInput;
+}>;
+
+export type RestoreInstanceMutation = {
+  restoreInstance?: { warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }> } | null;
+};
+
+export type CloneInstanceMutationVariables = Exact<{
+  input: CloneInstanceInput;
+}>;
+
+export type CloneInstanceMutation = { cloneInstance?: { instance?: { id: string } | null } | null };
 
 export type InstancePageQueryVariables = Exact<{
   id: Scalars['ID']['input'];
@@ -2211,6 +2253,7 @@ export type InstancePageQuery = {
     envNames: Array<string>;
     createdAt: string;
     nextSize?: { cpuLimit: number; memLimitMb: number } | null;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
     move?: { to: string; status: ProjectMoveStatus; statusReason: string } | null;
     usage?: { diskMb?: number | null } | null;
     volumes: Array<{ name: string; hostPath: string; path: string; readOnly: boolean }>;
@@ -4278,14 +4321,24 @@ export const MoveInstance: Operation<MoveInstanceMutation, MoveInstanceMutationV
   past: null,
   role: 'OPERATOR',
 };
+export const BackUpInstance: Operation<BackUpInstanceMutation, BackUpInstanceMutationVariables> = {
+  text: 'mutation BackUpInstance($id: ID!) {\n  backUpInstance(input: {id: $id}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RestoreInstance: Operation<RestoreInstanceMutation, RestoreInstanceMutationVariables> = {
+  text: 'mutation RestoreInstance($input: RestoreInstanceInput!) {\n  restoreInstance(input: $input) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
 export const CloneInstance: Operation<CloneInstanceMutation, CloneInstanceMutationVariables> = {
-  text: 'mutation CloneInstance($input: LaunchInstanceInput!) {\n  launchInstance(input: $input) {\n    revision\n  }\n}',
+  text: 'mutation CloneInstance($input: CloneInstanceInput!) {\n  cloneInstance(input: $input) {\n    instance {\n      id\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    userNamespace\n    capabilities\n    rescue\n    sshKeys\n    rootVolume\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      userNamespace\n      capabilities\n      rescue\n      sshKeys\n      rootVolume\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    userNamespace\n    capabilities\n    rescue\n    sshKeys\n    rootVolume\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      userNamespace\n      capabilities\n      rescue\n      sshKeys\n      rootVolume\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {

@@ -103,7 +103,9 @@ export function CloneDialog({ of }: { of: Instance }): ReactNode {
   const { client, say } = useConsole();
   const submit = async (form: FormData): Promise<undefined> => {
     const [name, key] = [textOf(form, 'name'), textOf(form, 'key')];
-    const { cloneInstance } = await client.run(api.CloneInstance, { input: { id: of.id, name, sshKeys: key ? [key] : [] } });
+    const { cloneInstance } = await client.run(api.CloneInstance, {
+      input: { id: of.id, name, sshKeys: key ? [key] : [] },
+    });
     say(`Cloning ${of.name} as ${name}.`);
     location.assign(href('instances', cloneInstance!.instance!.id));
   };
@@ -114,7 +116,12 @@ export function CloneDialog({ of }: { of: Instance }): ReactNode {
         original has shared volumes or bind mounts.
       </p>
       <Input label="Name" name="name" required autoFocus />
-      <Input label="Public ssh key" name="key" hint="Replaces the keys in its root volume. Passwords stay." placeholder="the original's keys" />
+      <Input
+        label="Public ssh key"
+        name="key"
+        hint="Replaces the keys in its root volume. Passwords stay."
+        placeholder="the original's keys"
+      />
     </Ask>
   );
 }
@@ -124,15 +131,17 @@ export function RestoreInstanceDialog({ of }: { of: Instance }): ReactNode {
   const record = useQuery(api.RootBackups, { name: of.rootVolume }, ofKinds('VOLUME')).data?.volumeRecord;
   const backups = record?.backups.filter((b) => !b.former && !b.foreign) ?? [];
   const submit = async (form: FormData): Promise<ReactNode> => {
-    const { restoreInstance } = await client.run(api.RestoreInstance, { input: { id: of.id, backup: textOf(form, 'backup') } });
+    const { restoreInstance } = await client.run(api.RestoreInstance, {
+      input: { id: of.id, backup: textOf(form, 'backup') },
+    });
     say(`Restoring ${of.name}.`);
     return warningsDialog(`Restoring ${of.name}`, restoreInstance?.warnings);
   };
   return (
     <Ask title={`Restore ${of.name}`} submit="Restore" danger onSubmit={submit}>
       <p>
-        If it runs, it shuts down after the download, and boots from the backup. Its present volumes are kept under other
-        names.
+        If it runs, it shuts down after the download, and boots from the backup. Its present volumes are kept under
+        other names.
       </p>
       <Field label="Backup" hint={backups.length === 0 ? 'It has no backup yet.' : undefined}>
         <select name="backup" required autoFocus>
@@ -174,9 +183,11 @@ export function MountsDialog({ of }: { of: Instance }): ReactNode {
         <Input label="Path in the instance" name="path" placeholder="/srv" />
       </div>
       <Check label="Attach it read-only" name="readOnly" />
-      {of.volumes.filter((v) => v.path !== '/').map((v) => (
-        <Check key={v.path} label={`Detach ${v.name || v.hostPath} from ${v.path}`} name={v.path} />
-      ))}
+      {of.volumes
+        .filter((v) => v.path !== '/')
+        .map((v) => (
+          <Check key={v.path} label={`Detach ${v.name || v.hostPath} from ${v.path}`} name={v.path} />
+        ))}
     </Ask>
   );
 }

@@ -1,6 +1,14 @@
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
-import { CloneDialog, hasEnded, InstanceSettings, MountsDialog, MoveDialog, restartPolicies, RestoreInstanceDialog } from '../dialogs/instance';
+import {
+  CloneDialog,
+  hasEnded,
+  InstanceSettings,
+  MountsDialog,
+  MoveDialog,
+  restartPolicies,
+  RestoreInstanceDialog,
+} from '../dialogs/instance';
 import { shownCommand, cores, mebibytes, some, word } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';

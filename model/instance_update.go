@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -19,6 +20,9 @@ type UpdateInstanceInput struct {
 	Nesting      *bool          `json:"nesting,omitempty"`     // applies at the next start
 	Hosts        []HostInput    `json:"hosts,omitempty"`       // the domains to add or change
 	RemoveHosts  []string       `json:"removeHosts,omitempty"` // NAME[/PATH]
+
+	Volumes       []VolumeMount `json:"volumes,omitempty"`       // to attach
+	RemoveVolumes []string      `json:"removeVolumes,omitempty"` // to detach, by volume name, path or path on the node
 }
 
 // Validate refuses invalid settings.
@@ -32,7 +36,18 @@ func (in *UpdateInstanceInput) Validate() error {
 		}
 	}
 	size := LaunchInstanceInput{Type: cmp.Or(in.Type, Nano), CPULimit: in.CPULimit, MemLimitMB: in.MemLimitMB}
-	return first(size.validateSize(), checkLifeCycle(in.Restart, in.StopGrace))
+	return first(size.validateSize(), checkLifeCycle(in.Restart, in.StopGrace),
+		CheckVolumeMounts("volumes", in.Volumes), checkRemovedMounts(in.RemoveVolumes))
+}
+
+func checkRemovedMounts(removed []string) error {
+	if len(removed) > MaxVolumeMounts {
+		return InvalidField("removeVolumes", "there are %d, at most %d are allowed", len(removed), MaxVolumeMounts)
+	}
+	if slices.Contains(removed, "") {
+		return InvalidField("removeVolumes", "give the name or the path of a volume")
+	}
+	return nil
 }
 
 // Restart returns the restart policy of the instance.

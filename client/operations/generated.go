@@ -1084,6 +1084,95 @@ func (v *AuditEntry) GetReason() string { return v.Reason }
 // GetCount returns AuditEntry.Count, and is useful for accessing the field via an interface.
 func (v *AuditEntry) GetCount() int { return v.Count }
 
+// BackUpInstanceBackUpInstanceBackUpInstancePayload includes the requested fields of the GraphQL type BackUpInstancePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `backUpInstance`.
+type BackUpInstanceBackUpInstanceBackUpInstancePayload struct {
+	// The job.
+	Job *model.VolumeJob `json:"-"`
+}
+
+// GetJob returns BackUpInstanceBackUpInstanceBackUpInstancePayload.Job, and is useful for accessing the field via an interface.
+func (v *BackUpInstanceBackUpInstanceBackUpInstancePayload) GetJob() *model.VolumeJob { return v.Job }
+
+func (v *BackUpInstanceBackUpInstanceBackUpInstancePayload) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*BackUpInstanceBackUpInstanceBackUpInstancePayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.BackUpInstanceBackUpInstanceBackUpInstancePayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal BackUpInstanceBackUpInstanceBackUpInstancePayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalBackUpInstanceBackUpInstanceBackUpInstancePayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *BackUpInstanceBackUpInstanceBackUpInstancePayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *BackUpInstanceBackUpInstanceBackUpInstancePayload) __premarshalJSON() (*__premarshalBackUpInstanceBackUpInstanceBackUpInstancePayload, error) {
+	var retval __premarshalBackUpInstanceBackUpInstanceBackUpInstancePayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal BackUpInstanceBackUpInstanceBackUpInstancePayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// BackUpInstanceResponse is returned by BackUpInstance on success.
+type BackUpInstanceResponse struct {
+	// Starts a backup of a persistent instance: its root and its volumes, as of one moment.
+	BackUpInstance *BackUpInstanceBackUpInstanceBackUpInstancePayload `json:"backUpInstance"`
+}
+
+// GetBackUpInstance returns BackUpInstanceResponse.BackUpInstance, and is useful for accessing the field via an interface.
+func (v *BackUpInstanceResponse) GetBackUpInstance() *BackUpInstanceBackUpInstanceBackUpInstancePayload {
+	return v.BackUpInstance
+}
+
 // BackUpProjectResponse is returned by BackUpProject on success.
 type BackUpProjectResponse struct {
 	// Backs up all volumes of a project. Those on one node are of one moment, except for apps that allow no pause.
@@ -1622,6 +1711,34 @@ type CheckProjectTagsResponse struct {
 // GetCheckProjectTags returns CheckProjectTagsResponse.CheckProjectTags, and is useful for accessing the field via an interface.
 func (v *CheckProjectTagsResponse) GetCheckProjectTags() *CheckProjectTagsCheckProjectTagsCheckProjectTagsPayload {
 	return v.CheckProjectTags
+}
+
+// CloneInstanceCloneInstanceCloneInstancePayload includes the requested fields of the GraphQL type CloneInstancePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `cloneInstance`.
+type CloneInstanceCloneInstanceCloneInstancePayload struct {
+	// The clone.
+	Instance *Instance `json:"instance"`
+}
+
+// GetInstance returns CloneInstanceCloneInstanceCloneInstancePayload.Instance, and is useful for accessing the field via an interface.
+func (v *CloneInstanceCloneInstanceCloneInstancePayload) GetInstance() *Instance { return v.Instance }
+
+// CloneInstanceResponse is returned by CloneInstance on success.
+type CloneInstanceResponse struct {
+	// Clones a persistent instance: backs it up, restores that under new names, and starts the clone. Until then the clone
+	// is PENDING, and `cancelOperation` terminates it. It becomes FAILED if the backup or the restore fails.
+	//
+	// It gets the root, the volumes that only the original uses, and the size and settings, but no services, ports, domains
+	// or protection. If the original has shared volumes, bind mounts or devices, the clone stays STOPPED, and its `warnings`
+	// name them. CONFLICT: a name is taken, or backups are not set up. NO_CAPACITY: no node fits.
+	CloneInstance *CloneInstanceCloneInstanceCloneInstancePayload `json:"cloneInstance"`
+}
+
+// GetCloneInstance returns CloneInstanceResponse.CloneInstance, and is useful for accessing the field via an interface.
+func (v *CloneInstanceResponse) GetCloneInstance() *CloneInstanceCloneInstanceCloneInstancePayload {
+	return v.CloneInstance
 }
 
 // CloseProjectCloseProjectCloseProjectPayload includes the requested fields of the GraphQL type CloseProjectPayload.
@@ -4212,6 +4329,92 @@ func (v *InstanceRecovery) __premarshalJSON() (*__premarshalInstanceRecovery, er
 	return &retval, nil
 }
 
+// InstanceRestore includes the requested fields of the GraphQL type RestoreInstancePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `restoreInstance`.
+type InstanceRestore struct {
+	// The job.
+	Job *model.VolumeJob `json:"-"`
+	// A warning for each volume that stays as it is.
+	Warnings []model.Warning `json:"warnings"`
+}
+
+// GetJob returns InstanceRestore.Job, and is useful for accessing the field via an interface.
+func (v *InstanceRestore) GetJob() *model.VolumeJob { return v.Job }
+
+// GetWarnings returns InstanceRestore.Warnings, and is useful for accessing the field via an interface.
+func (v *InstanceRestore) GetWarnings() []model.Warning { return v.Warnings }
+
+func (v *InstanceRestore) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*InstanceRestore
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.InstanceRestore = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal InstanceRestore.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalInstanceRestore struct {
+	Job json.RawMessage `json:"job"`
+
+	Warnings []model.Warning `json:"warnings"`
+}
+
+func (v *InstanceRestore) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *InstanceRestore) __premarshalJSON() (*__premarshalInstanceRestore, error) {
+	var retval __premarshalInstanceRestore
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal InstanceRestore.Job: %w", err)
+			}
+		}
+	}
+	retval.Warnings = v.Warnings
+	return &retval, nil
+}
+
 // InstanceSize includes the requested fields of the GraphQL type InstanceTypeInfo.
 // The GraphQL type's documentation follows.
 //
@@ -4340,7 +4543,8 @@ type InstanceWarningsInstance struct {
 	// The name of the instance; not unique.
 	Name string `json:"name"`
 	// A warning for each volume of an app to which this instance, which is no replica, can write without `shared`, and for
-	// each published port or domain that bypasses the restrictions of its domains.
+	// each published port or domain that bypasses the restrictions of its domains. Others name the previous mounts of its
+	// root that it lacks.
 	Warnings []model.Warning `json:"warnings"`
 }
 
@@ -8823,6 +9027,17 @@ func (v *RestartServiceRestartServiceRestartServicePayload) GetService() *Servic
 // GetRevision returns RestartServiceRestartServiceRestartServicePayload.Revision, and is useful for accessing the field via an interface.
 func (v *RestartServiceRestartServiceRestartServicePayload) GetRevision() int64 { return v.Revision }
 
+// RestoreInstanceResponse is returned by RestoreInstance on success.
+type RestoreInstanceResponse struct {
+	// Starts to return a persistent instance to a backup. It stops only after the download, and starts again if it was
+	// running. The replaced volumes are renamed and kept. Shared volumes, and those attached after the backup, stay as they
+	// are. CONFLICT: it has no backup, or needs `recoverInstance`.
+	RestoreInstance *InstanceRestore `json:"restoreInstance"`
+}
+
+// GetRestoreInstance returns RestoreInstanceResponse.RestoreInstance, and is useful for accessing the field via an interface.
+func (v *RestoreInstanceResponse) GetRestoreInstance() *InstanceRestore { return v.RestoreInstance }
+
 // RestoreVolumeResponse is returned by RestoreVolume on success.
 type RestoreVolumeResponse struct {
 	// Starts to restore a backup as a volume. Volumes that have its name are renamed and kept, on every node. Fails with
@@ -11166,7 +11381,8 @@ func (v *UnfollowProjectUnfollowProjectUnfollowProjectPayload) GetFollowing() *m
 type UpdateInstanceResponse struct {
 	// Changes the size, labels, restart policy, stop grace or protection of an instance. It restarts nothing: a running
 	// instance reserves its new size at once, and gets it at its next start. NO_CAPACITY: the size does not fit on its node.
-	// CONFLICT: the instance belongs to an app or a job.
+	// It also attaches and detaches the volumes of a stopped instance. CONFLICT: the instance belongs to an app or a job, or
+	// cannot get these volumes now.
 	UpdateInstance *UpdateInstanceUpdateInstanceUpdateInstancePayload `json:"updateInstance"`
 }
 
@@ -12832,6 +13048,14 @@ type __ApplyProjectVariablesInput struct {
 // GetInput returns __ApplyProjectVariablesInput.Input, and is useful for accessing the field via an interface.
 func (v *__ApplyProjectVariablesInput) GetInput() model.ApplyProjectVariablesInput { return v.Input }
 
+// __BackUpInstanceInput is used internally by genqlient
+type __BackUpInstanceInput struct {
+	Input model.BackUpInstanceInput `json:"input"`
+}
+
+// GetInput returns __BackUpInstanceInput.Input, and is useful for accessing the field via an interface.
+func (v *__BackUpInstanceInput) GetInput() model.BackUpInstanceInput { return v.Input }
+
 // __BackUpProjectInput is used internally by genqlient
 type __BackUpProjectInput struct {
 	Name string `json:"name"`
@@ -12895,6 +13119,14 @@ type __CheckProjectTagsInput struct {
 
 // GetInput returns __CheckProjectTagsInput.Input, and is useful for accessing the field via an interface.
 func (v *__CheckProjectTagsInput) GetInput() model.CheckProjectTagsInput { return v.Input }
+
+// __CloneInstanceInput is used internally by genqlient
+type __CloneInstanceInput struct {
+	Input model.CloneInstanceInput `json:"input"`
+}
+
+// GetInput returns __CloneInstanceInput.Input, and is useful for accessing the field via an interface.
+func (v *__CloneInstanceInput) GetInput() model.CloneInstanceInput { return v.Input }
 
 // __CloseProjectInput is used internally by genqlient
 type __CloseProjectInput struct {
@@ -15748,6 +15980,14 @@ type __RestartServiceInput struct {
 // GetId returns __RestartServiceInput.Id, and is useful for accessing the field via an interface.
 func (v *__RestartServiceInput) GetId() string { return v.Id }
 
+// __RestoreInstanceInput is used internally by genqlient
+type __RestoreInstanceInput struct {
+	Input model.RestoreInstanceInput `json:"input"`
+}
+
+// GetInput returns __RestoreInstanceInput.Input, and is useful for accessing the field via an interface.
+func (v *__RestoreInstanceInput) GetInput() model.RestoreInstanceInput { return v.Input }
+
 // __RestoreVolumeInput is used internally by genqlient
 type __RestoreVolumeInput struct {
 	Input model.RestoreVolumeInput `json:"input"`
@@ -18317,6 +18557,64 @@ func ApplyProjectVariables(
 	return data_, err_
 }
 
+// The mutation executed by BackUpInstance.
+const BackUpInstance_Operation = `
+mutation BackUpInstance ($input: BackUpInstanceInput!) {
+	backUpInstance(input: $input) {
+		job {
+			... VolumeJobFields
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+		volumeId
+		caution
+	}
+}
+`
+
+func BackUpInstance(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.BackUpInstanceInput,
+) (data_ *BackUpInstanceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "BackUpInstance",
+		Query:  BackUpInstance_Operation,
+		Variables: &__BackUpInstanceInput{
+			Input: input,
+		},
+	}
+
+	data_ = &BackUpInstanceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by BackUpProject.
 const BackUpProject_Operation = `
 mutation BackUpProject ($name: String!) {
@@ -18805,6 +19103,121 @@ func CheckProjectTags(
 	}
 
 	data_ = &CheckProjectTagsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by CloneInstance.
+const CloneInstance_Operation = `
+mutation CloneInstance ($input: CloneInstanceInput!) {
+	cloneInstance(input: $input) {
+		instance {
+			... Instance
+		}
+	}
+}
+fragment Instance on Instance {
+	id
+	name
+	node {
+		id
+		uid
+	}
+	type
+	cpuLimit
+	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
+	baseImage
+	imageDigest
+	entrypoint
+	capabilities
+	command
+	envNames
+	labels
+	nodeSelector
+	volumes {
+		name
+		hostPath
+		path
+		readOnly
+		subpath
+		noCopy
+		createHostPath
+		tmpfs
+	}
+	diskLimitMb
+	status
+	statusReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	machine
+	addr
+	pid
+	exitCode
+	output
+	createdAt
+	startedAt
+	endedAt
+	terminatedAt
+	queueDeadline
+	drainUntil
+	revision
+	reasonCode
+	restart
+	rootVolume
+	resumes
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	userNamespace
+	sshKeys
+	hasUserData
+	nesting
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+func CloneInstance(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.CloneInstanceInput,
+) (data_ *CloneInstanceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CloneInstance",
+		Query:  CloneInstance_Operation,
+		Variables: &__CloneInstanceInput{
+			Input: input,
+		},
+	}
+
+	data_ = &CloneInstanceResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -32225,6 +32638,70 @@ func RestartService(
 	}
 
 	data_ = &RestartServiceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RestoreInstance.
+const RestoreInstance_Operation = `
+mutation RestoreInstance ($input: RestoreInstanceInput!) {
+	restoreInstance(input: $input) {
+		job {
+			... VolumeJobFields
+		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+		volumeId
+		caution
+	}
+}
+`
+
+func RestoreInstance(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.RestoreInstanceInput,
+) (data_ *RestoreInstanceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RestoreInstance",
+		Query:  RestoreInstance_Operation,
+		Variables: &__RestoreInstanceInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RestoreInstanceResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(

@@ -84,6 +84,14 @@ type ApplyProjectVariablesPayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `backUpInstance`.
+type BackUpInstancePayload struct {
+	// The job.
+	Job *model.VolumeJob `json:"job,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The input of `backUpProject`.
 type BackUpProjectInput struct {
 	// The name of the project.
@@ -192,6 +200,14 @@ type CancelVolumeJobPayload struct {
 type CheckProjectTagsPayload struct {
 	// The state after the change.
 	Following *model.ProjectFollowing `json:"following,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `cloneInstance`.
+type CloneInstancePayload struct {
+	// The clone.
+	Instance *model.Instance `json:"instance,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -920,6 +936,16 @@ type RestartServiceInput struct {
 type RestartServicePayload struct {
 	// The service.
 	Service *model.Service `json:"service,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `restoreInstance`.
+type RestoreInstancePayload struct {
+	// The job.
+	Job *model.VolumeJob `json:"job,omitempty"`
+	// A warning for each volume that stays as it is.
+	Warnings []*model.Warning `json:"warnings"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }

@@ -24,10 +24,13 @@ import (
 )
 
 const updateLong = `Change settings of an instance. It keeps its disk, and is not restarted: a running instance
-reserves its new size at once, and gets it at its next restart or reboot.`
+reserves its new size at once, and gets it at its next restart or reboot.
+
+Volumes can be attached and detached while the instance is stopped. Detaching deletes nothing.`
 
 const updateExamples = `  muster instance update dev --memory 2G
   muster instance update dev --restart on-failure --protected
+  muster instance update dev --volume data:/srv
   muster instance update dev --host dev.example,port=80,logins=users.txt`
 
 // lifeCycleFlags are the flags that launch and update share.
@@ -84,6 +87,8 @@ type updateFlags struct {
 	size        string
 	cpu, memory int
 	labels      map[string]string
+	attached    []string
+	detached    []string
 	domains     domainFlags
 	removeHosts []string
 }
@@ -92,8 +97,8 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 	var u updateFlags
 	c := &cobra.Command{
 		Use:        "update INSTANCE",
-		SuggestFor: []string{"resize", "protect"},
-		Short:      "Resize an instance, protect it, or change its restart policy",
+		SuggestFor: []string{"resize", "protect", "attach", "detach"},
+		Short:      "Resize an instance, protect it, or change its volumes or restart policy",
 		Long:       updateLong,
 		Example:    updateExamples,
 		Args:       kit.ExactArgs(1, kit.InstanceArgument),
@@ -125,6 +130,8 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 	f.Var(flagvalue.Amount{To: &u.memory, Kind: "size", Parse: flagvalue.ParseMemory}, "memory",
 		"memory limit, a `SIZE` such as 3G, or MiB without a unit")
 	f.StringToStringVar(&u.labels, "label", nil, "label `KEY=VALUE` to set; may be repeated")
+	f.StringArrayVarP(&u.attached, "volume", "v", nil, "volume to attach, as `NAME:/PATH` like at a launch; may be repeated")
+	f.StringArrayVar(&u.detached, "remove-volume", nil, "`VOLUME` to detach, by name or path; may be repeated")
 	u.lifeCycle.declare(f)
 	u.domains.declare(f)
 	f.StringSliceVar(&u.removeHosts, "remove-host", nil, "`NAME[/PATH]` of a domain to remove; may be repeated")
@@ -137,7 +144,10 @@ func (u *updateFlags) input(f *pflag.FlagSet, name string) (model.UpdateInstance
 		return in, err
 	}
 	in.Type, in.CPULimit, in.MemLimitMB = model.InstanceType(strings.ToUpper(u.size)), u.cpu, u.memory
-	in.SetLabels = u.labels
+	in.SetLabels, in.RemoveVolumes = u.labels, u.detached
+	if in.Volumes, err = spec.ParseMounts(u.attached); err != nil {
+		return in, err
+	}
 	in.RemoveHosts = u.removeHosts
 	if err := u.domains.applyTo(&in.Hosts); err != nil {
 		return in, err
@@ -153,7 +163,7 @@ func (u *updateFlags) input(f *pflag.FlagSet, name string) (model.UpdateInstance
 func printSettings(cli *kit.CLI, w io.Writer, i *client.Instance) {
 	fields := []string{
 		"id", string(i.ID), "name", i.Name, "status", string(i.Status), "labels", output.FormatPairs(i.Labels),
-		"type", formatSize(i.Type, i.CPULimit, i.MemLimitMB),
+		"type", formatSize(i.Type, i.CPULimit, i.MemLimitMB), "volumes", volume.FormatMounts(i.Volumes),
 	}
 	output.PrintFields(w, cli.Painter(), append(fields, settingFields(i)...)...)
 }

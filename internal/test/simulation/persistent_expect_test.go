@@ -91,6 +91,9 @@ func (s *system) runs() error {
 	if i.Status != model.Running || h != s.hostAfter(0) {
 		return fmt.Errorf("%s is %s on %s: %s", i.Name, i.Status, s.hostAfter(0).name, i.StatusReason)
 	}
+	if domain := s.w.server().Seen(s.w.ctx).Host(systemHost); domain == nil || string(domain.AppID) != string(i.ID) {
+		return fmt.Errorf("%s does not lead to %s", systemHost, i.ID)
+	}
 	got, _ := (&plainInstance{host: h, name: systemName}).observe()
 	services := len(s.w.view().ServicesOf(i.ID))
 	return cmp.Or(s.isIdle(), want(got.services == services, "%d of %d services run", got.services, services))

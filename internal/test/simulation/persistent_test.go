@@ -20,6 +20,7 @@ const (
 	systemName = "dev"
 	systemRoot = "dev.root"
 	systemHome = "dev.home"
+	systemHost = "dev.localhost"
 )
 
 // persistentOperations are the steps about one persistent instance. system sends a request and does not wait.
@@ -153,6 +154,7 @@ func launchInput() fields {
 	return fields{
 		"name":       systemName,
 		"persistent": true,
+		"hosts":      []fields{{"host": systemHost, "port": 80, "logins": []string{hashedLogin}}},
 		"type":       model.Nano,
 		"command":    []string{"system"},
 		"volumes":    []fields{{"name": systemHome, "path": "/home"}},

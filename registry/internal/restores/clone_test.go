@@ -51,7 +51,7 @@ func TestClone_StaysStoppedWithoutSharedMounts(t *testing.T) {
 		s.want("test", "STOPPED test.root=first -home -/srv")
 		s.must(s.update("test", "own:/home", "/srv"))
 		s.must(s.StartInstance(fixture.Ctx, "test"))
-		s.want("test", "RUNNING test.root=first own=")
+		s.want("test", "RUNNING test.root=first own=empty")
 	})
 }
 

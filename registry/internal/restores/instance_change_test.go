@@ -126,8 +126,8 @@ func (s devSite) remove(volume string) (any, int64, error) {
 func TestRootMounts_ReturnAtALaunch(t *testing.T) {
 	for title, c := range map[string]struct{ name, mounts, removed, want string }{
 		"the same name":    {"dev", "", "", "home=first -/srv"},
-		"an added volume":  {"dev", "new:/new", "/srv", "new= home=first"},
-		"the same path":    {"dev", "new:/home", "/mnt", "new="},
+		"an added volume":  {"dev", "new:/new", "/srv", "new=empty home=first"},
+		"the same path":    {"dev", "new:/home", "/mnt", "new=empty"},
 		"a removed volume": {"dev", "", "home", "-/srv"},
 		"another name":     {"other", "", "", "-home -/srv"},
 	} {

@@ -127,7 +127,7 @@ func LaunchClone(r *Area, v View, w *Writes, pending *model.Instance, n *model.N
 	stopped.Status, stopped.EndedAt = model.Stopped, new(state.Stamp(r.Opts.Now()))
 	stopped.StatusReason = "it no longer fits on its node; muster instance start " + i.Name + " says why"
 	if i.Desired == model.WantStopped {
-		stopped.StatusReason = "not started, because it lacks mounts of its original: " +
+		stopped.StatusReason = "it lacks mounts of its original: " +
 			core.JoinFunc(i.LeftOutMounts, ", ", model.VolumeMount.FlagValue)
 	}
 	stopped.StatusReason = model.Printable(stopped.StatusReason, model.MaxReasonBytes)

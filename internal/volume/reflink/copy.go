@@ -78,7 +78,7 @@ func (c *Copy) updateEntry(ctx context.Context, dir int, name, to string, old *e
 	}
 	defer unix.Close(o.fd)
 	if c.plain != nil && o.kind() == unix.S_IFREG {
-		o.version = settledVersion(&o.stat, c.settled)
+		o.version = c.plainVersion(o, to)
 		if old != nil && old.single && o.stat.Nlink == 1 {
 			return entryOf(o), c.patchFile(ctx, o, to)
 		}

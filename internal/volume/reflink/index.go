@@ -62,6 +62,16 @@ func (c *Copy) ExposeChanges(earlier Index, read func() error) (err error) {
 	return err
 }
 
+// SharesAFile reports whether any file is the same in a later index.
+func (earlier Index) SharesAFile(later Index) bool {
+	for file, version := range later {
+		if earlier[file] == version {
+			return true
+		}
+	}
+	return false
+}
+
 func (earlier Index) hasUnchanged(path string, e *entry) bool {
 	return e.version != version{} && earlier[hashOf(path, e.size, e.modified)] == hashOf(e.version)
 }

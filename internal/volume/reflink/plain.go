@@ -53,6 +53,17 @@ func settledVersion(stat *unix.Stat_t, settled time.Time) version {
 	return versionOf(stat)
 }
 
+// plainVersion is settledVersion, but also trusts a recent version that had settled for the earlier index, as those of a
+// restore have. Without a settled time, it trusts none.
+func (c *Copy) plainVersion(o *original, to string) version {
+	settled := settledVersion(&o.stat, c.settled)
+	isRecent := settled == version{} && !c.settled.IsZero()
+	if isRecent && c.plain.earlier.hasUnchanged(strings.TrimPrefix(to, c.to+"/"), entryOf(o)) {
+		return o.version
+	}
+	return settled
+}
+
 // mayStandIn reports whether the content of a file is known from an earlier copy. Backup programs alter times that are
 // far off, and would then read the stand-in.
 func (earlier Index) mayStandIn(path string, e *entry) bool {

@@ -99,7 +99,7 @@ func (p *Part) prepareRepository(
 	if c.lacksData {
 		p.o.Logger.Warn("a repository was damaged, so its backup reads all files", "job", t.Job, "volume", o.Name)
 	} else if len(list.Backups) > 0 {
-		c.parent = list.Backups[0].ID // restic's own choice depends on the path, and on the clock
+		c.parent = p.chooseParent(t, c, list.Backups)
 	}
 	deleted, err = t.session.DeleteDamaged(ctx, o.Name, list)
 	return c, deleted, err

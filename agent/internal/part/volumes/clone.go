@@ -113,16 +113,18 @@ func (p *Part) planCopies(t *volumeTask, copies []*volumeCopy, method copyMethod
 			clone.earlier = last.Files
 		}
 		from, to := filepath.Join(t.dir, c.name), filepath.Join(t.dir, clonesDir, c.name)
+		present, size := reflink.Scan(from, clone.earlier, time.Now())
+		if !clone.earlier.SharesAFile(present) { // as after an import: a draft would read every file a second time
+			clone.earlier = nil
+		}
 		switch {
 		case method == clonedFiles:
 			clone.Copy = reflink.New(from, to)
-			_, size := reflink.Scan(from, nil, time.Now())
 			needed.Inodes += size.Inodes
 		case clone.isHeld:
 			clone.Copy = reflink.NewPlain(from, to, nil)
 		default:
 			clone.Copy = reflink.NewPlain(from, to, clone.earlier)
-			_, size := reflink.Scan(from, clone.earlier, time.Now())
 			needed = needed.Plus(size)
 		}
 		all = append(all, clone)

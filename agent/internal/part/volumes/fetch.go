@@ -58,6 +58,9 @@ func (p *Part) download(ctx context.Context, t *volumeTask, o model.JobVolume, b
 			return nil
 		}
 		b.Size, err = t.session.Restore(ctx, o.Name, b.ID, parent)
+		if err == nil && o.As == o.Name {
+			p.indexRestored(parent, o.Name, b)
+		}
 		return err
 	})
 	if err != nil && o.As == "" && restic.LacksRoom(t.dir, b.Size) {

@@ -18,11 +18,15 @@ for key in plain limited own; do ssh-keygen -q -t ed25519 -N '' -f $key; done
 echo "restrict,command=\"echo forced\" $(cat limited.pub)" >limited.line`})
 	own, err := os.ReadFile(c.dir + "/own.pub")
 	check(t, err)
-	for name, data := range map[string]struct{ options, asRoot, asUser string }{
-		"open":       {"", "root", "debian"},
-		"restricted": {`command="echo forced" `, "Please login as", "forced"},
+	const keys, forced = "#cloud-config\nssh_authorized_keys:\n- ", `command="echo forced" `
+	// Only cloud-init can see the keys of a template, as those of an #include.
+	const template = "## template: jinja\n#cloud-config\n{{ 'ssh_authorized_keys' }}:\n- "
+	for name, data := range map[string]struct{ beforeKey, asRoot, asUser string }{
+		"open":       {keys, "root", "debian"},
+		"restricted": {keys + forced, "Please login as", "forced"},
+		"unreadable": {template + forced, "forced", "forced"},
 	} {
-		check(t, os.WriteFile(c.dir+"/data", []byte("#cloud-config\nssh_authorized_keys:\n- "+data.options+string(own)), 0o600))
+		check(t, os.WriteFile(c.dir+"/data", []byte(data.beforeKey+string(own)), 0o600))
 		c.runCommand(pageCommand{command: "bin/muster instance launch --image debian --name " + name +
 			" --ssh-key plain.pub --ssh-key limited.line --user-data data --wait --wait-timeout 10m"})
 		for _, login := range []struct{ user, key, want string }{

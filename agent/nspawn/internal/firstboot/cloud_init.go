@@ -72,7 +72,7 @@ func allowHostname(root machine.Rootfs, userData string) error {
 func seedCloudInit(root machine.Rootfs, spec driver.Spec, first machine.FirstBoot, logins cloudLogins) error {
 	metaData := map[string]any{"instance-id": spec.Disk, "local-hostname": machine.Hostname(spec)}
 	err := errors.Join(writeFile(root, "/etc/cloud/cloud.cfg.d/99_muster.cfg", cloudConfig, 0o644),
-		seedKeys(root, metaData, first.SSHKeys, logins))
+		seedKeys(root, metaData, first.SSHKeys, logins), guardKeyOptions(root, string(first.UserData)))
 	// An image exported from an instance contains that instance's user data, which must not run again.
 	keepsOwnData := len(first.UserData) == 0 && root.Has(seedDir+"user-data") && !root.Has(ownerFile)
 	if err != nil || keepsOwnData {

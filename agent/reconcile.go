@@ -336,6 +336,7 @@ func specOf(s step) (driver.Spec, error) {
 		Volumes: w.Volumes, DiskLimitMB: w.DiskLimitMB,
 		Entrypoint: w.Entrypoint, Idle: w.Idle, Capabilities: w.Capabilities, Lease: w.Lease,
 		Runtime: w.Runtime, Project: w.Project, App: w.App, FirstBoot: w.FirstBoot, Rescue: w.Rescue,
+		Nesting: w.Nesting,
 	}
 	if w.Root != nil {
 		spec.Root = w.Root

@@ -71,6 +71,8 @@ type Spec struct {
 	FirstBoot *model.FirstBoot `json:"firstBoot,omitempty"`
 	// Rescue keeps the command and the init of the image from running.
 	Rescue bool `json:"rescue,omitempty"`
+	// Nesting lets a booted system with a user namespace run containers of its own.
+	Nesting bool `json:"nesting,omitempty"`
 }
 
 // Status describes a machine and its state.

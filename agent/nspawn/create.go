@@ -76,17 +76,20 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (m
 	if r.Binds, err = d.binds(spec); err != nil {
 		return machine.Record{}, err
 	}
+	planPayload(&r, img)
+	if err := d.checkNesting(r); err != nil {
+		return machine.Record{}, err
+	}
 	if spec.Addr != "" {
 		if r.ResolvConf, err = d.Resolver(); err != nil {
 			return machine.Record{}, err
 		}
-		if text := d.namesResolver(r.ResolvConf, d.nodeResolvConf(), spec); text != "" {
+		if text := d.namesResolver(r.ResolvConf, d.nodeResolvConf(), r); text != "" {
 			r.ResolvConf = text
 			r.Names = true
 		}
 		r.ResolvLater = r.ResolvConf == "" && d.opts.ResolvConf != ResolvOff
 	}
-	planPayload(&r, img)
 	if err := d.planCapabilities(&r); err != nil {
 		return machine.Record{}, err
 	}

@@ -128,7 +128,7 @@ func (d *Driver) start(ctx context.Context, m machine.Machine, lock *os.File) (*
 	}
 	m.ReportStep(failpoint.LaunchNetwork)
 	if d.opts.Names && r.Spec.Addr != "" {
-		d.net.Attach(ctx, netInstance(r.Spec))
+		d.net.Attach(ctx, netInstance(r))
 	}
 	m.ReportStep(failpoint.LaunchSupervisor)
 	_, _ = ready.Write([]byte{supervisor.NetworkIsUp}) // the caller notices if the supervisor has ended

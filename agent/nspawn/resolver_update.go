@@ -34,7 +34,7 @@ func (d *Driver) UpdateResolvers(ctx context.Context) error {
 		}
 		wanted := text
 		if r.Names {
-			wanted = d.namesResolver(text, ofNode, r.Spec)
+			wanted = d.namesResolver(text, ofNode, r)
 		}
 		// Without name servers, as while the host changes networks, keep the old ones.
 		if wanted == "" || wanted == r.ResolvConf && !machine.Exists(m.Path(resolversFile)) {

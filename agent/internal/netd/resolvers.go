@@ -43,7 +43,5 @@ func ReadResolvConf(path string) nameserver.ResolvConf {
 
 // otherResolvers parses name servers as an instance sees them, and omits net itself.
 func otherResolvers(addresses []string) []netip.AddrPort {
-	return slices.DeleteFunc(nameserver.ParseResolvers(addresses), func(at netip.AddrPort) bool {
-		return at.Addr().String() == nameserver.Address
-	})
+	return slices.DeleteFunc(nameserver.ParseResolvers(addresses), nameserver.IsOwn)
 }

@@ -2,7 +2,7 @@
 # Runs tests on pure cgroup v2 with AppArmor: Debian's cloud kernel in qemu, with systemd as process 1. It needs no KVM,
 # so it is slow. It is for Debian on amd64.
 #
-#   internal/build/v2/run.sh                          the tests of instances, with both launchers, and five scripts
+#   internal/build/v2/run.sh                          the tests of instances, with both launchers, and six scripts
 #   TESTS=TestLimits_Memory internal/build/v2/run.sh  only these, as for go test -run
 #   internal/build/v2/run.sh SCRIPT...                scripts, with the binary in $MUSTER; tests only if TESTS is set
 #
@@ -19,7 +19,7 @@ here=$(realpath "$(dirname "$0")")
 tests=${TESTS:-}
 if [ $# -eq 0 ] && [ -z "$tests" ]; then
 	tests='TestDriver_Conforms|TestLimits_|TestSurvive_(Agent|Supervisor)Killed|TestUserNamespace_Turns'
-	set -- "$here/doctor.sh" "$here/instance.sh" "$here/reboot.sh" "$here/supervisors.sh" "$here/user-namespace.sh"
+	set -- "$here"/{doctor,instance,nesting,reboot,supervisors,user-namespace}.sh
 fi
 if [ "$(id -u)" -ne 0 ]; then
 	echo "v2: it makes a file system of Debian's files, and installs what is missing: run it as root" >&2
@@ -49,6 +49,10 @@ if [ -e "$work/v2/scripts/instance.sh" ]; then
 	debian=$(MUSTER=$work/v2/muster "$here/debian.sh")
 	mkdir "$work/v2/debian"
 	tar --numeric-owner -xf "$debian" -C "$work/v2/debian" # in the emulator, this takes ten minutes
+fi
+if [ -e "$work/v2/scripts/nesting.sh" ]; then
+	docker=$("$here/docker.sh")
+	cp -a "$docker" "$work/v2/docker"
 fi
 mke2fs -q -t ext4 -d "$work/v2" "$work/disk" 4G >/dev/null
 

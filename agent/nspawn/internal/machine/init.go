@@ -59,6 +59,7 @@ func (m Machine) InMachine(r Record, o Order, treeOnly ...string) Order {
 	o.Ulimits = r.Spec.Runtime.Ulimits
 	o.SecretEnv = r.secretVariables(o.Env)
 	o.Setuid = o.Setuid && r.AllowsSetuid()
+	o.Nesting = r.HasNesting()
 	if r.Init != nil {
 		o.Socket, o.System = m.Path(InitSocket), r.Init.System
 	}

@@ -50,6 +50,7 @@ type Order struct {
 	System     bool      `json:"system,omitempty"` // see InitPlan
 	Setuid     bool      `json:"setuid,omitempty"` // a process that the supervisor forks may gain privileges
 	CreatesDir bool      `json:"createsDir,omitempty"`
+	Nesting    bool      `json:"nesting,omitempty"` // see Record.HasNesting
 }
 
 // Child is a process in a machine.
@@ -142,10 +143,10 @@ func (o Order) fork(leader Process, group, aside cgroup.Group, stdio func() (*ex
 
 // raiseOOMScore gives this process the score of a machine until restore is called. A command has to inherit it, because
 // it may fork before anyone could raise its own.
-func raiseOOMScore() (restore func()) {
+func raiseOOMScore(score string) (restore func()) {
 	const file = "/proc/self/oom_score_adj"
 	own, _ := os.ReadFile(file)
-	_ = os.WriteFile(file, []byte(OOMScore), 0) // raising it needs no privilege
+	_ = os.WriteFile(file, []byte(score), 0) // raising it needs no privilege
 	return func() { _ = os.WriteFile(file, own, 0) }
 }
 
@@ -159,7 +160,7 @@ func (o Order) forkInside(leader Process, stdio func() (*exec.Cmd, error)) (*exe
 	if err != nil {
 		return nil, err
 	}
-	defer raiseOOMScore()()
+	defer raiseOOMScore(OOMScoreFor(o.Nesting))()
 	return cmd.Cmd, thread.Run(func() error {
 		if err := takeProfileOf(leader); err != nil {
 			return err

@@ -113,7 +113,7 @@ func TestNesting_OfARootThatDoesNotBoot(t *testing.T) {
 	later.Root = &model.InstanceRoot{Volume: "a.root"}
 	for _, spec := range []driver.Spec{rescued, later} {
 		run(t, d, spec)
-		wantOutputs(t, d, spec.Machine, "0", map[string]string{"cat /proc/self/oom_score_adj": "500"})
+		wantOutputs(t, d, spec.Machine, "0", map[string]string{"cat /proc/1/oom_score_adj": "500"})
 		remove(t, d)
 	}
 	noError(t, d.RemoveVolume(t.Context(), "a.root"))

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The CPU time of a backup, a restore and a clone of a persistent Debian, and of the automatic backups and test restores
 # after them. It counts the server, the agent and their children, such as restic, and not the instances.
+# CLONE=no leaves the clone out.
 set -euo pipefail
 if [ -z "${DEBIAN:-}" ]; then
 	internal/build/setup.sh run restic
@@ -53,5 +54,6 @@ measure "its test restore" await isTested dev.root
 measure "later backup" "$MUSTER" volume backup dev.root
 measure restore "$MUSTER" volume restore dev.root --stop-apps
 measure "work after the restore" await hasDone BACKUP dev.root 3
+[ "${CLONE:-yes}" = yes ] || exit 0
 measure clone clone
 measure "work after the clone" await isTested twin.root

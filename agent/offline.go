@@ -11,8 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/renameio/v2"
-
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
@@ -78,8 +76,7 @@ func (a *Agent) storeOfflinePlan(path string) {
 	}
 	text, err := json.Marshal(plan)
 	if stored, _ := os.ReadFile(path); err == nil && !bytes.Equal(stored, text) {
-		err = errors.Join(renameio.WriteFile(path, text, 0o600, renameio.WithTempDir(a.o.StateDir)),
-			replace.SyncDir(a.o.StateDir))
+		err = errors.Join(replace.File(path, text), replace.SyncDir(a.o.StateDir))
 	}
 	if err != nil {
 		a.o.Logger.Warn("after a boot, instances will wait for the server", "file", path, "err", err)

@@ -10,8 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/google/renameio/v2"
-
+	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -79,7 +78,7 @@ func (a *Agent) storeRecords(desired *model.Assignments) {
 			"a server that is restored from an older backup cannot restart some of them", "node", a.o.ID)
 	}
 	if err == nil {
-		err = renameio.WriteFile(filepath.Join(a.o.StateDir, recordsName), text, 0o600)
+		err = replace.File(filepath.Join(a.o.StateDir, recordsName), text)
 	}
 	if err != nil {
 		a.o.Logger.Warn("the records of services were not stored; a server restored from a backup may not list these services", "node", a.o.ID, "err", err)

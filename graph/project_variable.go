@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/graph/generated"
-	"github.com/muster-cloud/muster/graph/internal/pasted"
+	"github.com/muster-cloud/muster/graph/internal/composeapply"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -21,13 +21,13 @@ func (r *queryResolver) DifferingProjectVariables(
 func (r *mutationResolver) SetProjectVariables(
 	ctx context.Context, input model.SetProjectVariablesInput,
 ) (*model.SetProjectVariablesPayload, error) {
-	return pasted.SetVariables(ctx, r.registry, input)
+	return composeapply.SetVariables(ctx, r.registry, input)
 }
 
 func (r *mutationResolver) ApplyProjectVariables(
 	ctx context.Context, input model.ApplyProjectVariablesInput,
 ) (*generated.ApplyProjectVariablesPayload, error) {
-	plan, revision, err := pasted.ApplyVariables(ctx, r.registry, input)
+	plan, revision, err := composeapply.ApplyVariables(ctx, r.registry, input)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/graph/generated"
-	"github.com/muster-cloud/muster/graph/internal/pasted"
+	"github.com/muster-cloud/muster/graph/internal/composeapply"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -33,7 +33,7 @@ func (r *mutationResolver) RehearseProject(
 func (r *mutationResolver) RehearseCompose(
 	ctx context.Context, input model.RehearseComposeInput,
 ) (*generated.RehearseComposePayload, error) {
-	o, revision, err := pasted.Rehearse(ctx, r.registry, input)
+	o, revision, err := composeapply.Rehearse(ctx, r.registry, input)
 	if err != nil {
 		return nil, err
 	}

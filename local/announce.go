@@ -10,8 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/google/renameio/v2"
-
+	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -41,7 +40,7 @@ func Announce(lookup Lookup, s Server) (withdraw func(), err error) {
 		return nil, fmt.Errorf("announce the server: %w", err)
 	}
 	path := filepath.Join(dir, s.name())
-	if err := renameio.WriteFile(path, text, 0o644, renameio.WithTempDir(dir), renameio.IgnoreUmask()); err != nil {
+	if err := replace.Public(path, text); err != nil {
 		return nil, fmt.Errorf("announce the server: %w", err)
 	}
 	return func() {

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/google/renameio/v2"
+	"github.com/muster-cloud/muster/internal/sys/replace"
 )
 
 const (
@@ -36,10 +36,10 @@ func (m Member) Record(lookup Lookup) error {
 		return nil
 	}
 	text, _ := json.Marshal(m) // only texts
-	if err := renameio.WriteFile(path, text, 0o600, renameio.WithTempDir(dir)); err != nil {
+	if err := replace.File(path, text); err != nil {
 		return err
 	}
-	return renameio.Symlink(dir, filepath.Join(Home(lookup), memberLink))
+	return replace.Symlink(dir, filepath.Join(Home(lookup), memberLink))
 }
 
 // FindMember returns the last record of a server on this machine, or nil. It also looks into the usual data directory,

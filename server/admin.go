@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // adminKeyName is the name of the access key that the first start creates.
@@ -21,7 +23,7 @@ func AdminKeyFile(dataDir string) string { return filepath.Join(dataDir, adminKe
 // ensureAdminKey creates the first ADMIN key and its file. If the file is missing, or its key is unknown because the
 // database is new, it creates another key only if no usable ADMIN key exists, or if the first one was never used and
 // therefore lost.
-func (t *term) ensureAdminKey(ctx context.Context) error {
+func (t *leaderTerm) ensureAdminKey(ctx context.Context) error {
 	path := AdminKeyFile(t.options.DataDir)
 	if t.options.NewAdminKey || t.recoveryLacksKey(ctx, path) {
 		text, err := t.registry.RecoverAdminKey(ctx, adminKeyName)
@@ -54,4 +56,14 @@ func (s *Server) keepAdminKey(path, text string) error {
 	}
 	s.log.Info("created an ADMIN key", "file", path)
 	return nil
+}
+
+// recoveryLacksKey reports whether a recovery runs without a valid ADMIN key in a file, which its agent needs to join.
+func (t *leaderTerm) recoveryLacksKey(ctx context.Context, path string) bool {
+	if t.backups.Recovery() == nil {
+		return false
+	}
+	status, err := t.registry.BackupStatus(ctx)
+	key, _ := os.ReadFile(path)
+	return err == nil && status.Recovery.Phase != model.RecoveryDone && !t.registry.Opens(string(key))
 }

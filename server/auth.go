@@ -22,11 +22,11 @@ const public model.Access = ""
 
 // authenticator resolves the caller of a request.
 type authenticator struct {
-	s        *term
+	s        *leaderTerm
 	throttle *auth.Throttle
 }
 
-func newAuthenticator(s *term) *authenticator {
+func newAuthenticator(s *leaderTerm) *authenticator {
 	return &authenticator{s: s, throttle: auth.NewThrottle(auth.ThrottleOptions{})}
 }
 

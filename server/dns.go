@@ -24,14 +24,14 @@ func (s *Server) serveDNS(ctx context.Context) error {
 }
 
 // updateZone keeps the zone up to date until ctx ends.
-func (t *term) updateZone(ctx context.Context) error {
+func (t *leaderTerm) updateZone(ctx context.Context) error {
 	if t.dns != nil {
 		t.registry.Traffic().Follow(ctx, t.zone.Apply)
 	}
 	return nil
 }
 
-func (t *term) feedEntries() []*model.Entry {
+func (t *leaderTerm) feedEntries() []*model.Entry {
 	all, _ := t.registry.Registrations(model.RegistrationFilter{}, false) // only a filter can be invalid
 	return all.Entries
 }

@@ -5,13 +5,14 @@
 // requests and stops the registry, which flushes its state. Close then releases the store and its lock.
 //
 // The port outlives the registry. Of several servers, only the leader runs one, in a term; the others forward requests
-// to it. See package quorum.
+// to it. The files ha_*.go connect this high availability to package quorum, which has Raft.
 //
 // The server refuses requests for unknown host names, which prevents DNS rebinding. Connections from other machines use
 // TLS unless the settings explicitly disable it. Every route declares its access level. Certificates and authorities
 // are replaced without closing connections.
 //
-// The rules of the cluster are in package registry.
+// The rules of the cluster are in package registry. The parts with work of their own are below internal, such as
+// backups, transfer (images and uploads), exec (sessions), feed (discovery) and authority (certificates).
 //
 // This package is a part of the muster program. Other programs should import package client instead.
 package server

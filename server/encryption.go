@@ -125,7 +125,7 @@ func (s *Server) shareKey(ctx context.Context, key []byte) error {
 }
 
 // spreadKey gives the key to each server that returns, until ctx ends.
-func (t *term) spreadKey(ctx context.Context) error {
+func (t *leaderTerm) spreadKey(ctx context.Context) error {
 	select {
 	case <-t.grouped:
 	case <-ctx.Done():
@@ -146,7 +146,7 @@ func (t *term) spreadKey(ctx context.Context) error {
 }
 
 // encryptor controls encryption at rest for the registry of a term.
-type encryptor struct{ *term }
+type encryptor struct{ *leaderTerm }
 
 func (e encryptor) State(ctx context.Context) (*model.Encryption, error) {
 	return e.store.Encryption(ctx)
@@ -234,7 +234,7 @@ func (e encryptor) FindCopies(ctx context.Context, state *model.Encryption) []st
 		copies, err := e.sendOrder(ctx, p, encryptionOrder{})
 		add(p.ID.Name()+":", err, copies...)
 	}
-	if target := e.backups.target; target != nil {
+	if target := e.backups.Target(); target != nil {
 		stored, err := backup.List(ctx, target, e.cluster)
 		add("", err)
 		for _, b := range stored {
@@ -248,16 +248,4 @@ func (e encryptor) FindCopies(ctx context.Context, state *model.Encryption) []st
 		add("", nil, fileCopy{name, last.At})
 	}
 	return found
-}
-
-// addKey adds the encryption key to a backup whose database may need it.
-func (t *term) addKey(ctx context.Context, b *snapshot) error {
-	state, err := t.store.Encryption(ctx)
-	if err != nil || state.KeyID == "" || t.store.Key() == nil {
-		return err
-	}
-	b.key = t.store.Key()
-	b.manifest.HasKey = true
-	b.manifest.Size += int64(len(b.key))
-	return nil
 }

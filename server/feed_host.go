@@ -40,7 +40,7 @@ func newFeedHost(o Options) (*feedcluster.Host, error) {
 }
 
 // openFeed connects the registry with the discovery feed.
-func (t *term) openFeed(ctx context.Context) error {
+func (t *leaderTerm) openFeed(ctx context.Context) error {
 	settings := t.options.Feed.feed(filepath.Join(t.options.DataDir, feedDir))
 	settings.Logger, settings.Permit = t.options.Logger, t.members.awaitLease
 	settings.Embedded.Listen = ""
@@ -60,7 +60,7 @@ func (s *Server) serveFeed(conn *tls.Conn) bool {
 }
 
 // foundFeed prepares the feed of a single server that others are about to join.
-func (t *term) foundFeed(ctx context.Context, self quorum.Peer) error {
+func (t *leaderTerm) foundFeed(ctx context.Context, self quorum.Peer) error {
 	if !t.feedHost.Listens() {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (t *term) foundFeed(ctx context.Context, self quorum.Peer) error {
 }
 
 // resumeFeed prepares the feed of a single server that was one of several.
-func (t *term) resumeFeed(ctx context.Context) error {
+func (t *leaderTerm) resumeFeed(ctx context.Context) error {
 	layout, err := t.store.FeedLayout(ctx)
 	if err != nil || layout == "" {
 		return err
@@ -89,7 +89,7 @@ func (t *term) resumeFeed(ctx context.Context) error {
 }
 
 // refillFeed publishes the entries of other publishers that the database has, after their stream was lost.
-func (t *term) refillFeed(ctx context.Context, to registration.Host) error {
+func (t *leaderTerm) refillFeed(ctx context.Context, to registration.Host) error {
 	settings := t.options.Feed.feed("")
 	if settings.Kind != registration.JetStream {
 		return nil
@@ -110,7 +110,7 @@ func (t *term) refillFeed(ctx context.Context, to registration.Host) error {
 }
 
 // moveFeed keeps the feed on the voting servers until ctx ends.
-func (t *term) moveFeed(ctx context.Context) error {
+func (t *leaderTerm) moveFeed(ctx context.Context) error {
 	if !t.feedHost.Listens() {
 		return nil
 	}

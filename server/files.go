@@ -3,51 +3,75 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"path/filepath"
-	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/image/imageref"
 	"github.com/muster-cloud/muster/internal/image/scrub"
-	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/internal/volume/upload"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/images"
 	"github.com/muster-cloud/muster/server/internal/quorum"
+	"github.com/muster-cloud/muster/server/internal/transfer"
 )
 
-// newFolders returns the directories whose files are checked, and copied between servers.
-func (s *Server) newFolders() []*scrub.Folder {
-	return []*scrub.Folder{{
-		Dir:       filepath.Join(s.options.DataDir, imagesDir),
-		Partial:   ".import-",
-		Edit:      s.images.Edit,
-		Verify:    images.Verify,
-		FileNames: s.images.FileNames,
-		Logger:    s.log,
-	}, {
-		Dir:       filepath.Join(s.options.DataDir, uploadsDir),
-		Partial:   ".partial-",
-		Edit:      func(edit func() error) error { return edit() },
-		Verify:    upload.Verify,
-		FileNames: func(checksum string) []string { return []string{checksum} },
-		Logger:    s.log,
-	}}
+// openStorage opens the images and uploads in the data directory.
+func (s *Server) openStorage() error {
+	archives, imagesErr := s.openImages()
+	uploads, uploadsErr := s.openUploads()
+	if err := errors.Join(imagesErr, uploadsErr); err != nil {
+		return err
+	}
+	s.storage = transfer.NewStorage(s.options.DataDir, archives, uploads, s.log)
+	return nil
+}
+
+func (s *Server) openImages() (*images.Store, error) {
+	o := s.options
+	if registry := o.defaultRegistry(); registry != "" {
+		if ref, err := imageref.Parse(registry + "/a/b"); err != nil || ref.Registry == "" {
+			return nil, model.InvalidField("default-registry",
+				"%.100q is not a registry; use a host such as docker.io or mirror.example/library, or none", registry)
+		}
+	}
+	return images.Open(images.Options{
+		Dir:     filepath.Join(o.DataDir, transfer.ImagesDir),
+		Limits:  o.Images,
+		Reserve: o.ImageReserve,
+		Cluster: architectures{s},
+	})
+}
+
+func (s *Server) openUploads() (*upload.Store, error) {
+	o := s.options
+	return upload.Open(upload.Options{
+		Dir: filepath.Join(o.DataDir, transfer.UploadsDir), Limit: o.MaxUpload, Reserve: o.ImageReserve,
+	})
+}
+
+// newFiles returns the transfers of a term, still without the registry.
+func (t *leaderTerm) newFiles() *transfer.Files {
+	return &transfer.Files{
+		Streams: &transfer.Streams{
+			Log:        t.log,
+			IsStopping: t.stopping.Load,
+			MarkError:  t.transferError,
+			WriteError: writeErrorStatus,
+		},
+		Storage:         t.storage,
+		Lost:            &transfer.LostFiles{Folders: t.storage.Folders},
+		DefaultRegistry: t.options.defaultRegistry(),
+		EnsureSecret:    t.store.EnsureSecret,
+		Needed:          t.neededFiles,
+		Replicate:       t.members.replicateFiles,
+		FetchMissing:    t.fetchMissingFiles,
+	}
 }
 
 // filesEvery returns the interval at which files are compared with their digests, the database and other servers.
 func (s *Server) filesEvery() time.Duration {
 	return cmp.Or(s.options.Several.filesEvery, quorum.DefaultMirrorEvery)
-}
-
-// scanFiles looks for damage on this server's disk until ctx ends.
-func (s *Server) scanFiles(ctx context.Context) error {
-	for delay.Sleep(ctx, s.filesEvery()) {
-		for _, f := range s.folders {
-			if err := f.Scan(ctx); err != nil && ctx.Err() == nil {
-				s.log.Warn("files could not be checked; retrying", "err", err)
-			}
-		}
-	}
-	return nil
 }
 
 // neededFiles returns the images and uploads that the database uses, or nil unless this server leads.
@@ -57,64 +81,19 @@ func (s *Server) neededFiles() scrub.Needs {
 		return nil
 	}
 	digests, checksums := t.registry.FilesInUse()
-	return scrub.Needs{imagesDir: digests, uploadsDir: checksums}
+	return scrub.Needs{transfer.ImagesDir: digests, transfer.UploadsDir: checksums}
 }
 
 // fetchMissingFiles returns when this server has all needed files of which another has an intact copy.
-func (t *term) fetchMissingFiles(ctx context.Context) {
+func (t *leaderTerm) fetchMissingFiles(ctx context.Context) {
 	if g := t.group.Load(); g != nil {
-		t.members.gathered(ctx)
+		t.members.awaitFiles(ctx)
 		g.Repair(ctx, t.neededFiles())
 	}
 }
 
-// repairFiles periodically replaces missing files, and records the lost ones, until ctx ends.
-func (t *term) repairFiles(ctx context.Context) error {
-	for delay.Sleep(ctx, t.filesEvery()) {
-		needs := t.neededFiles()
-		if needs == nil {
-			continue
-		}
-		incomplete := scrub.Needs{}
-		for _, f := range t.folders {
-			incomplete[f.Name()] = f.Incomplete(needs[f.Name()])
-		}
-		t.fetchMissingFiles(ctx)
-		t.lostFiles.set(incomplete)
-		for _, f := range t.folders {
-			if err := f.DeleteDamaged(needs[f.Name()]); err != nil {
-				t.log.Warn("a damaged file could not be deleted; retrying", "err", err)
-			}
-		}
-	}
-	return nil
-}
+// architectures asks the registry of the present term.
+type architectures struct{ s *Server }
 
-// lostFiles implements registry.Files.
-type lostFiles struct {
-	folders []*scrub.Folder
-
-	mu      sync.Mutex
-	objects scrub.Needs // incomplete before the last repair
-	since   time.Time
-}
-
-func (l *lostFiles) set(objects scrub.Needs) {
-	before, _ := l.Lost()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.objects = objects
-	if len(before) == 0 {
-		l.since = time.Now()
-	}
-}
-
-// Lost looks at the disk again, so that the condition ends as soon as a file is back.
-func (l *lostFiles) Lost() (ids []string, since time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, f := range l.folders {
-		ids = append(ids, f.Incomplete(l.objects[f.Name()])...)
-	}
-	return ids, l.since
-}
+// Architectures returns those of the cluster's nodes.
+func (a architectures) Architectures() []string { return a.s.current.Load().registry.Architectures() }

@@ -11,7 +11,7 @@ import (
 )
 
 // graphql creates the GraphQL handler. It also refuses requests from web pages of other origins.
-func (t *term) graphql() *transport.Handler {
+func (t *leaderTerm) graphql() *transport.Handler {
 	return transport.New(graph.NewSchema(t.registry), t.hub, transport.Options{
 		Logger:          t.log,
 		Authenticate:    t.auth.authenticate,

@@ -5,6 +5,8 @@ import (
 	"net/http"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 )
 
 // healthz responds with 200 as long as the process runs.
@@ -32,20 +34,17 @@ func writeProbe(w http.ResponseWriter, status int, text string) {
 	_, _ = fmt.Fprintln(w, text)
 }
 
-// leastFree is the free disk space below which commits are about to fail, in bytes.
-const leastFree = 16 << 20
-
 // writable returns an error if the database cannot be written.
 func writable(dir string) error {
 	if err := unix.Access(dir, unix.W_OK); err != nil {
 		return fmt.Errorf("the data directory %s cannot be written: %w", dir, err)
 	}
-	var disk unix.Statfs_t
-	if err := unix.Statfs(dir, &disk); err != nil {
+	disk, err := diskreserve.Measure(dir)
+	if err != nil {
 		return fmt.Errorf("cannot read the free space of the disk of %s: %w", dir, err)
 	}
-	if free := disk.Bavail * uint64(disk.Bsize); free < leastFree {
-		return fmt.Errorf("the disk of %s has %d KiB left; free some space there", dir, free>>10)
+	if disk.Free < diskreserve.CommitMargin {
+		return fmt.Errorf("the disk of %s has %d KiB left; free some space there", dir, disk.Free>>10)
 	}
 	return nil
 }

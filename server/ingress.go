@@ -10,7 +10,7 @@ import (
 
 // serveConsoleHost answers a request that claims to come from an ingress as if its client had sent it. The response
 // does not list the servers, whose addresses are not meant for such a client.
-func (t *term) serveConsoleHost(w http.ResponseWriter, r *http.Request) {
+func (t *leaderTerm) serveConsoleHost(w http.ResponseWriter, r *http.Request) {
 	host := r.Header.Get(routing.HostHeader)
 	client, err := netip.ParseAddr(r.Header.Get(routing.ClientHeader))
 	if err != nil || !t.registry.Hosts().IsConsoleRequest(hostOf(host), r.Header.Get(routing.SecretHeader)) {

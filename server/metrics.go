@@ -26,7 +26,7 @@ type metric struct {
 }
 
 // metrics serves the metrics of the server and of its process.
-func (t *term) metrics() http.Handler {
+func (t *leaderTerm) metrics() http.Handler {
 	own := prometheus.NewRegistry()
 	own.MustRegister(
 		collectors.NewGoCollector(),
@@ -46,13 +46,13 @@ func (t *term) metrics() http.Handler {
 }
 
 // metricList returns all metrics of muster, except those of apps.
-func (t *term) metricList() []metric {
+func (t *leaderTerm) metricList() []metric {
 	return slices.Concat(
 		t.ownMetrics(), feedMetrics(t.discovery.Feed()), t.members.metrics(), authorityMetrics(t.authority),
 	)
 }
 
-func (t *term) ownMetrics() []metric {
+func (t *leaderTerm) ownMetrics() []metric {
 	stats, follow, serve := t.registry.Stats, t.hub.Stats, t.transport.Stats
 	return []metric{
 		counter("muster_registry_commits_total", "Database transactions.", func() int64 { return stats().Commits }),
@@ -105,7 +105,7 @@ func (t *term) ownMetrics() []metric {
 	}
 }
 
-func (t *term) countProblems(e emit) {
+func (t *leaderTerm) countProblems(e emit) {
 	counts := map[[4]string]int{}
 	for _, p := range t.registry.Problems(context.Background(), 0) {
 		counts[[...]string{p.Code, string(p.Kind), p.Subject, p.Status()}]++
@@ -116,7 +116,7 @@ func (t *term) countProblems(e emit) {
 }
 
 // nodeConditions counts the conditions of nodes by code.
-func (t *term) nodeConditions(e emit) {
+func (t *leaderTerm) nodeConditions(e emit) {
 	counts := map[string]int{}
 	for _, c := range t.registry.ClusterHealth().NodeConditions {
 		counts[c.Code]++
@@ -126,7 +126,7 @@ func (t *term) nodeConditions(e emit) {
 	}
 }
 
-func (t *term) clusterConditions(e emit) {
+func (t *leaderTerm) clusterConditions(e emit) {
 	for _, c := range t.registry.ClusterHealth().Conditions {
 		e(1, string(c.Name))
 	}

@@ -11,21 +11,15 @@ import (
 
 // The registry finds these abilities by type assertions.
 var (
-	_ registry.Archive           = (*store.Store)(nil)
-	_ registry.Checkpointer      = (*store.Store)(nil)
-	_ registry.DiskChecker       = (*store.Store)(nil)
-	_ registry.SilenceKeeper     = (*store.Store)(nil)
-	_ registry.VolumeKeyKeeper   = (*store.Store)(nil)
-	_ registry.FeedUpdater       = (*feed.Discovery)(nil)
-	_ registry.MountedFileWriter = mountedFiles{}
+	_ registry.Archive         = (*store.Store)(nil)
+	_ registry.Checkpointer    = (*store.Store)(nil)
+	_ registry.DiskChecker     = (*store.Store)(nil)
+	_ registry.SilenceKeeper   = (*store.Store)(nil)
+	_ registry.VolumeKeyKeeper = (*store.Store)(nil)
+	_ registry.FeedUpdater     = (*feed.Discovery)(nil)
 )
 
-// The registry doesn't export these interfaces. internal/test/deptest compares the copies with the originals.
-var (
-	_ interface {
-		BeginEpoch(ctx context.Context, reason string, fork *model.ServerStart) error
-	} = (*store.Store)(nil)
-	_ interface {
-		Inspect(ctx context.Context, reference string, login model.RegistryLogin, archs []string) (model.Image, error)
-	} = imageSource{}
-)
+// The registry doesn't export this interface. internal/test/deptest compares the copy with the original.
+var _ interface {
+	BeginEpoch(ctx context.Context, reason string, fork *model.ServerStart) error
+} = (*store.Store)(nil)

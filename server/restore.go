@@ -8,9 +8,6 @@ import (
 	"github.com/muster-cloud/muster/internal/backup/restore"
 )
 
-// restoreDir is left in the data directory by an interrupted restore.
-const restoreDir = restore.StagingDir
-
 // RestoreBackup restores a backup into an empty data directory. Start the server only afterwards. Ids that were issued
 // after the backup are not reused.
 //

@@ -18,7 +18,7 @@ type route struct {
 }
 
 // routes lists all HTTP routes.
-func (t *term) routes() []route {
+func (t *leaderTerm) routes() []route {
 	return []route{
 		{"/graphql", public, t.transport}, // checks the access level of each field itself
 		{"/playground", public, toPlayground()},
@@ -26,14 +26,14 @@ func (t *term) routes() []route {
 		{"GET /console/{file}", public, http.StripPrefix("/console", console.Handler())},
 		{"POST /sign-in", public, t.signIn()}, // takes a one-time code instead of a key
 		{"POST /sign-out", model.ForAnyKey, t.signOut()},
-		{"PUT /images/{name}", model.ForOperator, t.putImage()},
-		{"GET /images/blobs/{digest}", model.ForNode, t.getImage()},
-		{"PUT /uploads/{name}", model.ForOperator, t.putUpload(t.storeUpload)},
-		{"PUT /mounted-files", model.ForOperator, t.putUpload(t.storeMountedFile)},
-		{"GET /uploads/{sha256}", model.ForNode, t.getUpload()},
-		{"/volume-backups/{job}/{name}/{path...}", model.ForNode, t.volumeBackups()},
-		{"POST /volume-copies/{job}", model.ForNode, t.volumeCopies()},
-		{"GET /backup", model.ForAdmin, t.getBackup()},
+		{"PUT /images/{name}", model.ForOperator, t.files.PutImage(checkImporter)},
+		{"GET /images/blobs/{digest}", model.ForNode, t.files.GetImage()},
+		{"PUT /uploads/{name}", model.ForOperator, t.files.PutUpload()},
+		{"PUT /mounted-files", model.ForOperator, t.files.PutMountedFile()},
+		{"GET /uploads/{sha256}", model.ForNode, t.files.GetUpload()},
+		{"/volume-backups/{job}/{name}/{path...}", model.ForNode, t.backups.ServeRepositories()},
+		{"POST /volume-copies/{job}", model.ForNode, t.files.RelayVolumeCopies()},
+		{"GET /backup", model.ForAdmin, t.backups.Download(wholeCluster)},
 		{"GET /exec/{instance}", model.ForOperator, t.execs.CallerHandler(exec.InInstance)},
 		{"GET /exec/services/{service}", model.ForOperator, t.execs.CallerHandler(exec.InService)},
 		{"GET /exec/volumes/{volume}", model.ForOperator, t.execs.CallerHandler(exec.ToVolume)},
@@ -72,7 +72,7 @@ func (r route) action() string {
 	return r.pattern
 }
 
-func (t *term) mux() http.Handler {
+func (t *leaderTerm) mux() http.Handler {
 	mux := http.NewServeMux()
 	for _, r := range t.routes() {
 		mux.Handle(r.pattern, t.auth.guard(r))

@@ -15,16 +15,16 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/internal/backup"
-	"github.com/muster-cloud/muster/internal/image/scrub"
-	"github.com/muster-cloud/muster/internal/volume/upload"
-	"github.com/muster-cloud/muster/registry/images"
+	"github.com/muster-cloud/muster/internal/backup/restore"
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/server/internal/acmeclient"
 	"github.com/muster-cloud/muster/server/internal/authority"
+	"github.com/muster-cloud/muster/server/internal/backups"
 	"github.com/muster-cloud/muster/server/internal/feed"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
 	"github.com/muster-cloud/muster/server/internal/listener"
 	"github.com/muster-cloud/muster/server/internal/quorum"
+	"github.com/muster-cloud/muster/server/internal/transfer"
 )
 
 // The limits of HTTP. The transport sets those of WebSockets.
@@ -48,9 +48,7 @@ type Server struct {
 	drill        bool             // the cluster was recovered for practice, and must not affect the real one
 	store        *store.Store     // nil: the server only votes
 	unlock       func()           // frees the data directory of such a server
-	images       *images.Store
-	uploads      *upload.Store
-	folders      []*scrub.Folder // of images and uploads
+	storage      transfer.Storage // zero: the server only votes
 	agents       *agents
 	acme         *acmeclient.Client
 	feedHost     *feedcluster.Host
@@ -60,8 +58,8 @@ type Server struct {
 	http         *http.Server
 	idle         listener.IdleConns
 
-	first   *term                // nil: the server has started as one of several
-	current atomic.Pointer[term] // the newest that has begun
+	first   *leaderTerm                // nil: the server has started as one of several
+	current atomic.Pointer[leaderTerm] // the newest that has begun
 
 	group     atomic.Pointer[quorum.Group] // nil: the server is the only one
 	grouped   chan struct{}                // closed when group is set
@@ -123,7 +121,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	s.agents = newAgents(s.authority)
 	s.closing = sync.OnceValue(s.close)
 	s.http = &http.Server{
-		Handler:           s.front(),
+		Handler:           s.newDispatcher(),
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
@@ -184,16 +182,12 @@ func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 	if s.authority != nil {
 		s.authority.SetStore(s.store)
 	}
-	if err := errors.Join(s.removeBackupTemp(), s.openImages(), s.openUploads(), s.openRepositories()); err != nil {
-		return err
-	}
-	s.folders = s.newFolders()
-	return nil
+	return errors.Join(backups.RemoveTemporary(s.options.DataDir), s.openStorage(), s.openRepositories())
 }
 
 // remains lists files that exist only after a first start. If they exist without a database, the database was lost.
 func remains() []string {
-	return []string{adminKeyFile, imagesDir, uploadsDir, feedDir, authority.Dir, restoreDir}
+	return []string{adminKeyFile, transfer.ImagesDir, transfer.UploadsDir, feedDir, authority.Dir, restore.StagingDir}
 }
 
 // Addr returns the listening address with the actual port.
@@ -233,7 +227,7 @@ func (s *Server) Run(ctx context.Context) error {
 	begun := func() {
 		group.Go(s.serve)
 		group.Go(func() error { return s.serveDNS(s.closingDown) })
-		group.Go(func() error { return s.scanFiles(s.closingDown) })
+		group.Go(func() error { return s.storage.Scan(s.closingDown, s.filesEvery()) })
 		group.Go(func() error { return s.keepDiskReserve(s.closingDown) })
 		close(s.serving)
 		s.log.Info("serving", "url", s.URL(), "addr", s.Addr().String(), "data_dir", s.options.DataDir)
@@ -268,7 +262,7 @@ func (s *Server) runFirst(stop context.Context, begun func()) error {
 }
 
 // endTerm ends the requests of a term. If the server stops, it also closes the port.
-func (s *Server) endTerm(stop, limit context.Context, t *term) error {
+func (s *Server) endTerm(stop, limit context.Context, t *leaderTerm) error {
 	if stop.Err() != nil || t.members.leadership.Load() == nil {
 		return s.drain(limit, t)
 	}
@@ -304,7 +298,7 @@ func (s *Server) serve() error {
 // drain performs the first steps of the shutdown: it stops accepting connections, ends the subscriptions of a term
 // unless that is nil, and waits for running requests. The term then stops the registry, which flushes its state, and
 // Close closes the store.
-func (s *Server) drain(ctx context.Context, t *term) error {
+func (s *Server) drain(ctx context.Context, t *leaderTerm) error {
 	s.feedHost.Leave()
 	s.closeDown()
 	err := s.listener.Close()

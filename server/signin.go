@@ -9,7 +9,7 @@ import (
 )
 
 // signIn exchanges a one-time code for an access key: POST /sign-in with {"code": "…"} responds with {"key": "…"}.
-func (t *term) signIn() http.Handler {
+func (t *leaderTerm) signIn() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
 			writeErrorStatus(w, http.StatusUnsupportedMediaType,
@@ -39,7 +39,7 @@ func (t *term) signIn() http.Handler {
 }
 
 // signOut ends the browser session of the caller: POST /sign-out.
-func (t *term) signOut() http.Handler {
+func (t *leaderTerm) signOut() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := t.registry.SignOut(r.Context()); err != nil {
 			refuseCaller(w, err)

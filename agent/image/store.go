@@ -11,9 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/renameio/v2"
-
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -153,7 +152,7 @@ func (s *Store) publish(tmp string, img Image) (Image, error) {
 		}
 		return Image{}, err
 	}
-	if err := renameio.WriteFile(s.metadata(img.Name), append(text, '\n'), 0o644); err != nil {
+	if err := replace.Atomically(s.metadata(img.Name), append(text, '\n'), 0o644); err != nil {
 		return Image{}, fmt.Errorf("metadata of image %s: %w", img.Name, err)
 	}
 	return s.Find(img.Name)

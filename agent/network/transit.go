@@ -12,11 +12,11 @@ import (
 	"strings"
 
 	"github.com/google/nftables"
-	"github.com/google/renameio/v2"
 
 	"github.com/muster-cloud/muster/agent/network/internal/dump"
 	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
 	"github.com/muster-cloud/muster/agent/network/internal/traffic"
+	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/internal/text/lazy"
 )
 
@@ -89,7 +89,7 @@ func (g *transitGuard) store() error {
 		return nil
 	}
 	text, _ := json.Marshal(g.transitRecord) // cannot fail for this type
-	if renameio.WriteFile(g.path, text, 0o600, renameio.WithTempDir(filepath.Dir(g.path))) != nil {
+	if replace.File(g.path, text) != nil {
 		return fmt.Errorf("%s cannot be written", g.path) // the cause has a random name, unfit for a condition
 	}
 	g.unstored = false

@@ -36,14 +36,15 @@ func (s *diskSpace) below(what string, free, least uint64) bool {
 
 // findLack returns what a file system lacks, as the rest of a sentence about it, or the zero Reason.
 func (s *diskSpace) findLack(dir string, fs *unix.Statfs_t) model.Reason {
-	size := fs.Blocks * uint64(fs.Bsize)
-	if least := uint64(diskreserve.Margin(int64(size))); s.below("bytes "+dir, fs.Bavail*uint64(fs.Bsize), least) {
+	disk := diskreserve.SpaceOf(fs)
+	size := uint64(disk.Size)
+	if least := uint64(diskreserve.Margin(disk.Size)); s.below("bytes "+dir, uint64(disk.Free), least) {
 		return model.Reasonf(model.BecauseNoSpace, "is full: less than %s of %s are free", inUnits(least), inUnits(size))
 	}
-	least := diskreserve.InodeMargin(fs.Files)
-	if s.below("inodes "+dir, fs.Ffree, least) {
+	least := diskreserve.InodeMargin(disk.Inodes)
+	if s.below("inodes "+dir, disk.FreeInodes, least) {
 		return model.Reasonf(model.BecauseNoInodes,
-			"has no room for more files: less than %d of %d inodes are free", least, fs.Files)
+			"has no room for more files: less than %d of %d inodes are free", least, disk.Inodes)
 	}
 	return model.Reason{}
 }

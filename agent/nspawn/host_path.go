@@ -8,9 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/google/renameio/v2"
-
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -69,6 +68,5 @@ func provideTimeZoneFile(state, path string) (string, error) {
 	if present, err := os.ReadFile(substitute); err == nil && string(present) == content {
 		return substitute, nil
 	}
-	return substitute, renameio.WriteFile(substitute, []byte(content), 0o644,
-		renameio.WithTempDir(state), renameio.IgnoreUmask())
+	return substitute, replace.Public(substitute, []byte(content))
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/internal/sys/distro"
 	"github.com/muster-cloud/muster/model"
 )
@@ -74,9 +75,9 @@ func limitedUsage(m machine.Machine, r machine.Record) (int64, error) {
 		err := unix.Stat(r.LimitFile(), &info)
 		return info.Blocks * 512, err
 	}
-	var disk unix.Statfs_t
-	if err := unix.Statfs(fmt.Sprintf("/proc/%d/root", p.Leader.PID), &disk); err != nil {
+	disk, err := diskreserve.Measure(fmt.Sprintf("/proc/%d/root", p.Leader.PID))
+	if err != nil {
 		return 0, err
 	}
-	return int64(disk.Blocks-disk.Bfree) * disk.Bsize, nil
+	return disk.Used, nil
 }

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
+	"strconv"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster/agent/internal/rawfile"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/sys/mounttable"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -128,31 +128,27 @@ func statMount(root int, point string) (fs unix.Statfs_t, err error) {
 
 // listWritableMounts returns one mount point of a process for each file system that is not one of the state directory.
 func listWritableMounts(pid int, stateDir string) (points []string) {
-	seen := map[string]bool{}
+	seen := map[uint64]bool{}
 	for _, part := range stateParts() {
 		var info unix.Stat_t
 		if unix.Stat(filepath.Join(stateDir, part), &info) == nil {
-			seen[fmt.Sprintf("%d:%d", unix.Major(info.Dev), unix.Minor(info.Dev))] = true
+			seen[info.Dev] = true
 		}
 	}
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-	table, _ := rawfile.Read(fmt.Sprintf("/proc/%d/mountinfo", pid)) // the process may have ended
-	for line := range strings.Lines(string(table)) {
-		fields := strings.Fields(line)
-		if len(fields) < 6 || len(points) == maxMounts {
+	for _, m := range mounttable.OfProcess(strconv.Itoa(pid)) {
+		if len(points) == maxMounts {
 			break
 		}
-		device, point, options := fields[2], unescape.Replace(fields[4]), fields[5]
-		if !seen[device] && strings.HasPrefix(options, "rw") && !isSystemMount(point) {
+		if device := mounttable.Device(m); !seen[device] && mounttable.IsWritable(m) && !isSystemMount(m.Mountpoint) {
 			seen[device] = true
-			points = append(points, point)
+			points = append(points, m.Mountpoint)
 		}
 	}
 	return points
 }
 
 func isSystemMount(point string) bool {
-	isBelow := func(dir string) bool { return strings.HasPrefix(point+"/", dir+"/") }
+	isBelow := func(dir string) bool { return model.Within(point, dir) }
 	return !isBelow("/dev/shm") && slices.ContainsFunc([]string{"/proc", "/sys", "/dev", "/run/host"}, isBelow)
 }
 

@@ -28,6 +28,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/net/loopback"
 	"github.com/muster-cloud/muster/internal/net/nameserver"
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -135,9 +136,10 @@ func lookAtDirectory(path string) Directory {
 	var disk unix.Statfs_t
 	if err := unix.Statfs(there, &disk); err == nil {
 		d.OnOverlay = disk.Type == unix.OVERLAYFS_SUPER_MAGIC
-		d.FreeMB = int64(disk.Bavail) * disk.Bsize >> 20
-		if disk.Files > 0 { // some file systems have no limit
-			d.FreeNodes = int64(disk.Ffree)
+		space := diskreserve.SpaceOf(&disk)
+		d.FreeMB = space.Free >> 20
+		if space.Inodes > 0 { // some file systems have no limit
+			d.FreeNodes = int64(space.FreeInodes)
 		}
 	}
 	return d

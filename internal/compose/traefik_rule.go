@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/net/routing"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxMatches limits the combinations of names and paths in one rule.
@@ -92,5 +93,5 @@ func matchesOfCall(call *ast.CallExpr) (all []match) {
 
 // covers reports whether the ingress would give m all requests of other, if other had no route.
 func (m match) covers(other match) bool {
-	return m.name == other.name && strings.HasPrefix(other.path+"/", m.path+"/")
+	return m.name == other.name && model.Within(other.path, m.path)
 }

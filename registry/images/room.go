@@ -3,8 +3,7 @@ package images
 import (
 	"os"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -30,12 +29,12 @@ func (r *roomy) Write(p []byte) (int, error) {
 }
 
 func (r *roomy) look() error {
-	var disk unix.Statfs_t
-	if err := unix.Fstatfs(int(r.to.Fd()), &disk); err != nil {
+	disk, err := diskreserve.MeasureFile(int(r.to.Fd()))
+	if err != nil {
 		return err
 	}
-	if free := int64(disk.Bavail) * disk.Bsize; free < r.reserve {
-		return model.Errorf(model.Unavailable, "the disk of the image directory has %d MiB free, and imports must leave %d MiB for the database: free some space, then import again", free>>20, r.reserve>>20)
+	if disk.Free < r.reserve {
+		return model.Errorf(model.Unavailable, "the disk of the image directory has %d MiB free, and imports must leave %d MiB for the database: free some space, then import again", disk.Free>>20, r.reserve>>20)
 	}
 	return nil
 }

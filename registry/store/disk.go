@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 	"gorm.io/gorm"
 
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -20,7 +21,8 @@ func (s *Store) CheckDisk(ctx context.Context) (model.Disk, error) {
 	if err := unix.Statfs(s.o.Dir, &disk); err != nil {
 		return d, fmt.Errorf("read the free space of %s: %w", s.o.Dir, err)
 	}
-	d.Free, d.Size = int64(disk.Bavail)*disk.Bsize, int64(disk.Blocks)*disk.Bsize
+	space := diskreserve.SpaceOf(&disk)
+	d.Free, d.Size = space.Free, space.Size
 	if disk.Flags&unix.ST_RDONLY != 0 {
 		d.Failure = "the disk of " + s.o.Dir +
 			" is mounted read-only; see the kernel's log for the reason, repair it and mount it writable"

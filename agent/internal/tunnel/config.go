@@ -8,8 +8,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/google/renameio/v2"
 	"golang.zx2c4.com/wireguard/wgctrl/wgtypes"
+
+	"github.com/muster-cloud/muster/internal/sys/replace"
 )
 
 // configFile has the Config with which the process starts.
@@ -70,7 +71,7 @@ func WriteFile(path string, value any) error {
 	}
 	dir := filepath.Dir(path)
 	_ = os.Mkdir(dir, 0o700) // writing fails if it is missing
-	return renameio.WriteFile(path, text, 0o600, renameio.WithTempDir(dir))
+	return replace.File(path, text)
 }
 
 // ReadFile reads what WriteFile has written.

@@ -12,9 +12,6 @@ import (
 	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 )
 
-// spareBytes is the room that a copy leaves on its disk.
-const spareBytes = 128 << 20
-
 // Copy is the copy of one volume. It is not safe for concurrent use, and nothing else may change its directory.
 type Copy struct {
 	Volume string
@@ -168,15 +165,15 @@ func countInodes(entries []*entry) (n int64) {
 // checkRoom returns an error if the wanted files do not fit in the place of the present ones.
 func (p *pass) checkRoom(present []*entry) error {
 	needed := dataBytes(p.wanted) - dataBytes(present)
-	var disk unix.Statfs_t
-	if err := unix.Fstatfs(int(p.root), &disk); err != nil {
+	disk, err := diskreserve.MeasureFile(int(p.root))
+	if err != nil {
 		return err
 	}
-	if free := int64(disk.Bavail) * disk.Bsize; needed > 0 && free < needed+spareBytes {
+	if needed > 0 && disk.Free < needed+diskreserve.MoveMargin {
 		return fmt.Errorf("%w: the disk has %d MiB free, and the copy needs %d MiB with a reserve: make room",
-			unix.ENOSPC, free>>20, (needed+spareBytes)>>20+1)
+			unix.ENOSPC, disk.Free>>20, (needed+diskreserve.MoveMargin)>>20+1)
 	}
-	return diskreserve.CheckInodes(&disk, countInodes(p.wanted)-countInodes(present))
+	return diskreserve.CheckInodes(disk, countInodes(p.wanted)-countInodes(present))
 }
 
 func (e *entry) remove(dir int, name string) error {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/internal/cgroupfs"
+	"github.com/muster-cloud/muster/internal/sys/mounttable"
 	"github.com/muster-cloud/muster/internal/sys/thread"
 	"github.com/muster-cloud/muster/model"
 )
@@ -80,7 +81,7 @@ func locate(proc string) (*Own, error) {
 	if err != nil {
 		return nil, fmt.Errorf("mounts: %w", err)
 	}
-	own := &Own{dirs: map[string]string{}, points: mountPoints(string(mounts))}
+	own := &Own{dirs: map[string]string{}, points: mountPoints(mounttable.Parse(mounts))}
 	for line := range strings.Lines(string(groups)) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(fields) != 3 {
@@ -197,25 +198,20 @@ func (m mountPoint) dir(group string) string {
 }
 
 // mountPoints returns the first mount point of each hierarchy that matters for limits.
-func mountPoints(mountinfo string) map[string]mountPoint {
+func mountPoints(mounts []*mounttable.Mount) map[string]mountPoint {
 	points := map[string]mountPoint{}
 	note := func(controller string, point mountPoint) {
 		if _, ok := points[controller]; !ok {
 			points[controller] = point
 		}
 	}
-	for line := range strings.Lines(mountinfo) {
-		before, after, ok := strings.Cut(line, " - ")
-		mount, kind := strings.Fields(before), strings.Fields(after)
-		if !ok || len(mount) < 5 || len(kind) < 3 {
-			continue
-		}
-		point := mountPoint{root: mount[3], path: mount[4]}
-		switch kind[0] {
+	for _, m := range mounts {
+		point := mountPoint{root: m.Root, path: m.Mountpoint}
+		switch m.FSType {
 		case "cgroup2":
 			note(unified, point)
 		case "cgroup":
-			for _, option := range strings.Split(kind[2], ",") {
+			for _, option := range strings.Split(m.VFSOptions, ",") {
 				if slices.Contains(controllers(), option) || option == "name=systemd" {
 					note(option, point)
 				}

@@ -22,6 +22,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/internal/backup/placedir"
 	"github.com/muster-cloud/muster/internal/backup/restore"
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
@@ -32,8 +33,6 @@ const (
 	// privateDataDir is where systemd keeps the data of the unit. It cannot move them there from another disk.
 	privateDataDir = "/var/lib/private/muster-server"
 	clearMachine   = "use a blank machine; apt-get purge muster deletes the cluster on this one, with its volumes"
-	// spareRoom is the bytes that a disk needs besides the restored data: for reserves, logs and restic's cache.
-	spareRoom = 512 << 20
 )
 
 // blankMachine is the machine on which a cluster is recovered.
@@ -111,7 +110,7 @@ func (m *blankMachine) checkRoom(onServer, onNode int64) error {
 	check := func(dir string, size int64) error {
 		disk, err := placedir.DiskOf(dir)
 		needed[disk.Device] += size
-		if total := needed[disk.Device] + spareRoom; err == nil && total > disk.Free {
+		if total := needed[disk.Device] + diskreserve.RecoveryMargin; err == nil && total > disk.Free {
 			return model.Errorf(model.Conflict, "the disk of %s is too small: it has %s free, and needs %s",
 				dir, output.FormatSize(disk.Free), output.FormatSize(total))
 		}

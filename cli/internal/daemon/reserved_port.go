@@ -12,9 +12,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/google/renameio/v2"
-
 	"github.com/muster-cloud/muster/agent/deploy"
+	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/local"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
@@ -47,7 +46,7 @@ func listServerPorts(file, address string, o server.Options, log *slog.Logger) (
 }
 
 func writePorts(file string, text []byte) error {
-	return renameio.WriteFile(file, text, 0o644, renameio.WithTempDir(filepath.Dir(file)))
+	return replace.Atomically(file, text, 0o644)
 }
 
 // reservingPorts knows the ports that muster needs on this machine, also while nothing listens there.

@@ -11,8 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/renameio/v2"
-
+	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -45,7 +44,7 @@ func (k knownServers) write(file string) {
 		return
 	}
 	if text, err := json.Marshal(k); err == nil && os.MkdirAll(filepath.Dir(file), 0o700) == nil {
-		_ = renameio.WriteFile(file, text, 0o600)
+		_ = replace.Atomically(file, text, 0o600)
 	}
 }
 

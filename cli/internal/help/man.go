@@ -7,13 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cli/internal/buildversion"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/internal/sys/replace"
 )
 
 const manLong = `Write the manual pages of all commands to a directory, one file for each command:
@@ -39,7 +39,7 @@ func ManCommand() *cobra.Command {
 					continue
 				}
 				path := filepath.Join(args[0], pageOf(c)+".1")
-				if err := renameio.WriteFile(path, []byte(manPage(c)), 0o644); err != nil {
+				if err := replace.Atomically(path, []byte(manPage(c)), 0o644); err != nil {
 					return exit.UsageError("the manual pages cannot be written: %w; give a writable directory", err)
 				}
 			}

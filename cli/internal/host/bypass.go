@@ -83,12 +83,12 @@ func isPublished(release *client.Release, port int) bool {
 // count: it is a deliberate exception.
 func sharesPages(hosts []model.Host, h, other model.Host) bool {
 	guarded, open := pathInApp(h), pathInApp(other)
-	if !isWithin(guarded, open) {
-		return other.Name != h.Name && isWithin(open, guarded)
+	if !model.Within(guarded, open) {
+		return other.Name != h.Name && model.Within(open, guarded)
 	}
 	request := other.Path + strings.TrimPrefix(guarded, open)
 	return !slices.ContainsFunc(hosts, func(longer model.Host) bool {
-		return longer.Name == other.Name && len(longer.Path) > len(other.Path) && isWithin(request, longer.Path)
+		return longer.Name == other.Name && len(longer.Path) > len(other.Path) && model.Within(request, longer.Path)
 	})
 }
 
@@ -98,5 +98,3 @@ func pathInApp(h model.Host) string {
 	}
 	return h.Path
 }
-
-func isWithin(path, prefix string) bool { return strings.HasPrefix(path+"/", prefix+"/") }

@@ -7,10 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/google/renameio/v2"
-
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/protocol/takeover"
+	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -30,7 +29,7 @@ func RememberServers(o *client.Options, path string, anyURL bool) {
 		if len(addresses) == 0 {
 			_ = os.Remove(path)
 		} else if os.MkdirAll(filepath.Dir(path), 0o700) == nil {
-			_ = renameio.WriteFile(path, []byte(url+"\n"+strings.Join(addresses, "\n")+"\n"), 0o600)
+			_ = replace.Atomically(path, []byte(url+"\n"+strings.Join(addresses, "\n")+"\n"), 0o600)
 		}
 	}
 }
@@ -48,7 +47,7 @@ func RememberReplaced(o *client.Options, dir string) {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
-		return renameio.WriteFile(path, []byte(strings.Join(takeover.Merge(read(), groups), "\n")+"\n"), 0o600)
+		return replace.Atomically(path, []byte(strings.Join(takeover.Merge(read(), groups), "\n")+"\n"), 0o600)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/sys/mounttable"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -48,28 +49,22 @@ type search struct {
 	callers []string // the ancestors of this process
 }
 
-// mount is a line of /proc/PID/mountinfo.
+// mount has what a mount shares with its copies in other namespaces.
 type mount struct {
-	device, root, at, kind, source string
-	writable                       bool
+	device                 uint64
+	root, at, kind, source string
+	writable               bool
 }
 
 func readMounts(pid string) (all []mount) {
-	text, _ := os.ReadFile("/proc/" + pid + "/mountinfo") // the process may have ended
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
-	for line := range strings.Lines(string(text)) {
-		general, specific, _ := strings.Cut(line, " - ")
-		first, last := strings.Fields(general), strings.Fields(specific)
-		if len(first) < 6 || len(last) < 2 {
-			continue
-		}
+	for _, m := range mounttable.OfProcess(pid) {
 		all = append(all, mount{
-			device:   first[2],
-			root:     unescape(first[3]),
-			at:       unescape(first[4]),
-			writable: strings.HasPrefix(first[5], "rw"),
-			kind:     last[0],
-			source:   last[1],
+			device:   mounttable.Device(m),
+			root:     m.Root,
+			at:       m.Mountpoint,
+			writable: mounttable.IsWritable(m),
+			kind:     m.FSType,
+			source:   m.Source,
 		})
 	}
 	return all

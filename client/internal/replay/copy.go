@@ -5,15 +5,16 @@ package replay
 import (
 	"cmp"
 	"os"
-	"syscall"
+
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 )
 
 // createCopy returns a file without a name and the bytes that it may take, or nil. It gets a quarter of the free space,
 // because a server may receive the data on the same disk.
 func createCopy() (*os.File, int64) {
 	dir := cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") // /tmp is often in memory
-	var disk syscall.Statfs_t
-	if syscall.Statfs(dir, &disk) != nil {
+	disk, err := diskreserve.Measure(dir)
+	if err != nil {
 		return nil, 0
 	}
 	f, err := os.CreateTemp(dir, "muster-transfer-")
@@ -21,5 +22,5 @@ func createCopy() (*os.File, int64) {
 		return nil, 0
 	}
 	_ = os.Remove(f.Name()) // this process has just created it
-	return f, int64(disk.Bavail) * int64(disk.Bsize) / 4
+	return f, disk.Free / 4
 }

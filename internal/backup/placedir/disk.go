@@ -5,12 +5,14 @@ package placedir
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
+	"github.com/muster-cloud/muster/internal/sys/mounttable"
+	"github.com/muster-cloud/muster/model"
 )
 
 // usualVolumes is the default state directory of an agent on the same machine.
@@ -31,7 +33,7 @@ func DiskOf(dir string) (Disk, error) {
 	if err := cmp.Or(unix.Stat(dir, &file), unix.Statfs(dir, &system)); err != nil {
 		return Disk{}, fmt.Errorf("examine %s: %w", dir, err)
 	}
-	return Disk{file.Dev, int64(system.Bavail) * system.Bsize, system.Type == unix.TMPFS_MAGIC}, nil
+	return Disk{file.Dev, diskreserve.SpaceOf(&system).Free, system.Type == unix.TMPFS_MAGIC}, nil
 }
 
 // nearestExisting returns a directory or its nearest parent that exists, without links.
@@ -67,21 +69,11 @@ func Risk(dir, dataDir string) string {
 // isPrivateTemp reports whether a directory is in the /tmp or /var/tmp that systemd has made for this process.
 func isPrivateTemp(dir string) bool {
 	dir = nearestExisting(dir)
-	mounts, _ := os.ReadFile("/proc/self/mountinfo")
 	private, longest := false, 0
-	for line := range strings.Lines(string(mounts)) {
-		fields := strings.Fields(line)
-		if len(fields) < 5 {
-			continue
-		}
-		root, point := fields[3], strings.ReplaceAll(fields[4], `\040`, " ")
-		if isWithin(dir, point) && len(point) >= longest {
-			private, longest = strings.Contains(root, "/systemd-private-"), len(point)
+	for _, m := range mounttable.OfProcess("self") {
+		if model.Within(dir, m.Mountpoint) && len(m.Mountpoint) >= longest {
+			private, longest = strings.Contains(m.Root, "/systemd-private-"), len(m.Mountpoint)
 		}
 	}
 	return private
-}
-
-func isWithin(dir string, parents ...string) bool {
-	return slices.ContainsFunc(parents, func(parent string) bool { return strings.HasPrefix(dir+"/", parent+"/") })
 }

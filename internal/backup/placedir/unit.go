@@ -82,11 +82,13 @@ printf '[Unit]\nAfter=remote-fs.target\n[Service]\n%s"-%s"\n' >%[1]s/backups-%08
 systemctl daemon-reload`, dropInDir, settings, dir, crc32.ChecksumIEEE([]byte(dir)))
 }
 
-func isHome(dir string) bool { return isWithin(dir, "/home", "/root", "/run/user") }
+func isHome(dir string) bool {
+	return model.Within(dir, "/home") || model.Within(dir, "/root") || model.Within(dir, "/run/user")
+}
 
 // CheckParents refuses a directory that the user of WriteAccess could not reach.
 func CheckParents(dir string) error {
-	if isHome(dir) || isWithin(dir, "/tmp", "/var/tmp") {
+	if isHome(dir) || model.Within(dir, "/tmp") || model.Within(dir, "/var/tmp") {
 		return nil // the unit has its own parents there
 	}
 	for parent := filepath.Dir(dir); parent != "/"; parent = filepath.Dir(parent) {

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/google/renameio/v2"
+	"github.com/muster-cloud/muster/internal/sys/replace"
 )
 
 // journalSlack is the size of the updates that even a small journal takes before it is rewritten.
@@ -60,7 +60,7 @@ func (j *Journal) Store(d *Directory, u *Update, durable bool) error {
 	}
 	j.room = 0
 	text := append(j.header(), d.Snapshot().Encode()...)
-	if err := renameio.WriteFile(j.Path, text, 0o600, renameio.WithTempDir(filepath.Dir(j.Path))); err != nil {
+	if err := replace.Atomically(j.Path, text, 0o600); err != nil {
 		return err
 	}
 	j.room = len(text) + journalSlack

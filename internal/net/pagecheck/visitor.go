@@ -199,4 +199,4 @@ func AnswerOf(status int, header map[string][]string) model.PageAnswer {
 }
 
 // IsBelow reports whether a path is that of a route, or lies below it.
-func IsBelow(path, routePath string) bool { return strings.HasPrefix(path+"/", routePath+"/") }
+func IsBelow(path, routePath string) bool { return model.Within(path, routePath) }

@@ -1,4 +1,5 @@
-// Package diskreserve holds disk space back, so that server and agent can still write after an app has filled the disk.
+// Package diskreserve measures free disk space, and has the margins that work must leave. It also holds space back, so
+// that server and agent can still write after an app has filled the disk.
 //
 // The reserve of a directory is its subdirectory "reserve". It has empty files with allocated blocks, so it holds inodes
 // too, nothing is written to create it, and a copy takes no space. It is spent in small parts, because an app that keeps

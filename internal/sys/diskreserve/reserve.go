@@ -35,12 +35,12 @@ func limitOf(path string) int64 {
 	if unix.Statfs(path, &disk) != nil || fscall.IsTmpfs(&disk) {
 		return 0
 	}
-	return min(Parts*PartSize, int64(disk.Blocks)*int64(disk.Bsize)/diskShare)
+	return min(Parts*PartSize, SpaceOf(&disk).Size/diskShare)
 }
 
 // canSpare reports whether the disk is still far from full after the allocation of some bytes.
 func canSpare(path string, bytes int64) bool {
-	free, margin, err := measure(path)
+	free, margin, err := freeAndMargin(path)
 	return err == nil && free-bytes >= 2*margin
 }
 
@@ -108,12 +108,12 @@ func Extend(dir string, f *os.File, bytes int64, keep int) bool {
 func Release(dir string, parts int) (released bool) {
 	const fewInodes = 16
 	for range parts {
-		var disk unix.Statfs_t
-		if unix.Statfs(dir, &disk) != nil {
+		disk, err := Measure(dir)
+		if err != nil {
 			break
 		}
-		lacksInodes := disk.Files > 0 && disk.Ffree < fewInodes
-		if !lacksInodes && hasSpace(dir, &disk, int64(parts)*PartSize/2) || !releasePart(dir, 0) {
+		lacksInodes := disk.Inodes > 0 && disk.FreeInodes < fewInodes
+		if !lacksInodes && hasSpace(dir, disk, int64(parts)*PartSize/2) || !releasePart(dir, 0) {
 			break
 		}
 		released = true
@@ -122,8 +122,8 @@ func Release(dir string, parts int) (released bool) {
 }
 
 // hasSpace reports whether this process can write some bytes. Root can use more blocks than are called available.
-func hasSpace(dir string, disk *unix.Statfs_t, bytes int64) bool {
-	if int64(disk.Bavail)*int64(disk.Bsize) >= bytes {
+func hasSpace(dir string, disk Space, bytes int64) bool {
+	if disk.Free >= bytes {
 		return true
 	}
 	f, err := fscall.CreateUnnamed(dir)

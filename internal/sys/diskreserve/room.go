@@ -12,27 +12,24 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// Margin returns the free space below which a disk of a size counts as full: a twentieth, and at most 1 GiB.
-func Margin(size int64) int64 { return min(size/20, 1<<30) }
-
-func measure(path string) (free, margin int64, err error) {
-	var disk unix.Statfs_t
-	if err := unix.Statfs(path, &disk); err != nil {
+func freeAndMargin(path string) (free, margin int64, err error) {
+	disk, err := Measure(path)
+	if err != nil {
 		return 0, 0, fmt.Errorf("read the free space of %s: %w", path, err)
 	}
-	return int64(disk.Bavail) * int64(disk.Bsize), Margin(int64(disk.Blocks) * int64(disk.Bsize)), nil
+	return disk.Free, Margin(disk.Size), nil
 }
 
 // Room returns the bytes that backups and copies may write into an existing directory before its disk counts as full.
 func Room(dir string) (int64, error) {
-	free, margin, err := measure(dir)
+	free, margin, err := freeAndMargin(dir)
 	return max(free-margin, 0), err
 }
 
 // CheckRoom returns LIMIT, which is also ENOSPC, if bytes exceed the Room of a directory. A disk whose size is unknown,
 // as with some network file systems, passes.
 func CheckRoom(dir string, bytes int64) error {
-	free, margin, err := measure(dir)
+	free, margin, err := freeAndMargin(dir)
 	if err != nil || margin == 0 || free-bytes >= margin {
 		return err
 	}
@@ -41,18 +38,15 @@ func CheckRoom(dir string, bytes int64) error {
 		"free: make room there, or enlarge it", unix.ENOSPC, dir, free/mib, (bytes+mib-1)/mib, (margin+mib-1)/mib)
 }
 
-// InodeMargin returns the number of free inodes below which a disk counts as full: a fiftieth, and at most 10,000.
-func InodeMargin(total uint64) uint64 { return min((total+49)/50, 10_000) }
-
 // CheckInodes returns LIMIT, which is also ENOSPC, if further files would leave a disk less than its InodeMargin. A
 // file system without a fixed number of inodes, such as Btrfs, passes.
-func CheckInodes(disk *unix.Statfs_t, files int64) error {
-	margin := InodeMargin(disk.Files)
-	if disk.Files == 0 || files <= 0 || disk.Ffree >= uint64(files)+margin {
+func CheckInodes(disk Space, files int64) error {
+	margin := InodeMargin(disk.Inodes)
+	if disk.Inodes == 0 || files <= 0 || disk.FreeInodes >= uint64(files)+margin {
 		return nil
 	}
 	return model.Errorf(model.Limit, "%w: the disk has %d inodes free, and needs at least %d with its reserve: "+
-		"make room there, or enlarge it", unix.ENOSPC, disk.Ffree, uint64(files)+margin)
+		"make room there, or enlarge it", unix.ENOSPC, disk.FreeInodes, uint64(files)+margin)
 }
 
 // WhileInodesLast calls write, and cancels it with the error of CheckInodes once the disk of dir is down to its margin.
@@ -64,9 +58,9 @@ func WhileInodesLast(ctx context.Context, dir string, write func(context.Context
 	watching.Go(func() {
 		defer cancel()
 		for lack == nil && delay.Sleep(ctx, interval) {
-			var disk unix.Statfs_t
-			if unix.Statfs(dir, &disk) == nil {
-				lack = CheckInodes(&disk, 1)
+			disk, err := Measure(dir)
+			if err == nil {
+				lack = CheckInodes(disk, 1)
 			}
 		}
 	})

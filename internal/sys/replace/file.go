@@ -3,17 +3,33 @@ package replace
 import (
 	"bytes"
 	"errors"
+	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/google/renameio/v2"
 	"golang.org/x/sys/unix"
 )
 
+// Atomically replaces the file at path with text of any format. A new file gets a mode, less the umask. Unlike File, it
+// fails on a full disk.
+func Atomically(path string, text []byte, mode fs.FileMode) error {
+	return renameio.WriteFile(path, text, mode, renameio.WithTempDir(filepath.Dir(path)))
+}
+
+// Public is Atomically with the mode 0644, whatever the umask is.
+func Public(path string, text []byte) error {
+	return renameio.WriteFile(path, text, 0o644, renameio.WithTempDir(filepath.Dir(path)), renameio.IgnoreUmask())
+}
+
+// Symlink atomically makes path a symbolic link to target.
+func Symlink(target, path string) error { return renameio.Symlink(target, path) }
+
 // File replaces the file at path with text, which must be JSON. A new file gets mode 0600. If the disk is full, File
 // overwrites the existing file in place and fills it up with spaces to its old length. It returns ENOSPC or EDQUOT if
 // the existing file is missing or too small for that.
 func File(path string, text []byte) error {
-	err := renameio.WriteFile(path, text, 0o600)
+	err := Atomically(path, text, 0o600)
 	if !errors.Is(err, unix.ENOSPC) && !errors.Is(err, unix.EDQUOT) {
 		return err
 	}
@@ -21,12 +37,22 @@ func File(path string, text []byte) error {
 	if openErr != nil {
 		return err
 	}
+	return errors.Join(overwrite(file, text), file.Sync(), file.Close())
+}
+
+// overwrite first extends a file with spaces, so that a text that does not fit leaves the old one readable.
+func overwrite(file *os.File, text []byte) error {
 	info, err := file.Stat()
-	if err == nil {
-		text = append(bytes.Clone(text), bytes.Repeat([]byte{' '}, max(0, int(info.Size())-len(text)))...)
-		_, err = file.WriteAt(text, 0)
+	if err != nil {
+		return err
 	}
-	return errors.Join(err, file.Sync(), file.Close())
+	padded := bytes.Repeat([]byte{' '}, max(int(info.Size()), len(text)))
+	if _, err := file.WriteAt(padded[info.Size():], info.Size()); err != nil {
+		return err
+	}
+	copy(padded, text)
+	_, err = file.WriteAt(padded, 0)
+	return err
 }
 
 // reserveSize is the size of a disk block in bytes, the least that a file system allocates for a file. A small file

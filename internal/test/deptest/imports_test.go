@@ -30,9 +30,9 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"registry/internal/test/...", []string{"model", "registry", "registry/...", "internal/..."}, "it assembles a registry, without a server"},
 	{"internal/test/smalldisk", nil, "tests of every layer use it"},
 	{"archive", []string{"internal/sys/imageattr"}, "what an image is on its way: all who read one check the same"},
-	{"keyfile", []string{"model", "internal/sys/replace", "internal/text/textfile"}, "secrets in files: all who keep one keep it the same way"},
+	{"keyfile", []string{"model", "internal/text/textfile"}, "secrets in files: all who keep one keep it the same way"},
 	{"local", []string{"model"}, "how programs find the server of their machine: the commands write it and read it, and neither needs the other's code"},
-	{"registry/images", []string{"model", "archive", "internal/sys/replace", "internal/image/oci", "internal/image/scrub"}, "a leaf like the others, on the format that it keeps"},
+	{"registry/images", []string{"model", "archive", "internal/image/oci", "internal/image/scrub"}, "a leaf like the others, on the format that it keeps"},
 	{"registry/internal/problemcode", []string{"model"}, "a table"},
 	{"registry/scheduler", []string{"registry/internal/problemcode", "model"}, "a leaf like the others"},
 	{"registry/internal/state", []string{"registry/internal/problemcode", "internal/protocol/grant", "internal/image/imageref", "internal/net/routing", "model"}, "the state in memory knows no rules: package registry decides what is written"},
@@ -48,8 +48,8 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/sys/heaptrim", nil, "it knows only the Go runtime"},
 	{"graph/transport", []string{"model", "registry", "registry/watch"}, "carries operations and streams, and does not know which there are"},
 	{"graph/transport/audit", nil, "only a test"},
-	{"graph/internal/pasted", []string{"model", "registry", "internal/compose", "internal/compose/composefile", "internal/volume/volumefill"}, "it does the work of muster up with the registry, which knows no file format"},
-	{"graph", []string{"model", "internal/protocol/packedlog", "internal/text/envfile", "graph/internal/pasted", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
+	{"graph/internal/composeapply", []string{"model", "registry", "internal/compose", "internal/compose/composefile", "internal/volume/volumefill"}, "it does the work of muster up with the registry, which knows no file format"},
+	{"graph", []string{"model", "internal/protocol/packedlog", "internal/text/envfile", "graph/internal/composeapply", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
 	{"server/internal/authority", []string{"model", "keyfile", "registry/auth"}, "it issues certificates, and knows the database by an interface"},
@@ -57,7 +57,9 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server/internal/exec", []string{"internal/net/pagecheck", "model", "internal/net/keepalive", "internal/net/routing"}, "it relays streams, and knows the registry by an interface"},
 	{"server/internal/feed", []string{"model", "internal/net/nameserver", "registration", "registry"}, "it connects the registry with the feed, and does not know which server leads"},
 	{"server/internal/zone", []string{"model", "internal/net/directory", "internal/net/nameserver"}, "it answers from what it is given"},
-	{"server", []string{"internal/protocol/grant", "internal/backup/drill", "model", "internal/notify/sender", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/backup/place", "internal/backup/inventory", "internal/backup/placedir", "internal/backup/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/sys/replace", "internal/text/textfile", "internal/volume/upload", "internal/image/imageref", "internal/image/oci", "internal/image/scrub", "internal/protocol/mailbox", "internal/net/routing", "server/internal/acmeclient", "server/internal/authority", "server/internal/listener", "server/internal/exec", "server/internal/feed"}, "the one place where the control plane is put together"},
+	{"server/internal/transfer", []string{"model", "registry", "registry/images", "server/internal/exec", "internal/image/...", "internal/protocol/mailbox", "internal/volume/upload"}, "it moves files, and knows neither the database nor the other servers"},
+	{"server/internal/backups", []string{"model", "registry/images", "registry/store", "server/internal/transfer", "internal/backup", "internal/backup/...", "internal/image/scrub", "internal/volume/upload"}, "it copies the database and its files, and does not know which server leads"},
+	{"server", []string{"internal/protocol/grant", "internal/backup/drill", "model", "internal/notify/sender", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/backup/placedir", "internal/backup/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/text/textfile", "internal/volume/upload", "internal/image/imageref", "internal/image/scrub", "internal/net/routing", "server/internal/acmeclient", "server/internal/authority", "server/internal/listener", "server/internal/exec", "server/internal/feed", "server/internal/backups", "server/internal/transfer"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
 	{"client", []string{"model", "internal/protocol/packedlog", "client/internal/replay", "client/operations", "registry/auth", "internal/net/keepalive", "internal/text/naming", "internal/protocol/nodelink"}, "it speaks to a registry over the network, never to its code"},
@@ -76,17 +78,17 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/network/internal/paths", []string{"model", "internal/net/mesh", "agent/internal/tunnel", "agent/network/internal/probe"}, "it leaves the routes to its caller"},
 	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/net/directory"}, "it turns the directory into rules"},
-	{"agent/nspawn", []string{"model", "internal/protocol/userdata", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/sys/thread", "internal/sys/replace", "internal/sys/distro", "internal/text/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/net/directory", "internal/net/nameserver", "internal/applog", "agent/internal/ingress", "internal/volume/volumedir", "internal/volume/reflink"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/nspawn", []string{"model", "internal/protocol/userdata", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/sys/thread", "internal/sys/distro", "internal/text/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/net/directory", "internal/net/nameserver", "internal/applog", "agent/internal/ingress", "internal/volume/volumedir", "internal/volume/reflink"}, "a driver is put together from parts that know neither it nor each other"},
 	{"agent/deploy", []string{"model", "internal/protocol/serviceenv", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/text/redact"}, "a service is put together from parts that know neither it nor each other"},
-	{"agent/artifact", []string{"model", "internal/sys/replace"}, "a cache of files, which must survive a power failure"},
+	{"agent/artifact", []string{"model"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/backup/snapshot", "internal/sys/thread"}, "it runs a program, and knows neither jobs nor instances"},
 	{"agent/internal/netd", []string{"model", "internal/net/directory", "internal/net/nameserver", "internal/text/textfile", "internal/sys/thread", "agent/internal/companion"}, "it outlives the agent, and knows instances only as network namespaces"},
-	{"agent/nspawn/internal/seedmark", []string{"internal/sys/replace"}, "it knows a directory, and no instance"},
+	{"agent/nspawn/internal/seedmark", nil, "it knows a directory, and no instance"},
 	{"agent/nspawn/internal/userns", []string{"internal/sys/thread"}, "it knows the kernel, and no record"},
 	{"agent/nspawn/internal/systemdconn", []string{"model", "internal/sys/distro"}, "it knows systemd, and no instance"},
-	{"agent/nspawn/internal/machine", []string{"model", "internal/sys/imageattr", "agent/nspawn/internal/userns", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/sys/thread", "agent/internal/rawfile", "agent/internal/shim/program", "internal/sys/replace"}, "driver and supervisor share it, and it knows neither"},
+	{"agent/nspawn/internal/machine", []string{"model", "internal/sys/imageattr", "agent/nspawn/internal/userns", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/sys/thread", "agent/internal/rawfile", "agent/internal/shim/program"}, "driver and supervisor share it, and it knows neither"},
 	{"agent/nspawn/internal/firstboot", []string{"agent/driver", "agent/nspawn/internal/machine", "internal/text/sshkeys", "internal/protocol/userdata"}, "it writes files, and runs nothing"},
-	{"agent/nspawn/internal/supervisor", []string{"model", "agent/nspawn/internal/userns", "agent/nspawn/internal/firstboot", "internal/sys/replace", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/sys/thread", "agent/nspawn/internal/machine", "agent/internal/cgroupfs", "agent/internal/pid1/program", "agent/internal/smallheap", "archive", "internal/applog", "internal/sys/distro", "internal/volume/upload"}, "a supervisor knows the driver only by its records"},
+	{"agent/nspawn/internal/supervisor", []string{"model", "agent/nspawn/internal/userns", "agent/nspawn/internal/firstboot", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/sys/thread", "agent/nspawn/internal/machine", "agent/internal/cgroupfs", "agent/internal/pid1/program", "agent/internal/smallheap", "archive", "internal/applog", "internal/sys/distro", "internal/volume/upload"}, "a supervisor knows the driver only by its records"},
 	{"agent/nspawn/cgroup", []string{"model", "agent/internal/cgroupfs", "agent/internal/rawfile", "internal/sys/thread"}, "it knows groups, and no instance"},
 	{"agent/internal/shim", []string{"agent/internal/pid1", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "internal/applog/logfile"}, "it runs beside every instance, and its binaries must not change with the API"},
 	{"agent/internal/shim/supervisor", []string{"agent/internal/shim", "internal/sys/thread"}, "it is only the main function of muster-shim"},
@@ -95,17 +97,17 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/internal/smallheap", nil, "it is a part of muster-shim"},
 	{"internal/applog/logfile", nil, "it is a part of muster-shim"},
 	{"agent/internal/pid1/init", []string{"agent/internal/pid1", "agent/internal/smallheap", "internal/sys/thread"}, "it is in every instance: small, static, and without decisions"},
-	{"agent/internal/mountcache", []string{"model", "internal/volume/upload", "internal/sys/replace"}, "a cache of files, which knows no instance"},
-	{"agent/internal/ingress", []string{"model", "agent/internal/companion", "agent/internal/proxy", "internal/applog", "internal/net/directory", "internal/sys/replace", "internal/net/routing", "registry/auth"}, "it outlives the agent, and knows no instance"},
+	{"agent/internal/mountcache", []string{"model", "internal/volume/upload"}, "a cache of files, which knows no instance"},
+	{"agent/internal/ingress", []string{"model", "agent/internal/companion", "agent/internal/proxy", "internal/applog", "internal/net/directory", "internal/net/routing", "registry/auth"}, "it outlives the agent, and knows no instance"},
 	{"agent/internal/outage", []string{"model", "internal/net/pagecheck", "internal/net/routing"}, "it judges one route, and opens no connection itself"},
 	{"agent/internal/proxy", []string{"agent/internal/outage", "internal/net/directory", "internal/net/routing"}, "it forwards requests by the tables that it is given"},
 	{"agent/internal/loop", nil, "it paces loops, and knows none of them"},
-	{"agent/internal/part/volumes", []string{"agent/artifact", "agent/deploy", "agent/driver", "agent/internal/loop", "agent/internal/mountcache", "agent/internal/restic", "agent/internal/volumecopy", "client", "internal/protocol/mailbox", "internal/volume/reflink", "internal/sys/replace", "internal/backup/snapshot", "internal/volume/volumedir", "internal/volume/volumefill", "internal/volume/volumetar", "model"}, "a part knows the agent by an interface, and no other part"},
+	{"agent/internal/part/volumes", []string{"agent/artifact", "agent/deploy", "agent/driver", "agent/internal/loop", "agent/internal/mountcache", "agent/internal/restic", "agent/internal/volumecopy", "client", "internal/protocol/mailbox", "internal/volume/reflink", "internal/backup/snapshot", "internal/volume/volumedir", "internal/volume/volumefill", "internal/volume/volumetar", "model"}, "a part knows the agent by an interface, and no other part"},
 	{"agent/internal/part/traffic", []string{"agent/driver", "agent/internal/ingress", "agent/internal/loop", "client", "internal/net/directory", "internal/net/mesh", "internal/net/routing", "model"}, "a part knows the agent by an interface, and no other part"},
 	{"agent/internal/part/sessions", []string{"agent/driver", "agent/internal/loop", "client", "internal/protocol/agentport", "model"}, "a part knows the agent by an interface, and no other part"},
 	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
-	{"agent", []string{"model", "client", "registry/auth", "keyfile", "agent/...", "internal/sys/replace", "internal/protocol/agentport"}, "a node needs the API and its driver, nothing of the control plane"},
-	{"cli/render", []string{"model", "client", "internal/sys/replace", "internal/text/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
+	{"agent", []string{"model", "client", "registry/auth", "keyfile", "agent/...", "internal/protocol/agentport"}, "a node needs the API and its driver, nothing of the control plane"},
+	{"cli/render", []string{"model", "client", "internal/text/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
 	{"cli/machine", []string{"cli/internal/remote"}, "it offers the installer to programs outside"},
@@ -124,11 +126,11 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/sys/thread/threadtest", nil, "only a test"},
 	{"internal/backup/inventory", []string{"model"}, "only records"},
 	{"internal/backup/placedir", []string{"model"}, "it knows a directory and the server's unit"},
-	{"internal/backup/restore", []string{"model", "internal/backup", "internal/backup/drill", "internal/backup/inventory", "internal/sys/replace", "internal/volume/upload", "registry/images", "registry/store"}, "it writes a data directory, and runs no server"},
+	{"internal/backup/restore", []string{"model", "internal/backup", "internal/backup/drill", "internal/backup/inventory", "internal/volume/upload", "registry/images", "registry/store"}, "it writes a data directory, and runs no server"},
 	{"internal/backup/place", []string{"model"}, "who owns what at a place of backups"},
 	{"internal/backup/targettest", nil, "only a test"},
-	{"internal/backup", []string{"model", "internal/sys/replace"}, "a format and where it is written to: what is in a backup is the server's business"},
-	{"server/internal/quorum", []string{"model", "internal/sys/replace", "internal/image/scrub"}, "it carries entries and files, and knows neither the database nor the registry"},
+	{"internal/backup", []string{"model"}, "a format and where it is written to: what is in a backup is the server's business"},
+	{"server/internal/quorum", []string{"model", "internal/image/scrub"}, "it carries entries and files, and knows neither the database nor the registry"},
 	{"server/internal/feedcluster", []string{"model", "internal/feed/natsd", "server/internal/quorum"}, "it moves streams, and does not know what is in them"},
 	{"internal/feed/scrapelist", []string{"model"}, "the client writes targets without linking NATS"},
 	{"internal/protocol/serviceenv", []string{"model", "agent/driver"}, "the client shares these defaults without linking the agent"},
@@ -152,12 +154,12 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/text/naming", []string{"model"}, "client and registry resolve names by the same rules"},
 	{"internal/text/phrase", []string{"model"}, "commands and explanations word the same things alike"},
 	{"internal/text/redact", []string{"model"}, "server and agents hide values in the same way"},
-	{"internal/volume/upload", []string{"model", "archive", "internal/sys/replace"}, "commands, server and nodes share it, so it imports none of them"},
+	{"internal/volume/upload", []string{"model", "archive"}, "commands, server and nodes share it, so it imports none of them"},
 	{"internal/image/oci", []string{"model", "internal/image/imageref"}, "it reads images from registries and layouts, and stores nothing"},
 	{"internal/protocol/packedlog", []string{"model"}, "the server writes this format, and the client reads it"},
 	{"internal/protocol/readahead", nil, "it knows GraphQL, and nothing of the API"},
-	{"internal/applog", []string{"model", "internal/protocol/packedlog", "internal/applog/logfile", "internal/sys/replace"}, "supervisors write it, agents read it and the server parses its records"},
-	{"internal/volume/volumedir", []string{"model", "internal/sys/replace"}, "it stores ids with directories, and knows neither the server nor instances"},
+	{"internal/applog", []string{"model", "internal/protocol/packedlog", "internal/applog/logfile"}, "supervisors write it, agents read it and the server parses its records"},
+	{"internal/volume/volumedir", []string{"model"}, "it stores ids with directories, and knows neither the server nor instances"},
 	{"internal/test/runner", []string{"internal/test/isolate", "internal/test/load", "internal/test/program", "internal/test/tier"}, "it sets the variables that tests read"},
 	{"internal/test/tier", []string{"internal/test/isolate"}, "tests of every layer use it"},
 	{"internal/compose", []string{"internal/text/schedule", "model", "internal/compose/composefile", "internal/net/routing", "internal/text/units", "internal/volume/upload"}, "it translates a project, and calls no server"},
@@ -166,7 +168,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/notify/sender", []string{"internal/notify"}, "it delivers one message, and stores nothing"},
 	{"internal/text/schedule", []string{"model", "internal/text/units"}, "it computes times, and runs nothing"},
 	{"internal/protocol/mailbox", []string{"model"}, "server and agents share it"},
-	{"internal/volume/volumefill", []string{"model", "internal/volume/upload", "internal/volume/filemeta", "internal/sys/replace", "internal/volume/volumedir"}, "commands, server and agents share it"},
+	{"internal/volume/volumefill", []string{"model", "internal/volume/upload", "internal/volume/filemeta", "internal/volume/volumedir"}, "commands, server and agents share it"},
 	{"internal/volume/volumetar", []string{"internal/volume/filemeta"}, "it knows tar streams, and not where they go"},
 	{"server/internal/acmeclient", []string{"internal/net/hostcert", "internal/net/routing"}, "it orders certificates, and stores nothing"},
 	{"internal/...", nil, "tools of the repository"},
@@ -208,7 +210,7 @@ func commandLayers() (rows []layer) {
 		node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
 			below = append(below, "server", "agent", "internal/sys/dockerfirewall", "internal/sys/heaptrim",
-				"internal/backup/inventory", "internal/backup/placedir", "internal/backup/restore", "internal/sys/replace")
+				"internal/backup/inventory", "internal/backup/placedir", "internal/backup/restore")
 		}
 		rows = append(rows, layer{"cli/internal/" + name, slices.Clone(below), "commands use only the packages before them"})
 		below = append(below, "cli/internal/"+name)
@@ -217,7 +219,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/text/crashlog", "internal/protocol/removal", "internal/protocol/readahead", "internal/compose/placeholder", "internal/sys/fscall", "internal/sys/diskreserve", "internal/protocol/takeover", "internal/sys/delay", "internal/text/lazy", "internal/net/loopback", "internal/net/cors", "internal/net/tcplimit", "agent/internal/workers"}
+var anywhere = []string{"internal/text/crashlog", "internal/protocol/removal", "internal/protocol/readahead", "internal/compose/placeholder", "internal/sys/fscall", "internal/sys/mounttable", "internal/sys/replace", "internal/sys/diskreserve", "internal/protocol/takeover", "internal/sys/delay", "internal/text/lazy", "internal/net/loopback", "internal/net/cors", "internal/net/tcplimit", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {
@@ -365,7 +367,7 @@ func TestImports_RootIsStandardLibraryOnly(t *testing.T) {
 
 func TestImports_OnlyServerReachesTheStore(t *testing.T) {
 	for name, p := range load(t) {
-		mayOpen := slices.Contains([]string{"server", "internal/backup/restore", "registry/internal/test/fixture"}, name)
+		mayOpen := slices.Contains([]string{"server", "server/internal/backups", "internal/backup/restore", "registry/internal/test/fixture"}, name)
 		if _, imports := p.Imports[module+"/registry/store"]; imports && !mayOpen {
 			t.Errorf("%s imports registry/store, but only server chooses what keeps the state", name)
 		}

@@ -48,7 +48,7 @@ var readsWording = map[string]string{
 	"cli/internal/kit/endpoint.go:ExplainError":             rewording,
 	"cli/internal/spec/input_error.go:ExplainError":         rewording,
 	"cli/internal/volume/volume.go:finishVolume":            rewording,
-	"graph/internal/pasted/plan.go:withoutFlags":            rewording,
+	"graph/internal/composeapply/plan.go:withoutFlags":      rewording,
 	"internal/text/envfile/pasted.go:ParsePasted":           rewording,
 	"registry/internal/apps/step.go:failRollout":            rewording,
 	"registry/internal/nodesync/service_memory.go":          rewording,

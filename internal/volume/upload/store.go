@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
 )
@@ -188,13 +189,13 @@ func (s *Store) admit(size, unwritten int64) error {
 		err.Details = map[string]any{"limit": "upload"}
 		return err
 	}
-	var disk unix.Statfs_t
-	if err := unix.Statfs(s.o.Dir, &disk); err != nil {
+	disk, err := diskreserve.Measure(s.o.Dir)
+	if err != nil {
 		return err
 	}
-	if free := int64(disk.Bavail) * int64(disk.Bsize); free-unwritten < s.o.Reserve {
+	if disk.Free-unwritten < s.o.Reserve {
 		return model.Errorf(model.Unavailable, "the server's disk has %d MiB free, and uploads must leave %d MiB "+
-			"for the database; this one has at least %d bytes: %s", free>>20, s.o.Reserve>>20, size, makeRoom)
+			"for the database; this one has at least %d bytes: %s", disk.Free>>20, s.o.Reserve>>20, size, makeRoom)
 	}
 	return nil
 }

@@ -25,7 +25,6 @@ const StagePrefix = ".muster-restoring-"
 
 const (
 	lostAndFound = "lost+found"
-	spareRoom    = 256 << 20 // bytes that the copy of the former files leaves free
 )
 
 // Refill replaces the files of a volume that is a mount point, and so cannot be renamed.
@@ -64,15 +63,16 @@ func (r Refill) Prepare() error {
 		}
 		return unlessAbsent(err)
 	})
-	var disk unix.Statfs_t
-	if err := errors.Join(err, unix.Statfs(filepath.Dir(r.Kept), &disk)); err != nil {
+	disk, diskErr := diskreserve.Measure(filepath.Dir(r.Kept))
+	if err := errors.Join(err, diskErr); err != nil {
 		return err
 	}
-	if free := int64(disk.Bavail) * int64(disk.Bsize); needed > 0 && free < needed+spareRoom {
+	if needed > 0 && disk.Free < needed+diskreserve.RestoreMargin {
 		return fmt.Errorf("keeping the present files of %s needs %d MiB in %s, which has %d MiB free: make room, or "+
-			"move these files away", r.Path, (needed+spareRoom)>>20+1, filepath.Dir(r.Kept), free>>20)
+			"move these files away", r.Path, (needed+diskreserve.RestoreMargin)>>20+1,
+			filepath.Dir(r.Kept), disk.Free>>20)
 	}
-	if err := diskreserve.CheckInodes(&disk, int64(len(inodes))); err != nil {
+	if err := diskreserve.CheckInodes(disk, int64(len(inodes))); err != nil {
 		return fmt.Errorf("keep the present files of %s in %s: %w", r.Path, filepath.Dir(r.Kept), err)
 	}
 	return nil

@@ -8,11 +8,9 @@ import (
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
-	"golang.org/x/sys/unix"
-)
 
-// spareRoom is the number of bytes that Unpack leaves free on a disk, or a twentieth of a small one.
-const spareRoom = 256 << 20
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
+)
 
 var errIncomplete = errors.New("the tar file ends too early: check the program that writes it")
 
@@ -59,8 +57,7 @@ func (r *guardedReader) Read(p []byte) (int, error) {
 		return n, err
 	}
 	r.unchecked = 0
-	var disk unix.Statfs_t
-	if unix.Statfs(r.dir, &disk) == nil && disk.Bavail < min(spareRoom/uint64(disk.Bsize), disk.Blocks/20) {
+	if disk, err := diskreserve.Measure(r.dir); err == nil && disk.Free < diskreserve.UnpackMargin(disk.Size) {
 		return 0, errors.New("the disk is almost full: make room")
 	}
 	return n, err

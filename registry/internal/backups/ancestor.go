@@ -38,7 +38,7 @@ func Symptoms(r *Area) []state.Symptom {
 // surveyPlace fixes the fork of a restored server, and measures the leftovers.
 func (r *Area) surveyPlace(ctx context.Context) time.Duration {
 	v, now, last := r.View(), r.Opts.Now(), r.ancestry.Load()
-	found := &ancestry{place: placeOf(r.Core), epoch: v.Meta().Epoch, next: now.Add(surveyEvery)}
+	found := &ancestry{place: destinationOf(r.Core), epoch: v.Meta().Epoch, next: now.Add(surveyEvery)}
 	requested := r.surveyDue.Swap(false)
 	if last != nil && found.place != nil && r.surveyedAt != v.Head().Revision {
 		r.surveyedAt = v.Head().Revision
@@ -48,7 +48,7 @@ func (r *Area) surveyPlace(ctx context.Context) time.Duration {
 	if requested || !isOfThisPlace || now.After(last.next) {
 		var err error
 		found.removed = removedVolumes(v)
-		if found.notice, err = askPlace(ctx, r.Core, surveyTimeout, r.adoptPlace); err != nil {
+		if found.notice, err = askDestination(ctx, r.Core, surveyTimeout, r.adoptPlace); err != nil {
 			found.next = now.Add(rescanRetry) // the jobs that need the place report its fault
 		}
 		r.ancestry.Store(found)
@@ -56,7 +56,7 @@ func (r *Area) surveyPlace(ctx context.Context) time.Duration {
 	return delay.Aligned(r.Opts.SweepInterval)
 }
 
-func (r *Area) adoptPlace(ctx context.Context, p placeView) ([]state.Symptom, error) {
+func (r *Area) adoptPlace(ctx context.Context, p destination) ([]state.Symptom, error) {
 	if core.IsDrill(r.View()) { // its ancestor is the real cluster
 		return nil, nil
 	}
@@ -79,7 +79,7 @@ func (r Jobs) PassedOverWarnings(ctx context.Context, jobs []*model.VolumeJob) [
 	if len(jobs) == 0 || len(r.View().Meta().Lineage.Former) == 0 {
 		return nil
 	}
-	find := func(ctx context.Context, p placeView) (warnings []model.Warning, _ error) {
+	find := func(ctx context.Context, p destination) (warnings []model.Warning, _ error) {
 		for _, j := range jobs {
 			for _, o := range j.Volumes {
 				sources, _ := p.sources(ctx, o.Name)
@@ -98,7 +98,7 @@ func (r Jobs) PassedOverWarnings(ctx context.Context, jobs []*model.VolumeJob) [
 		}
 		return warnings, nil
 	}
-	warnings, _ := askPlace(ctx, r.Core, placeTimeout/4, find) // the jobs report a place that cannot be read
+	warnings, _ := askDestination(ctx, r.Core, listingTimeout/4, find) // the jobs report a place that cannot be read
 	return warnings
 }
 

@@ -18,11 +18,11 @@ func (r *Area) placeFaultDuring(j *model.VolumeJob) string {
 	if j.StartedAt == nil {
 		return ""
 	}
-	return placeOf(r.Core).FaultSince(*j.StartedAt)
+	return destinationOf(r.Core).FaultSince(*j.StartedAt)
 }
 
 // PlaceFaultSince returns why the place has failed a request since a time, or "".
-func PlaceFaultSince(r *Area, since time.Time) string { return placeOf(r.Core).FaultSince(since) }
+func PlaceFaultSince(r *Area, since time.Time) string { return destinationOf(r.Core).FaultSince(since) }
 
 // noteFailedByPlace adds the volumes of a job to a list in h. If fault is empty, it removes them instead.
 func noteFailedByPlace(v View, h *volumes.PlaceHealth, list *[]string, j *model.VolumeJob, fault string) {

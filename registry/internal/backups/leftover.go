@@ -24,15 +24,17 @@ const pruneTimeout = 6 * time.Hour
 
 // leftovers lists the backups that nothing renews or expires.
 type leftovers struct {
-	placeView
+	destination
 	now     time.Time
 	servers map[string]place.ServerBackups
 	stored  map[string][]string // the ids of the backups that the own line has at the place, by volume
 }
 
-func (r *Area) surveyLeftovers(ctx context.Context, p placeView) (l leftovers, all []model.LeftoverBackups, err error) {
+func (r *Area) surveyLeftovers(
+	ctx context.Context, p destination,
+) (l leftovers, all []model.LeftoverBackups, err error) {
 	v := r.View()
-	l = leftovers{placeView: p, now: r.Opts.Now()}
+	l = leftovers{destination: p, now: r.Opts.Now()}
 	if l.servers, err = p.ServersOf(ctx, v.Meta().ClusterUID); err != nil {
 		return l, nil, err
 	}
@@ -195,14 +197,15 @@ func Prune(ctx context.Context, r *Area, in model.PruneBackupsInput) ([]model.Le
 		defer r.surveyDue.Store(true)
 		ctx, limit = context.WithoutCancel(ctx), pruneTimeout
 	}
-	found, err := askPlace(ctx, r.Core, limit, func(ctx context.Context, p placeView) ([]model.LeftoverBackups, error) {
-		l, all, err := r.surveyLeftovers(ctx, p)
-		if err != nil || in.Plan {
-			return all, err
-		}
-		chosen := slices.DeleteFunc(all, func(o model.LeftoverBackups) bool { return !slices.Contains(in.IDs, o.ID) })
-		return chosen, r.deleteLeftovers(ctx, l, chosen)
-	})
+	found, err := askDestination(ctx, r.Core, limit,
+		func(ctx context.Context, p destination) ([]model.LeftoverBackups, error) {
+			l, all, err := r.surveyLeftovers(ctx, p)
+			if err != nil || in.Plan {
+				return all, err
+			}
+			chosen := slices.DeleteFunc(all, func(o model.LeftoverBackups) bool { return !slices.Contains(in.IDs, o.ID) })
+			return chosen, r.deleteLeftovers(ctx, l, chosen)
+		})
 	if model.CodeOf(err) == model.Unavailable {
 		err = model.Errorf(model.Conflict, "%v", err) // clients would repeat the request
 	}
@@ -266,7 +269,7 @@ func pruneRemedy() model.Remedy {
 }
 
 // leftoverNotices returns one notice on the inherited backups of volumes, and one on those of removed volumes.
-func leftoverNotices(p placeView, all []model.LeftoverBackups) (notices []state.Symptom) {
+func leftoverNotices(p destination, all []model.LeftoverBackups) (notices []state.Symptom) {
 	for _, kind := range []struct {
 		former     bool
 		code, name string

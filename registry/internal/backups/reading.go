@@ -50,13 +50,14 @@ func (r *Area) readPlaceDaily(ctx context.Context) time.Duration {
 		r.nextReading = now.Add(readingRetry)
 	}
 	isTime := IsDue(&before.ReadAt, day, now) && !now.Before(r.nextReading)
-	if !isTime || core.IsDrill(v) || placeOf(r.Core) == nil {
+	if !isTime || core.IsDrill(v) || destinationOf(r.Core) == nil {
 		return delay.Aligned(time.Minute)
 	}
 	r.nextReading = now.Add(readingRetry)
-	found, err := askPlace(ctx, r.Core, readingTimeout, func(ctx context.Context, p placeView) (reading, error) {
-		return r.readPart(ctx, p, before.ReadUpTo)
-	})
+	found, err := askDestination(ctx, r.Core, readingTimeout,
+		func(ctx context.Context, p destination) (reading, error) {
+			return r.readPart(ctx, p, before.ReadUpTo)
+		})
 	if err != nil && ctx.Err() == nil {
 		r.Logger.Warn("the backup destination could not be searched for damage; retrying", "err", err)
 	} else if found.upTo != "" {
@@ -82,7 +83,7 @@ func (r *Area) noteReading(ctx context.Context, found reading, began time.Time) 
 }
 
 // readPart reads the files after one, and continues at the first after the last.
-func (r *Area) readPart(ctx context.Context, p placeView, after string) (found reading, err error) {
+func (r *Area) readPart(ctx context.Context, p destination, after string) (found reading, err error) {
 	files, err := listStoredFiles(ctx, p)
 	if err != nil {
 		return found, err
@@ -112,7 +113,7 @@ func (r *Area) readPart(ctx context.Context, p placeView, after string) (found r
 	return found, nil
 }
 
-func (r *Area) examineFile(ctx context.Context, p placeView, f storedFile) (isDamaged bool, err error) {
+func (r *Area) examineFile(ctx context.Context, p destination, f storedFile) (isDamaged bool, err error) {
 	if f.repository.Volume != "" {
 		return p.IsDamaged(ctx, f.name)
 	}
@@ -123,7 +124,7 @@ func (r *Area) examineFile(ctx context.Context, p placeView, f storedFile) (isDa
 }
 
 // listStoredFiles returns the files of this server and of the repositories that it has inherited, sorted.
-func listStoredFiles(ctx context.Context, p placeView) (files []storedFile, err error) {
+func listStoredFiles(ctx context.Context, p destination) (files []storedFile, err error) {
 	add := func(sizes map[string]int64, repository volumes.Damage) {
 		for name, size := range sizes {
 			files = append(files, storedFile{name, size, repository})
@@ -159,7 +160,7 @@ func listStoredFiles(ctx context.Context, p placeView) (files []storedFile, err 
 }
 
 // forgetMendedDamage reads the damaged files again, which a person may have replaced or deleted.
-func (r *Area) forgetMendedDamage(ctx context.Context, p placeView) error {
+func (r *Area) forgetMendedDamage(ctx context.Context, p destination) error {
 	for _, d := range volumes.PlaceHealthOf(r.View()).Damage {
 		if d.File == "" && volumes.Exists(r.View(), d.Volume) {
 			continue
@@ -180,7 +181,7 @@ func (r *Area) forgetMendedDamage(ctx context.Context, p placeView) error {
 }
 
 // isStillDamaged is true while a backup may be in the middle of the repair.
-func (r *Area) isStillDamaged(ctx context.Context, p placeView, d volumes.Damage) (bool, error) {
+func (r *Area) isStillDamaged(ctx context.Context, p destination, d volumes.Damage) (bool, error) {
 	v := r.View()
 	if d.File == "" {
 		return false, nil

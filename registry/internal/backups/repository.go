@@ -29,9 +29,10 @@ func LocateRepository(ctx context.Context, r *Area, job, volume string) (dir str
 	o := j.Volumes[at.index]
 	found, known := r.locations.Load(at)
 	if !known {
-		s, err := askPlace(ctx, r.Core, placeTimeout, func(ctx context.Context, p placeView) (place.Source, error) {
-			return r.chooseSource(ctx, p, j, o)
-		})
+		s, err := askDestination(ctx, r.Core, listingTimeout,
+			func(ctx context.Context, p destination) (place.Source, error) {
+				return r.chooseSource(ctx, p, j, o)
+			})
 		if err == nil {
 			err = r.noteSource(ctx, at, s)
 		}
@@ -66,7 +67,7 @@ func (r *Area) forgetLocations() {
 }
 
 func (r *Area) chooseSource(
-	ctx context.Context, p placeView, j *model.VolumeJob, o model.JobVolume,
+	ctx context.Context, p destination, j *model.VolumeJob, o model.JobVolume,
 ) (place.Source, error) {
 	v, own := r.View(), place.Source{Line: p.own.ID}
 	sources, err := p.sources(ctx, o.Name)
@@ -143,7 +144,7 @@ func backupsAreGone(volume string) error {
 		"it mounted? To begin without them, run muster volume list-backups %[1]s --scan", volume)
 }
 
-func emptyPlace(p placeView) error {
+func emptyPlace(p destination) error {
 	return fmt.Errorf("%s has none of the backups of volumes any more: is it mounted? To begin without them, run "+
 		"muster volume list-backups NAME --scan for each volume", p)
 }

@@ -2,7 +2,6 @@ package plans
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
@@ -99,7 +98,7 @@ func (t *Target) adoptPath(v View, path model.HostInput) {
 			candidates = slices.Concat(candidates, hosts.InputsOf(v, a.ID))
 		}
 		for _, h := range candidates {
-			covers := strings.HasPrefix(path.Host+"/", h.Host+"/") && !slices.Contains(m.App.RemoveHosts, h.Host)
+			covers := model.Within(path.Host, h.Host) && !slices.Contains(m.App.RemoveHosts, h.Host)
 			if covers && len(h.Host) > len(cover.Host) {
 				heir, cover = m, h
 			}

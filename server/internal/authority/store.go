@@ -12,8 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/renameio/v2"
-
+	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/keyfile"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
@@ -234,7 +233,7 @@ func (a *Authority) writeFiles(ca *auth.CA, text []byte) error {
 	if before, _ := os.ReadFile(path); bytes.Equal(before, bundle) {
 		return nil // the disk may be full
 	}
-	if err := renameio.WriteFile(path, bundle, 0o644); err != nil {
+	if err := replace.Atomically(path, bundle, 0o644); err != nil {
 		return fmt.Errorf("write the authority's certificates: %w", err)
 	}
 	return nil

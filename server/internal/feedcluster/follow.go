@@ -67,7 +67,7 @@ func (h *Host) take(p plan) (r report, err error) {
 // heardLocked notes a call of the leader. A server that is cut off from the others disconnects its clients after a
 // time that outlasts an election. They would wait for acknowledgements there for ever, and read old entries.
 func (h *Host) heardLocked() {
-	limit := 6*h.group.Timeout + 4*tellEvery
+	limit := 6*h.group.Timeout + 4*broadcastEvery
 	if h.silence != nil {
 		h.silence.Reset(limit)
 		return

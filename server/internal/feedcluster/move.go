@@ -23,30 +23,30 @@ var errTooSlow = fmt.Errorf("it took more than %s", stepTimeout)
 
 // move copies the streams to a new layout, and makes that the current one. The caller holds m.moving.
 func (m *Mover) move(ctx context.Context, to []quorum.Peer) (err error) {
-	current, next, began := m.planned().Current, newLayout(to), time.Now()
+	current, next, began := m.currentPlan().Current, newLayout(to), time.Now()
 	log := m.host.o.Logger
 	m.note(progress{to: to, running: true, failure: m.progressTo(to).failure})
 	defer func() { m.note(progress{to: to, failure: err}) }()
 	if err := m.fill(ctx, current, next); err != nil {
-		if m.set(current, layout{}, false); ctx.Err() == nil {
+		if m.setPlan(current, layout{}, false); ctx.Err() == nil {
 			log.Warn("the discovery feed could not move", "to", names(to), "err", err)
 		}
 		return err
 	}
 	// After an error the database may have either layout. Clients wait until this leader or the next one knows.
 	for err := save(m.life, m.store, next); err != nil; err = save(m.life, m.store, next) {
-		if !delay.Sleep(m.life, tellEvery) {
+		if !delay.Sleep(m.life, broadcastEvery) {
 			return err
 		}
 	}
-	m.set(next, layout{}, false)
+	m.setPlan(next, layout{}, false)
 	log.Info("the discovery feed has moved", "to", names(to), "took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
 // fill starts the next layout, and gives it all that the current one has. It leaves the clients disconnected.
 func (m *Mover) fill(ctx context.Context, current, next layout) error {
-	m.set(current, next, false)
+	m.setPlan(current, next, false)
 	var to *session
 	err := m.retry(ctx, next.Hosts, func(ctx context.Context) (err error) {
 		to, err = open(ctx, Target{m.host, next}, (*session).probe)
@@ -86,7 +86,7 @@ func (m *Mover) copyStreams(ctx context.Context, current, next layout, to *sessi
 		return fmt.Errorf("read it on %s: %w", names(hosts), err)
 	}
 	defer from.close()
-	m.set(current, next, true)
+	m.setPlan(current, next, true)
 	if err := m.awaitStep(ctx, hosts, nil); err != nil {
 		return fmt.Errorf("disconnect its clients: %w", err)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
-// tellEvery is the interval at which the leader repeats its plan, and looks at the voting servers.
-const tellEvery = 500 * time.Millisecond
+// broadcastEvery is the interval at which the leader repeats its plan, and looks at the voting servers.
+const broadcastEvery = 500 * time.Millisecond
 
 // The pause after a failed move doubles, because each attempt may disconnect the clients.
 const firstBackoff, lastBackoff = 2 * time.Second, 5 * time.Minute
@@ -92,7 +92,7 @@ func NewMover(
 		host: h, group: h.joined(), lead: lead, store: s, refill: refill, life: ctx,
 		moving: make(chan struct{}, 1), answers: map[quorum.ID]*answer{},
 	}
-	m.set(current, layout{}, false)
+	m.setPlan(current, layout{}, false)
 	return m, nil
 }
 
@@ -101,8 +101,8 @@ func (m *Mover) Run() {
 	var helpers sync.WaitGroup
 	helpers.Go(m.freeStranded)
 	helpers.Go(func() {
-		for delay.Sleep(m.life, tellEvery) {
-			m.tell()
+		for delay.Sleep(m.life, broadcastEvery) {
+			m.broadcastPlan()
 		}
 	})
 	retry := delay.Backoff{First: firstBackoff, Max: lastBackoff}
@@ -110,7 +110,7 @@ func (m *Mover) Run() {
 		if m.step() != nil {
 			wait = retry.Next()
 		} else {
-			wait = tellEvery
+			wait = broadcastEvery
 			retry.Reset()
 		}
 	}
@@ -136,14 +136,14 @@ func (m *Mover) step() error {
 	case <-m.life.Done():
 		return nil
 	}
-	to, current := m.wanted(), m.planned().Current
+	to, current := m.wanted(), m.currentPlan().Current
 	if len(to) == 0 || current.isOn(to) || !m.answer(to...) || !m.answer(among(current.Hosts, m.group.Peers())...) {
 		return nil
 	}
 	ctx, cancel := context.WithCancel(m.life)
 	defer cancel()
 	go func() { // the move is obsolete if the votes change again
-		for delay.Sleep(ctx, tellEvery) && (layout{Hosts: to}).isOn(m.wanted()) {
+		for delay.Sleep(ctx, broadcastEvery) && (layout{Hosts: to}).isOn(m.wanted()) {
 		}
 		cancel()
 	}()
@@ -174,13 +174,13 @@ func (m *Mover) Vacate(name string) (done func(), err error) {
 	case <-m.life.Done():
 		return func() {}, model.Errorf(model.Unavailable, "this server no longer leads: try again")
 	}
-	current, peers := m.planned().Current, m.group.Peers()
+	current, peers := m.currentPlan().Current, m.group.Peers()
 	left := slices.DeleteFunc(slices.Clone(peers), func(p quorum.Peer) bool { return p.ID.Name() == name })
 	gone := slices.DeleteFunc(slices.Clone(peers), func(p quorum.Peer) bool { return contains(left, p.ID) })
 	if len(among(gone, current.Hosts)) == 0 || !m.answer(gone...) || !current.survives(peers) {
 		return done, nil // its removal takes no working replica away
 	}
-	m.askAgain(among(current.Hosts, left)) // one of them may have stopped since the last call
+	m.refreshAnswers(among(current.Hosts, left)) // one of them may have stopped since the last call
 	working := slices.DeleteFunc(slices.Clone(left), func(p quorum.Peer) bool { return !m.answer(p) })
 	if away := m.away(among(current.Hosts, peers)); len(away) > 0 {
 		if !current.survives(working) {
@@ -219,7 +219,7 @@ func (m *Mover) heirs(left []quorum.Peer) []quorum.Peer {
 
 // Risks returns what could stop the feed, each with its remedy.
 func (m *Mover) Risks() (risks []string) {
-	to, current, peers := m.wanted(), m.planned().Current, m.group.Peers()
+	to, current, peers := m.wanted(), m.currentPlan().Current, m.group.Peers()
 	if err := m.problems(peers); err != nil {
 		risks = strings.Split(err.Error(), "\n")
 	}

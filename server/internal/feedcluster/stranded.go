@@ -21,8 +21,8 @@ const createRequests = "$JS.API.CONSUMER.CREATE.*.>"
 // NATS can assign a new consumer to a host that has just stopped. The client gets no answer and retries with the same
 // name, which stays assigned to that host. Once the consumer is deleted, the next attempt gets another host.
 func (m *Mover) freeStranded() {
-	for delay.Sleep(m.life, tellEvery) {
-		if current := m.planned().Current; m.lacksHost(current) {
+	for delay.Sleep(m.life, broadcastEvery) {
+		if current := m.currentPlan().Current; m.lacksHost(current) {
 			if err := m.watchCreations(current); err != nil {
 				m.host.o.Logger.Debug("stranded consumers cannot be found", "err", err)
 			}
@@ -33,7 +33,7 @@ func (m *Mover) freeStranded() {
 // lacksHost reports whether a layout is the current one, and some but not all of its hosts are away.
 func (m *Mover) lacksHost(l layout) bool {
 	away := len(m.away(l.Hosts))
-	return l.ID == m.planned().Current.ID && away > 0 && away < len(l.Hosts)
+	return l.ID == m.currentPlan().Current.ID && away > 0 && away < len(l.Hosts)
 }
 
 // watchCreations checks each consumer that a client requests, for as long as a layout lacks a host. It leaves out
@@ -52,7 +52,7 @@ func (m *Mover) watchCreations(l layout) error {
 	ctx, cancel := context.WithCancel(m.life)
 	var checks errgroup.Group
 	checks.SetLimit(askAtOnce)
-	for delay.Sleep(ctx, tellEvery) && m.lacksHost(l) && !s.conn.IsClosed() {
+	for delay.Sleep(ctx, broadcastEvery) && m.lacksHost(l) && !s.conn.IsClosed() {
 		for range len(requests) {
 			var r server.CreateConsumerRequest
 			err := json.Unmarshal((<-requests).Data, &r)

@@ -75,7 +75,7 @@ func findDifference(a, b status) uint64 {
 
 // describeDivergence returns a problem if a member's state differs from that of most others, or "". Of
 // two, nobody can tell which is right, so it names both.
-func describeDivergence(member standing, all []standing) string {
+func describeDivergence(member memberState, all []memberState) string {
 	var others, differing int
 	var index uint64
 	for _, other := range all {

@@ -22,7 +22,7 @@ func (g *Group) copyDatabase(index uint64) error {
 		if p.ID == g.self.ID || p.ID.VoteOnly() {
 			continue
 		}
-		if s, err := g.ask(g.life, p); err == nil && s.Applied > best.Applied {
+		if s, err := g.fetchStatus(g.life, p); err == nil && s.Applied > best.Applied {
 			from, best = p, s
 		}
 	}
@@ -41,7 +41,7 @@ func (g *Group) copyDatabase(index uint64) error {
 		return err
 	}
 	defer os.Remove(f.Name())
-	fits := func(size int64) error { return g.checkRoom(2*size, 0) } // installing writes it once more
+	fits := func(size int64) error { return g.checkDiskSpace(2*size, 0) } // installing writes it once more
 	if err := errors.Join(g.download(g.life, from, databasePath, f, fits), f.Close()); err != nil {
 		return failedCopy{fmt.Errorf("copy the database of %s: %w", from.ID.Name(), err)}
 	}

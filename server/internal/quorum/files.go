@@ -108,7 +108,7 @@ func (g *Group) mirrorFiles(ctx context.Context, leader Peer, needs scrub.Needs)
 		}
 	}
 	if failed == nil {
-		g.lacksRoom.Store(false)
+		g.lacksSpace.Store(false)
 	}
 	return failed
 }

@@ -90,7 +90,7 @@ type Group struct {
 	progress   progress
 	checksums  atomic.Pointer[[]checksum]
 	stalled    atomic.Bool // a write to the disk hangs
-	lacksRoom  atomic.Bool // a file of another member does not fit
+	lacksSpace atomic.Bool // a file of another member does not fit
 	changed    signal      // at each change of the leader, of its lease or of the members
 	leadership atomic.Pointer[Leadership]
 	contact    atomic.Pointer[contact]
@@ -154,7 +154,7 @@ func Open(m *Member, o Options) (_ *Group, err error) {
 		return nil, errors.Join(fmt.Errorf("read the replicated log in %s: %w", g.path(), err), g.store.close())
 	}
 	g.running.Go(func() { g.observe(leading) })
-	g.running.Go(g.survey)
+	g.running.Go(g.pollMembers)
 	if g.Database != nil {
 		g.running.Go(g.applyLog)
 		g.running.Go(g.sumState)

@@ -141,7 +141,7 @@ func (r *Leadership) sendKeys() {
 	defer cancel()
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	for _, s := range r.g.standings() {
+	for _, s := range r.g.memberStates() {
 		if has, _ := r.keys.result(s.ID); has || !s.answers || !slices.Contains(keys.Holders, s.ID) {
 			continue
 		}
@@ -162,7 +162,7 @@ func (r *Leadership) keyRisks() (risks []string) {
 	if !r.g.Self().isExposed(r.g.Peers()) {
 		return nil
 	}
-	for _, s := range r.g.standings() {
+	for _, s := range r.g.memberStates() {
 		_, err := r.keys.result(s.ID)
 		if !s.answers {
 			err = errors.New("start or remove it")

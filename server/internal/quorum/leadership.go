@@ -23,7 +23,7 @@ type Leadership struct {
 	lease atomic.Pointer[time.Time] // until when a majority has confirmed it; nil: not yet, or it is handing over
 	// yields is set while it hands over.
 	yields atomic.Bool
-	files  spreading
+	files  fileReplication
 	keys   keyRotation
 	// problems has the argument of SetProblems.
 	problems atomic.Pointer[map[string][]string]
@@ -161,7 +161,7 @@ func (g *Group) Lead(ctx context.Context) (*Leadership, error) {
 func (g *Group) prepare(ctx context.Context, r *Leadership) bool {
 	ctx, cancel := context.WithTimeout(ctx, 10*g.Timeout)
 	defer cancel()
-	g.askAll()
+	g.pollAll()
 	confirmed := g.Await(ctx, func() bool { return r.Holds() || r.Err() != nil || g.raft.State() != raft.Leader })
 	if !confirmed || !r.Holds() || g.Database == nil {
 		return false
@@ -174,14 +174,14 @@ func (g *Group) prepare(ctx context.Context, r *Leadership) bool {
 
 // successors returns the members that could lead next, the best first. With better, they must be better than this one:
 // it has a problem, writes a format that they cannot read, or lacks room for files.
-func (g *Group) successors(better bool) []standing {
+func (g *Group) successors(better bool) []memberState {
 	own := g.status()
-	able := slices.DeleteFunc(g.standings(), func(s standing) bool {
+	able := slices.DeleteFunc(g.memberStates(), func(s memberState) bool {
 		hasMoreFiles := own.LacksRoom && !s.status.LacksRoom && s.status.Format == own.Format
 		return s.ID == g.self.ID || !s.Votes || s.ID.VoteOnly() || !s.answers || s.status.Problem != "" ||
 			better && own.Problem == "" && s.status.Format >= own.Format && !hasMoreFiles
 	})
-	slices.SortFunc(able, func(a, b standing) int {
+	slices.SortFunc(able, func(a, b memberState) int {
 		return cmp.Or(cmp.Compare(a.status.Format, b.status.Format), cmp.Compare(b.status.Applied, a.status.Applied))
 	})
 	return able
@@ -210,24 +210,24 @@ func (r *Leadership) Yield() {
 
 // heirs polls the successors and returns them, the silent ones last. A hand-over to a member that has just been cut off
 // blocks all further ones until its call times out.
-func (r *Leadership) heirs() []standing {
+func (r *Leadership) heirs() []memberState {
 	g, began := r.g, time.Now()
-	silent := func(s standing) bool { return s.asked.Before(began) }
+	silent := func(s memberState) bool { return s.asked.Before(began) }
 	ctx, cancel := context.WithTimeout(r, g.Timeout/2)
 	defer cancel()
-	g.askAll()
+	g.pollAll()
 	g.Await(ctx, func() bool {
 		all := g.successors(false)
 		return len(all) < 2 || !silent(all[0]) || g.raft.State() != raft.Leader
 	})
 	all := g.successors(false)
 	answering := slices.DeleteFunc(slices.Clone(all), silent)
-	return append(answering, slices.DeleteFunc(all, func(s standing) bool { return !silent(s) })...)
+	return append(answering, slices.DeleteFunc(all, func(s memberState) bool { return !silent(s) })...)
 }
 
 // manage does the work of a leader until its leadership ends.
 func (g *Group) manage(r *Leadership) {
-	for g.spreadFiles(r); delay.Sleep(r, g.Timeout/2); g.spreadFiles(r) {
+	for g.startFileCopies(r); delay.Sleep(r, g.Timeout/2); g.startFileCopies(r) {
 		if len(g.successors(true)) > 0 {
 			r.End()
 			return

@@ -28,7 +28,7 @@ func Answering(ctx context.Context, m *Member, dataDir string) (names []string, 
 		if p.ID == m.ID {
 			continue
 		}
-		if _, err := g.ask(ctx, p); err == nil || errors.Is(err, errKeyRetired) {
+		if _, err := g.fetchStatus(ctx, p); err == nil || errors.Is(err, errKeyRetired) {
 			names = append(names, p.ID.Name())
 		}
 	}

@@ -20,12 +20,12 @@ const gatherRounds = 2
 // Repair fetches the needed files that this member lacks from any member that answers. Some may remain missing.
 func (g *Group) Repair(ctx context.Context, needs scrub.Needs) {
 	incomplete := func(f *scrub.Folder) bool { return len(f.Incomplete(needs[f.Name()])) > 0 }
-	for _, s := range slices.Repeat(g.holders(), gatherRounds) {
+	for _, s := range slices.Repeat(g.fileHolders(), gatherRounds) {
 		if !slices.ContainsFunc(g.Folders, incomplete) {
 			return
 		}
 		err := g.gatherFiles(ctx, s.Peer, needs)
-		if err != nil && ctx.Err() == nil && !errors.Is(err, errNoRoom) {
+		if err != nil && ctx.Err() == nil && !errors.Is(err, errNoSpace) {
 			g.Logger.Warn("missing files were not copied; retrying", "from", s.ID.Name(), "err", err)
 		}
 	}
@@ -102,15 +102,15 @@ func (g *Group) fetchFiles(
 	ctx context.Context, from Peer, f *scrub.Folder, names []string, sizes map[string]int64,
 ) error {
 	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(sizes[a], sizes[b]) })
-	var noRoom error
+	var noSpace error
 	fetched := map[string]string{}
 	for _, name := range names {
 		if !scrub.IsName(name) {
 			continue
 		}
-		if noRoom = g.checkRoom(sizes[name], g.Reserve); noRoom != nil {
-			g.lacksRoom.Store(true)
-			noRoom = fmt.Errorf("copy the %s of %s: %w", f.Name(), from.ID.Name(), noRoom)
+		if noSpace = g.checkDiskSpace(sizes[name], g.Reserve); noSpace != nil {
+			g.lacksSpace.Store(true)
+			noSpace = fmt.Errorf("copy the %s of %s: %w", f.Name(), from.ID.Name(), noSpace)
 			break
 		}
 		part, err := g.fetchFile(ctx, from, f, name)
@@ -123,7 +123,7 @@ func (g *Group) fetchFiles(
 		defer os.Remove(part) // no effect after the rename
 		fetched[name] = part
 	}
-	return cmp.Or(g.publishFiles(ctx, from, f, fetched), noRoom)
+	return cmp.Or(g.publishFiles(ctx, from, f, fetched), noSpace)
 }
 
 // publishFiles renames temporary files, which are given by their final names.
@@ -156,7 +156,7 @@ func (g *Group) fetchFile(ctx context.Context, from Peer, f *scrub.Folder, name 
 		return "", err
 	}
 	path := filesPath + "/" + f.Name() + "/" + name
-	fits := func(size int64) error { return g.checkRoom(size, g.Reserve) }
+	fits := func(size int64) error { return g.checkDiskSpace(size, g.Reserve) }
 	if err = g.download(ctx, from, path, part, fits); err == nil {
 		if damage := f.Verify(name, io.NewSectionReader(part, 0, math.MaxInt64)); damage != nil {
 			err = fmt.Errorf("%w: %w", errDamagedCopy, damage)

@@ -20,13 +20,13 @@ const MaxSkew = 5 * time.Second
 func (r *Leadership) Servers() []*model.Server {
 	var all []*model.Server
 	voters := r.g.status().Voters
-	standings := r.g.standings()
-	for _, s := range standings {
+	members := r.g.memberStates()
+	for _, s := range members {
 		one := &model.Server{
 			Name: s.ID.Name(), Address: s.Address, Role: model.ServerFollower, Status: model.ServerCurrent,
 			Version: s.status.Version, Votes: s.Votes, Problems: r.problemsOf(s),
 		}
-		if problem := describeDivergence(s, standings); problem != "" {
+		if problem := describeDivergence(s, members); problem != "" {
 			one.Problems = append(one.Problems, problem)
 		}
 		if !s.asked.IsZero() {
@@ -55,7 +55,7 @@ func (r *Leadership) Servers() []*model.Server {
 	return all
 }
 
-func (r *Leadership) problemsOf(s standing) []string {
+func (r *Leadership) problemsOf(s memberState) []string {
 	problems := []string{}
 	switch {
 	case !s.answers && s.err != nil:
@@ -158,7 +158,7 @@ func (r *Leadership) Risks() (risks []string) {
 
 // NoLeader explains why this member reaches no leader, and what is safe to do.
 func (g *Group) NoLeader() *model.Error {
-	all, name := g.standings(), g.self.ID.Name()
+	all, name := g.memberStates(), g.self.ID.Name()
 	leader, _ := g.Leader()
 	var away []string
 	voters := 0
@@ -173,7 +173,7 @@ func (g *Group) NoLeader() *model.Error {
 			leader.ID = s.status.Leader
 		}
 	}
-	k := slices.IndexFunc(all, func(s standing) bool { return s.ID == leader.ID })
+	k := slices.IndexFunc(all, func(s memberState) bool { return s.ID == leader.ID })
 	switch problem := g.status().Problem; {
 	case k >= 0 && leader.ID != g.self.ID && !g.Reaches(leader):
 		return model.Errorf(model.Unavailable, "%s does not reach the leader %s at %s: try again, or use another "+
@@ -198,7 +198,9 @@ func (g *Group) NoLeader() *model.Error {
 }
 
 // failsToCall reports whether a member answers, and says that it does not reach another.
-func (s standing) failsToCall(id ID) bool { return s.answers && slices.Contains(s.status.Silent, id) }
+func (s memberState) failsToCall(id ID) bool {
+	return s.answers && slices.Contains(s.status.Silent, id)
+}
 
 func (g *Group) unreachedError(caller string) *model.Error {
 	return model.Errorf(model.Unavailable, "%s does not reach %s at %s: use another server, and check the firewall "+

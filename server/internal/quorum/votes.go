@@ -14,7 +14,7 @@ import (
 const mostMembers = 7
 
 // current reports whether a member has all that was committed a moment ago, and could lead.
-func (r *Leadership) current(s standing) bool {
+func (r *Leadership) current(s memberState) bool {
 	return s.answers && !s.behind && s.status.Problem == "" &&
 		(s.ID == r.g.self.ID || s.ID.VoteOnly() || r.files.hasAll(s.ID))
 }
@@ -24,9 +24,9 @@ func (r *Leadership) current(s standing) bool {
 func (g *Group) adjustVotes(r *Leadership) {
 	g.changing.Lock()
 	defer g.changing.Unlock()
-	all := g.standings()
-	ready := slices.DeleteFunc(slices.Clone(all), func(s standing) bool { return !r.current(s) })
-	able := slices.DeleteFunc(slices.Clone(all), func(s standing) bool { return !s.Votes && !r.current(s) })
+	all := g.memberStates()
+	ready := slices.DeleteFunc(slices.Clone(all), func(s memberState) bool { return !r.current(s) })
+	able := slices.DeleteFunc(slices.Clone(all), func(s memberState) bool { return !s.Votes && !r.current(s) })
 	for _, s := range all {
 		var change raft.IndexFuture
 		switch {
@@ -95,8 +95,8 @@ func notChanged(err error) error {
 
 // planRemoval returns the member with a name. If that is the leader, it also returns a successor.
 func (r *Leadership) planRemoval(name string) (gone, successor Peer, err error) {
-	all := r.g.standings()
-	k := slices.IndexFunc(all, func(s standing) bool { return s.ID.Name() == name })
+	all := r.g.memberStates()
+	k := slices.IndexFunc(all, func(s memberState) bool { return s.ID.Name() == name })
 	if k < 0 {
 		return gone, successor, model.Errorf(model.NotFound, "there is no server %.80q: see muster server list", name)
 	}

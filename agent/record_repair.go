@@ -1,0 +1,64 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
+)
+
+// mend repairs the damaged records of machines from the registry's assignments, and returns the machines as they are
+// afterwards. If a record cannot be repaired, it becomes a condition of the node, and the machine stays unchanged.
+func (a *Agent) mend(ctx context.Context, machines []driver.Status) []driver.Status {
+	var found []model.NodeConditionInput
+	repaired := false
+	for _, m := range machines {
+		if m.Damage == "" {
+			continue
+		}
+		err := a.repairRecord(ctx, m.Spec.Machine)
+		if err == nil {
+			repaired = true
+			continue
+		}
+		found = append(found, model.NodeConditionInput{
+			Code: model.RecordDamaged, Object: m.Spec.Instance,
+			Message: "the record of machine " + m.Spec.Machine + " is damaged: " +
+				m.Damage + "; it cannot be rewritten: " + err.Error() +
+				". Restart the instance, or terminate it if it is no longer needed",
+		})
+	}
+	a.setConditions("records", found)
+	if !repaired {
+		return machines
+	}
+	whole, err := a.o.Driver.List(ctx)
+	if err != nil {
+		return machines // the next pass lists them again
+	}
+	return whole
+}
+
+func (a *Agent) repairRecord(ctx context.Context, machine string) error {
+	mender, ok := a.o.Driver.(driver.Mender)
+	if !ok {
+		return errors.New("this agent cannot repair records")
+	}
+	a.mu.Lock()
+	desired := a.state.fromServer(a.state.desired)
+	a.mu.Unlock()
+	if desired == nil {
+		return errors.New("the server has not sent the settings of the instance yet")
+	}
+	i := slices.IndexFunc(desired.Instances, func(w *model.Assignment) bool { return w.Machine == machine })
+	if i < 0 {
+		return errors.New("the server has no such instance on this node")
+	}
+	spec, err := specOf(step{wanted: desired.Instances[i], subnet: desired.Subnet, epoch: desired.Epoch})
+	if err != nil {
+		return err
+	}
+	return mender.Mend(ctx, spec)
+}

@@ -1,4 +1,0 @@
-// Package pasted does on the server what muster up does in a directory that has only compose.yaml and .env.
-//
-// Both files are texts of a request. It reads no file and no variable of the server, and builds no image.
-package pasted

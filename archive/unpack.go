@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/sys/imageattr"
+	"github.com/muster-cloud/muster/internal/volume/filemeta"
 )
 
 // Unpack extracts an archive into a directory, which has to exist, be empty, and have no other writers. Owners are set
@@ -97,7 +98,7 @@ func (u *unpacking) make(e *tar.Header) error {
 		if err := u.root.Symlink(e.Linkname, name); err != nil {
 			return err
 		}
-		return u.own(name, e)
+		return errors.Join(u.own(name, e), u.stamp(name, e.ModTime))
 	case tar.TypeFifo:
 		return u.makePipe(name, e)
 	case tar.TypeLink:
@@ -146,7 +147,7 @@ func (u *unpacking) file(name string, e *tar.Header) (err error) {
 	return u.stamp(name, e.ModTime)
 }
 
-func (u *unpacking) stamp(name string, at time.Time) error { return u.root.Chtimes(name, at, at) }
+func (u *unpacking) stamp(name string, at time.Time) error { return filemeta.SetTime(u.root, name, at) }
 
 // finish sets the modes and times of directories, the innermost first.
 func (u *unpacking) finish() error {

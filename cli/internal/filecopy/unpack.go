@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/muster-cloud/muster/internal/volume/filemeta"
 )
 
 // Destination says where a stream is unpacked.
@@ -87,7 +89,9 @@ func (u *unpacker) addEntry(h *tar.Header, content io.Reader) (err error) {
 	case tar.TypeReg:
 		err = u.writeFile(draft, h, content)
 	case tar.TypeSymlink:
-		err = u.root.Symlink(h.Linkname, draft)
+		if err = u.root.Symlink(h.Linkname, draft); err == nil {
+			err = filemeta.SetTime(u.root, draft, h.ModTime)
+		}
 	case tar.TypeLink:
 		if h.Linkname, err = u.localName(h.Linkname); err == nil {
 			err = u.root.Link(h.Linkname, draft)
@@ -141,5 +145,5 @@ func (u *unpacker) finishDirectories() error {
 }
 
 func (u *unpacker) closeWithAttributes(f *os.File, name string, h *tar.Header) error {
-	return errors.Join(f.Chmod(fs.FileMode(h.Mode).Perm()), f.Close(), u.root.Chtimes(name, h.ModTime, h.ModTime))
+	return errors.Join(f.Chmod(fs.FileMode(h.Mode).Perm()), f.Close(), filemeta.SetTime(u.root, name, h.ModTime))
 }

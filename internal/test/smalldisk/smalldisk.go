@@ -15,7 +15,18 @@ import (
 // Mount mounts a new ext4 file system at an existing directory until the test ends.
 func Mount(t testing.TB, dir string, mebibytes int) {
 	t.Helper()
-	const script = `mkfs.ext4 -q -m 0 -b 4096 "$0" "$1"M && mount -o loop "$0" "$2"`
+	mount(t, dir, mebibytes, `mkfs.ext4 -q -m 0 -b 4096 "$0" "$1"M`)
+}
+
+// MountXFS is Mount for the smallest XFS, which has reflinks. It needs mkfs.xfs.
+func MountXFS(t testing.TB, dir string) {
+	t.Helper()
+	mount(t, dir, 300, `truncate -s "$1"M "$0" && mkfs.xfs -q "$0"`)
+}
+
+func mount(t testing.TB, dir string, mebibytes int, format string) {
+	t.Helper()
+	script := format + ` && mount -o loop "$0" "$2"`
 	image := filepath.Join(t.TempDir(), "disk")
 	if out, err := exec.Command("sh", "-c", script, image, strconv.Itoa(mebibytes), dir).CombinedOutput(); err != nil {
 		t.Fatalf("mount a small disk: %v: %s", err, out)

@@ -1,4 +1,4 @@
-// Package filemeta reads and writes what a plain copy of a file loses: extended attributes, holes and its identity.
+// Package filemeta reads and writes what a plain copy of a file loses: extended attributes, holes, times and identity.
 //
 // It does NOT copy the label of SELinux or the id of a volume, which belong to one machine.
 package filemeta
@@ -11,6 +11,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -82,6 +83,32 @@ func InodeOf(info fs.FileInfo) Inode { return Inode{uint64(Stat(info).Dev), Stat
 
 // ChangeTime returns the time at which the content or the attributes of a file have last changed.
 func ChangeTime(info fs.FileInfo) time.Time { return fscall.ChangeTime(Stat(info)).UTC() }
+
+// InParent calls use with the open directory and the last name of a path below root.
+func InParent(root *os.Root, path string, use func(dir *os.File, name string) error) error {
+	dir, err := root.OpenFile(filepath.Dir(path), os.O_RDONLY|unix.O_DIRECTORY, 0)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return use(dir, filepath.Base(path))
+}
+
+// SetTime sets the times of access and modification of a path below root. Root.Chtimes would follow a symbolic link,
+// and overflow after the year 2262.
+func SetTime(root *os.Root, path string, at time.Time) error {
+	err := InParent(root, path, func(dir *os.File, name string) error {
+		stamp, err := unix.TimeToTimespec(at)
+		if err != nil {
+			return err
+		}
+		return unix.UtimesNanoAt(int(dir.Fd()), name, []unix.Timespec{stamp, stamp}, unix.AT_SYMLINK_NOFOLLOW)
+	})
+	if err != nil {
+		return &fs.PathError{Op: "set the time of", Path: path, Err: err}
+	}
+	return nil
+}
 
 // CopySparse writes size bytes to a new file. Blocks of zeros become holes.
 func CopySparse(to *os.File, from io.Reader, size int64) error {

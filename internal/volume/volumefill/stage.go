@@ -62,15 +62,18 @@ func (f *fill) createEntries(ctx context.Context, entries map[string]entry) erro
 		if err := f.createEntry(to, e); err != nil {
 			return fmt.Errorf("write %.200q: %w", name, err)
 		}
+		created = append(created, name)
 		if !e.isLink() {
-			created = append(created, name)
 			unsynced = append(unsynced, to)
 		}
 	}
 	for _, name := range slices.Backward(created) { // last, because new entries change times and inherit ACLs
 		e, to := entries[name], f.staged[name]
-		if err := f.Chtimes(to, e.Time, e.Time); err != nil {
+		if err := filemeta.SetTime(f.Root, to, e.Time); err != nil {
 			return fmt.Errorf("write %.200q: %w", name, err)
+		}
+		if e.isLink() {
+			continue
 		}
 		if err := f.applyMode(to, e, entry{}); err != nil {
 			return fmt.Errorf("write %.200q: %w", name, err)

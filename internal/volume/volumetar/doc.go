@@ -4,4 +4,7 @@
 // directory. It never leaves that directory, and refuses a stream that lacks its end. Unlike package archive, which
 // reads images, it has no limits but the room on the disk. It does NOT copy devices or sockets, and sends holes as
 // zeros.
+//
+// The whiteouts of overlayfs are the exception: these character devices 0:0 open no hardware, and without them the
+// deleted files of Docker's layers would return. Opaque directories are marked by extended attributes.
 package volumetar

@@ -1,0 +1,23 @@
+package volumecopy_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/treetest"
+)
+
+func TestTreeConformance(t *testing.T) {
+	treetest.Run(t, treetest.Copier{
+		Copy: func(t *testing.T, from, to string) error {
+			p := newPair(t, "")
+			p.from, p.Dir = from, to
+			check(t, os.Mkdir(to, 0o700))
+			if _, err := p.Update(t.Context(), false); err != nil {
+				return err
+			}
+			_, err := p.Update(t.Context(), true)
+			return err
+		},
+	})
+}

@@ -53,12 +53,18 @@ func TryDrain(r *Area, v View, w *Writes, n *model.Node) (moves []*model.Move) {
 	cordoned.Schedulable = false
 	w.Node(cordoned, "planned")
 	placers := map[model.AppID]*Placer{}
+	returning := map[model.InstanceID]bool{}
+	for _, i := range fleet.ReturningReplicas(v, n) {
+		returning[i.ID] = true
+	}
 	for i := range v.InstancesOn(n.UID) {
 		s := core.ReplicaIn(v, i)
-		if !i.Reserved || i.Status == model.Unknown {
+		isEndingReplica := s != nil && core.IsEnding(s, i)
+		isBetweenInstances := isEndingReplica && returning[i.ID]
+		needsRoom := i.Reserved || isBetweenInstances
+		if !needsRoom || i.Status == model.Unknown {
 			continue
 		}
-		isEndingReplica := s != nil && core.IsEnding(s, i)
 		if isEndingReplica && !awaitsSuccessor(v, s) {
 			continue
 		}
@@ -219,9 +225,9 @@ func checkRetirable(v View, n *model.Node) error {
 	if err := claims.Check(v, claims.RemoveNode, claims.Node(n.UID)); err != nil {
 		return err
 	}
-	if i := fleet.ReturningReplica(v, n); i != nil {
+	if returning := fleet.ReturningReplicas(v, n); len(returning) > 0 {
 		return model.Errorf(model.Conflict, "%s is about to start again, and may need %s: try again when it runs, or "+
-			"remove the node at once with --force", i.Name, n.ID)
+			"remove the node at once with --force", returning[0].Name, n.ID)
 	}
 	return nil
 }

@@ -79,14 +79,11 @@ func TakesReplicasBack(n *model.Node) bool {
 	return n != nil && (n.Drain == nil || !n.Drain.Stopping && n.Drain.Done == nil)
 }
 
-// ReturningReplica returns the last instance of a replica that has ended on a node and has no successor yet, or nil. That
+// ReturningReplicas returns the last instance of each replica that has ended on a node and has no successor yet. That
 // gap is part of a rollout or a swap, and the successor may need the node.
-func ReturningReplica(v View, n *model.Node) *model.Instance {
+func ReturningReplicas(v View, n *model.Node) []*model.Instance {
 	canStart := func(a *model.App) bool { return !a.ReasonCode().LacksRoom() && !a.ReasonCode().AwaitsRecovery() }
-	if all := missingReplicasOn(v, n, canStart); len(all) > 0 {
-		return all[0]
-	}
-	return nil
+	return missingReplicasOn(v, n, canStart)
 }
 
 // returnTime is the time that apps get to notice that a node is HEALTHY again.
@@ -96,12 +93,12 @@ const returnTime = 10 * time.Second
 // silent node, for which apps lack room only until it answers.
 func awaitsReplica(v View, n *model.Node, now time.Time) bool {
 	if n.Drain.Removes {
-		return n.Status == model.Healthy && ReturningReplica(v, n) != nil
+		return n.Status == model.Healthy && len(ReturningReplicas(v, n)) > 0
 	}
 	if n.Status != model.Healthy || now.Sub(n.StatusSince).Abs() < returnTime {
 		return len(missingReplicasOn(v, n, func(*model.App) bool { return true })) > 0
 	}
-	return ReturningReplica(v, n) != nil
+	return len(ReturningReplicas(v, n)) > 0
 }
 
 // missingReplicasOn returns the last instances of the replicas that some apps lack, and that may return to a node.

@@ -79,12 +79,17 @@ func checkDrainPlan(t *testing.T, appsAreFirst bool) {
 		s.Has(web.Reason, "its published ports move to", "8080")
 		if appsAreFirst {
 			s.Must(s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"}))
-			for range 20 {
-				s.AdvanceUnreported(time.Second)
+			checkPlan := func() {
 				now, err := backups.PartsOf(s.Backups()).Moves.PlanDrain(fixture.Ctx, "n1")
 				fixture.WantCode(t, err, "")
 				fixture.Equal(t, "the node of db while web is replaced", plan[0].To, now[0].To)
-				s.Advance(time.Second)
+			}
+			for range 20 {
+				s.AdvanceUnreported(time.Second)
+				for range 3 { // no time passes, so the app has yet to react to these reports
+					checkPlan()
+					s.ReportAll()
+				}
 			}
 		}
 		s.Must(s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", MoveData: true}))

@@ -1,6 +1,7 @@
 package simulation_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,7 +16,13 @@ import (
 
 // followRouting checks each directory and each table of routes that a server sends to nodes.
 func (w *world) followRouting(l *serverRun) {
-	w.background(func() { l.Traffic().Follow(l.ctx, w.checkIsolation) })
+	w.background(func() {
+		var cluster *directory.Cluster
+		l.Traffic().Follow(l.ctx, func(u *directory.Update) {
+			cluster = cmp.Or(u.Cluster, cluster)
+			w.checkIsolation(cluster, u.Members)
+		})
+	})
 	for _, h := range w.hosts[:min(len(w.hosts), 3)] {
 		w.background(func() { h.followRoutes(l) })
 	}
@@ -25,12 +32,31 @@ func (w *world) isCopy(project string) bool {
 	return w.project(project) == nil && project != wikiName && project != model.DefaultProject && project != ""
 }
 
-func (w *world) checkIsolation(u *directory.Update) {
-	for _, m := range u.Members {
-		if w.isCopy(m.Project) && !m.IsIsolated() {
-			w.report(finding{invariant: nothingIsExposed, text: fmt.Sprintf("%s of %s is not isolated", m.ID, m.Project)})
+// checkIsolation checks the records from which nodes make the packet filter of a copy.
+func (w *world) checkIsolation(cluster *directory.Cluster, members []*directory.Member) {
+	for _, m := range members {
+		if !w.isCopy(m.Project) {
+			continue
+		}
+		if gap := gapInIsolation(cluster, m); gap != "" {
+			w.report(finding{invariant: nothingIsExposed, text: fmt.Sprintf("%s of the copy %s %s", m.ID, m.Project, gap)})
 		}
 	}
+}
+
+func gapInIsolation(cluster *directory.Cluster, m *directory.Member) string {
+	isForeign := func(group string) bool { return group != m.Project && !strings.HasPrefix(group, m.Project+":") }
+	switch {
+	case !cluster.Filtered:
+		return "is in a cluster that filters nothing"
+	case !m.IsIsolated():
+		return "may connect to other projects"
+	case !m.IsInternal():
+		return "may connect out of the cluster"
+	case !m.Closed, len(m.Outsiders) > 0, slices.ContainsFunc(m.Accepts, isForeign):
+		return "accepts connections from outside"
+	}
+	return ""
 }
 
 // followRoutes stands for the ingress of a host, until the server ends.
@@ -71,8 +97,12 @@ func (h *host) applyRoutes(ctx context.Context, l *serverRun, n *model.Node, u *
 	return err
 }
 
-// checkStart checks that a copy gets no volume of a project, and a project no update that it should not.
+// checkStart checks that a copy is confined and gets no volume of a project, and a project no update that it should not.
 func (w *world) checkStart(p *program) {
+	isInternal := p.machine.Runtime.Internal != nil && *p.machine.Runtime.Internal
+	if w.isCopy(p.machine.Project) && !isInternal {
+		w.report(finding{invariant: nothingIsExposed, text: fmt.Sprintf("%s may start before its node confines it", p)})
+	}
 	for _, m := range p.machine.Volumes {
 		owner, _, _ := strings.Cut(m.Name, ".")
 		isLive := w.project(owner) != nil && slices.Contains(w.project(owner).volumes(), m.Name)

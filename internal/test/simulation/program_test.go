@@ -34,6 +34,8 @@ type program struct {
 	instance  int64  // the number of its instance
 	found     record // in its volume, when it started
 	hasRead   bool   // it has opened its volume
+	// database is the process to which a migration has connected.
+	database *program
 }
 
 func (h *host) programOf(run func(*program) int) drivertest.Program {
@@ -140,10 +142,14 @@ func (p *program) write() {
 	}
 }
 
-// migrate changes the data in two steps, and needs the database of its project from the first to the second.
+// migrate changes the data in two steps, and needs the same process of the database from the first to the second.
 func (p *program) migrate() int {
 	w := p.host.w
-	if !p.wait(firstWrite) || !w.hasDatabase(p.machine.Project) {
+	if !p.wait(firstWrite) {
+		return 1
+	}
+	p.database = w.observeNamed(p.machine.Project).database
+	if p.database == nil {
 		return 1
 	}
 	begin := func(r *record) { r.migrating = p.build.number }
@@ -181,18 +187,21 @@ func (p *program) holdDatabase() int {
 		p.host.w.checkInterruption(p, "it was stopped")
 		return 143
 	}
-	if !p.host.w.hasDatabase(p.machine.Project) {
-		p.host.w.checkInterruption(p, "its database was stopped")
+	if !p.isConnected() {
+		p.host.w.checkInterruption(p, "its database was stopped or replaced")
 		return 1
 	}
 	return 0
 }
 
+func (p *program) isConnected() bool {
+	return slices.Contains(p.host.w.running(p.machine.Project), p.database)
+}
+
 // changeSchema writes through the database, and waits while that is paused.
 func (p *program) changeSchema(change func(*record)) (write, status int) {
 	for ; status == 0; status = p.holdDatabase() {
-		db := p.host.w.observeNamed(p.machine.Project).database
-		if db != nil && !db.host.isPaused(db.machine.Machine) {
+		if db := p.database; p.isConnected() && !db.host.isPaused(db.machine.Machine) {
 			return p.host.w.data.write(db, db.machine.Volumes[0].Name, change), 0
 		}
 	}
@@ -219,8 +228,6 @@ func (w *world) running(project string) (all []*program) {
 	slices.SortFunc(all, func(a, b *program) int { return int(a.instance - b.instance) })
 	return all
 }
-
-func (w *world) hasDatabase(project string) bool { return w.observeNamed(project).database != nil }
 
 // requestHost answers the requests of rehearsals.
 func (w *world) requestHost(_ context.Context, id model.InstanceID, _ model.Host) (status int, err error) {

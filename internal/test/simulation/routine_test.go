@@ -60,6 +60,8 @@ func routines() []string {
 		"backup project; lose home; check; recover app; @restore:RENAME return now; check",
 		"follow on",
 		"new-tag broken",
+		"up slow-migration; @update:MIGRATING up new-db; up good",
+		"up slow-migration; @update:MIGRATING up no-backup; up good",
 	}
 }
 

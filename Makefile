@@ -44,7 +44,7 @@ RACE := -run=. -skip='^TestProbes_' \
 	./agent/internal/proxy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... ./internal/net/nameserver \
 	./internal/test/simulation ./registration ./registry/... ./server ./server/internal/quorum
 
-.PHONY: help setup run build client install package release man test test-all test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint vet generate check compat clean
+.PHONY: help setup run build client install package release man test test-all test-v2 test-upgrade test-packages test-images test-console proof race cover fuzz soak bench bench-peers bench-growth lint vet generate check compat clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -128,6 +128,10 @@ race: ## run the tests where goroutines matter under the race detector: as root
 	go test -race -count=1 -timeout=90m $(RACE)
 	go build -race -o bin/race/muster -ldflags=-X=github.com/muster-cloud/muster/server/internal/acmeclient.forTests=true ./cmd/muster
 	TEST_PROGRAM=$(CURDIR)/bin/race/muster GORACE=halt_on_error=1 go test -race -count=1 -timeout=15m -run='^Test(Watch|Server)_' ./internal/test/e2e
+
+cover: ## print by package how much of the registry and the agent's parts the in-process tests reach: COVER=PACKAGE,...
+	@internal/build/setup.sh run
+	@internal/build/cover.sh
 
 fuzz: ## run each fuzz target for FUZZTIME (10s)
 	@internal/build/setup.sh run

@@ -2,7 +2,8 @@
 // collection and the publish policy. It holds the state in memory and commits every change to the database.
 //
 // The work is done by the areas in internal/, such as fleet, apps and heartbeats. This package connects them, and
-// forwards the released methods in one file for each area. A new area gets one accessor instead.
+// forwards their methods with types of package model. A new area gets no accessor: that would make its internal types
+// a part of the exported API.
 //
 // Guarantees: reads come from an immutable snapshot and issue no SQL, except those of the change log and the audit. A
 // mutation becomes visible, and its caller gets the answer, only after the database has committed it. A mutation that

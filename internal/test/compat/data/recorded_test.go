@@ -45,11 +45,16 @@ const (
 	withRoot     release = "7cbf217"
 )
 
+// releases returns all data sets, oldest first.
+func releases() []release {
+	return []release{first, withApps, withProjects, withUndo, withDisk, withRoot}
+}
+
 // since runs a test for the data of a release and of each later one that builds on it.
 func since(t *testing.T, oldest release, test func(*testing.T, release)) {
-	all := []release{first, withApps, withProjects, withUndo, withDisk}
-	if oldest == first || oldest == withRoot { // its data has no apps
-		all = append(all, withRoot)
+	all := releases()
+	if oldest != first && oldest != withRoot { // its data has no apps
+		all = slices.DeleteFunc(all, func(r release) bool { return r == withRoot })
 	}
 	for _, r := range all[slices.Index(all, oldest):] {
 		t.Run(string(r), func(t *testing.T) { test(t, r) })

@@ -76,7 +76,7 @@ type Credentials struct {
 func OpenCredentials(dir string) (*Credentials, error) {
 	c := &Credentials{dir: dir, files: map[string]string{}, damage: map[string]error{}}
 	if _, err := os.Stat(filepath.Join(dir, joinedFile)); err != nil { // removed by a user who wants to join again
-		return nil, fmt.Errorf("read how the node joined: %w", err)
+		return nil, fmt.Errorf("read the node's join record: %w", err)
 	}
 	if err := c.read(joinedFile, c.useJoined); err != nil {
 		return nil, err

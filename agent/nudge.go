@@ -38,11 +38,11 @@ func (a *Agent) provision(w http.ResponseWriter, r *http.Request) {
 	var n nudge
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxNudge)).Decode(&n); err != nil {
 		if _, large := errors.AsType[*http.MaxBytesError](err); large {
-			refuse(w, http.StatusRequestEntityTooLarge, model.Limit, "a nudge has at most 4 KiB")
+			refuse(w, http.StatusRequestEntityTooLarge, model.Limit, "a notification has at most 4 KiB")
 			return
 		}
 		refuse(w, http.StatusBadRequest, model.Invalid,
-			`a nudge is JSON such as {"instance": "i-1", "desiredRevision": 7, "incarnation": 2}`)
+			`a notification is JSON such as {"instance": "i-1", "desiredRevision": 7, "incarnation": 2}`)
 		return
 	}
 	if string(n.Instance) != r.PathValue("id") {

@@ -40,9 +40,10 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	switch {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return nil, fmt.Errorf("listen for nudges: %w; this machine has no such address: omit --listen, and the agent finds the right one", err)
+		return nil, fmt.Errorf("listen for notifications: %w; this machine has no such address: omit --listen, "+
+			"and the agent finds the right one", err)
 	case err != nil:
-		return nil, fmt.Errorf("listen for nudges: %w; free the port, or choose another one with --listen", err)
+		return nil, fmt.Errorf("listen for notifications: %w; free the port, or choose another one with --listen", err)
 	}
 	return listener, nil
 }

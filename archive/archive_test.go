@@ -80,15 +80,15 @@ func TestRefuses(t *testing.T) {
 		message string
 		large   bool
 	}{
-		"a path that climbs":               {[]tar.Header{file("../etc/passwd", "x")}, "../etc/passwd", "leads out of it", false},
-		"a path that climbs in the middle": {[]tar.Header{file("a/../../b", "x")}, "a/../../b", "leads out of it", false},
+		"a path that climbs":               {[]tar.Header{file("../etc/passwd", "x")}, "../etc/passwd", "leads out of the archive", false},
+		"a path that climbs in the middle": {[]tar.Header{file("a/../../b", "x")}, "a/../../b", "leads out of the archive", false},
 		"an absolute path":                 {[]tar.Header{file("/etc/passwd", "x")}, "/etc/passwd", "is absolute", false},
 		"an absolute hard link":            {[]tar.Header{link(tar.TypeLink, "a", "/etc/shadow")}, "a", "is absolute", false},
 		"a hard link that climbs":          {[]tar.Header{link(tar.TypeLink, "d/a", "../../etc/shadow")}, "d/a", "leads out", false},
 		"a hard link to nothing":           {[]tar.Header{link(tar.TypeLink, "a", "b")}, "a", "not an earlier file", false},
-		"a second name that climbs":        {[]tar.Header{link(tar.TypeSymlink, "d/b", "../x"), link(tar.TypeLink, "a", "d/b")}, "a", "leads out of it", false},
+		"a second name that climbs":        {[]tar.Header{link(tar.TypeSymlink, "d/b", "../x"), link(tar.TypeLink, "a", "d/b")}, "a", "leads out of the archive", false},
 		"a file behind a second name":      {[]tar.Header{link(tar.TypeSymlink, "b", "d"), link(tar.TypeLink, "a", "b"), file("a/x", "x")}, "a/x", "behind the symbolic link", false},
-		"a symbolic link that climbs":      {[]tar.Header{link(tar.TypeSymlink, "d/a", "../../etc")}, "d/a", "leads out of it", false},
+		"a symbolic link that climbs":      {[]tar.Header{link(tar.TypeSymlink, "d/a", "../../etc")}, "d/a", "leads out of the archive", false},
 		"an empty symbolic link":           {[]tar.Header{link(tar.TypeSymlink, "a", "")}, "a", "a target", false},
 		"a file behind a symbolic link":    {[]tar.Header{link(tar.TypeSymlink, "a", "/etc"), file("a/passwd", "x")}, "a/passwd", "behind the symbolic link \"a\"", false},
 		"a file deep behind one":           {[]tar.Header{link(tar.TypeSymlink, "a", "b"), file("a/c/d", "x")}, "a/c/d", "behind the symbolic link \"a\"", false},

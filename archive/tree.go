@@ -105,7 +105,8 @@ func inside(name string) (clean, why string) {
 	}
 	for part := range strings.SplitSeq(name, "/") {
 		if part == ".." {
-			return "", "leads out of it by \"..\": pack the contents of its root, for example with tar -C ROOT ."
+			return "",
+				"leads out of the archive by \"..\": pack the contents of its root, for example with tar -C ROOT ."
 		}
 		if len(part) > maxPart {
 			return "", "has too long a name"
@@ -134,7 +135,8 @@ func symlink(name, target string) (same, why string) {
 			depth++
 		}
 		if depth < 0 {
-			return "", fmt.Sprintf("is a symbolic link to %.300q, which leads out of it: use a target inside the archive", target)
+			return "", fmt.Sprintf("is a symbolic link to %.300q, which leads out of the archive: "+
+				"use a target inside the archive", target)
 		}
 	}
 	return target, ""

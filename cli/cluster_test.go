@@ -7,7 +7,7 @@ import (
 
 func TestClusterHealth_SaysWhyItIsDegraded(t *testing.T) {
 	const health = `{"clusterHealth": {
-		"status": "DEGRADED", "brake": {"state": "CLEAR", "reason": "it has never held"},
+		"status": "DEGRADED", "brake": {"state": "CLEAR", "reason": "it has never been active"},
 		"degradedBecause": [
 			{"code": "DISK_LOW", "objects": [], "count": 0, "message": "condition DISK_LOW"},
 			{"code": "FAILED", "objects": ["i-3", "i-4"], "count": 2, "message": "instances i-3, i-4 are FAILED"}

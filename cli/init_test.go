@@ -28,7 +28,7 @@ func TestInit_RefusesBeforeItSendsAnything(t *testing.T) {
 		"site listen 10.0.0.1:9000":           "MUSTER_LISTEN=0.0.0.0:9000",
 		"site taken port 80 is used by nginx": "nginx; stop that first",
 		"site sshd disableforwarding yes":     "allow local TCP forwarding",
-		"site version 99.0.0":                 "newer than this program",
+		"site version 99.0.0":                 "newer than this binary",
 	} {
 		t.Run(finding, func(t *testing.T) {
 			dir := withSSH(t, `read -r script || exit

@@ -20,8 +20,8 @@ func TestMachineAdd_RefusesFirst(t *testing.T) {
 		args, want string
 		code       int
 	}{
-		"no host":                   {"", "takes at least one host", 2},
-		"only options":              {"-- -v", "takes at least one host", 2},
+		"no host":                   {"", "takes at least one machine", 2},
+		"only options":              {"-- -v", "takes at least one machine", 2},
 		"a name for two":            {"a b --name c", "--name is for one machine", 2},
 		"a name that is no name":    {"a --name $(x\ty)", "is not a name", 2},
 		"no port":                   {"a -p 70000", "use 1 to 65535", 2},

@@ -12,6 +12,8 @@ func TestOtherWords_NameTheRightCommand(t *testing.T) {
 		"domain add shop.example":       "muster up --host SERVICE=DOMAIN",
 		"up --domain shop.example":      "see --host in muster up --help",
 		"deploy web --domain=a.example": "see --host in muster deploy --help",
+		"app top":                       "run muster instance top",
+		"service top":                   "run muster instance top",
 		"status":                        "muster ps",
 		"registry login":                "muster image login HOST",
 		"registry login --username ann": "muster image login HOST",

@@ -67,7 +67,7 @@ func once[T any](ctx context.Context, c *Client, do call[T]) (*T, error) {
 	if answer == nil {
 		return nil, &model.Error{
 			Code:    model.Internal,
-			Message: fmt.Sprintf("%s answered without what was asked for: see its log", c.address()),
+			Message: fmt.Sprintf("%s answered without the requested data: see its log", c.address()),
 		}
 	}
 	return answer, nil

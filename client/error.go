@@ -74,7 +74,8 @@ func isForeign(err error) bool {
 // unreachable returns UNAVAILABLE. The server may have executed the call.
 func (c *Client) unreachable(err error) error {
 	if errors.Is(err, context.Canceled) {
-		return &model.Error{Code: model.Unavailable, Err: err, Message: "the call was given up before it was answered; it may have happened"}
+		return &model.Error{Code: model.Unavailable, Err: err, Message: "the call was cancelled before it was " +
+			"answered; it may have happened"}
 	}
 	at := strings.TrimSuffix(c.URL(), apiPath)
 	if excuse := c.servers.lastExcuse(); excuse != "" {
@@ -122,12 +123,12 @@ func bare(err error) error {
 // fromGraphQL converts the first error with a code, or else the first error.
 func fromGraphQL(list gqlerror.List) error {
 	if len(list) == 0 {
-		return &model.Error{Code: model.Internal, Message: "the server reported an error without saying which"}
+		return &model.Error{Code: model.Internal, Message: "the server reported an error without a message"}
 	}
 	i := max(0, slices.IndexFunc(list, func(e *gqlerror.Error) bool { return e != nil && e.Extensions["code"] != nil }))
 	e := list[i]
 	if e == nil {
-		return &model.Error{Code: model.Internal, Message: "the server reported an error without saying which"}
+		return &model.Error{Code: model.Internal, Message: "the server reported an error without a message"}
 	}
 	code := model.Code(text(e.Extensions["code"]))
 	if !slices.Contains(model.Codes(), code) {
@@ -179,7 +180,7 @@ func (c *Client) fromStatus(status int, reason string) error {
 	case http.StatusRequestEntityTooLarge:
 		code, next = model.Limit, "a proxy limits the size of requests; raise its limit (nginx: client_max_body_size)"
 	case http.StatusTooManyRequests:
-		code, next = model.Limit, "ask for less, or later"
+		code, next = model.Limit, "send fewer requests, or try again later"
 	case http.StatusMisdirectedRequest:
 		next = "use a host name that the server is configured for"
 	case http.StatusBadGateway, http.StatusServiceUnavailable:

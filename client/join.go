@@ -26,7 +26,7 @@ func (c *Client) ServerTime(ctx context.Context) (time.Time, error) {
 	defer response.Body.Close()
 	at, err := http.ParseTime(response.Header.Get("Date"))
 	if err != nil || response.StatusCode != http.StatusOK {
-		return time.Time{}, c.fromStatus(response.StatusCode, "no time was told")
+		return time.Time{}, c.fromStatus(response.StatusCode, "the server did not return its time")
 	}
 	return at, nil
 }

@@ -12,7 +12,8 @@ func (c *Client) ProjectFollowing(ctx context.Context, name string) (*model.Proj
 	pick := func(r *operations.ReadProjectFollowingResponse) *model.ProjectFollowing { return r.ProjectFollowing }
 	f, err := unwrap(ctx, c, repeat, with(operations.ReadProjectFollowing, name), pick)
 	if f == nil && err == nil {
-		err = model.Errorf(model.NotFound, "project %s follows no tags: see muster project follow --help", name)
+		err = model.Errorf(model.NotFound,
+			"project %s has no automatic updates: see muster project follow --help", name)
 	}
 	return f, err
 }

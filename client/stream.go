@@ -194,7 +194,7 @@ func (s *stream) initialise(ctx context.Context) error {
 	if s.client.options.Key != "" {
 		payload, err := json.Marshal(map[string]string{"authorization": s.client.authorization()})
 		if err != nil {
-			return &model.Error{Code: model.Invalid, Message: "the access key cannot be sent: it is no text"}
+			return &model.Error{Code: model.Invalid, Message: "the access key cannot be sent: it is not valid text"}
 		}
 		hello.Payload = payload
 	}
@@ -369,7 +369,8 @@ func (s *stream) write(m message) error {
 
 // foreign returns the error for a violation of the protocol. A new connection would fail too.
 func (s *stream) foreign(m message) error {
-	return &model.Error{Code: model.Internal, Message: fmt.Sprintf("%s sent a %q message that does not belong there: check the URL and the server's version", s.client.address(), m.Type)}
+	return &model.Error{Code: model.Internal, Message: fmt.Sprintf("%s sent an unexpected %q message: "+
+		"check the URL and the server's version", s.client.address(), m.Type)}
 }
 
 // close sends a close message if the connection still works, and releases all resources.

@@ -212,7 +212,7 @@ func TestGraph_ReadsEverythingOfAFreshCluster(t *testing.T) {
 		node(id: "n1") { uid status statusSince unhealthyBecause { reason lastBeat silence missedBeats clockSkew exitCode } lastSeen desiredRevision free { cpuPercent memoryMb instances } }
 		changes { oldest edges { cursor node { revision kind objectId status actor node { id } } } pageInfo { hasNextPage } }
 	}`, nil)
-	for _, want := range []string{`"name":"STARTUP_GRACE"`, `"heartbeatInterval":"10s"`, `"unhealthyBecause":null`, `"instances":253`, `"actor":"node n1"`, `"brake":{"state":"CLEAR","reason":"it has never held","since":null,"releasesAt":null}`} {
+	for _, want := range []string{`"name":"STARTUP_GRACE"`, `"heartbeatInterval":"10s"`, `"unhealthyBecause":null`, `"instances":253`, `"actor":"node n1"`, `"brake":{"state":"CLEAR","reason":"it has never been active","since":null,"releasesAt":null}`} {
 		if !strings.Contains(data, want) {
 			t.Errorf("the answer lacks %s: %s", want, data)
 		}

@@ -329,7 +329,7 @@ type AgentAnswerInput struct {
 func (in *AgentAnswerInput) Validate() error {
 	switch {
 	case len(in.Data) > MaxLogData:
-		return InvalidField("data", "it has %d bytes, at most %d are taken", len(in.Data), MaxLogData)
+		return InvalidField("data", "it has %d bytes, at most %d are allowed", len(in.Data), MaxLogData)
 	case in.Offset < 0 || in.End < in.Offset+int64(len(in.Data)):
 		return InvalidField("offset", "%d with %d bytes of data is not before the end, %d",
 			in.Offset, len(in.Data), in.End)

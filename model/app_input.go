@@ -226,7 +226,7 @@ func (s RolloutSettings) Check(r *Release) error {
 		return InvalidField("surge", "the image keeps %s in a volume of each replica, which its replacement takes "+
 			"over; use 0, or mount a volume there that replicas can share", own[0])
 	case r.Exclusive && valueOr(s.Surge, 0) > 0:
-		return InvalidField("surge", "a replica of an exclusive app ends before its replacement starts; use 0")
+		return InvalidField("surge", "a replica of an exclusive app stops before its replacement starts; use 0")
 	case out.Surge == 0 && valueOr(s.Unavailable, 1) == 0:
 		return InvalidField("unavailable", "surge is 0 too, so no replica could be replaced; set one of them to 1")
 	case out.Deadline <= r.Spec.StableFor:

@@ -124,7 +124,7 @@ func (c *Check) validateKind(prefix string, servicePort int) error {
 			return InvalidField(prefix+".port", "%d is not between 1 and 65535", c.Port)
 		case c.Port == 0 && servicePort == 0:
 			return invalidValue(prefix+".port",
-				"neither the check %s nor its service has a port; give one of them one", c.Name)
+				"neither the check %s nor its service has a port; set a port on either", c.Name)
 		case c.Path != "" && (!strings.HasPrefix(c.Path, "/") || len(c.Path) > MaxCheckPath ||
 			strings.ContainsAny(c.Path, " \r\n\x00") || !utf8.ValidString(c.Path)):
 			return InvalidField(prefix+".path",

@@ -115,7 +115,7 @@ func (f *RegistrationFilter) Normalise() error {
 	if f.Address != "" {
 		addr, err := netip.ParseAddr(f.Address)
 		if err != nil {
-			return InvalidField("address", "%.80q is no IP address; omit it for any", f.Address)
+			return InvalidField("address", "%.80q is not an IP address; omit it for any", f.Address)
 		}
 		f.Address = addr.String()
 	}

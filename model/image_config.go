@@ -106,7 +106,7 @@ func (in *DeployServiceInput) WithImage(image *Image) (DeployServiceInput, error
 	case image != nil && image.OCI != nil && !image.Boot && in.DeployURL == "":
 		exposed = image.OCI.Config.Ports
 		if out.runImage(&image.OCI.Config); len(out.Command) == 0 {
-			return out, InvalidField("command", "the image %s has no command; say what to run", image.Name)
+			return out, InvalidField("command", "the image %s has no command; give the command to run", image.Name)
 		}
 	case len(in.Entrypoint) > 0:
 		return out, InvalidField("entrypoint",

@@ -55,7 +55,8 @@ func (s KeyScope) validateProject(role Role) error {
 	case s.Project == "":
 		return InvalidField("scope.project", "a DEPLOYER key is for one project; name it")
 	case strings.EqualFold(s.Project, DefaultProject):
-		return InvalidField("scope.project", "the default project has everything that is in no other; name another")
+		return InvalidField("scope.project",
+			"the default project also contains all instances outside of projects; name another project")
 	case len(s.Nodes) > 0:
 		return InvalidField("scope.nodes", "a DEPLOYER key cannot be limited by nodes; omit them")
 	}

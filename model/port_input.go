@@ -91,7 +91,7 @@ func (in *DeployServiceInput) resolvePorts(given int, exposed []ImagePort) error
 		}
 		if m.Target = cmp.Or(m.Target, in.Port); m.Target == 0 {
 			return InvalidField(fmt.Sprintf("runtime.ports[%d]", i),
-				"there is no port to lead to; give a target, as in 80:8080")
+				"there is no port to forward to; give a target, as in 80:8080")
 		}
 	}
 	if given == 0 {

@@ -31,7 +31,8 @@ var registrationName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z\d_-]*$`)
 // letters, digits, hyphens and underscores.
 func CheckRegistrationName(field, s string) error {
 	if len(s) > MaxNameBytes || !registrationName.MatchString(s) {
-		return InvalidField(field, "%.80q is no name for the discovery feed; start with a letter, and use letters, digits, hyphens and underscores, at most %d", s, MaxNameBytes)
+		return InvalidField(field, "%.80q is not a valid name for the discovery feed; start with a letter, "+
+			"and use letters, digits, hyphens and underscores, at most %d", s, MaxNameBytes)
 	}
 	return nil
 }
@@ -72,7 +73,7 @@ func (r *RegistrationSpec) Validate(prefix string) error {
 		}
 	} else if r.Address != "" {
 		if addr, err := netip.ParseAddr(r.Address); err != nil || addr.Zone() != "" {
-			return InvalidField(prefix+".address", "%.80q is no IP address; omit it for the default", r.Address)
+			return InvalidField(prefix+".address", "%.80q is not an IP address; omit it for the default", r.Address)
 		}
 	}
 	switch {
@@ -143,7 +144,7 @@ func (r *Registration) Validate() error {
 	addr, err := netip.ParseAddr(r.Address)
 	switch {
 	case err != nil || addr.Zone() != "":
-		return InvalidField("address", "%.80q is no IP address; use one such as 10.0.0.5 or 2001:db8::5", r.Address)
+		return InvalidField("address", "%.80q is not an IP address; use one such as 10.0.0.5 or 2001:db8::5", r.Address)
 	case r.Port != nil && (*r.Port < 1 || *r.Port > 65535):
 		return InvalidField("port", "%d is not between 1 and 65535", *r.Port)
 	case r.Priority < 1 || r.Priority > MaxPriority:
@@ -197,7 +198,7 @@ func ParseRegistrationTTL(field, text string) (time.Duration, error) {
 	ttl, err := units.Duration(text)
 	if err != nil || ttl < 0 {
 		return 0, InvalidField(field,
-			"%.80q is no time to live; use never, or a duration such as 30s, 5m, 1d12h, 2w", text)
+			"%.80q is not a time to live; use never, or a duration such as 30s, 5m, 1d12h, 2w", text)
 	}
 	if err := checkTTL(field, &ttl); err != nil {
 		return 0, err

@@ -208,7 +208,8 @@ func (in *DeployServiceInput) validateArtifact() error {
 // checkSHA256 accepts a SHA-256 checksum or an empty text.
 func checkSHA256(field, text string) error {
 	if text != "" && (len(text) != 64 || strings.Trim(strings.ToLower(text), "0123456789abcdef") != "") {
-		return InvalidField(field, "%.80q is no SHA-256 checksum; give 64 hex digits, as sha256sum prints them", text)
+		return InvalidField(field,
+			"%.80q is not a SHA-256 checksum; give 64 hex digits, as sha256sum prints them", text)
 	}
 	return nil
 }
@@ -229,7 +230,7 @@ func (x exposure) validate() error {
 	case x.port < 0 || x.port > 65535:
 		return InvalidField("port", "%d is not between 1 and 65535", x.port)
 	case p != nil && x.port == 0:
-		return InvalidField("publish", "there is no port to lead to; give the service's own as port")
+		return InvalidField("publish", "there is no port to forward to; give the service's own as port")
 	case p != nil && p.Protocol != TCP && p.Protocol != UDP:
 		return InvalidField("publish.protocol", "%q is not supported; use TCP or UDP", p.Protocol)
 	case p != nil && (p.Port < 0 || p.Port > 65535):
@@ -347,7 +348,7 @@ func checkServiceReports(reports []ServiceReportInput) error {
 		case !slices.Contains(ServiceStatuses(), m.Status):
 			return InvalidField("instances.services.status", "%.80q is not a status of services", m.Status)
 		case !m.Health.Valid():
-			return InvalidField("instances.services.health", "%.80q is not a health of services", m.Health)
+			return InvalidField("instances.services.health", "%.80q is not a health status of services", m.Health)
 		case len(m.Checks) > MaxChecks:
 			return InvalidField("instances.services.checks", "there are %d, at most %d are allowed", len(m.Checks), MaxChecks)
 		}

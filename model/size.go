@@ -32,7 +32,7 @@ func (in *LaunchInstanceInput) validateSize() error {
 	_, known := in.Type.Info()
 	switch {
 	case in.Type != "" && !known:
-		return InvalidField("type", "%q is no instance type; use NANO, MICRO, SMALL, MEDIUM or LARGE", in.Type)
+		return InvalidField("type", "%q is not an instance type; use NANO, MICRO, SMALL, MEDIUM or LARGE", in.Type)
 	case in.CPULimit != 0 && (in.CPULimit < MinCPULimit || in.CPULimit > MaxCPULimit):
 		return InvalidField("cpuLimit", "%d is not between %d and %d percent of one core; 150 is 1.5 cores",
 			in.CPULimit, MinCPULimit, MaxCPULimit)

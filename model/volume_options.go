@@ -21,9 +21,9 @@ func (m VolumeMount) NeedsMountOptions() bool { return m.NoCopy || m.CreateHostP
 func (m *VolumeMount) checkOptions(at string) error {
 	switch {
 	case m.CreateHostPath && m.HostPath == "":
-		return InvalidField(at+".createHostPath", "it is for host paths; a volume is always created")
+		return InvalidField(at+".createHostPath", "it is for bind mounts; a volume is always created")
 	case m.Tmpfs != "" && m.Name == "":
-		return InvalidField(at+".tmpfs", "it is for named volumes; omit it for a host path")
+		return InvalidField(at+".tmpfs", "it is for named volumes; omit it for a bind mount")
 	case m.Tmpfs == "":
 		return nil
 	}

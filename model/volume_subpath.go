@@ -52,7 +52,7 @@ func (m *VolumeMount) checkSubpath(field string) error {
 	case m.Subpath == "":
 		return nil
 	case m.Name == "":
-		return InvalidField(field, "it is for named volumes; append it to the host path instead")
+		return InvalidField(field, "it is for named volumes; append it to the path of the bind mount instead")
 	case !fs.ValidPath(m.Subpath) || path.Clean(m.Subpath) == ".":
 		return InvalidField(field, "%.80q is not a path within the volume; write it without ., .. and a slash at "+
 			"either end, such as logs/web", m.Subpath)

@@ -43,7 +43,7 @@ func (o *ConnectOptions) Validate() error {
 		scheme, _, given := strings.Cut(strings.TrimSpace(at), "://")
 		if given && !slices.Contains([]string{"nats", "tls", "ws", "wss"}, scheme) {
 			return model.InvalidField("nats-url",
-				"%.80q is no scheme of NATS; write nats://HOST:4222, tls, ws or wss", scheme)
+				"%.80q is not a NATS scheme; write nats://HOST:4222, tls, ws or wss", scheme)
 		}
 	}
 	if o.Credentials == "" {
@@ -52,7 +52,7 @@ func (o *ConnectOptions) Validate() error {
 	file, err := os.Open(o.Credentials)
 	if err != nil {
 		return model.InvalidField("nats-creds",
-			"%v: give a file with a user's JWT and seed that this program may read", err)
+			"%v: give a file with a user's JWT and seed that the server may read", err)
 	}
 	return file.Close()
 }

@@ -23,7 +23,7 @@ func TestConnectOptions_Refuse(t *testing.T) {
 		"nothing":            {registration.ConnectOptions{}, ""},
 		"hosts":              {registration.ConnectOptions{URL: "10.0.0.1:4222, nats.example"}, ""},
 		"each scheme":        {registration.ConnectOptions{URL: "nats://a,tls://b,ws://c,wss://d", Credentials: creds}, ""},
-		"another scheme":     {registration.ConnectOptions{URL: "nats://a,http://b"}, `nats-url: "http" is no scheme of NATS`},
+		"another scheme":     {registration.ConnectOptions{URL: "nats://a,http://b"}, `nats-url: "http" is not a NATS scheme`},
 		"a file that is not": {registration.ConnectOptions{Credentials: creds + "x"}, "nats-creds: open " + creds + "x: no such file"},
 	} {
 		err := c.o.Validate()

@@ -49,7 +49,7 @@ func TestFeed_HealsAfterAFullDisk(t *testing.T) {
 		}
 		f.Replace(all)
 		time.Sleep(5 * time.Minute)
-		if s := f.State(); s.Up || !strings.Contains(s.Reason, "make room") {
+		if s := f.State(); s.Up || !strings.Contains(s.Reason, "free disk space") {
 			t.Errorf("the feed is %+v", s)
 		}
 		if c := f.Counts(); c.Pending == 0 {

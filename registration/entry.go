@@ -47,7 +47,7 @@ func Decode(subject string, data []byte) (*model.Registration, error) {
 	}
 	var w wire
 	if err := json.Unmarshal(data, &w); err != nil {
-		return nil, fmt.Errorf("it is no entry: %w", err)
+		return nil, fmt.Errorf("it is not an entry: %w", err)
 	}
 	if err := w.check(key); err != nil {
 		return nil, err

@@ -156,9 +156,9 @@ func TestDecode_TakesWhatOthersWrite(t *testing.T) {
 func TestDecode_NamesWhatItRefuses(t *testing.T) {
 	const good = `"cluster":"c","service":"web","protocol":"http","address":"10.0.0.5"`
 	for _, c := range []struct{ name, tail, payload, want string }{
-		{"nothing", "c.http.web.10_0_0_5.0", ``, "no entry"},
-		{"no JSON", "c.http.web.10_0_0_5.0", `{`, "no entry"},
-		{"a list", "c.http.web.10_0_0_5.0", `[]`, "no entry"},
+		{"nothing", "c.http.web.10_0_0_5.0", ``, "not an entry"},
+		{"no JSON", "c.http.web.10_0_0_5.0", `{`, "not an entry"},
+		{"a list", "c.http.web.10_0_0_5.0", `[]`, "not an entry"},
 		{"another cluster", "d.http.web.10_0_0_5.0", `{` + good + `}`, "cluster"},
 		{"another service", "c.http.db.10_0_0_5.0", `{` + good + `}`, "service"},
 		{"another protocol", "c.tcp.web.10_0_0_5.0", `{` + good + `}`, "protocol"},
@@ -177,9 +177,9 @@ func TestDecode_NamesWhatItRefuses(t *testing.T) {
 		{"too large", "c.http.web.10_0_0_5.0", `{` + good + `,"x":"` + strings.Repeat("x", registration.MaxEntryBytes) + `"}`, "bytes"},
 		{"subject with a token too few", "c.http.web.10_0_0_5", `{` + good + `}`, "five parts"},
 		{"subject with a token too many", "c.http.web.10_0_0_5.0.0", `{` + good + `}`, "five parts"},
-		{"subject with a name that is none", "1c.http.web.10_0_0_5.0", `{` + good + `}`, "no name"},
-		{"subject without an address", "c.http.web.localhost.0", `{` + good + `}`, "no IP address"},
-		{"subject with a zone", "c.http.web.fe80::1%eth0.0", `{` + good + `}`, "no IP address"},
+		{"subject with a name that is none", "1c.http.web.10_0_0_5.0", `{` + good + `}`, "not a valid name"},
+		{"subject without an address", "c.http.web.localhost.0", `{` + good + `}`, "not an IP address"},
+		{"subject with a zone", "c.http.web.fe80::1%eth0.0", `{` + good + `}`, "not an IP address"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := registration.Decode(registration.Prefix+"."+c.tail, []byte(c.payload))

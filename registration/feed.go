@@ -42,7 +42,7 @@ func (o *FeedOptions) Validate() error {
 	case "", JetStream, Plain, Noop:
 	default:
 		return model.InvalidField("registration-publish",
-			"%.80q is no destination; use jetstream, nats or noop", string(o.Kind))
+			"%.80q is not a way to publish; use jetstream, nats or noop", string(o.Kind))
 	}
 	if o.Origin == "" && (o.Kind == "" || o.Kind == JetStream) {
 		// Without an origin, entries of other publishers would be treated as our own.
@@ -53,7 +53,7 @@ func (o *FeedOptions) Validate() error {
 	}
 	if o.Embedded.Listen != "" && o.isElsewhere() {
 		return model.InvalidField("nats-listen",
-			"the server is another one, at the URL or context; leave one of them out")
+			"the URL or context names an external NATS server; leave one of them out")
 	}
 	if o.Stream.Replicas > 1 && !o.isElsewhere() {
 		return model.InvalidField("registration-replicas",

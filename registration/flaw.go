@@ -31,7 +31,7 @@ func (k *Keeper) Flaw() (string, time.Time) {
 			first = s
 		}
 	}
-	return fmt.Sprintf("%d of the entries are not taken, such as %s: %v", k.refused, first.subject, first.err), k.since
+	return fmt.Sprintf("%d of the entries are rejected, such as %s: %v", k.refused, first.subject, first.err), k.since
 }
 
 // refuseLocked records a refused entry and returns the pause before the next attempt. Only the first one is logged as a

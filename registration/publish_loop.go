@@ -226,7 +226,7 @@ func (k *Keeper) Wait(ctx context.Context, subjects ...string) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%d entries of the discovery feed are not as they should be yet: %w",
+			return fmt.Errorf("%d entries of the discovery feed are not up to date yet: %w",
 				pending, context.Cause(ctx))
 		case <-changed:
 		}

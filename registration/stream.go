@@ -57,7 +57,7 @@ func (o *StreamOptions) Validate() error {
 		return model.InvalidField("registration-max-age", "%s is below %s", o.MaxAge, model.MinRegistrationTTL)
 	case strings.ContainsAny(o.Name, " \t\r\n.*>/\\"):
 		return model.InvalidField("registration-stream",
-			"%.80q is no name of a stream; use letters, digits, hyphens and underscores", o.Name)
+			"%.80q is not a valid stream name; use letters, digits, hyphens and underscores", o.Name)
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (s *Stream) turn(err error) {
 }
 
 // errFlawed marks problems of a stream that is usable nevertheless.
-var errFlawed = errors.New("the stream is not as it should be")
+var errFlawed = errors.New("the stream is misconfigured")
 
 // Ensure creates the stream if it is missing, corrects its configuration, and returns the changed settings.
 func (s *Stream) Ensure(ctx context.Context) ([]string, error) {
@@ -295,7 +295,8 @@ func (s *Stream) explain(ctx context.Context, err error) error {
 	case isAPI && api.ErrorCode == errCodeNoPeers:
 		return fmt.Errorf("the NATS cluster has too few servers with JetStream that are up for %d replicas; start more, or lower registration-replicas: %w", s.opts.Replicas, err)
 	case isAPI && api.ErrorCode == errCodeNoCluster:
-		return fmt.Errorf("the NATS server is in no cluster, so that a stream has one replica; lower registration-replicas to 1: %w", err)
+		return fmt.Errorf("the NATS server is not clustered, so a stream has only one replica; "+
+			"lower registration-replicas to 1: %w", err)
 	case isAPI && api.ErrorCode == errCodeNoLeader:
 		return fmt.Errorf("JetStream has no leader: more than half of the servers of the NATS cluster have to be up: %w", err)
 	case isAPI && api.ErrorCode == errCodeNoStorage:
@@ -303,7 +304,8 @@ func (s *Stream) explain(ctx context.Context, err error) error {
 	case errors.Is(err, nats.ErrNoResponders), errors.Is(err, jetstream.ErrJetStreamNotEnabled),
 		errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount):
 		s.conn.doubt() // the context may have another domain now
-		return fmt.Errorf("no JetStream answers: have it on for the server and the account, and look at jetstream_domain of nats-context: %w", err)
+		return fmt.Errorf("no JetStream answers: enable it for the server and the account, "+
+			"and check jetstream_domain of nats-context: %w", err)
 	case errors.Is(err, nats.ErrReconnectBufExceeded):
 		return s.conn.absent()
 	case errors.Is(err, context.DeadlineExceeded):

@@ -65,12 +65,12 @@ func ParseSubject(subject string) (Key, error) {
 	}
 	for _, name := range tokens[:3] {
 		if !model.IsRegistrationName(name) {
-			return Key{}, fmt.Errorf("subject %.200q: %.80q is no name", subject, name)
+			return Key{}, fmt.Errorf("subject %.200q: %.80q is not a valid name", subject, name)
 		}
 	}
 	addr, err := netip.ParseAddr(strings.ReplaceAll(tokens[3], "_", "."))
 	if err != nil || addr.Zone() != "" {
-		return Key{}, fmt.Errorf("subject %.200q: %.80q is no IP address", subject, tokens[3])
+		return Key{}, fmt.Errorf("subject %.200q: %.80q is not an IP address", subject, tokens[3])
 	}
 	return Key{Cluster: tokens[0], Protocol: tokens[1], Service: tokens[2], Address: addr, Instance: tokens[4]}, nil
 }

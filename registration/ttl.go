@@ -39,7 +39,7 @@ func (t *wireTTL) UnmarshalJSON(data []byte) error {
 	}
 	ns, err := strconv.ParseFloat(string(data), 64)
 	if err != nil || ns >= 1<<63 {
-		return fmt.Errorf("ttl: %.80q is no span", data)
+		return fmt.Errorf("ttl: %.80q is not a duration", data)
 	}
 	if ttl := time.Duration(ns); ttl > 0 {
 		t.Duration = &ttl

@@ -137,7 +137,7 @@ func (m *Mirror) Run(ctx context.Context) error {
 }
 
 // errAnother ends a session when the stream was replaced by a new one.
-var errAnother = errors.New("the stream was made anew")
+var errAnother = errors.New("the stream was recreated")
 
 // session reads the stream from its beginning and then follows it. synced reports whether it has read the whole stream.
 func (m *Mirror) session(ctx context.Context) (synced bool, err error) {
@@ -248,7 +248,7 @@ func (m *Mirror) take(msg Message, opened time.Time) {
 		m.count(func(c *MirrorCounts) { c.Bad++ })
 	}
 	if msg.Err != nil && !before.bad { // only one warning if the publisher repeats it
-		m.log.Warn("a message in the discovery feed is not as it should be",
+		m.log.Warn("a message in the discovery feed is invalid",
 			"subject", fmt.Sprintf("%.200q", msg.Subject), "sequence", msg.Sequence, "err", msg.Err)
 	}
 	seen := sight{

@@ -36,7 +36,7 @@ func (r *Registry) CheckOwnName(ctx context.Context, kind model.ChangeKind, name
 		if hosts.IsOnlyServedBy(r.core.View(), v.Scope, name) {
 			return nil
 		}
-		return p.BeyondProject("examine %.120q: name a host of its own", model.Redacted(name))
+		return p.BeyondProject("examine %.120q: name a domain of its own", model.Redacted(name))
 	case model.KindSecret:
 		if v.Scope.SeesPath(name) {
 			return nil

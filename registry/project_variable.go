@@ -11,7 +11,7 @@ func (r *Registry) SetProjectVariables(
 	ctx context.Context, in model.SetProjectVariablesInput,
 ) (*model.SetProjectVariablesPayload, error) {
 	if in.File != "" {
-		return nil, model.InvalidField("file", "the registry reads no env file; give variables")
+		return nil, model.InvalidField("file", "the server reads no env file; give variables")
 	}
 	return r.catalog.SetVariables(ctx, in)
 }

@@ -274,7 +274,7 @@ func TestGate_AddressAndAnnotationsFromTemplates(t *testing.T) {
 		if got.Address != h.TheNode.Addr || got.Annotations["on"] != string(h.TheInstance.ID) {
 			t.Errorf("the entry is %+v", got)
 		}
-		if problems := h.EntryProblems(h.Service(s.ID)); len(problems) != 1 || !strings.Contains(problems[0], "no IP address") {
+		if problems := h.EntryProblems(h.Service(s.ID)); len(problems) != 1 || !strings.Contains(problems[0], "not an IP address") {
 			t.Errorf("problems: %q", problems)
 		}
 	})

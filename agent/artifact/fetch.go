@@ -165,7 +165,7 @@ func (f *Fetcher) copy(ctx context.Context, to *Fetched, source io.Reader, stall
 			err = ctx.Err()
 		}
 		if err != nil {
-			return model.Errorf(model.Unavailable, "the transfer broke off after %d bytes: %w", to.Size, err)
+			return model.Errorf(model.Unavailable, "the transfer was interrupted after %d bytes: %w", to.Size, err)
 		}
 	}
 	to.SHA256 = hex.EncodeToString(sum.Sum(nil))

@@ -97,7 +97,7 @@ func TestFetch(t *testing.T) {
 		"a broken server":        {server.URL + "/broken", "", model.Unavailable, "the server answered 502"},
 		"nobody answers":         {"http://127.0.0.1:1/app", "", model.Unavailable, "connection refused"},
 		"too large":              {server.URL + "/large", "", model.Limit, "more than 1000 bytes: make it smaller, or raise the agent's --artifact-limit"},
-		"cut":                    {server.URL + "/cut", "", model.Unavailable, "broke off after 4 bytes"},
+		"cut":                    {server.URL + "/cut", "", model.Unavailable, "was interrupted after 4 bytes"},
 		"no answer comes":        {server.URL + "/stalls", "", model.Unavailable, "no data received for 200ms"},
 		"nothing more comes":     {server.URL + "/stalls-later", "", model.Unavailable, "no data received for 200ms"},
 		"no URL":                 {"://", "", model.Invalid, "is not a URL"},

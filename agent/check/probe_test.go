@@ -128,7 +128,7 @@ func TestProbe_TCP(t *testing.T) {
 	}{
 		"somebody listens":  {there, 0, model.CheckOK, "connected to 127.0.0.1:"},
 		"nobody listens":    {there, 1, model.CheckCritical, "connection refused"},
-		"nobody could look": {nowhere, 0, model.CheckUnknown, "no such machine: k-i-1-1"},
+		"nobody could look": {nowhere, 0, model.CheckUnknown, "no such container: k-i-1-1"},
 		"a stopped one":     {stopped, 0, model.CheckUnknown, "the instance does not run"},
 		"no answer":         {deaf, 0, model.CheckCritical, "timed out after 50ms"},
 	} {
@@ -169,7 +169,7 @@ func TestProbe_Exec(t *testing.T) {
 		"127":            {command(driver.Exit{Code: 127}, "sh: x: not found", nil), model.CheckUnknown, "exited with status 127\nsh: x: not found"},
 		"a signal":       {command(driver.Exit{Code: 137, Signal: 9}, "", nil), model.CheckUnknown, "killed by signal 9 (SIGKILL)\n"},
 		"no such":        {command(driver.Exit{Failure: "there is no program"}, "", nil), model.CheckUnknown, "could not start: there is no program\n"},
-		"no machine":     {command(driver.Exit{}, "", driver.ErrNotFound), model.CheckUnknown, "no such machine\n"},
+		"no machine":     {command(driver.Exit{}, "", driver.ErrNotFound), model.CheckUnknown, "no such container\n"},
 		"no way":         {check.Probe{}, model.CheckUnknown, "this node cannot run commands in instances"},
 		"much":           {command(driver.Exit{}, long, nil), model.CheckOK, strings.Repeat("x", model.MaxOutputBytes-8) + " the end"},
 		"bytes":          {command(driver.Exit{}, "a\x00b\xffc", nil), model.CheckOK, "a�b�c"},

@@ -22,7 +22,7 @@ func (d *Driver) DialMachine(_ context.Context, machine, network, address string
 	case m == nil:
 		return nil, fmt.Errorf("%w: %s", driver.ErrNotFound, machine)
 	case m.at(time.Now()).State != driver.Running:
-		return nil, model.Errorf(model.Conflict, "machine %s does not run", machine)
+		return nil, model.Errorf(model.Conflict, "container %s does not run", machine)
 	}
 	return nil, fmt.Errorf("dial %s %s: the instance is simulated, and has no network", network, address)
 }

@@ -20,7 +20,7 @@ func (d *Driver) StartProcess(_ context.Context, spec driver.ProcessSpec) (drive
 	case m == nil:
 		return driver.ProcessStatus{}, fmt.Errorf("%w: %s", driver.ErrNotFound, spec.Machine)
 	case m.at(now).State != driver.Running:
-		return driver.ProcessStatus{}, model.Errorf(model.Conflict, "machine %s does not run", spec.Machine)
+		return driver.ProcessStatus{}, model.Errorf(model.Conflict, "container %s does not run", spec.Machine)
 	case m.processes[spec.Name].State == driver.Running:
 		return driver.ProcessStatus{}, fmt.Errorf("%w: %s", driver.ErrExists, spec.ProcessRef)
 	case m.processes == nil:
@@ -36,7 +36,7 @@ func (d *Driver) StartProcess(_ context.Context, spec driver.ProcessSpec) (drive
 func (m *machine) processAt(name string, now time.Time) driver.ProcessStatus {
 	p := m.processes[name]
 	if s := m.at(now); p.State == driver.Running && s.State != driver.Running {
-		p.State, p.PID, p.Reason, p.Ended = driver.Exited, 0, "its machine has ended", s.Ended
+		p.State, p.PID, p.Reason, p.Ended = driver.Exited, 0, "its container has exited", s.Ended
 	}
 	return p
 }

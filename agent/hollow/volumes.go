@@ -37,7 +37,8 @@ func (d *Driver) HostPaths() []string { return nil }
 func (d *Driver) mountLocked(mounts []model.VolumeMount) error {
 	for _, m := range mounts {
 		if m.HostPath != "" {
-			return model.Errorf(model.Forbidden, "a hollow node has no host path %s: use a named volume", m.HostPath)
+			return model.Errorf(model.Forbidden,
+				"a simulated node cannot have the bind mount %s: use a named volume", m.HostPath)
 		}
 	}
 	for _, m := range mounts {

@@ -78,7 +78,7 @@ func FindBusybox(path string) (string, error) {
 	}
 	f, err := elf.Open(path)
 	if err != nil {
-		return "", model.Errorf(model.Invalid, "%s is not a busybox program: %w: %s", path, err, remedy)
+		return "", model.Errorf(model.Invalid, "%s is not a busybox binary: %w: %s", path, err, remedy)
 	}
 	defer f.Close()
 	if slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {

@@ -55,8 +55,8 @@ func TestStore_BuildMinimalRefuses(t *testing.T) {
 		cancel  bool
 		message string
 	}{
-		"a path without a file": {"/nosuch", false, "/nosuch is not a busybox program"},
-		"a script":              {"/etc/passwd", false, "/etc/passwd is not a busybox program"},
+		"a path without a file": {"/nosuch", false, "/nosuch is not a busybox binary"},
+		"a script":              {"/etc/passwd", false, "/etc/passwd is not a busybox binary"},
 		"a dynamic program":     {"/bin/ls", false, "/bin/ls is linked dynamically"},
 		"a cancelled context":   {"", true, "context canceled"},
 	} {

@@ -30,7 +30,8 @@ func (d *Driver) findDevices(entries []string) (all []machine.Device, err error)
 			return nil, fmt.Errorf("read the device %s: %w", onNode, err)
 		}
 		if len(found) == 0 {
-			return nil, model.Errorf(model.Invalid, "%s is no device and contains none: mount it as a volume", onNode)
+			return nil, model.Errorf(model.Invalid,
+				"%s is not a device and contains none: mount it as a volume", onNode)
 		}
 		all = append(all, found...)
 	}

@@ -132,7 +132,7 @@ func TestDiskSpace_OtherFaults(t *testing.T) {
 		inodes        uint64
 		code, message string
 	}{
-		"no inodes": {0, fs.Files - fs.Ffree + 1, model.DiskFull, "no room for more files"},
+		"no inodes": {0, fs.Files - fs.Ffree + 1, model.DiskFull, "cannot hold more files"},
 		"read-only": {unix.MS_RDONLY, fs.Files, model.DiskReadOnly, "is read-only"},
 	} {
 		options := fmt.Sprintf("size=64m,nr_inodes=%d", c.inodes)

@@ -45,7 +45,7 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 	}
 	if spec.Tools {
 		if o.Busybox, err = image.FindBusybox(""); err != nil {
-			return driver.Exit{}, fmt.Errorf("the node has no tools to bring: %w", err)
+			return driver.Exit{}, fmt.Errorf("the node has no busybox for --tools: %w", err)
 		}
 	}
 	o.Order = d.machine(spec.Machine).InMachine(r, o.Order, spec.TreeOnly...)

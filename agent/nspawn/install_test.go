@@ -218,7 +218,7 @@ func TestInstall_Refuses(t *testing.T) {
 	}{
 		"nothing":                {nil, "the file is not an artifact"},
 		"text":                   {[]byte("hello"), "is not an artifact"},
-		"a path that leads out":  {tarOf(t, file("../../etc/passwd", "x")), `leads out of it by ".."`},
+		"a path that leads out":  {tarOf(t, file("../../etc/passwd", "x")), `leads out of the archive by ".."`},
 		"an absolute path":       {tarOf(t, file("/etc/passwd", "x")), "is absolute"},
 		"a link that leads out":  {tarOf(t, file("a", ""), link(tar.TypeSymlink, "b", "../../../etc")), `"b"`},
 		"an absolute link":       {tarOf(t, link(tar.TypeSymlink, "b", "/etc/passwd")), "outside of the artifact"},

@@ -175,7 +175,7 @@ func endSupervised(ctx context.Context, supervisor machine.Process, grace time.D
 		}
 	}
 	if !ended(ctx, supervisor, time.Minute) {
-		return errors.Join(ctx.Err(), fmt.Errorf("its supervisor, process %d, does not end", supervisor.PID))
+		return errors.Join(ctx.Err(), fmt.Errorf("its supervisor, process %d, does not exit", supervisor.PID))
 	}
 	return nil
 }

@@ -213,8 +213,8 @@ func TestLimits_NotBinding(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if m.State != driver.Exited || !strings.HasPrefix(m.Reason, "could not start: the memory limit does not bind: ") {
-		t.Errorf("launched as %+v, want it Exited because a limit does not bind", m)
+	if m.State != driver.Exited || !strings.HasPrefix(m.Reason, "could not start: the memory limit is not enforced: ") {
+		t.Errorf("launched as %+v, want it Exited because a limit is not enforced", m)
 	}
 	remove(t, d)
 }

@@ -53,7 +53,7 @@ func (d *Driver) limitPool(ctx context.Context, r machine.Record) {
 	var err error
 	switch used, _ := group.Usage(); { // a group that does not exist yet uses nothing
 	case used.Memory-used.Cache > limit:
-		err = errors.New("they use more already")
+		err = errors.New("the instances already use more")
 	case r.Unit == "":
 		err = group.LimitMemory(limit)
 	default:

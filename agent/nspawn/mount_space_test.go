@@ -55,9 +55,9 @@ func TestDiskSpace_OfEachMount(t *testing.T) {
 	machine := run(t, d, spec).Spec.Machine
 	for script, want := range map[string]string{
 		"cat /dev/zero >/data/fill":                    "the volume rows is full",
-		"cat /dev/zero >/host/fill":                    "the host path " + files + " is full",
+		"cat /dev/zero >/host/fill":                    "the bind mount " + files + " is full",
 		"cat /dev/zero >/fill":                         "launch a new instance with a larger --disk",
-		"for n in $(seq 50); do : >/data/fill$n; done": "the volume rows has no room for more files",
+		"for n in $(seq 50); do : >/data/fill$n; done": "the volume rows cannot hold more files",
 	} {
 		runAnyway(t, d, machine, script)
 		if got := d.Problems(t.Context()); codes(got) != model.MountFull || !strings.Contains(got[0].Message, want) {

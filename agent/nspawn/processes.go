@@ -107,7 +107,7 @@ func (d *Driver) runningMachine(ctx context.Context, name string) (r machine.Rec
 	}
 	if status.State != driver.Running {
 		return r, p, model.Errorf(model.Conflict,
-			"the machine %s of the instance does not run: start the instance first", name)
+			"the container %s of the instance does not run: start the instance first", name)
 	}
 	r, _, err = d.recordOrName(ctx, m)
 	if err == nil {

@@ -33,7 +33,8 @@ func (d *Driver) Relaunch(ctx context.Context, name string) (driver.Status, erro
 		return driver.Status{}, fmt.Errorf("%w and runs: %s", driver.ErrExists, name)
 	}
 	if status.Damage != "" {
-		return driver.Status{}, fmt.Errorf("the record of machine %s is damaged: %s; start the instance again", name, status.Damage)
+		return driver.Status{}, fmt.Errorf("the record of container %s is damaged: %s; start the instance again",
+			name, status.Damage)
 	}
 	before, err := m.Ending()
 	if err != nil {

@@ -20,7 +20,7 @@ func (d *Driver) planSettings(r *machine.Record) (err error) {
 		r.Limits.Processes = max(r.Limits.Processes, *s.PidsLimit+ownProcesses)
 	}
 	if names := s.ContainerOnly(); !r.IsContainer() && len(names) > 0 {
-		return model.Errorf(model.Invalid, "the image %s is a file tree or boots systemd: leave out %s, "+
+		return model.Errorf(model.Invalid, "the image %s is a system image or boots systemd: leave out %s, "+
 			"or use a container image", r.Spec.Image, strings.Join(names, ", "))
 	}
 	for _, entry := range s.Tmpfs {

@@ -93,7 +93,7 @@ func TestContainer_RefusesSettingsThatCannotApply(t *testing.T) {
 		"leave out readOnly, tty":      {h.spec("tree", "sleep 600"), model.Runtime{ReadOnly: new(true), TTY: new(true)}},
 		"--allow-host-path /dev/full":  {image, model.Runtime{Devices: []string{"/dev/full"}}},
 		"resolves to /dev/full":        {image, model.Runtime{Devices: []string{h.shared() + "/link:/dev/x"}}},
-		"is no device":                 {image, model.Runtime{Devices: []string{h.shared() + ":/dev/x"}}},
+		"is not a device":              {image, model.Runtime{Devices: []string{h.shared() + ":/dev/x"}}},
 		"set the sysctl net.missing=1": {image, model.Runtime{Sysctls: []string{"net.missing=1"}}},
 		"set the ulimit nofile=-1":     {image, model.Runtime{Ulimits: []string{"nofile=-1"}}},
 		`no group "missing"`:           {image, model.Runtime{GroupAdd: []string{"missing"}}},

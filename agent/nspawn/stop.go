@@ -88,7 +88,7 @@ func (d *Driver) stop(ctx context.Context, m machine.Machine, grace time.Duratio
 // prevent the stop.
 func (d *Driver) noteStop(m machine.Machine) {
 	if err := m.SetStopping(); err != nil {
-		const message = "a stop was not recorded; the reason for the end will be the signal"
+		const message = "a stop was not recorded; the exit reason will be the signal"
 		d.opts.Logger.Warn(message, "machine", m.Name, "err", err)
 	}
 }

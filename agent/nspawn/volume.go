@@ -213,14 +213,16 @@ func (d *Driver) binds(spec driver.Spec) ([]machine.Bind, error) {
 // path and the rest, relative to it.
 func (d *Driver) allowed(path string) (root, rel string, err error) {
 	if !slices.ContainsFunc(d.opts.HostPaths, func(dir string) bool { return model.Within(path, dir) }) {
-		return "", "", model.Errorf(model.Forbidden, "the host path %s is not allowed on this node: start its agent with --allow-host-path %s, or use a named volume", path, path)
+		return "", "", model.Errorf(model.Forbidden, "the bind mount %s is not allowed on this node: "+
+			"start its agent with --allow-host-path %s, or use a named volume", path, path)
 	}
 	real, err := filepath.EvalSymlinks(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", "", model.Errorf(model.NotFound, "the host path %s does not exist: create it on the node", path)
+		return "", "", model.Errorf(model.NotFound,
+			"the bind mount source %s does not exist: create it on the node", path)
 	}
 	if err != nil {
-		return "", "", fmt.Errorf("the host path %s: %w", path, err)
+		return "", "", fmt.Errorf("the bind mount %s: %w", path, err)
 	}
 	for _, dir := range d.opts.HostPaths {
 		root, err := filepath.EvalSymlinks(dir)
@@ -230,5 +232,6 @@ func (d *Driver) allowed(path string) (root, rel string, err error) {
 		rel, err := filepath.Rel(root, real)
 		return root, rel, err
 	}
-	return "", "", model.Errorf(model.Forbidden, "the host path %s resolves to %s, which is not allowed on this node: start its agent with --allow-host-path %s, or remove the link", path, real, real)
+	return "", "", model.Errorf(model.Forbidden, "the bind mount %s resolves to %s, which is not allowed on this "+
+		"node: start its agent with --allow-host-path %s, or remove the link", path, real, real)
 }

@@ -112,7 +112,7 @@ func TestExamine_SaysWhatToDo(t *testing.T) {
 		{"rules that cannot be read", func(f *doctor.Facts) { f.DroppersErr = wrong }, "forwarding", doctor.Warn, "mend it"},
 		{"instances of a deleted checkout", func(f *doctor.Facts) {
 			f.Leftovers = []nspawn.Leftover{{StateDir: "/srv/old/.muster/agent", Machines: []string{"k3f9-i-1-1"}}}
-		}, "leftovers", doctor.Warn, "whose files in /srv/old/.muster/agent were deleted: k3f9-i-1-1; end and remove them: muster doctor --remove-leftovers"},
+		}, "leftovers", doctor.Warn, "whose files in /srv/old/.muster/agent were deleted: k3f9-i-1-1; stop and remove them: muster doctor --remove-leftovers"},
 		{"the network of a deleted checkout", func(f *doctor.Facts) {
 			f.Leftovers = []nspawn.Leftover{{StateDir: "/srv/old/.muster/agent"}}
 		}, "leftovers", doctor.Warn, "the network of the deleted directory /srv/old/.muster/agent is left"},
@@ -128,7 +128,7 @@ func TestExamine_SaysWhatToDo(t *testing.T) {
 		{"no server that anybody named", func(f *doctor.Facts) { f.Server = doctor.Server{Unnamed: true} }, "server", doctor.Warn, "none was named; name the agent's server with --server"},
 		{"no clock of no server", func(f *doctor.Facts) { f.Server = doctor.Server{Unnamed: true} }, "clock", doctor.Warn, "no server is known"},
 		{"loopback and no server", func(f *doctor.Facts) { f.Server = doctor.Server{Unnamed: true} }, "port", doctor.OK, "is free"},
-		{"another version", func(f *doctor.Facts) { f.Server.Version = "2" }, "server", doctor.Warn, "has version 2, this program 1"},
+		{"another version", func(f *doctor.Facts) { f.Server.Version = "2" }, "server", doctor.Warn, "has version 2, this binary 1"},
 		{"no loop devices", func(f *doctor.Facts) { f.DiskLimitErr = errors.New("no loop devices: modprobe loop") }, "disk limits", doctor.Warn, "modprobe loop"},
 		{"loop devices for root", func(f *doctor.Facts) { f.Root, f.DiskLimitErr = false, errors.New("denied") }, "disk limits", doctor.Warn, "as root"},
 		{"no clock", func(f *doctor.Facts) { f.Server.Clock = nil }, "clock", doctor.Warn, "not checked"},

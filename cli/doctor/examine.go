@@ -174,8 +174,8 @@ func (f Facts) stateDir() Finding {
 	case d.Err != nil:
 		return Finding{check, Fail, d.Err.Error() + "; use a --state-dir that root can create and write"}
 	case d.OnOverlay:
-		return Finding{check, Fail, d.Path + " is on an overlay file system, which cannot hold those of instances; " +
-			"use a --state-dir on a disk"}
+		return Finding{check, Fail, d.Path + " is on an overlay file system, " +
+			"which cannot hold the overlays of instances; use a --state-dir on a disk"}
 	}
 	return Finding{check, OK, d.Path}
 }
@@ -285,8 +285,8 @@ func (f Facts) server(version string) Finding {
 	case s.Refused:
 		return Finding{"server", OK, s.URL + " answers; its version is visible only with an access key"}
 	case s.Version != version:
-		return Finding{"server", Warn, fmt.Sprintf("%s has version %s, this program %s; install the same version on "+
-			"both", s.URL, s.Version, version)}
+		return Finding{"server", Warn, fmt.Sprintf("%s has version %s, this binary %s; "+
+			"install the same version on both", s.URL, s.Version, version)}
 	}
 	return Finding{"server", OK, fmt.Sprintf("%s answers, version %s", s.URL, s.Version)}
 }
@@ -334,11 +334,11 @@ func (f Facts) leftovers() Finding {
 		return told(check, Warn, fmt.Errorf("not checked: %w", f.LeftoversErr))
 	case len(texts) > 0:
 		return Finding{check, Warn, strings.Join(append(moved, texts...), "; ") +
-			"; end and remove them: muster doctor --remove-leftovers"}
+			"; stop and remove them: muster doctor --remove-leftovers"}
 	case len(moved) > 0:
 		return Finding{check, Warn, strings.Join(moved, "; ")}
 	}
-	return Finding{check, OK, "no instance runs whose files were deleted"}
+	return Finding{check, OK, "no running instance has lost its files"}
 }
 
 // told is a finding of an error, which says what to do.

@@ -183,7 +183,7 @@ func TestChoose(t *testing.T) {
 		code     model.Code
 	}{
 		"this program":      {},
-		"no systemd":        {func(f *facts) { f.Systemd = 0 }, "", "is not run by systemd", conflict},
+		"no systemd":        {func(f *facts) { f.Systemd = 0 }, "", "does not run systemd", conflict},
 		"an old systemd":    {func(f *facts) { f.Systemd = 247 }, "", "needs 252", conflict},
 		"another processor": {func(f *facts) { f.Arch = other }, "", "--package bin/packages", conflict},
 		"a package there":   {func(f *facts) { f.Installed = "package" }, "", "--package FILE", conflict},

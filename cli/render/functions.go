@@ -99,7 +99,7 @@ func (l *lookups) registrations(args ...string) ([]Entry, error) {
 		case "optional":
 			optional = true
 		default:
-			return nil, fmt.Errorf("behind the address come \"preferred\" or \"optional\", not %q", option)
+			return nil, fmt.Errorf("the address can be followed by \"preferred\" or \"optional\", not %q", option)
 		}
 	}
 	found, err := l.find(model.RegistrationFilter{Cluster: args[0], Protocol: args[1], Service: args[2], Address: args[3]}, optional)

@@ -19,10 +19,13 @@ type metrics struct {
 func newMetrics(path string) *metrics {
 	m := &metrics{
 		path: path, registry: prometheus.NewRegistry(),
-		renders: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "muster_render_renders_total", Help: "Renders of a file by what became of them."}, []string{"file", "outcome"}),
-		failing: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "muster_render_failing", Help: "Whether a file is not what the feed says it should be."}, []string{"file"}),
-		entries: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "muster_render_entries", Help: "How many entries the file in place is from."}, []string{"file"}),
-		good:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "muster_render_last_good_timestamp_seconds", Help: "When a file was last found or made what it should be."}, []string{"file"}),
+		renders: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "muster_render_renders_total", Help: "Renders " +
+			"of a file by result."}, []string{"file", "outcome"}),
+		failing: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "muster_render_failing", Help: "Whether a file is " +
+			"out of date with the feed."}, []string{"file"}),
+		entries: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "muster_render_entries", Help: "Number of entries " +
+			"from which the current file was rendered."}, []string{"file"}),
+		good: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "muster_render_last_good_timestamp_seconds", Help: "When a file was last known to be up to date."}, []string{"file"}),
 	}
 	m.registry.MustRegister(m.renders, m.failing, m.entries, m.good)
 	return m

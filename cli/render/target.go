@@ -50,7 +50,7 @@ func (t *Target) Validate() error {
 	case t.Content == nil:
 		return model.InvalidField("template", "it is missing: name the template of %s", t.Output)
 	case t.Timeout < 0:
-		return model.InvalidField("timeout", "%s is no time to wait for a command; give one such as 30s", t.Timeout)
+		return model.InvalidField("timeout", "%s is not a valid timeout for a command; give one such as 30s", t.Timeout)
 	case t.MaxShrink < 0 || t.MaxShrink > 100:
 		return model.InvalidField("maxShrink", "%d is not between 1 and 100 percent", t.MaxShrink)
 	}

@@ -42,7 +42,7 @@ func ReadTemplate(path string) (Content, error) {
 // bounded is a buffer for at most maxText bytes.
 type bounded struct{ bytes.Buffer }
 
-var errTooLong = errors.New("it makes more than 64 MiB")
+var errTooLong = errors.New("its output has more than 64 MiB")
 
 func (b *bounded) Write(p []byte) (int, error) {
 	if b.Len()+len(p) > maxText {

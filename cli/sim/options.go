@@ -82,7 +82,7 @@ func (o *Options) validate() error {
 	}
 	if ip := net.ParseIP(o.Listen); ip == nil || ip.IsUnspecified() {
 		return model.InvalidField("listen",
-			"%.80q is no IP address that the server could reach the agents at; give one of this machine", o.Listen)
+			"%.80q is not an IP address that the server could reach the agents at; give one of this machine", o.Listen)
 	}
 	for flag, rate := range map[string]float64{"churn": o.Churn, "rate": o.Rate} {
 		inRange := rate >= 0.001 && rate <= 1000

@@ -28,7 +28,8 @@ type eventStream struct {
 	stop context.CancelCauseFunc // a *model.Error is sent to the client; any other cause interrupts the stream
 }
 
-var errGoingAway = errors.New("the server shuts down or no longer leads: connect again with " + lastEventID)
+var errGoingAway = errors.New("the server is shutting down or is no longer the leader: connect again with " +
+	lastEventID)
 
 func (s *eventStream) poke() {
 	select {

@@ -64,13 +64,15 @@ func openBucket(place string, given Keys) (Target, error) {
 		return nil, model.Errorf(model.Invalid, "%s names no bucket: give s3://BUCKET/PREFIX", withoutSecrets(place))
 	}
 	if at.User != nil {
-		return nil, model.Errorf(model.Invalid, "%s has a secret in it, which lists of processes show: give the keys as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", withoutSecrets(place))
+		return nil, model.Errorf(model.Invalid, "%s has a secret in it, which process lists show: "+
+			"give the keys as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", withoutSecrets(place))
 	}
 	settings := at.Query()
 	for name := range settings {
 		if name != "endpoint" && name != "region" && name != "credentials" {
 			return nil, model.Errorf(model.Invalid,
-				"%s has the setting %q: there are endpoint, region and credentials", withoutSecrets(place), name)
+				"%s has the unknown setting %q: the settings are endpoint, region and credentials",
+				withoutSecrets(place), name)
 		}
 	}
 	endpoint := cmp.Or(settings.Get("endpoint"), os.Getenv("AWS_ENDPOINT_URL_S3"),

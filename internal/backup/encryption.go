@@ -93,7 +93,7 @@ func Decrypt(from io.Reader, identity []byte, passphrase string) (_ io.Reader, e
 	}
 	plain, err := age.Decrypt(source, all...)
 	if _, wrong := errors.AsType[*age.NoIdentityMatchError](err); wrong {
-		return nil, model.Errorf(model.Invalid, "the backup is %w: give that one", ErrWrongKey)
+		return nil, model.Errorf(model.Invalid, "the backup is %w: give the matching one", ErrWrongKey)
 	}
 	return decrypted{plain}, undecryptable(err)
 }

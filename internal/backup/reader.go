@@ -50,7 +50,7 @@ func Read(from io.Reader, take func(m *Manifest, f File) error) (*Manifest, erro
 		return nil, source.broken(err)
 	}
 	if !source.whole() {
-		return nil, source.broken(errors.New("its checksum is that of other content"))
+		return nil, source.broken(errors.New("its checksum does not match its content"))
 	}
 	return &r.is, nil
 }
@@ -156,10 +156,10 @@ func (r *reader) compare(size int64) error {
 		return err
 	}
 	if !bytes.Equal(stored, r.sums.Bytes()) {
-		return errors.New("its checksums are those of other content")
+		return errors.New("its checksums do not match its content")
 	}
 	if _, err := r.tar.Next(); !errors.Is(err, io.EOF) {
-		return errors.Join(errors.New("something follows its end"), err)
+		return errors.Join(errors.New("it has unexpected data after its end"), err)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ func composeSource(t *testing.T, text string) composefile.Source {
 func TestTranslate_UnsetsVariablesOnlyAsCompose(t *testing.T) {
 	text := web("environment: {UNSET: , OUTER: , DAY: 2024-01-02}")
 	released := accept(t, write(t, text))
-	contains(t, findings(released), "keeps that of the image", "DAY: as in Docker Compose, a date")
+	contains(t, findings(released), "keeps the image's", "DAY: as in Docker Compose, a date")
 	contains(t, compact(released.Services[0].App.Runtime.UnsetEnv), "null")
 	p := compose.Translate(composefile.Load(t.Context(), composeSource(t, text)), compose.Options{})
 	contains(t, compact(p.Input()), "unsetEnv:[UNSET]", "DAY:2024-01-02 00:00:00 +0000 UTC")

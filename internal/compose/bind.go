@@ -53,7 +53,7 @@ func (p *Project) addLocalBind(source string, use bindUse) {
 	}
 	i := slices.IndexFunc(p.Binds, func(b *Bind) bool { return b.Local == local })
 	if i < 0 && len(p.Binds) == model.MaxProjectBinds {
-		p.Files.Refuse(keyPath{"services"}, "they mount more than %d local paths", model.MaxProjectBinds)
+		p.Files.Refuse(keyPath{"services"}, "they have more than %d relative bind mounts", model.MaxProjectBinds)
 		return
 	}
 	if i < 0 {

@@ -36,8 +36,8 @@ func (s *Service) noteMountAbove(dir string) {
 		}
 	}
 	if innermost != "" && innermost != dir && !slices.Contains(s.App.TemporaryVolumes, dir) {
-		s.note(s.key("volumes", innermost), "this mount also holds the image's VOLUME %s, which Docker keeps in an "+
-			"anonymous volume; if you move from Docker, copy the data from that one", dir)
+		s.note(s.key("volumes", innermost), "this mount also holds the image's VOLUME %s, "+
+			"which Docker keeps in an anonymous volume; if you move from Docker, copy the data from that volume", dir)
 	}
 }
 

@@ -122,7 +122,7 @@ func (s *Service) addVolume(m mount) {
 		NoCopy:   orZero(m.Volume).NoCopy,
 	}
 	if m.Source == "" && strings.Index(m.Target, ":") == 2 {
-		s.refuse(m.at, "Compose takes one letter for a drive of Windows; give the volume a longer name")
+		s.refuse(m.at, "Compose takes one letter for a Windows drive; give the volume a longer name")
 	}
 	if m.Source == "" && *s.App.Replicas > 1 {
 		s.note(m.at, "all replicas share this volume; a VOLUME of the image gives each its own")
@@ -162,7 +162,7 @@ func (s *Service) addBind(m mount) {
 	}
 	switch {
 	case m.Source == "" || paths.IsWindowsAbs(m.Source):
-		s.refuse(m.at, "its source is no path of Linux; use one such as ./data")
+		s.refuse(m.at, "its source is not a Linux path; use one such as ./data")
 	case dockerPath().MatchString(source), strings.HasSuffix(m.Target, "/docker.sock"):
 		s.refuseDockerMount(m)
 	case !path.IsAbs(source):

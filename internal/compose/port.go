@@ -103,7 +103,7 @@ func (s *Service) translatePort(given types.ServicePortConfig) (m model.PortMapp
 		s.refuse(at, "target and published have to be ports from 1 to 65535")
 		return m, false
 	case isIPv6 && slices.ContainsFunc(s.spec.Ports, alsoIPv4):
-		s.note(at, "this port is open on IPv4 only; a host of x-muster also answers on IPv6")
+		s.note(at, "this port is open on IPv4 only; a domain of x-muster also answers on IPv6")
 		return m, false
 	case isIPv6:
 		s.refuse(at, "ports are published on IPv4 only; give an IPv4 address, or none")

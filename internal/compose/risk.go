@@ -64,7 +64,7 @@ func (p *Project) warnOfInvalidRules(plan *model.ProjectPlan) {
 			}
 			plan.Warnings = append(plan.Warnings, model.Warning{
 				Code: routing.WarnRuleInvalid,
-				Message: s.Name + " loses the host " + p.traefik.hide(key) + ", and the rule of its router " +
+				Message: s.Name + " loses the domain " + p.traefik.hide(key) + ", and the rule of its router " +
 					p.traefik.nameless[k].router + " has no valid Host",
 				Avoid:       "correct that rule",
 				Acknowledge: "do nothing",

@@ -43,7 +43,7 @@ func (s *Service) translateProgram() {
 	if len(c.Command) > 0 {
 		app.Command = c.Command
 	} else if c.Command != nil && c.Entrypoint == nil {
-		s.note(s.key("command"), "an empty command keeps that of the image; set entrypoint to run without it")
+		s.note(s.key("command"), "an empty command keeps the image's command; set entrypoint to run without it")
 	}
 	if app.Entrypoint = c.Entrypoint; c.Entrypoint != nil && len(c.Entrypoint) == 0 {
 		app.Entrypoint = []string{""}
@@ -73,8 +73,8 @@ func (s *Service) translateUnsetVariables() {
 	if s.project.Files.AsCompose() {
 		s.App.Runtime.UnsetEnv = names
 	} else if len(names) > 0 {
-		s.note(s.key("environment", names[0]), "a variable without a value keeps that of the image, if there is "+
-			"one; muster compose up unsets it, as Docker does")
+		s.note(s.key("environment", names[0]), "an environment variable without a value keeps the image's value, "+
+			"if there is one; muster compose up unsets it, as Docker does")
 	}
 }
 
@@ -252,8 +252,8 @@ func (s *Service) noteRunningDependents() {
 		return
 	}
 	if names := slices.DeleteFunc(s.awaitedBy(), hasMode); len(names) > 0 {
-		s.note(s.key(), "an update runs it while the former release still serves; if it allows no other writer, add "+
-			"x-muster: {migrations: stop}, which first stops %s", strings.Join(names, ", "))
+		s.note(s.key(), "an update runs it while the previous release still serves; if it allows no other writer, "+
+			"add x-muster: {migrations: stop}, which first stops %s", strings.Join(names, ", "))
 	}
 }
 

@@ -174,7 +174,7 @@ func (c *container) noteLabels() map[string]keyPath {
 		}
 	}
 	if len(rules) == 0 && c.labels["traefik.enable"] != "" {
-		s.note(s.labelKey("traefik.enable"), "no HTTP router names a host; give one with --host %s=NAME", s.Name)
+		s.note(s.labelKey("traefik.enable"), "no HTTP router names a domain; give one with --host %s=NAME", s.Name)
 	}
 	return rules
 }

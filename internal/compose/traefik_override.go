@@ -17,7 +17,7 @@ func (s *Service) refuseDockerMount(m mount) {
 	}
 	if !p.replaced[s.Name] || len(p.replaced) == len(p.spec.Services) {
 		s.refuse(m.at, "it needs Docker's socket or state, and nodes run no Docker; remove the mount or the service. "+
-			"muster routes host names itself")
+			"muster routes domains itself")
 		return
 	}
 	s.refuse(m.at, "nodes lack Docker's socket, and the ingress reads Traefik's labels by itself. To replace Traefik, "+

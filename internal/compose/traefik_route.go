@@ -163,7 +163,7 @@ func mergeRoutes(routes []*route) *route {
 		case !r.isExact():
 			merged.addDoubt(r.asDoubt("the rule or the service of the router %s"), r.container.service == nil)
 		case conflicts(merged.host, r.host), r.container != merged.container && r.router != merged.router:
-			merged.addDoubt(r.asDoubt("the router %s, which has the same host"), true)
+			merged.addDoubt(r.asDoubt("the router %s, which has the same domain"), true)
 		default:
 			merged.host = combineHosts(merged.host, r.host)
 			merged.priority = min(merged.priority, r.priority)
@@ -207,8 +207,8 @@ func (s *Service) publishRoute(r *route, at keyPath) {
 		addUntranslated(&r.host, r.doubts[name])
 	}
 	if texts != nil {
-		s.note(at, "this may protect the host under Traefik, and is not translated: %s; "+
-			"it is served only with consent, which --host %s=%s gives once",
+		s.note(at, "this may protect the domain under Traefik, and is not translated: %s; "+
+			"it is served only after a confirmation, which --host %s=%s gives once",
 			strings.Join(texts, "; "), s.Name, r.host.Host)
 	}
 	s.App.Hosts = append(s.App.Hosts, r.host)

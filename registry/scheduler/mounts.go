@@ -49,7 +49,7 @@ func (m Mounts) refuse(n *model.Node, pinned bool) string {
 	}
 	for _, path := range m.HostPaths {
 		if !n.AllowsHostPath(path) {
-			return fmt.Sprintf("it does not allow the host path %s: start its agent with --allow-host-path %s",
+			return fmt.Sprintf("it does not allow the bind mount %s: start its agent with --allow-host-path %s",
 				path, path)
 		}
 	}

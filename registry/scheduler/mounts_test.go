@@ -30,7 +30,7 @@ func TestPlace_Mounts(t *testing.T) {
 		"one of several, asked for":      {scheduler.Mounts{Volumes: []string{"both"}}, able.Node.UID, "able", ""},
 		"one that is being removed":      {scheduler.Mounts{Volumes: []string{"doomed"}}, able.Node.UID, "", `its volume "doomed" is being removed`},
 		"a host path":                    {scheduler.Mounts{HostPaths: []string{"/srv/x"}}, "", "able", ""},
-		"a host path that nobody allows": {scheduler.Mounts{HostPaths: []string{"/srv", "/etc"}}, "", "", "it does not allow the host path /etc: start its agent with --allow-host-path /etc"},
+		"a host path that nobody allows": {scheduler.Mounts{HostPaths: []string{"/srv", "/etc"}}, "", "", "it does not allow the bind mount /etc: start its agent with --allow-host-path /etc"},
 		"a limited disk":                 {scheduler.Mounts{DiskLimited: true}, "", "able", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

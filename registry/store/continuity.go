@@ -34,7 +34,7 @@ func (s *Store) checkContinuity() error {
 	first, last := log.first, log.last
 	switch {
 	case stored.cluster != "" && stored.cluster != first.cluster:
-		return s.foreignLog("it is of another cluster")
+		return s.foreignLog("it belongs to another cluster")
 	case stored.writes < first.writes-1:
 		return s.foreignLog(fmt.Sprintf("the database is older: it ends with revision %d, and the log continues from revision %d",
 			stored.revision, first.revision))

@@ -45,7 +45,7 @@ func (s *Store) transient(err error) string {
 	case sqlite3.ErrFull:
 		return "the disk of " + s.o.Dir + " is full; free some space there and try again"
 	case sqlite3.ErrBusy, sqlite3.ErrLocked, sqlite3.ErrProtocol:
-		return "another process holds the database " + s.path() + "; end it and try again"
+		return "another process holds the database " + s.path() + "; stop that process and try again"
 	case sqlite3.ErrCorrupt, sqlite3.ErrNotADB:
 		return "the database " + s.path() + " is damaged; " + s.remedyForLoss("stop the server and restore a backup")
 	case sqlite3.ErrReadonly, sqlite3.ErrPerm, sqlite3.ErrCantOpen:

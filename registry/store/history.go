@@ -31,7 +31,8 @@ func (s *Store) ChangesAfter(ctx context.Context, after int64, limit int) ([]*mo
 
 func (s *Store) compacted(after int64, c counter) error {
 	err := model.Errorf(model.Compacted,
-		"the changes after revision %d are no longer all there, those after %d are: list again", after, c.Floor)
+		"some changes after revision %d were deleted, and the log is complete only after %d: list again",
+		after, c.Floor)
 	err.Details = map[string]any{"oldest": model.Cursor{Epoch: c.Epoch, Position: c.floor()}.String()}
 	return err
 }

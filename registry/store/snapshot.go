@@ -104,7 +104,7 @@ func Examine(ctx context.Context, path string) (state *model.State, err error) {
 	}
 	switch {
 	case found.application != applicationID || found.version == 0:
-		return nil, model.Errorf(model.Invalid, "the database is not one of muster")
+		return nil, model.Errorf(model.Invalid, "the database is not a muster database")
 	case found.version > known:
 		return nil, model.Errorf(model.Conflict,
 			"the database has schema version %d and this muster knows versions up to %d: upgrade muster",

@@ -47,7 +47,7 @@ func Handler() http.Handler {
 		setPolicy(w.Header(), editorPolicy)
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
-			http.Error(w, "the console is only read: use GET, or POST to /graphql", http.StatusMethodNotAllowed)
+			http.Error(w, "the console is read-only: use GET, or POST to /graphql", http.StatusMethodNotAllowed)
 			return
 		}
 		name := cmp.Or(strings.TrimPrefix(r.URL.Path, "/"), "index.html")

@@ -41,7 +41,7 @@ func (h *Host) AllowHostPath(path string) {
 func (h *Host) allowedLocked(mounts []model.VolumeMount) error {
 	for _, m := range mounts {
 		if m.HostPath != "" && h.allowed[m.HostPath] == nil {
-			return fmt.Errorf("the host path %s is not allowed", m.HostPath)
+			return fmt.Errorf("the bind mount %s is not allowed", m.HostPath)
 		}
 	}
 	return nil

@@ -87,7 +87,7 @@ func (h *Handle) startProcess(ctx context.Context, previous int) error {
 		h.Disconnect()
 		h.ReapChildren()
 		if child != nil && !slices.Contains(h.children, child) {
-			return fmt.Errorf("it has ended; see %s/log", h.Dir)
+			return fmt.Errorf("it has exited; see %s/log", h.Dir)
 		}
 	}
 	return fmt.Errorf("it does not answer; see journalctl -t muster-%s, or %s/log", h.Name, h.Dir)

@@ -20,7 +20,7 @@ const (
 	maxAuthPageBytes = 1 << 20
 )
 
-var errAuthAnswer = errors.New("the answer is no page of up to 1 MiB")
+var errAuthAnswer = errors.New("the answer is not a page of up to 1 MiB")
 
 // authAnswer is the response of a login service.
 type authAnswer struct {

@@ -26,7 +26,7 @@ func checksumOf(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(
 
 // beginAnew returns the advice for a repository that cannot be opened.
 func beginAnew(volume string) string {
-	return "to begin a new one, rename its directory at the destination, and run muster volume list-backups " +
+	return "to begin a new repository, rename its directory at the destination, and run muster volume list-backups " +
 		volume + " --scan"
 }
 

@@ -125,7 +125,7 @@ func (d *Device) ensureProcess(ctx context.Context, c Config) error {
 	}
 	child, err := d.Start(ctx, d.Dir)
 	if err != nil {
-		return fmt.Errorf("start the process tunnel: %w", err)
+		return fmt.Errorf("start the tunnel process: %w", err)
 	}
 	if child != nil {
 		d.children = append(d.children, child)
@@ -141,7 +141,7 @@ func (d *Device) ensureProcess(ctx context.Context, c Config) error {
 	if cause, ok := errors.AsType[syscall.Errno](unwritten); ok {
 		return fmt.Errorf("write to %s: %w", d.Dir, cause)
 	}
-	return fmt.Errorf("the process tunnel does not start; see journalctl -t muster-tunnel, or %s/log", d.Dir)
+	return fmt.Errorf("the tunnel process does not start; see journalctl -t muster-tunnel, or %s/log", d.Dir)
 }
 
 // pingProcess returns an error if the process runs but is stuck. The calls of wgctrl have no deadline.
@@ -154,7 +154,7 @@ func (d *Device) pingProcess() (runs bool, err error) {
 	_ = conn.SetDeadline(time.Now().Add(processTimeout))
 	_ = conn.CloseWrite()
 	if _, err := io.ReadAll(conn); err != nil {
-		return true, errors.New("the process tunnel does not answer; end it, and the agent starts another")
+		return true, errors.New("the tunnel process does not answer; kill it, and the agent starts another")
 	}
 	return true, nil
 }

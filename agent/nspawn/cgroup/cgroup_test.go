@@ -208,7 +208,7 @@ func TestGroup_V2(t *testing.T) {
 		t.Errorf("killed for memory: %v, want %v", kills, want)
 	}
 	put(t, filepath.Join(root, "m/i/memory.max"), "max\n")
-	if err := g.Verify(limits); err == nil || !strings.Contains(err.Error(), `the memory limit does not bind`) {
+	if err := g.Verify(limits); err == nil || !strings.Contains(err.Error(), `the memory limit is not enforced`) {
 		t.Errorf("verify: %v, want it to name the memory limit", err)
 	}
 }

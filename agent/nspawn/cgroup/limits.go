@@ -51,7 +51,7 @@ func (g Group) Verify(l Limits) error {
 			return fmt.Errorf("read a limit back: %w", err)
 		}
 		if value := strings.TrimSpace(string(got)); value != s.value {
-			return fmt.Errorf("the %s limit does not bind: %s is %q, not %q", s.controller, path, value, s.value)
+			return fmt.Errorf("the %s limit is not enforced: %s is %q, not %q", s.controller, path, value, s.value)
 		}
 	}
 	return nil

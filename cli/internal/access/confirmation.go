@@ -24,7 +24,8 @@ type Confirmation struct {
 func (c Confirmation) Send(ctx context.Context, cli *kit.CLI, acknowledged string, send func(bool) error) error {
 	code := strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(acknowledged), "-", "_"))
 	if code != "" && code != c.Code {
-		return exit.UsageError("--acknowledge: %s is not the code of a question; use %s", output.Quote(acknowledged),
+		return exit.UsageError("--acknowledge: %s is not the code of a confirmation; use %s",
+			output.Quote(acknowledged),
 			c.Code)
 	}
 	err := send(false)

@@ -83,7 +83,7 @@ func contextRemoveCommand(cli *kit.CLI) *cobra.Command {
 }
 
 const logoutLong = `Delete the access key of a context; by default the current one. The key itself stays
-valid: to end it, use muster key revoke.`
+valid: to revoke it, use muster key revoke.`
 
 // LogoutCommand returns `muster logout`.
 func LogoutCommand(cli *kit.CLI) *cobra.Command {

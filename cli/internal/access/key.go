@@ -187,7 +187,7 @@ func keyRevokeCommand(cli *kit.CLI) *cobra.Command {
 }
 
 const keyRotateLong = `Give an access key a new secret. The old secret stays valid for --overlap, so that its
-users can switch. Without --overlap it ends at once, and connections that use it are
+users can switch. Without --overlap it expires at once, and connections that use it are
 closed.
 
 The new key is printed once on standard output. If this command itself uses the key,

@@ -50,7 +50,7 @@ func addCommand(cli *kit.CLI) *cobra.Command {
 	var replace bool
 	c := &cobra.Command{
 		Use:         "add NAME URL",
-		Short:       "Add a target of alerts or heartbeats",
+		Short:       "Add a target for alerts or heartbeats",
 		Long:        addLong,
 		Example:     addExample,
 		Args:        kit.ExactArgs(2, "a name and a URL"),

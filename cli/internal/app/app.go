@@ -21,7 +21,7 @@ import (
 // Command returns `muster app`.
 func Command(cli *kit.CLI) *cobra.Command {
 	cli.SetCompletion("APP", completeApps)
-	return kit.NewGroup("app", "Apps: equal replicas of a program, with releases and rollbacks",
+	return kit.NewGroup("app", "Apps: identical replicas of a program, with releases and rollbacks",
 		appListCommand(cli), appShowCommand(cli), appHistoryCommand(cli), appScaleCommand(cli),
 		appRollbackCommand(cli), appRestartCommand(cli), appRecoverCommand(cli), inspect.AppLogsCommand(cli),
 		appStopCommand(cli),

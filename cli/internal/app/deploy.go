@@ -34,12 +34,12 @@ An app with a port gets a TCP check, unless its image has a check, and an entry 
 discovery feed with its name as service and its project as cluster. --check and
 --register replace these, with the keys that muster service deploy --help lists, or none.
 
---host gives the app a name with a certificate. Its keys are port, protocol (http, h2c or
+--host gives the app a domain with a certificate. Its keys are port, protocol (http, h2c or
 https), strip-path, redirect-to, allow-http, logins (a file with lines USER:PASSWORD),
 rate-limit (such as 100/1m), rate-burst and forward-auth (the URL of an app). These may be
 repeated: allow-from (a network), header ('NAME: VALUE'), redirect ('PATTERN TARGET') and
 auth-header (a name). sticky keeps each client with one replica, no-compression turns gzip
-off, and request-grace (such as 10m) lets an old replica finish uploads. The value none ends
+off, and request-grace (such as 10m) lets an old replica finish uploads. The value none clears
 a setting.
 
 --file reads the whole specification from YAML, with the field names of DeployAppInput in

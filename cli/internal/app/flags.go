@@ -70,8 +70,8 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 	count := func(to *int) pflag.Value { return flagvalue.Amount{To: to, Kind: "int", Parse: flagvalue.ParseInteger} }
 	f.Var(count(&d.replicas), "replicas", "`NUMBER` of replicas; default for a new app: 1")
 	f.Var(count(&d.surge), "surge",
-		"`NUMBER` of new replicas that may start before the old ones have ended; "+
-			"default for a new app: 1, or 0 with a volume")
+		"`NUMBER` of new replicas that may start before the old ones have stopped; default for a new app: 1, "+
+			"or 0 with a volume")
 	f.Var(count(&d.unavailable), "unavailable",
 		"`NUMBER` of old replicas that may stop before the new ones are ready; "+
 			"default for a new app: 0, or 1 without surge")
@@ -83,7 +83,7 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 		"never run a replica beside its replacement; without a volume, it stops when its node loses the server")
 	f.BoolVar(&d.onePerNode, "one-per-node", false, "let replicas wait rather than put two on a node")
 	f.StringArrayVar(&d.temporary, "temporary-volume", nil,
-		"`PATH` of an image's VOLUME whose files may end with each replica, or none; may be repeated; "+
+		"`PATH` of an image's VOLUME whose files may be deleted with each replica, or none; may be repeated; "+
 			"default for a new app: /tmp")
 	f.StringSliceVar(&d.acknowledge, "acknowledge", nil, "`CODE` of a warning to omit; may be repeated")
 	f.StringArrayVar(&d.hosts, "host", nil,

@@ -19,7 +19,7 @@ import (
 )
 
 const appRecoverLong = `Start the replicas of a lost node on other nodes, with the newest backups of their
-volumes, and wait until they run. What was written after those backups is not there. This
+volumes, and wait until they run. What was written after those backups is missing. This
 also recovers an app whose volume is missing because its disk is lost.
 
 If the lost node returns, its replicas are stopped. Its volumes are renamed and kept, so

@@ -205,7 +205,7 @@ func (w *Wait) judge(ctx context.Context, requested *client.App) (done bool, err
 		return true, &exit.WaitError{Text: name + " is DEGRADED: " + o.StatusReason}
 	case o.Status == model.AppDegraded && o.WaitingReplicas > 0:
 		return true, &exit.WaitError{
-			Text: fmt.Sprintf("%s is DEGRADED: %s; add room, or scale it down", name, o.StatusReason),
+			Text: fmt.Sprintf("%s is DEGRADED: %s; add capacity, or scale it down", name, o.StatusReason),
 		}
 	case o.Status == model.AppPaused && requested.Paused && !w.pauses:
 		return true, &exit.WaitError{

@@ -113,7 +113,7 @@ func receiveBackup(ctx context.Context, cli *kit.CLI, to io.Writer, images bool)
 	if err != nil {
 		return nil, 0, err
 	}
-	meter := startMeter(ctx, cli, "the server copies and verifies its database", "received")
+	meter := startMeter(ctx, cli, "the server is copying and verifying its database", "received")
 	defer meter.Stop()
 	from, err := api.OpenBackup(ctx, images)
 	if err != nil {

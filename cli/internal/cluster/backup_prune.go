@@ -128,7 +128,7 @@ func printLeftovers(w io.Writer, all []model.LeftoverBackups) {
 	for _, o := range all {
 		by := "this server"
 		if o.Former {
-			by = "the former server " + o.Line
+			by = "the previous server " + o.Line
 		}
 		t.AddRow(cmp.Or(o.Volume, "the server, its images and files"), by, output.FormatSize(o.Size), o.KeptBecause)
 	}

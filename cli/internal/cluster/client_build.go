@@ -13,8 +13,8 @@ import (
 func databaseCommands(*kit.CLI) []*cobra.Command {
 	commands := kit.LeftOut("recover", "show", "restore")
 	commands[0].RunE = func(*cobra.Command, []string) error {
-		return exit.UsageError("this program is only the client; to recover the cluster on a blank machine, run " +
-			"muster init USER@HOST --recover DESTINATION")
+		return exit.UsageError("this binary is only the client; to recover the cluster on a blank machine, " +
+			"run muster init USER@HOST --recover DESTINATION")
 	}
 	leftOut := commands[2].RunE
 	commands[2].RunE = func(c *cobra.Command, args []string) error {

@@ -20,7 +20,7 @@ import (
 )
 
 const clusterHealthLong = `Show the health of the cluster: why it is DEGRADED, the number of nodes and instances in
-each status, conditions that need attention, and the state of the brake. The brake stops
+each status, conditions that need attention, and partition protection (the brake). That stops
 pruning while so many nodes are silent that the cause is probably the network or the
 server.
 

@@ -81,7 +81,7 @@ func (r *recovery) followServer(ctx context.Context, order *inventory.Recovery) 
 	if err := r.cli.PrintResult(result, result.print); err != nil || len(result.Missing) == 0 {
 		return err
 	}
-	return errors.New("not everything has come back: correct what is named, and run this command again")
+	return errors.New("not everything has come back: correct the problems above, and run this command again")
 }
 
 func (r *recovery) awaitRecovery(
@@ -234,7 +234,7 @@ func (r recoveryResult) print(w io.Writer) {
 		say("This is a drill: leave DNS as it is, and reach the apps with muster forward and muster exec.")
 		return
 	}
-	say("This machine's addresses: %s. Behind NAT, use the outer one.", formatNames(r.Addresses))
+	say("This machine's addresses: %s. Behind NAT, use the public address.", formatNames(r.Addresses))
 	for _, host := range r.Hosts {
 		say("Point the DNS records of %s there.", host)
 	}
@@ -252,12 +252,12 @@ func (r recoveryResult) print(w io.Writer) {
 // survivorSteps brings back a former machine, whose key the recovery has revoked. Its server would go on writing
 // backups and sending alerts, and MUSTER_SERVER would override the address in the token.
 const survivorSteps = `
-If one of the former machines (%s) has survived, it still runs its apps. To bring it back, get TOKEN@HOST here:
+If one of the previous machines (%s) has survived, it still runs its apps. To bring it back, get TOKEN@HOST here:
   muster token create
-Then run this on the former machine, as root:
+Then run this on the previous machine, as root:
   systemctl disable --now muster-server    # if it has a server
   sed -i /^MUSTER_SERVER=/d /etc/default/muster-agent
   echo MUSTER_JOIN=TOKEN@HOST >>/etc/default/muster-agent
   systemctl restart muster-agent
-Its former replicas are then stopped. Its volumes, which may have newer data, are kept: see muster volume list.
+Its previous replicas are then stopped. Its volumes, which may have newer data, are kept: see muster volume list.
 `

@@ -116,7 +116,7 @@ func (r *recovery) printPlan(p *recoveryPlan) {
 		"server", "as of "+formatMoment(p.At),
 		"machines", formatNames(cluster.Nodes)+role,
 		"apps", formatNames(cluster.Apps),
-		"hosts", formatNames(cluster.Hosts),
+		"domains", formatNames(cluster.Hosts),
 		"images, files", output.FormatSize(p.Inventory.FilesSize()))
 	printVolumes(w, "DATA AS OF, OR NEWER", cluster.Volumes)
 	for _, o := range cluster.Volumes {

@@ -58,7 +58,7 @@ func printServers(w io.Writer, all []*model.Server) {
 
 const serverRemoveLong = `Remove one of several servers, for example a lost one that another is to replace. If it
 runs, it stops, and it can return only with an empty data directory and a new token.
-The removal is refused if the other servers could not go on without it. They then
+The removal is refused if the other servers could not continue without it. They then
 replace the key by which they know each other.`
 
 func serverRemoveCommand(cli *kit.CLI) *cobra.Command {

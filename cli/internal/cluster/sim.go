@@ -29,7 +29,7 @@ Each agent has its own identity, port for notifications and four WebSockets. All
 with your ADMIN key and revoked at the end. All nodes and instances get the label
 muster-sim=PREFIX; other nodes are not touched. --clean removes them at the end.
 
-Each node uses a /24 of the server's --instance-network, which has room for 256 by
+Each node uses a /24 of the server's --instance-network, which is enough for 256 by
 default. For more nodes, start the server with --instance-network 10.0.0.0/8. A removed
 node keeps its /24 for the server's --tombstone-ttl.`
 
@@ -77,11 +77,11 @@ func SimCommand(cli *kit.CLI) *cobra.Command {
 	f.IntVar(&o.Nodes, "nodes", o.Nodes, "number of simulated nodes")
 	f.IntVar(&o.Instances, "instances", 10, "number of instances to launch per node; 0: none")
 	f.IntVar(&o.Room, "room", 0,
-		"number of NANO instances or replicas that fit on a node; if unset, half as many again as --instances, and 4")
+		"number of NANO instances or replicas that fit on a node; if unset, 1.5 times --instances, plus 4")
 	f.DurationVar(&o.Duration, "duration", 0, "duration of the test; 0: until Ctrl-C")
 	f.Float64Var(&o.Rate, "rate", 0, "launches per second until all instances exist; 0: as fast as possible")
-	f.Float64Var(&o.Churn, "churn", 0, "instances to replace per second; instances that have ended are replaced first")
-	f.DurationVar(&o.Lifetime, "lifetime", 0, "average time after which an instance ends by itself; 0: never")
+	f.Float64Var(&o.Churn, "churn", 0, "instances to replace per second; instances that have exited are replaced first")
+	f.DurationVar(&o.Lifetime, "lifetime", 0, "average time after which an instance exits by itself; 0: never")
 	f.DurationVar(&o.Ramp, "ramp", 5*time.Second, "time in which all agents start")
 	f.DurationVar(&o.Jitter, "beat-jitter", 0, "maximum random delay of each heartbeat")
 	f.IntVar(&o.Parallel, "parallel", o.Parallel, "maximum number of launches at the same time")

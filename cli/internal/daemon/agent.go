@@ -140,7 +140,7 @@ func nodeFlags(f *pflag.FlagSet, flags *agentFlags) {
 	f.Var(capabilitiesValue{&flags.dropped}, "drop-capability",
 		"Linux capability that no instance started from now on gets, a `NAME` such as SYS_ADMIN; may be repeated")
 	f.StringSliceVar(&flags.hostPaths, "allow-host-path", nil,
-		"`PATH` on this machine that instances may use as a volume, subdirectories included; may be repeated")
+		"`PATH` on this machine that instances may use as a bind mount, subdirectories included; may be repeated")
 	f.DurationVar(&flags.offlineAfter, "start-offline-after", 30*time.Second,
 		"time without a server, after a boot, until the node starts what it ran; 0: never")
 	f.DurationVar(&flags.grace, "stop-grace", 10*time.Second,

@@ -19,7 +19,7 @@ type ingressFlags struct {
 
 func (i *ingressFlags) declare(f *pflag.FlagSet) {
 	f.BoolVar(&i.enabled, "ingress", true,
-		"answer for the domains of apps on this node; its ports open with the first domain")
+		"serve the domains of apps on this node; its ports open with the first domain")
 	f.IntVar(&i.HTTPPort, "http-port", 80, "`PORT` of the ingress for HTTP")
 	f.IntVar(&i.HTTPSPort, "https-port", 443, "`PORT` of the ingress for HTTPS")
 	f.StringVar(&i.Address, "ingress-address", "", "IP `ADDRESS` of the ingress; if unset, those of published ports")

@@ -44,7 +44,7 @@ With --verify-feed, the server instead compares the discovery feed with the entr
 this cluster should have in it. The exit code is 8 if they differ. --repair corrects the
 feed. Both need the role ADMIN.
 
-With --remove-leftovers, it ends instances that still run although their files were
+With --remove-leftovers, it stops instances that still run although their files were
 deleted, for example with a checkout, and removes their network. It changes nothing else.`
 
 // doctorFlags are the agent settings that affect the checks, and the instance network, which is a server setting.
@@ -80,7 +80,7 @@ func DoctorCommand(cli *kit.CLI) *cobra.Command {
 	}
 	feed.declare(c.Flags())
 	c.Flags().BoolVar(&d.leftovers, "remove-leftovers", false,
-		"end instances whose files were deleted, and remove their network")
+		"stop instances whose files were deleted, and remove their network")
 	kit.DeclareSettings(c.Flags(), func(f *pflag.FlagSet) {
 		f.StringVar(&d.id, "id", "", "`NAME` of this node; if unset, the name it joined with, else the hostname")
 		f.StringVar(&d.listen, "listen", agent.DefaultListen, "`ADDRESS` on which the agent will listen")

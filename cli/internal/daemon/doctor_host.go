@@ -18,7 +18,8 @@ func examineHostSoftware(root fs.FS, bridge string) (findings []doctor.Finding) 
 		findings = append(findings, doctor.Finding{Check: "selinux", Level: doctor.Warn, Text: text})
 	}
 	if links, _ := fs.ReadFile(root, "proc/net/dev"); strings.Contains(string(links), "docker0:") {
-		docker := doctor.Finding{Check: "docker", Level: doctor.OK, Text: "each start of Docker lets instances pass"}
+		docker := doctor.Finding{Check: "docker", Level: doctor.OK, Text: "Docker lets the packets of instances " +
+			"pass, also after a restart"}
 		if _, err := fs.Stat(root, dockerfirewall.DropIn(bridge)[1:]); err != nil {
 			docker.Level = doctor.Warn
 			docker.Text = "Docker drops packets of instances after each boot in which it starts first; " +

@@ -40,7 +40,7 @@ func judgeUserNamespace(err error) doctor.Finding {
 	if err != nil {
 		return doctor.Finding{Check: check, Level: doctor.Warn, Text: output.OneLine(err.Error())}
 	}
-	return doctor.Finding{Check: check, Level: doctor.OK, Text: "an instance ran whose root is not root of this machine"}
+	return doctor.Finding{Check: check, Level: doctor.OK, Text: "a throwaway instance ran with a user namespace"}
 }
 
 func judgeTrial(err error) (doctor.Level, string) {

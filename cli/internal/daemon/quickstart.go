@@ -134,9 +134,9 @@ func (t *quickstart) commands() []string {
 func (t *quickstart) exitNote() string {
 	switch {
 	case t.simulated != nil:
-		return "The simulated node and its instances are removed then; other data is kept."
+		return "The simulated node and its instances are removed on exit; other data is kept."
 	case t.flags.ephemeral:
-		return "All instances are terminated then."
+		return "All instances are terminated on exit."
 	case t.agentErr != nil:
 		return "The data is kept."
 	}

@@ -146,7 +146,7 @@ func retentionFlags(f *pflag.FlagSet, o *server.Options) {
 		"number of changes to retain, so that watches can resume")
 	f.DurationVar(&o.RetainFor, "retain-for", o.RetainFor, "time to retain changes, so that watches can resume")
 	f.DurationVar(&o.RetainAudit, "retain-audit", o.RetainAudit,
-		"time to retain audit entries, and access keys and tokens that have ended")
+		"time to retain audit entries, and access keys and tokens that have expired or were revoked")
 	f.DurationVar(&o.RetainImages, "retain-images", o.RetainImages,
 		"time after its pull at which an image is removed, unless an instance or a release uses it; 0: never")
 	f.DurationVar(&o.RequestTTL, "request-ttl", o.RequestTTL, "time to remember a request id")

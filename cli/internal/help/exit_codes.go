@@ -22,8 +22,8 @@ const exitCodesText = `muster's exit codes, for scripts:
    11  muster render: the reload failed; the old file was restored
   130  interrupted, for example by Ctrl-C
 
-muster exec and muster run end with the exit code of the command, or with 128 plus the
-signal number if a signal ended it. Otherwise:
+muster exec and muster run exit with the exit code of the command, or with 128 plus the
+signal number if a signal killed it. Otherwise:
 
   125  muster failed: for example, the instance does not exist or the connection was lost
   126  the command could not be run

@@ -21,7 +21,7 @@ import (
 const addLong = `Store a certificate of your own, which may be a wildcard. Each domain that it covers uses it
 instead of an ordered one. The first file has the certificate and then its intermediates,
 the second its private key, both as PEM. To renew it, add the new one. Or run
-muster cert renew NAME: it then serves only until the server has ordered its successors.`
+muster cert renew NAME: it then serves only until the server has ordered its replacements.`
 
 const rootLong = `Print the root certificate of the internal authority, which issues the certificates of
 names that end in .localhost or .internal. It is valid for no other name.`
@@ -62,7 +62,7 @@ func readRoot(api *client.Client, ctx context.Context) (string, error) {
 	}
 	if ingress.InternalRoot == "" {
 		return "", model.Errorf(model.NotFound,
-			"there is no internal authority yet: give an app a host that ends in .localhost or .internal")
+			"there is no internal authority yet: give an app a domain that ends in .localhost or .internal")
 	}
 	return ingress.InternalRoot, nil
 }
@@ -104,7 +104,7 @@ func printCertificates(cli *kit.CLI, w io.Writer, all []certificateUse) {
 	t.AddRow("NAMES", "SOURCE", "ISSUER", "EXPIRES", "RENEWAL", "USED BY", "PROBLEM")
 	for _, c := range all {
 		t.AddRow(strings.Join(c.Names, ","), string(c.Source), c.Issuer, output.FormatOptionalTime(c.NotAfter),
-			output.FormatOptionalTime(cmp.Or(c.RetryAt, c.RenewAt)), cmp.Or(strings.Join(c.UsedBy, ","), "no host"),
+			output.FormatOptionalTime(cmp.Or(c.RetryAt, c.RenewAt)), cmp.Or(strings.Join(c.UsedBy, ","), "no domain"),
 			c.Problem)
 	}
 	t.Print(w)
@@ -130,7 +130,7 @@ func addCommand(cli *kit.CLI) *cobra.Command {
 				}
 				hosts, err := api.Hosts(ctx)
 				if err != nil {
-					return nil, fmt.Errorf("the certificate was added, but its hosts cannot be listed: %w", err)
+					return nil, fmt.Errorf("the certificate was added, but its domains cannot be listed: %w", err)
 				}
 				return findUses(hosts, added), nil
 			}

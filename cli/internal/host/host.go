@@ -17,10 +17,10 @@ import (
 )
 
 const consoleLong = `Serve the console and the API under a domain, through the ingress of the nodes. The
-name none ends that. It needs an ADMIN key, and a server without --keyless. Failed logins
+name none turns that off. It needs an ADMIN key, and a server without --keyless. Failed logins
 are counted by the address of the client.`
 
-const nodesLong = `List the nodes, and whether each answers for domains. All do, from the first domain on.
+const nodesLong = `List the nodes, and whether each serves domains. All do, from the first domain on.
 muster node label NODE ingress=off makes a node free ports 80 and 443.`
 
 // Command returns `muster host`.
@@ -36,7 +36,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		},
 		&cobra.Command{
 			Use:   "nodes",
-			Short: "List the nodes that answer for domains",
+			Short: "List the nodes that serve domains",
 			Long:  nodesLong,
 			Args:  kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
@@ -92,7 +92,7 @@ func consoleCommand(cli *kit.CLI) *cobra.Command {
 		Short:   "Serve the console and the API under a domain",
 		Long:    consoleLong,
 		Example: "  muster host console cloud.shop.example --allow-from 203.0.113.0/24\n  muster host console none",
-		Args:    kit.ExactArgs(1, "a host name or none"),
+		Args:    kit.ExactArgs(1, "a domain or none"),
 		RunE: func(c *cobra.Command, args []string) error {
 			name := args[0]
 			if name == "" || c.Flags().Changed("allow-from") && len(allowFrom) == 0 {
@@ -114,7 +114,7 @@ func consoleCommand(cli *kit.CLI) *cobra.Command {
 
 func printConsole(cli *kit.CLI, w io.Writer, h *model.Host) {
 	if h == nil {
-		_, _ = fmt.Fprintln(w, "the console has no host")
+		_, _ = fmt.Fprintln(w, "the console has no domain")
 		return
 	}
 	PrintHosts(cli, w, []model.Host{*h})

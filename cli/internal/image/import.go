@@ -107,8 +107,8 @@ func uploadImage(ctx context.Context, cli *kit.CLI, api *client.Client, in image
 	}
 	for _, name := range []string{"Dockerfile", "Containerfile", "manifest.json"} {
 		if _, err := os.Stat(filepath.Join(in.from, name)); err == nil && image.OCI == nil {
-			cli.Notify("the directory has a %s, but was imported as a plain file tree; "+
-				"see muster image build, or save the image as an OCI layout", name)
+			cli.Notify("the directory has a %s, but was imported as a system image; see muster image build, "+
+				"or save the image as an OCI layout", name)
 		}
 	}
 	if listed, err := api.Image(ctx, in.name); err == nil && listed.Digest == image.Digest {

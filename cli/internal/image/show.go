@@ -36,7 +36,7 @@ func imageShowCommand(cli *kit.CLI) *cobra.Command {
 func printImage(cli *kit.CLI, w io.Writer, i *client.Image) {
 	kind := "container image"
 	if i.OCI == nil {
-		kind = "file tree"
+		kind = "system image"
 	}
 	shown := []string{
 		"name", i.Name, "kind", kind,

@@ -65,7 +65,7 @@ func printAppLogs(
 	ctx context.Context, cli *kit.CLI, api *client.Client, id string, o client.LogOptions, flags *logsFlags,
 ) error {
 	if o.After != "" {
-		return exit.UsageError("--after is a place in one log; give it with the name of a replica, or use --since")
+		return exit.UsageError("--after is a position in one log; give it with the name of a replica, or use --since")
 	}
 	filter, err := flags.filter(time.Now())
 	if err != nil {
@@ -141,7 +141,7 @@ func (p *appLogPrinter) noteFormerReplicas(s *client.Service) {
 	f := p.filter
 	from := cmp.Or(f.Since, f.Until)
 	if f.Release != 0 && f.Release != s.Replica.Release || from != nil && from.Before(s.CreatedAt) {
-		p.printNote(fmt.Sprintf("%s is the replica %s of release %d; for the lines of former replicas, name the app",
+		p.printNote(fmt.Sprintf("%s is the replica %s of release %d; for the lines of previous replicas, name the app",
 			s.Name, s.ID, s.Replica.Release))
 	}
 }

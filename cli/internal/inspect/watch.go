@@ -19,7 +19,7 @@ then each change until Ctrl-C. After a lost connection, the watch resumes withou
 missing or repeating a change. On exit, it prints a cursor; --since CURSOR continues
 there.
 
-After its time, each line says how well the object is: OK, IDLE, BUSY, WARNING or CRITICAL.
+After its time, each line says how healthy the object is: OK, IDLE, BUSY, WARNING or CRITICAL.
 
 With --all, it also follows apps, projects and domains, and prints the beginning and the end
 of every problem that muster why lists. --kind problem prints only the problems.

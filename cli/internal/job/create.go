@@ -83,7 +83,7 @@ func (o *createFlags) declare(f *pflag.FlagSet) {
 	f.DurationVar(&o.in.TimeLimit, "time-limit", time.Hour, "time after which an attempt is stopped and has failed")
 	f.DurationVar(&o.in.StartWithin, "start-within", time.Hour, "how late a run may start before it is missed")
 	f.IntVar(&o.in.Retries, "retries", 0, "`NUMBER` of further attempts after a failure, at most 10")
-	f.BoolVar(&o.in.Overlap, "overlap", false, "let a run start while another has not ended")
+	f.BoolVar(&o.in.Overlap, "overlap", false, "let a run start while another is still running")
 	f.BoolVar(&o.in.UserNamespace, "user-namespace", false, spec.UserNamespaceUsage)
 	f.BoolVar(&o.replace, "replace", false, "replace all settings of an existing job; it keeps its history")
 	f.StringVar(&o.in.User, "user", "", "`USER` of the command; if unset, that of the app or the image")

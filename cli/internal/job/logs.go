@@ -56,7 +56,7 @@ func logsCommand(cli *kit.CLI) *cobra.Command {
 	f := command.Flags()
 	f.IntVar(&number, "run", 0, "`NUMBER` of the run; if unset, the newest that has started")
 	f.IntVarP(&tail, "tail", "n", 0, "`NUMBER` of lines before the end; if unset, all")
-	f.BoolVarP(&o.Follow, "follow", "f", false, "print new lines until the run has ended")
+	f.BoolVarP(&o.Follow, "follow", "f", false, "print new lines until the run has finished")
 	f.BoolVarP(&p.timestamps, "timestamps", "t", false, "begin each line with its time")
 	return command
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const runLong = `Run a job now, print its output and wait for its end, including retries. The command
+const runLong = `Run a job now, print its output and wait until it finishes, including retries. The command
 fails unless the run succeeds. If you interrupt it, the run continues: muster job cancel
 stops that. With -o json or yaml, only the result is printed.`
 
@@ -29,7 +29,7 @@ func runCommand(cli *kit.CLI) *cobra.Command {
 	var detach bool
 	command := &cobra.Command{
 		Use:         "run JOB",
-		Short:       "Run a job now, and wait for its end",
+		Short:       "Run a job now, and wait until it finishes",
 		Long:        runLong,
 		Args:        kit.ExactArgs(1, jobArgument),
 		Annotations: kit.Ignores("no-color"),
@@ -151,7 +151,7 @@ func historyCommand(cli *kit.CLI) *cobra.Command {
 func cancelCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use:         "cancel JOB",
-		Short:       "Stop the runs of a job that have not ended; its schedule continues",
+		Short:       "Stop the unfinished runs of a job; its schedule continues",
 		Args:        kit.ExactArgs(1, jobArgument),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -23,6 +23,6 @@ func LeftOut(names ...string) (commands []*cobra.Command) {
 
 // LeftOutError returns the error for a command that the client lacks.
 func LeftOutError(command string) error {
-	return exit.UsageError("this program is only the client; run %s on a Linux machine with the package of muster, "+
+	return exit.UsageError("this binary is only the client; run %s on a Linux machine with the package of muster, "+
 		"which muster init USER@HOST installs", command)
 }

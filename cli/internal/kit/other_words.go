@@ -20,6 +20,8 @@ func adviceFor(group *cobra.Command, word string) string {
 		return "add a domain with muster up --host SERVICE=DOMAIN, and list domains with muster host list"
 	case "status":
 		return "run muster ps for apps, muster why for problems, or muster cluster health"
+	case "app top", "app stats", "service top", "service stats":
+		return "to see CPU and memory usage, run muster instance top"
 	case "registry":
 		return "to pull from a private registry, run muster image login HOST"
 	case "cron":

@@ -146,7 +146,7 @@ func explainFailure(failure error, name, dir string) error {
 		return &Obstacle{"the cgroups are mounted read-only", privilegeRemedy}
 	case unix.Statfs(dir, &disk) == nil && disk.Type == unix.OVERLAYFS_SUPER_MAGIC:
 		return &Obstacle{
-			dir + " is on an overlay file system, which cannot hold those of instances",
+			dir + " is on an overlay file system, which cannot hold the overlays of instances",
 			"mount a disk or a volume there",
 		}
 	}

@@ -33,5 +33,5 @@ func InPlaceAdvice(ctx context.Context, api *client.Client) string {
 	if nodes, _ := FindNodes(ctx, api); len(nodes) == 0 {
 		return ""
 	}
-	return "on this machine, muster up --in-place makes local paths the live data"
+	return "on this machine, muster up --in-place mounts your own directories as the live data"
 }

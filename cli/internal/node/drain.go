@@ -19,9 +19,9 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const drainLong = `Cordon a node, and move the replicas of apps to other nodes: each ends after its
+const drainLong = `Cordon a node, and move the replicas of apps to other nodes: each stops after its
 replacement is healthy and published. Other instances, and replicas that cannot move, run
-until they end, or are stopped at the deadline.
+until they exit, or are stopped at the deadline.
 
 With --move-data, projects and persistent instances move with their volumes too, one at a
 time. Each is down for a restart and the copy of its last changes.`
@@ -59,7 +59,7 @@ func nodeDrainCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().DurationVar(&deadline, "deadline", 0,
-		"time that instances get to end by themselves; 0s: stop them now; if unset, there is no limit")
+		"time that instances get to exit by themselves; 0s: stop them now; if unset, there is no limit")
 	c.Flags().StringVar(&in.Reason, "reason", "", "reason to record in the change log")
 	c.Flags().BoolVar(&plan, "plan", false, "print what would move where and what cannot, and change nothing")
 	c.Flags().BoolVar(&in.MoveData, "move-data", false, "move projects and persistent instances with their volumes too")
@@ -213,7 +213,7 @@ func drainText(d *client.Drain) string {
 	case d.DataFailure != "":
 		return "some data stays: " + d.DataFailure
 	case d.Done != nil:
-		return "done at " + output.FormatOptionalTime(d.Done) + "; muster node uncordon ends it"
+		return "done at " + output.FormatOptionalTime(d.Done) + "; muster node uncordon allows new instances again"
 	case d.Removes:
 		return "until its replicas have moved; then the node is removed"
 	case d.Deadline == nil:

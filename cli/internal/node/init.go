@@ -40,7 +40,7 @@ const initExamples = `  muster init root@203.0.113.7
   muster init root@203.0.113.8 --recover s3://backups/muster`
 
 const initNextSteps = `
-Deploy a Compose file, with a name whose DNS record points to the machine:
+Deploy a Compose file, with a domain whose DNS record points to the machine:
   muster up --host SERVICE=NAME
 Before you rely on it:
   muster backup setup DESTINATION  back up everything to a bucket or a directory
@@ -195,7 +195,7 @@ func (m *firstMachine) startCluster(ctx context.Context, login *remote.Connectio
 	}
 	if m.flags.packages == "" && semver.Compare("v"+site.Version, "v"+own) > 0 {
 		return model.Errorf(model.Conflict,
-			"the machine has muster %s, which is newer than this program (%s); use that version", site.Version, own)
+			"the machine has muster %s, which is newer than this binary (%s); use that version", site.Version, own)
 	}
 	payload, err := remote.Choose(login.Facts, m.flags.packages)
 	if err != nil {

@@ -66,7 +66,7 @@ func (m *firstMachine) startOrRecover(ctx context.Context) error {
 	if err := m.run(ctx); err != nil || !outcome.Failed {
 		return err
 	}
-	return errors.New("you are logged in, but not everything is back: correct what is named, and run this again")
+	return errors.New("you are logged in, but not everything is back: correct the problems above, and run this again")
 }
 
 func (m *firstMachine) recoverCluster(ctx context.Context) (outcome remote.RecoveryOutcome, err error) {

@@ -80,7 +80,7 @@ func machineAddCommand(cli *kit.CLI) *cobra.Command {
 // check validates the command line.
 func (f *machineFlags) check(hosts []string) error {
 	if len(hosts) == 0 {
-		return exit.UsageError("muster machine add takes at least one host, such as root@10.0.0.2; see its --help")
+		return exit.UsageError("muster machine add takes at least one machine, such as root@10.0.0.2; see its --help")
 	}
 	for _, host := range hosts {
 		if host == "" || strings.HasPrefix(host, "-") || strings.ContainsAny(host, " \t\n") {

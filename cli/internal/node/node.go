@@ -132,7 +132,7 @@ func nodeCordonCommand(cli *kit.CLI) *cobra.Command {
 func nodeUncordonCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use:   "uncordon NODE",
-		Short: "Allow new instances on a node again; ends a drain too",
+		Short: "Allow new instances on a node again; cancels a drain too",
 		Args:  kit.ExactArgs(1, "a node's id or uid"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return withNode(c.Context(), cli, printNodeRow,
@@ -207,7 +207,7 @@ func printNode(cli *kit.CLI, w io.Writer, n *client.Node) {
 			n.Allocated.MemoryMB, output.FormatCount(n.Allocated.Instances, "instance")),
 		"free", fmt.Sprintf("%d%% CPU, %d MiB", n.Free.CPUPercent, n.Free.MemoryMB),
 		"network", n.Subnet, "images", strings.Join(n.Images, ", "), "volumes", volume.FormatNodeVolumes(n.Volumes),
-		"host paths", strings.Join(n.HostPaths, ", "), "labels", output.FormatPairs(n.Labels),
+		"bind mounts", strings.Join(n.HostPaths, ", "), "labels", output.FormatPairs(n.Labels),
 		"features", strings.Join(n.Features, ", "),
 		"revision", strconv.FormatInt(n.Revision, 10),
 	)

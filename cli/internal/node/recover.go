@@ -102,7 +102,7 @@ func confirmRecovery(ctx context.Context, cli *kit.CLI, plan *model.NodeRecovery
 	if err != nil || agreed {
 		return err
 	}
-	return model.Errorf(model.Conflict, "nothing has changed; to accept this plan without a question, add --yes")
+	return model.Errorf(model.Conflict, "nothing has changed; to accept this plan without being asked, add --yes")
 }
 
 func printRecoveryPlan(w io.Writer, plan *model.NodeRecovery) {

@@ -16,14 +16,14 @@ func FormatEvidence(e *client.Evidence, reason string) []string {
 	if e == nil {
 		return nil
 	}
-	out := []string{"last beat", FormatOptionalTime(e.LastBeat)}
+	out := []string{"last heartbeat", FormatOptionalTime(e.LastBeat)}
 	if e.Reason != reason {
 		out = append([]string{"unhealthy because", e.Reason}, out...)
 	}
 	if e.Silence != nil {
 		out = append(out, "silence", e.Silence.Round(100*time.Millisecond).String())
 	}
-	out = append(out, "missed beats", FormatOptionalInt(e.MissedBeats))
+	out = append(out, "missed heartbeats", FormatOptionalInt(e.MissedBeats))
 	if e.ClockSkew != nil {
 		out = append(out, "clock skew", skew(*e.ClockSkew))
 	}

@@ -19,7 +19,7 @@ func RollbackAdvice(name string, p *model.AppliedProject) string {
 func UndoAdvice(name string, p *model.AppliedProject) string {
 	switch {
 	case len(p.UndoPoints) > 0 && p.UndoPoints[0].Status == model.JobFailed:
-		return ". To go on without a backup, run muster up --backup=false"
+		return ". To continue without a backup, run muster up --backup=false"
 	case p.UndoVersion > 0:
 		return fmt.Sprintf(". If version %d fails on the present data too, run muster project rollback %s --with-data",
 			p.UndoVersion, name)

@@ -20,11 +20,11 @@ import (
 )
 
 const backupLong = `Back up all volumes of a project, with the commands that its apps run before and after a
-backup. The apps on a node are paused together, so that their volumes are of one moment.
+backup. The apps on a node are paused together, so that their volumes are consistent.
 Apps with --backup-pause 0s are backed up separately.`
 
 const recoverLong = `Start the project's replicas of a lost node on another one, with the newest backups of
-their volumes, and wait until they run. What was written after those backups is not there.
+their volumes, and wait until they run. What was written after those backups is missing.
 Apps that share volumes get the same node. The rest is as for muster app recover.`
 
 // recoverPatience limits the wait for an app after its volumes were restored.

@@ -58,7 +58,8 @@ func copyCommand(cli *kit.CLI) *cobra.Command {
 	f.StringVar(&r.at, "at", "", "use the last backups up to this `TIME`: "+momentExamples)
 	f.StringVar(&r.lifetime, "for", "1d", "delete the copy after this `TIME`, such as 3h or 2d")
 	f.StringArrayVar(&r.input.Without, "without", nil, "let this `VOLUME` start empty; may be repeated")
-	f.StringArrayVar(&r.input.Kept, "kept", nil, "use this kept `VOLUME` in place of its successor; may be repeated")
+	f.StringArrayVar(&r.input.Kept, "kept", nil,
+		"use this kept `VOLUME` in place of the volume that replaced it; may be repeated")
 	f.BoolVar(&r.planOnly, "plan", false, "only show what would be copied")
 	f.BoolVar(&r.wait.Wanted, "wait", true, "wait until the copy runs, or has failed")
 	f.DurationVar(&r.wait.Timeout, "wait-timeout", time.Hour, "maximum time for --wait")

@@ -49,18 +49,19 @@ func followCommand(cli *kit.CLI) *cobra.Command {
 			return followProject(c.Context(), cli, f)
 		},
 	}
-	c.Flags().StringVar(&f.in.Schedule, "schedule", "", "look at these `TIMES`, as for a job: '0 4 * * *' or @weekly")
+	c.Flags().StringVar(&f.in.Schedule, "schedule", "",
+		"check for new images at these `TIMES`, as for a job: '0 4 * * *' or @weekly")
 	c.Flags().StringVar(&f.in.TimeZone, "time-zone", "", "time `ZONE` of the schedule, such as Europe/Berlin (default UTC)")
 	c.Flags().BoolVar(&f.in.Apply, "apply", false, "apply an update that passes its rehearsal")
-	c.Flags().BoolVar(&f.now, "now", false, "look once, and wait for the result")
-	c.Flags().BoolVar(&f.stop, "stop", false, "end the schedule, and a check for updates that is in progress")
+	c.Flags().BoolVar(&f.now, "now", false, "check once, and wait for the result")
+	c.Flags().BoolVar(&f.stop, "stop", false, "remove the schedule, and cancel a check for updates that is in progress")
 	return c
 }
 
 func (f followFlags) check(scheduled bool) error {
 	switch {
 	case scheduled && f.in.Schedule == "":
-		return exit.UsageError("--schedule is empty; to end the schedule, use --stop")
+		return exit.UsageError("--schedule is empty; to remove the schedule, use --stop")
 	case f.stop && (scheduled || f.now || f.in.Apply):
 		return exit.UsageError("--stop cannot be combined with --schedule, --now or --apply")
 	case f.in.TimeZone != "" && !scheduled:
@@ -126,7 +127,7 @@ func lookNow(
 		})
 		if err != nil {
 			if ctx.Err() != nil {
-				cli.Notify("the server goes on; see muster project follow %s", p.Project)
+				cli.Notify("the server continues; see muster project follow %s", p.Project)
 			}
 			return nil, err
 		}
@@ -142,20 +143,20 @@ func failureOfLook(p *model.ProjectFollowing, after time.Time) error {
 		}
 	}
 	if p.Problem != "" {
-		return &exit.WaitError{Text: "the look was incomplete: " + p.Problem}
+		return &exit.WaitError{Text: "the check for new images was incomplete: " + p.Problem}
 	}
 	return nil
 }
 
 func printSchedule(w io.Writer, p *model.ProjectFollowing) {
 	if p.NextAt == nil {
-		_, _ = fmt.Fprintf(w, "%s follows its tags on no schedule.\n", p.Project)
+		_, _ = fmt.Fprintf(w, "%s has no schedule for automatic updates.\n", p.Project)
 	} else {
 		effect := "rehearsed and reported, but not applied"
 		if p.Apply {
 			effect = "rehearsed, and applied if they pass"
 		}
-		_, _ = fmt.Fprintf(w, "%s follows its tags at '%s', with the key %s. Updates are %s.\nNext look: %s\n",
+		_, _ = fmt.Fprintf(w, "%s checks for new images at '%s', with the key %s. Updates are %s.\nNext check: %s\n",
 			p.Project, p.Schedule, output.OneLine(p.Actor), effect, schedule.Format(*p.NextAt, p.TimeZone))
 	}
 }
@@ -166,7 +167,7 @@ func printFollowing(w io.Writer, p *model.ProjectFollowing) {
 		_, _ = fmt.Fprintf(w, "Now: %s\n", p.Status)
 	}
 	if p.LookedAt != nil {
-		_, _ = fmt.Fprintf(w, "Last look: %s\n", schedule.Format(*p.LookedAt, p.TimeZone))
+		_, _ = fmt.Fprintf(w, "Last check: %s\n", schedule.Format(*p.LookedAt, p.TimeZone))
 	}
 	if p.Problem != "" {
 		_, _ = fmt.Fprintf(w, "Problem: %s\n", output.OneLine(p.Problem))

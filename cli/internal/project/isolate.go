@@ -11,7 +11,7 @@ import (
 const isolateLong = `Isolate a project before its first app is deployed. Its instances then connect only to each
 other: not to the outside, their machine, published ports, domains or other projects. Their DNS
 forwards nothing, and only muster forward and muster exec reach them.
-The isolation outlasts muster down. It can be ended while the project has no apps.`
+The isolation outlasts muster down. It can be turned off while the project has no apps.`
 
 func isolateCommand(cli *kit.CLI) *cobra.Command {
 	var remove bool
@@ -33,6 +33,6 @@ func isolateCommand(cli *kit.CLI) *cobra.Command {
 			return cli.PrintResult(p, func(w io.Writer) { printProject(cli, w, p) })
 		},
 	}
-	c.Flags().BoolVar(&remove, "remove", false, "end the isolation instead")
+	c.Flags().BoolVar(&remove, "remove", false, "turn the isolation off instead")
 	return c
 }

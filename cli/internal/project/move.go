@@ -41,7 +41,7 @@ func moveCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().BoolVar(&f.plan, "plan", false, "print what would move, and change nothing")
 	c.Flags().BoolVar(&f.cancel, "cancel", false, "cancel the move in progress")
 	c.Flags().BoolVar(&f.detach, "detach", false, "do not wait")
-	c.Flags().BoolVar(&f.wait, "wait", true, "accepted, because other commands need it")
+	c.Flags().BoolVar(&f.wait, "wait", true, "has no effect; accepted as in other commands")
 	c.Flags().Lookup("wait").Hidden = true
 	return c
 }

@@ -22,7 +22,7 @@ const operationsLong = `List the operations that are in progress: rollouts, migr
 undos, copies, rehearsals, drains and recoveries. Each has its step, and what it waits
 for. Give an id or a project to see only those.
 
---wait returns when they have ended, whatever their result. --cancel ends one, and starts
+--wait returns when they have finished, whatever their result. --cancel stops one, and starts
 the apps again that it has stopped. A rollout is cancelled by a rollback.`
 
 const operationsExamples = `  muster operations
@@ -54,7 +54,7 @@ func OperationsCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	cli.SetCompletion("OPERATION", completeOperations)
-	c.Flags().BoolVar(&waits, "wait", false, "wait until they have ended")
+	c.Flags().BoolVar(&waits, "wait", false, "wait until the operations have finished")
 	c.Flags().BoolVar(&cancels, "cancel", false, "cancel the operation")
 	return c
 }
@@ -108,7 +108,7 @@ func (l operationList) run(ctx context.Context, cancels, waits bool) error {
 	}
 	return l.cli.PrintResult(all, func(w io.Writer) {
 		if len(all) == 0 {
-			_, _ = fmt.Fprintln(w, "No operation is under way.")
+			_, _ = fmt.Fprintln(w, "No operation is in progress.")
 			return
 		}
 		printOperations(l.cli, w, all)

@@ -18,14 +18,14 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const closeLong = `Close a project: its instances accept connections only from apps in the same network of the
-project, and from the callers that muster project allow has named. Nodes and
+const closeLong = `Make a project private: its instances accept connections only from apps in the same network
+of the project, and from the callers that muster project allow has named. Nodes and
 published ports still get through, and open connections continue. Nothing is restarted.
-A project can be closed (private) before its first app is deployed. For machines outside
+A project can be made private before its first app is deployed. For machines outside
 the cluster, see muster cluster forwarding.`
 
-const allowLong = `Let other projects or single apps connect to all apps of a project while it is closed
-(private). A caller is PROJECT or PROJECT/APP, and need not exist yet. It uses full names,
+const allowLong = `Let other projects or single apps connect to all apps of a project while it is
+private. A caller is PROJECT or PROJECT/APP, and need not exist yet. It uses full names,
 such as db.shop.internal. Services and instances outside of apps belong to the project
 main. An IPv4 address or network, such as 192.168.1.0/24, admits machines outside the
 cluster.`
@@ -121,7 +121,7 @@ func allowCommand(cli *kit.CLI) *cobra.Command {
 	var remove bool
 	c := &cobra.Command{
 		Use:     "allow PROJECT CALLER...",
-		Short:   "Let other projects, apps or networks connect to a closed (private) project",
+		Short:   "Let other projects, apps or networks connect to a private project",
 		Long:    allowLong,
 		Example: "  muster project allow shop monitoring blog/web\n  muster project allow shop blog/web --remove",
 		Args:    kit.MinimumArgs(2, "a project, and the projects or apps that may connect to it"),
@@ -175,7 +175,7 @@ func describeAccess(p *client.Project) string {
 		return "isolated"
 	}
 	if p.Closed {
-		return "closed"
+		return "private"
 	}
 	return "open"
 }
@@ -203,7 +203,7 @@ func printAccess(w io.Writer, p *client.Project) {
 		_, _ = fmt.Fprintln(w, "  "+output.OneLine(caller))
 	}
 	if !p.Closed && len(p.Allowed) > 0 {
-		_, _ = fmt.Fprintf(w, "Once closed, it allows %s.\n", strings.Join(p.Allowed, ", "))
+		_, _ = fmt.Fprintf(w, "Once private, it allows %s.\n", strings.Join(p.Allowed, ", "))
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 const rehearsalLong = `Show what a rehearsal has checked, and its result. The default is the newest one of the
-project; an id such as shop.3 selects another. If it is in progress, wait for its end.
+project; an id such as shop.3 selects another. If it is in progress, wait for its result.
 
 muster up --rehearse and muster project follow begin rehearsals.`
 
@@ -39,7 +39,7 @@ func rehearsalCommand(cli *kit.CLI) *cobra.Command {
 	}
 	c.Flags().BoolVar(&f.list, "list", false, "list the last ten rehearsals")
 	c.Flags().BoolVar(&f.log, "log", false, "print the end of the logs of the copy's apps")
-	c.Flags().BoolVar(&f.cancel, "cancel", false, "end it without an update")
+	c.Flags().BoolVar(&f.cancel, "cancel", false, "cancel the rehearsal, without an update")
 	return c
 }
 

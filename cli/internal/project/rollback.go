@@ -153,7 +153,7 @@ func (r *rollback) printPlan(w io.Writer, plan *model.ProjectPlan) {
 }
 
 func (r *rollback) printApps(w io.Writer, plan *model.ProjectPlan) {
-	plainNames := strings.NewReplacer("volumeFills", "files from local paths", "mountFiles", "mounted files")
+	plainNames := strings.NewReplacer("volumeFills", "files from bind mounts", "mountFiles", "mounted files")
 	t := &output.Table{Paint: r.Painter(), Whole: []int{0, 1, 2}}
 	t.AddRow("APP", "ACTION", "CHANGES")
 	for _, a := range plan.Apps {

@@ -34,7 +34,8 @@ func SuggestProject(cli *kit.CLI, c *cobra.Command) {
 			return err
 		}
 		if name := nameHere(cli); name != "" {
-			return exit.UsageError("%s needs the name of its project; for that of this directory, begin with %[1]s %s",
+			return exit.UsageError("%s needs the name of its project; for this directory's project, "+
+				"begin with %[1]s %s",
 				c.CommandPath(), name)
 		}
 		return err

@@ -161,6 +161,7 @@ func suggestName(err error, c *cobra.Command, name, full string) error {
 	if model.CodeOf(err) != model.NotFound {
 		return err
 	}
-	return model.Errorf(model.NotFound, "nothing has the name %s; for that of this directory's project, write %s %s",
+	return model.Errorf(model.NotFound,
+		"nothing has the name %s; if you mean the one in this directory's project, write %s %s",
 		name, c.CommandPath(), full)
 }

@@ -44,7 +44,7 @@ func Choose(f Facts, packages string) (Payload, error) {
 	switch {
 	case f.Installed == "program" && !runsThere:
 		return Payload{}, model.Errorf(model.Conflict,
-			"muster is installed there without a package; upgrade it with the whole program for linux/%s", f.Arch)
+			"muster is installed there without a package; upgrade it with the full binary for linux/%s", f.Arch)
 	case f.Installed == "program" && packages != "":
 		return Payload{}, model.Errorf(model.Conflict,
 			"muster is installed there without a package; leave out --package")
@@ -62,8 +62,8 @@ func Choose(f Facts, packages string) (Payload, error) {
 			"muster is installed there from a package; upgrade it with --package FILE, from make package")
 	}
 	return Payload{}, model.Errorf(model.Conflict,
-		"this program has no server and agent for linux/%s; put the %s package of version %s beside it, or run "+
-			"make package in a checkout on Linux and give --package bin/packages",
+		"this binary has no server and agent for linux/%s; put the %s package of version %s beside it, "+
+			"or run make package in a checkout on Linux and give --package bin/packages",
 		f.Arch, f.Format, buildversion.Current())
 }
 
@@ -71,7 +71,7 @@ func checkSystem(f Facts) error {
 	switch {
 	case f.Systemd == 0:
 		return model.Errorf(model.Conflict,
-			"%s is not run by systemd; install muster there as docs/guides/install.md says", f.System)
+			"%s does not run systemd; install muster there as docs/guides/install.md says", f.System)
 	case f.Systemd < distro.MinSystemd:
 		return model.Errorf(model.Conflict,
 			"%s has systemd %d, and muster needs %d or later; upgrade the machine",

@@ -80,7 +80,7 @@ func enableCommand(cli *kit.CLI) *cobra.Command {
 func printEncryption(w io.Writer, e *model.Encryption) {
 	meanings := map[model.EncryptionStatus]string{
 		model.EncryptionSecretsOnly: ": for variables, passwords and private keys, run muster encryption enable",
-		model.EncryptionIncomplete:  ": files may have remains of plain values; run muster encryption enable again",
+		model.EncryptionIncomplete:  ": files may have traces of plain values; run muster encryption enable again",
 		model.EncryptionOn:          " since " + output.FormatOptionalTime(e.Since),
 	}
 	output.PrintFields(w, output.PaintNothing,

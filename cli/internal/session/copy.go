@@ -30,7 +30,7 @@ If DESTINATION is a directory, SOURCE is copied into it; otherwise it gets that 
 DIRECTORY/. stands for the content of a directory. Permissions, times and symbolic links
 are kept. Files that are copied into an app belong to its user.
 
-Files outside of volumes end with their replica. For files that every replica needs, use
+Files outside of volumes are deleted with their replica. For files that every replica needs, use
 muster deploy --mount-file.`
 
 const copyExamples = `  muster cp shop/db:/tmp/dump.sql .

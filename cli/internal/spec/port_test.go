@@ -75,8 +75,8 @@ func TestPorts_FromFlagsToTheService(t *testing.T) {
 		"-p 80:":                   "is not a port",
 		"-p 80:65536":              "is not a port",
 		"-p [::1]:80:80":           "IPv4",
-		"--port none -p 80":        "no port to lead to",
-		"--port none -p any -p 80": "no port to lead to",
+		"--port none -p 80":        "no port to forward to",
+		"--port none -p any -p 80": "no port to forward to",
 		"--port 80:8080":           "--publish",
 		"--port -1":                "or none",
 	} {

@@ -60,7 +60,7 @@ func (d *ServiceFlags) Declare(f *pflag.FlagSet) {
 	f.DurationVar(&d.Drain, "drain-for", 0,
 		"time that the service continues to run after its entries were removed, before it is stopped; if unset, 5s")
 	f.StringVar(&d.StopSignal, "stop-signal", "",
-		"`SIGNAL` that asks the service to end; if unset, the image's, or TERM")
+		"`SIGNAL` that asks the service to stop; if unset, the image's, or TERM")
 	f.BoolVar(&d.SkipImageCheck, "skip-image-check", false, "ignore the health check of the image")
 	d.Runtime.Declare(f)
 	d.ExposeFlags.Declare(f)

@@ -22,8 +22,8 @@ func ParseMounts(list []string) ([]model.VolumeMount, error) {
 				":ro or :shared or :subpath=DIR; separate several by commas", output.Quote(entry))
 		}
 		if strings.HasPrefix(source, ".") || strings.HasPrefix(source, "~") {
-			return nil, exit.UsageError("--volume %s names a local path: send it with --mount-file, or give the "+
-				"absolute path of a directory on the node", output.Quote(entry))
+			return nil, exit.UsageError("--volume %s names a relative path: send it with --mount-file, "+
+				"or give the absolute path of a directory on the node", output.Quote(entry))
 		}
 		if path.IsAbs(source) {
 			m.HostPath = source

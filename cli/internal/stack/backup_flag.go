@@ -21,6 +21,6 @@ func (o *optionalBool) Set(text string) error {
 
 func (flags *upFlags) declareBackup(f *pflag.FlagSet) {
 	f.Var(&flags.backup, "backup",
-		"back the project up first, for rollback --with-data; after backup setup, =false goes on without")
+		"back the project up first, for rollback --with-data; after backup setup, =false skips the backup")
 	f.Lookup("backup").NoOptDefVal = "true"
 }

@@ -132,7 +132,7 @@ func (u *up) checkBuilds(ctx context.Context) error {
 		}
 		if stored.Digest != built.Digest {
 			return model.Errorf(model.Conflict, "another build, from %s, has replaced the image %s meanwhile, and no "+
-				"app has changed: try again when that one has ended", output.OneLine(stored.Source), built.Name)
+				"app has changed: try again when that build has finished", output.OneLine(stored.Source), built.Name)
 		}
 	}
 	return nil

@@ -89,7 +89,7 @@ func (u *up) warnOfUnsetVariables(plan *model.ProjectPlan) {
 	if slices.Sort(names); len(names) > 0 {
 		plan.Warnings = append(plan.Warnings, model.Warning{
 			Code: model.WarnVariableUnset,
-			Message: "live settings would change, and read variables that have no value here: " +
+			Message: "live settings would change, and read environment variables that have no value here: " +
 				strings.Join(slices.Compact(names), ", "),
 			Avoid: "give them their live values, in the environment or in the env file",
 		})

@@ -22,7 +22,7 @@ Each key of the file is honoured, noted or refused. If anything is refused, noth
 changes. --check lists the notes and refusals, and needs no server.
 
 The server starts the services in the order of depends_on, also after this command has
-ended. The same file again changes nothing, and muster project rollback undoes a change.`
+exited. The same file again changes nothing, and muster project rollback undoes a change.`
 
 const upExamples = `  muster up --check
   muster up --wait
@@ -102,7 +102,8 @@ func (flags *upFlags) declareHosts(f *pflag.FlagSet) {
 }
 
 func (flags *upFlags) declareQuestions(f *pflag.FlagSet) {
-	flags.consent.declare(f, "do not ask before taking over or closing a project, a large copy, or a change of volumes")
+	flags.consent.declare(f,
+		"do not ask before taking a project over or making it private, a large copy, or a change of volumes")
 	f.StringArrayVar(&flags.keepData, "keep-data", nil,
 		"from now on, withhold the changes of this local `PATH` that endanger its live data; may be repeated")
 	f.StringArrayVar(&flags.replaceData, "replace-data", nil,

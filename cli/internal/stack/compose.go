@@ -20,8 +20,8 @@ const composeLong = `Work with a Compose project by the commands of docker compo
 instructions, replace docker by muster. Services have their short names. Flags such as -f
 and -p come before the command, and the variables COMPOSE_* apply.
 
-A failure ends with the exit code 1; exec and run end with that of their command. A flag
-or command that muster cannot honour is refused, with the way round.`
+A failure has the exit code 1; exec and run have the exit code of their command. A flag
+or command that muster cannot honour is refused, with an alternative.`
 
 const composeExamples = `  muster compose up -d
   muster compose run --rm web ./manage migrate

@@ -32,9 +32,9 @@ func (a *attachFlags) declare(f *pflag.FlagSet) {
 	f.StringArrayVar(&a.only, "attach", nil, "follow only this `SERVICE`; may be repeated")
 	f.StringArrayVar(&a.except, "no-attach", nil, "do not follow this `SERVICE`; may be repeated")
 	f.BoolVar(&a.dependencies, "attach-dependencies", false, "also follow the dependencies of the named services")
-	f.BoolVar(&a.abortOnExit, "abort-on-container-exit", false, "stop the services when one of them ends")
+	f.BoolVar(&a.abortOnExit, "abort-on-container-exit", false, "stop the services when one of them exits")
 	f.BoolVar(&a.abortOnFailure, "abort-on-container-failure", false, "stop the services when one of them fails")
-	f.StringVar(&a.exitCodeFrom, "exit-code-from", "", "abort on exit, and end with the exit code of this `SERVICE`")
+	f.StringVar(&a.exitCodeFrom, "exit-code-from", "", "abort on exit, and exit with the exit code of this `SERVICE`")
 }
 
 func (a *attachFlags) aborts() bool { return a.abortOnExit || a.abortOnFailure || a.exitCodeFrom != "" }
@@ -92,7 +92,7 @@ func (u *composeUp) deployAttached(ctx context.Context) error {
 	stopReading()
 	readers.Wait()
 	if ctx.Err() != nil {
-		u.Notify("detached; the services keep running, and muster compose stop ends them")
+		u.Notify("detached; the services keep running, and muster compose stop stops them")
 		return exit.Status(exit.Interrupted)
 	}
 	for _, l := range t.logs {
@@ -111,7 +111,8 @@ func (t *attachment) chooseServices(ctx context.Context) error {
 	flags := &t.attach
 	for _, name := range slices.Concat(flags.only, strings.Fields(flags.exitCodeFrom)) {
 		if s := t.project.Service(name); s == nil || s.Name != name {
-			return exit.UsageError("%s is none of the services that this command starts; name it too", output.Quote(name))
+			return exit.UsageError("%s is not one of the services that this command starts; name it too",
+				output.Quote(name))
 		}
 	}
 	for _, s := range t.project.Services {
@@ -305,5 +306,5 @@ func (t *attachment) exitStatus(service string) error {
 	if a := t.live.app(service); a != nil && len(a.replicas) > 0 && hasExited(a.replicas[0]) {
 		return exit.Status(exitCodeOf(a.replicas[0]))
 	}
-	return fmt.Errorf("%s has no exit code, because %s ended first; name only %[1]s after up", service, t.cause)
+	return fmt.Errorf("%s has no exit code, because %s exited first; name only %[1]s after up", service, t.cause)
 }

@@ -30,7 +30,8 @@ func (e *commandFlags) declare(f *pflag.FlagSet) {
 		"environment variable `KEY=VALUE`; KEY alone copies it from here; may be repeated")
 	f.BoolVarP(&e.stdin, "interactive", "i", true, "pass standard input to the command")
 	f.BoolVarP(&e.noTTY, "no-tty", "T", false, "give the command no terminal")
-	refuseFlags(f, "detach,d", "a command ends with its connection; end the line with &, or use muster job create")
+	refuseFlags(f, "detach,d",
+		"a command is killed when its connection closes; end the line with &, or use muster job create")
 }
 
 // streams returns a command that says only what becomes of the terminal and the input.

@@ -94,7 +94,7 @@ func logsCommand(cc *composeCLI) *cobra.Command {
 		RunE:        func(c *cobra.Command, args []string) error { return l.run(c.Context(), cc, args) },
 	}
 	f := c.Flags()
-	f.BoolVarP(&l.Follow, "follow", "f", false, "continue with new output until the services have ended")
+	f.BoolVarP(&l.Follow, "follow", "f", false, "continue with new output until the services have exited")
 	f.StringVarP(&l.tail, "tail", "n", "all", "start `LINES` before the end of each replica's log")
 	f.StringVar(&l.Since, "since", "", "print only lines from this `TIME` on, such as 10m or 2026-03-01T14:30:00Z")
 	f.StringVar(&l.Until, "until", "", "print only lines before this `TIME`")

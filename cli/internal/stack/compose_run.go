@@ -126,7 +126,7 @@ func (r *composeRun) launchAfterBackup(
 	if launch.Service != nil {
 		return launch.Service, nil
 	}
-	printLine(r.live.progressWriter(), "backing up %s first, because the image is new to it", r.live.name)
+	printLine(r.live.progressWriter(), "backing up %s first, because the command uses a new image", r.live.name)
 	for _, job := range launch.BackupJobs {
 		j, err := r.api.VolumeJob(ctx, job)
 		if err == nil {

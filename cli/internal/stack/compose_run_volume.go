@@ -95,8 +95,9 @@ func (r *composeRun) addLocalVolume(ctx context.Context, in *model.DeployAppInpu
 	if len(nodes) > 0 {
 		grant = ". To mount it in place, " + describeGrant(nodes[0], r.project.Files.Dir(), []string{v.mount.HostPath})
 	}
-	return exit.UsageError("--volume: what the command writes to the local path %s would not arrive here. Add :ro if "+
-		"it only reads, pass files by standard input and output, or use muster compose cp%s", output.Quote(v.source), grant)
+	return exit.UsageError("--volume: what the command writes to the bind mount %s would not arrive here. Add :ro if "+
+		"it only reads, pass files by standard input and output, or use muster compose cp%s",
+		output.Quote(v.source), grant)
 }
 
 // findLiveCopy returns the bind whose volume has the live data of a local path, or nil.

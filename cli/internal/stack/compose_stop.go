@@ -154,7 +154,8 @@ func (s *startup) noteEnded(apps []*liveApp, started []string) {
 		isPlanned := func(p model.PlannedApp) bool { return p.Name == a.Name && p.Action != model.ActionKeep }
 		if slices.Contains(started, a.Name) || slices.ContainsFunc(s.plan.Apps, isPlanned) {
 			if !a.member.OneShot { // a migration is expected to run again
-				s.Notify("note: %s had ended, and runs in a new instance: only the files in its volumes are left", a.service)
+				s.Notify("note: %s had exited, and runs in a new instance: only the files in its volumes are left",
+					a.service)
 			}
 			continue
 		}

@@ -19,13 +19,13 @@ import (
 )
 
 const composeUpLong = `Deploy the services, or the named ones with their dependencies, as muster up does. Images
-are built only if the cluster lacks them, or with --build. Services that have ended run again.
+are built only if the cluster lacks them, or with --build. Services that have exited run again.
 
-Without -d, it follows the logs until these services have ended. Ctrl-C only detaches.
+Without -d, it follows the logs until these services have exited. Ctrl-C only detaches.
 With -d, it returns when new services have started and updates have completed. It fails
 if a dependency or an update has failed.
 
-The server does all steps of an update, also after this command has ended. It stops the
+The server does all steps of an update, also after this command has exited. It stops the
 changed services that wait for a migration first, unless x-muster.migrations is beside.`
 
 // deployment is the part of up that the commands of `muster compose` share.
@@ -130,7 +130,7 @@ func composeUpCommand(cc *composeCLI) *cobra.Command {
 	f.BoolVar(&u.flags.check, "check", false, "only list the keys that are noted or refused")
 	u.flags.rehearsal.declare(f)
 	f.BoolVar(&u.recreate, "force-recreate", false, "replace the replicas, even if nothing has changed")
-	f.BoolVar(&u.recreateDeps, "always-recreate-deps", false, "replace those of the dependencies too")
+	f.BoolVar(&u.recreateDeps, "always-recreate-deps", false, "replace the replicas of the dependencies too")
 	f.BoolVar(&u.flags.noRecreate, "no-recreate", false, "only start the services that exist, with their present settings")
 	f.BoolVarP(&u.renew, "renew-anon-volumes", "V", false, "start with new anonymous volumes; the old ones are kept")
 	f.StringArrayVar(&u.scales, "scale", nil, "run `SERVICE=NUMBER` replicas; may be repeated")

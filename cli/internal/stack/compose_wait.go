@@ -236,7 +236,8 @@ func (p *liveProject) awaitEach(ctx context.Context, apps []*liveApp, event stri
 			return true
 		})
 		if len(apps) > 0 && time.Since(waiting.began) > waitTimeout {
-			return false, fmt.Errorf("%s has not ended; the server continues, see muster why %s", apps[0].service, p.name)
+			return false, fmt.Errorf("%s has not exited; the server continues, see muster why %s",
+				apps[0].service, p.name)
 		}
 		return len(apps) == 0, nil
 	})

@@ -24,7 +24,7 @@ func TestUp_KeepsTheProtectionsOfAHost(t *testing.T) {
 	c.muster(0, "up --host web=wiki.localhost,logins=users")
 
 	describe(service("app", "serve"))
-	c.muster(0, "up --prune", "serves wiki.localhost", "not warning: the host")
+	c.muster(0, "up --prune", "serves wiki.localhost", "not warning: the domain")
 	isServedBy("app")
 
 	describe(service("site", "serve"))

@@ -47,7 +47,7 @@ func (u *up) prepareInPlace(ctx context.Context) error {
 	}
 	binds := u.bindsThat(isInPlace)
 	if wanted := u.flags.inPlace.value; wanted != nil && *wanted && len(binds) == 0 {
-		u.Notify("note: --in-place is not remembered, because no active service mounts a local path")
+		u.Notify("note: --in-place is not remembered, because no active service has a relative bind mount")
 	}
 	if len(binds) == 0 {
 		return nil
@@ -60,8 +60,8 @@ func (u *up) prepareInPlace(ctx context.Context) error {
 		return checkPresent(binds)
 	}
 	if u.flags.rehearsal.wanted || u.flags.rehearsal.only {
-		return model.Errorf(model.Conflict, "nothing has changed: a rehearsal would write to %s, which is in place; "+
-			"first run muster up --in-place=false, or do without it", binds[0].Source)
+		return model.Errorf(model.Conflict, "nothing has changed: a rehearsal would write to %s, which is mounted in "+
+			"place; first run muster up --in-place=false, or update without a rehearsal", binds[0].Source)
 	}
 	node, err := u.chooseOwnNode(ctx, binds)
 	if err != nil {
@@ -97,8 +97,9 @@ func (u *up) chooseOwnNode(ctx context.Context, binds []*compose.Bind) (*client.
 		return nil, err
 	}
 	if len(nodes) == 0 {
-		return nil, model.Errorf(model.Conflict, "nothing has changed: %s can be mounted in place only on a node, and "+
-			"this machine is none: run the command on the node, in the project's directory there", binds[0].Source)
+		return nil, model.Errorf(model.Conflict, "nothing has changed: %s can be mounted in place only on a node, "+
+			"and this machine is not a node: run the command on the node, in the project's directory there",
+			binds[0].Source)
 	}
 	var paths []string
 	for _, b := range binds {
@@ -188,8 +189,8 @@ func listExportSteps(b *compose.Bind) (steps []string) {
 func checkPresent(binds []*compose.Bind) error {
 	for _, b := range binds {
 		if _, err := os.Stat(b.Local); b.Remembered && errors.Is(err, fs.ErrNotExist) {
-			return model.Errorf(model.Conflict, "nothing has changed: %s was in place, and no longer exists: put its "+
-				"files back, or start without them after %s", b.Source,
+			return model.Errorf(model.Conflict, "nothing has changed: %s was mounted in place, and no longer exists: "+
+				"put its files back, or start without them after %s", b.Source,
 				output.QuoteCommand([]string{"mkdir", "-p", b.HostPath}))
 		}
 	}
@@ -200,7 +201,7 @@ func (u *up) addInPlace(b *compose.Bind) error {
 	node := string(u.paths.node.ID)
 	for _, s := range b.Users() {
 		if given := s.App.NodeID; given != nil && *given != "" && *given != node {
-			return exit.UsageError("%s is in place on %s, and x-muster.node puts %s on %s: remove that key",
+			return exit.UsageError("%s is mounted in place on %s, and x-muster.node puts %s on %s: remove that key",
 				b.Source, node, s.Name, output.OneLine(*given))
 		}
 		s.App.NodeID = &node
@@ -239,7 +240,7 @@ func (u *up) inPlaceRows() []row {
 		return nil
 	}
 	return []row{
-		{"!", "", "paths in place get no backup, and no rollback returns their data"},
-		{"!", "", u.result.Project + " can have no rehearsals and no copies, and cannot follow tags"},
+		{"!", "", "paths that are mounted in place get no backup, and no rollback returns their data"},
+		{"!", "", u.result.Project + " can have no rehearsals, copies or automatic updates"},
 	}
 }

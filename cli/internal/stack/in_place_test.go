@@ -25,7 +25,7 @@ func TestUp_InPlace(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", withData)
 	c.muster(0, "up --plan", "muster up --in-place")
-	c.muster(0, "up --in-place --plan", "./data is the live data", "no backup", "cannot follow tags")
+	c.muster(0, "up --in-place --plan", "./data is the live data", "no backup", "copies or automatic updates")
 	if _, err := os.Stat("export"); err == nil {
 		t.Error("the plan has created a directory")
 	}
@@ -41,8 +41,8 @@ func TestUp_InPlace(t *testing.T) {
 	c.muster(4, "project follow shop --schedule @daily", "cannot be rehearsed")
 
 	c.sh("mv data away")
-	c.muster(4, "up", "./data was in place, and no longer exists")
-	c.muster(1, "compose restart", "./data was in place, and no longer exists")
+	c.muster(4, "up", "./data was mounted in place, and no longer exists")
+	c.muster(1, "compose restart", "./data was mounted in place, and no longer exists")
 	c.sh("test ! -e data; mv away data; cp -a ../shop ../clone")
 	t.Chdir("../clone")
 	c.muster(4, "up -p shop --yes", "needs --acknowledge DIRECTORY_RENAMED", "not stopping")

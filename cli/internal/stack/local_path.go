@@ -180,7 +180,8 @@ func (u *up) selectBinds(flag string, paths []string) (map[*compose.Bind]bool, e
 		here, _ := filepath.Abs(given)
 		b := cmp.Or(byPath[inProject], byPath[here])
 		if b == nil || given == "" {
-			return nil, exit.UsageError("%s: %s is not a local path with a volume of its own; the project has %s", flag,
+			return nil, exit.UsageError("%s: %s is not a relative bind mount with a volume of its own; "+
+				"the project has %s", flag,
 				output.Quote(given), cmp.Or(strings.Join(sources, ", "), "none"))
 		}
 		selected[b] = true

@@ -92,22 +92,22 @@ func (u *up) describeFill(b *compose.Bind, fill *volumefill.Plan) (lines []strin
 	} else if fill.Bytes > 0 {
 		lines = append(lines, output.FormatSize(fill.Bytes)+" to copy")
 	}
-	list("deleted here, and removed there", fill.Removed)
+	list("deleted here, and removed from the live data", fill.Removed)
 	if fill.Replaces {
 		lines = append(lines, "replaces everything that the services have written there, while they are stopped")
 		list("missing here, and so removed", fill.Dropped)
 	}
 	if fill.KeptAs != "" {
-		lines = append(lines, "the former data is kept as the volume "+fill.KeptAs)
+		lines = append(lines, "the previous data is kept as the volume "+fill.KeptAs)
 	} else if fill.Replaces || len(fill.SetAside) > 0 {
-		lines = append(lines, "the former files are kept; to get them: "+exportCommand(b)+" --kept")
+		lines = append(lines, "the previous files are kept; to get them: "+exportCommand(b)+" --kept")
 	}
 	list("withheld, because of --keep-data", fill.Withheld)
 	if fill.Source.KeepsData {
 		list("ignored by git, and sent only with --acknowledge "+codeIgnoredFile, fill.Doubtful)
 	}
-	list("different in the live data, and left so", fill.Edited)
-	list("deleted here, and kept there", fill.Kept)
+	list("different in the live data, and left unchanged", fill.Edited)
+	list("deleted here, and kept in the live data", fill.Kept)
 	if len(fill.Kept) > 0 {
 		lines = append(lines, u.adviseOnDeletedFiles(b))
 	}

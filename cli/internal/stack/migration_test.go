@@ -39,7 +39,7 @@ func TestComposeUp_LetsTheServerStopWritersAndAsksBeforeAnInterruption(t *testin
 		c.muster(4, line, "--acknowledge MIGRATION_INTERRUPTED")
 	}
 	c.muster(1, "compose -p shop stop", "--acknowledge MIGRATION_INTERRUPTED")
-	c.muster(2, "project rollback shop --acknowledge YES", "is not the code of a question")
+	c.muster(2, "project rollback shop --acknowledge YES", "is not the code of a confirmation")
 	c.muster(2, "project rollback shop --to undo-1", "needs --with-data")
 	c.muster(4, "project rollback shop --with-data --to undo-1", "has no backup")
 	const interrupt = "with muster project rollback shop --acknowledge MIGRATION_INTERRUPTED"

@@ -110,7 +110,7 @@ func (u *up) warnOfMissingCommit(ctx context.Context, plan *model.ProjectPlan) {
 	}
 	plan.Warnings = append(plan.Warnings, model.Warning{
 		Code: model.WarnCommitMissing,
-		Message: fmt.Sprintf("this checkout %s the live commit %.7s (%s), which %s has deployed, and would take it back",
+		Message: fmt.Sprintf("this checkout %s the live commit %.7s (%s), which %s has deployed, and would revert it",
 			lacks, live.Hash, live.Subject, u.liveVersion.Actor),
 		Avoid:       "pull or merge it first",
 		Acknowledge: "do nothing",

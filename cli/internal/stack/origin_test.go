@@ -99,7 +99,7 @@ func TestUp_ComparesEachKindOfInput(t *testing.T) {
 				c, name := &cluster{t, shared.env}, fmt.Sprint(strings.ToLower(string(kind)), k)
 				c.enter(name, teamFiles)
 				c.sh("git init -q; " + commit + "one\n" + one.first + "\ngit clone -q . ../second/" + name)
-				c.muster(0, "up", "not warning: the live")
+				c.muster(0, "up", "not warning: the live", "not warning: this checkout would add")
 				defer c.muster(0, "down -p "+name)
 				t.Chdir("../second/" + name)
 				c.sh(one.second)
@@ -137,7 +137,7 @@ func TestUp_WarnsOfOtherInputsOnlyIfTheyMayBeASlip(t *testing.T) {
 	c.muster(0, "up"+plan, model.WarnOtherInputs)
 	t.Chdir("../second/shop")
 	c.write("more.yaml", "services: {web: {labels: {a: c}}}")
-	c.onTerminal(4, more+" --profile debug", "n\n", "adds profiles to the live version: debug")
+	c.onTerminal(4, more+" --profile debug", "n\n", "adds profiles that the live version lacks: debug")
 }
 
 func TestUp_SaysWhereItComesFromAndGoes(t *testing.T) {

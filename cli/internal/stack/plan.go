@@ -40,7 +40,7 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 	if plan.Changed {
 		printSection(w, "volumes", append(u.volumeRows(plan), leftVolumeRows(plan)...))
 	}
-	printSection(w, "local paths", u.bindRows(plan.Changed))
+	printSection(w, "bind mounts", u.bindRows(plan.Changed))
 	if len(plan.BacksUp) > 0 && !u.isBrief() {
 		printSection(w, "backed up first, for muster project rollback --with-data",
 			[]row{{" ", strings.Join(plan.BacksUp, ", "), ""}})
@@ -51,7 +51,7 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 			rows = append(rows, row{"!", q.Code, q.Message})
 		}
 	}
-	printSection(w, "with your consent", rows)
+	printSection(w, "with your confirmation", rows)
 }
 
 func (u *up) serviceRows(plan *model.ProjectPlan) (rows []row) {
@@ -229,7 +229,7 @@ func describeChanges(a model.PlannedApp) (lines []string) {
 	}
 	withoutText := map[string]string{
 		"mountFiles":  "mounted files",
-		"volumeFills": "files from local paths",
+		"volumeFills": "files from bind mounts",
 		"secrets":     "secrets",
 		"volumes":     "volumes",
 	}
@@ -241,6 +241,8 @@ func describeChanges(a model.PlannedApp) (lines []string) {
 		case a.Action == model.ActionCreate: // all is new
 		case withoutText[c.Field] != "", c.To == "(another value)":
 			lines = append(lines, "~ "+cmp.Or(withoutText[c.Field], c.Field))
+		case describeUpdateOrder(c) != "":
+			lines = append(lines, "~ "+describeUpdateOrder(c))
 		case c.From == "":
 			lines = append(lines, strings.TrimSuffix("+ "+c.Field+": "+c.To, ": (a value)"))
 		case c.To == "":
@@ -255,6 +257,21 @@ func describeChanges(a model.PlannedApp) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// describeUpdateOrder explains the changes that deploy.update_config.order causes, or returns "".
+func describeUpdateOrder(c model.FieldChange) string {
+	switch c.Field + " " + c.From + " " + c.To {
+	case "surge 0 1":
+		return "a new replica now starts before the old one stops"
+	case "surge 1 0":
+		return "an old replica now stops before the new one starts"
+	case "unavailable 1 0":
+		return "updates now have no downtime"
+	case "unavailable 0 1":
+		return "an update may now take one replica down"
+	}
+	return ""
 }
 
 // volumeRows describes each volume with its mounts, except for the volumes of binds.
@@ -279,7 +296,7 @@ func (u *up) volumeRows(plan *model.ProjectPlan) (rows []row) {
 		at := output.JoinWords(mounts[name], "and")
 		switch {
 		case strings.HasPrefix(name, "/"):
-			rows = append(rows, row{"=", name, "a path of the node, at " + at})
+			rows = append(rows, row{"=", name, "a bind mount of the node, at " + at})
 		case isNew[name]:
 			rows = append(rows, row{"+", name, "new, at " + at})
 		default:

@@ -79,7 +79,7 @@ func (c *consent) normalizeCodes() error {
 	for k, code := range c.codes {
 		c.codes[k] = strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(code), "-", "_"))
 		if !slices.Contains(known, c.codes[k]) {
-			return exit.UsageError("--acknowledge: %s is not the code of a question; use %s", output.Quote(code),
+			return exit.UsageError("--acknowledge: %s is not the code of a confirmation; use %s", output.Quote(code),
 				output.JoinWords(known, "or"))
 		}
 	}

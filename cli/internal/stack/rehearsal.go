@@ -30,7 +30,8 @@ func (r *rehearsalFlags) declare(f *pflag.FlagSet) {
 		"first try the update on an isolated copy with the real data, for at most --wait-timeout")
 	f.BoolVar(&r.only, "rehearse-only", false, "rehearse, and leave the project as it is")
 	f.StringArrayVar(&r.without, "without", nil, "leave this `VOLUME` empty in the rehearsal; may be repeated")
-	f.StringVar(&r.accept, "accept", "", "let the differences pass that this earlier `REHEARSAL` has found, such as shop.3")
+	f.StringVar(&r.accept, "accept", "",
+		"accept the differences that this earlier `REHEARSAL` has found, such as shop.3")
 }
 
 func (r *rehearsalFlags) validate() error {
@@ -61,7 +62,7 @@ func (u *up) rehearse(ctx context.Context, in model.ApplyProjectInput) error {
 	case model.ServerLacks(err):
 		return exit.UsageError("this server is too old for rehearsals: upgrade it")
 	case err != nil && ctx.Err() != nil:
-		u.Notify("the rehearsal may have begun; to end it, run muster project rehearsal %s --cancel", in.Name)
+		u.Notify("the rehearsal may have begun; to cancel it, run muster project rehearsal %s --cancel", in.Name)
 		return err
 	case err != nil:
 		return u.project.ExplainError(err)

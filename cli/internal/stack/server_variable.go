@@ -80,7 +80,7 @@ func ignoredValuesWarning(project string, local composefile.Overridden, names []
 	return model.Warning{
 		Code: model.WarnVariablesDiffer,
 		Message: source + " differs from the server in " + output.JoinWords(names, "and") +
-			"; the apps get what the server has",
+			"; the apps get the server's values",
 		Avoid:       "store your values with muster project env set " + project + " " + phrase.Words(arguments),
 		Acknowledge: "remove the variables from " + source + ", or give --acknowledge " + model.WarnVariablesDiffer,
 	}

@@ -95,7 +95,7 @@ func TestUp_AsksBeforeARiskToData(t *testing.T) {
 	c.muster(0, "up --wait --wait-timeout 1m")
 	edit("db", "mysql")
 	c.muster(4, "up --yes", "service db is no longer in the file", "--prune")
-	c.muster(0, "up --prune --plan", "not warning", "not consent")
+	c.muster(0, "up --prune --plan", "not warning", "not confirmation")
 	edit("db", "mysql", "data:", "rows:")
 	c.muster(4, "up", "needs --acknowledge VOLUME_LEFT_BEHIND", "no longer mounts shop.data")
 	c.muster(4, "up --prune", "needs --acknowledge VOLUME_LEFT_BEHIND", "shop.data of a removed service")

@@ -44,7 +44,7 @@ func TestVariables_ApplyAsTheNextUpWould(t *testing.T) {
 
 	c.muster(4, "project env set shop LATER=1 --apply", "reads LATER together with LOCAL")
 	c.muster(0, "project env unset shop LATER KEY")
-	c.muster(0, "up"+wait, "- env.KEY", "not warning: variables")
+	c.muster(0, "up"+wait, "- env.KEY", "not warning: environment variables")
 	c.muster(4, "project env unset shop TOKEN --apply", "TOKEN is required")
 }
 

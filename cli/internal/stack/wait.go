@@ -188,7 +188,7 @@ func (u *up) judge(state *model.AppliedProject) error {
 	case state.Status == model.ProjectRemoved:
 		return &exit.WaitError{Text: name + " was removed meanwhile"}
 	case state.Version != version && len(state.UndoPoints) > 0 && state.UndoPoints[0].Status == model.JobFailed:
-		advice = fmt.Sprintf("version %d was taken back: correct it and run muster up again", version)
+		advice = fmt.Sprintf("version %d was rolled back: correct it and run muster up again", version)
 	case state.Version != version:
 		return &exit.WaitError{Text: fmt.Sprintf("version %d of %s was superseded by version %d; "+
 			"see muster project history %[2]s", version, name, state.Version)}

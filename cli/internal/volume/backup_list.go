@@ -150,7 +150,7 @@ func (l *backupListing) printBackups(w io.Writer, backups []model.VolumeBackup) 
 		case b.Foreign:
 			note = "by another server, in history " + b.Line
 		case b.Former:
-			note = "of a former volume"
+			note = "of a previous volume"
 		case slices.ContainsFunc(l.lines, isAncestor):
 			note = "inherited from history " + b.Line
 		}
@@ -168,7 +168,7 @@ func withMarks(note string, b model.VolumeBackup) string {
 		note += "; made without a pause"
 	}
 	if b.UploadedInPause {
-		note += "; uploaded during the pause, for lack of room"
+		note += "; uploaded during the pause, for lack of disk space"
 	}
 	return strings.TrimPrefix(note, "; ")
 }

@@ -49,7 +49,7 @@ func (move Move) await(ctx context.Context, cli *kit.CLI, m *model.ProjectMove) 
 		next, err := kit.PollAgain(ctx, m, move.Read)
 		if err != nil {
 			if ctx.Err() != nil {
-				cli.Notify("the move continues; to end it, run %s", move.CancelCommand)
+				cli.Notify("the move continues; to cancel it, run %s", move.CancelCommand)
 			}
 			return nil, err
 		}

@@ -154,7 +154,7 @@ func TestTarget_SaysWhatToDo(t *testing.T) {
 		"":                                          "the backup destination is empty",
 		"ftp://me:secret@nas/backups":               "not to ftp://nas/backups",
 		"s3://me:secret@bucket/x":                   "AWS_ACCESS_KEY_ID",
-		"s3://bucket/x?endpont=http://":             `the setting "endpont"`,
+		"s3://bucket/x?endpont=http://":             `the unknown setting "endpont"`,
 		"s3://bucket/x?endpoint=nas":                "the endpoint nas is not a URL",
 		filepath.Join(t.TempDir(), "x"):             "create the directory",
 		"s3://bucket/x?endpoint=http://127.0.0.1:1": "there are no credentials",

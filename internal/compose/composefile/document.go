@@ -75,7 +75,7 @@ func (f *Files) parse(path string, text []byte, s scope) (documents []*document)
 			continue
 		}
 		if problem != "" || root.Kind != yaml.MappingNode {
-			f.refuseFile(path, cmp.Or(line, root.Line), cmp.Or(problem, "this is no mapping with the key services"))
+			f.refuseFile(path, cmp.Or(line, root.Line), cmp.Or(problem, "this is not a mapping with the key services"))
 			return nil
 		}
 		documents = append(documents, &document{scope: s, path: path, name: f.shorten(path), root: root})

@@ -133,7 +133,7 @@ func (e *Server) Heal(ctx context.Context) error {
 			return nil
 		}
 		if err := e.tryDisk(); err != nil {
-			return fmt.Errorf("%w; make room on its disk: %w", failed, err)
+			return fmt.Errorf("%w; free disk space there: %w", failed, err)
 		}
 		if time.Since(e.restarted) < restartPause {
 			return failed // failed again: the cause persists

@@ -34,7 +34,7 @@ func ParseName(text string) (string, error) {
 	switch {
 	case err != nil || !utf8.ValidString(text) || !namePattern.MatchString(name+".") ||
 		strings.Trim(last, "0123456789") == "":
-		return "", fmt.Errorf("%.80q is not a host name; use letters, digits and hyphens, as in shop.example", text)
+		return "", fmt.Errorf("%.80q is not a domain name; use letters, digits and hyphens, as in shop.example", text)
 	case last == name && wildcard:
 		return "", fmt.Errorf("%.80q is too wide; browsers accept only wildcards such as *.shop.%s", text, name)
 	case last == name && name != "localhost":

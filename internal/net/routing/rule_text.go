@@ -60,7 +60,7 @@ func (t RuleTexts) Parse() (Rules, error) {
 
 func parseEach[T any](kind string, texts []string, parse func(string) (T, error)) (all []T, err error) {
 	if len(texts) > maxRules {
-		return nil, fmt.Errorf("a host has %d %s, at most %d are allowed", len(texts), kind, maxRules)
+		return nil, fmt.Errorf("a domain has %d %s, at most %d are allowed", len(texts), kind, maxRules)
 	}
 	for _, text := range texts {
 		one, err := parse(text)

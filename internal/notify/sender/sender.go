@@ -21,7 +21,7 @@ import (
 // Timeout limits one attempt. It is below that of a client, which waits for the result of a test.
 const Timeout = 8 * time.Second
 
-var errNoURL = errors.New("it is no URL; write SCHEME://HOST/..., with special characters in percent-encoding")
+var errNoURL = errors.New("it is not a URL; write SCHEME://HOST/..., with special characters in percent-encoding")
 
 // Sender delivers messages. Its zero value works, and its methods are safe for concurrent use.
 type Sender struct {

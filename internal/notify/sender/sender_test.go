@@ -144,9 +144,9 @@ func TestSend_LeavesATargetThatHangs(t *testing.T) {
 
 func TestCheck_RefusesWithoutRepeatingTheURL(t *testing.T) {
 	for text, want := range map[string]string{
-		token:                           "no URL",
-		"https:///" + token:             "no URL",
-		"https://a.test/%zz" + token:    "no URL",
+		token:                           "not a URL",
+		"https:///" + token:             "not a URL",
+		"https://a.test/%zz" + token:    "not a URL",
 		"https://a.test:99999/" + token: "port",
 		token + "://a.test":             "scheme is unknown",
 

@@ -70,7 +70,7 @@ func TestBackups_WithoutReflinksOnlyChangedFilesAreCopied(t *testing.T) {
 	s.expectBackup("m same still")
 
 	s.fillSmallDisk()
-	s.prints("had no room for a local copy", "volume", "backup", "notes")
+	s.prints("had no disk space for a local snapshot", "volume", "backup", "notes")
 	check(t, os.Remove(s.light[0].state+"/volumes/.filler"))
 	s.expectBackup("m same still")
 	s.restic("forget", "--group-by=host", "--keep-last=3") // the earlier ones may have needed the deleted file

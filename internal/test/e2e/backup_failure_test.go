@@ -54,7 +54,7 @@ func TestBackups_TheCommandAfterRunsInEveryCase(t *testing.T) {
 	command(t, "mv", s.target+"/notes/config", s.target+"/notes/aside")
 	command(t, "rm", "-r", s.target+"/notes/spare") // from which the backup would repair that
 	command(t, "touch", lock)
-	s.fails("has lost its file config", "volume", "backup", "notes")
+	s.fails("has lost its config file", "volume", "backup", "notes")
 	if locked() {
 		t.Fatal("it has not run after a failure of the repository")
 	}

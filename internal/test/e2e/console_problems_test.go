@@ -123,7 +123,7 @@ func TestConsole_TenProblems(t *testing.T) {
 		ids["cache"]:       {"is critical", "/tmp/wedged", "Restart cache"},
 		ids["mailer"]:      {"has restarted it", "Read the output", "Stop mailer"},
 		plantedImage:       {"could not be pulled", "Pull again"},
-		"BRAKE":            {"light3, light4, light5", "Release the brake"},
+		"BRAKE":            {"light3, light4, light5", "Release partition protection"},
 		"FEED_UNREACHABLE": {"discovery feed is unreachable", "Start NATS on 127.0.0.1"},
 		ids["huge"]:        {"2000 are needed", "Terminate huge"},
 		ids["batch"]:       {"is stuck", "node has to stop it first", "systemctl restart muster-agent"},
@@ -230,7 +230,7 @@ func (c *problemSite) remedy(b *tab, ids map[string]string) {
 	b.confirm("Stop mailer", "stays stopped", "Stop mailer")
 	b.confirm("Terminate huge", ids["huge"], "Terminate huge")
 	b.press("Resume the rollout")
-	b.confirm("Release the brake", "light3, light4, light5", "Release the brake")
+	b.confirm("Release partition protection", "light3, light4, light5", "Release partition protection")
 	b.lacks(card("BRAKE"))
 	b.confirm("Remove light5", "needs a new token", "Remove light5")
 

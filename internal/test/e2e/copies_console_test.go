@@ -85,7 +85,7 @@ func (u diaryUser) deployDiary() {
 	u.console.in("diary/web", "echo ada >/data/entries")
 	u.section("Updates")
 	u.inspect("updates-empty")
-	u.press("Follow the tags", "Save")
+	u.press("Schedule updates", "Save")
 	u.shows(".modal .error", "backup setup")
 	u.press("Cancel")
 	u.section("Data")
@@ -147,7 +147,7 @@ func (u diaryUser) rehearseBadFile() {
 func (u diaryUser) followTag() {
 	u.visit("projects/diary")
 	u.section("Updates")
-	u.press("Follow the tags")
+	u.press("Schedule updates")
 	u.inspect("follow-dialog")
 	u.fill("Schedule", "@every 10s")
 	u.press("Save")
@@ -156,13 +156,13 @@ func (u diaryUser) followTag() {
 	u.shows("[aria-label=updates]", "Rehearsal 2", "Passed")
 	u.inspect("updates")
 	u.t.Log(u.console.prints("--now --apply", "project", "follow", "diary"))
-	u.confirm("Stop following", "The schedule ends", "Stop following")
+	u.confirm("Stop updates", "The schedule is removed", "Stop updates")
 	u.has("diary/web", "v1 v1 ada")
 	u.confirm("Apply the update", "deployed if they pass", "Apply")
 	u.shows("[aria-label=updates]", "Rehearsal 3", "Version 2", "Applied")
 	u.has("diary/web", "v2 v2 ada")
 	u.press("Edit and deploy", "Show the plan")
-	u.shows(".plan", "No changes", "has followed the tag")
+	u.shows(".plan", "No changes", "was updated automatically with the tag")
 }
 
 func (u diaryUser) undoUpdate() {

@@ -52,7 +52,7 @@ func TestDev(t *testing.T) {
 	}
 	d.meanwhile = func() { update("--protected=false") }
 	third := d.run(t, "EPHEMERAL=1")
-	wantLines(t, third, `Ctrl-C stops it. All instances are terminated then.`, `stopped: 1 instance terminated, data in `+d.dir)
+	wantLines(t, third, `Ctrl-C stops it. All instances are terminated on exit.`, `stopped: 1 instance terminated, data in `+d.dir)
 	machines, err := os.ReadDir(filepath.Join(d.dir, "agent", "machines"))
 	if err != nil || len(machines) > 0 {
 		t.Errorf("left behind: %v, %v", machines, err)
@@ -154,7 +154,7 @@ func TestDev_Deleted(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, advice, _ := strings.Cut(inside("muster", "doctor"), "WARN  leftovers ")
-	told, remedy, _ := strings.Cut(advice, "; end and remove them: ")
+	told, remedy, _ := strings.Cut(advice, "; stop and remove them: ")
 	if !strings.Contains(told, "instances still run whose files in "+d.dir+"/agent were deleted: ") {
 		t.Fatalf("the doctor says %q", advice)
 	}

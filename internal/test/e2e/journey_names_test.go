@@ -13,7 +13,7 @@ func (j *journey) closeShop() {
 	}
 	const database = "db.shop.internal:5432"
 	says(j.t, why(j.blog, database), "blog/web reaches")
-	says(j.t, j.muster("project", "close", "shop"), "shop is closed", "published port 8080")
+	says(j.t, j.muster("project", "close", "shop"), "shop is private", "published port 8080")
 	says(j.t, j.muster("cluster", "forwarding"), "published ports, and the instances of open projects")
 	blog := string(j.replicas(j.blog.db)[0].InstanceID)
 	until(j.t, "the blog is refused", func() bool {

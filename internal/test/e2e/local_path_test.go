@@ -135,7 +135,7 @@ func TestLocalPath_CopiesSayWhereTheDataIs(t *testing.T) {
 	l.run(0, "muster compose exec -T app sh -c 'echo 1 >/data/rows'", lacks)
 	l.run(0, `test "$(muster compose exec -T app cat /data/rows 2>&1)" = 1`)
 	l.run(0, "git rm -f html/draft; muster exec shop/app true", "lacks the local change of", "html/draft")
-	l.run(0, "muster up --wait; muster exec shop/app test ! -e /www/draft", "removed there")
+	l.run(0, "muster up --wait; muster exec shop/app test ! -e /www/draft", "removed from the live data")
 	l.run(0, "muster compose stop", lacks)
 	l.run(0, "muster compose up -d", "warning: ./data is missing or empty here")
 	l.run(4, "mv ../shop ../moved; cd ../moved; muster up --yes", "DIRECTORY_RENAMED", "./data was copied for project shop")

@@ -89,7 +89,7 @@ func TestLoss_ReplicasMove(t *testing.T) {
 		return ids
 	}
 	before, mend1, mend2 := ids(), s.cut(s.light[0]), s.cut(s.light[1])
-	s.becomes("prod/web", model.AppDegraded, "no replica moves while the brake holds")
+	s.becomes("prod/web", model.AppDegraded, "no replica moves while partition protection is on")
 	for end := time.Now().Add(2 * times.replace); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		if now := ids(); !slices.Equal(now, before) {
 			t.Fatalf("with the brake on, the replicas %v became %v", before, now)

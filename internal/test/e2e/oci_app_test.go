@@ -60,7 +60,7 @@ func (h *registrySite) keepAppLog(t *testing.T) {
 	}
 	former, err := h.fed("", "logs", "web-1", "--release", "1")
 	check(t, err)
-	says(t, former, "for the lines of former replicas, name the app")
+	says(t, former, "for the lines of previous replicas, name the app")
 	f := h.followLogs("web")
 
 	killProcess(h.agent)

@@ -132,10 +132,10 @@ func TestProjectData_AFullDiskStopsNothing(t *testing.T) {
 	defer command(t, "nsenter", "-t", fmt.Sprint(s.to.agent.Process.Pid), "-m", "umount", "--lazy", dir)
 	s.fails("--to", "project", "move", "shop")
 	s.fails("is being moved", "project", "move", "shop", "--cancel")
-	s.fails("make room", "project", "move", "shop", "--to", s.to.id())
+	s.fails("free disk space", "project", "move", "shop", "--to", s.to.id())
 	s.prints("stays where it was", "project", "move", "shop", "--cancel")
 	why, _ := s.cli("why", "shop/log")
-	says(t, why, "make room")
+	says(t, why, "free disk space")
 	if s.move().StoppingAt != nil {
 		t.Error("the apps were stopped")
 	}

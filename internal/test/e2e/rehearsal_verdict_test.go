@@ -57,7 +57,7 @@ func badShopUpdates(outside string) []shopUpdate {
 		},
 		{
 			name: "an installer", services: withEdition("installer"), isShort: true,
-			says: []string{"could not tell", "have become one page", `and is now "Installation"`},
+			says: []string{"could not tell", "now show the same page", `and is now "Installation"`},
 		},
 		{
 			name: "a moved PGDATA", services: "db: {environment: {PGDATA: /var/lib/postgresql/data/pgdata}}",
@@ -285,7 +285,7 @@ func TestCopies_RehearsalOfWordPress(t *testing.T) {
 
 	_, wait := rehearsalStack{s}.begin(update("db: {command: [sh, -c, 'cd /var/lib/mysql && rm -rf wordpress && exec " +
 		"mariadbd \"$$0\"']}"))
-	wait(false, "could not tell", "has lost most of its rows", "status 302 instead of 200", "have become one page")
+	wait(false, "could not tell", "has lost most of its rows", "status 302 instead of 200", "now show the same page")
 	_, wait = rehearsalStack{s}.begin(update("wordpress: {environment: {NEXT: 1}}"))
 	wait(true, "blog.2 passed", " of 8 the same", "tables the same")
 }

@@ -93,7 +93,7 @@ func TestBackups_OfAVolume(t *testing.T) {
 	s.fails("without a shell", "deploy", "notes", "--before-backup", "dump >/data/dump")
 	s.fails("muster volume key create", "volume", "backup", "notes")
 	s.key = s.createKey()
-	s.fails("there is a key already", "volume", "key", "create")
+	s.fails("a key exists already", "volume", "key", "create")
 
 	s.in("notes", "echo recognisable text >/data/text; ln -s /etc/shadow /data/link")
 	first := s.backUp("notes")

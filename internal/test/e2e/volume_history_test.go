@@ -17,7 +17,7 @@ func TestBackups_OfAFormerVolume(t *testing.T) {
 	until(t, "the volume is gone", func() bool { return !strings.Contains(s.mustCLI("volume", "list"), "removing") })
 	s.mustCLI("app", "start", "notes", "--wait")
 	empty := s.backUp("notes")
-	s.fails("--backup "+former+" for the former one", "volume", "restore", "notes", "--stop-apps")
+	s.fails("--backup "+former+" for the previous volume", "volume", "restore", "notes", "--stop-apps")
 	s.mustCLI("volume", "restore", "notes", "--backup", former, "--stop-apps")
 	says(t, s.mustCLI("app", "list"), "RUNNING")
 	s.prints("precious", "exec", "notes", "--", "cat", "/data/text")

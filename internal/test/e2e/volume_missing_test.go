@@ -90,7 +90,7 @@ func TestVolumes_MovedWhileInUse(t *testing.T) {
 	onNode(`cp -a "$0/notes/." "$1"; mount --bind "$1" "$0/notes"`)
 	s.in("notes", "echo late >/data/rows")
 	s.awaitVolume(model.VolumeReplaced)
-	s.fails("still uses the former directory", "volume", "backup", "notes")
+	s.fails("still uses the previous directory", "volume", "backup", "notes")
 	s.fails("muster app stop notes", "volume", "accept", "notes")
 	onNode(`umount "$0/notes"`)
 	s.awaitVolume(model.VolumePresent)

@@ -269,7 +269,7 @@ func TestMove_ChecksFirst(t *testing.T) {
 				in.NodeID, in.MemLimitMB = &to.name, new(to.memory-2*nano.MemLimitMB)
 			}},
 			{"other", "other/web of another project", mount(model.VolumeMount{Name: "files", Path: "/f", Shared: true})},
-			{"main", "writes to the host path /srv", mount(model.VolumeMount{HostPath: "/srv", Path: "/f"})},
+			{"main", "writes to the bind mount /srv", mount(model.VolumeMount{HostPath: "/srv", Path: "/f"})},
 			{"main", "--allow-host-path /srv", mount(model.VolumeMount{HostPath: "/srv", Path: "/f", ReadOnly: true})},
 			{"main", "--reset node", func(in *input) { in.NodeID = &from.name }},
 			{"main", "is being rolled out", func(in *input) { in.NodeID, in.StableFor = &from.name, new(time.Minute) }},

@@ -75,7 +75,7 @@ func Import(dir, former string, unpack func(dir string) error) error {
 	if old.last.Entries["."].isFile() {
 		names, err := v.readNames(stagedTree, 2)
 		if err != nil || len(names) != 1 {
-			return errors.New("the volume stands for one file, so the import needs exactly one")
+			return errors.New("the volume holds a single mounted file, so the import needs exactly one file")
 		}
 		from = path.Join(stagedTree, names[0])
 	}

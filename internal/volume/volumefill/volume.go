@@ -240,7 +240,7 @@ func Describe(dir string, asked []byte) ([]byte, error) {
 	}
 	var paths question
 	if err := json.Unmarshal(asked, &paths); err != nil {
-		return nil, fmt.Errorf("read the question: %w", err)
+		return nil, fmt.Errorf("read the request: %w", err)
 	}
 	return encode(v.readLive(paths))
 }

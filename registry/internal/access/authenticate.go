@@ -75,7 +75,7 @@ func (r *Area) keyOf(text string) (*model.AccessKey, int64, error) {
 func renewal(k *model.AccessKey) string {
 	if k.NodeUID != "" {
 		return "to join this machine again, run muster token create with an ADMIN key, " +
-			"and here muster agent --join TOKEN@HOST"
+			"and then muster agent --join TOKEN@HOST on this machine"
 	}
 	return "ask an ADMIN for a new key"
 }

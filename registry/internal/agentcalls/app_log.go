@@ -126,7 +126,8 @@ func parsePlaces(text string) (logPlaces, error) {
 		places[model.NodeUID(uid)] = position
 	}
 	if !valid {
-		return nil, model.InvalidField("after", "%.80q is not a position in an app's log; use a piece's place", text)
+		return nil, model.InvalidField("after",
+			"%.80q is not a position in an app's log; use the field place of an earlier event", text)
 	}
 	return places, nil
 }
@@ -204,7 +205,7 @@ func (l *appLog) readFirstParts(ctx context.Context) []*logPart {
 		l.addNotes(p)
 	}
 	if len(silent) > 0 {
-		l.piece.Notes = append(l.piece.Notes, "lines of former replicas may be missing: no answer from "+
+		l.piece.Notes = append(l.piece.Notes, "lines of previous replicas may be missing: no answer from "+
 			model.Printable(strings.Join(silent, ", "), 200))
 	}
 	return parts

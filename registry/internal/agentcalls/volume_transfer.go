@@ -38,7 +38,7 @@ func transferNode(v View, t model.VolumeTransfer) (*model.Node, error) {
 	if t.Job != "" {
 		j := v.VolumeJob(t.Job)
 		if j == nil || j.Task != model.ImportTask || !claims.IsInJob(j, t.Volume) || v.NodeByUID(j.NodeUID) == nil {
-			return nil, model.Errorf(model.Conflict, "no such import waits for the files of %s: see muster volume jobs",
+			return nil, model.Errorf(model.Conflict, "no import is waiting for the files of %s: see muster volume jobs",
 				t.Volume)
 		}
 		return v.NodeByUID(j.NodeUID), nil

@@ -115,7 +115,7 @@ func (r *Area) finishAttempt(t *target, l *link, key string, m *notify.Message, 
 		return
 	}
 	if l.problem != err.Error() || l.failingSince.IsZero() {
-		r.core.Logger.Warn("cannot deliver to a target of alerts; retrying", "target", t.Name, "err", l.label+err.Error())
+		r.core.Logger.Warn("cannot deliver to an alert target; retrying", "target", t.Name, "err", l.label+err.Error())
 	}
 	l.problem = err.Error()
 	if l.deliveredAt == nil && l.failingSince.IsZero() { // a former leader may have tried for long

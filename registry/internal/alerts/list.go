@@ -74,7 +74,8 @@ func (r *round) listOpen() (open []*model.Alert) {
 			a.Severity = f.Severity
 			a.Summary = summaryOf(f, f.Explain())
 		} else if !a.Over && len(r.effects[a.Subject]) > 0 {
-			a.Summary = "the cause is over, and the all-clear waits for " + core.JoinFirst(r.affected(a.Subject), ", ")
+			a.Summary = "the problem is resolved, and the all-clear waits for " +
+				core.JoinFirst(r.affected(a.Subject), ", ")
 		}
 	}
 	for _, a := range open {

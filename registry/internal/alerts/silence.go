@@ -82,7 +82,7 @@ func (r *Area) putSilence(v View, w *Writes, s *model.AlertSilence) error {
 		}
 	}
 	if others >= maxSilences {
-		return model.Errorf(model.Limit, "a cluster has at most %d silences: end one", maxSilences)
+		return model.Errorf(model.Limit, "a cluster has at most %d silences: remove a silence first", maxSilences)
 	}
 	return silences.Put(w, s.Subject, s, nil, "until "+s.Until.Format(time.RFC3339))
 }

@@ -123,7 +123,7 @@ func mergeInput(v View, in model.AddAlertTargetInput, scheme string) (*target, e
 	case t.isHeartbeat() && !notify.IsHTTP(scheme):
 		return nil, model.InvalidField("url", "a heartbeat needs an http or https URL")
 	case t.isHeartbeat() && in.After != nil:
-		return nil, model.InvalidField("after", "a target of heartbeats gets no alerts; omit it")
+		return nil, model.InvalidField("after", "a heartbeat target gets no alerts; omit it")
 	}
 	return t, nil
 }

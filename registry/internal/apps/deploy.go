@@ -252,7 +252,7 @@ func (r *Area) keepRelease(v View, w *Writes, before *model.App, base *model.Rel
 func checkNewApp(v View, a *model.App, in *model.DeployAppInput, from origin) error {
 	namesProgram := in.Image != nil || in.DeployURL != nil || in.Command != nil
 	if !namesProgram && from.restores == nil {
-		return model.InvalidField("command", "there is no app %s yet, and nothing says what it should run; "+
+		return model.InvalidField("command", "there is no app %s yet, and the request does not say what to run; "+
 			"give an image, files or a command, or see the list of apps", model.AppPath(in.Project, in.Name))
 	}
 	if err := checkFeedName(v, a); err != nil {

@@ -19,7 +19,8 @@ func (r *Area) followWarnings(v View, a *model.App, in *model.DeployAppInput, re
 	}
 	return []model.Warning{{
 		Code: model.WarnImageFollowed,
-		Message: fmt.Sprintf("%s has followed the tag %s to %s, and stays there; the cluster's image is the older %s",
+		Message: fmt.Sprintf("%s was updated automatically with the tag %s to %s, and keeps that image; "+
+			"the cluster's image is the older %s",
 			a.Project, named.Name, model.ShortDigest(followed.Digest), model.ShortDigest(named.Digest)),
 		Avoid:       "return to the older image with muster project rollback " + a.Project + " --with-data",
 		Acknowledge: "do nothing",

@@ -28,7 +28,7 @@ func (r *Area) tagWarnings(ctx context.Context, in *model.DeployAppInput, d *Dep
 		Code: model.WarnTagMoved,
 		Message: fmt.Sprintf("the tag %s has moved to %s, but %s uses the version that was pulled earlier, %s",
 			release.OCI.Reference, model.ShortDigest(digest), d.App.Name, model.ShortDigest(release.ImageDigest)),
-		Avoid:       "deploy with --pull, which follows the tag",
+		Avoid:       "deploy with --pull, which gets the tag's current image",
 		Acknowledge: "deploy with --acknowledge " + model.WarnTagMoved,
 	}}
 }

@@ -36,7 +36,7 @@ func observeMember(v View, o *observedApp, l *core.Laps) {
 	switch a := o.app; {
 	case a.Desired == model.WantTerminated:
 		if other := projects.EndingDependent(v, a); other != nil {
-			o.member = observedMember{awaits: "it waits for " + other.Name + " to end", frozen: true}
+			o.member = observedMember{awaits: "it waits for " + other.Name + " to finish", frozen: true}
 		}
 	case a.Desired != model.WantRunning:
 	case len(a.Member.Renews) > 0:
@@ -238,7 +238,7 @@ func (r *Area) stepMember(v View, w *Writes, o *observedApp) bool {
 		if a.RollsOut() { // in the same commit, or a request could supersede a migration that has run
 			completeRollout(v, w, a, o.target)
 		}
-		w.App(a, "its program has ended with status 0")
+		w.App(a, "its program has exited with status 0")
 	case a.HasCompleted() && a.RollsOut():
 		w.App(a, completeRollout(v, w, a, o.target))
 	case a.Member.Stops && !m.stopped:

@@ -63,8 +63,8 @@ func whyPathIsElsewhere(v View, a *model.App, i *model.Instance) string {
 	}
 	for _, m := range i.Volumes {
 		if projects.IsInPlace(&applied, m) {
-			return fmt.Sprintf("%s was in place on another machine. Put its files on %s, and run muster up in the "+
-				"project's directory there", m.HostPath, v.NodeByUID(i.PinnedNode).ID)
+			return fmt.Sprintf("%s was mounted in place on another machine. Put its files on %s, "+
+				"and run muster up in the project's directory there", m.HostPath, v.NodeByUID(i.PinnedNode).ID)
 		}
 	}
 	return ""

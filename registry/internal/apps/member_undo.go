@@ -22,7 +22,7 @@ func (o *observedApp) holdForData(v View) bool {
 	}
 	switch {
 	case holder.Kind == model.OperationUndo && a.Desired == model.WantRunning:
-		o.member = observedMember{awaits: "it waits for the earlier data of its project", frozen: true}
+		o.member = observedMember{awaits: "it waits until its project's data is rolled back", frozen: true}
 	case isBackup && losesData(a):
 		o.member = observedMember{awaits: awaits, frozen: true}
 	case startsTarget(a):
@@ -46,7 +46,7 @@ func (o *observedApp) holdMigration(v View) bool {
 	if backup == nil {
 		return false
 	}
-	o.holdTarget(v, "it waits for a backup to end; to go on without that, run "+backup.CancelCommand)
+	o.holdTarget(v, "it waits for a backup to finish; to continue without the backup, run "+backup.CancelCommand)
 	o.member.heldForData = true
 	return true
 }

@@ -51,14 +51,15 @@ func (m Migration) Uses(v View, a *model.App) bool {
 }
 
 func (m Migration) describe() string {
-	return fmt.Sprintf("the migration %s of release %d of %s runs, and an interruption can leave the data half-migrated",
+	return fmt.Sprintf("the migration %s of release %d of %s is running, "+
+		"and an interruption can leave the data half-migrated",
 		m.Service.Name, m.Service.Replica.Release, core.AppPath(m.App))
 }
 
 // Refusal returns the CONFLICT for a request that would interrupt the migration without consent.
 func (m Migration) Refusal() error {
-	err := model.Errorf(model.Conflict, "%s: wait for its end, which muster logs %s --follow shows, or add "+
-		"--acknowledge %s", m.describe(), core.AppPath(m.App), model.WarnMigrationInterrupted)
+	err := model.Errorf(model.Conflict, "%s: wait until it finishes, which muster logs %s --follow shows, "+
+		"or add --acknowledge %s", m.describe(), core.AppPath(m.App), model.WarnMigrationInterrupted)
 	err.Field = model.InterruptMigrationField
 	return err
 }
@@ -68,7 +69,7 @@ func (m Migration) Warning() model.Warning {
 	return model.Warning{
 		Code:        model.WarnMigrationInterrupted,
 		Message:     m.describe(),
-		Avoid:       "wait for its end",
+		Avoid:       "wait until it finishes",
 		Acknowledge: "confirm it, or give --acknowledge " + model.WarnMigrationInterrupted,
 	}
 }

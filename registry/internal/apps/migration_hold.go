@@ -49,7 +49,7 @@ func isRemovedWithProject(v View, a *model.App) bool {
 }
 
 func (o *observedApp) freezeFor(m Migration) {
-	o.member.awaits = fmt.Sprintf("it waits for the migration %s of release %d to end",
+	o.member.awaits = fmt.Sprintf("it waits for the migration %s of release %d to finish",
 		m.Service.Name, m.Service.Replica.Release)
 	o.member.frozen = true
 }
@@ -148,7 +148,7 @@ func (o *observedApp) stopForMigrations(v View) {
 		return
 	}
 	if isMigrating && o.member.awaits == "" {
-		o.member.awaits = "it waits for a migration to end"
+		o.member.awaits = "it waits for a migration to finish"
 	}
 	o.state.Baseline = 0 // a beforeDeploy then waits for the end of the replicas
 	for k := range o.state.Have {

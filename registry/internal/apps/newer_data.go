@@ -22,7 +22,7 @@ func (o *observedApp) describeNewerData(v View) string {
 	if !hasRun || !ReachesData(v, a) {
 		return ""
 	}
-	return ". The former image runs on data that this one may have written"
+	return ". The failed release may have changed the data on which the previous image now runs"
 }
 
 // ReachesData reports whether the current release of an app writes to a volume, or depends on an app that does.

@@ -47,7 +47,7 @@ func (r *Area) placeOneOff(v View, w *Writes, a *model.App) (*model.Service, err
 func (r *Area) placeOneOffIn(v View, w *Writes, a *model.App, release *model.Release) (*model.Service, error) {
 	s, i, err := r.PlaceCommand(v, a, release, a.Name+"-run", func(*model.Node) string { return "" })
 	if model.CodeOf(err) == model.NoCapacity {
-		return nil, model.Errorf(model.NoCapacity, "%w: make room, or use muster exec", err)
+		return nil, model.Errorf(model.NoCapacity, "%w: free capacity, or use muster exec", err)
 	} else if err != nil {
 		return nil, err
 	}

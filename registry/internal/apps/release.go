@@ -60,7 +60,7 @@ func (r *Area) merge(
 	a.Backup = in.BackupOnto(a.Backup)
 	schedulesBackups := in.BackupEvery != nil && *in.BackupEvery > 0
 	if schedulesBackups && !release.HasVolumes() && a.Member == nil {
-		return nil, model.InvalidField("backupEvery", "the app has no volume to back up; host paths do not count")
+		return nil, model.InvalidField("backupEvery", "the app has no volume to back up; bind mounts do not count")
 	}
 	if in.Replicas != nil {
 		a.Replicas = *in.Replicas
@@ -110,7 +110,7 @@ func (r *Area) addRelease(v View, w *Writes, a *model.App, release *model.Releas
 	}
 	for _, old := range v.Releases(a.ID) {
 		if old.Number <= release.Number-model.KeptReleases && !used[old.Number] && !state.IsInVersion(v, old) {
-			w.ForgetRelease(old, "newer releases are retained instead")
+			w.ForgetRelease(old, "only newer releases are retained")
 		}
 	}
 }

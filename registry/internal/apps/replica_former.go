@@ -30,7 +30,7 @@ func (r *Area) whyFormerMayRun(v View, release *model.Release, i *model.Instance
 		mayBreakExclusion := release.Exclusive && other.Status == model.Unknown
 		conflicts := shares || mayBreakExclusion
 		if conflicts && other.Reserved && core.ReplicaIn(v, other) == nil {
-			return model.ReasonAbout(model.BecauseFormerReplica, "instance %s has its name, and may be a former "+
+			return model.ReasonAbout(model.BecauseFormerReplica, "instance %s has its name, and may be a previous "+
 				"replica. To let the app take over, run muster instance terminate %[1]s", string(other.ID))
 		}
 	}
@@ -42,7 +42,7 @@ func (r *Area) whyFormerMayRun(v View, release *model.Release, i *model.Instance
 	}
 	if i.Lease > 0 && time.Since(r.heartbeats.Leases.Opened) < heartbeats.LeaseWithMargin(i.Lease) {
 		return model.Reason{
-			Text: "the server was restored from a backup, so the leases of former replicas have to expire",
+			Text: "the server was restored from a backup, so the leases of previous replicas have to expire",
 		}
 	}
 	recovered := isRecoveredSinceRestore(v, release.AppID, i)
@@ -52,7 +52,7 @@ func (r *Area) whyFormerMayRun(v View, release *model.Release, i *model.Instance
 		}
 		if i.Lease == 0 && r.heartbeats.Beats.OwesReport(n.UID) {
 			return model.Reasonf("", "the server was restored from a backup, and node %s, which has not reported "+
-				"since, may run a former replica. If it is lost for good, run muster node forget %[1]s", n.ID)
+				"since, may run a previous replica. If it is lost for good, run muster node forget %[1]s", n.ID)
 		}
 	}
 	return model.Reason{}
@@ -67,8 +67,8 @@ func whyOrphanWrites(v View, i *model.Instance) model.Reason {
 		}
 		for other := range possibleWriters(v, i, m) {
 			if isOrphanedWriter(v, other, m) {
-				return model.ReasonAbout(model.BecauseFormerReplica, "instance %s, a former replica of %s, still "+
-					"writes to %s. To let the app take over, run muster instance terminate %[1]s",
+				return model.ReasonAbout(model.BecauseFormerReplica, "instance %s, a previous replica of %s, "+
+					"still writes to %s. To let the app take over, run muster instance terminate %[1]s",
 					string(other.ID), other.AppPath, m.Name+m.HostPath)
 			}
 		}
@@ -116,7 +116,7 @@ func formerWriter(v View, a *model.App, i *model.Instance) string {
 		}
 		for _, other := range projects.MembersOf(v, a.Project) {
 			if s := outgoingWriter(v, other, m); s != nil && other.ID != a.ID {
-				return fmt.Sprintf("%s still writes to %s. Unless it is ending, run muster app stop %s",
+				return fmt.Sprintf("%s still writes to %s. Unless it is already stopping, run muster app stop %s",
 					s.Name, m.Name+m.HostPath, core.AppPath(other))
 			}
 		}

@@ -274,9 +274,9 @@ func ReplicaFailure(s *model.Service, i *model.Instance) string {
 	case ended:
 		return cmp.Or(s.StatusReason, "it has ended")
 	case s.Restarts > 0 && s.ExitCode != nil:
-		return fmt.Sprintf("it ended with status %d", *s.ExitCode)
+		return fmt.Sprintf("it exited with status %d", *s.ExitCode)
 	case s.Restarts > 0:
-		return "it ended and was started again"
+		return "it exited and was started again"
 	case s.Replica.Flapped != "":
 		return "it did not stay healthy for " + s.StableFor.String() + ": " + s.Replica.Flapped
 	case s.Replica.Serving && s.Status == model.ServiceRunning && s.Health == model.HealthBad:

@@ -357,7 +357,7 @@ func (p *Placer) PlaceRecovery(
 	}
 	verdict := p.choose(v, need, s)
 	if verdict.Node == nil {
-		advice := "add a node, or make room"
+		advice := "add a node, or free capacity"
 		if i.PinnedNode != "" {
 			advice = "to let it leave its node, run muster deploy " + core.AppPath(p.app) + " --reset node first"
 		}

@@ -102,7 +102,7 @@ func (r *Area) observeFailedStarts(v View, o *observedApp) {
 // retireReplica begins the removal of a replica, and records whether its node could not start it.
 func (r *Area) retireReplica(v View, w *Writes, o *observedApp, s *model.Service) {
 	if o.returnsInPlace(v, s) {
-		parkReplica(v, w, s, nil, "it returns to its former files")
+		parkReplica(v, w, s, nil, "it starts again with its previous files")
 		return
 	}
 	reason := retiredBecause(v, o, s)

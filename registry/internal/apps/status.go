@@ -71,7 +71,7 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 	if !reflect.DeepEqual(a, o.app) {
 		done := "all of its replicas are ready"
 		if a.Status == model.AppStopped || a.Status == model.AppCompleted {
-			done = "all of its replicas have ended"
+			done = "all of its replicas have exited"
 		}
 		w.App(a, cmp.Or(a.StatusReason, done))
 	}
@@ -195,7 +195,7 @@ func (o *observedApp) awaited(v View, stopFirst string) model.Reason {
 		s := o.services[r.ID]
 		switch {
 		case v.AnyInstance(s.InstanceID).Lease > 0:
-			return describe(s, "its node does not confirm its end, so its lease has to expire")
+			return describe(s, "its node does not confirm that it has stopped, so its lease has to expire")
 		case o.state.Exclusive && !r.Fenced:
 			return about(s, model.Reasonf(model.BecauseNodeLost,
 				"its node has to confirm the removal; if it is off, run %s", volumes.RecoverAdvice(v, o.app)))
@@ -281,7 +281,7 @@ func afterLoss(v View, s *model.Service) model.Reason {
 		return model.Reasonf(model.BecauseNodeLost,
 			", and has its data. Check its agent; only if the machine is lost, run %s", volumes.RecoverAdvice(v, a))
 	case v.Holds(model.Brake):
-		return model.Reason{Text: ", and no replica moves while the brake holds"}
+		return model.Reason{Text: ", and no replica moves while partition protection is on"}
 	}
 	return model.Reason{Text: "; it is replaced unless the node returns soon"}
 }

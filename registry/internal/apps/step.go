@@ -197,9 +197,9 @@ func retiredBecause(v View, o *observedApp, s *model.Service) string {
 	case n.Drain != nil && !ended:
 		return "its node is drained, and its app replaces it"
 	case failsObsoleteCheck(v, s):
-		return "it fails the check of a port to which no host leads any more"
+		return "it fails the check of a port that no domain uses any more"
 	case s.Replica.Release == a.TargetRelease && ended:
-		return "it has ended, and its app replaces it"
+		return "it has exited, and its app replaces it"
 	case s.Replica.Release == a.TargetRelease:
 		return "its app has another replica with its number"
 	}

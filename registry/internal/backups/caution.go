@@ -61,7 +61,8 @@ func cautionOfJob(v View, j *model.VolumeJob, o model.JobVolume, b model.VolumeB
 	return strings.Join(sentences, "; ")
 }
 
-const uploadedInPause = "the writers have waited for the upload, because the node had no room for a local copy"
+const uploadedInPause = "the apps stayed paused during the upload, " +
+	"because the node had no disk space for a local snapshot"
 
 // RecoveredFrom returns the backup from which a recovery that began at some time has restored a volume, or nil.
 func RecoveredFrom(v View, name string, began time.Time) *model.VolumeBackup {

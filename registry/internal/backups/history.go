@@ -93,7 +93,7 @@ func continueBackups(v View, w *Writes, j *model.VolumeJob, o model.JobVolume) {
 	if o.As != o.Name || id == "" || j.Kind == model.ImportJob {
 		return
 	}
-	volumes.ChangeRecord(v, w, o.Name, "its backups belong to the new copy", func(record *model.VolumeRecord) {
+	volumes.ChangeRecord(v, w, o.Name, "its backups belong to the new volume", func(record *model.VolumeRecord) {
 		source := record.VolumeID
 		restored := slices.IndexFunc(record.Backups, func(b model.VolumeBackup) bool { return b.ID == o.Backup })
 		if restored >= 0 {
@@ -180,8 +180,8 @@ func CheckUnambiguous(v View, name string) error {
 	if k <= 0 {
 		return nil
 	}
-	return model.Errorf(model.Conflict, "two volumes have had the name %s: choose --backup %s for the former one, as "+
-		"of %s, or --backup %s for the new one, as of %s", name,
+	return model.Errorf(model.Conflict, "two volumes have had the name %s: "+
+		"choose --backup %s for the previous volume, as of %s, or --backup %s for the new volume, as of %s", name,
 		backups[k].ID, backups[k].At.UTC().Format(time.RFC3339),
 		backups[0].ID, backups[0].At.UTC().Format(time.RFC3339))
 }

@@ -63,8 +63,8 @@ func (r *Area) SetVolumeBackupKey(ctx context.Context, key string, replace bool)
 	defer r.volumeKey.changing.Unlock()
 	revision, err := r.Mutate(ctx, func(View, *Writes) error { // first, so that there is no change without an audit
 		if have := r.volumeKey.get(); have != "" && have != key && !replace {
-			return model.Errorf(model.Conflict, "there is a key already, which its backups need: save it with "+
-				"muster volume key show, and then use --replace")
+			return model.Errorf(model.Conflict, "a key exists already, and the existing backups need it: "+
+				"save it with muster volume key show, and then use --replace")
 		}
 		return nil
 	})

@@ -67,7 +67,7 @@ func RestoreCopy(r *Area, v View, w *Writes, o *model.ProjectCopy) error {
 		}
 		bytes[n.ID] += own.Size
 		if reason := WhyNoRoomForCopy(r, v, n, bytes[n.ID]); reason != "" {
-			return model.Errorf(model.NoCapacity, "node %s has no room for the copy: %s", n.ID, reason)
+			return model.Errorf(model.NoCapacity, "node %s has no disk space for the copy: %s", n.ID, reason)
 		}
 		at := slices.IndexFunc(jobs, func(j *model.VolumeJob) bool { return j.NodeUID == n.UID })
 		if at < 0 {
@@ -90,9 +90,9 @@ func CancelCopyRestores(r *Area, v View, w *Writes, o *model.ProjectCopy) (await
 			continue
 		}
 		seen[j.ID] = true
-		awaited = fmt.Sprintf("%s on %s has yet to end", j.ID, j.Node)
+		awaited = fmt.Sprintf("%s on %s has not stopped yet", j.ID, j.Node)
 		if j.Task != model.RenameTask { // otherwise its node may have done it
-			r.recordEnd(w, j.Clone(), cancelledBy+"the end of the copy "+o.Name, true)
+			r.recordEnd(w, j.Clone(), cancelledBy+"the removal of the copy "+o.Name, true)
 		}
 	}
 	return awaited

@@ -62,7 +62,8 @@ func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 	}
 	for o := range recordsToExamine(v, all) {
 		if len(o.Superseded) > 0 {
-			r.CommitStep(ctx, "set a former copy of "+o.Name+" aside", func(v View, w *Writes) error { return r.setAsideReturned(v, w, o.Name) })
+			r.CommitStep(ctx, "set the outdated volume "+
+				o.Name+" aside", func(v View, w *Writes) error { return r.setAsideReturned(v, w, o.Name) })
 		}
 		if o.Home == "" && volumes.IsRoot(v, o.Name) {
 			r.CommitStep(ctx, "free the name "+o.Name, func(v View, w *Writes) error {

@@ -78,7 +78,7 @@ func (r *Area) setAsideReturned(v View, w *Writes, name string) error {
 			}
 		}
 		keptAs := r.jobs.KeptName(name, model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence]+1))
-		volumes.ChangeRecord(v, w, name, "a former copy has returned", func(o *model.VolumeRecord) {
+		volumes.ChangeRecord(v, w, name, "an outdated volume has returned", func(o *model.VolumeRecord) {
 			kept := model.KeptVolume{Name: keptAs, Node: n.ID, LeftBy: model.OperationRecovery}
 			o.Kept = append(slices.Clone(o.Kept), kept)
 		})

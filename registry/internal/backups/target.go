@@ -64,8 +64,8 @@ func (r *Area) saveTarget(ctx context.Context, in model.SetVolumeBackupTargetInp
 		for j := range v.VolumeJobs() {
 			needsPlace := j.Status == model.JobWaiting || usesRepositories(j)
 			if isOtherPlace && needsPlace {
-				return model.Errorf(model.Conflict, "%s needs the present destination: wait until muster volume jobs "+
-					"shows its end, or run muster volume cancel %[1]s", j.ID)
+				return model.Errorf(model.Conflict, "%s needs the present destination: "+
+					"wait until muster volume jobs shows it as finished, or run muster volume cancel %[1]s", j.ID)
 			}
 		}
 		return nil

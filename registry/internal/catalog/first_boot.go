@@ -24,7 +24,8 @@ func SealFirstBoot(w *Writes, i *model.Instance, in *model.LaunchInstanceInput) 
 			return model.InvalidField("sshKeys", "key %d: %v", n+1, err)
 		}
 		if len(keys) > 1 {
-			return model.InvalidField("sshKeys", "element %d has several keys; give each its own", n+1)
+			return model.InvalidField("sshKeys",
+				"element %d has several keys; give each key as a separate element", n+1)
 		}
 		i.FirstBoot.SSHKeys = append(i.FirstBoot.SSHKeys, keys[0])
 	}

@@ -117,7 +117,8 @@ func (r *Area) ApplyImage(v View, i *model.Instance, in *model.LaunchInstanceInp
 	if image == nil || image.OCI == nil {
 		if len(in.Entrypoint) > 0 {
 			return model.InvalidField("entrypoint",
-				"it replaces the entrypoint of an OCI image, and %s is none; give the whole command instead", in.Image)
+				"it replaces the entrypoint of an OCI image, and %s is not an OCI image; "+
+					"give the whole command instead", in.Image)
 		}
 		if image == nil {
 			return CheckImage(v, in)
@@ -180,8 +181,8 @@ func WhyImageVolumeTaken(v View, owner, path string) model.Reason {
 				string(other.ID), name)
 		default:
 			return model.ReasonAbout(model.BecauseVolumeInUse, "the image keeps %[2]s in the volume %[3]s, which "+
-				"instance %[1]s uses: to continue with its data, remove that first; for a second copy, choose "+
-				"another name", string(other.ID), path, name)
+				"instance %[1]s uses: to continue with its data, remove that instance first; for a second instance, "+
+				"choose another name", string(other.ID), path, name)
 		}
 	}
 	return model.Reason{}

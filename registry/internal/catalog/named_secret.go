@@ -42,7 +42,7 @@ func SecretValueOf(in model.SetSecretInput) ([]byte, error) {
 		_, _ = rand.Read(random) // never fails
 		return hex.AppendEncode(nil, random), nil
 	case len(in.Value) == 0:
-		return nil, model.InvalidField("value", "it is empty; give one, or have it generated")
+		return nil, model.InvalidField("value", "it is empty; give a value, or have it generated")
 	case len(in.Value) > model.MaxSecretBytes:
 		return nil, model.InvalidField("value", "a secret has at most %d MiB; keep a larger file in a volume",
 			model.MaxSecretBytes>>20)
@@ -157,7 +157,7 @@ func missingSecret(v View, u secretUse) error {
 	err.Field = u.field
 	_, name, _ := strings.Cut(u.key, "/")
 	if other := state.SecretKey("", name); other != u.key && secrets.Get(v, other) != nil {
-		err.Message += ", or name that of the default project as " + other
+		err.Message += ", or name the secret of the default project as " + other
 	}
 	return err
 }

@@ -19,7 +19,7 @@ func checkInputFiles(c *model.Checkout) error {
 	texts := slices.Clone(c.Profiles)
 	for _, f := range c.Inputs {
 		if !slices.Contains(model.InputKinds(), f.Kind) {
-			return model.InvalidField("checkout.inputs", "%.80q is no kind of input", f.Kind)
+			return model.InvalidField("checkout.inputs", "%.80q is not a kind of input", f.Kind)
 		}
 		if err := core.CheckCount("checkout.inputs.opens", len(f.Opens), model.MaxProjectApps); err != nil {
 			return err
@@ -154,7 +154,7 @@ func (c originReview) warnOfOverrides(live *model.Origin) {
 		}
 		c.plan.Warnings = append(c.plan.Warnings, model.Warning{
 			Code: model.WarnOverrideOpens,
-			Message: fmt.Sprintf("%s is not in git and may be for development; it would open a port or a host of %s",
+			Message: fmt.Sprintf("%s is not in git and may be for development; it would open a port or a domain of %s",
 				f.Name, strings.Join(opened, ", ")),
 			Avoid:       "leave it out: name the other files with -f",
 			Acknowledge: "do nothing",
@@ -178,7 +178,7 @@ func (c originReview) warnOfReplacedOverrides(live *model.Origin) {
 		case now.Checksum != "" && now.Checksum != old.Checksum:
 			effect = "this checkout's own file, which may be for development, would replace it"
 		case !isPresent && changesAnyDoor:
-			effect = "without it, ports or hosts would change"
+			effect = "without it, ports or domains would change"
 		default:
 			continue
 		}
@@ -233,7 +233,7 @@ func (c originReview) warnOfMounts(live *model.Origin) {
 func (c originReview) warnOfOtherInputs(live *model.Origin) {
 	var differences []string
 	compare := func(what string, former, now []string) {
-		differences = append(differences, fmt.Sprintf("the live version has the %s %s, and this one %s",
+		differences = append(differences, fmt.Sprintf("the live version has the %s %s, and this update has %s",
 			what, joinOrNone(former), joinOrNone(now)))
 	}
 	former, now := namesOfKind(live, model.InputCompose), namesOfKind(c.Origin, model.InputCompose)
@@ -249,7 +249,7 @@ func (c originReview) warnOfOtherInputs(live *model.Origin) {
 		return slices.Contains(live.Profiles, name)
 	})
 	if len(added) > 0 && live.Checkout != c.Origin.Checkout {
-		differences = append(differences, "this checkout adds profiles to the live version: "+joinOrNone(added))
+		differences = append(differences, "this update adds profiles that the live version lacks: "+joinOrNone(added))
 	}
 	if len(differences) == 0 {
 		return

@@ -43,7 +43,8 @@ func (in *Request) compareVariables(v View, last model.Checkout, live model.Proj
 			changed = append(changed, old.Name)
 		}
 	}
-	in.warnOfVariables(model.WarnVariableUnset, "variables have a value in the live version, and none here: ", unset)
+	in.warnOfVariables(model.WarnVariableUnset,
+		"environment variables have a value in the live version, and none here: ", unset)
 	in.warnOfVariables(model.WarnVariableChanged,
 		"live values would be replaced from this checkout's untracked files, which may be for development: ", changed)
 	in.warnOfAddedVariables(live, stored, changed)
@@ -80,8 +81,8 @@ func (in *Request) warnOfAddedVariables(
 	}
 	in.warnings = append(in.warnings, model.Warning{
 		Code: model.WarnVariableChanged,
-		Message: "the live version has no value from a file that is not in git, and this checkout would add some, " +
-			"which may be for development: " + strings.Join(core.Sorted(added), ", "),
+		Message: "this checkout would add values from a file that is not in git and may be for development: " +
+			strings.Join(core.Sorted(added), ", "),
 		Avoid:       "remove them here, or store the live values with muster project env set " + in.Name,
 		Acknowledge: "do nothing",
 	})

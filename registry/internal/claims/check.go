@@ -44,7 +44,7 @@ func (o *Operation) Refusal() error {
 	ways := []string{"wait for that with " + o.WaitCommand()}
 	if n := o.LostNode; n != nil && o.Project != "" {
 		summary += ", which waits for node " + string(n.ID)
-		ways = append(ways, "go on without that node with muster project recover "+o.Project)
+		ways = append(ways, "continue without that node with muster project recover "+o.Project)
 	}
 	if o.CancelCommand != "" {
 		ways = append(ways, "cancel it with "+o.CancelCommand)

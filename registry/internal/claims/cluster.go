@@ -76,7 +76,7 @@ func drainOperation(v View, n *model.Node) *Operation {
 	if n.Drain.Removes {
 		o.Summary += " for its removal"
 	}
-	o.Step = "waiting for " + phrase.Counted(v.Allocation(n.UID).Held.Instances, "instance") + " to end"
+	o.Step = "waiting for " + phrase.Counted(v.Allocation(n.UID).Held.Instances, "instance") + " to finish"
 	if n.Drain.MovesData {
 		o.Step = "moving its data"
 	}

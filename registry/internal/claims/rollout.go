@@ -105,7 +105,7 @@ func findMigrations(v View, near Subject) (found []*Operation) {
 			o := &Operation{Record: string(a.ID), LostNode: lostNode(v, v.AnyInstance(s.InstanceID).NodeUID)}
 			o.ID, o.Kind = "migration:"+string(s.ID), model.OperationMigration
 			o.Subject, o.Project = path, strings.ToLower(a.Project)
-			o.Summary = fmt.Sprintf("the migration %s of release %d of %s runs", s.Name, s.Replica.Release, path)
+			o.Summary = fmt.Sprintf("the migration %s of release %d of %s is running", s.Name, s.Replica.Release, path)
 			o.Step, o.StartedAt = "running its command", s.CreatedAt
 			o.Actor = v.Release(a.ID, s.Replica.Release).Actor
 			o.hold(migrates, Apps(a))

@@ -97,7 +97,7 @@ const (
 	NeverWorked  = "pages that do not work in the old version"
 	Inconstant   = "pages whose status changes by itself"
 	TooSlow      = "pages that the old version has not answered in time"
-	NoLongerOpen = "pages of hosts and ports that the update removes"
+	NoLongerOpen = "pages of domains and ports that the update removes"
 )
 
 // Learn returns what two answers of the old version have in common, or else why the page cannot be compared.

@@ -80,7 +80,7 @@ func TestComparePages(t *testing.T) {
 		"no word":      {titled("Setup"), `stops | 0 of 20 the same; 20 have other text | the title of shop.test/s0/0 was`},
 		"four gone":    {last(4, html(404, "")), "passes | 16 of 20 the same; /s0/16, /s0/18, /s1/17 and /s1/19 now give 404"},
 		"five gone":    {last(5, html(410, "")), "stops | 15 of 20"},
-		"one page":     {last(5, html(200, "log in")), "stops | 15 of 20 the same; /s0/16, /s0/18, /s1/15 and 2 more have"},
+		"one page":     {last(5, html(200, "log in")), "stops | 15 of 20 the same; /s0/16, /s0/18, /s1/15 and 2 more now show"},
 		"one rejected": {last(1, html(400, "")), "passes | 19 of 20 the same; /s1/19 now gives 400"},
 		"all rejected": {last(20, html(421, "")), "fails | 0 of 20"},
 		"server error": {last(1, html(500, "")), "fails | 19 of 20 the same; /s1/19 now gives 500"},

@@ -164,7 +164,7 @@ func (c pageChanges) describe(total int) string {
 		parts = append(parts, c.list(pages)+verb(len(pages), " now gives ", " now give ")+answer)
 	}
 	if n := len(c.merged); n > 0 {
-		parts = append(parts, c.list(c.merged)+verb(n, " now shows another page", " have become one page"))
+		parts = append(parts, c.list(c.merged)+verb(n, " now shows another page", " now show the same page"))
 	}
 	if n := len(c.emptied); n > 0 {
 		parts = append(parts, c.list(c.emptied)+verb(n, " is", " are")+" now cut off or nearly empty")
@@ -252,7 +252,7 @@ func (j *Judge) judgeLostPages(lost []Page, total int) (stops bool) {
 		return false
 	}
 	j.Objections = append(j.Objections,
-		fmt.Sprintf("%d of %s are gone, lack their content or have become one page", len(lost), CountPages(total)))
+		fmt.Sprintf("%d of %s are gone, lack their content or now show the same page", len(lost), CountPages(total)))
 	return true
 }
 
@@ -275,7 +275,7 @@ func (j *Judge) judgeTitle(p Page) {
 		return
 	}
 	key := "title " + checksum(p.Origin+p.Target+" "+p.New.Title)
-	stops := j.Object(key, 1, "the title of a front page has no word of the former")
+	stops := j.Object(key, 1, "the title of a front page has changed completely")
 	text := fmt.Sprintf("the title of %s was %q, and is now %q", p.name(true), p.Old.Title, p.New.Title)
 	j.AddFinding(model.RehearsedPages, text, stops)
 }

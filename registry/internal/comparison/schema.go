@@ -36,7 +36,7 @@ func (c *rowChanges) objectToEmptyTwins(before, after map[string]Database) {
 		}
 		k := slices.IndexFunc(formerNames, func(former string) bool { return isEmptyTwin(after[name], before[former]) })
 		if k >= 0 {
-			c.object("twin "+name, 1, "a new database has the tables of a former one, but not their rows",
+			c.object("twin "+name, 1, "a new database has the tables of a previous database, but not their rows",
 				"the new database "+name+" has the tables of "+formerNames[k]+", but not their rows")
 		}
 	}

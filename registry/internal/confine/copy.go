@@ -59,8 +59,8 @@ func (r copyReview) checkChange(c *model.Change) error {
 		return r.checkJob(state.Jobs.Changed(c))
 	case c.Kind == model.KindHost:
 		if h := hosts.Changed(c); len(h.Users) == 0 {
-			return refuseInCopy(state.CopyAt(v, h.AppName), "has real data, so its host %s needs a login: give it "+
-				"the key logins=FILE", h.Name+h.Path)
+			return refuseInCopy(state.CopyAt(v, h.AppName),
+				"has real data, so its domain %s needs a login: give it the key logins=FILE", h.Name+h.Path)
 		}
 	case c.Kind == model.KindProject:
 		if p := state.Projects.Get(v, key); p == nil || !p.Isolated || len(p.Allowed) > 0 || r.wasOpened(p) {
@@ -134,7 +134,7 @@ func (r copyReview) checkWorkloads(o *model.ProjectCopy, all ...workload) (err e
 }
 
 func (r copyReview) checkOutsider(w workload) (err error) {
-	const format = "is removed with its %s %s, so %s cannot use that: give it one of its own"
+	const format = "is removed with its %s %s, so %s cannot use that: create a separate one outside the copy"
 	for _, name := range w.volumes() {
 		err = cmp.Or(err, refuseInCopy(state.CopyWithVolume(r.after, name), format, "volume", name, w.name))
 	}
@@ -202,8 +202,9 @@ func CheckCopyMounts(o *model.ProjectCopy, app string, mounts []model.VolumeMoun
 	}
 	for _, m := range mounts {
 		if ReachesNode(m) {
-			return refuseInCopy(o, "cannot have the host path %s of %s, because sockets work even in a read-only "+
-				"one: use a volume, or a relative path without --in-place, or move that app into a project of its own",
+			return refuseInCopy(o, "cannot have the absolute bind mount %s of %s, because sockets work even in a "+
+				"read-only one: use a volume, or a relative path without --in-place, "+
+				"or move that app into a project of its own",
 				m.HostPath, app)
 		}
 	}

@@ -27,7 +27,8 @@ func (order Order) chooseKeptBackups(v View, o *model.ProjectCopy) error {
 			return slices.ContainsFunc(core.ValueOrZero(v.VolumeRecord(own.From)).Kept, isNamed)
 		})
 		if k < 0 {
-			return model.InvalidField("kept", "%.80q is not the former data of a volume of %s; see muster volume list",
+			return model.InvalidField("kept",
+				"%.80q is not the previous data of a volume of %s; see muster volume list",
 				name, o.CopyOf)
 		}
 		own := &o.Volumes[k]

@@ -34,7 +34,7 @@ func holderOfName(v View, name string) string {
 	case len(catalog.SecretKeysOf(v, name))+len(catalog.VariablesOf(v, name)) > 0:
 		return "secrets or variables"
 	case len(state.RehearsalsOf(v, name)) > 0, state.Followings.Get(v, name) != nil, state.Moves.Row(v, name) != nil:
-		return "the records of a former project"
+		return "the records of a previous project"
 	}
 	for range silences.From(viewOfName(v, name), "") {
 		return "a silence of alerts"

@@ -29,7 +29,7 @@ func ForwardingOf(v View) model.Forwarding {
 
 // WriteForwarding stores the setting.
 func WriteForwarding(w *state.Writes, f *model.Forwarding) error {
-	return forwardingSetting.Put(w, forwardingKey, f, nil, "the mode of forwarding is "+string(f.Mode))
+	return forwardingSetting.Put(w, forwardingKey, f, nil, "the forwarding mode is "+string(f.Mode))
 }
 
 // AwaitsForwarding reports whether the cluster is new: it has neither the setting nor a machine.

@@ -39,7 +39,7 @@ func Once(
 		result, _ = call.EarlierResult(r.View()) // the commit has compared the inputs
 	}
 	if result == "" {
-		return nil, model.Errorf(model.Unavailable, "another request with this requestId is under way: repeat it")
+		return nil, model.Errorf(model.Unavailable, "another request with this requestId is in progress: repeat it")
 	}
 	return strings.Fields(result), nil
 }

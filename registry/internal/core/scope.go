@@ -59,7 +59,7 @@ func RequireOwnNode(ctx context.Context, id model.NodeID, uid model.NodeUID) err
 	if p.NodeUID != "" && uid != "" && p.NodeUID != uid || id != "" && !p.Scope.HasNode(id) {
 		return model.Errorf(model.Forbidden,
 			"the key %s (%s) belongs to another node: to give this machine its own key, run muster token create, "+
-				"and here muster agent --join TOKEN@HOST", p.Key, p.Name)
+				"and then muster agent --join TOKEN@HOST on this machine", p.Key, p.Name)
 	}
 	return nil
 }

@@ -31,8 +31,9 @@ func pathsInPlace(v View, o outcome) (sentences []string) {
 			if former, known := o.InPlace[p.Location]; known && former != p.Identity {
 				continue
 			}
-			sentences = append(sentences, fmt.Sprintf("%s of project %s was in place at %s, and is in no backup: put "+
-				"its files on this machine, and run muster up in the project's directory", p.Source, name, p.Location))
+			sentences = append(sentences, fmt.Sprintf("%s of project %s was mounted in place at %s, and is in no "+
+				"backup: put its files on this machine, and run muster up in the project's directory",
+				p.Source, name, p.Location))
 		}
 	}
 	return sentences

@@ -59,7 +59,7 @@ func (r *Area) Symptoms() (found []state.Symptom) {
 	found = append(found, r.rivalSymptoms(v, setup.Writers)...)
 	if !setup.Scheduled && r.backsUpOnlyVolumes(v) {
 		found = append(found, newNotice(model.ServerNotBackedUp,
-			"volumes are backed up, but not the server, which has the apps, secrets, hosts and built images",
+			"volumes are backed up, but not the server, which has the apps, secrets, domains and built images",
 			"back up everything to the same destination: %s", "muster backup setup '"+r.place()+"'"))
 	}
 	var risks []string
@@ -72,13 +72,13 @@ func (r *Area) Symptoms() (found []state.Symptom) {
 	}
 	if size := setup.OthersSize; size > 0 {
 		notice := newNotice(model.BackupsOfOtherServers,
-			"the backup destination also has backups of another or a former server, which nothing deletes",
+			"the backup destination also has backups of another or a previous server, which nothing deletes",
 			"once nobody needs them, delete them from the folder _server. Keep each file and folder with "+
 				v.Meta().Epoch+" in its name, which belongs to this server; see %s",
 			"muster backup list '"+r.place()+"'")
 		if r.hasOnlyAncestors(v, setup.Writers) {
 			notice = newNotice(model.BackupsOfOtherServers,
-				"the backup destination also has backups of a former server, which never expire",
+				"the backup destination also has backups of a previous server, which never expire",
 				"once nobody needs them, delete them; the command lists them and asks first: %s", "muster backup prune")
 		}
 		if setup.OtherCluster {
@@ -150,11 +150,11 @@ func (r *Area) rivalSymptoms(v View, writers map[string]time.Time) []state.Sympt
 		Kind:     model.KindCluster,
 		Severity: model.SeverityWarning,
 		Summary:  "this cluster runs twice: another server of it writes to the backup destination",
-		Because:  append(because, "both run its apps and jobs, and their data grows apart"),
+		Because:  append(because, "both servers run the cluster's apps and jobs, so their data diverges"),
 		Remedies: []model.Remedy{{
 			Title: "Turn one off",
-			Text: "copy what you need from the one that visitors do not reach, and turn its machines off. This ends " +
-				"a day after its last backup; see %s",
+			Text: "copy what you need from the cluster that visitors do not reach, and turn its machines off. " +
+				"This problem clears a day after its last backup; see %s",
 			Command: "muster backup list '" + r.place() + "'",
 		}},
 	}}

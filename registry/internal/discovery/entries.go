@@ -79,11 +79,11 @@ func (r *Area) notRegistered(s *model.Service) (reason string, soon bool) {
 	switch {
 	case hold > s.StableFor:
 		return fmt.Sprintf(
-			"it flaps: it failed at least %d times within %d minutes, and has not been well for %s yet",
+			"it flaps: it failed at least %d times within %d minutes, and has not been healthy for %s yet",
 			times, heartbeats.FlapWindow/time.Minute, hold,
 		), false
 	case s.StableFor > 0:
-		return "it has not been well for " + s.StableFor.String() + " yet", false
+		return "it has not been healthy for " + s.StableFor.String() + " yet", false
 	}
 	return "it is about to be published", true
 }

@@ -267,7 +267,7 @@ func WhyUnhealthy(v View, s *model.Service) string {
 	n := v.NodeByUID(state.NodeOf(i))
 	switch {
 	case s.Desired != model.WantRunning:
-		return "it is to be stopped"
+		return "it is about to be stopped"
 	case i == nil:
 		return "its instance is gone"
 	case i.Status != model.Running:

@@ -35,7 +35,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 		w.because("it was stopped")
 		w.changeApp(a, "Start "+path, "start", "start it: %s", "")
 	case a.Status == model.AppCompleted:
-		w.because("its program has ended with status 0; muster app restart %s runs it again", path)
+		w.because("its program has exited with status 0; muster app restart %s runs it again", path)
 	case w.Severity == model.SeverityOK:
 		w.because("all of its replicas run release %d and are healthy", a.CurrentRelease)
 		w.explainUnchecked(a)
@@ -124,11 +124,11 @@ func (w answer) room(a *model.App) {
 	}
 	// The successor of a drained replica would fit on that node too, but a person wants it elsewhere.
 	if reason := a.Reason(); reason.Code == model.BecauseNoRoom && reason.Subject != "" && !awaitsOnlyDrain(a) {
-		w.uncordon(model.NodeID(reason.Subject), "only its cordon keeps the replica from that node: %s")
+		w.uncordon(model.NodeID(reason.Subject), "the replica would fit on that node, so uncordon it: %s")
 		return
 	}
 	w.advise(model.Remedy{
-		Title: "Add a machine", Text: "add a node, or free room on one", Command: "muster token create",
+		Title: "Add a machine", Text: "add a node, or free capacity on one", Command: "muster token create",
 	})
 	// The successor of a replica that is drained waits too, and no ready replica must end for it.
 	fit := max(a.Replicas-a.WaitingReplicas, a.ReadyReplicas)
@@ -168,7 +168,7 @@ func (w answer) recover(a *model.App) {
 				o.Name, o.Backups[0].At.UTC().Format(time.RFC3339))
 		}
 	}
-	affects += "; keep a lost node off until it can reach the server, or it may run its own copy"
+	affects += "; keep a lost node off until it can reach the server, or it may run the app a second time"
 	w.changeApp(a, "Recover "+w.Name, "recover", "if its node or disk will not return: %s", affects)
 }
 
@@ -205,8 +205,8 @@ func (w answer) releases(a *model.App, sick bool) {
 			w.lookAtProject(a)
 		} else if a.CurrentRelease > 0 {
 			w.changeApp(a, fmt.Sprintf("Stay on release %d", a.CurrentRelease), "restart",
-				"deploy a corrected release, or make the running one the latest again: %s",
-				"the replicas of "+w.Name+" are replaced by equal ones, as in a rollout")
+				"deploy a corrected release, or make the running release the latest again: %s",
+				"the replicas of "+w.Name+" are replaced by identical ones, as in a rollout")
 		} else {
 			w.changeApp(a, "Remove "+w.Name, "remove", "fix the cause and deploy again, or remove the app: %s",
 				"app "+w.Name+" is deleted with its releases; volumes stay")
@@ -219,7 +219,7 @@ func (w answer) releases(a *model.App, sick bool) {
 		w.advise(UndoRemedy(w.Facts.ProjectOf(a)))
 	case sick && !a.RollsOut():
 		w.changeApp(a, "Restart "+w.Name, "restart", "replace its replicas: %s",
-			"the replicas of "+w.Name+" are replaced by equal ones, as in a rollout")
+			"the replicas of "+w.Name+" are replaced by identical ones, as in a rollout")
 		if a.PreviousRelease > 0 && a.PreviousRelease < a.CurrentRelease { // a later one was rolled back
 			back(a.PreviousRelease, "or return to the previous release: %s")
 		}

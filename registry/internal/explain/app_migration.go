@@ -25,7 +25,7 @@ func (e Explainer) overrunOf(a *model.App) (code string, severity model.Severity
 			severity = model.SeverityCritical
 		}
 		return problemcode.SlowStart, severity,
-			"app " + path + " starts for longer than its deadline, and may be migrating data"
+			"app " + path + " is still starting after its deadline, and may be migrating data"
 	}
 	return "", "", ""
 }
@@ -61,7 +61,7 @@ func (e Explainer) missedSecrets(a *model.App) []string {
 }
 
 func describeMissedSecrets(a *model.App, names []string) string {
-	return fmt.Sprintf("app %s runs with a former value of the secret %s", model.AppPath(a.Project, a.Name),
+	return fmt.Sprintf("app %s runs with a previous value of the secret %s", model.AppPath(a.Project, a.Name),
 		strings.Join(names, ", "))
 }
 
@@ -71,7 +71,7 @@ func (w answer) explainMissedSecrets(a *model.App) {
 		return
 	}
 	w.Well = false
-	w.because("%s, because no rollout with the new one has completed", describeMissedSecrets(a, names))
+	w.because("%s, because no rollout with the new value has completed", describeMissedSecrets(a, names))
 	w.advise(model.Remedy{
 		Title:   "Set the secret again",
 		Text:    "set a value that works, which starts another rollout: %s",

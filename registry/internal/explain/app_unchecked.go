@@ -22,8 +22,8 @@ func (w answer) explainUnchecked(a *model.App) {
 		checked += " and accepts connections"
 	}
 	if w.Facts.HasHosts(a) {
-		w.because("muster checks that %s, and watches the requests to its hosts; without visitors, a failure goes "+
-			"unnoticed", checked)
+		w.because("muster checks that %s, and watches the requests to its domains; without visitors, "+
+			"a failure goes unnoticed", checked)
 	} else {
 		w.because("muster checks only that %s, so it cannot tell whether clients get answers", checked)
 	}

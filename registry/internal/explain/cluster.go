@@ -39,8 +39,9 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 		w.feed(c.Reason)
 	case model.BackupLate:
 		w.advise(model.Remedy{
-			Title:   "Back up by hand",
-			Text:    "check the access to the target, and the free space there and on the server. Meanwhile: %s",
+			Title: "Back up by hand",
+			Text: "check the access to the backup destination, and the free space there and on the server. " +
+				"Meanwhile: %s",
 			Command: "muster backup create muster.backup",
 		})
 	case model.Insecure:
@@ -61,7 +62,8 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 		})
 	case model.AuthorityExpiring:
 		w.advise(model.Remedy{
-			Title: "Replace the authority", Text: "replace it; nothing stops: %s", Command: "muster ca rotate",
+			Title: "Replace the authority", Text: "replace the authority, which causes no downtime: %s",
+			Command: "muster ca rotate",
 		})
 	case model.DiskLow, model.DiskFailed:
 		w.advise(model.Remedy{
@@ -78,7 +80,8 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 }
 
 func (w answer) adviseOnRestore() {
-	r := model.Remedy{Title: "Wait", Text: "nothing: this ends an hour after the restore, once all nodes have reported"}
+	r := model.Remedy{Title: "Wait", Text: "nothing: this clears an hour after the restore, " +
+		"once all nodes have reported"}
 	isUnknown := func(s *model.Service) bool { return s.Status == model.ServiceUnknown }
 	for i := range w.View.Instances() {
 		if i.Status == model.Unknown {
@@ -125,7 +128,7 @@ func (w answer) brake() {
 	w.because("these nodes are silent: %s", some(silent))
 	w.advise(model.Remedy{Title: "Check the network", Text: "restore the network between the server and the nodes"})
 	w.advise(model.Remedy{
-		Title: "Release the brake", Text: "if the nodes are really gone: %s",
+		Title: "Release partition protection", Text: "if the nodes are really gone: %s",
 		Command: "muster brake release", Mutation: Mutation("releaseBrake"),
 		Affects: "the replicas of these nodes move, and the nodes are pruned unless they return: " + some(silent),
 	})

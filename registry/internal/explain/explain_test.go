@@ -213,7 +213,7 @@ func TestExplain(t *testing.T) {
 			(*serviceFacts).conditions, "a", []string{"WARNING DEGRADED", "it accepts new instances\n", "node a: svc-3 flaps\n"}, "30080", "a a",
 		},
 		"conditions, for an instance": {
-			(*serviceFacts).conditions, "i-7", []string{"its services are well\n", "node a: packets are dropped\n"}, "its node and", "a a",
+			(*serviceFacts).conditions, "i-7", []string{"its services are healthy\n", "node a: packets are dropped\n"}, "its node and", "a a",
 		},
 		"a full disk": {
 			func(c *serviceFacts) {

@@ -18,7 +18,8 @@ func (e Explainer) Job(j *state.Job) *model.Why {
 	switch {
 	case j.IsAhead(e.Now):
 		w.Summary = fmt.Sprintf("the job %s pauses, because the server's clock was set back", j.Path())
-		w.because("the clock had reached %s, and no time runs twice", schedule.Format(j.ScheduledAt, j.TimeZone))
+		w.because("the clock had reached %s, and no scheduled time is run twice",
+			schedule.Format(j.ScheduledAt, j.TimeZone))
 		w.adviseRun(j, "if the clock is right now, run the job to resume its schedule: %s")
 	case problem != nil:
 		w.explainRun(j, runs, problem)
@@ -81,7 +82,7 @@ func (w answer) explainRun(j *state.Job, runs []*state.Run, run *state.Run) {
 	}
 	if hasSucceededSince(runs, run) {
 		w.Summary += ", and has succeeded since"
-		w.adviseRun(j, "this warning ends within 10 minutes, or when you run the job: %s")
+		w.adviseRun(j, "this warning clears within 10 minutes, or when you run the job: %s")
 		return
 	}
 	w.adviseRun(j, "remove the cause, and run it again: %s")

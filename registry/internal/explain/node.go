@@ -123,7 +123,7 @@ func (w answer) silent(n *model.Node) {
 		Command: "systemctl restart muster-agent", Host: n.Hostname,
 	})
 	w.advise(model.Remedy{
-		Title: "Check the machine", Text: "check the machine, there: %s", Command: "muster doctor", Host: n.Hostname,
+		Title: "Check the machine", Text: "check the machine itself: %s", Command: "muster doctor", Host: n.Hostname,
 	})
 	w.advise(model.Remedy{
 		Title: "Check the connection", Text: "check the connection: request the server's /healthz from there",

@@ -23,7 +23,7 @@ func (w answer) explainOperations(all []*model.Operation) {
 			Text:     "wait for the " + noun + ", or cancel it: %s",
 			Command:  o.CancelCommand,
 			Mutation: Mutation("cancelOperation", "id", o.ID),
-			Affects:  "the " + noun + " ends, and the apps that it has stopped start again where they were",
+			Affects:  "the " + noun + " is cancelled, and the apps that it has stopped start again where they were",
 		}
 		if o.Kind == model.OperationMove { // clients of earlier versions know this one
 			remedy.Mutation = Mutation("cancelProjectMove", "name", o.Project)

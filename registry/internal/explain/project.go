@@ -138,7 +138,8 @@ func (w answer) adviseOnLostNode(apps ...*model.App) {
 				Command:  "muster project recover " + name,
 				Mutation: Mutation("recoverProject", "name", name),
 				Affects: "the lost apps of " + name + " start on another node, without what they wrote after their " +
-					"last backups; keep a lost node off until it can reach the server, or it may run its own copies",
+					"last backups; keep a lost node off until it can reach the server, " +
+					"or it may run the apps a second time",
 			})
 			return
 		}

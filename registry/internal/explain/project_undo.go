@@ -18,7 +18,7 @@ func (w answer) adviseOnBackup(p *model.Project) bool {
 	}
 	w.advise(model.Remedy{
 		Title:   "Deploy without a backup",
-		Text:    "or go on without a way to undo it: %s",
+		Text:    "or continue without an undo point: %s",
 		Command: "muster up --backup=false",
 	})
 	return true
@@ -47,7 +47,7 @@ func (w answer) adviseOnFrontPage(a *model.App) {
 	w.advise(model.Remedy{Title: "Read the log", Text: "read its log with %s", Command: "muster logs " + w.Name})
 	w.advise(model.Remedy{
 		Title:   "Roll back",
-		Text:    "unless it has migrated its data, return to the former version with %s",
+		Text:    "unless it has migrated its data, return to the previous version with %s",
 		Command: "muster project rollback " + a.Project,
 	})
 }
@@ -56,7 +56,7 @@ func (w answer) adviseOnFrontPage(a *model.App) {
 func UndoRemedy(p *model.Project) model.Remedy {
 	remedy := model.Remedy{
 		Title:   "Undo the update",
-		Text:    "there is no undo point, so only the former code can return, on the present data: %s",
+		Text:    "there is no undo point, so a rollback runs the previous code on the present data: %s",
 		Command: "muster project rollback " + p.Name,
 	}
 	if p.Applied != nil && p.Applied.UndoVersion > 0 {
@@ -112,8 +112,8 @@ func (w answer) adviseOnUndo(p *model.Project, apps []*model.App) {
 	}
 	w.advise(model.Remedy{
 		Title: fmt.Sprintf("Roll back to version %d with its data", p.Applied.UndoVersion),
-		Text: fmt.Sprintf("if the former release fails too, the update may have changed the data; return to version "+
-			"%d with its data: %%s", p.Applied.UndoVersion),
+		Text: fmt.Sprintf("if the previous release fails too, the update may have changed the data; "+
+			"return to version %d with its data: %%s", p.Applied.UndoVersion),
 		Command: "muster project rollback " + p.Name + " --with-data",
 	})
 }
@@ -140,7 +140,8 @@ func (w answer) explainNewerData(p *model.Project, apps ...*model.App) {
 	if !slices.ContainsFunc(apps, func(a *model.App) bool { return slices.Contains(returned, a.Name) }) {
 		return
 	}
-	w.because("since the rollback, the former image of %s runs on data that a newer one may have written", some(returned))
+	w.because("since the rollback, the previous image of %s runs on data that a newer image may have changed",
+		some(returned))
 	remedy := UndoRemedy(p)
 	remedy.Text = "nothing while it works; if it fails on that data, undo the update with its data: %s"
 	isAdvised := slices.ContainsFunc(w.Remedies, func(r *model.Remedy) bool { return r.Command == remedy.Command })

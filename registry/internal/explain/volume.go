@@ -38,7 +38,7 @@ func (e Explainer) Volume(name, lost string, problems map[string]*Finding) *mode
 		w.because("its newest backup was made %s ago", phrase.Ago(e.Now, o.Backups[0].At))
 	}
 	if o.Every == 0 {
-		w.because("it has no schedule of backups")
+		w.because("it has no backup schedule")
 	}
 	return w.Why
 }
@@ -88,7 +88,7 @@ func (w answer) adviseOnMissingVolume(n *model.Node, c model.NodeCondition) {
 	if user := w.View.UserOfFormerDirectory(n, c.Object); user != nil {
 		w.advise(model.Remedy{
 			Title: "Put the directory of " + c.Object + " back",
-			Text: "put the former directory of " + c.Object + " back on " + n.Hostname + ", or stop " + user.Name +
+			Text: "put the previous directory of " + c.Object + " back on " + n.Hostname + ", or stop " + user.Name +
 				" and copy its files again",
 		})
 		return
@@ -108,7 +108,7 @@ func (w answer) adviseOnMissingVolume(n *model.Node, c model.NodeCondition) {
 			Text:     "if you have replaced its directory on purpose, and that has the newest files: %s",
 			Command:  "muster volume accept " + c.Object + " --node " + string(n.ID),
 			Mutation: Mutation("acceptVolume", "name", c.Object, "nodeId", n.ID),
-			Affects:  "apps and backups use that directory in place of the former data of " + c.Object,
+			Affects:  "apps and backups use that directory in place of the previous data of " + c.Object,
 		})
 	}
 }

@@ -273,8 +273,8 @@ func (r *Area) RestartService(ctx context.Context, id model.ServiceID) (*model.S
 
 func announced(s *model.Service) error {
 	return model.Errorf(model.Conflict,
-		"service %s was announced, so muster does not start or stop its process; "+
-			"remove the service to end its checks and entries", s.ID)
+		"service %s is only registered, so muster does not start or stop its process; "+
+			"remove the service to delete its checks and entries", s.ID)
 }
 
 // beginService starts a new generation of a service. It also assigns a node port if none was free before.

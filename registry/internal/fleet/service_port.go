@@ -37,7 +37,7 @@ func (r *Area) givePort(v View, s *model.Service, i *model.Instance) error {
 func portTaken(other *model.Service) error {
 	advice := "choose another port"
 	if other.Status == model.ServiceRemoving {
-		advice = "wait until its removal has ended"
+		advice = "wait until its removal has finished"
 	}
 	message := fmt.Sprintf("the service %s already uses this port in the instance: %s", other.ID, advice)
 	return &model.Error{Code: model.Conflict, Field: "port", Message: message}

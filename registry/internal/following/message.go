@@ -33,7 +33,7 @@ func newMessage(v View, f *state.Following) notify.Message {
 	case u.Outcome == model.TagUpdateApplied:
 		m.Severity = model.SeverityOK
 		m.Summary = fmt.Sprintf("%s was updated to version %d, which has passed its rehearsal", f.Project, u.Version)
-		remedy = "nothing. To take it back: " + rollback
+		remedy = "nothing. To roll it back: " + rollback
 	case u.Outcome == model.TagUpdatePassed:
 		m.Severity = model.SeverityOK
 		m.Summary = "an update of " + f.Project + " has passed its rehearsal, and was not applied"
@@ -44,11 +44,11 @@ func newMessage(v View, f *state.Following) notify.Message {
 			"--accept " + u.RehearsalID
 	case u.Outcome == model.TagUpdateInconclusive:
 		m.Summary = "muster could not tell whether an update of " + f.Project + " works, and has not applied it"
-		remedy = "each look tries again. To update without a rehearsal: muster up --pull"
+		remedy = "the next scheduled check tries again. To update without a rehearsal: muster up --pull"
 	case u.Version > 0:
 		m.Severity = model.SeverityCritical
 		m.Summary = "an update of " + f.Project + " has passed its rehearsal, but its rollout has failed"
-		remedy = "see muster why " + f.Project + ". To take it back: " + rollback
+		remedy = "see muster why " + f.Project + ". To roll it back: " + rollback
 	default:
 		m.Summary = "an update of " + f.Project + " has failed its rehearsal, and was not applied"
 		remedy = "these images are not tried again. To try them yourself: muster up --pull --rehearse"
@@ -117,11 +117,11 @@ func Symptoms(v View) (found []state.Symptom) {
 			Kind:     model.KindProject,
 			Name:     name,
 			Severity: model.SeverityWarning,
-			Summary:  "project " + name + " keeps failing to look for new images",
+			Summary:  "project " + name + " keeps failing to check for new images",
 			Because:  []string{f.Problem},
 			Remedies: []model.Remedy{{
-				Title:   "Look again",
-				Text:    "remove the cause, such as an expired login or a deleted tag, and look again: %s",
+				Title:   "Check again",
+				Text:    "remove the cause, such as an expired login or a deleted tag, and check again: %s",
 				Command: "muster project follow " + name + " --now",
 			}},
 		})

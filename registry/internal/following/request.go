@@ -69,7 +69,7 @@ func (r *Area) Follow(ctx context.Context, in model.FollowProjectInput) (*model.
 
 // Unfollow ends the schedule of a project, and a look that has not updated it yet.
 func (r *Area) Unfollow(ctx context.Context, in model.UnfollowProjectInput) (*model.ProjectFollowing, int64, error) {
-	return r.edit(ctx, in.Name, "its schedule was ended", func(_ View, f *state.Following) error {
+	return r.edit(ctx, in.Name, "its schedule was removed", func(_ View, f *state.Following) error {
 		endSchedule(f)
 		stopLook(f)
 		return nil
@@ -78,14 +78,14 @@ func (r *Area) Unfollow(ctx context.Context, in model.UnfollowProjectInput) (*mo
 
 // Check begins a look, or joins an equal one.
 func (r *Area) Check(ctx context.Context, in model.CheckProjectTagsInput) (*model.ProjectFollowing, int64, error) {
-	return r.edit(ctx, in.Name, "a look was requested", func(v View, f *state.Following) error {
+	return r.edit(ctx, in.Name, "a check for new images was requested", func(v View, f *state.Following) error {
 		if f.Status == model.FollowingIdle {
 			r.beginLook(f, state.Look{By: access.LastingActor(v, model.PrincipalOf(ctx)), Apply: in.Apply})
 			return r.checkFollowable(v, f.Project)
 		}
 		if f.Look.Apply != in.Apply {
-			return model.Errorf(model.Conflict, "another look for the tags of %s is under way: see muster project "+
-				"follow %[1]s, and try again after it", f.Project)
+			return model.Errorf(model.Conflict, "another check of the tags of %s is in progress: "+
+				"see muster project follow %[1]s, and try again after it", f.Project)
 		}
 		return nil
 	})
@@ -132,15 +132,16 @@ func (r *Area) checkFollowable(v View, project string) error {
 	}
 	switch c := state.CopyNamed(v, project); {
 	case core.IsDrill(v):
-		return model.Errorf(model.Conflict, "this cluster is a drill, which follows no tags")
+		return model.Errorf(model.Conflict, "this cluster is a drill, which has no automatic updates")
 	case c != nil:
-		return model.Errorf(model.Conflict, "%s is a copy, which follows no tags: let %s follow them", project, c.CopyOf)
+		return model.Errorf(model.Conflict,
+			"%s is a copy, which has no automatic updates: turn them on for %s", project, c.CopyOf)
 	case len(projects.MountedInPlace(v, project)) > 0:
-		return model.Errorf(model.Conflict, "%s mounts local paths in place, so its updates cannot be rehearsed: run "+
-			"muster up --in-place=false in its directory first", project)
+		return model.Errorf(model.Conflict, "%s has bind mounts in place, so its updates cannot be rehearsed: "+
+			"run muster up --in-place=false in its directory first", project)
 	case len(tagsOf(v, project)) == 0:
-		return model.Errorf(model.Conflict, "no app of %s runs an image that was pulled by a tag: images that were "+
-			"built, imported or named by a digest cannot be followed", project)
+		return model.Errorf(model.Conflict, "no app of %s runs an image that was pulled by a tag: "+
+			"images that were built, imported or named by a digest get no automatic updates", project)
 	case !backups.HasKey(r.uses.Backups) && slices.ContainsFunc(projects.MembersOf(v, project), hasVolumes):
 		return model.Errorf(model.Conflict, "updates of %s are rehearsed on a backup: run muster backup setup first",
 			project)

@@ -60,13 +60,13 @@ func (r *Area) advanceSchedule(w *Writes, f *state.Following, status model.Proje
 	f.NextAt = nextTime(f, now)
 	if status == model.ProjectStopped {
 		f.Failures = 0
-		return put(w, f, "a look was left out, because its project is stopped")
+		return put(w, f, "a check for new images was skipped, because its project is stopped")
 	}
 	r.beginLook(f, state.Look{By: state.Delegate{Key: f.Key, Name: f.Actor}, Scheduled: true, Apply: f.Apply})
 	if late {
-		withholdUpdate(f, "the look began over an hour late; the next one applies it")
+		withholdUpdate(f, "the check began over an hour late; the next check applies the update")
 	}
-	return put(w, f, "a look is due")
+	return put(w, f, "a check for new images is due")
 }
 
 func endSchedule(f *state.Following) {

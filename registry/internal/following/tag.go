@@ -148,7 +148,7 @@ func forgetUnusedImages(v View, w *Writes, f *state.Following) {
 	for i := range v.Images() {
 		if i.OCI != nil && unused[i.OCI.Reference] && strings.Contains(i.Name, "@") &&
 			core.Count(state.UsersOf(v, state.ImageName, i.Name)) == 0 {
-			w.ForgetImage(new(*i), "no project follows its tag to it any longer")
+			w.ForgetImage(new(*i), "no project needs it for automatic updates any more")
 		}
 	}
 }

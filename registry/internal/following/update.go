@@ -89,7 +89,7 @@ func checkReady(v View, f *state.Following) error {
 	case f.Look.Stopped:
 		return model.Errorf(model.Conflict, "it was stopped")
 	case applied.Status != model.ProjectRunning:
-		return model.Errorf(model.Conflict, "the project is %s, and only one that is RUNNING is updated",
+		return model.Errorf(model.Conflict, "the project is %s, and only a RUNNING project is updated",
 			cmp.Or(applied.Status, model.ProjectRemoved))
 	}
 	return nil

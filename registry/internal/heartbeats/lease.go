@@ -68,6 +68,6 @@ func EndLeases(w *Writes, expired []*model.Instance) {
 	for _, i := range expired {
 		next := i.Clone()
 		next.Lease = 0
-		w.Instance(next, "its lease has expired, so it runs no more")
+		w.Instance(next, "its lease has expired, so it no longer runs")
 	}
 }

@@ -78,7 +78,7 @@ func (r *Area) probe(ctx context.Context) {
 	asked, cancel := context.WithTimeout(ctx, r.Opts.Liveness.Interval/2)
 	defer cancel()
 	if err := r.Opts.Probe(asked); err != nil && ctx.Err() == nil {
-		r.pulse.Deaf("this server's own port does not answer, so that no beat may come through: " + err.Error())
+		r.pulse.Deaf("this server's own port does not answer, so heartbeats may not arrive: " + err.Error())
 	}
 }
 
@@ -215,10 +215,12 @@ func (r *Area) postponementTurn(s *survey, why string) []*model.Condition {
 	case why != "" && !held:
 		// It has no Until, because it is extended as long as heartbeats cannot arrive.
 		return []*model.Condition{{Name: model.ExpiryPostponed, Status: model.Holds, Reason: why +
-			"; no node expires before " + r.Opts.Liveness.UnhealthyAfter.String() + " have passed without that"}}
+			"; no node expires until the server has received heartbeats for " +
+			r.Opts.Liveness.UnhealthyAfter.String() + " again"}}
 	case held && !s.grace:
 		return []*model.Condition{
-			{Name: model.ExpiryPostponed, Status: model.Clear, Reason: "beats have been heard for long enough again"},
+			{Name: model.ExpiryPostponed, Status: model.Clear, Reason: "the server has been receiving heartbeats " +
+				"again for long enough"},
 		}
 	}
 	return nil
@@ -233,8 +235,8 @@ func (r *Area) brakeTurn(s *survey) []*model.Condition {
 		until := state.Stamp(r.Opts.Now()).Add(r.Opts.Liveness.BrakeMax)
 		return []*model.Condition{{
 			Name: model.Brake, Status: model.Holds, Until: &until,
-			Reason: fmt.Sprintf("%d of %d nodes fell silent together: nobody is pruned until they return, "+
-				"or the brake is released (muster brake release), or %s have passed", s.count.Overdue, s.count.Nodes,
+			Reason: fmt.Sprintf("%d of %d nodes fell silent together: partition protection prunes no node until they "+
+				"return, you run muster brake release, or %s have passed", s.count.Overdue, s.count.Nodes,
 				r.Opts.Liveness.BrakeMax),
 		}}
 	case held && s.now.Sub(since) >= r.Opts.Liveness.BrakeMax:
@@ -243,13 +245,15 @@ func (r *Area) brakeTurn(s *survey) []*model.Condition {
 			{
 				Name:   model.Brake,
 				Status: model.Clear,
-				Reason: fmt.Sprintf("it has held for %s; who is still silent is pruned after %s more",
+				Reason: fmt.Sprintf("partition protection has reached its limit of %s; "+
+					"nodes that stay silent are pruned in %s",
 					r.Opts.Liveness.BrakeMax, r.Opts.Liveness.PruneAfter),
 			},
 		}
 	case held && !s.grace && !s.count.Brakes():
 		r.freshen(s, false)
-		return []*model.Condition{{Name: model.Brake, Status: model.Clear, Reason: fmt.Sprintf("%d of %d nodes beat",
+		return []*model.Condition{{Name: model.Brake, Status: model.Clear, Reason: fmt.Sprintf("%d of %d nodes send "+
+			"heartbeats",
 			s.count.Nodes-s.count.Overdue, s.count.Nodes)}}
 	}
 	return nil
@@ -330,7 +334,7 @@ func (r *Area) ReleaseBrake(ctx context.Context, reason string) (*model.Conditio
 	c := &model.Condition{Name: model.Brake, Status: model.Clear, Reason: reason}
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
 		if !v.Holds(model.Brake) {
-			return model.Errorf(model.Conflict, "the brake does not hold: there is nothing to release")
+			return model.Errorf(model.Conflict, "partition protection is off: there is nothing to release")
 		}
 		c = &model.Condition{Name: c.Name, Status: c.Status, Reason: c.Reason, Since: state.Stamp(r.Opts.Now())}
 		w.Condition(c)

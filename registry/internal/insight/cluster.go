@@ -154,7 +154,7 @@ func brake(v View) *model.Condition {
 	if c := v.Condition(model.Brake); c != nil {
 		return c
 	}
-	return &model.Condition{Name: model.Brake, Status: model.Clear, Reason: "it has never held"}
+	return &model.Condition{Name: model.Brake, Status: model.Clear, Reason: "it has never been active"}
 }
 
 // ServerInfo returns the server's version, its settings for heartbeats, and the revisions that it can serve.

@@ -114,7 +114,7 @@ func checkOverlap(v View, j *state.Job, run *state.Run) error {
 			busy++
 		}
 		if busy == parallelRuns(j) {
-			return fmt.Errorf("run %d has not ended", other.Number)
+			return fmt.Errorf("run %d has not finished", other.Number)
 		}
 	}
 	return nil

@@ -59,7 +59,8 @@ func checkInput(in model.JobInput) error {
 	case (in.App == "") == (in.Image == ""):
 		return model.InvalidField("app", "a job needs either an app or an image; give one of them")
 	case in.App != "" && len(in.Volumes)+len(in.Secrets)+len(in.SecretEnv) > 0:
-		return model.InvalidField("app", "its jobs have its volumes and secrets; give these to the app instead")
+		return model.InvalidField("app",
+			"the jobs of an app use the app's volumes and secrets; give these to the app instead")
 	case in.Retries < 0 || in.Retries > maxRetries:
 		return model.InvalidField("retries", "%d is not between 0 and %d", in.Retries, maxRetries)
 	case in.TimeLimit < time.Second || in.TimeLimit > maxDuration:

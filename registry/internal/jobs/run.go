@@ -93,7 +93,7 @@ func (r *Area) addRun(v View, w *Writes, j *state.Job, run *state.Run) error {
 	problem := state.ProblemRun(earlier, r.now())
 	for _, old := range earlier {
 		if old.Number <= run.Number-keptRuns && old.EndedAt != nil && old != problem && !mayHaveProcess(v, old) {
-			state.Runs.Delete(v, w, old.Key(), "newer runs are retained instead")
+			state.Runs.Delete(v, w, old.Key(), "only newer runs are retained")
 		}
 	}
 	err := state.Jobs.Put(w, j.Key(), j, state.Jobs.Row(v, j.Key()).Sealed, fmt.Sprintf("run %d is due", run.Number))

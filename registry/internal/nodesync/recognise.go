@@ -127,6 +127,6 @@ func (r *Area) makeRoom(
 			next.Addr = r.network.FreeAddress(v, n, addresses)
 			addresses[next.Addr] = true
 		}
-		w.Assign(next, "an instance found on its node already uses its machine name or address")
+		w.Assign(next, "an instance found on its node already uses its container name or address")
 	}
 }

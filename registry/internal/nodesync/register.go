@@ -171,7 +171,7 @@ func registering(ctx context.Context, v View, in *model.RegisterNodeInput) (*mod
 func removed(ctx context.Context, n *model.Node) error {
 	then := "and start its agent again"
 	if model.PrincipalOf(ctx).NodeUID != "" {
-		then = "then muster token create, and here muster agent --join TOKEN@HOST"
+		then = "then muster token create, and then muster agent --join TOKEN@HOST on this machine"
 	}
 	return removal.Errorf(model.Forbidden,
 		"node %s was removed by an operator: to take the node back with its instances, run muster node forget %s, %s",
@@ -262,7 +262,7 @@ func (r *Area) checkIdentity(ctx context.Context, in *model.RegisterNodeInput) e
 	own := "remove the file agent.json in it to register this machine as a new node"
 	if model.PrincipalOf(ctx).NodeUID != "" {
 		own = "to register this machine as a new node, run muster token create, " +
-			"and here muster agent --id ANOTHER --join TOKEN@HOST"
+			"and then muster agent --id ANOTHER --join TOKEN@HOST on this machine"
 	}
 	return model.Errorf(model.DuplicateIdentity,
 		"node %s already runs at %s:%d: this agent has a copy of its state directory; %s", n.ID, n.Addr, n.Port, own)

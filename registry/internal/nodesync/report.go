@@ -172,7 +172,7 @@ func (r *Area) foundOn(n *model.Node, m *model.InstanceReportInput, id model.Ins
 		Command: []string{}, EnvNames: []string{}, Labels: model.Map{}, NodeSelector: model.Map{},
 		Volumes: append([]model.VolumeMount{}, m.Volumes...), DiskLimitMB: m.DiskLimitMB, Env: model.Map{},
 		Status:       model.Unknown,
-		StatusReason: "found on node " + string(n.ID) + "; this registry did not launch it: adopt or terminate it",
+		StatusReason: "found on node " + string(n.ID) + "; this server did not launch it: adopt or terminate it",
 		Desired:      model.WantRunning, Generation: m.Generation, Addr: m.Addr, PID: m.PID,
 		Reserved: m.Status != model.Stopped && m.Status != model.Failed, CreatedAt: state.Stamp(r.Opts.Now()),
 	}

@@ -205,7 +205,7 @@ func (r *Area) foundService(
 			"muster instance terminate %s", i.AppPath, i.ID)
 		return s
 	}
-	s.StatusReason = fmt.Sprintf("found in instance %s; this registry did not deploy it: "+
+	s.StatusReason = fmt.Sprintf("found in instance %s; this server did not deploy it: "+
 		"adopt it with muster instance adopt %s, or remove it", i.ID, i.ID)
 	if len(record.Service.Command) == 0 && record.Service.DeployURL == "" && !hasRecord(record) {
 		s.StatusReason += "; its node can check it but not start it: deploy it again to let muster manage its process"

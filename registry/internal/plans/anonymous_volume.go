@@ -41,7 +41,7 @@ func (c *change) warnOfAnonymousVolumes(v View, m *member, before *model.App, re
 	remedy := "start with new anonymous volumes: muster compose up --renew-anon-volumes " + a.Name
 	// The flag renews all of them, and an image declares a VOLUME for its data.
 	if slices.ContainsFunc(mounts, func(m model.VolumeMount) bool { return isImageVolume(release, m.Path) }) {
-		remedy = "build the image with the files that an update must replace outside of that path"
+		remedy = "change the image, so that files which updates must replace are outside of that path"
 	}
 	for _, mount := range mounts {
 		c.plan.Warnings = append(c.plan.Warnings, model.Warning{

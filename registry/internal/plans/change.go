@@ -198,7 +198,7 @@ func (c *change) restartMember(v View, w *Writes, m *member, out *model.PlannedA
 		}
 	}
 	if !a.RollsOut() && !c.isOneShot(a.Name) && apps.HasEndedServer(v, a) {
-		reason = "its server has ended"
+		reason = "its server has exited"
 	}
 	for _, d := range m.DependsOn {
 		if d.Restart && c.rolled[d.App] {

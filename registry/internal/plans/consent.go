@@ -21,15 +21,15 @@ func (c *change) checkConsent(v View) error {
 	wantsClosing := c.Close == nil || *c.Close
 	c.closes = p.Applied == nil && !p.Closed && wantsClosing
 	if c.closes && projects.IsInUse(v, c.Name) {
-		c.plan.Closes = "project " + p.Name + " is in use and open; once it is closed, other projects can connect " +
-			"only through published ports, or after muster project allow"
+		c.plan.Closes = "project " + p.Name + " is in use and open; once it is private, " +
+			"other projects can connect only through published ports, or after muster project allow"
 	}
 	switch {
 	case !c.needsConsent:
 	case c.plan.TakesOver != "" && c.rollbackOf > 0:
 		return model.Errorf(model.Conflict, "%s: remove these apps first", c.plan.TakesOver)
 	case c.plan.TakesOver != "" && !c.TakeOver:
-		return model.Errorf(model.Conflict, "%s: consent with takeOver, or choose another project", c.plan.TakesOver)
+		return model.Errorf(model.Conflict, "%s: confirm with takeOver, or choose another project", c.plan.TakesOver)
 	case c.plan.Closes != "" && c.Close == nil:
 		return model.Errorf(model.Conflict, "%s: set close to true or false", c.plan.Closes)
 	case c.closes:

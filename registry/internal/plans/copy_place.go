@@ -147,9 +147,9 @@ func (room copyRoom) takeRoom(v View, part copyPart) (*model.Node, error) {
 		}
 		return n, nil
 	}
-	return nil, model.Errorf(model.NoCapacity, "no node has room for %s (%s): make room, add a machine, or leave large "+
-		"volumes out with --without", core.JoinFunc(part.apps, ", ", core.AppPath),
-		cmp.Or(core.JoinFirst(reasons, "; "), "none takes new instances"))
+	return nil, model.Errorf(model.NoCapacity, "no node has capacity for %s (%s): free capacity, add a machine, "+
+		"or leave large volumes out with --without", core.JoinFunc(part.apps, ", ", core.AppPath),
+		cmp.Or(core.JoinFirst(reasons, "; "), "no node takes new instances"))
 }
 
 func (room copyRoom) whyUnfit(node scheduler.Candidate, part copyPart) string {

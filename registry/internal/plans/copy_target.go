@@ -45,7 +45,7 @@ func (c *change) adaptToCopy(v View, w *Writes) error {
 		c.plan.Warnings = append(c.plan.Warnings, model.Warning{
 			Code:        model.WarnCopyDropped,
 			Message:     o.Name + " is a copy of " + o.CopyOf + ", and runs without " + core.JoinFirst(dropped, "; "),
-			Avoid:       "deploy to a project that is no copy",
+			Avoid:       "deploy to a project that is not a copy",
 			Acknowledge: "do nothing",
 		})
 	}
@@ -78,7 +78,7 @@ func describeDropped(v View, o *model.ProjectCopy, t *Target) []string {
 		}
 		for _, h := range in.Hosts {
 			if !copies.IsOwnHost(o, in.Project, h) {
-				all = append(all, "the host "+h.Host)
+				all = append(all, "the domain "+h.Host)
 			}
 		}
 		if len(in.RegisterWhenStable) > 0 {

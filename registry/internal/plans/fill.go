@@ -35,8 +35,8 @@ func (c *change) checkOtherWriters(v View) error {
 			}
 			stays := func(u state.User) bool { return u.Kind == state.InstanceUser && c.keepsWriting(v, u.Instance, f) }
 			if u, found := state.FindUser(v, state.Volume, f.Volume, stays); found {
-				return model.Errorf(model.Conflict, "%s (%s) can write to files that would be replaced in the "+
-					"volume %s: wait for its end, or stop it; for a job, use muster job cancel",
+				return model.Errorf(model.Conflict, "%s (%s) can write to files that would be replaced in the volume "+
+					"%s: wait until it exits, or stop it; for a job, use muster job cancel",
 					u.Instance.Name, u.Name(), f.Volume)
 			}
 		}

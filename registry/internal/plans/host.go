@@ -131,7 +131,7 @@ func (t *Target) prunedHosts(v View) (all []model.HostInput) {
 func (t *Target) restoreHosts(v View, version *model.ProjectVersion, encoded []byte) error {
 	var former map[string][]model.HostInput
 	if err := json.Unmarshal(encoded, &former); err != nil {
-		return fmt.Errorf("read the hosts of version %d: %w", version.Number, err)
+		return fmt.Errorf("read the domains of version %d: %w", version.Number, err)
 	}
 	present, stays := map[string]model.HostInput{}, map[string]bool{}
 	for _, a := range projects.MembersOf(v, t.Name) {

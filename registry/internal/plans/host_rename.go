@@ -55,8 +55,8 @@ func (t *Target) followRenamedApps(v View) {
 			}
 			t.warnings = append(t.warnings, model.Warning{
 				Code:    model.WarnHostLeftBehind,
-				Message: fmt.Sprintf("the host %s goes offline with the service %s", h.Host, a.Name),
-				Avoid: fmt.Sprintf("if that was renamed, add --host %s=%s, which keeps its protections",
+				Message: fmt.Sprintf("the domain %s goes offline with the service %s", h.Host, a.Name),
+				Avoid: fmt.Sprintf("if the service was renamed, add --host %s=%s, which keeps its protections",
 					candidates[0].App.Name, h.Host),
 				Acknowledge: "do nothing",
 			})
@@ -92,9 +92,10 @@ func (c *change) warnOfPrunedHosts(v View) {
 		for _, h := range hosts.InputsOf(v, a.ID) {
 			if *h.Pinned && !c.namesHost(h.Host) {
 				c.plan.Warnings = append(c.plan.Warnings, model.Warning{
-					Code:        model.WarnHostDropped,
-					Message:     fmt.Sprintf("the host %s goes offline with the service %s", h.Host, a.Name),
-					Avoid:       "give it to another with muster up --host SERVICE=" + h.Host + ", which keeps its protections",
+					Code:    model.WarnHostDropped,
+					Message: fmt.Sprintf("the domain %s goes offline with the service %s", h.Host, a.Name),
+					Avoid: "give the domain to another service with muster up --host SERVICE=" +
+						h.Host + ", which keeps its protections",
 					Acknowledge: "do nothing",
 				})
 			}

@@ -25,8 +25,8 @@ func (c *change) checkPlaces(v View) error {
 			continue
 		}
 		if writer := c.findLeavingWriter(v, hostPath, checkouts.IsInPlace(applied.Binds, b.Source)); writer != "" {
-			return model.Errorf(model.Conflict, "%s is in place, and a copy would lack what %s still writes there: "+
-				"stop that first, or keep the path with muster up --in-place", b.Source, writer)
+			return model.Errorf(model.Conflict, "%s is mounted in place, and a copy would lack what %s still writes "+
+				"there: stop that first, or keep the path with muster up --in-place", b.Source, writer)
 		}
 	}
 	return nil
@@ -71,7 +71,7 @@ func (c *change) checkRestoredPlaces(v View, applied *model.AppliedProject) erro
 			former := projects.HostPathOf(projects.RememberedPath(applied, b.Source))
 			mounts := func(o model.VolumeMount) bool { return o.HostPath != "" && o.HostPath == former }
 			if b.Volume != "" && slices.ContainsFunc(m.restores.Spec.Volumes, mounts) {
-				return c.refuseOtherForm("the host path " + former)
+				return c.refuseOtherForm("the bind mount " + former)
 			}
 		}
 	}

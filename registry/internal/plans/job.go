@@ -43,7 +43,7 @@ func (c *change) applyJob(v View, w *Writes, k int) error {
 	case c.jobIndex(in.Name) != k:
 		return model.InvalidField("name", "two jobs of the project have this name; rename one")
 	case c.member(in.App) == nil || cmp.Or(in.Project, c.Name) != c.Name:
-		return model.InvalidField("app", "it is none of the apps that are applied; name one of these")
+		return model.InvalidField("app", "it is not one of the apps that are applied; name one of these")
 	}
 	in.Project = c.Name
 	planned, err := c.uses.Jobs.Apply(v, w, in)

@@ -145,7 +145,8 @@ func (t *Target) warnOfNewerData(v View) {
 	var effects []string
 	if len(t.newerData) > 0 {
 		slices.Sort(t.newerData)
-		effects = append(effects, fmt.Sprintf("the former image of %s returns to data that a newer one may have written",
+		effects = append(effects, fmt.Sprintf("the previous image of %s will run on data that a newer image may "+
+			"have changed",
 			strings.Join(t.newerData, ", ")))
 	}
 	if len(unfinished) > 0 {
@@ -158,7 +159,7 @@ func (t *Target) warnOfNewerData(v View) {
 	advice := t.adviseOnOlderData(v)
 	if len(unfinished) == 0 {
 		effects = append(effects, "that is harmless unless the update has migrated the data")
-		advice += ", but only if the former code fails"
+		advice += ", but only if the previous code fails"
 	}
 	t.warnings = append(t.warnings, model.Warning{
 		Code:        model.WarnNewerData,

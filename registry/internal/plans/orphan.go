@@ -46,8 +46,8 @@ func (c *change) checkHostsOfOrphans(v View, m *member) error {
 	for _, old := range c.orphans {
 		for _, h := range hosts.Of(v, old.ID) {
 			if key := h.Name + h.Path; indexOfHost(m.App.Hosts, key) >= 0 {
-				return model.Errorf(model.Conflict, "the service %s is no longer in the file, but still has the host "+
-					"%s: "+removeOrphan, old.Name, key)
+				return model.Errorf(model.Conflict, "the service %s is no longer in the file, "+
+					"but still has the domain %s: "+removeOrphan, old.Name, key)
 			}
 		}
 	}
@@ -70,7 +70,7 @@ func (c *change) pruneAdvice() string {
 	if len(c.orphans) == 0 {
 		return ""
 	}
-	return ". " + pruneCommands + " frees the room and the ports of " + core.JoinFunc(c.orphans, ", ", core.AppPath)
+	return ". " + pruneCommands + " frees the capacity and the ports of " + core.JoinFunc(c.orphans, ", ", core.AppPath)
 }
 
 // RemoveApps begins to remove apps, and adds them to a plan.

@@ -155,7 +155,7 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 	err = core.ProjectVersions.Put(w, core.VersionKey(c.Name, version.Number), version, sealed, "applied")
 	for _, old := range earlier {
 		if old.Number <= version.Number-model.KeptVersions && !state.PinsVersion(applied, old.Number) {
-			history.Forget(v, w, old, "newer versions are retained instead")
+			history.Forget(v, w, old, "only newer versions are retained")
 		}
 	}
 	return err

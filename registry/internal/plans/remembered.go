@@ -32,7 +32,7 @@ func ReadRemembered(v View, project string) (RememberedApps, error) {
 	all := RememberedApps{}
 	if sealed := projects.SealedOf(v, project); len(sealed) > 0 {
 		if err := json.Unmarshal(sealed, &all); err != nil {
-			return nil, fmt.Errorf("read the remembered hosts of project %s: %w", project, err)
+			return nil, fmt.Errorf("read the remembered domains of project %s: %w", project, err)
 		}
 	}
 	return all, nil
@@ -89,7 +89,7 @@ func (all RememberedApps) forgetApps(t *Target) (warnings []model.Warning) {
 				_, keys := hosts.DescribeRestrictions(h)
 				warnings = append(warnings, model.Warning{
 					Code:        model.WarnHostDropped,
-					Message:     "the host " + h.Host + " of " + name + " is forgotten, with its logins and settings",
+					Message:     "the domain " + h.Host + " of " + name + " is forgotten, with its logins and settings",
 					Avoid:       "give them again with muster up --host SERVICE=" + h.Host + keys,
 					Acknowledge: "do nothing",
 				})

@@ -13,7 +13,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-const withoutBackup = "to go on without a backup, run muster up --backup=false"
+const withoutBackup = "to continue without a backup, run muster up --backup=false"
 
 // planUndoPoint returns nil if the change needs no backup, whatever it does to the apps.
 func (c *change) planUndoPoint(v View) *undo.Point {

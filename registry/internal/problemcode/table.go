@@ -55,7 +55,7 @@ type row struct {
 var table = map[model.ConditionName]row{
 	// Conditions of the cluster.
 	model.Brake: {
-		title:  "the brake holds: most nodes are silent, so nothing is moved or given up",
+		title:  "partition protection is on: most nodes are silent, so no replica moves and no node is pruned",
 		traits: Critical | Stored | Public,
 	},
 	model.ExpiryPostponed: {
@@ -87,7 +87,7 @@ var table = map[model.ConditionName]row{
 		traits: HasSymptoms,
 	},
 	model.VolumeBackupSlow: {
-		title:  "a volume is outgrowing the pause of its backups",
+		title:  "a volume is close to the pause limit of its backups",
 		traits: KeepsHealthy | HasSymptoms,
 	},
 	model.FilesDamaged: {
@@ -99,11 +99,11 @@ var table = map[model.ConditionName]row{
 		traits: Public,
 	},
 	model.CertificateFailing: {
-		title:  "a host lacks a certificate, or its certificate is not being renewed",
+		title:  "a domain lacks a certificate, or its certificate is not being renewed",
 		traits: HasSymptoms,
 	},
 	model.NoIngress: {
-		title:  "no node answers for hosts",
+		title:  "no node serves domains",
 		traits: Critical,
 	},
 	model.AuthorityExpiring: {
@@ -111,7 +111,7 @@ var table = map[model.ConditionName]row{
 		traits: KeepsHealthy | Public | KnownAtStart,
 	},
 	model.AlertsUndelivered: {
-		title:  "a target of alerts accepts no messages",
+		title:  "an alert target accepts no messages",
 		traits: HasSymptoms,
 	},
 	model.Insecure: {

@@ -45,7 +45,7 @@ func (r *Area) Open(ctx context.Context, name string) (*model.Project, int64, er
 func (r *Area) Isolate(ctx context.Context, name string, isolated bool) (*model.Project, int64, error) {
 	reason := "isolated"
 	if !isolated {
-		reason = "its isolation was ended"
+		reason = "its isolation was turned off"
 	}
 	return r.changeSettings(ctx, name, reason, func(v View, p *model.Project) error {
 		switch {

@@ -66,7 +66,7 @@ func (t *trial) describeNodeTrouble(n *model.Node) string {
 
 func describeAppTrouble(v View, a *model.App) string {
 	if a.ReasonCode().LacksRoom() {
-		return "no node had room for " + a.Name + " in the copy"
+		return "no node had capacity for " + a.Name + " in the copy"
 	}
 	for s := range v.ReplicasOf(a.ID) {
 		i := core.ValueOrZero(v.AnyInstance(s.InstanceID))

@@ -170,7 +170,7 @@ func (t *trial) checkRollout(v View) error {
 		case a.Status == model.AppRunning:
 			err = t.recordFinding(c, true, foundReady)
 		case a.Status == model.AppCompleted && c.Before == foundReady && t.Status == model.RehearsalTrying:
-			err = t.recordFinding(c, false, "it has ended, and the old version keeps running")
+			err = t.recordFinding(c, false, "it has exited, and the old version keeps running")
 		case a.Status == model.AppCompleted:
 			err = t.recordFinding(c, true, "completed")
 		case t.isReady(v, a):
@@ -251,12 +251,12 @@ func (t *trial) runCommand(ctx context.Context, app state.RehearsedApp) error {
 	defer cancel()
 	exited, output, err := t.core.RunCommand(timed, s.ID, app.Command)
 	t.output[app.Name] = output
-	finding := fmt.Sprintf("the check has ended with status %d", exited.Code)
+	finding := fmt.Sprintf("the check has exited with status %d", exited.Code)
 	switch {
 	case err != nil && (ctx.Err() != nil || timed.Err() == nil):
 		return err
 	case err != nil:
-		finding = fmt.Sprintf("the check has not ended within %.0f minutes", commandTime.Minutes())
+		finding = fmt.Sprintf("the check has not finished within %.0f minutes", commandTime.Minutes())
 	case exited.Failure != "":
 		finding = "the check could not start: " + exited.Failure
 	case exited.Code == 0:

@@ -93,7 +93,7 @@ func checkIdle(v View, project string) error {
 			"project %s is not deployed, so there is nothing to rehearse on: deploy it without a rehearsal", project)
 	case model.ProjectDeploying:
 		return model.Errorf(model.Conflict,
-			"project %s is DEPLOYING: wait for that update, or end it with muster project rollback %[1]s", project)
+			"project %s is DEPLOYING: wait for that update, or cancel it with muster project rollback %[1]s", project)
 	case model.ProjectRemoving:
 		return model.Errorf(model.Conflict,
 			"project %s is %s: try again when muster project show %[1]s no longer says so", project, applied.Status)
@@ -310,7 +310,7 @@ func (r *Area) writeRehearsal(v View, w *Writes, o *state.Rehearsal, held versio
 	}
 	for _, old := range state.RehearsalsOf(v, o.Project) {
 		if old.Number <= o.Number-model.KeptRehearsals {
-			state.Rehearsals.Delete(v, w, state.RehearsalKey(old.ID), "newer rehearsals are retained instead")
+			state.Rehearsals.Delete(v, w, state.RehearsalKey(old.ID), "only newer rehearsals are retained")
 		}
 	}
 	backups.StartBackups(r.uses.Backups, w, jobs)

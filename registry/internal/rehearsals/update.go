@@ -94,8 +94,8 @@ func (t *trial) judgeDifferences() *verdict {
 	passed := &verdict{result: model.RehearsalPassed, reason: "the update works in the copy"}
 	if len(t.base.Failures) > 0 {
 		if t.Work.Unattended {
-			return inconclusive("the old version does not work in the copy, so nothing shows that the update keeps the "+
-				"site as it was: %s", t.base.Failures[0].Reason)
+			return inconclusive("the old version does not work in the copy, "+
+				"so the update cannot be compared with it: %s", t.base.Failures[0].Reason)
 		}
 		passed.reason += ", and the old version does not"
 	}

@@ -147,7 +147,8 @@ func (c *nodeChoice) scheduleGroup(l loss, only *model.Node) (*model.Node, error
 			return n, nil
 		}
 	}
-	return nil, model.Errorf(model.NoCapacity, "no node fits the apps with the volume %s (%s): add a node, or make room",
+	return nil, model.Errorf(model.NoCapacity,
+		"no node fits the apps with the volume %s (%s): add a node, or free capacity",
 		l.names[0], core.JoinFirst(slices.Compact(reasons), "; "))
 }
 

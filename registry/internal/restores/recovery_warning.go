@@ -32,7 +32,7 @@ func returnWarning(n *model.Node, name string) model.Warning {
 		Message: fmt.Sprintf("if node %s boots and reaches no server, it starts %s again, with its old data",
 			n.ID, name),
 		Avoid:       fmt.Sprintf("keep %s off until it can reach the server", n.ID),
-		Acknowledge: "do nothing: at the first contact, that copy is stopped and its volumes are set aside",
+		Acknowledge: "do nothing: at the first contact, the old replica is stopped and its volumes are set aside",
 	}
 }
 

@@ -150,7 +150,7 @@ func (c *Committer) Submit(ctx context.Context, actor model.Actor, m Mutation) (
 	select {
 	case c.queue <- call:
 	case <-ctx.Done():
-		return 0, unavailable("it waited too long for its turn")
+		return 0, unavailable("the request waited too long in the server's queue")
 	case <-c.stopped:
 		return 0, unavailable("the server is stopping")
 	}
@@ -212,7 +212,7 @@ func (c *Committer) BeginEpoch(ctx context.Context, restore Restore) error {
 	select {
 	case c.epochs <- call:
 	case <-ctx.Done():
-		return unavailable("it waited too long for its turn")
+		return unavailable("the request waited too long in the server's queue")
 	case <-c.stopped:
 		return unavailable("the server is stopping")
 	}

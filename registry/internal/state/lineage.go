@@ -123,7 +123,7 @@ func (l *Lineage) Restored(a Label, head int64) (why string, fork *model.ServerS
 	if fork == nil || began < 0 || fork.ID <= l.Starts[began].ID && !lives {
 		return "", nil // nothing was lost, or that epoch began because of it
 	}
-	return fmt.Sprintf("it was told of revision %d, which this database does not have", a.revision), fork
+	return fmt.Sprintf("it has seen revision %d, which this database does not have", a.revision), fork
 }
 
 // HasEpoch reports whether the epoch of a label is the present one or a former one of this database.

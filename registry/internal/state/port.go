@@ -43,7 +43,7 @@ func NoPort(s *model.Service, p PortRange) string {
 			": remove services that nobody needs, or widen --publish-from and --publish-to"
 	}
 	return "every port of its node from " + p.String() +
-		" is taken, or rests for " + p.Rest.String() + " after its last service (--address-rest)" +
+		" is taken, or stays reserved for " + p.Rest.String() + " after its last service (--address-rest)" +
 		" and while a node is away" +
 		": remove services that nobody needs, or widen --publish-from and --publish-to"
 }
@@ -201,7 +201,7 @@ func (v View) PortTaken(services []*model.Service) func(*model.Node) string {
 	return func(n *model.Node) string {
 		for _, c := range claims {
 			if other, port := v.PortConflict(n.UID, c); other != nil {
-				reason := fmt.Sprintf("its port %s is that of the service %s", port, other.ID)
+				reason := fmt.Sprintf("its port %s is used by the service %s", port, other.ID)
 				if other.Replica == nil {
 					return reason
 				}

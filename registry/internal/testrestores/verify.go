@@ -139,7 +139,7 @@ func (r *Area) isolatedReplica(
 func (r *Area) StartChecks(v View, w *Writes, j *model.VolumeJob) {
 	n := v.NodeByUID(j.NodeUID)
 	full := n == nil || slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return !n.HasVolume(o.Temporary) })
-	noRoom := "the disk of " + string(j.Node) + " has no room for a copy"
+	noRoom := "the disk of " + string(j.Node) + " has no disk space for a copy"
 	switch {
 	case full && testsProject(j):
 		r.testAlone(v, w, j, noRoom)
@@ -169,7 +169,8 @@ func (r *Area) launchIsolatedReplica(v View, w *Writes, j *model.VolumeJob) {
 	}
 	s, i, err := r.isolatedReplica(v, sets[j.Replica-1], j)
 	if err == nil && reachesNode(s, i) {
-		r.endWithFilesOnly(v, w, j, "an app with a device or a host path cannot be isolated, so it was not started")
+		r.endWithFilesOnly(v, w, j,
+			"an app with a device or an absolute bind mount cannot be isolated, so it was not started")
 		return
 	}
 	if err == nil {
@@ -182,7 +183,7 @@ func (r *Area) launchIsolatedReplica(v View, w *Writes, j *model.VolumeJob) {
 		err = r.fleet.AttachService(v, s, i)
 	}
 	if err != nil {
-		r.endWithFilesOnly(v, w, j, "there is no room to start the app: "+err.Error())
+		r.endWithFilesOnly(v, w, j, "there is no capacity to start the app: "+err.Error())
 		return
 	}
 	w.Assign(i, "launched to verify a backup")
@@ -255,7 +256,7 @@ func hasEverPassed(o *model.VolumeRecord) bool {
 func (r *Area) NoteEnd(v View, w *Writes, j *model.VolumeJob, cancelled, wasDownloading bool) {
 	r.apps.Stopwatches.Observe(model.AppID(j.ID), func(*core.Laps) {})
 	if s := v.Service(j.Service); s != nil {
-		r.fleet.BeginRemoval(v, w, s, "the verification has ended")
+		r.fleet.BeginRemoval(v, w, s, "the test restore has finished")
 	}
 	if cancelled && verifiedBefore(v, j) {
 		return

@@ -71,7 +71,7 @@ func hasOptedOut(v View, name string) bool { return volumes.ScheduleOf(v, name).
 func writableHostPaths(release *model.Release) (texts []string) {
 	for _, m := range release.Spec.Volumes {
 		if m.HostPath != "" && !m.ReadOnly && !model.IsTimeZoneFile(m.HostPath) {
-			texts = append(texts, "the host path "+m.HostPath)
+			texts = append(texts, "the bind mount "+m.HostPath)
 		}
 	}
 	return texts
@@ -112,8 +112,8 @@ func WarnOfDroppedPoints(v View, project string) []model.Warning {
 	}
 	return []model.Warning{{
 		Code: model.WarnNotUndone,
-		Message: fmt.Sprintf("%s can then no longer return to version %d with its data; until they expire, muster "+
-			"volume restore has the backups %s", project, point.Version, core.JoinFirst(ids, ", ")),
+		Message: fmt.Sprintf("%s can then no longer return to version %d with its data; until they expire, "+
+			"muster volume restore can use the backups %s", project, point.Version, core.JoinFirst(ids, ", ")),
 		Avoid:       "use muster compose stop instead",
 		Acknowledge: "do nothing",
 	}}

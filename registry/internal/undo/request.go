@@ -160,7 +160,7 @@ func checkDecisions(in *model.UndoInput, names []string, backedUp model.Map) err
 			return model.InvalidField("withData.restore", "the backup has no volume %.80q; see the plan", name)
 		}
 		if slices.Contains(in.Keep, name) {
-			return model.InvalidField("withData.restore", "%s is also to be kept; choose one", name)
+			return model.InvalidField("withData.restore", "%s cannot be both restored and kept; choose one", name)
 		}
 	}
 	return nil

@@ -211,7 +211,7 @@ func (r *Area) failUndo(v View, w *Writes, project string, u model.ProjectUndo, 
 	hasSwitched := u.Status == model.UndoSwitching
 	u.Status, u.StatusReason = model.UndoFailed, "version and data are unchanged: "+failure
 	if hasSwitched {
-		u.StatusReason = "the apps stay stopped until it is repeated: " + failure
+		u.StatusReason = "the apps stay stopped until you repeat the rollback: " + failure
 	}
 	return r.endUndo(v, w, project, u, hasSwitched)
 }

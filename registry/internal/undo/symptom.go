@@ -22,7 +22,7 @@ func Symptoms(v View) (found []state.Symptom) {
 			Kind:     model.KindProject,
 			Name:     name,
 			Severity: model.SeverityWarning,
-			Summary:  "the update of project " + name + " was taken back, because its backup has failed",
+			Summary:  "the update of project " + name + " was rolled back, because its backup has failed",
 			Because:  []string{p.Applied.UndoPoints[0].StatusReason},
 			Output:   p.Applied.UndoPoints[0].ReasonOutput,
 			Remedies: []model.Remedy{{

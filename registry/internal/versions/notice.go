@@ -24,10 +24,10 @@ func InPlaceNotices(v View) (found []state.Symptom) {
 			Name:     name,
 			Severity: model.SeverityWarning,
 			Notice:   true,
-			Summary:  "project " + name + " mounts local paths in place, which get no backup",
+			Summary:  "project " + name + " has bind mounts in place, which get no backup",
 			Because: []string{
-				"no backup, undo or recovery has " + strings.Join(sources, ", "),
-				"the project can have no rehearsals and no copies, and cannot follow tags",
+				"no backup, undo or recovery includes " + strings.Join(sources, ", "),
+				"the project can have no rehearsals, copies or automatic updates",
 			},
 			Remedies: []model.Remedy{{
 				Title:   "Copy the paths into volumes",

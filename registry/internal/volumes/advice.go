@@ -26,8 +26,8 @@ func WithComposeAdvice(warnings []model.Warning) []model.Warning {
 			w.Avoid = separateInFile
 			w.Acknowledge = sharedInFile
 		case model.WarnVolumeLeftBehind:
-			w.Avoid = "mount the former source in the Compose file; a renamed volume keeps its data if its name: " +
-				"is the former full name"
+			w.Avoid = "mount the previous source in the Compose file; a renamed volume keeps its data if its name: " +
+				"is the previous full name"
 		case model.WarnVolumeHidden:
 			w.Avoid = "give the new mount another target in the Compose file"
 		case model.WarnVolumeNotMigrated:

@@ -73,7 +73,7 @@ func CanRepair(v View, name string) bool {
 func RepairRemedy(v View, name string) model.Remedy {
 	r := model.Remedy{
 		Title:    "Back up " + name,
-		Text:     "back it up, which repairs what is damaged from the volume: %s",
+		Text:     "back the volume up, which repairs the damage from its live data: %s",
 		Command:  "muster volume backup " + name,
 		Mutation: explain.Mutation("backUpVolume", "name", name),
 	}

@@ -98,7 +98,7 @@ func (g Group) HostPathWarnings(effect, acknowledge string) []model.Warning {
 		for _, m := range HostPaths(set.Release) {
 			warning := model.Warning{
 				Code:        warnHostPath,
-				Message:     core.AppPath(set.App) + " mounts the host path " + m.HostPath + ", which " + effect,
+				Message:     core.AppPath(set.App) + " has the bind mount " + m.HostPath + ", which " + effect,
 				Avoid:       "keep these files in a volume",
 				Acknowledge: acknowledge,
 			}
@@ -121,7 +121,7 @@ func InstancePathWarnings(i *model.Instance, effect string) (warnings []model.Wa
 		if m.HostPath != "" && !model.IsTimeZoneFile(m.HostPath) {
 			warnings = append(warnings, model.Warning{
 				Code:        warnHostPath,
-				Message:     i.Name + " mounts the host path " + m.HostPath + ", which " + effect,
+				Message:     i.Name + " has the bind mount " + m.HostPath + ", which " + effect,
 				Avoid:       "keep these files in a volume",
 				Acknowledge: "provide its files on the new node",
 			})

@@ -58,7 +58,7 @@ func missingText(v View, n *model.Node, name string, status model.VolumeStatus) 
 	text, accept := "is missing on node "+string(n.ID), "muster volume accept "+name
 	switch o, user := n.VolumeIdentity(name), v.UserOfFormerDirectory(n, name); {
 	case user != nil:
-		return fmt.Sprintf("%s, and %s still uses the former directory: put that back, or run %s, copy its files "+
+		return fmt.Sprintf("%s, and %s still uses the previous directory: put that back, or run %s, copy its files "+
 			"to volumes/%s (not a symbolic link), and run %s", text, user.Name, stopCommand(v, user), name, accept)
 	case status == model.VolumeMissing:
 		return text + ": mount its disk there (a symbolic link is not followed)"
@@ -67,8 +67,8 @@ func missingText(v View, n *model.Node, name string, status model.VolumeStatus) 
 	case o.Empty:
 		return text + ", and an empty directory is in its place: mount its disk there"
 	case o.Swapped:
-		return text + ", and the directory in its place may lack the last writes, because the volume was moved " +
-			"while in use: put the former one back, or copy its files again and run " + accept
+		return text + ", and the directory in its place may lack the last writes, because the volume was moved while " +
+			"in use: put the previous directory back, or copy its files again and run " + accept
 	case o.Mounted:
 		return text + ", and the disk in its place does not have its id: if that has the right files, run " + accept
 	}
@@ -196,8 +196,8 @@ func checkAcceptable(v View, n *model.Node, name string, allowEmpty bool) error 
 		return model.Errorf(model.Conflict, "node %s has the volume %s itself, so there is nothing to accept. %s",
 			n.ID, name, delay)
 	case user != nil:
-		return model.Errorf(model.Conflict, "%s still uses the former directory of the volume %s: run %s, and "+
-			"copy its files again first", user.Name, name, stopCommand(v, user))
+		return model.Errorf(model.Conflict, "%s still uses the previous directory of the volume %s: run %s, "+
+			"and copy its files again first", user.Name, name, stopCommand(v, user))
 	case n.VolumeIdentity(name).Empty && !allowEmpty:
 		return model.Errorf(model.Conflict, "the directory in the place of the volume %s on node %s is empty: put "+
 			"the data there, or return to a backup with muster app recover or muster volume restore. To continue "+

@@ -25,13 +25,14 @@ func pauseSymptom(v View, o *model.VolumeRecord, now time.Time) (s state.Symptom
 	s = symptomOf(v, o, model.VolumeBackupSlow, *cmp.Or(o.AttemptedAt, &now),
 		fmt.Sprintf("its last backup has paused the writers for %s, and backups fail at %s",
 			o.Paused.Round(100*time.Millisecond), phrase.Span(limit)))
-	s.Summary = "the volume " + o.Name + " is outgrowing the pause of its backups"
+	s.Summary = "the volume " + o.Name + " is close to the pause limit of its backups"
 	s.Remedies = pauseRemedies(o)
 	if hasBackup(o) && o.Backups[0].UploadedInPause {
-		s.Because = append(s.Because, "its node had no room for a local copy, so the upload was in the pause")
+		s.Because = append(s.Because,
+			"its node had no disk space for a local snapshot, so the apps stayed paused during the upload")
 		s.Remedies = slices.Insert(s.Remedies, 0, model.Remedy{
-			Title: "Make room",
-			Text:  "free the size of the files that change, plus a tenth of the disk, on the node",
+			Title: "Free disk space",
+			Text:  "on the node, free as much disk space as the changing files take, plus a tenth of the disk",
 		})
 	}
 	return s, limit > 0 && o.Paused > limit/2

@@ -51,7 +51,7 @@ func IsCreatedBy(o *model.ProjectCopy, n *model.Node, name string) bool {
 }
 
 func deleteVolumeOfCopy(v View, w *Writes, n *model.Node, name string) {
-	reason := "its volume " + name + " ends with its copy"
+	reason := "its volume " + name + " is deleted with its copy"
 	if DirectoryStatus(v, n, name) == model.VolumePresent {
 		after := n.Clone()
 		after.RemovingVolumes = core.Sorted(append(after.RemovingVolumes, name))

@@ -35,6 +35,6 @@ func GiveUpCopies(v View, w *Writes, now time.Time) error {
 // the server.
 func dropLostVolume(v View, w *Writes, n *model.Node, name string) {
 	n.Volumes = slices.DeleteFunc(slices.Clone(n.Volumes), func(other string) bool { return other == name })
-	w.AssignNode(n, "its volume "+name+" ends with its copy")
+	w.AssignNode(n, "its volume "+name+" is deleted with its copy")
 	forgetVolume(v, w, n, name)
 }

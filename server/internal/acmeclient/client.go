@@ -73,7 +73,7 @@ func (c *Client) Refusal(name string) string {
 	const reserved = "example test invalid local lan home corp arpa example.com example.net example.org"
 	for domain := range strings.FieldsSeq(reserved) {
 		if strings.HasSuffix("."+name, "."+domain) {
-			return "Let's Encrypt issues none for names in ." + domain
+			return "Let's Encrypt issues no certificates for names in ." + domain
 		}
 	}
 	return ""

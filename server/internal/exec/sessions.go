@@ -89,7 +89,7 @@ func (e *Sessions) checkLimit(kind Kind) error {
 	if count < most {
 		return nil
 	}
-	err := model.Errorf(model.Limit, "the limit of %d concurrent %s is reached: end some, or retry later", most, what)
+	err := model.Errorf(model.Limit, "the limit of %d concurrent %s is reached: close some, or retry later", most, what)
 	err.Details = map[string]any{"limit": name}
 	return err
 }

@@ -33,7 +33,7 @@ func (f *foreign) Put(m registration.Message) {
 	}
 	if m.Origin == f.d.origin {
 		if f.has(m.Subject) {
-			f.tell(registry.Foreign{Subject: m.Subject, Reason: "this cluster has written over it"}, false)
+			f.tell(registry.Foreign{Subject: m.Subject, Reason: "this cluster has overwritten it"}, false)
 		}
 		return
 	}
@@ -137,7 +137,7 @@ func (f *foreign) step(ctx context.Context) bool {
 func (f *foreign) vanishedLocked() (gone []registry.Foreign) {
 	for _, subject := range f.d.registry.ForeignSubjects() {
 		if !f.seen[subject] {
-			gone = append(gone, registry.Foreign{Subject: subject, Reason: "it went while the server was away"})
+			gone = append(gone, registry.Foreign{Subject: subject, Reason: "it was removed while the server was down"})
 		}
 	}
 	return gone

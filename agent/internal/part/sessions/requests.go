@@ -97,7 +97,7 @@ func (p *Part) answerTo(ctx context.Context, logs driver.Logs, request model.Age
 	}
 	part, err := readLog(ctx, logs, *request.Log)
 	if errors.Is(err, driver.ErrNotFound) {
-		return unanswered(model.NotFound, "there is no machine "+model.Printable(request.Log.Machine, 80))
+		return unanswered(model.NotFound, "there is no container "+model.Printable(request.Log.Machine, 80))
 	}
 	if err != nil {
 		p.o.Logger.Error("a log cannot be read", "node", p.o.ID, "machine", request.Log.Machine, "err", err)

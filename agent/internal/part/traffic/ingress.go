@@ -131,10 +131,10 @@ func (p *Part) observeIngress(now ingress.Status) {
 	before := s.status
 	s.status = now
 	if now.Problem != "" && now.Problem != before.Problem {
-		p.o.Logger.Warn("this node does not answer for hosts", "node", p.o.ID, "reason", now.Problem)
+		p.o.Logger.Warn("this node does not serve domains", "node", p.o.ID, "reason", now.Problem)
 	}
 	if now.HasHosts && now.Problem == "" && before.Problem != "" {
-		p.o.Logger.Info("this node answers for hosts again", "node", p.o.ID)
+		p.o.Logger.Info("this node serves domains again", "node", p.o.ID)
 	}
 	if now.Table != before.Table || now.Problem != before.Problem ||
 		!slices.Equal(now.Unreachable, before.Unreachable) || !slices.Equal(now.Outages, before.Outages) {

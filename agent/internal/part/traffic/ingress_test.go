@@ -24,7 +24,7 @@ func TestIngress_LogsItsRecoveryOnce(t *testing.T) {
 	for _, status := range []ingress.Status{serving, failed, failed, serving, serving, failed, withoutHosts} {
 		p.observeIngress(status)
 	}
-	if strings.Count(log.String(), "answers for hosts again") != 1 {
+	if strings.Count(log.String(), "serves domains again") != 1 {
 		t.Errorf("it logged\n%s", &log)
 	}
 }

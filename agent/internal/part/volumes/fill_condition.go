@@ -46,8 +46,8 @@ func readWithheld(host fillHost, id model.InstanceID, fills []model.VolumeFill) 
 			return []model.NodeConditionInput{{
 				Code:   model.FilesWithheld,
 				Object: string(id),
-				Message: fmt.Sprintf("the local changes for the volume %s were not applied, because it was not safe to "+
-					"change %q: run muster up again, which shows the ways to go on", f.Volume, names[0]),
+				Message: fmt.Sprintf("the local changes for the volume %s were not applied, because it was not safe "+
+					"to change %q: run muster up again, which shows the options", f.Volume, names[0]),
 			}}
 		}
 	}

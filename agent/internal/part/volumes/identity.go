@@ -47,7 +47,7 @@ func (p *Part) checkVolume(path, id string) error {
 	case err != nil:
 		return fmt.Errorf("the volume %s cannot be used: %w", filepath.Base(path), err)
 	case id != "" && d.ID != id && d.Swapped:
-		return fmt.Errorf("%s was replaced while an instance wrote to the former directory: see muster why", path)
+		return fmt.Errorf("%s was replaced while an instance wrote to the previous directory: see muster why", path)
 	case id != "" && d.ID != id:
 		return replacedVolume(path)
 	}

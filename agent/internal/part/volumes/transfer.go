@@ -46,7 +46,7 @@ func (p *Part) ServeTransfer(ctx context.Context, t model.VolumeTransfer, s clie
 	case p.importChannel(t.Job) <- stream:
 		return driver.Exit{}, <-stream.result
 	case <-time.After(importPatience):
-		return driver.Exit{}, errors.New("its import does not wait for files: see muster volume jobs")
+		return driver.Exit{}, errors.New("its import is not waiting for files: see muster volume jobs")
 	case <-ctx.Done():
 		return driver.Exit{}, ctx.Err()
 	}

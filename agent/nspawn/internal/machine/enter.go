@@ -15,7 +15,7 @@ import (
 )
 
 // ErrMachineEnded means that process 1 of the machine no longer runs.
-var ErrMachineEnded = errors.New("the instance has ended")
+var ErrMachineEnded = errors.New("the instance has stopped")
 
 // namespaces lists the kinds that Enter joins. A single thread cannot join a user namespace.
 const namespaces = unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC | unix.CLONE_NEWPID | unix.CLONE_NEWCGROUP

@@ -94,7 +94,7 @@ func (a *Agent) pass(ctx context.Context) (due map[string]step, drain time.Durat
 	if err != nil {
 		return nil, 0, nil, err
 	}
-	machines = a.mend(ctx, machines)
+	machines = a.repairRecords(ctx, machines)
 	a.wantServices(machines)
 	due, drain, settled := a.choose(machines, wasBusy)
 	unused = a.retire(machines)

@@ -9,9 +9,10 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// mend repairs the damaged records of machines from the registry's assignments, and returns the machines as they are
-// afterwards. If a record cannot be repaired, it becomes a condition of the node, and the machine stays unchanged.
-func (a *Agent) mend(ctx context.Context, machines []driver.Status) []driver.Status {
+// repairRecords repairs the damaged records of machines from the registry's assignments, and returns the machines as
+// they are afterwards. If a record cannot be repaired, it becomes a condition of the node, and the machine stays
+// unchanged.
+func (a *Agent) repairRecords(ctx context.Context, machines []driver.Status) []driver.Status {
 	var found []model.NodeConditionInput
 	repaired := false
 	for _, m := range machines {

@@ -11,7 +11,7 @@ import (
 // LacksRoom reports whether the disk of a directory is too full to restore files of a size in bytes.
 func LacksRoom(dir string, size int64) bool {
 	room, err := diskreserve.Room(dir)
-	return err == nil && room < size+spareRoom
+	return err == nil && room < size+diskreserve.RestoreMargin
 }
 
 // Read reads and verifies all files of a snapshot without storing them.

@@ -183,9 +183,6 @@ func (s *Session) Backup(ctx context.Context, from Source) (b model.VolumeBackup
 	return b, nil
 }
 
-// spareRoom is the space that a restore leaves free on the disk, in bytes.
-const spareRoom = 256 << 20
-
 // Restore writes a snapshot durably to target/VOLUME, and returns the size of its files. restic verifies all data that
 // it reads.
 func (s *Session) Restore(ctx context.Context, volume, id, target string) (size int64, err error) {
@@ -200,14 +197,14 @@ func (s *Session) Restore(ctx context.Context, volume, id, target string) (size 
 	if err := decodeResult(out.Bytes(), &stats); err != nil {
 		return 0, fmt.Errorf("read the size of backup %s: %w", id, err)
 	}
-	var disk unix.Statfs_t
-	if err := errors.Join(unix.Statfs(filepath.Dir(target), &disk), os.Mkdir(target, 0o700)); err != nil {
+	disk, err := diskreserve.Measure(filepath.Dir(target))
+	if err := errors.Join(err, os.Mkdir(target, 0o700)); err != nil {
 		return stats.Size, err
 	}
-	spare := max(spareRoom, diskreserve.Margin(int64(disk.Blocks)*disk.Bsize))
-	if free := int64(disk.Bavail) * disk.Bsize; free < stats.Size+spare {
+	spare := max(diskreserve.RestoreMargin, diskreserve.Margin(disk.Size))
+	if disk.Free < stats.Size+spare {
 		return stats.Size, fmt.Errorf("%w: the node has %d MiB free, but backup %s of %s needs %d MiB, and %d MiB "+
-			"must stay free: make room there", unix.ENOSPC, free>>20, id, volume, stats.Size>>20+1, spare>>20)
+			"must stay free: make room there", unix.ENOSPC, disk.Free>>20, id, volume, stats.Size>>20+1, spare>>20)
 	}
 	args = []string{"restore", "--no-lock", "--target", target, id}
 	out.Reset()

@@ -4,6 +4,8 @@ package diskreserve
 const (
 	// CommitMargin is the free space below which the commits of a server are about to fail.
 	CommitMargin = 16 << 20
+	// CloneMargin is left by the reflinks for a backup. While they exist, each overwritten block takes a new one.
+	CloneMargin = 128 << 20
 	// MoveMargin is left by the copy of a volume from another node.
 	MoveMargin = 128 << 20
 	// RestoreMargin is left by the restore of a volume, and by the copy of its previous files.

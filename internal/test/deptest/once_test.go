@@ -24,8 +24,6 @@ var singleJobs = []struct {
 	}},
 	{"diskreserve.Measure", `\.(Bavail|Bfree|Ffree)\b`, []string{
 		"internal/sys/diskreserve/space.go",
-		"agent/internal/part/volumes/clone.go",
-		"agent/internal/restic/snapshot.go",
 	}},
 	{"package replace", `"github.com/google/renameio`, []string{
 		"internal/sys/replace/",
@@ -35,7 +33,6 @@ var singleJobs = []struct {
 		"model/volume.go",
 		"deprecated.go",
 		"internal/protocol/grant/grant.go", // package model imports it
-		"registry/internal/hosts/bypass.go",
 	}},
 }
 

@@ -97,6 +97,7 @@ func realPartRules() Table {
 			`(agent/(nspawn|network|internal/netd)|internal/test/isolate)\..*|agent/nspawn/cgroup\.TestGroup_OnThisHost`,
 			root),
 		newRule(CI, "the ingress, with its ports and its user", `agent/internal/ingress\..*`, root),
+		newRule(CI, "copies of trees with every kind of file", `.*\.TestTreeConformance.*`, root, "mkfs.xfs"),
 		newRule(CI, "mounted file systems and trusted attributes",
 			`.*\.Test(Manager_MakesRoom|Store_CheckDisk|Servers_OfADynamicUser|(Store|Puller)_AFullDiskLeavesNothing)|`+
 				`.*\.TestDiskReserve_.*|archive\.Test(RoundTrip|UnpacksWhatTarMakes|UnpackLayer)`,

@@ -69,10 +69,19 @@ func onSite(t *testing.T, test func(*site)) {
 func (s *site) addNode() {
 	in := fixture.NodeInput(fmt.Sprint("n", len(s.Machines)+1), 64, 8192)
 	in.Features = append(model.Features(), model.FeatureRestic, model.FeatureProjectData, model.FeatureNames,
-		model.FeatureFilter, model.FeatureVolumeIDs, model.FeatureVolumeFiles)
+		model.FeatureFilter, model.FeatureVolumeIDs, model.FeatureVolumeFiles, model.FeatureRootVolumes)
 	out, err := s.RegisterNode(fixture.Ctx, in)
 	fixture.WantCode(s.T, err, "")
 	s.Machines = append(s.Machines, out.Node)
+}
+
+// cloneInstance clones a persistent instance that runs beside the shop.
+func (s *site) cloneInstance() error {
+	in := fixture.Launch(model.Nano)
+	in.Name, in.Persistent, in.NodeID = "dev", true, &s.dataNode
+	s.Must(s.LaunchInstance(fixture.Ctx, in))
+	s.Advance(3 * time.Second)
+	return fixture.ErrOf3(s.CloneInstance(fixture.Ctx, model.CloneInstanceInput{ID: "dev", Name: "twin"}))
 }
 
 func (s *site) reportLingering(m *model.InstanceReportInput) {

@@ -147,6 +147,7 @@ func operationSteps() []operationStep {
 		{"drain, waiting", (*site).drain},
 		{"recovery, downloading", stalledAt(model.FetchTask, recoverOnN2)},
 		{"recovery, switching", stalledAt(model.RenameTask, recoverOnN2)},
+		{"clone, restoring", stalledAt(model.FetchTask, (*site).cloneInstance)},
 	}
 }
 

@@ -66,7 +66,7 @@ type rule struct {
 	takesOver bool
 }
 
-// ruleOf is the table. registry/internal/test/projects/testdata/operations.txt has its effects.
+// ruleOf is the table. testdata/operations.txt has its effects.
 func ruleOf(w Want) rule {
 	const data = prepares | replaces | swaps
 	switch w {

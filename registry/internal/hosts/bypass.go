@@ -61,7 +61,7 @@ func (r Routes) leadsTo(key, owner string) bool {
 
 // reaches reports whether visitors get a path of an app through one of its hosts.
 func (r Routes) reaches(h *model.Host, page string) bool {
-	return strings.HasPrefix(page+"/", pathInApp(h)+"/") && r.find(requestFor(h, page)) == h
+	return model.Within(page, pathInApp(h)) && r.find(requestFor(h, page)) == h
 }
 
 // requestFor returns the NAME[/PATH] at which a host serves a path of its app.

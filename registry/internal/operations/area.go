@@ -26,7 +26,7 @@ const (
 	shortestRest = 200 * time.Millisecond
 )
 
-// Area is this part of the registry. Its methods are safe for concurrent use.
+// Area lists and cancels the operations that other areas run. Its methods are safe for concurrent use.
 type Area struct {
 	core *core.Core
 	uses Areas

@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/muster-cloud/muster/agent/internal/restic"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/internal/sys/diskreserve"
@@ -26,9 +24,6 @@ const (
 	clonesDir = ".backup-copy"
 	// indexesDir, in the state directory, has a cloneIndex for each volume.
 	indexesDir = "backup-indexes"
-	// cloneRoom is the free space below which clones are given up, in bytes. While they exist, each block that an app
-	// overwrites takes a new one.
-	cloneRoom = 128 << 20
 	// roomInterval is the time between two looks at the free space while local copies exist.
 	roomInterval = 100 * time.Millisecond
 )
@@ -159,20 +154,20 @@ func updateClones(ctx context.Context, clones []localCopy) error {
 // checkCopyRoom returns errNoCopy if a disk would be too full with a further copy. Plain copies leave a tenth of its
 // bytes and of its inodes free.
 func checkCopyRoom(dir string, needed reflink.Size, method copyMethod) error {
-	var disk unix.Statfs_t
-	if unix.Statfs(dir, &disk) != nil {
+	disk, err := diskreserve.Measure(dir)
+	if err != nil {
 		return nil // the copy reports that
 	}
-	spare, spareInodes := int64(cloneRoom), diskreserve.InodeMargin(disk.Files)
+	spare, spareInodes := int64(diskreserve.CloneMargin), diskreserve.InodeMargin(disk.Inodes)
 	if method != clonedFiles {
-		spare = int64(disk.Blocks) * disk.Bsize / 10
-		spareInodes = disk.Files / 10
+		spare = disk.Size / 10
+		spareInodes = disk.Inodes / 10
 	}
-	if int64(disk.Bavail)*disk.Bsize-needed.Bytes < spare {
+	if disk.Free-needed.Bytes < spare {
 		return fmt.Errorf("%w: their disk would have less than %d MiB free", errNoCopy, spare>>20)
 	}
-	countsInodes := disk.Files > 0 // Btrfs does not
-	if countsInodes && disk.Ffree < uint64(needed.Inodes)+spareInodes {
+	countsInodes := disk.Inodes > 0 // Btrfs does not
+	if countsInodes && disk.FreeInodes < uint64(needed.Inodes)+spareInodes {
 		return fmt.Errorf("%w: their disk would have less than %d inodes free", errNoCopy, spareInodes)
 	}
 	return nil

@@ -26,7 +26,7 @@ func (a *Agent) repairRecords(ctx context.Context, machines []driver.Status) []d
 		}
 		found = append(found, model.NodeConditionInput{
 			Code: model.RecordDamaged, Object: m.Spec.Instance,
-			Message: "the record of machine " + m.Spec.Machine + " is damaged: " +
+			Message: "the record of container " + m.Spec.Machine + " is damaged: " +
 				m.Damage + "; it cannot be rewritten: " + err.Error() +
 				". Restart the instance, or terminate it if it is no longer needed",
 		})

@@ -57,7 +57,7 @@ func checkLifeCycle(restart RestartWhen, stopGrace *time.Duration) error {
 	switch restart {
 	case "", RestartNever, RestartOnFailure, RestartAlways:
 	default:
-		return InvalidField("restart", "%.80q is no restart policy; use NEVER, ON_FAILURE or ALWAYS", restart)
+		return InvalidField("restart", "%.80q is not a restart policy; use NEVER, ON_FAILURE or ALWAYS", restart)
 	}
 	if grace := valueOr(stopGrace, 0); grace < 0 || grace > MaxStopGrace {
 		return InvalidField("stopGrace", "%s is not between 0s and %s", grace, MaxStopGrace)

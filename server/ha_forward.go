@@ -23,7 +23,7 @@ const callerHeader = "Muster-Caller"
 // notLeaderHeader marks the answer of a server that has done nothing with a forwarded request.
 const notLeaderHeader = "Muster-Not-Leader"
 
-var errNotLeader = errors.New("it no longer leads")
+var errNotLeader = errors.New("it is no longer the leader")
 
 // keptBody is the size of the largest body that a server keeps, to send it to the next leader.
 const keptBody = 64 << 10

@@ -73,7 +73,7 @@ func TestSeveral_RemoveAndReplace(t *testing.T) {
 
 	former := c.all["s3"].o
 	check(t, c.api.RemoveServer(ctx, "s3"))
-	c.risks("two servers are a leader and a copy")
+	c.risks("with two servers, the follower cannot take over")
 	check(t, c.start(wiped)) // the refusal has not used the token
 	c.settle()
 	replacement := c.all["s3"]

@@ -38,7 +38,7 @@ func TestSeveral_AnotherTakesOver(t *testing.T) {
 	}()
 	c.write("before", 3)
 	c.join("s2")
-	c.risks("two servers are a leader and a copy")
+	c.risks("with two servers, the follower cannot take over")
 	c.join("s3")
 	c.risks("")
 	if c.write("joined", 3); c.settle() != "s1" || connections.Load() != 1 {

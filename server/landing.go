@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-const landingText = `muster: the registry of a small cloud
+const landingText = `muster: the control plane of a small cloud
 
   /graphql               GraphQL API: queries and mutations by POST, subscriptions by WebSocket
   /playground/           editor for the API in the browser

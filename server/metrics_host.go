@@ -18,10 +18,11 @@ type hostCollector struct {
 func newHostCollector(r *registry.Registry) hostCollector {
 	return hostCollector{
 		registry: r,
-		requests: countByCode("muster_app_requests_total", "Requests to the hosts of an app, by class of status."),
+		requests: countByCode("muster_app_requests_total", "Requests to the domains of an app, by class of status."),
 		latency: histogramByApp("muster_app_request_duration_seconds",
-			"Time until the header of the response, for requests to the hosts of an app."),
-		expiry: byHost("muster_host_certificate_expiry_timestamp_seconds", "End of the certificate that a host uses."),
+			"Time until the header of the response, for requests to the domains of an app."),
+		expiry: byHost("muster_host_certificate_expiry_timestamp_seconds",
+			"Expiry of the certificate that a domain uses."),
 	}
 }
 

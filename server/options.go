@@ -227,7 +227,7 @@ func (o Options) Validate() error {
 	}
 	if o.CPUOvercommit < 1 {
 		return model.InvalidField("cpu-overcommit",
-			"%g is less than 1; 1 promises exactly the CPUs that there are", o.CPUOvercommit)
+			"%g is less than 1; with 1, reservations cannot exceed a node's CPUs", o.CPUOvercommit)
 	}
 	if err := checkOrigins(o.AllowedOrigins); err != nil {
 		return err

@@ -23,8 +23,8 @@ const (
 
 // Errors to compare with errors.Is.
 var (
-	ErrNotFound = errors.New("no such machine")
-	ErrExists   = errors.New("the machine already exists")
+	ErrNotFound = errors.New("no such container")
+	ErrExists   = errors.New("the container already exists")
 	ErrNoImage  = errors.New("no such image")
 	ErrInUse    = errors.New("it is in use by an instance")
 )

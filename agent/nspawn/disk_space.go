@@ -44,7 +44,7 @@ func (s *diskSpace) findLack(dir string, fs *unix.Statfs_t) model.Reason {
 	least := diskreserve.InodeMargin(disk.Inodes)
 	if s.below("inodes "+dir, disk.FreeInodes, least) {
 		return model.Reasonf(model.BecauseNoInodes,
-			"has no room for more files: less than %d of %d inodes are free", least, disk.Inodes)
+			"cannot hold more files: less than %d of %d inodes are free", least, disk.Inodes)
 	}
 	return model.Reason{}
 }

@@ -48,11 +48,11 @@ func (d *Driver) checkHostDisk(hostPath string) error {
 	isUnmounted := len(now.MountPoint) < len(last.MountPoint) && now.Inode != last.Inode
 	isUntouched := time.Unix(stat.Ctim.Unix()).Before(last.SeenAt) // otherwise someone has moved the files here
 	if isUnmounted && isUntouched {
-		return model.Errorf(model.NotFound, "the disk of the host path %s is not mounted at %s: mount it, or run "+
-			"touch %[1]s on the node to continue without it", hostPath, last.MountPoint)
+		return model.Errorf(model.NotFound, "the disk of the bind mount %s is not mounted at %s: mount it, "+
+			"or run touch %[1]s on the node to continue without it", hostPath, last.MountPoint)
 	}
 	if err := now.store(file); err != nil { // a full disk must not keep the machine from starting
-		d.opts.Logger.Warn("the disk of a host path was not recorded", "path", hostPath, "err", err)
+		d.opts.Logger.Warn("the disk of a bind mount was not recorded", "path", hostPath, "err", err)
 	}
 	return nil
 }

@@ -40,12 +40,12 @@ func (d *Driver) createHostPath(path string) error {
 	root, rel, err := d.allowed(parent)
 	if err != nil {
 		return model.Errorf(model.NotFound,
-			"the host path %s does not exist, and is not below an allowed directory that does: create it", path)
+			"the bind mount source %s does not exist, and is not below an allowed directory that does: create it", path)
 	}
 	d.mu.Lock() // two machines may need it
 	defer d.mu.Unlock()
 	if err := (machine.Bind{Root: root, Rel: rel}).CreateDirs(strings.TrimPrefix(path[len(parent):], "/")); err != nil {
-		return fmt.Errorf("the host path %s: %w", path, err)
+		return fmt.Errorf("the bind mount %s: %w", path, err)
 	}
 	return nil
 }

@@ -164,7 +164,7 @@ func describeMount(r machine.Record, point string, fs *unix.Statfs_t) (what, adv
 	what = model.Printable(point, 200) + " in instance " + r.Spec.Instance
 	for _, v := range r.Spec.Mounts() {
 		if v.Path == point && v.HostPath != "" {
-			what = "the host path " + v.HostPath
+			what = "the bind mount " + v.HostPath
 		} else if v.Path == point {
 			what = "the volume " + v.Name
 		}

@@ -41,7 +41,7 @@ func (d *Driver) UpdateResolvers(ctx context.Context) error {
 			continue
 		}
 		if err := d.updateResolver(ctx, m, wanted); err != nil && ctx.Err() == nil {
-			errs = append(errs, fmt.Errorf("update the name servers of machine %s: %w", m.Name, err))
+			errs = append(errs, fmt.Errorf("update the name servers of container %s: %w", m.Name, err))
 		}
 	}
 	return errors.Join(errs...)

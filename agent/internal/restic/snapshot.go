@@ -50,7 +50,7 @@ func (s *Session) Prepare(ctx context.Context, volume string) error {
 	if config == nil {
 		// An interrupted init leaves a key, with which restic refuses the next one.
 		if snapshots, err := s.names(ctx, volume, "snapshots"); err != nil || len(snapshots) > 0 {
-			return errors.Join(err, fmt.Errorf("the repository of %s has lost its file config; %s",
+			return errors.Join(err, fmt.Errorf("the repository of %s has lost its config file; %s",
 				volume, beginAnew(volume)))
 		}
 		if err := s.clear(ctx, volume, "keys"); err != nil {
@@ -204,7 +204,8 @@ func (s *Session) Restore(ctx context.Context, volume, id, target string) (size 
 	spare := max(diskreserve.RestoreMargin, diskreserve.Margin(disk.Size))
 	if disk.Free < stats.Size+spare {
 		return stats.Size, fmt.Errorf("%w: the node has %d MiB free, but backup %s of %s needs %d MiB, and %d MiB "+
-			"must stay free: make room there", unix.ENOSPC, disk.Free>>20, id, volume, stats.Size>>20+1, spare>>20)
+			"must stay free: free disk space there",
+			unix.ENOSPC, disk.Free>>20, id, volume, stats.Size>>20+1, spare>>20)
 	}
 	args = []string{"restore", "--no-lock", "--target", target, id}
 	out.Reset()

@@ -64,7 +64,7 @@ func (c *Copy) Update(ctx context.Context, final bool) (stats Stats, err error) 
 	}
 	for _, f := range outdated {
 		if f.changed.Load() && final {
-			return stats, fmt.Errorf("%s has changed although its apps are stopped: end what writes to it", f.Path)
+			return stats, fmt.Errorf("%s has changed although its apps are stopped: stop what writes to it", f.Path)
 		}
 		f.Settled = f.Settled && !f.changed.Load()
 	}
@@ -170,7 +170,7 @@ func (p *pass) checkRoom(present []*entry) error {
 		return err
 	}
 	if needed > 0 && disk.Free < needed+diskreserve.MoveMargin {
-		return fmt.Errorf("%w: the disk has %d MiB free, and the copy needs %d MiB with a reserve: make room",
+		return fmt.Errorf("%w: the disk has %d MiB free, and the copy needs %d MiB with a reserve: free disk space",
 			unix.ENOSPC, disk.Free>>20, (needed+diskreserve.MoveMargin)>>20+1)
 	}
 	return diskreserve.CheckInodes(disk, countInodes(p.wanted)-countInodes(present))

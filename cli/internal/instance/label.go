@@ -58,8 +58,8 @@ func confirmAdoption(ctx context.Context, cli *kit.CLI, api *client.Client, id m
 	if i == nil || i.ReasonCode != model.BecauseFormerReplica {
 		return nil
 	}
-	cli.Notify("warning: once adopted, the replica %s gets no traffic of its app, and keeps the app from its volumes. "+
-		"To let the app take over, run muster instance terminate %[1]s", i.ID)
+	cli.Notify("warning: once adopted, the replica %s gets no traffic of its app, "+
+		"and the app cannot use its volumes. To let the app take over, run muster instance terminate %[1]s", i.ID)
 	return access.AskOnTerminal(ctx, cli, "Take it out of its app?")
 }
 

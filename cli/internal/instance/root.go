@@ -117,8 +117,8 @@ func moveInstance(ctx context.Context, cli *kit.CLI, in model.MoveInstanceInput,
 }
 
 const recoverLong = `Restore the volumes of a persistent instance whose node or disk is lost, and wait until it
-runs again. What was written after their backups is not there. If the node returns later,
-its copy of the instance is stopped, and its volumes are renamed and kept.`
+runs again. What was written after their backups is missing. If the node returns later,
+the old instance there is stopped, and its volumes are renamed and kept.`
 
 type recoverFlags struct {
 	input   model.RecoverInstanceInput

@@ -43,9 +43,11 @@ type lifeCycleFlags struct {
 
 func (l *lifeCycleFlags) declare(f *pflag.FlagSet) {
 	f.StringVar(&l.restart, "restart", "",
-		"`WHEN` to start the instance again after it exits: always, on-failure or never; at first never")
+		"`WHEN` to start the instance again after it exits: always, on-failure or never; "+
+			"default for a new instance: never")
 	f.DurationVar(&l.stopGrace, "stop-grace", 0,
-		"time to stop before the instance is killed, up to 1h; at first 90s if it boots, else the agent's --stop-grace")
+		"time to stop before the instance is killed, up to 1h; default for a new instance: 90s if it boots, "+
+			"else the agent's --stop-grace")
 	f.BoolVar(&l.protected, "protected", false, "refuse to terminate the instance")
 	f.BoolVar(&l.nesting, "nesting", false, "let a persistent instance run Docker or Podman; applies at its next start")
 }

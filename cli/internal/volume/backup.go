@@ -37,7 +37,7 @@ func volumeBackupCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().DurationVar(&every, "every", 0,
-		"set a schedule for a volume without an app, instead of one backup; 0s: end it")
+		"set a schedule for a volume without an app, instead of one backup; 0s: remove the schedule")
 	DeclareDetachFlag(c, &detach)
 	return c
 }
@@ -168,7 +168,7 @@ func PrintRecords(w io.Writer, records []*model.VolumeRecord) {
 			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, output.OneLine(verificationText(o.Verification)))
 		}
 		if len(o.Backups) > 0 && o.Backups[0].Unpaused {
-			_, _ = fmt.Fprintf(w, "%s: the newest backup was made without a pause, so only a dump in it is sound\n",
+			_, _ = fmt.Fprintf(w, "%s: the newest backup was made without a pause, so only a dump in it is reliable\n",
 				o.Name)
 		}
 		if len(o.Kept) > 0 {

@@ -126,7 +126,7 @@ func (p *project) storeVariables(ctx context.Context) (model.ComposeInput, error
 	}
 	switch plan := out.Plan; {
 	case plan.TakesOver != "" && !in.TakeOver:
-		return in, model.Errorf(model.Conflict, "%s: consent with takeOver, or choose another project", plan.TakesOver)
+		return in, model.Errorf(model.Conflict, "%s: confirm with takeOver, or choose another project", plan.TakesOver)
 	case plan.Closes != "" && in.Close == nil:
 		return in, model.Errorf(model.Conflict, "%s: set close to true or false", plan.Closes)
 	}

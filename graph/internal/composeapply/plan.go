@@ -98,6 +98,6 @@ func withoutFlags(message string) string {
 		"with --profile", "with the variable COMPOSE_PROFILES",
 		"give one with -p, or with the key name", "enter one, or add the key name",
 		"choose one with -p", "choose another",
-		"with --host ", "by adding the host ",
+		"with --host ", "by adding the domain ",
 	).Replace(message), model.MaxOutputBytes)
 }

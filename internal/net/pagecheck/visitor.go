@@ -174,7 +174,7 @@ func (v Visitor) makeHeader(h *model.Host, at *url.URL, address string) map[stri
 func Target(r model.PageRequest) (*url.URL, error) {
 	at, err := url.Parse(r.URL)
 	if err != nil {
-		return nil, model.Errorf(model.Invalid, "the address of a page is no URL")
+		return nil, model.Errorf(model.Invalid, "the address of a page is not a URL")
 	}
 	at.Scheme = "http"
 	if r.Host.Protocol == model.HostHTTPS {

@@ -35,7 +35,8 @@ func CheckRoom(dir string, bytes int64) error {
 	}
 	const mib = 1 << 20
 	return model.Errorf(model.Limit, "%w: the disk of %s has %d MiB free, %d MiB are needed, and %d MiB have to stay "+
-		"free: make room there, or enlarge it", unix.ENOSPC, dir, free/mib, (bytes+mib-1)/mib, (margin+mib-1)/mib)
+		"free: free disk space there, or enlarge the disk",
+		unix.ENOSPC, dir, free/mib, (bytes+mib-1)/mib, (margin+mib-1)/mib)
 }
 
 // CheckInodes returns LIMIT, which is also ENOSPC, if further files would leave a disk less than its InodeMargin. A
@@ -46,7 +47,7 @@ func CheckInodes(disk Space, files int64) error {
 		return nil
 	}
 	return model.Errorf(model.Limit, "%w: the disk has %d inodes free, and needs at least %d with its reserve: "+
-		"make room there, or enlarge it", unix.ENOSPC, disk.FreeInodes, uint64(files)+margin)
+		"delete files there, or enlarge the disk", unix.ENOSPC, disk.FreeInodes, uint64(files)+margin)
 }
 
 // WhileInodesLast calls write, and cancels it with the error of CheckInodes once the disk of dir is down to its margin.

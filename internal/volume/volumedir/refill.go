@@ -68,8 +68,8 @@ func (r Refill) Prepare() error {
 		return err
 	}
 	if needed > 0 && disk.Free < needed+diskreserve.RestoreMargin {
-		return fmt.Errorf("keeping the present files of %s needs %d MiB in %s, which has %d MiB free: make room, or "+
-			"move these files away", r.Path, (needed+diskreserve.RestoreMargin)>>20+1,
+		return fmt.Errorf("keeping the present files of %s needs %d MiB in %s, which has %d MiB free: "+
+			"free disk space, or move these files away", r.Path, (needed+diskreserve.RestoreMargin)>>20+1,
 			filepath.Dir(r.Kept), disk.Free>>20)
 	}
 	if err := diskreserve.CheckInodes(disk, int64(len(inodes))); err != nil {
@@ -127,7 +127,7 @@ func (r Refill) copyFormerFiles(ctx context.Context) error {
 	for some := range slices.Chunk(paths, perCommand) {
 		args := append([]string{"-a", "-t", r.Scratch, "--"}, some...)
 		if out, err := exec.CommandContext(ctx, "cp", args...).CombinedOutput(); err != nil {
-			return errors.Join(fmt.Errorf("keep the former files: %w: %s", err, bytes.TrimSpace(out)),
+			return errors.Join(fmt.Errorf("keep the previous files: %w: %s", err, bytes.TrimSpace(out)),
 				os.RemoveAll(r.Scratch))
 		}
 	}

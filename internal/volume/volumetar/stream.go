@@ -58,7 +58,7 @@ func (r *guardedReader) Read(p []byte) (int, error) {
 	}
 	r.unchecked = 0
 	if disk, err := diskreserve.Measure(r.dir); err == nil && disk.Free < diskreserve.UnpackMargin(disk.Size) {
-		return 0, errors.New("the disk is almost full: make room")
+		return 0, errors.New("the disk is almost full: free disk space")
 	}
 	return n, err
 }

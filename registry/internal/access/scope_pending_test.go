@@ -53,7 +53,7 @@ func TestPendingBecause(t *testing.T) {
 		t.Fatal(err)
 	}
 	i = w.Instance(waiting.InstanceID)
-	wants("with a port that is taken", &model.Refusal{NodeID: "a", Reason: "its port 8080 is that of the service " + string(holder.ID)}, cordoned)
+	wants("with a port that is taken", &model.Refusal{NodeID: "a", Reason: "its port 8080 is used by the service " + string(holder.ID)}, cordoned)
 
 	if _, _, err := w.UncordonNode(fixture.Ctx, "b"); err != nil {
 		t.Fatal(err)

@@ -70,7 +70,7 @@ func TryDrain(r *Area, v View, w *Writes, n *model.Node) (moves []*model.Move) {
 		}
 		m := &model.Move{Instance: i.ID, Name: i.Name, Action: model.MoveStay, Reason: "it belongs to no app"}
 		if run := v.RunIn(i); run != nil {
-			m.Reason = "it ends with this run of the job " + run.Job
+			m.Reason = "it is deleted after this run of the job " + run.Job
 		}
 		if state.IsPersistent(i) {
 			m.Reason, m.ReasonCode = "its root volume is on this node", model.BecauseVolumeOnNode
@@ -134,7 +134,7 @@ func (p *Placer) planDrainedReplica(v View, w *Writes, s *model.Service, out *mo
 	out.App = model.AppPath(a.Project, a.Name)
 	switch {
 	case s.Replica.Number == 0:
-		out.Reason = "it runs the beforeDeploy of its app, and ends by itself"
+		out.Reason = "it runs the beforeDeploy of its app, and exits by itself"
 	case release.HasVolumes():
 		out.Reason, out.ReasonCode = "its volume is on this node", model.BecauseVolumeOnNode
 	case release.Tied():

@@ -76,7 +76,7 @@ func TestJob_Overlap(t *testing.T) {
 		for range 3 {
 			stepClock(s, time.Minute)
 		}
-		s.WantRuns("RUNNING MISSED WAITING", "run 1 has not ended")
+		s.WantRuns("RUNNING MISSED WAITING", "run 1 has not finished")
 		_, _, err := s.Jobs().Start(fixture.Ctx, "tidy", "")
 		fixture.WantCode(t, err, model.Conflict)
 		in.Overlap = true

@@ -212,7 +212,7 @@ func TestMigration_IsInterruptedOnlyWithConsent(t *testing.T) {
 			inMigration(t, model.MigrationsStop, func(t *testing.T, s *fixture.Shop) {
 				err := request(s, false)
 				fixture.WantCode(t, err, model.Conflict)
-				s.Has(err, "wait for its end", "--acknowledge MIGRATION_INTERRUPTED")
+				s.Has(err, "wait until", "--acknowledge MIGRATION_INTERRUPTED")
 				s.Advance(10 * time.Second)
 				s.Running("db n1, slow n1")
 				fixture.WantCode(t, request(s, true), "")

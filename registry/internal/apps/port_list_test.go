@@ -89,7 +89,7 @@ func TestPortList_ReplicasShareOnlyFixedPorts(t *testing.T) {
 		f.PlannedPlaces(withPorts(mappings{{Port: 444}, dns})))
 	fixture.Equal(t, "with a taken port", []string{"web-1 WAIT ", "web-2 WAIT "}, f.PlannedPlaces(withPorts(mappings{{Port: 443}, dns})))
 	f.MustDeploy(withPorts(mappings{{Port: 30000}, dns}))
-	become(f, model.AppDeploying, "its port 30000 is that of the service")
+	become(f, model.AppDeploying, "its port 30000 is used by the service")
 }
 
 func TestPortList_AndPublishAreOneSetting(t *testing.T) {

@@ -58,7 +58,7 @@ func TestSlowStart_FailsAfterAnHourAndNamesTheUndo(t *testing.T) {
 		s.Apply(s.WithImage(2, fixture.Untested(fixture.ShopFile("web=web2 db:STARTED", "db @data"))))
 		s.Advance(59 * time.Minute)
 		fixture.Equal(t, "whether it still runs", true, isRunning(s.Shop, "web2"))
-		s.Reach(model.ProjectFailed, "The former image runs on data that this one may have written")
+		s.Reach(model.ProjectFailed, "The failed release may have changed the data")
 		s.Has(s.Explain("shop"), "fails too", "muster project rollback shop --with-data", "!undo the update")
 	})
 }
@@ -95,11 +95,11 @@ func TestSecret_ThatFailsIsTriedOnceAndIsAProblem(t *testing.T) {
 		f.GetsPassword(t, "swordfish1")
 		f.Advance(time.Minute)
 		fixture.Equal(t, "the latest release", 4, f.View().AppAt("web").LatestRelease)
-		f.Has(f.Explain("web"), "former value of the secret pw", "muster secret set pw")
+		f.Has(f.Explain("web"), "previous value of the secret pw", "muster secret set pw")
 		f.Alter = nil
 		fixture.SetSecret(t, f.Registry, "pw", "swordfish2")
 		f.GetsPassword(t, "swordfish2")
-		f.Has(f.Explain("web"), "!former value")
+		f.Has(f.Explain("web"), "!previous value")
 	})
 }
 
@@ -204,11 +204,11 @@ func TestCopy_ItsNameGivesNoAppByAccident(t *testing.T) {
 		var job model.JobInput
 		job.Name, job.Project, job.Image, job.Command = "tidy", "try", model.DefaultImage, []string{"tidy"}
 		_, _, err := s.Jobs().Create(fixture.Ctx, job, false)
-		s.Has(err, "the copy try of shop has ended")
+		s.Has(err, "the copy try of shop was removed")
 		in := fixture.WebApp(1)
 		in.Project = "Try"
 		_, err = s.DeployApp(fixture.Ctx, in)
-		s.Has(err, "the copy try of shop has ended", "--acknowledge COPY_ENDED")
+		s.Has(err, "the copy try of shop was removed", "--acknowledge COPY_ENDED")
 		in.Acknowledge = []string{model.WarnCopyEnded}
 		_, err = s.DeployApp(fixture.Ctx, in)
 		fixture.WantCode(t, err, "")

@@ -171,14 +171,14 @@ func damageSymptoms(v View) (found []state.Symptom) {
 		}
 		s := damageSymptom(v, o.Name, "older backups of the volume "+o.Name+" are damaged")
 		s.Notice = true
-		s.Because = []string{"the volume no longer had the data that these have lost: " + core.JoinFirst(ids, ", ")}
+		s.Because = []string{"the volume no longer had the data to repair these backups: " + core.JoinFirst(ids, ", ")}
 		if newest := o.Backups[0]; newest.Damaged {
 			s.Summary = "the newest backup of the volume " + o.Name + " is damaged"
 			s.Because = []string{"the destination lacks the backup " + newest.ID + ", or a part of it"}
 		}
 		s.Remedies = []model.Remedy{{
 			Title:   "List the backups",
-			Text:    "nothing: they expire as usual. For a restore, choose one of the others: %s",
+			Text:    "nothing: the damaged backups expire as usual. For a restore, choose an intact backup: %s",
 			Command: "muster volume list-backups " + o.Name,
 		}}
 		found = append(found, s)
@@ -207,7 +207,7 @@ func damagedFileSymptom(v View, d volumes.Damage) state.Symptom {
 	case d.Inherited != "":
 		s.Remedies = []model.Remedy{{
 			Title:   "Back up " + d.Volume,
-			Text:    "they are inherited, so make a backup of this server, and test it: %s",
+			Text:    "a previous server has made these backups, so make a new one, and test it: %s",
 			Command: "muster volume backup " + d.Volume + " && muster volume verify " + d.Volume,
 		}}
 	default:

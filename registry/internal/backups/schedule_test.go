@@ -165,7 +165,7 @@ func TestVerify_FailsOnlyIfTheAppHasPassedBefore(t *testing.T) {
 		verify(false, "false false the app does not run")
 		_, _, err := f.CordonNode(fixture.Ctx, "n1", "")
 		fixture.WantCode(t, err, "")
-		verify(true, "true false there is no room")
+		verify(true, "true false there is no capacity")
 	})
 }
 

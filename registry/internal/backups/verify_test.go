@@ -94,7 +94,7 @@ func TestVerify_RunsAnAppWithItsDatabase(t *testing.T) {
 
 		s.Must(s.CordonNode(fixture.Ctx, "n1", ""))
 		verifyBackup(s, "media")
-		verified(s, "media", "true false there is no room")
+		verified(s, "media", "true false there is no capacity")
 	})
 }
 
@@ -147,7 +147,7 @@ func TestVerify_StartsNoAppWithAHostPath(t *testing.T) {
 		s.BackUpShop(t)
 		s.Starts = nil
 		verifyBackup(s, "rows")
-		verified(s, "rows", "true false an app with a device or a host path")
+		verified(s, "rows", "true false an app with a device or an absolute bind mount")
 		fixture.Equal(t, "the apps that have started", 0, len(s.Starts))
 	})
 }

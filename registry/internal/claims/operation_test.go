@@ -141,11 +141,11 @@ func TestUpdate_ThatIsTakenBackAfterAFailedBackupIsAProblem(t *testing.T) {
 		s.Disks.Failure = "the place is away"
 		s.Apply(in)
 		s.Advance(time.Minute)
-		s.Has(s.WhyCluster(fixture.Ctx).Because, "the update of project shop was taken back")
+		s.Has(s.WhyCluster(fixture.Ctx).Because, "the update of project shop was rolled back")
 		s.Disks.Failure = ""
 		s.Up(in)
 		s.Advance(time.Minute)
-		s.Has(s.WhyCluster(fixture.Ctx).Because, "!taken back")
+		s.Has(s.WhyCluster(fixture.Ctx).Because, "!was rolled back")
 	})
 }
 

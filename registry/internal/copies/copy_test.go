@@ -37,7 +37,7 @@ func TestCopy_RunsOnTheBackupUntilItExpires(t *testing.T) {
 	t.Parallel()
 	fixture.WithCopiedShop(t, func(t *testing.T, s *fixture.Shop) {
 		plan := s.OrderTry(model.CopyProjectInput{Lifetime: new(5 * time.Minute)})
-		s.Has(plan.Dropped, "ports of web", "host shop.internal", "job tidy")
+		s.Has(plan.Dropped, "ports of web", "domain shop.internal", "job tidy")
 		s.AwaitTry("RUNNING")
 		s.Has(s.Starts, "db", "web", "!migrate")
 		s.Has(s.AllVolumes(), "try.data: saved", "shop.data: live", "try.media-x")
@@ -108,10 +108,10 @@ func TestCopy_RefusesWhatReachesBeyondIt(t *testing.T) {
 			"discovery feed": deploy(func(in *input) {
 				in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "shop", Protocol: "tcp"}}
 			}),
-			"has media":         deploy(func(in *input) { in.Volumes = mounts("media") }),
-			"has try.mine":      deploy(func(in *input) { in.Volumes = mounts("try.mine") }),
-			"shop/web cannot":   deploy(func(in *input) { in.Project, in.Volumes = "shop", mounts("try.data") }),
-			"host path /srv of": deploy(func(in *input) { in.Volumes = []model.VolumeMount{{HostPath: "/srv", Path: "/a"}} }),
+			"has media":          deploy(func(in *input) { in.Volumes = mounts("media") }),
+			"has try.mine":       deploy(func(in *input) { in.Volumes = mounts("try.mine") }),
+			"shop/web cannot":    deploy(func(in *input) { in.Project, in.Volumes = "shop", mounts("try.data") }),
+			"bind mount /srv of": deploy(func(in *input) { in.Volumes = []model.VolumeMount{{HostPath: "/srv", Path: "/a"}} }),
 			"sockets": deploy(func(in *input) {
 				in.Volumes = []model.VolumeMount{{HostPath: "/srv/mysql", Path: "/a", ReadOnly: true}}
 			}),

@@ -34,7 +34,7 @@ func (e Explainer) Instance(i *model.Instance) *model.Why {
 	case len(w.Because) == 0:
 		w.because("its process runs, and its node and services are healthy")
 	default:
-		w.Because = slices.Insert(w.Because, 0, "its process runs, and its services are well")
+		w.Because = slices.Insert(w.Because, 0, "its process runs, and its services are healthy")
 	}
 	w.itsImage(i)
 	return w.Why
@@ -121,7 +121,7 @@ func (w answer) ends(n *model.Node, ofNode string) {
 		w.blameNode(n, "its node has to stop it first: "+ofNode)
 		w.removeNode(n)
 	case w.State == stuck && n != nil:
-		w.because("its node has not confirmed the end for more than %s", phrase.Span(stuckAfter))
+		w.because("its node has not confirmed the stop for more than %s", phrase.Span(stuckAfter))
 		w.advise(model.Remedy{
 			Title: "Read the log of the agent", Text: "read the log of the agent on " + n.Hostname + ": %s",
 			Command: "journalctl -u muster-agent -n 50", Host: n.Hostname,
@@ -153,7 +153,7 @@ func (w answer) terminate(i *model.Instance, text string) {
 	w.advise(model.Remedy{
 		Title: "Terminate " + i.Name, Text: text,
 		Command: "muster instance terminate " + string(i.ID), Mutation: Mutation("terminateInstance", "id", i.ID),
-		Affects: fmt.Sprintf("instance %s ends with its services, and %s", label(i.ID, i.Name), effect),
+		Affects: fmt.Sprintf("instance %s is terminated with its services, and %s", label(i.ID, i.Name), effect),
 	})
 }
 
@@ -194,7 +194,7 @@ func (w answer) waits(i *model.Instance) {
 		w.because("it waits until %s at most, and then becomes FAILED", i.QueueDeadline.Format(time.RFC3339))
 	}
 	w.advise(model.Remedy{
-		Title: "Add a machine", Text: "add a node or free resources: it is placed as soon as a node has room",
+		Title: "Add a machine", Text: "add a node or free resources: it is placed as soon as a node has capacity",
 		Command: "muster token create",
 	})
 	w.terminate(i, "or cancel it, which deletes its disk: %s")

@@ -50,7 +50,8 @@ func checkRootSettings(in *model.LaunchInstanceInput, root *model.InstanceRoot) 
 	case root.Fill:
 		return nil
 	case in.Image != model.DefaultImage || len(in.Entrypoint) > 0:
-		return model.InvalidField("rootVolume", "it takes the place of an image and its entrypoint; give only one")
+		return model.InvalidField("rootVolume",
+			"a root volume replaces the image and its entrypoint; give either a root or an image")
 	case in.UserData != "":
 		return model.InvalidField("userData", "it runs only at the first boot of an image, and not on an existing root")
 	}
@@ -81,8 +82,8 @@ func checkRootVolume(v View, root *model.InstanceRoot) error {
 		return o.Refusal()
 	}
 	if root.Fill && volumes.Exists(v, name) {
-		return model.Errorf(model.Conflict, "the volume %s exists: continue with it by --root %[1]s in place of an "+
-			"image, choose another name, or delete it with muster volume remove %[1]s", name)
+		return model.Errorf(model.Conflict, "the volume %s exists: boot it with --root %[1]s instead of an image, "+
+			"choose another name, or delete it with muster volume remove %[1]s", name)
 	}
 	if !root.Fill && volumes.AwaitsCreation(v, name) {
 		return volumes.NotFound(name)

@@ -60,7 +60,7 @@ func (r *Area) relocate(v View, w *Writes, next *model.Instance, uid model.NodeU
 			w.Service(withoutAssignedPorts(s), "its instance has another node")
 		}
 	}
-	w.Assign(next, "it has followed its root to "+string(n.ID))
+	w.Assign(next, "it has moved with its root volume to "+string(n.ID))
 	network.KeepLeftAddress(r.network, v, w, before)
 	if left := v.NodeByUID(before.NodeUID); left != nil {
 		w.AssignNode(left.Clone(), "instance "+string(next.ID)+" has left it")
@@ -129,7 +129,7 @@ func ChooseNewNode(r *Area, v View, i *model.Instance, arrival Arrival) (*model.
 	refuse := need.Refuse
 	need.Refuse = func(n *model.Node) string {
 		if architecture != "" && n.Architecture() != architecture {
-			return "it is not " + architecture + ", as the programs of the instance are"
+			return "it is not " + architecture + ", which the instance's programs need"
 		}
 		return cmp.Or(refuse(n), arrival.Refuse(n), volumes.PendingRename(v, n, arrival.Volumes))
 	}

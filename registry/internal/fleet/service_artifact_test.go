@@ -51,7 +51,7 @@ func TestService_IsMadeOfWhatCameFirst(t *testing.T) {
 		UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation, Sequence: h.Sequence + 1, Epoch: h.ServerInfo().Epoch,
 		Instances: []model.InstanceReportInput{{Machine: i.Machine, ID: i.ID, Generation: i.Generation, Status: model.Running, Services: []model.ServiceReportInput{bad}}},
 	})
-	if model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), "no SHA-256 checksum") {
+	if model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), "not a SHA-256 checksum") {
 		t.Errorf("a report of no checksum: %v", err)
 	}
 }

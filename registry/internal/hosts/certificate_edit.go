@@ -72,7 +72,7 @@ func (r *Area) RemoveCertificate(ctx context.Context, name string) (*model.HostC
 	return r.changeCertificate(ctx, name, func(v View, w *Writes, c *certificate) error {
 		if until := c.backOffEnds(); c.Failures > 0 && r.now().Before(until) {
 			return model.Errorf(model.Limit, "the failed orders for %s count until %s: use muster cert renew, "+
-				"or remove the host", c.Name, formatTime(until))
+				"or remove the domain", c.Name, formatTime(until))
 		}
 		certificates.Delete(v, w, c.key(), "removed")
 		return nil
@@ -100,7 +100,7 @@ func (r *Area) RenewCertificate(ctx context.Context, name string) (*model.HostCe
 		case c.Source == model.CertificateOwn:
 			return r.requestSuccessors(v, w, c)
 		case len(hostsNamed(v, c.Name)) == 0 || newStock(v, now).source(c.Name) != c.Source:
-			return model.Errorf(model.Conflict, "no host uses the certificate %s: see muster host list", c.Name)
+			return model.Errorf(model.Conflict, "no domain uses the certificate %s: see muster host list", c.Name)
 		case c.Source == model.CertificateACME && r.refusal(c.Name) != "":
 			return model.Errorf(model.Conflict, "%s: use muster cert add", r.refusal(c.Name))
 		case now.Before(c.earliestOrder()):
@@ -124,7 +124,7 @@ func (r *Area) requestSuccessors(v View, w *Writes, c *certificate) error {
 			c.Name, r.refusal(c.Name))
 	}
 	c.RenewAt = new(r.now())
-	return certificates.Put(w, c.key(), c, seal(pairOf(v, c)), "its successors were requested")
+	return certificates.Put(w, c.key(), c, seal(pairOf(v, c)), "its replacements were requested")
 }
 
 // changeCertificate passes a copy of a certificate to change. CONFLICT: a certificate with another name serves it.

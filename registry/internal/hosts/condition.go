@@ -62,18 +62,18 @@ func (r *Area) certificateSymptoms(s stock) (found []state.Symptom) {
 			App:      h.AppID,
 			Severity: model.SeverityWarning,
 			Since:    cmp.Or(orderedCertificate(s.view, h.Name).ProblemSince, edition.versions[h.Name].at, s.now),
-			Summary:  "the host " + h.Name + " lacks a certificate",
+			Summary:  "the domain " + h.Name + " lacks a certificate",
 			Because:  []string{h.Name + ": " + problem},
 			Remedies: []model.Remedy{
 				{Title: "Examine " + h.Name, Text: "find the cause: %s", Command: "muster why https://" + h.Name},
 			},
 		}
 		if c := s.best(h.Name); c.isEarlyAt(s.now) {
-			symptom.Summary = "the certificate of the host " + h.Name + " is not valid yet"
+			symptom.Summary = "the certificate of the domain " + h.Name + " is not valid yet"
 		} else if c.validAt(s.now) {
-			symptom.Summary = "the certificate of the host " + h.Name + " is not being renewed"
+			symptom.Summary = "the certificate of the domain " + h.Name + " is not being renewed"
 		} else if c != nil && c.NotAfter != nil {
-			symptom.Summary = "the certificate of the host " + h.Name + " has expired"
+			symptom.Summary = "the certificate of the domain " + h.Name + " has expired"
 			symptom.Severity = model.SeverityCritical
 		}
 		found = append(found, symptom)

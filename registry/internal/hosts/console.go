@@ -12,7 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
-const keylessConsole = "the server runs with --keyless, so everyone who reaches the host would control the cluster"
+const keylessConsole = "the server runs with --keyless, so everyone who reaches the domain would control the cluster"
 
 // SetConsole gives console and API a host, or none if name is empty. A nil allowFrom keeps the former networks.
 // CONFLICT: the server requires no keys, or an app has the name.

@@ -145,7 +145,7 @@ func (r *Area) ServeNode(
 		table := e.table
 		if len(table.Sites) == 0 || whyExcluded(v, n) != "" {
 			table = empty
-		} else if err := core.RequireNodeKey(ctx, "the private keys of hosts"); err != nil {
+		} else if err := core.RequireNodeKey(ctx, "the private keys of domains"); err != nil {
 			return err
 		}
 		if e.built && table != sent {

@@ -94,7 +94,7 @@ func storeFormer(v View, w *Writes, project string, ended []*model.Host, inputs 
 	if reflect.DeepEqual(ended, formerHostsOf(v, project)) && reflect.DeepEqual(kept, droppedInputs(v, project)) {
 		return nil
 	}
-	const reason = "the former hosts of a project have changed"
+	const reason = "the previous domains of a project have changed"
 	if ended == nil {
 		formerHosts.Delete(v, w, formerKey(project), reason)
 		return nil

@@ -172,7 +172,7 @@ func checkFree(v View, h *model.Host, takeFrom model.AppID) error {
 		case other.Name != h.Name, other.AppID == h.AppID:
 		case !isConsole(h) && inSameProject(other, h) && needsNoRoute(v, other): // its file may name it twice
 		case isConsole(other):
-			return model.Errorf(model.Conflict, "%s is the host of the console: choose another name", h.Name)
+			return model.Errorf(model.Conflict, "%s is the domain of the console: choose another name", h.Name)
 		case isConsole(h), other.Path == h.Path && other.AppID != takeFrom:
 			return takenBy(other, h)
 		}
@@ -212,11 +212,11 @@ func checkTargets(v View, own map[string]*model.Host, defaultPort int) error {
 				key, quoteHost(key))
 		}
 		if lacksPort {
-			return model.InvalidField("hosts", "the app has no port to which %s could lead; give the app a port, "+
-				"or the host", key)
+			return model.InvalidField("hosts",
+				"the app has no port to which %s could lead; set a port on the app or on the domain", key)
 		}
 		if redirectsForever(v, own, h) {
-			return model.InvalidField("hosts", "the redirect of %s to %s would never end; choose another target",
+			return model.InvalidField("hosts", "the redirect of %s to %s would loop; choose another target",
 				key, h.RedirectTo)
 		}
 	}

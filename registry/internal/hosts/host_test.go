@@ -101,7 +101,7 @@ func TestHosts_SharePort80WithNobody(t *testing.T) {
 		f.MustDeploy(proxy)
 		runReplicas(f)
 		f.GiveHost("shop", "shop.example")
-		f.WantWhy("https://shop.example", "INGRESS BROKEN no node answers for hosts (n1: web-1 (svc-1) publishes")
+		f.WantWhy("https://shop.example", "INGRESS BROKEN no node serves domains (n1: web-1 (svc-1) publishes")
 		f.MustDeploy(model.DeployAppInput{Env: model.Map{"A": "next"}})
 		runReplicas(f)
 		fixture.Equal(t, "the release of the older publisher", 2, f.View().AppAt("web").CurrentRelease)
@@ -128,7 +128,7 @@ func TestHosts_WhyAndRequests(t *testing.T) {
 	t.Parallel()
 	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
 		const url = "https://shop.example/api/cart"
-		f.WantWhy(url, "ROUTE BROKEN no app has the host")
+		f.WantWhy(url, "ROUTE BROKEN no app has the domain")
 		f.GiveHost("web", "shop.example/api")
 		f.WantWhy("https://shop.example/apis", "ROUTE BROKEN shop.example has only the paths /api")
 		f.WantWhy(url, "REPLICA BROKEN web has 0 replicas")

@@ -166,7 +166,7 @@ func normalizeNetworks(texts []string) ([]string, error) {
 // quote no password.
 func hashLogins(logins []string, stored map[string]string) ([]string, error) {
 	if len(logins) > maxLogins {
-		return nil, fmt.Errorf("a host has %d logins, at most %d are allowed", len(logins), maxLogins)
+		return nil, fmt.Errorf("a domain has %d logins, at most %d are allowed", len(logins), maxLogins)
 	}
 	hashed := slices.Clone(logins)
 	seen := map[string]bool{}

@@ -59,7 +59,7 @@ func (s *survey) describeLag(name string) string {
 	if needed := s.edition.versions[name].revision; s.oldest < needed {
 		for _, n := range s.serving {
 			if s.feed.hasStream(n.UID) && s.feed.reportOf(n.UID).Applied < needed {
-				nodes = append(nodes, fmt.Sprintf("%s (it has not confirmed the last one)", n.ID))
+				nodes = append(nodes, fmt.Sprintf("%s (it has not confirmed the last change)", n.ID))
 			}
 		}
 	}

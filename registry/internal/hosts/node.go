@@ -94,7 +94,7 @@ func (r *Area) whyNotServing(v View, n *model.Node) string {
 	case excluded != "":
 		return excluded
 	case !anyHost(v):
-		return "there is no host yet"
+		return "there is no domain yet"
 	case n.Status == model.Unhealthy:
 		return "it is UNHEALTHY"
 	case report.Problem != "":

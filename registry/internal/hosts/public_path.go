@@ -70,7 +70,7 @@ func (r PathReview) Warnings() (all []model.Warning) {
 				Code:        model.WarnPathPublic,
 				Message:     p.String(),
 				Avoid:       r.advise(p),
-				Acknowledge: "give that host logins: [] in the file, or give --acknowledge " + model.WarnPathPublic,
+				Acknowledge: "give that domain logins: [] in the file, or give --acknowledge " + model.WarnPathPublic,
 			})
 		}
 	}

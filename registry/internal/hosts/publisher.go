@@ -44,7 +44,7 @@ func (p *publisher) publishChanges(ctx context.Context) time.Duration {
 	if work.All || slices.ContainsFunc(work.Changes, func(c *model.Change) bool { return c.App != nil && c.Deleted }) {
 		p.requests.forgetRemovedOwners(v)
 	}
-	p.core.CommitStep(ctx, "delete the hosts of removed apps", func(v View, w *Writes) error {
+	p.core.CommitStep(ctx, "delete the domains of removed apps", func(v View, w *Writes) error {
 		deleteOrphanedHosts(v, w, work.Keys)
 		return nil
 	})

@@ -50,7 +50,7 @@ func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) 
 func (t *trace) summarize(reachable bool) string {
 	switch {
 	case !reachable && len(t.cutOff) > 0:
-		return "is not served, unless a node that lacks changes still serves it"
+		return "is not served, unless a node with outdated settings still serves it"
 	case !reachable:
 		return "is not served"
 	case t.isUnproven:
@@ -71,7 +71,7 @@ func (t *trace) examineAll(ctx context.Context) bool {
 	}
 	switch {
 	case t.hosts == nil:
-		text := strings.TrimSuffix("no app has the host "+t.name+"; "+t.describeLag(t.name), "; ")
+		text := strings.TrimSuffix("no app has the domain "+t.name+"; "+t.describeLag(t.name), "; ")
 		return t.addBroken(model.LinkRoute, text,
 			"see muster host list, or run muster deploy APP --host "+quoteHost(t.name))
 	case len(t.serving) == 0: // neither a probe nor an order can succeed
@@ -160,7 +160,7 @@ func (t *trace) examineIngress() bool {
 	}
 	if lag := t.describeLag(t.hosts[0].Name); lag != "" {
 		return t.addLink(model.LinkIngress, model.LinkOK, text+"; "+lag,
-			"start their agents, or take them out of DNS: their ingress may still serve former settings")
+			"start their agents, or take them out of DNS: their ingress may still serve previous settings")
 	}
 	return t.addOK(model.LinkIngress, text)
 }
@@ -242,7 +242,7 @@ func (t *trace) addOutage(outage state.Symptom, e extent) bool {
 	case isAnnounced:
 		status, t.caveat = model.LinkUnknown, "it is in maintenance"
 	case isUnconfirmed:
-		status, t.caveat = model.LinkUnknown, "it was not seen to recover from an outage"
+		status, t.caveat = model.LinkUnknown, "no request has shown yet that its outage is over"
 	}
 	return t.addLink(model.LinkCheck, status, outage.Summary, strings.Join(advice, "; "))
 }

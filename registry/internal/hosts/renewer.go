@@ -246,12 +246,12 @@ func (n *renewer) deleteExpired(v View, w *Writes, names map[string]bool) error 
 	for name := range names {
 		c := certificates.Get(v, name)
 		if c != nil && !c.validAt(now) && now.After(c.backOffEnds()) && len(hostsNamed(v, name)) == 0 {
-			certificates.Delete(v, w, name, "no host needs it")
+			certificates.Delete(v, w, name, "no domain needs it")
 		}
 	}
 	for key, c := range certificates.Tagged(v, state.UsersOwn) {
 		if c.isInterim() && !c.validAt(now) && !newStock(v, now).isUsed(key) {
-			certificates.Delete(v, w, key, "it has expired, and its hosts have successors")
+			certificates.Delete(v, w, key, "it has expired, and its domains have new certificates")
 		}
 	}
 	return nil

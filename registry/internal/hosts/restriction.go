@@ -236,7 +236,7 @@ func (o Opening) Warning(ofProject bool) model.Warning {
 		w.Message += " and admits " + core.JoinFirst(addedNetworks(o.before, o.after), ", ")
 	}
 	if keyOf(o.after) != keyOf(o.before) {
-		w.Message += ", because the host " + keyOf(o.after) + " gets its requests instead of " + keyOf(o.before)
+		w.Message += ", because the domain " + keyOf(o.after) + " gets its requests instead of " + keyOf(o.before)
 	}
 	return w
 }

@@ -109,7 +109,7 @@ func (s *survey) whyRefused(h *model.Host) (problem, advice string) {
 			"change its labels, or " + adviseWaiver(h, slices.Concat(h.Withheld, h.Waived))
 	}
 	if k := slices.IndexFunc(s.serving, lacksRules); k >= 0 && hasRules(h) {
-		return fmt.Sprintf("%s answers 403, because its agent is too old for the host's settings", s.serving[k].ID),
+		return fmt.Sprintf("%s answers 403, because its agent is too old for the domain's settings", s.serving[k].ID),
 			"upgrade that agent"
 	}
 	if h.ForwardAuth == "" {

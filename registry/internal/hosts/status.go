@@ -71,7 +71,7 @@ func (s *statusRecorder) recordChanges(ctx context.Context) time.Duration {
 			changed = append(changed, h)
 		}
 	}
-	s.core.CommitStep(ctx, "record the statuses of hosts", writeStatuses(v, changed))
+	s.core.CommitStep(ctx, "record the statuses of domains", writeStatuses(v, changed))
 	return next
 }
 

@@ -74,7 +74,7 @@ func (s *survey) ingressProblem() string {
 	if len(s.serving) > 0 || s.starting > 0 && s.stock.now.Sub(s.firstPublished()) < startTime {
 		return ""
 	}
-	return "no node answers for hosts (" + cmp.Or(joinSome(s.absent, "; "), "the cluster has no node") + ")" +
+	return "no node serves domains (" + cmp.Or(joinSome(s.absent, "; "), "the cluster has no node") + ")" +
 		s.describeCutOff()
 }
 
@@ -162,7 +162,7 @@ func (s *survey) judgeHost(h *model.Host, c *certificate) (model.HostStatus, str
 	case !valid:
 		return model.HostPending, "its certificate is being ordered"
 	case !s.edition.hasSettings(row), s.edition.state < revisionOf(certificates.Row(v, c.key())), !s.isDelivered(h.Name):
-		return model.HostPending, "the nodes are about to get it"
+		return model.HostPending, "the nodes are about to get its settings"
 	}
 	return model.HostReady, cmp.Or(s.describeLag(h.Name), describeIgnored(v, nil, h))
 }

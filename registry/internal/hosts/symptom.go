@@ -296,9 +296,9 @@ func describeCause(v View, o nodeOutage) string {
 		if o.Paths > 0 {
 			return fmt.Sprintf("%d paths of %s that used to work get only server errors", o.Paths, app)
 		}
-		return "addresses of " + app + " that used to work get server errors"
+		return "URLs of " + app + " that used to work get server errors"
 	case routing.HangingPages:
-		return "addresses of " + app + " that used to work get no answer"
+		return "URLs of " + app + " that used to work get no answer"
 	case routing.StalledPages:
 		return "responses of " + app + " that used to complete stop after their headers"
 	case routing.Stalled:
@@ -306,7 +306,7 @@ func describeCause(v View, o nodeOutage) string {
 	case routing.Maintenance:
 		return app + " answers with status 503 and Retry-After"
 	case routing.Unconfirmed:
-		return "the addresses of " + app + " that have failed get too few requests to tell"
+		return "the URLs of " + app + " that have failed get too few requests to tell"
 	}
 	return app + " does not serve them"
 }

@@ -52,7 +52,7 @@ func applyWaiver(before, h *model.Host, given model.HostInput, replace bool) err
 	recordConsent(h, without(u.Names, h.Withheld)...)
 	if isServed && len(h.Withheld) > 0 && request != waiverWithdrawn {
 		return model.Errorf(model.Conflict, "%s would go offline, because %s: undo that change, or %s, "+
-			"or close the host with --remove-host %s", keyOf(h), describeUntranslated(h.Withheld),
+			"or remove the domain with --remove-host %s", keyOf(h), describeUntranslated(h.Withheld),
 			adviseWaiver(h, u.Names), flagValueOf(h))
 	}
 	return nil
@@ -182,7 +182,7 @@ func WaiverWarnings(v View, app *model.App, in *model.DeployAppInput, before []*
 			all = append(all, model.Warning{
 				Code:        model.WarnProtectionWaived,
 				Message:     given.Host + " is served although " + describeUntranslated(waived),
-				Avoid:       "close it with muster up --remove-host " + flagValueOf(h),
+				Avoid:       "remove it with muster up --remove-host " + flagValueOf(h),
 				Acknowledge: "do nothing",
 			})
 		}

@@ -173,7 +173,7 @@ func addReplica(v View, m *state.Move, set volumes.Set) error {
 	}
 	for _, mount := range volumes.HostPaths(set.Release) {
 		if !mount.ReadOnly {
-			return model.Errorf(model.Conflict, "%s writes to the host path %s on %s, which a move does not copy: "+
+			return model.Errorf(model.Conflict, "%s writes to the bind mount %s on %s, which a move does not copy: "+
 				"keep these files in a volume, or mount them read-only", core.AppPath(a), mount.HostPath, n.ID)
 		}
 	}
@@ -213,8 +213,8 @@ func checkOtherUsers(v View, m *state.Move) error {
 					"one, detach it with muster instance update %[1]s --remove-volume %[2]s", i.Name, o.Name, o.From)
 			}
 			if core.ReplicaIn(v, i) == nil && i.Desired != model.WantTerminated && !core.EndsWithService(v, i.ID) {
-				return model.Errorf(model.Conflict, "instance %s, which is no replica, uses the volume %s: wait for "+
-					"its end, or run muster instance terminate %[1]s, which deletes its own disk", i.ID, o.Name)
+				return model.Errorf(model.Conflict, "instance %s, which is not a replica, uses the volume %s: wait "+
+					"until it exits, or run muster instance terminate %[1]s, which deletes its own disk", i.ID, o.Name)
 			}
 		}
 	}

@@ -183,7 +183,7 @@ func TestReach_StopsAtTheFirstBrokenLink(t *testing.T) {
 		f.AnswerProbesWith(t, results)
 		for _, c := range []struct{ from, to, name, route, listeners, want string }{
 			{"shop/web", "DB", db, model.ProbeConnected, "", "true {LISTENER OK*port 80"},
-			{"shop/web", "nobody:1", "", "", "", "NAME BROKEN*no app, alias"},
+			{"shop/web", "nobody:1", "", "", "", "NAME BROKEN*not an app, alias"},
 			{"shop/web", "192.0.2.1:1", "", "", "", "NAME UNKNOWN*not examined"},
 			{"shop/web", "mail.shop.example:25", "", "", "", "NAME UNKNOWN*not examined"},
 			{"shop/web", "db.gone.internal:1", "", "", "", "NAME BROKEN*project gone"},

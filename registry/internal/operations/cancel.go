@@ -27,7 +27,7 @@ func (r *Area) Cancel(ctx context.Context, id string) (*model.Operation, int64, 
 	all := claims.List(v, "")
 	k := slices.IndexFunc(all, func(o *claims.Operation) bool { return strings.EqualFold(o.ID, id) && IsVisible(v, o) })
 	if k < 0 {
-		return nil, 0, model.Errorf(model.NotFound, "no operation %.120q is under way: see muster operations",
+		return nil, 0, model.Errorf(model.NotFound, "no operation %.120q is in progress: see muster operations",
 			model.Redacted(id))
 	}
 	o := all[k]
@@ -45,7 +45,8 @@ func (r *Area) Cancel(ctx context.Context, id string) (*model.Operation, int64, 
 }
 
 func adviseOnInterruption(command string) string {
-	return "an interruption can leave the data half-migrated: wait for its end, or consent to that with " + command +
+	return "an interruption can leave the data half-migrated: wait until the migration finishes, or confirm with " +
+		command +
 		" --acknowledge " + model.WarnMigrationInterrupted
 }
 

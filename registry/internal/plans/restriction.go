@@ -59,8 +59,8 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 				continue
 			}
 			if c.rollbackOf > 0 {
-				return refuseRollback(gap.Warning, "first give the host a login instead, with the keys "+
-					"forward-auth=none,logins=FILE of muster deploy --host")
+				return refuseRollback(gap.Warning, "first give the domain a login instead, "+
+					"with the keys forward-auth=none,logins=FILE of muster deploy --host")
 			}
 			c.plan.Warnings = append(c.plan.Warnings, gap.Warning)
 		}

@@ -140,7 +140,7 @@ func TestRehearsal_ComparesPagesAndRows(t *testing.T) {
 		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile("keep1000", "web2"), accept), "")
 		s.ends(model.RehearsalInconclusive, "has lost 5,001", 0)
 		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile("keep4501", "installer"), accept), "")
-		s.ends(model.RehearsalInconclusive, "have become one page", 0)
+		s.ends(model.RehearsalInconclusive, "now show the same page", 0)
 		for _, id := range []string{"shop.3", "shop.99", "blog.1"} {
 			fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, goodUpdate(), model.RehearsalOptions{Accept: id}), model.Invalid)
 		}
@@ -293,7 +293,7 @@ func TestRehearsal_StopsForAnEmptyServerBesideTheRealOne(t *testing.T) {
 		fresh.App.Volumes[0].Name = "shop.fresh"
 		update.Apps = append(update.Apps, fresh)
 		s.Rehearse(update)
-		s.ends(model.RehearsalInconclusive, "a new database has the tables of a former one", 0)
+		s.ends(model.RehearsalInconclusive, "a new database has the tables of a previous database", 0)
 	})
 }
 

@@ -222,7 +222,7 @@ func TestRehearsal_StopsAllButAPass(t *testing.T) {
 			{stagedFile("index", "web503"), "", nil, failed, "status 503 instead of 200"},
 			{stagedFile("index", "web404"), "", nil, failed, "status 404 instead of 200"},
 			{stagedFile("index", "web302"), "", nil, unknown, "status 302 instead of 200"},
-			{stagedFile("index", "web2", "false"), "", nil, failed, "the check has ended with status 1"},
+			{stagedFile("index", "web2", "false"), "", nil, failed, "the check has exited with status 1"},
 			{goodUpdate(), "TRYING checking", func() { s.Acts["web2"] = "crash" }, failed, "web-1 has crashed"},
 			{stagedFile("index", "broken"), "TRYING", s.restartAgent, unknown, "its agent has restarted"},
 			{goodUpdate(), "COPYING", func() { s.isolated.Store(true) }, unknown, "the old version does not work"},
@@ -327,7 +327,7 @@ func TestRehearsal_NamesBadInput(t *testing.T) {
 		refusesRehearsal(s, fixture.ShopFile("db @data /srv"), "copy")
 		other := fixture.ShopFile("web")
 		other.Source = "/elsewhere"
-		refusesRehearsal(s, other, "consent with takeOver")
+		refusesRehearsal(s, other, "confirm with takeOver")
 
 		s.Rehearse(fixture.ShopFile("db=next @data"))
 		refusesRehearsal(s, fixture.ShopFile("db=other @data"), "rehearsal shop --cancel")

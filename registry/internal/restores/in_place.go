@@ -25,8 +25,8 @@ func (r *Area) restoreInPlace(v View, w *Writes, j *model.VolumeJob) error {
 			return err
 		}
 		if i := plainUser(v, o.As); i != nil {
-			return model.Errorf(model.Conflict, "the volume %s is used by instance %s, which is no replica of an "+
-				"app: wait for its end, or terminate it, which deletes its own disk", o.As, i.ID)
+			return model.Errorf(model.Conflict, "the volume %s is used by instance %s, which is not a replica of an "+
+				"app: wait until it exits, or terminate it, which deletes its own disk", o.As, i.ID)
 		}
 	}
 	return r.jobs.EnqueueRestores(v, w, j)

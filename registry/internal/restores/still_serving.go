@@ -24,9 +24,9 @@ func (r *Area) checkNotServing(ctx context.Context, owners []*model.App, volumeN
 		if sign == "" {
 			continue
 		}
-		err := model.Errorf(model.Conflict, "nothing has changed, because node %s still serves without its agent: %s. "+
-			"Two copies would accept writes. Run systemctl restart muster-agent there, or switch that machine off "+
-			"and try again. To continue anyway, give --acknowledge %s", n.ID, sign, model.WarnAppStillServes)
+		err := model.Errorf(model.Conflict, "nothing has changed, because node %s still serves without its agent: "+
+			"%s. Two instances would accept writes. Run systemctl restart muster-agent there, or switch that machine "+
+			"off and try again. To continue anyway, give --acknowledge %s", n.ID, sign, model.WarnAppStillServes)
 		err.Field = model.EvenIfServingField
 		return err
 	}

@@ -21,8 +21,8 @@ func (r *Area) Forwarding(ctx context.Context) (*model.Forwarding, error) {
 	f, chosen := presentForwarding(v), core.StoredForwarding(v) != nil
 	for n := range state.Where(v.LiveNodes(), network.FollowsDirectory) {
 		if !chosen {
-			f.Notice = "other machines reach closed projects and further networks through the nodes; " +
-				"end that with muster cluster forwarding open, or keep it with muster cluster forwarding all"
+			f.Notice = "other machines reach private projects and further networks through the nodes; " +
+				"stop that with muster cluster forwarding open, or keep it with muster cluster forwarding all"
 		} else if problem := whyUnguarded(n, f.Mode); problem != "" {
 			f.Notice = problem
 		}

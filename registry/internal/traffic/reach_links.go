@@ -113,17 +113,17 @@ func (p *path) explainUnknownName() *model.Link {
 	switch {
 	case a == nil && dot >= 0 && !inDomain:
 		link := broken(model.LinkName, "try it yourself, with muster exec "+p.owner(p.from),
-			"%s is no app or instance; nodes and other machines are not examined", p.host)
+			"%s is not an app or instance; nodes and other machines are not examined", p.host)
 		link.Status = model.LinkUnknown
 		return link
 	case a == nil:
 		return broken(model.LinkName, "see muster project show "+project,
-			"%s is no app, alias, service or instance of the project %s", p.host, project)
+			"%s is not an app, alias, service or instance of the project %s", p.host, project)
 	case a.Project == p.from.Project && !slices.ContainsFunc(a.Networks, shared):
 		return p.explainSeparateNetworks(model.LinkName, model.AppPath(a.Project, a.Name))
 	}
 	return broken(model.LinkName, fmt.Sprintf("use %s.%s.%s", a.Name, a.Project, directory.Domain),
-		"%s is no name in the project %s, but there is the app %s/%s", p.host, p.from.Project, a.Project, a.Name)
+		"%s is not a name in the project %s, but there is the app %s/%s", p.host, p.from.Project, a.Project, a.Name)
 }
 
 func (p *path) explainSeparateNetworks(kind model.LinkKind, receiver string) *model.Link {
@@ -146,7 +146,7 @@ func (p *path) examineFilter(context.Context) *model.Link {
 	case !to.Closed:
 		return working(kind, "the project %s is open", to.Project)
 	case to.Admits(p.from):
-		return working(kind, "the project %s is closed, and admits %s", to.Project, p.owner(p.from))
+		return working(kind, "the project %s is private, and admits %s", to.Project, p.owner(p.from))
 	case to.Project == p.from.Project:
 		return p.explainSeparateNetworks(kind, p.owner(to))
 	}
@@ -155,7 +155,7 @@ func (p *path) examineFilter(context.Context) *model.Link {
 		caller += "/" + a.Name
 	}
 	return broken(kind, "muster project allow "+to.Project+" "+caller,
-		"the project %s is closed, and does not allow %s", to.Project, caller)
+		"the project %s is private, and does not allow %s", to.Project, caller)
 }
 
 // examineRoute connects to the receiver itself and then to the address of its app, which leads to a random replica.

@@ -148,7 +148,7 @@ func TestRollback_WarnsOfNewerDataAndNamesTheUndo(t *testing.T) {
 		s.Has(s.RollBack(model.RollbackProjectInput{}).Warnings, model.WarnNewerData, "rollback shop --with-data")
 		for _, subject := range []string{"shop", "shop/web"} {
 			why, _ := s.Why(fixture.Ctx, subject, false)
-			s.Has(why.Because, "since the rollback, the former image of")
+			s.Has(why.Because, "since the rollback, the previous image of")
 			s.Has(why.Remedies[len(why.Remedies)-1].Command, "--with-data")
 		}
 	})

@@ -63,7 +63,7 @@ func TestLaunchInstance_GoesToItsVolumes(t *testing.T) {
 	}
 	in.Volumes[0].HostPath = "/srv"
 	_, _, err = w.LaunchInstance(fixture.Ctx, in)
-	if got := fixture.CapacityReasons(t, err); got["a"] != "it does not allow the host path /srv: start its agent with --allow-host-path /srv" {
+	if got := fixture.CapacityReasons(t, err); got["a"] != "it does not allow the bind mount /srv: start its agent with --allow-host-path /srv" {
 		t.Errorf("reasons %v", got)
 	}
 	// What was never made is nobody's once its only user is gone.

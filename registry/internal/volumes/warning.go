@@ -57,7 +57,7 @@ func (c *Review) separateAdvice(m replicaMount) string {
 // describe names the source of a mount.
 func (m replicaMount) describe() string {
 	if m.Name == "" {
-		return "the host path " + m.HostPath
+		return "the bind mount " + m.HostPath
 	}
 	if m.Subpath != "" {
 		return "the volume " + m.Name + " (subpath " + m.Subpath + ")"
@@ -140,7 +140,7 @@ func (c *Review) warnOfLeaving(old replicaMount) {
 	avoid := fmt.Sprintf("run muster deploy %s with --volume %s", core.AppPath(c.app), old.FlagValue())
 	if old.number > 0 && c.app.Replicas > 1 {
 		fate += ", like those of the other replicas"
-		avoid = "stay on the former release, or return to it with muster app rollback " + core.AppPath(c.app)
+		avoid = "stay on the previous release, or return to it with muster app rollback " + core.AppPath(c.app)
 	}
 	c.warn(model.Warning{
 		Code:    model.WarnVolumeLeftBehind,

@@ -35,7 +35,7 @@ export function Gate({ command, note, start = resume, children }: Props): ReactN
     const trouble = await signOut(left);
     if (trouble) {
       setState({
-        reason: `You are signed out here, but the server was not told, and the session ends only with its time: ${trouble}`,
+        reason: `You are signed out here, but the server was not told, and the session stays valid until it expires: ${trouble}`,
       });
     }
   };

@@ -144,7 +144,8 @@ func (a *Authority) stored(ctx context.Context, cluster string) (*auth.CA, error
 	}
 	if ca.ClusterUID() != cluster {
 		return nil, model.Errorf(model.Conflict,
-			"the certificate authority in the database is of another cluster: restore a backup, or start with --new-ca and let every node join again")
+			"the certificate authority in the database belongs to another cluster: restore a backup, "+
+				"or start with --new-ca and let every node join again")
 	}
 	return ca, nil
 }

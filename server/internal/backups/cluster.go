@@ -80,7 +80,7 @@ func (b *Backups) markMove(ctx context.Context, present backup.Series, place str
 		err = former.SetSuccessor(ctx, place)
 	}
 	if err := errors.Join(err, present.SetSuccessor(ctx, "")); err != nil {
-		b.Log.Warn("a backup destination was not marked as the former or the present one", "err", err)
+		b.Log.Warn("a backup destination was not marked as the previous or the present one", "err", err)
 	}
 }
 

@@ -57,7 +57,7 @@ func (b *Backups) serveRepository(w http.ResponseWriter, r *http.Request, contro
 	case err != nil:
 		return err
 	case parts == nil || files == nil:
-		return model.Errorf(model.Invalid, "the path is not one of a repository of this server")
+		return model.Errorf(model.Invalid, "the path does not belong to a repository of this server")
 	case !reads && !write:
 		return model.Errorf(model.Forbidden, "only a backup may change a repository")
 	}
@@ -92,7 +92,7 @@ func (b *Backups) serveRepository(w http.ResponseWriter, r *http.Request, contro
 		defer stop()
 		return files.Put(ctx, name, r.ContentLength, &namedByChecksum{body, checksum})
 	}
-	return model.Errorf(model.Invalid, "the request is not one of restic's REST protocol")
+	return model.Errorf(model.Invalid, "the request is not a part of restic's REST protocol")
 }
 
 func (b *Backups) createRepository(ctx context.Context, files backup.Repositories, volume, dir string) error {

@@ -172,7 +172,7 @@ func (m *Mover) Vacate(name string) (done func(), err error) {
 	case m.moving <- struct{}{}:
 		done = func() { <-m.moving }
 	case <-m.life.Done():
-		return func() {}, model.Errorf(model.Unavailable, "this server no longer leads: try again")
+		return func() {}, model.Errorf(model.Unavailable, "this server is no longer the leader: try again")
 	}
 	current, peers := m.currentPlan().Current, m.group.Peers()
 	left := slices.DeleteFunc(slices.Clone(peers), func(p quorum.Peer) bool { return p.ID.Name() == name })

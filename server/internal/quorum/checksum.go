@@ -91,7 +91,8 @@ func describeDivergence(member memberState, all []memberState) string {
 	if 2*differing <= others {
 		return ""
 	}
-	return fmt.Sprintf("its data differs from that of the others after entry %d of the log: make a backup, remove it with "+
-		"muster server remove %s, and let it join again with an empty data directory; of two, keep the leader",
+	return fmt.Sprintf("its data differs from that of the others after entry %d of the log: make a backup, remove it "+
+		"with muster server remove %s, and let it join again with an empty data directory; "+
+		"if there are only two servers, keep the leader",
 		index, member.ID.Name())
 }

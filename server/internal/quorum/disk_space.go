@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-var errNoSpace = errors.New("there is no room")
+var errNoSpace = errors.New("there is no disk space")
 
 // checkDiskSpace returns errNoSpace unless a reserve stays free after size more bytes.
 func (g *Group) checkDiskSpace(size, reserve int64) error {

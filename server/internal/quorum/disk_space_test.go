@@ -23,7 +23,7 @@ func TestDiskSpace_IsCheckedBeforeACopy(t *testing.T) {
 		c.check(os.WriteFile(first.Folders[0].Path("large"), make([]byte, 1001), 0o600))
 		c.check(os.WriteFile(first.Folders[0].Path("little"), make([]byte, 1000), 0o600))
 		c.check(first.leads.Load().ReplicateFiles(t.Context()))
-		c.awaitRisk("no room on s3")
+		c.awaitRisk("no disk space on s3")
 		time.Sleep(20 * time.Second)
 		downloads, attempts := first.served(filesPath+"/images/large").Load(), small.served(mirrorPath).Load()
 		if downloads != 1 || attempts > 10 || !small.hasFile("little") {
@@ -47,7 +47,7 @@ func TestDiskSpace_IsCheckedForTheDatabase(t *testing.T) {
 		small := c.replace("s2")
 		small.full.Store(true)
 		c.start(c.add("s2"))
-		c.awaitRisk("copy the database of s1: there is no room on s2")
+		c.awaitRisk("copy the database of s1: there is no disk space on s2")
 		time.Sleep(20 * time.Second)
 		if attempts := c.leader().served(databasePath).Load(); attempts > 8 {
 			t.Errorf("%d attempts", attempts)

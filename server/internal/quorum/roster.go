@@ -146,8 +146,8 @@ func (r *Leadership) Risks() (risks []string) {
 	case len(all) == 2 && (all[0].Role == model.ServerVoteOnly || all[1].Role == model.ServerVoteOnly):
 		risks = append(risks, "only one server has the data, so none takes over: add a second")
 	case len(all) == 2:
-		risks = append(risks, "two servers are a leader and a copy, and the copy does not take over: add a third, "+
-			"which may be one with --vote-only")
+		risks = append(risks,
+			"with two servers, the follower cannot take over: add a third, which may be one with --vote-only")
 	case len(all) > 2 && voters < 3:
 		risks = append(risks, "no server takes over yet: three have to be current first")
 	case len(all) > 2 && (working-1 <= voters/2 || successors == 0):

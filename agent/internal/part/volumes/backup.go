@@ -239,8 +239,8 @@ func (p *Part) whilePaused(ctx context.Context, t *volumeTask, capture func(cont
 	if len(writers) > 0 {
 		var cancel context.CancelFunc
 		limited, cancel = context.WithTimeoutCause(ctx, t.Policy.Pause, fmt.Errorf(
-			"%w of %s: allow a longer one with --backup-pause, or set it to 0s and let the app write a dump with "+
-				"--before-backup", errPauseOver, t.Policy.Pause))
+			"%w of %s: allow a longer pause with --backup-pause, "+
+				"or set it to 0s and let the app write a dump with --before-backup", errPauseOver, t.Policy.Pause))
 		defer cancel()
 		defer func() { t.result.PausedMs = int(time.Since(began).Milliseconds()) }()
 	}

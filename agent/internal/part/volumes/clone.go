@@ -29,7 +29,7 @@ const (
 )
 
 // errNoCopy means that the volumes have to be backed up in another way.
-var errNoCopy = errors.New("the volumes cannot be copied locally")
+var errNoCopy = errors.New("no local snapshot of the volumes can be made")
 
 // copyMethod is a way to keep the state of a volume beyond the pause.
 type copyMethod int

@@ -266,7 +266,7 @@ export function CertificateDialog(): ReactNode {
   };
   return (
     <Ask title="Upload a certificate" submit="Upload" onSubmit={submit}>
-      <p>Each domain that it covers uses it. muster replaces it before its end only if you order a successor.</p>
+      <p>Each domain that it covers uses it. muster replaces it before it expires only if you order a replacement.</p>
       <Field label="Certificate" hint="As PEM, followed by its intermediates.">
         <textarea name="chain" rows={5} required autoFocus spellCheck={false} />
       </Field>

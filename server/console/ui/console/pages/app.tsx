@@ -169,7 +169,7 @@ function Actions({ app, image }: { app: App; image: string }): ReactNode {
           op={api.RestartApp}
           {...of}
           command={command('restart')}
-          affects={`its replicas are replaced by equal ones, as in a rollout: ${replicas}`}
+          affects={`its replicas are replaced by identical ones, as in a rollout: ${replicas}`}
         />
       )}
       <More>
@@ -180,7 +180,7 @@ function Actions({ app, image }: { app: App; image: string }): ReactNode {
             op={api.StopApp}
             {...of}
             command={command('stop')}
-            affects={`it answers no requests until it is started again. Its replicas end: ${replicas}`}
+            affects={`it answers no requests until it is started again. Its replicas are deleted: ${replicas}`}
           />
         )}
         <Action
@@ -189,7 +189,7 @@ function Actions({ app, image }: { app: App; image: string }): ReactNode {
           op={api.RemoveApp}
           {...of}
           command={command('remove')}
-          affects={`the app is deleted with its releases; volumes stay. Its replicas end: ${replicas}`}
+          affects={`the app is deleted with its releases; volumes stay. Its replicas are deleted: ${replicas}`}
         />
       </More>
       <WhoCan what="deploy, scale and roll back" />
@@ -209,7 +209,7 @@ function ScaleDialog({ app }: { app: App }): ReactNode {
   };
   return (
     <Ask title={`Scale ${app.why.name}`} submit="Scale" onSubmit={submit}>
-      <Field label="Replicas" hint={`It has ${app.replicas} now. With fewer, those with the highest numbers end.`}>
+      <Field label="Replicas" hint={`It has ${app.replicas} now. With fewer, those with the highest numbers stop.`}>
         <input
           name="replicas"
           type="number"

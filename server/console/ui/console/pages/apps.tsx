@@ -35,7 +35,7 @@ export function AppsPage(): ReactNode {
         empty={
           sees ? (
             <Empty icon={Box} title="There are no apps">
-              An app is a number of equal replicas that muster keeps running and updates one by one.
+              An app is a number of identical replicas that muster keeps running and updates one by one.
             </Empty>
           ) : (
             'Apps span machines, so only a key for the whole cluster sees them.'

@@ -274,7 +274,7 @@ const certificateColumns: Column<Certificate>[] = [
       const of = { about: `the certificate of ${name}`, look: 'small', whole: true, variables: { name } } as const;
       return (
         <Buttons>
-          <Action label={source === 'OWN' ? 'Order successor' : 'Renew'} op={api.CertificateRenew} {...of} />
+          <Action label={source === 'OWN' ? 'Order replacement' : 'Renew'} op={api.CertificateRenew} {...of} />
           <Action
             label="Delete"
             op={api.CertificateRemove}

@@ -61,7 +61,7 @@ function JoinDialog(): ReactNode {
         label="Address of the server, as the new machine reaches it"
         hint={
           direct
-            ? 'Machines cannot join through a proxy that ends TLS.'
+            ? 'Machines cannot join through a proxy that terminates TLS.'
             : `Other machines cannot join at ${base.host}. The server must listen on an address that they reach: muster server --listen 0.0.0.0:9000.`
         }
       >

@@ -29,7 +29,7 @@ function Lost(): ReactNode {
     <div className="banner lost">
       <span role="alert">
         {present.why ? 'The connection to the server is lost.' : 'The server cannot be reached by WebSocket.'}{' '}
-        {present.error} The page goes on by itself when the server answers.
+        {present.error} The page continues by itself when the server answers.
       </span>{' '}
       {present.why ? (
         <b>What you see is {span(Date.now() - present.lostAt)} old.</b>

@@ -60,7 +60,7 @@ export function Ask({ title, children, submit, leave, danger, large, onSubmit }:
             {migrates && (
               <label className="plan-choice">
                 <input type="checkbox" name="interruptMigration" />
-                <span>Interrupt the migration, instead of waiting for its end</span>
+                <span>Interrupt the migration, instead of waiting for it to finish</span>
               </label>
             )}
             <div className="row end">

@@ -58,7 +58,7 @@ export function RunButtons({
           op={api.JobCancel}
           {...of}
           command={`muster job cancel ${quoted(name)}`}
-          affects={`the runs of ${name} that have not ended are cancelled. Its schedule continues`}
+          affects={`the unfinished runs of ${name} are cancelled. Its schedule continues`}
         />
       )}
       {(!busy || overlap) && (

@@ -41,22 +41,22 @@ export function Following({ name }: { name: string }): ReactNode {
       {busy ? (
         <State of={{ state: f.status, severity: 'BUSY' }} />
       ) : (
-        <Action label="Look now" icon={RefreshCw} whole op={api.CheckProjectTags} variables={{ name, apply: false }} />
+        <Action label="Check now" icon={RefreshCw} whole op={api.CheckProjectTags} variables={{ name, apply: false }} />
       )}
       <Opens
-        label={f?.schedule ? 'Change the schedule' : 'Follow the tags'}
+        label={f?.schedule ? 'Change the schedule' : 'Schedule updates'}
         icon={CalendarClock}
         whole
         dialog={() => <FollowDialog name={name} before={f?.schedule ? f : undefined} />}
       />
       {f?.schedule && (
         <Action
-          label="Stop following"
+          label="Stop updates"
           icon={Square}
           whole
           op={api.UnfollowProject}
           variables={{ name }}
-          affects="the schedule ends, and so does a rehearsal that it has begun. The apps keep their images"
+          affects="the schedule is removed, and a rehearsal in progress is cancelled. The apps keep their images"
         />
       )}
     </>
@@ -71,16 +71,16 @@ export function Following({ name }: { name: string }): ReactNode {
           <>
             {f?.schedule ? (
               <>
-                New images are rehearsed, {f.apply ? 'and applied if they pass' : 'but not applied'}. Next look{' '}
+                New images are rehearsed, {f.apply ? 'and applied if they pass' : 'but not applied'}. Next check{' '}
                 <Ago at={f.nextAt} /> (<code>{f.schedule}</code>, {f.timeZone}).
               </>
             ) : (
-              'The server can look for new images on a schedule, and rehearse them.'
+              'The server can check for new images on a schedule, and rehearse them.'
             )}
             {f?.lookedAt && (
               <>
                 {' '}
-                Last look <Ago at={f.lookedAt} />.
+                Last check <Ago at={f.lookedAt} />.
               </>
             )}
           </>
@@ -89,7 +89,7 @@ export function Following({ name }: { name: string }): ReactNode {
         <Trouble of={loaded} />
         {f?.problem && (
           <p className="error">
-            The last look was incomplete: <bdi>{f.problem}</bdi>
+            The last check was incomplete: <bdi>{f.problem}</bdi>
           </p>
         )}
         {f && (
@@ -178,7 +178,7 @@ function FollowDialog({ name, before }: { name: string; before?: Followed }): Re
     await client.run(api.FollowProject, { input });
   };
   return (
-    <Ask title={`Follow the tags of ${name}`} submit="Save" onSubmit={submit}>
+    <Ask title={`Automatic updates of ${name}`} submit="Save" onSubmit={submit}>
       <p>
         When a tag has moved, the server rehearses the update and sends the result to the alert targets. It does so with
         the rights of your key.

@@ -2246,6 +2246,7 @@ export type InstancePageQuery = {
     userNamespace: boolean;
     capabilities: Array<string>;
     rescue: boolean;
+    nesting: boolean;
     sshKeys: Array<string>;
     rootVolume: string;
     reasonCode: string;
@@ -2253,6 +2254,7 @@ export type InstancePageQuery = {
     envNames: Array<string>;
     createdAt: string;
     nextSize?: { cpuLimit: number; memLimitMb: number } | null;
+    hosts: Array<{ url: string }>;
     warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
     move?: { to: string; status: ProjectMoveStatus; statusReason: string } | null;
     usage?: { diskMb?: number | null } | null;
@@ -3864,6 +3866,14 @@ export type RegistryRemoveMutationVariables = Exact<{
 
 export type RegistryRemoveMutation = { logoutRegistry?: { revision: number } | null };
 
+export type InstanceWarningsQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type InstanceWarningsQuery = {
+  instance?: { warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }> } | null;
+};
+
 export type HostListQueryVariables = Exact<{
   after?: InputMaybe<Scalars['String']['input']>;
 }>;
@@ -3876,6 +3886,7 @@ export type HostListQuery = {
         path: string;
         appId: string;
         appName: string;
+        instanceId?: string | null;
         port: number;
         protocol: HostProtocol;
         stripPath: boolean;
@@ -3925,7 +3936,12 @@ export type SettingPlanQueryVariables = Exact<{
 }>;
 
 export type SettingPlanQuery = {
-  planApp?: { creates: boolean; release: number; changes: Array<{ field: string; from: string; to: string }> } | null;
+  planApp?: {
+    creates: boolean;
+    release: number;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+    changes: Array<{ field: string; from: string; to: string }>;
+  } | null;
 };
 
 export type SettingApplyMutationVariables = Exact<{
@@ -4337,8 +4353,8 @@ export const CloneInstance: Operation<CloneInstanceMutation, CloneInstanceMutati
   role: 'OPERATOR',
 };
 export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    userNamespace\n    capabilities\n    rescue\n    sshKeys\n    rootVolume\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      userNamespace\n      capabilities\n      rescue\n      sshKeys\n      rootVolume\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    userNamespace\n    capabilities\n    rescue\n    nesting\n    hosts {\n      url\n    }\n    sshKeys\n    rootVolume\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      userNamespace\n      capabilities\n      rescue\n      nesting\n      hosts {\n        url\n      }\n      sshKeys\n      rootVolume\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
@@ -4866,9 +4882,14 @@ export const RegistryRemove: Operation<RegistryRemoveMutation, RegistryRemoveMut
   past: null,
   role: 'OPERATOR',
 };
+export const InstanceWarnings: Operation<InstanceWarningsQuery, InstanceWarningsQueryVariables> = {
+  text: 'query InstanceWarnings($id: ID!) {\n  instance(id: $id) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  past: 'query InstanceWarnings($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
 export const HostList: Operation<HostListQuery, HostListQueryVariables> = {
-  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        sticky\n        noCompression\n        requestGrace\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          notAfter\n        }\n        state\n        stateReason\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          path\n          appId\n          appName\n          port\n          protocol\n          stripPath\n          redirectTo\n          allowHttp\n          users\n          allowFrom\n          headers\n          redirects\n          rateLimit\n          rateBurst\n          sticky\n          noCompression\n          requestGrace\n          forwardAuth\n          authHeaders\n          withheld\n          waived\n          url\n          certificate {\n            notAfter\n          }\n          state\n          stateReason\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        instanceId\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        sticky\n        noCompression\n        requestGrace\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          notAfter\n        }\n        state\n        stateReason\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          path\n          appId\n          appName\n          instanceId\n          port\n          protocol\n          stripPath\n          redirectTo\n          allowHttp\n          users\n          allowFrom\n          headers\n          redirects\n          rateLimit\n          rateBurst\n          sticky\n          noCompression\n          requestGrace\n          forwardAuth\n          authHeaders\n          withheld\n          waived\n          url\n          certificate {\n            notAfter\n          }\n          state\n          stateReason\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const HostIngress: Operation<HostIngressQuery, HostIngressQueryVariables> = {
@@ -4882,7 +4903,7 @@ export const HostSetConsole: Operation<HostSetConsoleMutation, HostSetConsoleMut
   role: 'ADMIN',
 };
 export const SettingPlan: Operation<SettingPlanQuery, SettingPlanQueryVariables> = {
-  text: 'query SettingPlan($input: DeployAppInput!) {\n  planApp(input: $input) {\n    creates\n    release\n    changes {\n      field\n      from\n      to\n    }\n  }\n}',
+  text: 'query SettingPlan($input: DeployAppInput!) {\n  planApp(input: $input) {\n    creates\n    release\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    changes {\n      field\n      from\n      to\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };

@@ -16,8 +16,8 @@ import (
 // instance or another job uses the volume.
 func (r *Area) ImportVolume(ctx context.Context, in model.ImportVolumeInput) (*model.VolumeJob, int64, error) {
 	return r.jobs.Order(ctx, r.checkImport(ctx, &in), func(v View, w *Writes) (*model.VolumeJob, error) {
-		if volumes.IsTemporary(v, in.Name) {
-			return nil, model.InvalidField("name", "it is reserved for the downloads of restores; choose another")
+		if err := volumes.CheckNotTemporary(v, "name", in.Name); err != nil {
+			return nil, err
 		}
 		if err := checkUnusedOr(v, in.Name, "import under another name"); err != nil {
 			return nil, err

@@ -58,7 +58,10 @@ func lostNodes(v View, owners []*model.App, volumeNames []string) (nodes []*mode
 
 // checkRestore refuses invalid input, and the replacement of a volume whose lost node still serves.
 func (r *Area) checkRestore(ctx context.Context, in *model.RestoreVolumeInput) error {
-	if err := in.Validate(); err != nil || in.EvenIfServing {
+	if err := in.Validate(); err != nil {
+		return err
+	}
+	if err := volumes.CheckNotTemporary(r.View(), "as", in.As); err != nil || in.EvenIfServing {
 		return err
 	}
 	return r.checkNotServing(ctx, nil, cmp.Or(in.As, in.Name))

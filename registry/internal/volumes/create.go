@@ -27,8 +27,8 @@ func (r *Area) CreateVolume(ctx context.Context, in model.CreateVolumeInput) (*m
 		if where := WhereLost(v, in.Name); where != "" {
 			return model.Errorf(model.Conflict, "volume %s %s; restore it, or choose another name", in.Name, where)
 		}
-		if IsTemporary(v, in.Name) {
-			return model.InvalidField("name", "it is reserved for the downloads of restores; choose another")
+		if err := CheckNotTemporary(v, "name", in.Name); err != nil {
+			return err
 		}
 		out = unplacedVolume(in.Name)
 		ChangeRecord(v, w, in.Name, "created", func(o *model.VolumeRecord) { o.Declared = true })

@@ -16,6 +16,14 @@ func IsTemporary(v View, name string) bool {
 	return strings.HasPrefix(name, TemporaryPrefix(v)) || isOfOneOff(v, name)
 }
 
+// CheckNotTemporary refuses a name for a new volume if the server would take it for a temporary one, and delete it.
+func CheckNotTemporary(v View, field, name string) error {
+	if IsTemporary(v, name) {
+		return model.InvalidField(field, "it is reserved for the downloads of restores; choose another")
+	}
+	return nil
+}
+
 // TemporaryName returns the name under which a job downloads its volume number k.
 func TemporaryName(v View, j *model.VolumeJob, k int) string {
 	return fmt.Sprintf("%s%d-%d", TemporaryPrefix(v), state.SequenceNumber(j.ID), k+1)

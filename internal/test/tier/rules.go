@@ -122,8 +122,9 @@ func inProcessRules() Table {
 				`cli\.Test(Flags_HaveAnEffect|Docs_CommandsAreThere)|internal/compose\.TestTranslate_AnyValueAtAnyKey|`+
 				`internal/volume/volumefill\.TestFill_(NeverMixesDatabases|ContinuesAfterAnInterruption)`),
 		newRule(CI, "tables with a rollout in each row",
-			`registry/internal/(undo|rehearsals)\.Test(Undo_ReturnsToTheDataBeforeTheFirstAttempt|`+
-				`Rehearsal_(ComparesPagesAndRows|AsksAsAVisitorDoes))`),
+			`registry/internal/.*\.Test(Undo_ReturnsToTheDataBeforeTheFirstAttempt|`+
+				`Rehearsal_(ComparesPagesAndRows|AsksAsAVisitorDoes|SaysWhatItWaitsFor)|Recovery_EndsWhenTheNodeReturns|`+
+				`Migration_FinishesBeforeALaterRequest)`),
 		newRule(CI, "large clusters and loads",
 			`registry(/internal/.*)?\.Test((Scale|Growth)_.*|Session_ThereAreOnlySoMany|Commit_ManyCallers.*)|`+
 				`registry/store\.TestStore_CompactKeepsWhatReplayNeeds|graph/transport\.TestDelivery_ASlowClient|`+
@@ -131,7 +132,7 @@ func inProcessRules() Table {
 		newRule(CI, "hours and days in virtual time",
 			`registry(/internal/.*)?\.Test(Liveness_RestartsDoNotHideADeadNode|Node_TombstoneAndForget|Audit_IsKeptByAge|Brake|`+
 				`Brake_ARealLoss.*|Gate_HoldsAFlapping.*|Key_(EndedOnes|LastUsed|AHeartbeat).*|(Following|Daily)_.*|`+
-				`SlowStart_FailsAfterAnHour.*)`),
+				`SlowStart_.*AnHour.*|UndoPoint_PinsBackup.*|Forget_AlsoANodeThatWasBuried)`),
 		newRule(CI, "the feed with a NATS server for each test", `registration\.Test(Feed|Keeper|Mirror|Connect)_.*`),
 		newRule(CI, "commands against a whole server, in real time",
 			`cli\.TestBackup(Recover|Setup_SendsEachImageOnce)|cli/(internal/stack|sim)\..*`, "git"),

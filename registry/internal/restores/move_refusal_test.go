@@ -98,3 +98,28 @@ func TestMoveInstance_FailsIfItDoesNotStart(t *testing.T) {
 		f.Has(fmt.Sprint(m.Status, " ", m.StatusReason), "FAILED dev is on n2 now")
 	})
 }
+
+func TestMoveInstance_StopsNothingDuringABackup(t *testing.T) {
+	withRoot(t, func(_ *testing.T, f rootCluster) {
+		f.Disks.Stalled = model.ReceiveTask
+		f.move("n2")
+		f.Disks.Stalled = model.BackupTask
+		f.must(f.BackUpVolume(fixture.Ctx, "home"))
+		f.Has(f.InstanceMove(fixture.Ctx, "i-1").StatusReason, "waiting while")
+		f.want("RUNNING n1 newer newer")
+		f.unstall()
+		f.want("RUNNING n2 newer newer")
+	})
+}
+
+func TestDrain_MovesDataAfterItsRestore(t *testing.T) {
+	withRoot(t, func(_ *testing.T, f rootCluster) {
+		f.Disks.Stalled = model.FetchTask
+		f.must(f.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
+		f.must(f.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", MoveData: true}))
+		f.want("RUNNING n1 newer newer")
+		f.unstall()
+		f.Advance(20 * time.Second)
+		f.want("RUNNING n2 saved saved")
+	})
+}

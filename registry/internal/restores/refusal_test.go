@@ -2,12 +2,14 @@ package restores_test
 
 import (
 	"context"
-	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/volumes"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // refusal returns a check of a request's results.
@@ -147,6 +149,20 @@ func TestRestoreVolume_SparesAnInstanceThatNothingWouldReplace(t *testing.T) {
 		f.must(f.StopInstance(fixture.Ctx, "dev"))
 		f.refusal("home is used by instance i-2")(f.restoreAs("dev.root", ""))
 		f.want("STOPPED n1 newer newer")
+	})
+}
+
+func TestRestoreVolume_DoesNotChooseBetweenNamesakes(t *testing.T) {
+	withRoot(t, func(t *testing.T, f rootCluster) {
+		f.must(f.BackUpVolume(fixture.Ctx, "home"))
+		fixture.Commit(t, f.Registry, func(v core.View, w *core.Writes) error {
+			volumes.ChangeRecord(v, w, "home", "found", func(o *model.VolumeRecord) {
+				o.Backups = slices.Clone(o.Backups)
+				o.Backups[1].Undecided = true
+			})
+			return nil
+		})
+		f.refusal("two volumes have had the name home")(f.restoreAs("home", "other"))
 	})
 }
 

@@ -2,11 +2,12 @@ package undo_test
 
 import (
 	"fmt"
+	"testing"
+	"time"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 	"github.com/muster-cloud/muster/registry/internal/undo"
-	"testing"
-	"time"
 )
 
 // afterMigration has migrated the data from "rows" to "renamed".
@@ -52,22 +53,24 @@ func TestUndo_StopsNothingDuringABackup(t *testing.T) {
 // The new code on the silent node would write to the old data.
 func TestUndo_WaitsForAReplicaOnASilentNode(t *testing.T) {
 	t.Parallel()
-	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
-		s.Add(8192)
-		s.Add(8192)
-		update := fixture.Untested(fixture.ThreeTiers("rename", "web2"))
-		update.Apps[0].App.NodeID = new("n2")
-		s.Up(update)
-		s.Disks.Stalled = model.FetchTask
-		s.Undo(0)
-		s.Lose(1)
-		s.Disks.Stalled = ""
-		wantUndo(s, "DOWNLOADING waiting for node n2")
-		fixture.Equal(t, "the data", "renamed", s.Data())
-		clear(s.Silent)
-		s.Advance(15 * time.Second)
-		wantUndo(s, "SUCCEEDED")
-	})
+	for step, stalled := range map[string]model.VolumeTaskKind{"DOWNLOADING": model.FetchTask, "STOPPING": ""} {
+		fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+			s.Add(8192)
+			s.Add(8192)
+			update := fixture.Untested(fixture.ThreeTiers("rename", "web2"))
+			update.Apps[0].App.NodeID = new("n2")
+			s.Up(update)
+			s.Disks.Stalled = stalled
+			s.Undo(0)
+			s.Lose(1)
+			s.Disks.Stalled = ""
+			wantUndo(s, step+" waiting for node n2")
+			fixture.Equal(t, "the data", "renamed", s.Data())
+			clear(s.Silent)
+			s.Advance(15 * time.Second)
+			wantUndo(s, "SUCCEEDED")
+		})
+	}
 }
 
 func TestUndo_ThatLosesItsNodeInTheSwitchSaysWhatIsMissing(t *testing.T) {

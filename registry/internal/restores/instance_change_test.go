@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // devSite has the persistent instance dev on n1, with the volume home. n2 has the capacity for one clone.
@@ -140,6 +142,22 @@ func TestRootMounts_ReturnAtALaunch(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Release 0.6.0 has recorded no mounts.
+func TestRootMounts_OfAnInstanceFromBeforeTheUpgrade(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		dropMounts := func(v state.View, w *state.Writes) error {
+			volumes.ChangeRecord(v, w, "dev.root", "made older", func(o *model.VolumeRecord) { o.Mounts = nil })
+			return nil
+		}
+		fixture.Commit(t, s.Registry, dropMounts)
+		s.must(s.TerminateInstance(fixture.Ctx, "dev"))
+		fixture.Equal(t, "the mounts that its termination records", 2, len(s.View().VolumeRecord("dev.root").Mounts))
+		fixture.Commit(t, s.Registry, dropMounts)
+		s.must(s.relaunch("dev", ""))
+		s.want("dev", "RUNNING dev.root=first home=first")
+	})
 }
 
 func TestRootMounts_AreRefusedWithoutTheirData(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -100,9 +99,7 @@ func TestPersistent_Debian(t *testing.T) {
 	second := d.machines[1]
 	d.launch()
 	d.muster("image", "remove", "debian")
-	setup := d.commands("Set up", 0)
-	_, repair, _ := strings.Cut(d.shell(d.first, "! "+setup), "\n")
-	d.key = regexp.MustCompile(`key: +(\S+)`).FindStringSubmatch(d.shell(d.first, repair+setup))[1]
+	d.setUpBackups()
 	rows := d.verify("the launch", 0)
 	t.Log(d.muster("instance", "backup", "dev"))
 	d.restoreWithoutMuster()

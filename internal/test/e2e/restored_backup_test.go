@@ -20,7 +20,7 @@ func TestBackups_AfterARestoreReadOnlyChangedFiles(t *testing.T) {
 		t.Errorf("the restore and its backup have read %d MiB, although the large file is as it was restored", read)
 	}
 
-	command(t, "chmod", "g+w", volume+"/same", volume+"/still") // the app changes the others
+	command(t, "chmod", "g+w", volume+"/m", volume+"/same", volume+"/still") // the app changes the others
 	awaitSettled(t)
 	before = mebibytesRead(t, agent)
 	s.expectBackup("same still")

@@ -32,7 +32,7 @@ Commands for every day:
   login     Use an existing cluster; muster context switches between several
 
 The GraphQL API: muster playground, muster instance, muster watch.
-All commands and shared flags: muster help all. One command: muster help COMMAND.
+All commands and shared flags: muster help all. Details: muster help COMMAND.
 `
 
 // Shorten makes the help of the root command a summary, and adds the topic all with its whole help.

@@ -42,18 +42,14 @@ measure() { # a name, a command
 		printf "%-22s %5.1f CPU s: muster %.1f, children %.1f\n", name, own + children, own, children
 	}' /proc/$daemon/stat
 }
-clone() {
-	"$MUSTER" volume restore dev.root --as twin.root &&
-		"$MUSTER" instance launch --root twin.root --name twin --wait --wait-timeout 10m
-}
 
 await isHealthy >output
 measure launch "$MUSTER" instance launch --persistent --image debian --name dev --wait --wait-timeout 10m
 measure "first backup" "$MUSTER" backup setup "$data/backups"
 measure "its test restore" await isTested dev.root
-measure "later backup" "$MUSTER" volume backup dev.root
-measure restore "$MUSTER" volume restore dev.root --stop-apps
+measure "later backup" "$MUSTER" instance backup dev
+measure restore "$MUSTER" instance restore dev
 measure "work after the restore" await hasDone BACKUP dev.root 3
 [ "${CLONE:-yes}" = yes ] || exit 0
-measure clone clone
+measure clone "$MUSTER" instance clone dev twin --wait --wait-timeout 10m
 measure "work after the clone" await isTested twin.root

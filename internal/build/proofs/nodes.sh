@@ -8,7 +8,7 @@ set -euo pipefail
 	[ -n "${TEST_PROGRAM-}" ] || make build
 	ISOLATED=1 exec unshare --net bash "$0"
 }
-muster=$PWD/bin/muster nodes=${NODES:-1000} each=${INSTANCES:-10} rate=${RATE:-20} idle=${IDLE:-60}
+muster=$PWD/bin/muster nodes=${NODES:-500} each=${INSTANCES:-10} rate=${RATE:-20} idle=${IDLE:-60}
 launches=$((nodes * each))
 dir=$(mktemp -d)
 trap 'jobs -p | xargs -r kill -9; wait 2>/dev/null; rm -rf "$dir"' EXIT

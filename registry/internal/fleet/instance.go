@@ -356,6 +356,9 @@ func (r *Area) TerminateInstance(ctx context.Context, id model.InstanceID) (*mod
 		if state.IsPendingClone(i) {
 			return nil, claims.OfClone(v, i).Refusal()
 		}
+		if err := hosts.CheckTermination(v, i); err != nil {
+			return nil, err
+		}
 		return r.BeginTermination(v, w, i, "termination was requested"), nil
 	})
 }

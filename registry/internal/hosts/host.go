@@ -93,6 +93,9 @@ func applyTo(
 	remove := func(h *model.Host) {
 		delete(own, keyOf(h))
 		storedHosts.Delete(v, w, keyOf(h), "removed from "+h.AppName)
+		if isOfInstance(h) {
+			recordFormerOfInstance(w, h)
+		}
 		changes = append(changes, model.FieldChange{Field: "host", From: describeSettings(h)})
 	}
 	for _, h := range Of(v, o.id) {
@@ -285,6 +288,7 @@ func deleteOrphanedHosts(v View, w *Writes, names map[string]bool) {
 		}
 		if isOfInstance(h) {
 			storedHosts.Delete(v, w, keyOf(h), "its instance was terminated")
+			recordFormerOfInstance(w, h)
 			continue
 		}
 		if isDropped(v, h) && isRestricted(h) {

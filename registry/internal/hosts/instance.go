@@ -75,9 +75,13 @@ func (o Opening) refusal() error {
 		keys = ",logins=FILE"
 	}
 	without := strings.NewReplacer("FILE", "none", "NETWORK", "none", "URL", "none").Replace(keys)
-	return model.Errorf(model.Conflict, "%s: restrict it with --host %s,port=%d%s; or, if it should be public, "+
-		"give --host %s,port=%[3]d%[6]s", o.Warning(false).Message, quoteHost(o.Key), o.after.Port, keys,
-		quoteHost(keyOf(o.after)), without)
+	public := o.Key
+	if o.isBypass {
+		public = keyOf(o.after)
+	}
+	return model.Errorf(model.Conflict, "%s: to restrict it, add --host %s,port=%d%s; if it should be public, "+
+		"add --host %s,port=%[3]d%[6]s", o.Warning(false).Message, quoteHost(o.Key), o.after.Port, keys,
+		quoteHost(public), without)
 }
 
 // InstanceWarnings names the ways around the restrictions of an instance's hosts.

@@ -134,3 +134,24 @@ func TestInstanceHosts_AnOutageIsInEveryView(t *testing.T) {
 		fixture.Equal(t, "the state", "READY ", stateOfDev(f))
 	})
 }
+
+func TestInstanceHosts_AHandoverOpensNothingUnasked(t *testing.T) {
+	withDev(t, func(t *testing.T, f *fixture.IngressCluster) {
+		instances := owners{f, true}
+		const admin = devDomain + "/admin"
+		fixture.WantCode(t, instances.set("dev", model.HostInput{Host: admin, AllowFrom: []string{"192.0.2.1"}, Logins: []string{}}), "")
+		removal := model.UpdateInstanceInput{ID: "dev", RemoveHosts: []string{devDomain}}
+		fixture.WantCode(t, fixture.ErrOf3(f.UpdateInstance(fixture.Ctx, removal)), "")
+		fixture.WantText(t, instances.set("next", model.HostInput{Host: devDomain}), devDomain+" loses its login")
+		fixture.WantCode(t, instances.set("next", model.HostInput{Host: devDomain, Logins: []string{}}), "")
+		fixture.WantText(t, fixture.ErrOf3(f.TerminateInstance(fixture.Ctx, "dev")), admin+" loses its allowed networks")
+
+		for _, name := range []model.InstanceID{"next", "dev"} {
+			fixture.WantCode(t, fixture.ErrOf3(f.TerminateInstance(fixture.Ctx, name)), "")
+		}
+		runReplicas(f)
+		want := admin + " loses its allowed networks"
+		fixture.WantText(t, instances.set("dev", model.HostInput{Host: devDomain}), want)
+		f.Has(owners{f, false}.opening(t, "web", model.HostInput{Host: devDomain}), want)
+	})
+}

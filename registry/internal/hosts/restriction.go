@@ -276,6 +276,7 @@ func reviewChange(v View, o owner, in *model.DeployAppInput) PathReview {
 		after.put(h)
 	}
 	before := RoutesOf(v, keys)
+	before.AddFormerOfInstances(v, keys)
 	return PathReview{
 		Before:   before,
 		After:    after,

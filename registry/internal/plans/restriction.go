@@ -19,6 +19,7 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 		keys = append(keys, hosts.KeysOf(app.Hosts, app.FileHosts)...)
 	}
 	routes, gaps := hosts.RoutesOf(before, keys), hosts.AuthGaps(before)
+	routes.AddFormerOfInstances(before, keys)
 	var inputs []*model.DeployAppInput
 	if c.rollbackOf == 0 {
 		for _, m := range c.members {

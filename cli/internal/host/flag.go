@@ -150,7 +150,7 @@ func readLogins(h *model.HostInput, file string) error {
 	}
 	text, err := textfile.Read(file, maxFileBytes)
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimRight(line, "\r\n"); line != "" && line[0] != '#' {
+		if line = strings.TrimRight(line, "\r\n"); strings.TrimSpace(line) != "" && line[0] != '#' {
 			h.Logins = append(h.Logins, line)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -15,20 +16,36 @@ import (
 )
 
 // domainFlags are the values of --host.
-type domainFlags []string
+type domainFlags struct{ values []string }
 
 func (d *domainFlags) declare(f *pflag.FlagSet) {
-	f.StringArrayVar((*[]string)(d), "host", nil,
+	f.StringArrayVar(&d.values, "host", nil,
 		"serve HTTPS for `NAME[/PATH],port=PORT[,KEY=VALUE,…]`, with the keys of muster deploy; may be repeated")
 }
 
-func (d domainFlags) applyTo(hosts *[]model.HostInput) (err error) {
-	for _, text := range d {
+func (d *domainFlags) applyTo(hosts *[]model.HostInput) (err error) {
+	for _, text := range d.values {
 		if *hosts, err = host.Merge(*hosts, text); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// warnOfUnknownDomains keeps a misspelled --remove-host from passing for a closed domain.
+func warnOfUnknownDomains(ctx context.Context, cli *kit.CLI, api *client.Client, in model.UpdateInstanceInput) {
+	if len(in.RemoveHosts) == 0 {
+		return
+	}
+	present, err := api.InstanceHosts(ctx, in.ID)
+	if err != nil {
+		return // the update returns the same error
+	}
+	for _, name := range in.RemoveHosts {
+		if !slices.ContainsFunc(present, func(h model.Host) bool { return host.Same(h.Name+h.Path, name) }) {
+			cli.Notify("warning: %s has no domain %s", in.ID, output.Quote(name))
+		}
+	}
 }
 
 // printWithDomains prints an instance by show, and below it a table of its domains.

@@ -56,6 +56,9 @@ func noteKeptRoot(cli *kit.CLI, i *client.Instance) {
 	for _, m := range others {
 		launch = append(launch, "-v", m.FlagValue())
 	}
+	if i.Nesting {
+		launch = append(launch, "--nesting")
+	}
 	if !i.UserNamespace {
 		launch = append(launch, "--user-namespace=false")
 	}

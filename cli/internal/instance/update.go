@@ -113,6 +113,7 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			warnOfUnknownDomains(c.Context(), cli, api, in)
 			i, err := api.UpdateInstance(c.Context(), in)
 			if err != nil {
 				return (&spec.InputOrigin{Flags: c.Flags()}).ExplainError(err)

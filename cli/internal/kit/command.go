@@ -183,6 +183,6 @@ func AddSuggestions(root *cobra.Command) {
 		"health": {"status"}, "completion": {"completions"},
 	}
 	for c := range WalkCommands(root) {
-		c.SuggestFor = others[c.Name()]
+		c.SuggestFor = append(c.SuggestFor, others[c.Name()]...)
 	}
 }

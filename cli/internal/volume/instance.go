@@ -23,20 +23,42 @@ the result. The instance is paused at the end, usually for a second or two.`
 // InstanceBackupCommand returns `muster instance backup`.
 func InstanceBackupCommand(cli *kit.CLI) *cobra.Command {
 	var detach bool
-	backUp := func(api *client.Client, ctx context.Context, name string) (*model.VolumeJob, error) {
-		return api.BackUpInstance(ctx, model.BackUpInstanceInput{ID: model.InstanceID(name)})
-	}
 	c := &cobra.Command{
 		Use:   "backup INSTANCE",
 		Short: "Back up a persistent instance with its volumes",
 		Long:  instanceBackupLong,
 		Args:  kit.ExactArgs(1, kit.InstanceArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			return runJob(c.Context(), cli, detach, backUp, args[0])
+			return backUpInstance(c.Context(), cli, args[0], detach)
 		},
 	}
 	DeclareDetachFlag(c, &detach)
 	return c
+}
+
+// backUpInstance also prints the way back to this backup, because an automatic one may follow it.
+func backUpInstance(ctx context.Context, cli *kit.CLI, name string, detach bool) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	j, err := api.BackUpInstance(ctx, model.BackUpInstanceInput{ID: model.InstanceID(name)})
+	if err != nil {
+		return err
+	}
+	if j, err = finishJob(ctx, cli, api, j, detach); err != nil || detach {
+		return err
+	}
+	i, err := api.Instance(ctx, model.InstanceID(name))
+	if err != nil {
+		return nil // the backup has succeeded all the same
+	}
+	for _, o := range j.Volumes {
+		if o.Name == i.RootVolume {
+			cli.Notify("to return to this backup, run muster instance restore %s --backup %s", name, o.Backup)
+		}
+	}
+	return nil
 }
 
 const instanceRestoreLong = `Return a persistent instance to a backup, and wait until it runs again. It stops only after

@@ -40,14 +40,22 @@ func runJob(
 	if err != nil {
 		return err
 	}
+	_, err = finishJob(ctx, cli, api, j, detach)
+	return err
+}
+
+// finishJob waits for a job unless detach is set, prints it, and returns its last known state.
+func finishJob(
+	ctx context.Context, cli *kit.CLI, api *client.Client, j *model.VolumeJob, detach bool,
+) (*model.VolumeJob, error) {
 	if detach {
-		return cli.PrintResult(WithTextDurations(j), func(w io.Writer) { printJobs(cli, w, []*model.VolumeJob{j}) })
+		return j, cli.PrintResult(WithTextDurations(j), func(w io.Writer) { printJobs(cli, w, []*model.VolumeJob{j}) })
 	}
-	j, err = AwaitJob(ctx, cli, api, j)
+	j, err := AwaitJob(ctx, cli, api, j)
 	if !j.Ended() {
-		return err
+		return j, err
 	}
-	return errors.Join(err, cli.PrintResult(WithTextDurations(j), func(w io.Writer) {
+	return j, errors.Join(err, cli.PrintResult(WithTextDurations(j), func(w io.Writer) {
 		PrintJobOutcome(ctx, w, api, j)
 	}))
 }

@@ -44,7 +44,7 @@ func TestFire_DomainOfAnInstance(t *testing.T) {
 	d.stopWebServer()
 	d.moveAndReuseAddress()
 
-	d.muster("instance", "backup", "dev")
+	says(t, d.shell(d.first, "muster instance backup dev"), "muster instance restore dev --backup ")
 	d.muster("instance", "backup", "twin")
 	stopVisitors()
 	blank := d.burn()

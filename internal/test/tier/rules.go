@@ -35,7 +35,7 @@ func scenarioRules() Table {
 			e2e+`\.TestBackups_(OfBusyVolumes|UnderSystemd|WithReflinks.*)`, root),
 		newRule(All, "the long forms of copies, rehearsals and undos", e2e+`\.TestCopies_.*`, root),
 		newRule(All, "every dialog and remedy of the console, and its speed",
-			e2e+`\.TestConsole_(Actions|Project|Resources|Scale|TenProblems)`, root),
+			e2e+`\.TestConsole_(Actions|Instance|Project|Resources|Scale|TenProblems)`, root),
 		newRule(All, "the measure of a page's memory", e2e+`\.TestLiveBytes`, root),
 		newRule(All, "images of several real programs, and each failure of a pull", e2e+`\.TestOCI_(Built|Pull)`, root),
 		newRule(All, "local copies and repairs", e2e+`\.TestBackups_(WithoutReflinks|Repair).*`, root),
@@ -64,6 +64,7 @@ func scenarioRules() Table {
 		newRule(All, "the domain of an instance through each failure", e2e+`\.TestFire_DomainOfAnInstance`, root),
 		newRule(All, "the recovery of three machines from S3", e2e+`\.TestFire_.*`, root, "buildah", "weed"),
 		newRule(All, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, root, "weed"),
+		newRule(All, "Docker in an instance on Debian 13", e2e+`\.TestNesting_Docker`, root, "mmdebstrap"),
 		newRule(CI, "end-to-end scenarios", e2e+`\..*`, root),
 	}
 }

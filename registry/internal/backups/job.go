@@ -232,7 +232,7 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 			j = j.Clone()
 			result.Failure, j.ReasonOutput = hideCommandOutput(v, j, &result)
 			if j.Task == model.RenameTask && result.Failure != "" { // the node retries
-				if reason := "the node cannot rename yet: " + result.Failure; j.StatusReason != reason {
+				if reason := "waiting to replace the volume: " + result.Failure; j.StatusReason != reason {
 					j.StatusReason = reason
 					w.VolumeJob(j, reason)
 				}

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
@@ -125,6 +126,13 @@ func (r *Area) checkMountsOnNode(v View, i *model.Instance) error {
 	for _, refusal := range verdict.Refusals {
 		if refusal.NodeID == node {
 			reason = refusal.Reason
+		}
+	}
+	for _, name := range volumes.NamesOf(i.Volumes) {
+		if holders := volumes.HoldingNodes(v, name); len(holders) == 1 && holders[0].UID != i.NodeUID {
+			reason += fmt.Sprintf(". To bring it there, run muster volume backup %s, and then muster volume restore %[1]s "+
+				"--node %s", name, node)
+			break
 		}
 	}
 	return model.Errorf(model.Conflict, "instance %s cannot mount that on its node %s: %s", i.Name, node, reason)

@@ -3,6 +3,7 @@ package restores
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
@@ -49,22 +50,40 @@ func unrestoredWarnings(v View, j *model.VolumeJob) (warnings []model.Warning) {
 	}
 	for _, name := range volumes.NamesOf(i.Volumes) {
 		reason := "it was attached later, or is not in that backup"
+		path := i.Volumes[slices.IndexFunc(i.Volumes, func(m model.VolumeMount) bool { return m.Name == name })].Path
+		advice := fmt.Sprintf("stop %s, and run muster instance update %[1]s --remove-volume %s; add --volume NAME:%s "+
+			"if another volume was there at the time of the backup", i.Name, name, path)
+		original := volumeAt(v, root.Name, path)
 		switch {
 		case slices.Contains(claims.ReplacedNames(j), name):
 			continue
 		case volumes.IsShared(v, name):
-			reason = "it is shared"
+			reason, advice = "it is shared", "run muster volume restore "+name+" --alone --stop-apps afterwards"
+		case root.Name != root.As && original != "":
+			reason = "only the root is restored"
+			advice = "run muster volume restore " + original + " --as " + name + " --stop-apps afterwards"
 		case root.Name == root.As && len(backedUpWith(v, volumes.SingleSet(name), root.Name, root.Backup)) > 0:
 			continue
 		}
 		warnings = append(warnings, model.Warning{
 			Code:        model.WarnVolumeNotRestored,
 			Message:     "the volume " + name + " of " + i.Name + " keeps its present data, because " + reason,
-			Avoid:       "run muster volume restore " + name + " --alone --stop-apps afterwards",
+			Avoid:       advice,
 			Acknowledge: "do nothing",
 		})
 	}
 	return warnings
+}
+
+// volumeAt returns the volume that was last mounted at a path of a root, or "".
+func volumeAt(v View, root, path string) string {
+	_, mounts := volumes.RootMounts(v, root)
+	for _, m := range mounts {
+		if m.Path == path {
+			return m.Name
+		}
+	}
+	return ""
 }
 
 // InstanceRecovery is the result of RecoverInstance.

@@ -145,7 +145,7 @@ func TestRemoveVolume_SparesThatOfAnApp(t *testing.T) {
 func TestRestoreVolume_SparesAnInstanceThatNothingWouldReplace(t *testing.T) {
 	withRoot(t, func(_ *testing.T, f rootCluster) {
 		f.must(f.LaunchInstance(fixture.Ctx, sharingHome(fixture.Launch(model.Nano))))
-		f.refusal("i-2, which is no replica")(f.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "home", StopApps: true}))
+		f.refusal("i-2, which is not a replica")(f.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "home", StopApps: true}))
 		f.must(f.StopInstance(fixture.Ctx, "dev"))
 		f.refusal("home is used by instance i-2")(f.restoreAs("dev.root", ""))
 		f.want("STOPPED n1 newer newer")

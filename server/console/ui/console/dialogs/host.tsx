@@ -1,4 +1,4 @@
-import type { ReactNode } from 'react';
+import { type ReactNode, useState } from 'react';
 import { type Console, useConsole } from '../context';
 import { some } from '../format';
 import * as api from '../operations';
@@ -131,8 +131,12 @@ interface HostDialogProps {
   instanceId?: string | null;
 }
 
-export function HostDialog({ host, project, app, instanceId = host?.instanceId }: HostDialogProps): ReactNode {
+export function HostDialog({ host, project, app, instanceId: given }: HostDialogProps): ReactNode {
   const context = useConsole();
+  const hasApps = context.cluster.all('APP').length > 0;
+  const instances = project ? [] : context.cluster.all('INSTANCE').filter((i) => !i.appId);
+  const [chosen, choose] = useState(hasApps ? undefined : instances[0]?.id);
+  const instanceId = host ? host.instanceId : (given ?? chosen);
   const users = host?.users ?? [];
   const submit = (form: FormData): Promise<ReactNode> => {
     const input = readHost(form, host);
@@ -148,10 +152,10 @@ export function HostDialog({ host, project, app, instanceId = host?.instanceId }
       `Saved ${input.host}.`,
     );
   };
-  if (!instanceId && context.cluster.all('APP').length === 0)
+  if (!instanceId && !hasApps)
     return (
       <Ask title="Add a domain">
-        <p>Deploy an app first, or add the domain on the page of an instance.</p>
+        <p>A domain leads to an app or an instance. Create one first.</p>
       </Ask>
     );
   return (
@@ -171,10 +175,19 @@ export function HostDialog({ host, project, app, instanceId = host?.instanceId }
         />
       )}
       <div className="fields">
-        {!host && !instanceId && (
-          <Field label="App">
-            <select name="app" defaultValue={app && pathOf({ project: project ?? 'main', name: app })}>
+        {!host && !given && (
+          <Field label={instances.length > 0 ? 'App or instance' : 'App'}>
+            <select
+              name="app"
+              onChange={(e) => choose(instances.find((i) => i.id === e.target.value)?.id)}
+              defaultValue={app && pathOf({ project: project ?? 'main', name: app })}
+            >
               <AppOptions project={project} />
+              {instances.map((i) => (
+                <option key={i.id} value={i.id}>
+                  Instance {i.name}
+                </option>
+              ))}
             </select>
           </Field>
         )}

@@ -191,7 +191,7 @@ const columns: Column<Host>[] = [
       </>
     ),
   },
-  { title: 'Access', wide: true, cell: (h) => <Access {...h} /> },
+  { title: 'Access', cell: (h) => <Access {...h} /> },
   {
     title: 'Actions',
     cell: (h) =>

@@ -29,6 +29,9 @@ func TestFire_DomainOfAnInstance(t *testing.T) {
 	d.authority.names.Store("dev.example", addressOf(d.first.number))
 	users := t.TempDir() + "/users"
 	check(t, os.WriteFile(users, []byte("ann:hunter2\r\n"), 0o600))
+	state := t.TempDir()
+	d.muster("image", "build-minimal", "--state-dir", state)
+	d.muster("image", "import", "minimal", state+"/images/minimal")
 	d.launch("dev", d.second, "--persistent")
 	says(t, d.muster("instance", "update", "dev", "--host", "dev.example,port=80,logins="+users), devURL, "logins=ann")
 	stopVisitors := d.sendVisitors(d.first)

@@ -1870,7 +1870,7 @@ type CopyProjectResponse struct {
 	// Creates an isolated project that runs a version of an applied one on its backups, and returns while these are restored.
 	// `applyProject` updates a copy, and `removeProject` removes it with its data.
 	//
-	// CONFLICT: the name is in use, a volume has no backup, or an app has a device or a host path. NO_CAPACITY: no
+	// CONFLICT: the name is in use, a volume has no backup, or an app has a device or a bind mount. NO_CAPACITY: no
 	// node can spare the disk or the memory.
 	CopyProject *CopyProjectCopyProjectCopyProjectPayload `json:"copyProject"`
 }

@@ -1276,7 +1276,7 @@ type Mutation {
   Creates an isolated project that runs a version of an applied one on its backups, and returns while these are restored.
   ` + "`" + `applyProject` + "`" + ` updates a copy, and ` + "`" + `removeProject` + "`" + ` removes it with its data.
 
-  CONFLICT: the name is in use, a volume has no backup, or an app has a device or a host path. NO_CAPACITY: no
+  CONFLICT: the name is in use, a volume has no backup, or an app has a device or a bind mount. NO_CAPACITY: no
   node can spare the disk or the memory.
   """
   copyProject(
@@ -2996,7 +2996,7 @@ input LaunchInstanceInput {
   "The previous mounts of ` + "`" + `rootVolume` + "`" + ` to leave out, each by its volume name, its path or its path on the node."
   removeVolumes: [String!]
   """
-  Whether the users of the instance, including root, are unprivileged on the node. Excludes host paths. Absent: only a
+  Whether the users of the instance, including root, are unprivileged on the node. Excludes bind mounts. Absent: only a
   persistent instance has a user namespace.
   """
   userNamespace: Boolean
@@ -3689,7 +3689,7 @@ type Runtime {
   unsetEnv: [String!]
   "Volumes that get the files of a new image, if nothing has changed the files that they have from the previous one."
   refreshVolumes: [String!]
-  "Whether the users of the instance, including root, are unprivileged on the node. Excludes host paths and devices."
+  "Whether the users of the instance, including root, are unprivileged on the node. Excludes bind mounts and devices."
   userNamespace: Boolean
 }
 
@@ -3760,7 +3760,7 @@ input RuntimeInput {
   unsetEnv: [String!]
   "Volumes that get the files of a new image, if nothing has changed the files that they have from the previous one."
   refreshVolumes: [String!]
-  "Whether the users of the instance, including root, are unprivileged on the node. Excludes host paths and devices."
+  "Whether the users of the instance, including root, are unprivileged on the node. Excludes bind mounts and devices."
   userNamespace: Boolean
 }
 

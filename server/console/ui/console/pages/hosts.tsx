@@ -161,7 +161,9 @@ export function InstanceHosts({ id }: { id: string }): ReactNode {
     <>
       <Trouble of={loaded} />
       <Warnings warnings={warnings} brief />
-      {hosts && <Table label="Domains" rows={hosts} columns={columns} id={(h) => h.name + h.path} />}
+      {hosts && (
+        <Table label="Domains" empty="It has no domains." rows={hosts} columns={columns} id={(h) => h.name + h.path} />
+      )}
     </>
   );
 }

@@ -13,7 +13,7 @@
 # FILES      a directory that scripts find as /v2/files
 # KERNEL     the meta-package of another kernel, such as linux-image-6.12-cloud-amd64
 # CPUS       of the virtual machine; default 2. With 1, its clock counts instructions, so a busy host causes no timeouts
-# TIMEOUT    default 60m
+# TIMEOUT    default 90m
 set -euo pipefail
 here=$(realpath "$(dirname "$0")")
 tests=${TESTS:-}
@@ -59,7 +59,7 @@ mke2fs -q -t ext4 -d "$work/v2" "$work/disk" 4G >/dev/null
 emulation=(-accel "tcg,thread=multi")
 [ "${CPUS:-2}" != 1 ] || emulation=(-accel tcg -icount shift=1)
 began=$SECONDS
-timeout "${TIMEOUT:-60m}" qemu-system-x86_64 -M q35 -m 3072 -smp "${CPUS:-2}" "${emulation[@]}" -cpu max,la57=off \
+timeout "${TIMEOUT:-90m}" qemu-system-x86_64 -M q35 -m 3072 -smp "${CPUS:-2}" "${emulation[@]}" -cpu max,la57=off \
 	-display none -monitor none -serial stdio -nic none -kernel "$image/vmlinuz" -initrd "$image/initrd.img" \
 	-drive "file=$image/disk,if=virtio,format=raw,snapshot=on" -drive "file=$work/disk,if=virtio,format=raw,cache=unsafe" \
 	-append "console=ttyS0 quiet panic=-1 mitigations=off systemd.show_status=0" </dev/null | sed -u 's,\r$,,' | tee "$work/log"

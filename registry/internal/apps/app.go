@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/watch"
 )
@@ -156,7 +157,10 @@ func (r *Area) RemoveApp(ctx context.Context, id model.AppID) (*model.App, int64
 	if a := r.App(state.ScopeOf(ctx), id); a != nil && a.Desired == model.WantTerminated {
 		return a, a.Revision, nil
 	}
-	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
+	return r.changeAppWith(ctx, id, func(v View, _ *Writes, a *model.App) (string, error) {
+		if err := hosts.CheckRemoval(v, a); err != nil {
+			return "", err
+		}
 		a.Desired = model.WantTerminated
 		return "removal was requested", nil
 	})

@@ -45,29 +45,3 @@ func (r Routes) AddFormerOfInstances(v View, keys []string) {
 		r.put(h)
 	}
 }
-
-// CheckTermination returns CONFLICT if a restricted path of an instance would pass to a host that lacks the restriction.
-func CheckTermination(v View, i *model.Instance) error {
-	seesHosts := v.Scope.All()
-	v.Scope = state.Scope{}
-	if !state.HasDomain(v, i) {
-		return nil
-	}
-	keys := KeysOf(InputsOf(v, model.AppID(i.ID)))
-	after := RoutesOf(v, keys)
-	for _, h := range Of(v, model.AppID(i.ID)) {
-		delete(after[h.Name], h.Path)
-	}
-	for _, o := range Openings(RoutesOf(v, keys), after) {
-		if o.before.Name != o.after.Name {
-			continue // a wildcard has its own pages
-		}
-		if !seesHosts {
-			return model.Errorf(model.Conflict, "the termination of %s would make a restricted path of a domain public: "+
-				"use a key that is not limited to some nodes", i.Name)
-		}
-		return model.Errorf(model.Conflict, "without instance %s, %s: restrict %s first, or accept that with %s",
-			i.Name, o.Warning(false).Message, keyOf(o.after), o.Removal())
-	}
-	return nil
-}

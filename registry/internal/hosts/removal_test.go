@@ -1,0 +1,26 @@
+package hosts_test
+
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+)
+
+func TestRemoveApp_OpensNoPathOfTheSameProgram(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		f.GiveHost("web", "shop.localhost")
+		fixture.WantCode(t, fixture.ErrOf3(f.PutImage(fixture.Ctx, model.Image{Name: "other", Digest: fixture.Digest("a")})), "")
+		for name, image := range map[string]string{"admin": "minimal", "stats": "other"} {
+			in := fixture.WebApp(0)
+			in.Name, in.Image = name, &image
+			in.Hosts = []model.HostInput{{Host: "shop.localhost/" + name, AllowFrom: []string{"192.0.2.1"}}}
+			fixture.WantCode(t, fixture.ErrOf(f.DeployApp(fixture.Ctx, in)), "")
+		}
+		fixture.WantText(t, fixture.ErrOf3(f.RemoveApp(fixture.Ctx, "admin")), "shop.localhost/admin loses its allowed networks")
+		for _, name := range []model.AppID{"stats", "web", "admin"} {
+			fixture.WantCode(t, fixture.ErrOf3(f.RemoveApp(fixture.Ctx, name)), "")
+		}
+	})
+}

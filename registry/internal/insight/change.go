@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/watch"
 )
@@ -211,7 +212,7 @@ func (r *Area) WatchHealth(
 	}
 	var deriver watch.Deriver
 	if h.all {
-		deriver = healthDeriver{h, scope}
+		deriver = healthDeriver{h, scope, func() explain.Explainer { return r.quickExplainer(ctx) }}
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
 		Deriver: deriver,

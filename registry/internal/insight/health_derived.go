@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/watch"
@@ -11,15 +12,20 @@ import (
 
 // healthDeriver keeps a watcher's last event of each node, instance and service at the severity that a new watcher would
 // get. It remembers nothing, so it adds an event after every change that can alter a severity without delivering it.
+// An app gets such an event when one of its problems changes.
 type healthDeriver struct {
 	*healthScope
-	scope state.Scope
+	scope     state.Scope
+	explainer func() explain.Explainer
 }
 
 var _ watch.Deriver = healthDeriver{}
 
 // HasConsequences reads the present state of nodes. If that has changed since c, the node's own change follows.
 func (h healthDeriver) HasConsequences(c *model.Change) bool {
+	if c.Kind == model.KindProblem {
+		return affectedApp(h.registry.View(), c) != nil
+	}
 	if c.Deleted {
 		return false
 	}
@@ -33,6 +39,21 @@ func (h healthDeriver) HasConsequences(c *model.Change) bool {
 		return hidesSeverity(c) || isSilent(v.NodeByUID(state.NodeOf(v.AnyInstance(c.Service.InstanceID))))
 	}
 	return false
+}
+
+// affectedApp returns the app whose own problem, or that of its domain, has changed. It returns nil for other problems.
+func affectedApp(v View, c *model.Change) *model.App {
+	p := state.Problems.Changed(c)
+	if p.Notice {
+		return nil
+	}
+	switch p.Kind {
+	case model.KindApp:
+		return v.App(model.AppID(p.SubjectID))
+	case model.KindHost:
+		return v.App(core.ValueOrZero(storedHosts.Get(v, p.Subject)).AppID)
+	}
+	return nil
 }
 
 func isSilent(n *model.Node) bool { return n != nil && n.Status == model.Unhealthy }
@@ -66,6 +87,8 @@ func (h healthDeriver) Consequences(c *model.Change) []watch.Consequence {
 		d.followNode(c.Node)
 	case c.Kind == model.KindInstance:
 		d.followInstance(d.v.AnyInstance(c.Instance.ID))
+	case c.Kind == model.KindProblem:
+		d.addApp(affectedApp(d.v, c))
 	default:
 		d.followService(d.v.Service(c.Service.ID))
 	}
@@ -83,6 +106,9 @@ type derivation struct {
 func (d *derivation) addEverything() {
 	for n := range d.v.LiveNodes() {
 		d.addNode(n)
+	}
+	for a := range d.v.Apps() {
+		d.addApp(a)
 	}
 	for i := range d.v.Instances() {
 		for _, c := range d.contents(i) {
@@ -212,6 +238,13 @@ func (d *derivation) addNode(n *model.Node) {
 	if n != nil && n.Live() && d.wantsNode(n) {
 		c := state.PresentNode(d.v, n)
 		d.add(watch.Consequence{Change: c, Severity: explain.ChangeSeverity(c)})
+	}
+}
+
+func (d *derivation) addApp(a *model.App) {
+	if a != nil && d.wantsApp(a) {
+		c := state.PresentApp(d.v, a)
+		d.add(watch.Consequence{Change: c, Severity: explain.PresentSeverity(d.explainer(), c)})
 	}
 }
 

@@ -2,6 +2,7 @@ package problems_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
@@ -27,5 +28,26 @@ func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 			}
 			fixture.Equal(t, "left, in the events of "+project, []bool{left}, got)
 		}
+	})
+}
+
+func TestHealth_AnAppFollowsTheOutageOfItsDomain(t *testing.T) {
+	t.Parallel()
+	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
+		filter := &model.HealthFilter{All: true, Kinds: []model.ChangeKind{model.KindApp}}
+		events := s.Follow(t, fixture.Ctx, filter, watch.Request{Since: new(s.ServerInfo().Cursor)})
+		lastSeverity := func() (last model.Severity) {
+			for _, e := range events() {
+				if e.Type == model.EventChange && e.Problem() == nil {
+					last = *s.EventSeverity(fixture.Ctx, e)
+				}
+			}
+			return last
+		}
+		s.failRequests("errors", false)
+		fixture.Equal(t, "during the outage", model.SeverityCritical, lastSeverity())
+		s.report.Outages = nil
+		s.run(time.Minute)
+		fixture.Equal(t, "afterwards", model.SeverityOK, lastSeverity())
 	})
 }

@@ -47,3 +47,8 @@ func PresentInstance(v View, i *model.Instance) *model.Change {
 func PresentService(v View, s *model.Service) *model.Change {
 	return services().present(s, v.Meta().at)
 }
+
+// PresentApp returns a generated change that shows an app as it is.
+func PresentApp(v View, a *model.App) *model.Change {
+	return apps().present(a, v.Meta().at)
+}

@@ -127,7 +127,7 @@ func (o *observedApp) hasBegun() bool {
 }
 
 // stopForMigrations ends the replicas of an app with Member.Stops, and starts none until its migrations have ended. The
-// app still serves while its project is backed up, which may take long or fail.
+// app still serves while its project is backed up or waits for a silent node, which may take long.
 func (o *observedApp) stopForMigrations(v View) {
 	a := o.app
 	if !a.Member.Stops || a.Desired != model.WantRunning {
@@ -145,6 +145,12 @@ func (o *observedApp) stopForMigrations(v View) {
 	isPostponed := a.Paused || followsBackup || claims.IsHeld(v, claims.UseRelease, claims.Project(a.Project))
 	serves := slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return r.Number > 0 && !r.Ending })
 	if isPostponed && serves {
+		return
+	}
+	if n := findSilentWriter(v, a.Project); n != nil && serves && !isMigrating {
+		o.member.awaits = fmt.Sprintf("its migration waits, because a replica may still run on the silent node %s; "+
+			"if that is off, run muster node remove %[1]s", n.ID)
+		o.state.Paused, o.state.Overdue = true, false
 		return
 	}
 	if isMigrating && o.member.awaits == "" {
@@ -171,23 +177,38 @@ func (o *observedApp) findStoppingWriter(v View) *model.App {
 		return nil
 	}
 	for _, other := range projects.MembersOf(v, a.Project) {
-		if other.Member.Stops && dependsOn(v, other, a) && mayWrite(v, other) {
+		if other.Member.Stops && dependsOn(v, other, a) && len(nodesOfWriters(v, other)) > 0 {
 			return other
 		}
 	}
 	return nil
 }
 
-// mayWrite reports whether a replica of an app has yet to end. One on a silent node counts until that is pruned.
-func mayWrite(v View, a *model.App) bool {
+// findSilentWriter returns a node that cannot confirm the end of a replica which stops for a migration, or nil.
+func findSilentWriter(v View, project string) *model.Node {
+	for _, a := range projects.MembersOf(v, project) {
+		if !a.Member.Stops {
+			continue
+		}
+		for _, n := range nodesOfWriters(v, a) {
+			if n.Status == model.Unhealthy {
+				return n
+			}
+		}
+	}
+	return nil
+}
+
+// nodesOfWriters returns the node of each replica that has yet to end. A silent node counts until it is pruned.
+func nodesOfWriters(v View, a *model.App) (nodes []*model.Node) {
 	for s := range v.ReplicasOf(a.ID) {
 		i := v.AnyInstance(s.InstanceID)
 		if s.Gone() || i == nil || hasStopped(i) {
 			continue
 		}
 		if n := v.NodeByUID(i.NodeUID); n != nil && n.Live() {
-			return true
+			nodes = append(nodes, n)
 		}
 	}
-	return false
+	return nodes
 }

@@ -317,6 +317,44 @@ func TestMigration_WritersStopAlsoIfTheUpdateScalesThemDown(t *testing.T) {
 	})
 }
 
+func TestMigration_WritersServeWhileASilentNodeDelaysIt(t *testing.T) {
+	t.Parallel()
+	oneShot := fixture.ShopFile("web=web2 migrate:COMPLETED 8080", "migrate")
+	beforeDeploy := fixture.ShopFile("web=web2 8080")
+	beforeDeploy.Apps[0].App.BeforeDeploy = []string{"migrate"}
+	for name, update := range map[string]model.ApplyProjectInput{"one-shot": oneShot, "beforeDeploy": beforeDeploy} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithShop(t, []int{4096}, func(_ *testing.T, s *fixture.Shop) {
+				s.Up(fixture.ShopFile("web 8080"))
+				s.Add(4096)
+				s.Lose(0)
+				s.Advance(time.Minute)
+				update.Migrations, update.Apps[0].Migrations = model.MigrationsStop, model.MigrationsStop
+				s.Apply(update)
+				s.Advance(time.Minute)
+				s.Running("web n2")
+				s.Has(s.View().AppAt("shop/web").StatusReason, "muster node remove n1")
+				s.Advance(4 * time.Minute)
+				s.Running("web2 n2")
+			})
+		})
+	}
+}
+
+func TestMigration_ThatWasRepeatedIsNotCalledUnfinished(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		s.Up(fixture.ThreeTiers("migrate", "web"))
+		fixture.WantCode(t, fixture.ErrOf(s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/migrate"})), "")
+		s.Advance(15 * time.Second)
+		s.Acts["db2"] = "sick"
+		s.Apply(fixture.ShopFile("web=web2 migrate:COMPLETED 8080", "migrate=next db:HEALTHY", "db=db2 @data"))
+		if got := fmt.Sprint(s.RollBack(model.RollbackProjectInput{}).Warnings); strings.Contains(got, "half-migrated") {
+			t.Errorf("the warnings are %s", got)
+		}
+	})
+}
+
 // liveCommands returns the commands of the services whose end no node has confirmed.
 func liveCommands(s *fixture.Shop) (all string) {
 	for service := range s.View().Services() {

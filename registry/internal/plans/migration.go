@@ -194,7 +194,7 @@ func (t *Target) hasUnfinishedMigration(v View, a *model.App) bool {
 		restored = m.restores.Number
 	}
 	for s := range v.ReplicasOf(a.ID) {
-		if s.StartedAt != nil && s.Replica.Release > restored {
+		if s.StartedAt != nil && s.Replica.Release > max(restored, a.Member.CompletedRelease) {
 			return true
 		}
 	}

@@ -101,7 +101,17 @@ func RememberNodes(applied *model.AppliedProject, removed []*model.App) {
 	applied.Nodes = nodes
 }
 
+// leavesFailureAlone reports whether the request of compose run or scale has changed nothing after a failed update.
+// The apps then differ from the last version, but a new one would say that the rejected commit has run.
+func (c *change) leavesFailureAlone(v View, applied *model.AppliedProject) bool {
+	isForCommand := c.AvoidRejectedImages && len(c.skipped) > 0
+	return applied.Status == model.ProjectFailed && isForCommand && v.Head().Revision == c.head
+}
+
 func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) error {
+	if c.leavesFailureAlone(v, applied) {
+		return nil
+	}
 	version := &model.ProjectVersion{
 		Project:    c.Name,
 		Number:     applied.Version + 1,

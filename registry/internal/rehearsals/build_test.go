@@ -109,6 +109,19 @@ func TestBuilds_ThatWereRejectedAreAvoided(t *testing.T) {
 	}
 }
 
+func TestBuilds_ACommandAfterAFailureMakesNoVersion(t *testing.T) {
+	withBuiltShop(t, func(t *testing.T, s *rehearsalShop) {
+		s.build("shop.web", "b")
+		in := builtFile("broken", "true")
+		failed := s.Apply(in).Version
+		s.Reach(model.ProjectFailed, "")
+		in.AvoidRejectedImages, in.Apps[0].Skip = true, true
+		fixture.Equal(t, "the version", failed, s.Apply(in).Version)
+		s.build("shop.web", "a")
+		fixture.Equal(t, "the version of the reverted file", failed+1, s.Up(builtFile("web", "true")).Version)
+	})
+}
+
 func TestUndo_ReturnsTheNameOfABuild(t *testing.T) {
 	withBuiltShop(t, func(_ *testing.T, s *rehearsalShop) {
 		s.build("shop.web", "b")

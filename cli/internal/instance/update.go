@@ -122,6 +122,9 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 			if len(in.Hosts)+len(in.RemoveHosts) > 0 {
 				domains = host.AwaitOfInstance(c.Context(), api, i.ID)
 			}
+			if in.Nesting != nil && i.Status == model.Running {
+				cli.Notify("a change of --nesting applies after muster instance restart %s", args[0])
+			}
 			volume.PrintInstanceWarnings(c.Context(), cli, api, i.ID)
 			return printWithDomains(cli, i, domains, printSettings)
 		},

@@ -267,7 +267,7 @@ func describeUpdateOrder(c model.FieldChange) string {
 	case "surge 1 0":
 		return "an old replica now stops before the new one starts"
 	case "unavailable 1 0":
-		return "updates now have no downtime"
+		return "a rollout now keeps the number of serving replicas"
 	case "unavailable 0 1":
 		return "an update may now take one replica down"
 	}

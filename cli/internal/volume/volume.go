@@ -166,6 +166,8 @@ func printVolumes(cli *kit.CLI, w io.Writer, volumes []*client.Volume) {
 		node := "(none yet)"
 		if v.Node != nil {
 			node = string(v.Node.ID)
+		} else if v.ID != "" {
+			node = "(lost)"
 		}
 		users := make([]string, len(v.Instances))
 		for i, user := range v.Instances {

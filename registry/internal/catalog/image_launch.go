@@ -75,6 +75,10 @@ func CheckImage(v View, in *model.LaunchInstanceInput) error {
 	if in.Queue || IsLocalImage(v, in.Image) || core.Count(v.LiveNodes()) == 0 { // NO_CAPACITY explains the last better
 		return nil
 	}
+	if in.Image == model.DefaultImage {
+		return model.InvalidField("image", "%s; use one of these, or run muster image build-minimal on a node",
+			noImage(v, in.Image))
+	}
 	return model.InvalidField("image", "%s; use one of these, or import it", noImage(v, in.Image))
 }
 

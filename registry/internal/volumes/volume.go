@@ -158,6 +158,10 @@ func checkRemovable(v View, n *model.Node, in *model.RemoveVolumeInput) error {
 			return model.Errorf(model.Conflict, "volume %s is used by %s: stop it, and run muster instance update %s "+
 				"--remove-volume %[1]s", in.Name, listed(users), users[0].Name)
 		}
+		if slices.ContainsFunc(users, state.IsPersistent) {
+			return model.Errorf(model.Conflict, "volume %s is used by %s: stop each, and run muster instance update "+
+				"INSTANCE --remove-volume %[1]s", in.Name, listed(users))
+		}
 		return model.Errorf(model.Conflict,
 			"volume %s is used by %s: terminate these instances first, which deletes their disks; "+
 				"stopping them is not enough",

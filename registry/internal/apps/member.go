@@ -135,16 +135,34 @@ const (
 	warmUp = 30 * time.Second
 )
 
-// isBrokenUpdate reports whether the only replica of an app keeps crashing after an update, although it has no other
-// app to wait for. Further restarts would only prolong the outage.
+// isBrokenUpdate reports whether a replica keeps crashing after an update, although it has no other app to wait for,
+// and no other replica serves. Further restarts would only prolong the outage.
 func (o *observedApp) isBrokenUpdate(v View, s *model.Service) bool {
 	a := o.app
-	if a.Replicas != 1 || a.Member.OneShot {
+	othersServe := a.Replicas != 1 && slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return r.Ready })
+	if othersServe || a.Member.OneShot {
 		return false
 	}
+	return keepsCrashingInUpdate(a, s) && othersReadySince(v, a, lastStart(s).Add(-warmUp))
+}
+
+func keepsCrashingInUpdate(a *model.App, s *model.Service) bool {
 	isUpdate := a.CurrentRelease > 0 && s.Replica.Release != a.CurrentRelease
-	keepsCrashing := s.Status == model.ServiceRestarting && s.Restarts >= updateRestarts
-	return isUpdate && keepsCrashing && othersReadySince(v, a, lastStart(s).Add(-warmUp))
+	return isUpdate && s.Status == model.ServiceRestarting && s.Restarts >= updateRestarts
+}
+
+// sharesFailure reports whether another app has the new image of an app, and crashes with it too or has given it up.
+func sharesFailure(v View, a, other *model.App) bool {
+	own, latest := v.Release(a.ID, a.TargetRelease), v.Release(other.ID, other.LatestRelease)
+	if own == nil || latest == nil || own.ImageDigest == "" || own.ImageDigest != latest.ImageDigest {
+		return false
+	}
+	for s := range v.ReplicasOf(other.ID) {
+		if keepsCrashingInUpdate(other, s) {
+			return true
+		}
+	}
+	return latest.Status == model.ReleaseFailed
 }
 
 // lastStart returns the earliest possible time of a service's last start. A program that exits at once is never
@@ -166,6 +184,7 @@ func othersReadySince(v View, a *model.App, since time.Time) bool {
 	for _, other := range projects.InOrder(projects.MembersOf(v, a.Project)) {
 		switch {
 		case other.ID == a.ID, other.Desired != model.WantRunning, other.HasCompleted():
+		case sharesFailure(v, a, other):
 		case slices.ContainsFunc(affected, func(name string) bool { return projects.DependsOn(other, name) }):
 			affected = append(affected, other.Name)
 		case !isSettled(other):

@@ -376,6 +376,27 @@ func TestMigration_StoppedWritersReturnAfterAFailure(t *testing.T) {
 	})
 }
 
+func TestMigration_StoppedWritersReturnWhenTheirSuccessorsCrash(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{8192}, func(_ *testing.T, s *fixture.Shop) {
+		withImage := func(digit, command string) model.ApplyProjectInput {
+			s.Must(s.PutImage(fixture.Ctx, model.Image{Name: "code", Digest: fixture.Digest(digit)}))
+			in := fixture.ShopFile("web="+command+" migrate:COMPLETED", "worker="+command+" migrate:COMPLETED", "migrate")
+			for k := range in.Apps {
+				in.Apps[k].App.Image, in.Apps[k].App.Deadline = new("code"), nil
+			}
+			in.Apps[0].App.Replicas, in.Migrations = new(2), model.MigrationsStop
+			return in
+		}
+		s.Up(withImage("a", "web"))
+		s.Advance(time.Minute)
+		s.Acts["web2"] = "crash often"
+		s.Apply(withImage("b", "web2"))
+		s.Advance(time.Minute)
+		s.Running("web n1, web n1, web n1")
+	})
+}
+
 func TestMigration_ABeforeDeployRunsOnceAndAloneOnRequest(t *testing.T) {
 	t.Parallel()
 	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {

@@ -62,6 +62,9 @@ func noteKeptRoot(cli *kit.CLI, i *client.Instance) {
 	if !i.UserNamespace {
 		launch = append(launch, "--user-namespace=false")
 	}
+	if len(i.Command) > 0 {
+		launch = append(append(launch, "--"), i.Command...)
+	}
 	cli.Notify("its root stays in the volume %s; to delete that, run muster volume remove %[1]s", root)
 	cli.Notify("to boot it again, run muster instance launch %s", output.QuoteCommand(launch))
 }

@@ -240,7 +240,7 @@ func ownerName(v View, m *state.Move) string {
 
 func endDataMoves(w *Writes, n *model.Node, failure string) {
 	failure = model.Printable(failure, model.MaxReasonBytes)
-	reason := "all data has moved away"
+	reason := "the volumes that are in use have moved away"
 	if failure != "" {
 		reason = "some data stays" // the keys of all projects can read this
 	}

@@ -40,7 +40,7 @@ func (r *Area) CloneInstance(ctx context.Context, in model.CloneInstanceInput) (
 		if err != nil {
 			return nil, err
 		}
-		clone.PinnedNode, clone.StatusReason = n.UID, "backing up "+original.Name
+		clone.PinnedNode, clone.StatusReason = n.UID, "backing up "+original.Name+", and then restoring that backup"
 		clone.Root.Cloning.Job, clone.Root.Cloning.Actor = j.ID, model.PrincipalOf(ctx).Actor().Name
 		w.Instance(clone, clone.StatusReason)
 		return j, nil

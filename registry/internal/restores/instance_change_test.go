@@ -238,3 +238,18 @@ func TestRestoreInstance_LeavesSharedAndLaterVolumesAlone(t *testing.T) {
 		s.want("dev", "RUNNING dev.root=second home=second shared=third later=third")
 	})
 }
+
+func TestRestore_OfATerminatedInstanceHasOneMoment(t *testing.T) {
+	withDev(t, func(_ *testing.T, s devSite) {
+		s.restartWith("taken:/taken")
+		s.write("dev", "first")
+		s.must(s.BackUpInstance(fixture.Ctx, model.BackUpInstanceInput{ID: "dev"}))
+		s.write("dev", "second")
+		s.must(s.TerminateInstance(fixture.Ctx, "dev"))
+		s.must(s.LaunchInstance(fixture.Ctx, launchOf("box", "taken:/taken")))
+		s.must(s.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root"}))
+		s.must(s.relaunch("dev", "", "taken"))
+		s.want("dev", "RUNNING dev.root=first home=first")
+		s.want("box", "RUNNING taken=second")
+	})
+}

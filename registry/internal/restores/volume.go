@@ -18,7 +18,11 @@ import (
 // with it are restored too. CONFLICT: an instance uses one of them, or it is unclear which backup is meant.
 func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error) {
 	return r.jobs.Order(ctx, r.checkRestore(ctx, &in), func(v View, w *Writes) (*model.VolumeJob, error) {
-		return r.enqueueRestore(v, w, in, volumes.SetOf(v, in.Name))
+		set := volumes.SetOf(v, in.Name)
+		if chosen := backups.BackupForCopy(v, in.Name, in.Backup, nil); chosen != nil {
+			set.BackedUp = slices.Concat(set.BackedUp, volumes.LeftBehindWith(v, in.Name, chosen.At))
+		}
+		return r.enqueueRestore(v, w, in, set)
 	})
 }
 

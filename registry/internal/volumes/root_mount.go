@@ -91,6 +91,25 @@ func WhyNotRemounted(v View, m model.RootMount, instance string) string {
 	return ""
 }
 
+// LeftBehindWith returns the volumes that a terminated instance had beside its root since some time, and that nothing
+// else has taken over. It returns none for any other volume, or for a copy of a root.
+func LeftBehindWith(v View, root string, since time.Time) (names []string) {
+	instance, mounts := RootMounts(v, root)
+	if len(mounts) == 0 || mounts[0].Name != root || InstanceOf(v, root) != nil {
+		return nil
+	}
+	for _, m := range mounts[1:] {
+		if m.Name == "" || m.Owner != "" || m.AttachedAt.After(since) || slices.Contains(names, m.Name) {
+			continue
+		}
+		isUnused := len(ClaimantsOf(v, m.Name)) == 0 && core.Count(state.InstancesWith(v, m.Name)) == 0
+		if isUnused && WhyNotRemounted(v, m, instance) == "" {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
 // AttachedAt returns when a volume was attached to its persistent instance. It is zero if that has always had it, and
 // for any other volume.
 func AttachedAt(v View, name string) time.Time {

@@ -94,7 +94,7 @@ func (g Group) Thaw() error {
 	}
 	dirs, err := Tree(g.Unified)
 	for _, dir := range dirs {
-		if failed := Write(filepath.Join(dir, FreezeFile), "0"); !errors.Is(failed, fs.ErrNotExist) {
+		if failed := Write(filepath.Join(dir, FreezeFile), "0"); !IsRemoved(failed) {
 			err = errors.Join(err, failed)
 		}
 	}
@@ -107,7 +107,7 @@ func removeTree(dir string) error {
 		return err
 	}
 	for _, dir := range slices.Backward(dirs) {
-		if err := unix.Rmdir(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := unix.Rmdir(dir); err != nil && !IsRemoved(err) {
 			return fmt.Errorf("remove cgroup %s: %w", dir, err)
 		}
 	}
@@ -118,8 +118,8 @@ func removeTree(dir string) error {
 func Tree(dir string) ([]string, error) {
 	var dirs []string
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil // removed meanwhile
+		if IsRemoved(err) {
+			return nil
 		}
 		if err == nil && entry.IsDir() {
 			dirs = append(dirs, path)
@@ -138,7 +138,7 @@ func Procs(dir string) ([]int, error) {
 	var pids []int
 	for _, dir := range dirs {
 		text, err := os.ReadFile(filepath.Join(dir, "cgroup.procs"))
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODEV) {
+		if IsRemoved(err) {
 			continue
 		}
 		if err != nil {
@@ -154,6 +154,9 @@ func Procs(dir string) ([]int, error) {
 	}
 	return pids, nil
 }
+
+// IsRemoved reports whether an error means that its group is gone. ENODEV comes from a removal after the path's look-up.
+func IsRemoved(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODEV) }
 
 // Write writes a control file. It never creates one.
 func Write(path, value string) error {

@@ -300,6 +300,30 @@ func join(t *testing.T, g cgroup.Group) *exec.Cmd {
 	return cmd
 }
 
+// A check can end at any moment of a backup's pause.
+func TestGroup_OnThisHostThawsWhileGroupsEnd(t *testing.T) {
+	g := groupHere(t)
+	if err := g.Create(); err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() {
+		var err error
+		for range 500 {
+			check := g.Below("exec-1")
+			err = errors.Join(err, check.Create(), check.Remove())
+		}
+		ended <- err
+	}()
+	var err error
+	for err == nil && len(ended) == 0 {
+		err = g.Thaw()
+	}
+	if err := errors.Join(err, <-ended, g.Remove()); err != nil {
+		t.Error(err)
+	}
+}
+
 // A check that starts while its machine ends must not leave the machine's group behind.
 func TestBelow_DoesNotBringBackItsParent(t *testing.T) {
 	machine := cgroup.Group{Dirs: map[string]string{"pids": filepath.Join(t.TempDir(), "muster", "i-1")}}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,7 +35,7 @@ func (g Group) Freeze(ctx context.Context, spared, needed int) error {
 			continue
 		}
 		err = cgroupfs.Write(filepath.Join(dir, cgroupfs.FreezeFile), "1")
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err != nil && !cgroupfs.IsRemoved(err) {
 			return fmt.Errorf("freeze cgroup: %w", err)
 		}
 		frozen, found = append(frozen, dir), found || slices.Contains(pids, needed)

@@ -95,7 +95,7 @@ func realPartRules() Table {
 		newRule(CI, "backups with restic", `agent/internal/restic\..*`, "restic"),
 		newRule(CI, "the data and the promises of the releases", `internal/test/compat(/.*)?\..*`, "restic"),
 		newRule(CI, "real instances, networks and cgroups",
-			`(agent/(nspawn|network|internal/netd)|internal/test/isolate)\..*|agent/nspawn/cgroup\.TestGroup_OnThisHost`,
+			`(agent/(nspawn|network|internal/netd)|internal/test/isolate)\..*|agent/nspawn/cgroup\.TestGroup_OnThisHost.*`,
 			root),
 		newRule(CI, "the ingress, with its ports and its user", `agent/internal/ingress\..*`, root),
 		newRule(CI, "copies of trees with every kind of file", `.*\.TestTreeConformance.*`, root, "mkfs.xfs"),

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/service"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/net/pagecheck"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -63,16 +64,10 @@ func readAddresses(
 // formatAddress returns a URL if the port is known to speak HTTP, and HOST:PORT otherwise.
 func formatAddress(s *client.Service, m model.PortMapping, at string) string {
 	address := net.JoinHostPort(at, formatNodePorts(m))
-	if m.Protocol == model.UDP || m.Size() > 1 {
-		return address
-	}
-	checked := slices.IndexFunc(s.Checks, func(c model.Check) bool {
-		return c.Kind == model.HTTPCheck && (c.Port == m.Target || c.Port == 0 && s.Port == m.Target)
-	})
-	switch {
-	case checked >= 0 && s.Checks[checked].TLS, checked < 0 && m.Target == 443:
+	switch pagecheck.ProtocolOf(m, s.Port, s.Checks) {
+	case model.HostHTTPS:
 		return "https://" + address + "/"
-	case checked >= 0, m.Port == 80, m.Target == 80:
+	case model.HostHTTP:
 		return "http://" + address + "/"
 	}
 	return address

@@ -109,7 +109,7 @@ func nextBaseline(v View, version model.ProjectVersion, pages []*page, keepsFail
 		switch {
 		case p.works():
 			next.Baseline[p.name] = model.WorkingPage{Status: p.status, FromNode: p.fromNode}
-		case !isOwed, meaning == pagecheck.Denied:
+		case !isOwed, meaning == pagecheck.Denied, p.refusesOurName():
 		case !p.hasResult, !meaning.IsFailure(), keepsFailing:
 			next.Baseline[p.name] = before
 			next.Running = core.Sorted(slices.Concat(next.Running, version.Pages.Running))

@@ -131,7 +131,7 @@ func (j *judge) judgePage(p *page) finding {
 		return finding{result: model.VersionWorked}
 	case !isOwed && isServerError:
 		return finding{reason: fmt.Sprintf("%s gives %d, and did not work before this version", subject, p.status)}
-	case !isOwed:
+	case !isOwed, p.refusesOurName():
 		return finding{}
 	case isIdle(p.app):
 		return finding{isUnknown: true}

@@ -1,7 +1,9 @@
 package verdicts
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"sync"
 
 	"github.com/muster-cloud/muster/internal/net/pagecheck"
@@ -13,10 +15,11 @@ import (
 
 // page is a front page of a project.
 type page struct {
-	name    string // NAME[/PATH]
+	name    string // NAME[/PATH], or such as "web at port 80"
 	app     *model.App
 	host    model.Host
 	replica *model.Service // nil: none can be asked
+	isPort  bool           // a published port in place of a domain
 
 	fromNode  bool
 	hasResult bool // false if its agent could not be asked
@@ -25,8 +28,49 @@ type page struct {
 
 func (p *page) works() bool { return p.hasResult && pagecheck.Works(p.status) }
 
-// pagesOf lists the front pages of a project.
-func pagesOf(v View, project string) (all []*page) {
+// refusesOurName reports whether a port may only dislike the host name of our request, which visitors don't use.
+func (p *page) refusesOurName() bool {
+	return p.isPort && pagecheck.Classify(p.status) == pagecheck.Rejected
+}
+
+// pagesOf lists the front pages of a project's domains, or without any, those of its published ports.
+func pagesOf(v View, project string) []*page {
+	if all := domainPages(v, project); len(all) > 0 {
+		return all
+	}
+	return portPages(v, project)
+}
+
+// portPages has the first port of each app that is known to serve pages. Other ports of a live app get no request.
+func portPages(v View, project string) (all []*page) {
+	for _, a := range projects.MembersOf(v, project) {
+		s, number := chooseReplica(v, a), a.TargetRelease
+		if s != nil {
+			number = s.Replica.Release
+		}
+		release := v.Release(a.ID, number)
+		if release == nil || a.Member.OneShot {
+			continue
+		}
+		for _, m := range release.Spec.Ports() {
+			protocol := pagecheck.ProtocolOf(m, release.Spec.Port, release.Spec.Checks)
+			if protocol == "" {
+				continue
+			}
+			all = append(all, &page{
+				name:    fmt.Sprintf("%s at port %d", a.Name, cmp.Or(m.Port, m.Target)),
+				app:     a,
+				host:    model.Host{Name: "localhost", Port: m.Target, Protocol: protocol},
+				replica: s,
+				isPort:  true,
+			})
+			break
+		}
+	}
+	return all
+}
+
+func domainPages(v View, project string) (all []*page) {
 	for _, a := range projects.MembersOf(v, project) {
 		if a.Member.OneShot {
 			continue

@@ -55,6 +55,25 @@ func TestVerdict_ARollbackSkipsBrokenVersions(t *testing.T) {
 	})
 }
 
+func TestVerdict_WithoutADomainAPublishedPortCounts(t *testing.T) {
+	t.Parallel()
+	inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
+		file := func(web string) model.ApplyProjectInput {
+			return fixture.ShopFile("proxy web:STARTED 8200", "web="+web)
+		}
+		database := file("good")
+		database.Apps[0].App.Port = new(5432)
+		f.Up(database)
+		fixture.Equal(t, "the requests to another protocol", int32(0), f.requests.Load())
+		f.Up(file("good"))
+		f.Apply(file("500"))
+		f.Reach(model.ProjectDegraded, "the front page of proxy at port 8200 used to work")
+		f.wantVerdicts("INCONCLUSIVE WORKED BROKEN", true)
+		f.Up(file("400")) // it may only refuse the name localhost
+		f.wantVerdicts("INCONCLUSIVE WORKED BROKEN INCONCLUSIVE", false)
+	})
+}
+
 func TestVerdict_ABrokenVersionRecovers(t *testing.T) {
 	behindProxy(t, func(_ *testing.T, f *frontPageShop) {
 		f.Apply(fixture.ProxiedFile("500"))

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
@@ -258,6 +261,26 @@ func TestMigration_AnUndoAsksFirst(t *testing.T) {
 		in := model.RollbackProjectInput{Name: "shop", WithData: &model.UndoInput{}, InterruptMigration: true}
 		s.Must(s.Versions().Rollback(fixture.Ctx, in))
 		s.WantUndone()
+	})
+}
+
+func TestMigration_WaitsForABackupThatWouldNotWaitForIt(t *testing.T) {
+	t.Parallel()
+	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		var holdsBackups atomic.Bool
+		s.RestartServerWith(func(r *registry.Registry) { backups.SetGate(r.Backups(), holdsBackups.Load) })
+		s.Acts["db2"] = "sick"
+		s.Apply(fixture.Untested(fixture.ShopFile("web=web2 migrate:COMPLETED 8080", "migrate=slow db:HEALTHY", "db=db2 @data")))
+		s.Advance(10 * time.Second)
+		holdsBackups.Store(true)
+		s.Must(s.BackUpVolume(fixture.Ctx, "data"))
+		fixture.WantCode(t, fixture.ErrOf(s.TryUndo(0, model.UndoInput{})), "")
+		delete(s.Acts, "db2")
+		s.Advance(10 * time.Second)
+		fixture.Equal(t, "whether it runs", false, isRunning(s.Shop, "slow"))
+		holdsBackups.Store(false)
+		s.Reach(model.ProjectRunning, "")
+		s.Running("db n1, web n1")
 	})
 }
 

@@ -39,17 +39,13 @@ func (r *Area) whyWaiting(v View, j *model.VolumeJob) string {
 	return ""
 }
 
-// awaitedMigration returns a migration that would leave a backup with half of its changes, or nil. A backup before a
-// restore does not wait, because that restore may be the way out of the migration.
+// awaitedMigration returns a migration that would leave a backup with half of its changes, or nil.
 func awaitedMigration(v View, j *model.VolumeJob) *claims.Operation {
-	if j.Kind != model.BackupJob {
+	if j.Kind != model.BackupJob || claims.IgnoresMigrations(v, j) {
 		return nil
 	}
 	var names []string
 	for _, o := range j.Volumes {
-		if claims.RestoreOf(v, o.Name) != nil {
-			return nil
-		}
 		names = append(names, o.Name)
 	}
 	return claims.Holder(v, claims.Read, claims.Data(v, names...))

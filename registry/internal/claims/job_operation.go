@@ -39,6 +39,12 @@ func newJobOperation(v View, j *model.VolumeJob, kind model.OperationKind, names
 	return o
 }
 
+// IgnoresMigrations reports whether a backup starts even while a migration runs. One before a restore does, because that
+// restore may be the way out of the migration.
+func IgnoresMigrations(v View, backup *model.VolumeJob) bool {
+	return slices.ContainsFunc(backup.Volumes, func(o model.JobVolume) bool { return RestoreOf(v, o.Name) != nil })
+}
+
 // findReadingJobs finds backups and test restores. The latter hold nothing, because they use volumes of their own.
 func findReadingJobs(v View, near Subject) (found []*Operation) {
 	for j := range v.OpenVolumeJobs() {
@@ -57,7 +63,8 @@ func findReadingJobs(v View, near Subject) (found []*Operation) {
 		o.hold(reads, held)
 		if j.Status == model.JobWaiting {
 			o.next = &need{Read, Data(v, held.volumes...)}
-		} else {
+		}
+		if j.Status != model.JobWaiting || IgnoresMigrations(v, j) {
 			o.hold(captures, held)
 		}
 		found = append(found, o)

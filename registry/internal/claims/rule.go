@@ -8,7 +8,7 @@ type Mode uint
 // The modes.
 const (
 	reads     Mode = 1 << iota // a backup reads the live volume
-	captures                   // that backup has begun, and may take its snapshot at any time
+	captures                   // that backup may take its snapshot at any time
 	changes                    // a release is being rolled out
 	migrates                   // the process of a migration runs
 	protects                   // the project is backed up before it may change

@@ -289,14 +289,18 @@ func (w *world) expectRehearsal(p *project, variant string) goal {
 		isTrial := func(r *program) bool { return r.project == nil && r.build == w.lastBuild() }
 		return want(slices.ContainsFunc(started(), isTrial), "the new migration has not run in a copy")
 	}
+	keepsOriginal := w.keepsPrograms(p)
+	if w.lacksSecret(p) { // as after an undo: the step sets it first, which replaces the replicas
+		keepsOriginal = w.keepsBuilds(p, w.observe(p))
+	}
 	switch variant {
 	case goodUpdate:
 		return allOf(w.rehearses(p, model.RehearsalPassed), triesBuild, w.runsLastBuild(p)).
 			then(func() { p.complete(w.lastBuild()) })
 	case "only":
-		return allOf(w.rehearses(p, model.RehearsalPassed), triesBuild, w.keepsPrograms(p))
+		return allOf(w.rehearses(p, model.RehearsalPassed), triesBuild, keepsOriginal)
 	}
-	return allOf(w.rehearses(p, model.RehearsalFailed), triesBuild, w.keepsPrograms(p))
+	return allOf(w.rehearses(p, model.RehearsalFailed), triesBuild, keepsOriginal)
 }
 
 func (w *world) expectFollowing(p *project, variant string) goal {

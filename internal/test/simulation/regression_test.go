@@ -46,6 +46,10 @@ func TestScripts(t *testing.T) {
 			5666, "+0s up shop good; @project:REST up shop good; @project:REST undo shop default; " +
 				"@project:REST up shop good; @project:REST rollback shop; +0s end shop",
 		},
+		"a rehearsal follows the undo of a secret": {
+			20270172, "@project:REST up blog good; @project:REST up blog new-db; @project:REST undo blog default; " +
+				"@project:REST rehearse blog only",
+		},
 		"a test restore loses its room": {
 			5666, "+0s up shop good; +30s backup shop project; +30s cordon shop next; +0s verify shop; " +
 				"@verify:WAITING wait shop; +1s cordon shop home",

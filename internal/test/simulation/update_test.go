@@ -62,9 +62,13 @@ func (w *world) apply(b *build, file fields, granted permits) {
 	})
 }
 
+func (w *world) lacksSecret(p *project) bool {
+	return !w.server().Seen(w.ctx).SecretHasValue(p.path("password"), []byte(p.secret))
+}
+
 // prepare supplies the secret and the images that a project lacks.
 func (w *world) prepare(p *project) {
-	if secrets := w.server().Seen(w.ctx); !secrets.SecretHasValue(p.path("password"), []byte(p.secret)) {
+	if w.lacksSecret(p) {
 		w.setSecret(p, "")
 	}
 	for _, tag := range []string{baseTag, p.tag()} {

@@ -33,8 +33,9 @@ func passes() []string { return []string{"", "CONFLICT", "UNAVAILABLE"} }
 func TestMatrix_Fields(t *testing.T) {
 	w := newAccessCluster(t)
 	kinds := map[string]map[string]rule{"query": queries(), "mutation": mutations(), "subscription": subscriptions()}
-	for kind, rules := range kinds {
-		names := w.rootFields(kind)
+	// Queries come first: the mutations create so many objects that a first page can lack the foreign ones.
+	for _, kind := range []string{"query", "mutation", "subscription"} {
+		rules, names := kinds[kind], w.rootFields(kind)
 		for name := range rules {
 			if !slices.Contains(names, name) {
 				t.Errorf("%s %s has a rule here, and is not in the schema", kind, name)

@@ -127,7 +127,7 @@ func inProcessRules() Table {
 		newRule(CI, "tables with a rollout in each row",
 			`registry/internal/.*\.Test(Undo_ReturnsToTheDataBeforeTheFirstAttempt|`+
 				`Rehearsal_(ComparesPagesAndRows|AsksAsAVisitorDoes|SaysWhatItWaitsFor)|Recovery_EndsWhenTheNodeReturns|`+
-				`Migration_FinishesBeforeALaterRequest)`),
+				`Migration_(FinishesBeforeALaterRequest|AFollowedTagAndItsRehearsal.*))`),
 		newRule(CI, "large clusters and loads",
 			`registry(/internal/.*)?\.Test((Scale|Growth)_.*|Session_ThereAreOnlySoMany|Commit_ManyCallers.*)|`+
 				`registry/store\.TestStore_CompactKeepsWhatReplayNeeds|graph/transport\.TestDelivery_ASlowClient|`+
@@ -135,7 +135,7 @@ func inProcessRules() Table {
 		newRule(CI, "hours and days in virtual time",
 			`registry(/internal/.*)?\.Test(Liveness_RestartsDoNotHideADeadNode|Node_TombstoneAndForget|Audit_IsKeptByAge|Brake|`+
 				`Brake_ARealLoss.*|Gate_HoldsAFlapping.*|Key_(EndedOnes|LastUsed|AHeartbeat).*|(Following|Daily)_.*|`+
-				`SlowStart_.*AnHour.*|UndoPoint_PinsBackup.*|Forget_AlsoANodeThatWasBuried)`),
+				`SlowStart_.*AnHour.*|UndoPoint_PinsBackup.*|Forget_AlsoANodeThatWasBuried|Alerts_AReceiverThatIsAway.*)`),
 		newRule(CI, "the feed with a NATS server for each test", `registration\.Test(Feed|Keeper|Mirror|Connect)_.*`),
 		newRule(CI, "commands against a whole server, in real time",
 			`cli\.TestBackup(Recover|Setup_SendsEachImageOnce)|cli/(internal/stack|sim)\..*`, "git"),

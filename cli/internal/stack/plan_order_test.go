@@ -7,6 +7,6 @@ func TestUp_ExplainsAChangedUpdateOrder(t *testing.T) {
 	c.enter("shop", firstMonth)
 	c.muster(0, "up"+wait)
 	c.write("compose.override.yaml", "services: {web: {deploy: {update_config: {order: start-first}}}}")
-	c.muster(0, "up"+wait, "now starts before the old one stops", "no downtime", "not surge")
+	c.muster(0, "up"+wait, "now starts before the old one stops", "keeps the number of serving replicas", "not surge")
 	c.muster(0, "up -f compose.yaml --plan", "now stops before the new one starts", "take one replica down", "not surge")
 }

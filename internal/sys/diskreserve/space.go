@@ -13,7 +13,7 @@ type Space struct {
 	FreeInodes uint64
 }
 
-// Measure returns the Space of the file system of a path. Its error is that of statfs(2).
+// Measure returns the Space of the file system of a path. It fails if statfs(2) fails.
 func Measure(path string) (Space, error) {
 	var disk unix.Statfs_t
 	err := unix.Statfs(path, &disk)

@@ -22,7 +22,7 @@ type domainSite struct {
 }
 
 // TestFire_DomainOfAnInstance keeps a domain with a password through a stopped agent, a reboot, a move and the loss of
-// the cluster, while visitors check that nobody else answers.
+// the cluster, while visitors check that no other instance answers for the domain.
 func TestFire_DomainOfAnInstance(t *testing.T) {
 	d := &domainSite{disasterSite: newDisasterSite(t, 2)}
 	d.second = d.machines[1]

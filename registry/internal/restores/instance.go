@@ -41,7 +41,7 @@ func (r *Area) RestoreInstance(ctx context.Context, in model.RestoreInstanceInpu
 }
 
 // unrestoredWarnings names the volumes that keep their data when a job replaces the root of their instance. It omits
-// those that the caller has chosen to leave out.
+// the volumes that the request excludes.
 func unrestoredWarnings(v View, j *model.VolumeJob) (warnings []model.Warning) {
 	root := j.Volumes[0]
 	i := volumes.InstanceOf(v, root.As)

@@ -150,7 +150,8 @@ func (s *Streams) linger(w http.ResponseWriter) {
 		return
 	}
 	for end := time.Now().Add(uploadLinger); time.Now().Before(end); {
-		if time.Sleep(uploadLinger / 10); s.IsStopping() {
+		time.Sleep(uploadLinger / 10)
+		if s.IsStopping() {
 			return
 		}
 	}

@@ -137,6 +137,9 @@ func (r *Area) advanceJob(ctx context.Context, seen *model.VolumeJob) {
 			r.jobs.End(v, w, j.Clone(), "the server was restored from a backup")
 		case endTest != nil:
 			endTest(v, w, j)
+		case blocksRestore(v, j):
+			cause := "the restore " + claims.RestoreAfter(v, j).ID + ", because a migration has not completed"
+			r.recordEnd(w, j.Clone(), cancelledBy+cause, true)
 		case j.Status == model.JobWaiting && r.whyWaiting(v, j) == "":
 			j = j.Clone()
 			r.parts.Tests.ChooseBackups(v, j)

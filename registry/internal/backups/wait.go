@@ -41,7 +41,7 @@ func (r *Area) whyWaiting(v View, j *model.VolumeJob) string {
 
 // awaitedMigration returns a migration that would leave a backup with half of its changes, or nil.
 func awaitedMigration(v View, j *model.VolumeJob) *claims.Operation {
-	if j.Kind != model.BackupJob || claims.IgnoresMigrations(v, j) {
+	if j.Kind != model.BackupJob {
 		return nil
 	}
 	var names []string
@@ -49,6 +49,12 @@ func awaitedMigration(v View, j *model.VolumeJob) *claims.Operation {
 		names = append(names, o.Name)
 	}
 	return claims.Holder(v, claims.Read, claims.Data(v, names...))
+}
+
+// blocksRestore reports whether a backup waits for a migration while a restore waits for the backup. That restore may
+// be the only way to end the migration.
+func blocksRestore(v View, j *model.VolumeJob) bool {
+	return j.Status == model.JobWaiting && awaitedMigration(v, j) != nil && claims.RestoreAfter(v, j) != nil
 }
 
 // IsBusy reports whether a scheduled job for a volume has to wait for another one.

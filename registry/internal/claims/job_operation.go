@@ -39,10 +39,14 @@ func newJobOperation(v View, j *model.VolumeJob, kind model.OperationKind, names
 	return o
 }
 
-// IgnoresMigrations reports whether a backup starts even while a migration runs. One before a restore does, because that
-// restore may be the way out of the migration.
-func IgnoresMigrations(v View, backup *model.VolumeJob) bool {
-	return slices.ContainsFunc(backup.Volumes, func(o model.JobVolume) bool { return RestoreOf(v, o.Name) != nil })
+// RestoreAfter returns the restore that waits for a backup, or nil.
+func RestoreAfter(v View, backup *model.VolumeJob) *model.VolumeJob {
+	for _, o := range backup.Volumes {
+		if restore := RestoreOf(v, o.Name); restore != nil {
+			return restore
+		}
+	}
+	return nil
 }
 
 // findReadingJobs finds backups and test restores. The latter hold nothing, because they use volumes of their own.
@@ -64,7 +68,7 @@ func findReadingJobs(v View, near Subject) (found []*Operation) {
 		if j.Status == model.JobWaiting {
 			o.next = &need{Read, Data(v, held.volumes...)}
 		}
-		if j.Status != model.JobWaiting || IgnoresMigrations(v, j) {
+		if j.Status != model.JobWaiting || RestoreAfter(v, j) != nil {
 			o.hold(captures, held)
 		}
 		found = append(found, o)

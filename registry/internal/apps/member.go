@@ -151,10 +151,15 @@ func keepsCrashingInUpdate(a *model.App, s *model.Service) bool {
 	return isUpdate && s.Status == model.ServiceRestarting && s.Restarts >= updateRestarts
 }
 
-// sharesFailure reports whether another app has the new image of an app, and crashes with it too or has given it up.
+// sharesFailure reports whether another app has the same update as an app, and crashes with it too or has given it up.
+// A dependency with another image does not count, because its rollback may repair the app.
 func sharesFailure(v View, a, other *model.App) bool {
 	own, latest := v.Release(a.ID, a.TargetRelease), v.Release(other.ID, other.LatestRelease)
-	if own == nil || latest == nil || own.ImageDigest == "" || own.ImageDigest != latest.ImageDigest {
+	if own == nil || latest == nil {
+		return false
+	}
+	sameImage := own.ImageDigest != "" && own.ImageDigest == latest.ImageDigest
+	if !sameImage && projects.DependsOn(a, other.Name) {
 		return false
 	}
 	for s := range v.ReplicasOf(other.ID) {
@@ -162,7 +167,8 @@ func sharesFailure(v View, a, other *model.App) bool {
 			return true
 		}
 	}
-	return latest.Status == model.ReleaseFailed
+	failedInThisUpdate := sameImage || latest.Revision > own.Revision
+	return latest.Status == model.ReleaseFailed && failedInThisUpdate
 }
 
 // lastStart returns the earliest possible time of a service's last start. A program that exits at once is never

@@ -264,7 +264,24 @@ func TestMigration_AnUndoAsksFirst(t *testing.T) {
 	})
 }
 
-func TestMigration_WaitsForABackupThatWouldNotWaitForIt(t *testing.T) {
+func TestMigration_AnUndoCancelsTheBackupThatWaitsForIt(t *testing.T) {
+	t.Parallel()
+	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		delete(s.Acts, "rename")
+		s.Apply(fixture.ThreeTiers("rename", "web2"))
+		s.Advance(20 * time.Second)
+		s.WantPairs("rename:rows")
+		j, _, err := s.BackUpVolume(fixture.Ctx, "data")
+		fixture.WantCode(t, err, "")
+		in := model.RollbackProjectInput{Name: "shop", WithData: &model.UndoInput{}, InterruptMigration: true}
+		s.Must(s.Versions().Rollback(fixture.Ctx, in))
+		s.WantUndone()
+		fixture.Equal(t, "the backup", model.JobFailed, s.View().VolumeJob(j.ID).Status)
+		s.Has(s.View().VolumeJob(j.ID).StatusReason, "cancelled by the restore job-")
+	})
+}
+
+func TestMigration_WaitsForTheBackupBeforeAnUndo(t *testing.T) {
 	t.Parallel()
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
 		var holdsBackups atomic.Bool
@@ -417,6 +434,28 @@ func TestMigration_StoppedWritersReturnWhenTheirSuccessorsCrash(t *testing.T) {
 		s.Apply(withImage("b", "web2"))
 		s.Advance(time.Minute)
 		s.Running("web n1, web n1, web n1")
+	})
+}
+
+func TestMigration_StoppedWritersReturnWhenSeveralImagesCrash(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{8192}, func(_ *testing.T, s *fixture.Shop) {
+		withImages := func(digits, command string) model.ApplyProjectInput {
+			in := fixture.ShopFile("web="+command+" migrate:COMPLETED", "worker="+command+" migrate:COMPLETED", "migrate")
+			for k := range in.Apps {
+				a := &in.Apps[k].App
+				s.Must(s.PutImage(fixture.Ctx, model.Image{Name: a.Name, Digest: fixture.Digest(digits[k : k+1])}))
+				a.Image, a.Deadline = new(a.Name), nil
+			}
+			in.Migrations = model.MigrationsStop
+			return in
+		}
+		s.Up(withImages("abc", "web"))
+		s.Advance(time.Minute)
+		s.Acts["web2"] = "crash often"
+		s.Apply(withImages("def", "web2"))
+		s.Advance(time.Minute)
+		s.Running("web n1, web n1")
 	})
 }
 

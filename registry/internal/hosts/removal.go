@@ -25,11 +25,17 @@ func CheckTermination(v View, i *model.Instance) error {
 	return openings[0].removalRefusal()
 }
 
-// CheckRemoval is CheckTermination for an app. It only refuses if the path would pass to an app with the same image,
-// which has the same pages.
-func CheckRemoval(v View, a *model.App) error {
-	for _, o := range openingsWithout(v, a.ID) {
-		if heir := v.App(o.after.AppID); heir != nil && haveSameImage(v, a, heir) {
+// CheckRemoval is CheckTermination for apps that are removed together. It only refuses if the path would pass to an app
+// with the same image, which has the same pages.
+func CheckRemoval(v View, apps ...*model.App) error {
+	v.Scope = state.Scope{}
+	var ids []model.AppID
+	for _, a := range apps {
+		ids = append(ids, a.ID)
+	}
+	for _, o := range openingsWithout(v, ids...) {
+		owner, heir := v.App(o.before.AppID), v.App(o.after.AppID)
+		if owner != nil && heir != nil && haveSameImage(v, owner, heir) {
 			return o.removalRefusal()
 		}
 	}
@@ -45,11 +51,16 @@ func haveSameImage(v View, a, b *model.App) bool {
 	return sameDigest || first.Spec.Image == second.Spec.Image
 }
 
-// openingsWithout returns the paths that lose a restriction when the hosts of an owner are gone.
-func openingsWithout(v View, id model.AppID) []Opening {
-	keys := KeysOf(InputsOf(v, id))
+// openingsWithout returns the paths that lose a restriction when the hosts of some owners are gone.
+func openingsWithout(v View, owners ...model.AppID) []Opening {
+	var keys []string
+	var removed []*model.Host
+	for _, id := range owners {
+		keys = append(keys, KeysOf(InputsOf(v, id))...)
+		removed = append(removed, Of(v, id)...)
+	}
 	after := RoutesOf(v, keys)
-	for _, h := range Of(v, id) {
+	for _, h := range removed {
 		delete(after[h.Name], h.Path)
 	}
 	passesToWildcard := func(o Opening) bool { return o.before.Name != o.after.Name } // which has its own pages

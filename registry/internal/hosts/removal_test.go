@@ -24,3 +24,23 @@ func TestRemoveApp_OpensNoPathOfTheSameProgram(t *testing.T) {
 		}
 	})
 }
+
+func TestRemoveProject_OpensNoPathOfTheSameProgram(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		f.GiveHost("front", "shop.localhost")
+		file := fixture.ShopFile("api", "admin")
+		file.Apps[0].App.Hosts = []model.HostInput{{Host: "shop.localhost/api"}}
+		file.Apps[1].App.Hosts = []model.HostInput{{Host: "shop.localhost/api/admin", AllowFrom: []string{"192.0.2.1"}}}
+		for k := range file.Apps {
+			file.Apps[k].App.Port = new(80)
+		}
+		fixture.WantCode(t, fixture.ErrOf3(f.Versions().Apply(fixture.Ctx, file)), "")
+		const refusal = "becomes public, because the domain shop.localhost gets its requests"
+		down := model.RemoveProjectInput{Name: "shop"}
+		fixture.WantText(t, fixture.ErrOf(f.Versions().PlanRemoval(fixture.Ctx, down)), refusal)
+		fixture.WantText(t, fixture.ErrOf3(f.Versions().Remove(fixture.Ctx, down)), refusal)
+		fixture.WantCode(t, fixture.ErrOf3(f.RemoveApp(fixture.Ctx, "front")), "")
+		fixture.WantCode(t, fixture.ErrOf3(f.Versions().Remove(fixture.Ctx, down)), "")
+	})
+}

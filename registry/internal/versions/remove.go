@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/copies"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/history"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/plans"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -88,6 +89,9 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	}
 	if applied.Status == model.ProjectRemoved && !in.Volumes {
 		return nil
+	}
+	if err := hosts.CheckRemoval(v, members...); err != nil {
+		return err
 	}
 	if err := r.plans.RemoveApps(v, w, members, plan, reason); err != nil {
 		return err

@@ -3165,7 +3165,7 @@ input CloneInstanceInput {
   name: String!
   "The id or uid of its node. Absent: that of the original if the clone fits there, else any."
   nodeId: ID
-  "Public keys that may log in as root. They replace the keys of all users in its root volume. Absent: those stay."
+  "Public keys that may log in as root. They replace the keys of all users in its own volumes. Absent: those stay."
   sshKeys: [String!]
   "An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect."
   requestId: String

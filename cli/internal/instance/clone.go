@@ -66,8 +66,7 @@ func (o *cloneFlags) run(ctx context.Context, cli *kit.CLI) (err error) {
 		return err
 	}
 	if len(o.keyFiles) > 0 {
-		cli.Notify("warning: %s has the passwords and secrets of %s, and any ssh keys outside of its root volume",
-			i.Name, o.input.ID)
+		cli.Notify("warning: %s has the passwords and secrets of %s", i.Name, o.input.ID)
 	}
 	volume.PrintInstanceWarnings(ctx, cli, api, i.ID)
 	goal := Running

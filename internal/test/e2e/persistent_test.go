@@ -186,6 +186,7 @@ func (d *debianSite) update(name, flag, value string) {
 func (d *debianSite) attachVolume() {
 	d.update("dev", "--volume", "data:/opt")
 	d.login("dev", "yes", "echo attached | sudo tee /opt/note")
+	d.login("dev", "yes", "sudo useradd --create-home --base-dir /opt guest && sudo cp -r .ssh /opt/guest")
 }
 
 // clone gives a colleague a clone, refreshes its root from the original, and detaches its volume.
@@ -202,6 +203,7 @@ func (d *debianSite) clone() {
 			d.t.Errorf("%s is %q, and in the clone %q", file, original, clone)
 		}
 	}
+	inClone("cd /opt/guest/.ssh && test ! -e authorized_keys && test -s authorized_keys.before-clone")
 	d.muster("volume", "restore", "dev.root", "--as", "twin.root", "--stop-apps")
 	keys := inClone("find /root /home -name authorized_keys -exec cat {} +")
 	if want := command(d.t, "cat", d.home+"/ann.pub"); strings.TrimSpace(keys) != strings.TrimSpace(want) {

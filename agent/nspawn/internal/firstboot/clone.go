@@ -7,11 +7,22 @@ import (
 	"path"
 	"strings"
 
+	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
-// replaceKeys renames the authorized_keys files of a clone's users, and authorizes the given keys for root.
-func replaceKeys(root machine.Rootfs, keys []string) error {
+// KeysOfClone returns the ssh keys of a launch if another instance last ran on its root volume.
+func KeysOfClone(root machine.Rootfs, spec driver.Spec) []string {
+	previous := ReadOwner(root).Name
+	isOfImage := spec.Root.Fill
+	if isOfImage || previous == "" || previous == spec.Hostname {
+		return nil
+	}
+	return machine.OrZero(spec.FirstBoot).SSHKeys
+}
+
+// ReplaceKeys renames the authorized_keys files of a clone's users, and authorizes the given keys for root.
+func ReplaceKeys(root machine.Rootfs, keys []string) error {
 	text := strings.Join(keys, "\n") + "\n"
 	homes, err := listHomes(root)
 	if err != nil {

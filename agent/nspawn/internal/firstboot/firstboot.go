@@ -17,10 +17,8 @@ import (
 // Apply prepares a root. It refuses user data that nothing in the image would run.
 func Apply(root machine.Rootfs, spec driver.Spec, first machine.FirstBoot) error {
 	if spec.Root != nil && !spec.Root.Fill { // it has booted before
-		previous := ReadOwner(root).Name
-		isClone := previous != "" && previous != spec.Hostname
-		if isClone && len(first.SSHKeys) > 0 {
-			return replaceKeys(root, first.SSHKeys)
+		if len(KeysOfClone(root, spec)) > 0 {
+			return nil // TakeOver authorizes them
 		}
 		return authorizeKeys(root, first.SSHKeys)
 	}

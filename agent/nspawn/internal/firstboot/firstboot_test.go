@@ -119,10 +119,14 @@ func TestApply_ReplacesTheKeysOfAClone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			root := usedRoot(t, c.previous, ofRoot, ofAnn, ofAnn+"2")
 			spec := driver.Spec{Disk: "k3f9-i-2", Hostname: "twin", Root: &model.InstanceRoot{New: true}}
+			spec.FirstBoot = &model.FirstBoot{SSHKeys: c.keys}
 			for range 2 { // as after a crash
 				if err := firstboot.Apply(root, spec, machine.FirstBoot{SSHKeys: c.keys}); err != nil {
 					t.Fatal(err)
 				}
+			}
+			if err := firstboot.TakeOver(root, machine.Record{Spec: spec}); err != nil {
+				t.Fatal(err)
 			}
 			if got := read(root, ofRoot); got != c.root {
 				t.Errorf("root has the keys %q", got)

@@ -24,8 +24,8 @@ func ReadOwner(root machine.Rootfs) (o Owner) {
 }
 
 // TakeOver records a machine as the owner of its root volume. If that was another instance's, or has come from
-// elsewhere, it gets a new machine id and new host keys first. If another instance's system has replaced its own, it
-// also gets the ssh keys of its launch again. cloud-init's instance-id stays, so that no user data runs again.
+// elsewhere, it gets a new machine id and new host keys first. The ssh keys of its launch replace those of another
+// instance. cloud-init's instance-id stays, so that no user data runs again.
 func TakeOver(root machine.Rootfs, r machine.Record) error {
 	previous := ReadOwner(root)
 	next := Owner{Name: r.Spec.Hostname, Boots: r.Boot || previous.Boots}
@@ -42,8 +42,8 @@ func TakeOver(root machine.Rootfs, r machine.Record) error {
 			return err
 		}
 	}
-	if keys := machine.OrZero(r.Spec.FirstBoot).SSHKeys; isClone && !r.Spec.Root.New && len(keys) > 0 {
-		if err := replaceKeys(root, keys); err != nil {
+	if keys := KeysOfClone(root, r.Spec); len(keys) > 0 {
+		if err := ReplaceKeys(root, keys); err != nil {
 			return err
 		}
 	}

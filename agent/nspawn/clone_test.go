@@ -1,0 +1,52 @@
+package nspawn_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/model"
+)
+
+func TestClone_ReplacesTheKeysInItsOwnVolumes(t *testing.T) {
+	for name, userNamespace := range map[string]string{"plain": "", "user namespace": "1"} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv(userNamespaceVariable, userNamespace)
+			h := newHost(t)
+			d := h.open()
+			noError(t, testhost.BuildRoot(t.Context(), h.state+"/images/debian", "systemd", "base-files", "coreutils", "dash"))
+			spec := h.spec("a", "sleep 600")
+			spec.Image, spec.CPUPercent, spec.MemoryMB = "debian", 200, 1024
+			spec.Root = &model.InstanceRoot{Volume: "b.root", Fill: true, New: true}
+			spec.Volumes = []model.VolumeMount{
+				{Name: "b-nested", Path: "/data/nested"},
+				{Name: "b-data", Path: "/data"},
+				{Name: "b-admin", Path: "/root"},
+				{Name: "b-team", Path: "/team", Shared: true},
+				{Name: "other", Path: "/other"},
+			}
+			noError(t, os.MkdirAll(h.state+"/volumes/b.root", 0o755))
+			noError(t, d.FillRoot(t.Context(), spec))
+			run(t, d, spec)
+			wantOutputs(t, d, spec.Machine, "0", map[string]string{`ln -s /data /linked
+for home in /root /plain /linked/user /data/nested /team /other; do
+	echo "${home##*/}:x:1000:1000::$home:/bin/sh" >>/etc/passwd
+	mkdir -p $home/.ssh; echo old >$home/.ssh/authorized_keys
+done`: ""})
+			remove(t, d)
+
+			spec.Hostname, spec.Root = "b", &model.InstanceRoot{Volume: "b.root", New: true}
+			spec.Command, spec.FirstBoot = nil, &model.FirstBoot{SSHKeys: []string{"new"}}
+			run(t, d, spec)
+			wantOutputs(t, d, spec.Machine, "0", map[string]string{
+				"for home in /plain /data/*; do ls $home/.ssh; done | uniq -c":    "3 authorized_keys.before-clone",
+				"cd /root/.ssh; cat authorized_keys*; stat -c %u authorized_keys": "new old 0",
+				"cat /team/.ssh/authorized_keys /other/.ssh/authorized_keys":      "old old",
+			})
+			remove(t, d)
+			for _, v := range append(spec.Volumes, model.VolumeMount{Name: "b.root"}) {
+				noError(t, d.RemoveVolume(t.Context(), v.Name))
+			}
+		})
+	}
+}

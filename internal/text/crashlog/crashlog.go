@@ -23,7 +23,12 @@ var (
 		`^[\w.$]*(?i:error|exception)( \[\w+\])?(:|$)|\[emerg\]|\bFATAL\b`)
 	traceLine = lazy.Regexp(`^(\s|$|[\]})]+$|\.\.\.$|- /|Require stack:|Node\.js v\d|npm (error|ERR!|notice)|` +
 		`goroutine \d+ |created by |\[signal |exit status \d+$|[\w./*()\[\]-]+\(.*\)$)`)
+	// stamp matches the time of a line, and the process id as nginx and PostgreSQL print it.
+	stamp = lazy.Regexp(`\d\d:\d\d:\d\d([.,]\d+)?| \d+#\d+: | \[\d+\] `)
 )
+
+// messageOf returns a line without what differs from one start to the next.
+func messageOf(line string) string { return stamp().ReplaceAllString(line, "") }
 
 func splitLines(text string) []string {
 	text = strings.TrimRight(strings.ReplaceAll(text, "\r\n", "\n"), " \t\r\n")
@@ -66,7 +71,8 @@ func Cause(text string) string {
 	var distinct []string // the output also has the lines of earlier starts
 	for _, line := range chosen {
 		line = strings.TrimSpace(line)
-		distinct = append(slices.DeleteFunc(distinct, func(earlier string) bool { return earlier == line }), line)
+		isRepeated := func(earlier string) bool { return messageOf(earlier) == messageOf(line) }
+		distinct = append(slices.DeleteFunc(distinct, isRepeated), line)
 	}
 	return strings.Join(distinct, " | ")
 }

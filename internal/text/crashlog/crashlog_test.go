@@ -39,6 +39,8 @@ func TestCrashes_AreToldByTheirErrors(t *testing.T) {
 func TestCause_IsOtherwiseTheLastLines(t *testing.T) {
 	for name, c := range map[string]struct{ log, want string }{
 		"nothing":                {" \n", ""},
+		"two starts of nginx":    {"03:20:31 [emerg] 15#15: bad\n03:20:33 [emerg] 20#20: bad\n", "03:20:33 [emerg] 20#20: bad"},
+		"two starts of postgres": {"03:20:31.1 UTC [7] FATAL: bad\n03:20:33.2 UTC [9] FATAL: bad\n", "03:20:33.2 UTC [9] FATAL: bad"},
 		"no error":               {"a\nb\nc\nd\n", "b | c | d"},
 		"a trace without start":  {"  at a\n  at b\n", "at a | at b"},
 		"an error long before":   {"Error: old\n1\n2\n3\n4\n5\n6\n  7\n", "5 | 6 | 7"},

@@ -23,7 +23,8 @@ func UpdateService(
 		}
 		merged := mergeUpdate(s, in)
 		if merged.Port <= 0 && merged.Publish != nil && in.Publish == nil {
-			return nil, model.InvalidField("port", "a node port leads to it; remove that too, with --publish none")
+			return nil, model.InvalidField("port",
+				"a node port leads to it; remove that too, with --publish none, or ports: [] in the API")
 		}
 		complete, err := r.completeRegistration(merged)
 		if err != nil {

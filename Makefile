@@ -38,8 +38,11 @@ test lint vet check-source check-client check-generated: export GOGC ?= 400
 VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 # Where goroutines matter; real instances are slow under the race detector and
 # have their own tests.
-# The detector also multiplies the CPU time that TestProbes limits.
-RACE := -run=. -skip='^TestProbes_' \
+# The detector also multiplies the CPU time that TestProbes limits, and its random
+# scheduling changes the number of reconciliations that TestGrowth counts.
+# "ThreadSanitizer: CHECK failed" is a fault of Go's synctest (golang/go#78156),
+# which -cpu=1 avoids.
+RACE := -run=. -skip='^Test(Probes|Growth)_' \
 	./agent ./agent/artifact ./agent/check ./agent/deploy ./agent/internal/ingress ./agent/internal/netd \
 	./agent/internal/proxy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... ./internal/net/nameserver \
 	./internal/test/simulation ./registration ./registry/... ./server ./server/internal/quorum

@@ -36,13 +36,14 @@ export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell PATH="$(PATH)" GOTOOLCHAIN
 test lint vet check-source check-client check-generated: export GOGC ?= 400
 # The commit is in the binary wherever git can tell it.
 VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
+# The race detector multiplies the CPU time and memory that these tests limit,
+# and its random scheduling changes the work that they count.
+MEASURING := ^Test(Probes_|Growth_|Server_SixteenOfTheWorstBodies)
 # Where goroutines matter; real instances are slow under the race detector and
 # have their own tests.
-# The detector also multiplies the CPU time that TestProbes limits, and its random
-# scheduling changes the number of reconciliations that TestGrowth counts.
 # "ThreadSanitizer: CHECK failed" is a fault of Go's synctest (golang/go#78156),
 # which -cpu=1 avoids.
-RACE := -run=. -skip='^Test(Probes|Growth)_' \
+RACE := -run=. -skip='$(MEASURING)' \
 	./agent ./agent/artifact ./agent/check ./agent/deploy ./agent/internal/ingress ./agent/internal/netd \
 	./agent/internal/proxy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... ./internal/net/nameserver \
 	./internal/test/simulation ./registration ./registry/... ./server ./server/internal/quorum
@@ -130,7 +131,7 @@ race: ## run the tests where goroutines matter under the race detector: as root
 	@internal/build/setup.sh ci
 	go test -race -count=1 -timeout=90m $(RACE)
 	go build -race -o bin/race/muster -ldflags=-X=github.com/muster-cloud/muster/server/internal/acmeclient.forTests=true ./cmd/muster
-	TEST_PROGRAM=$(CURDIR)/bin/race/muster GORACE=halt_on_error=1 go test -race -count=1 -timeout=15m -run='^Test(Watch|Server)_' ./internal/test/e2e
+	TEST_PROGRAM=$(CURDIR)/bin/race/muster GORACE=halt_on_error=1 go test -race -count=1 -timeout=15m -run='^Test(Watch|Server)_' -skip='$(MEASURING)' ./internal/test/e2e
 
 cover: ## print by package how much of the registry and the agent's parts the in-process tests reach: COVER=PACKAGE,...
 	@internal/build/setup.sh run

@@ -4,9 +4,12 @@ import (
 	"os"
 	"testing"
 
-	"github.com/muster-cloud/muster/internal/test/testhost"
 	"github.com/muster-cloud/muster/model"
 )
+
+// installIdleInit lets a root take ssh keys, which needs an init. TestPersistent_Debian has the real systemd.
+const installIdleInit = `mkdir -p /usr/lib/systemd; cd /usr/lib/systemd
+printf '#!/bin/sh\nexec sleep 600' >systemd; chmod +x systemd`
 
 func TestClone_ReplacesTheKeysInItsOwnVolumes(t *testing.T) {
 	for name, userNamespace := range map[string]string{"plain": "", "user namespace": "1"} {
@@ -14,9 +17,7 @@ func TestClone_ReplacesTheKeysInItsOwnVolumes(t *testing.T) {
 			t.Setenv(userNamespaceVariable, userNamespace)
 			h := newHost(t)
 			d := h.open()
-			noError(t, testhost.BuildRoot(t.Context(), h.state+"/images/debian", "systemd", "base-files", "coreutils", "dash"))
 			spec := h.spec("a", "sleep 600")
-			spec.Image, spec.CPUPercent, spec.MemoryMB = "debian", 200, 1024
 			spec.Root = &model.InstanceRoot{Volume: "b.root", Fill: true, New: true}
 			spec.Volumes = []model.VolumeMount{
 				{Name: "b-nested", Path: "/data/nested"},
@@ -28,7 +29,7 @@ func TestClone_ReplacesTheKeysInItsOwnVolumes(t *testing.T) {
 			noError(t, os.MkdirAll(h.state+"/volumes/b.root", 0o755))
 			noError(t, d.FillRoot(t.Context(), spec))
 			run(t, d, spec)
-			wantOutputs(t, d, spec.Machine, "0", map[string]string{`ln -s /data /linked
+			wantOutputs(t, d, spec.Machine, "0", map[string]string{installIdleInit: "", `ln -s /data /linked
 for home in /root /plain /linked/user /data/nested /team /other; do
 	echo "${home##*/}:x:1000:1000::$home:/bin/sh" >>/etc/passwd
 	mkdir -p $home/.ssh; echo old >$home/.ssh/authorized_keys

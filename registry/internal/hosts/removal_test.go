@@ -36,11 +36,24 @@ func TestRemoveProject_OpensNoPathOfTheSameProgram(t *testing.T) {
 			file.Apps[k].App.Port = new(80)
 		}
 		fixture.WantCode(t, fixture.ErrOf3(f.Versions().Apply(fixture.Ctx, file)), "")
-		const refusal = "becomes public, because the domain shop.localhost gets its requests"
 		down := model.RemoveProjectInput{Name: "shop"}
-		fixture.WantText(t, fixture.ErrOf(f.Versions().PlanRemoval(fixture.Ctx, down)), refusal)
-		fixture.WantText(t, fixture.ErrOf3(f.Versions().Remove(fixture.Ctx, down)), refusal)
-		fixture.WantCode(t, fixture.ErrOf3(f.RemoveApp(fixture.Ctx, "front")), "")
+		fixture.WantText(t, fixture.ErrOf(f.Versions().PlanRemoval(fixture.Ctx, down)),
+			"becomes public, because the domain shop.localhost gets its requests")
+		fixture.WantText(t, fixture.ErrOf3(f.Versions().Remove(fixture.Ctx, down)),
+			"muster deploy shop/admin --remove-host shop.localhost/api/admin")
+		advised := model.DeployAppInput{Project: "shop", Name: "admin", RemoveHosts: []string{"shop.localhost/api/admin"}}
+		fixture.WantCode(t, fixture.ErrOf(f.DeployApp(fixture.Ctx, advised)), "")
 		fixture.WantCode(t, fixture.ErrOf3(f.Versions().Remove(fixture.Ctx, down)), "")
+	})
+}
+
+func TestRemoveProject_TakesItsOwnPublicDomainWithIt(t *testing.T) {
+	t.Parallel()
+	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
+		file := fixture.ShopFile("web 8080", "admin 8081")
+		file.Apps[0].App.Hosts = []model.HostInput{{Host: "shop.localhost"}}
+		file.Apps[1].App.Hosts = []model.HostInput{{Host: "shop.localhost/admin", AllowFrom: []string{"192.0.2.1"}}}
+		fixture.WantCode(t, fixture.ErrOf3(f.Versions().Apply(fixture.Ctx, file)), "")
+		fixture.WantCode(t, fixture.ErrOf3(f.Versions().Remove(fixture.Ctx, model.RemoveProjectInput{Name: "shop"})), "")
 	})
 }

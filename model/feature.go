@@ -40,6 +40,8 @@ const (
 	FeatureServiceUpdates = "service-updates"
 	// FeatureSSHKeyOptions means that the options of an ssh key, such as command=, also hold in an image with cloud-init.
 	FeatureSSHKeyOptions = "ssh-key-options"
+	// FeatureCloneKeys means that the ssh keys of a clone also replace those in its attached volumes.
+	FeatureCloneKeys = "clone-keys"
 )
 
 // MaxFeatures is the maximum number of features of a node.
@@ -52,6 +54,7 @@ func Features() []string {
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue, FeatureServiceUpdates, FeatureSSHKeyOptions, FeatureNesting,
+		FeatureCloneKeys,
 	)
 	slices.Sort(features)
 	return features

@@ -32,6 +32,10 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 	if i.NodeUID == "" && slices.ContainsFunc(i.SSHKeys(), sshkeys.HasOptions) {
 		features = append(features, model.FeatureSSHKeyOptions)
 	}
+	clonesAttachedVolumes := i.Root != nil && i.Root.Cloning != nil && len(i.Root.Cloning.Volumes) > 1
+	if clonesAttachedVolumes && len(i.SSHKeys()) > 0 {
+		features = append(features, model.FeatureCloneKeys)
+	}
 	if i.StopGrace != nil {
 		features = append(features, model.Runtime{StopGrace: i.StopGrace}.RequiredFeatures()...)
 	}

@@ -43,6 +43,19 @@ func TestClone_KeepsNesting(t *testing.T) {
 	})
 }
 
+func TestClone_WithKeysAvoidsAnAgentThatLeavesThoseInVolumes(t *testing.T) {
+	withRoot(t, func(t *testing.T, f rootCluster) {
+		const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPuvzYp9dh9IqZBwjWF0egAj8hEJ5EHVO1Cxuxe9XLQz"
+		f.dropFeature(0, model.FeatureCloneKeys)
+		in := model.CloneInstanceInput{ID: "dev", Name: "test", NodeID: new("n1"), SSHKeys: []string{key}}
+		fixture.WantText(t, fixture.ErrOf3(f.CloneInstance(fixture.Ctx, in)), "lacks the feature clone-keys")
+		in.NodeID = nil
+		f.must(f.CloneInstance(fixture.Ctx, in))
+		fixture.Equal(t, "its node", f.Machines[1].UID, f.Instance("i-2").NodeUID)
+		f.must(f.CloneInstance(fixture.Ctx, model.CloneInstanceInput{ID: "dev", Name: "plain", NodeID: new("n1")}))
+	})
+}
+
 func TestClone_StaysStoppedWithoutSharedMounts(t *testing.T) {
 	withDev(t, func(_ *testing.T, s devSite) {
 		s.restartWith("/srv:/mnt")

@@ -31,12 +31,12 @@ groups:
         annotations:
           summary: "A replica of {{ $labels.project }}/{{ $labels.app }} is close to its limit: raise --memory"
       - alert: MusterNodeSilent
-        expr: max(muster_registry_nodes{status="UNHEALTHY"}) > 0
+        expr: max(muster_registry_nodes{status="UNHEALTHY"}) > 0 or max(muster_problems{code="NODE_SILENT"})
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "A node sends no heartbeats: see muster node list"
+          summary: "A node sends no heartbeats: see muster why"
       - alert: MusterClusterCondition
         expr: max by (name) (muster_registry_conditions{name!~"STARTUP_GRACE|INSECURE|RESTORED"})
         for: 5m
@@ -44,6 +44,19 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.name }} holds: see muster why"
+      # All critical problems that the rules above do not report. Apps of the project main are named without it.
+      - alert: MusterCriticalProblem
+        expr: |
+          max by (code, kind, subject) (muster_problems{severity="CRITICAL", code!="NODE_SILENT"})
+          unless on (code) label_replace(muster_registry_conditions, "code", "$1", "name", "(.+)")
+          unless on (kind, subject) label_replace(label_replace(
+            label_join(muster_app_state{severity="CRITICAL"}, "subject", "/", "project", "app"),
+            "subject", "$1", "subject", "main/(.+)"), "kind", "APP", "", "")
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.code }} {{ $labels.subject }}: see muster why"
       - alert: MusterServerAbsent
         expr: absent(muster_registry_revision)
         for: 2m

@@ -41,3 +41,8 @@ tests:
 	}
 	accepted(t, "promtool check rules "+rules+" && promtool test rules "+file)
 }
+
+func TestAlerts_PassTheirOwnTests(t *testing.T) {
+	t.Parallel()
+	accepted(t, "promtool test rules "+example("../prometheus/alerts_test.yml"))
+}

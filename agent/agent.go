@@ -112,6 +112,7 @@ type Agent struct {
 	sessions *sessions.Part
 	order    *apporder.Tracker
 	ranking  diskRanking
+	contact  serverContact
 
 	partFailure chan error // ends the agent
 

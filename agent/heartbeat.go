@@ -151,7 +151,9 @@ func (a *Agent) beatOnce(ctx context.Context) error {
 	a.mu.Lock()
 	input := model.HeartbeatInput{UID: is.UID, Incarnation: is.Incarnation, SentAt: &now, Usage: a.state.usage, Conditions: a.conditionsLocked()}
 	a.mu.Unlock()
+	began := time.Now()
 	beat, err := a.o.Registry.Heartbeat(tryCtx, input)
+	a.contact.noteHeartbeat(began, err)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ func (a *Agent) deployment() deploy.Options {
 	o.StopGrace = cmp.Or(o.StopGrace, a.o.Grace)
 	o.HasRequests = a.traffic.HasIngressConnections
 	o.IsLastReplica = a.traffic.IsLastReplica
+	o.AwaitReports = a.awaitConnection
 	if o.Uploads == nil {
 		o.Uploads, _ = a.o.Registry.(artifact.Uploads)
 	}

@@ -76,3 +76,27 @@ func TestAgent_SaysThatAServiceIsGoneOnceItIs(t *testing.T) {
 		})
 	}
 }
+
+func TestAgent_PostponesATTLWhileTheServerIsAway(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		w.start()
+		id := w.cloud.launch()
+		w.cloud.service(id, model.WantRunning)
+		w.cloud.with(func() {
+			w.cloud.instances[id].Services[0].Checks = []model.Check{{Name: "a", Kind: model.TTLCheck, Interval: time.Minute}}
+		})
+		wantHealth := func(after time.Duration, want model.ServiceHealth) {
+			t.Helper()
+			pass(after)
+			if got := w.cloud.seen(id).Services[0].Health; got != want {
+				t.Fatalf("health = %s, want %s", got, want)
+			}
+		}
+		wantHealth(30*time.Second, model.HealthUnknown)
+		w.cloud.with(func() { w.cloud.fail = func(string) error { return model.Errorf(model.Unavailable, "away") } })
+		pass(5 * time.Minute)
+		w.cloud.with(func() { w.cloud.fail = nil })
+		wantHealth(55*time.Second, model.HealthUnknown)
+		wantHealth(30*time.Second, model.HealthBad)
+	})
+}

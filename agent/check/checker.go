@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -21,7 +20,8 @@ type Options struct {
 	// Before has earlier results, for example from before a restart of the agent. Their statuses hold until enough runs
 	// contradict them. Default: all checks are UNKNOWN.
 	Before []model.CheckResult
-	// Changed is called from any goroutine when the status of a check has changed. Default: no call.
+	// Changed is called from any goroutine when the status of a check has changed, or its first run says UNKNOWN.
+	// Default: no call.
 	Changed func()
 	Slots   chan struct{} // limits the runs at a time on the node to its capacity; default: no limit
 	// Stuck is called from any goroutine after each run of a check that has been CRITICAL for three runs in a row. A
@@ -33,6 +33,9 @@ type Options struct {
 	// Epoch makes TCP and HTTP checks that pass run at multiples of their interval after it, for which one pause is
 	// shorter. Waking the process costs more than such a check, so those of a node run together. Default: they do not.
 	Epoch time.Time
+	// AwaitReports waits until reports for TTL checks can arrive, or until ctx ends, and returns since when they can.
+	// Default: they always can.
+	AwaitReports func(ctx context.Context) (since time.Time)
 }
 
 // start returns when the service started, by the monotonic clock, so that setting the wall clock has no effect.
@@ -63,6 +66,7 @@ type state struct {
 	started    time.Time     // when its initial delay began; zero: when the service started
 	resumed    time.Time     // after Continue: the time of its last result, or else started
 	hasResult  bool          // Continue has taken over a result
+	isMoved    bool          // Continue has found it on another port, so its service is not starting
 }
 
 // New returns a Checker. Run starts the checks.
@@ -109,6 +113,10 @@ func (c *Checker) Run(ctx context.Context) error {
 
 // follow runs one check until ctx ends.
 func (c *Checker) follow(ctx context.Context, s *state) {
+	if s.isMoved {
+		c.repeat(ctx, s, time.Now().Add(-s.check.Interval))
+		return
+	}
 	last := s.started.Add(s.check.InitialDelay)
 	if !delay.Sleep(ctx, time.Until(last)) {
 		return
@@ -251,34 +259,19 @@ func (c *Checker) leave() {
 	}
 }
 
-// await records a failure for each interval without a report. The first interval begins at since.
-func (c *Checker) await(ctx context.Context, s *state, since time.Time) {
-	timer := time.NewTimer(s.check.Interval - time.Since(since))
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.reported:
-		case <-timer.C:
-			c.note(s, Outcome{model.CheckCritical, fmt.Sprintf("no status reported for %s", s.check.Interval)})
-		}
-		timer.Reset(s.check.Interval)
-	}
-}
-
 // note records the result of a run.
 func (c *Checker) note(s *state, o Outcome) {
 	now := time.Now()
 	c.mu.Lock()
 	turned := s.hysteresis.Observe(o.Status)
+	isFirstUnknown := s.result.At == nil && o.Status == model.CheckUnknown
 	s.result.Output, s.result.At = o.Output, &now
 	if turned {
 		s.result.Status, s.result.Since = s.hysteresis.Status(), &now
 	}
 	stuck := s.stuck.observe(o.Status, s.hysteresis.Status(), now)
 	c.mu.Unlock()
-	if turned {
+	if turned || isFirstUnknown {
 		c.o.Changed()
 	}
 	if stuck && c.o.Stuck != nil {

@@ -8,7 +8,8 @@ import (
 )
 
 // Continue takes over the results and the schedule of the unchanged checks from a Checker whose Run has returned. The
-// last report of a TTL check also holds for new settings of that check. Call it before Run.
+// last report of a TTL check also holds for new settings of that check. A check whose port has changed runs at
+// once. Call it before Run.
 func (c *Checker) Continue(previous *Checker) {
 	previous.mu.Lock()
 	defer previous.mu.Unlock()
@@ -16,6 +17,7 @@ func (c *Checker) Continue(previous *Checker) {
 	for _, s := range c.checks {
 		k := slices.IndexFunc(previous.checks, func(old *state) bool { return isSameTest(old.check, s.check, hasNewPort) })
 		if k < 0 {
+			s.isMoved = slices.ContainsFunc(previous.checks, func(old *state) bool { return isMoved(old, s.check, hasNewPort) })
 			continue
 		}
 		old := previous.checks[k]
@@ -35,4 +37,10 @@ func isSameTest(before, after model.Check, hasNewPort bool) bool {
 	}
 	hasNewTarget := hasNewPort && after.Port == 0 // a command gets the port in its environment
 	return !hasNewTarget && reflect.DeepEqual(before, after)
+}
+
+// isMoved reports whether a check that has had a result now tests another port.
+func isMoved(before *state, after model.Check, hasNewPort bool) bool {
+	hasNewTarget := hasNewPort || before.check.Port != after.Port
+	return hasNewTarget && before.check.Name == after.Name && before.result.At != nil && after.Kind != model.TTLCheck
 }

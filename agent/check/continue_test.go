@@ -1,7 +1,11 @@
 package check_test
 
 import (
+	"context"
+	"net"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/muster-cloud/muster/agent/check"
 	"github.com/muster-cloud/muster/model"
@@ -28,4 +32,19 @@ func TestChecker_ContinuesOnlyTheSameTest(t *testing.T) {
 			t.Errorf("%s: status = %s, want %s", name, got, c.want)
 		}
 	}
+}
+
+func TestChecker_RunsAtOnceOnANewPort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		checks := []model.Check{{Name: "a", Kind: model.TCPCheck, Interval: time.Hour, InitialDelay: time.Minute}}
+		passed := []model.CheckResult{{Name: "a", Status: model.CheckOK, At: new(time.Now())}}
+		refuse := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+		next := check.New(check.Options{Checks: checks, Probe: check.Probe{Port: 81, Dial: refuse}})
+		next.Continue(check.New(check.Options{Checks: checks, Probe: check.Probe{Port: 80}, Before: passed}))
+		go func() { _ = next.Run(t.Context()) }()
+		synctest.Wait()
+		if got := next.Results()[0].Status; got != model.CheckCritical {
+			t.Errorf("status = %s, want CRITICAL", got)
+		}
+	})
 }

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"reflect"
-	"slices"
 	"strconv"
 	"time"
 
@@ -91,7 +90,7 @@ func (u *unit) startChecks(ctx context.Context, w wanted, started time.Time, pre
 	c := &checking{
 		checker: check.New(check.Options{
 			Checks: w.service.Checks, Probe: u.probe(w), Started: started, Changed: u.nudge, Slots: u.m.slots,
-			Stuck: u.onStuck(w, started), Hurry: u.onStandby, Epoch: u.m.epoch,
+			Stuck: u.onStuck(w, started), Hurry: u.onStandby, Epoch: u.m.epoch, AwaitReports: u.m.o.AwaitReports,
 		}),
 		generation: w.service.Generation,
 		machine:    w.machine,
@@ -246,11 +245,14 @@ func (u *unit) tellRunning(w wanted, p proc.Status) time.Duration {
 	u.mu.Lock()
 	c, known := u.checking, u.known
 	u.mu.Unlock()
-	if u.adopted && !known && c != nil && undecided(c.checker.Results()) && time.Since(u.since) < patience(w.service.Checks) {
-		return time.Second / 4
-	}
-	if c != nil && time.Now().Before(c.quietUntil) && undecided(c.checker.Results()) {
-		return time.Second / 4
+	if c != nil && c.isUndecided() {
+		wait := time.Until(c.quietUntil)
+		if u.adopted && !known {
+			wait = max(wait, patience(w.service.Checks)-time.Since(u.since))
+		}
+		if wait > 0 {
+			return wait // or earlier: a result wakes the unit
+		}
 	}
 	reason, tried := u.m.publisher.outcome(u.id)
 	if !tried {
@@ -279,10 +281,18 @@ func patience(checks []model.Check) time.Duration {
 	return longest
 }
 
-// undecided reports whether some checks have no result yet and none is CRITICAL.
-func undecided(results []model.CheckResult) bool {
-	found := statuses(results)
-	return slices.Contains(found, model.CheckUnknown) && !slices.Contains(found, model.CheckCritical)
+// isUndecided reports whether some checks have no status yet, and none has failed.
+func (c *checking) isUndecided() (waits bool) {
+	for k, result := range c.checker.Results() {
+		isUnknown := result.Status == model.CheckUnknown
+		hasRunEnough := result.At != nil && max(c.checks[k].PassAfter, c.checks[k].FailAfter) <= 1
+		saysUnknown := isUnknown && hasRunEnough
+		if result.Status == model.CheckCritical || saysUnknown {
+			return false
+		}
+		waits = waits || isUnknown
+	}
+	return waits
 }
 
 func statuses(results []model.CheckResult) []model.CheckStatus {

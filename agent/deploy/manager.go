@@ -79,6 +79,8 @@ type Options struct {
 	HasRequests func(ctx context.Context, machine string) bool
 	// IsLastReplica reports whether no other machine can take the requests, which shortens that delay. Default: never.
 	IsLastReplica func(machine string) bool
+	// AwaitReports is that of check.Options.
+	AwaitReports func(ctx context.Context) (since time.Time)
 }
 
 // Manager runs the services of a node. Its methods are safe for concurrent use.

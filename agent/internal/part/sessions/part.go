@@ -79,8 +79,10 @@ type Part struct {
 	connectDue loop.Signal
 	sessions   sync.WaitGroup
 
-	mu     sync.Mutex
-	hangUp func() // closes the connection; nil: there is none
+	mu       sync.Mutex
+	hangUp   func()    // closes the connection; nil: there is none
+	openedAt time.Time // of the last connection
+	isLost   bool      // that connection has ended
 }
 
 // New returns a Part. Run starts its work.
@@ -108,4 +110,14 @@ func (p *Part) HangUp() {
 	if p.hangUp != nil {
 		p.hangUp()
 	}
+}
+
+// LastInterruption returns the last time at which there was no connection for requests.
+func (p *Part) LastInterruption() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.isLost {
+		return time.Now()
+	}
+	return p.openedAt
 }

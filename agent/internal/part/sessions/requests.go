@@ -47,7 +47,7 @@ func (p *Part) serveConnection(ctx context.Context, logs driver.Logs) error {
 	connected, hangUp := context.WithCancel(ctx)
 	defer hangUp()
 	p.mu.Lock()
-	p.hangUp = hangUp
+	p.hangUp, p.openedAt, p.isLost = hangUp, began, false
 	p.mu.Unlock()
 	err := p.o.Requests.AgentRequests(connected, uid, incarnation, func(request model.AgentRequest) {
 		if request.ID == agentport.NudgeID {
@@ -63,6 +63,9 @@ func (p *Part) serveConnection(ctx context.Context, logs driver.Logs) error {
 			return nil
 		})
 	})
+	p.mu.Lock()
+	p.isLost = true
+	p.mu.Unlock()
 	_ = work.Wait() // they return no errors
 	if ctx.Err() == nil && connected.Err() != nil {
 		return nil // the node registers again, which raises connectDue

@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/99designs/gqlgen/graphql"
@@ -25,8 +26,10 @@ func (r *queryResolver) Services(
 }
 
 func (r *subscriptionResolver) ServiceChanges(
-	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.ServiceFilter,
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.ServiceFilter, derived *bool,
 ) (<-chan *model.Event, error) {
+	filter = cmp.Or(filter, &model.ServiceFilter{})
+	filter.Derived = value(derived)
 	return r.registry.WatchServices(ctx, filter, watch.Request{})
 }
 

@@ -74,6 +74,33 @@ func (r *appResolver) Severity(ctx context.Context, a *model.App) (model.Severit
 	return r.at(ctx).AppVerdict(ctx, a).Severity, nil
 }
 
+func (r *nodeResolver) Severity(ctx context.Context, n *model.Node) (model.Severity, error) {
+	return r.at(ctx).NodeVerdict(n).Severity, nil
+}
+
+func (r *instanceResolver) Severity(ctx context.Context, i *model.Instance) (model.Severity, error) {
+	return r.at(ctx).InstanceVerdict(ctx, i).Severity, nil
+}
+
+func (r *serviceResolver) Severity(ctx context.Context, s *model.Service) (model.Severity, error) {
+	return r.at(ctx).ServiceVerdict(ctx, s).Severity, nil
+}
+
+func (r *projectResolver) State(ctx context.Context, p *model.Project) (string, error) {
+	verdict, _ := r.at(ctx).ProjectVerdict(ctx, p)
+	return verdict.State, nil
+}
+
+func (r *projectResolver) StateReason(ctx context.Context, p *model.Project) (string, error) {
+	_, reason := r.at(ctx).ProjectVerdict(ctx, p)
+	return reason, nil
+}
+
+func (r *projectResolver) Severity(ctx context.Context, p *model.Project) (model.Severity, error) {
+	verdict, _ := r.at(ctx).ProjectVerdict(ctx, p)
+	return verdict.Severity, nil
+}
+
 func (r *whyResolver) Cause(ctx context.Context, w *model.Why) (*model.Change, error) {
 	changes, err := r.changesIn(ctx, w, w.CauseID, new(registry.CauseDepth))
 	return registry.Cause(changes), err

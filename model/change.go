@@ -69,6 +69,8 @@ type Change struct {
 	VolumeJob    *VolumeJob    `gorm:"-" json:"-"`
 	// Stored is the object of any other kind.
 	Stored *Object `gorm:"-" json:"-"`
+	// PresentSeverity may be set in a generated change that shows the present state.
+	PresentSeverity Severity `gorm:"-" json:"-"`
 }
 
 // Internal reports whether the change is only for servers of the cluster.
@@ -89,6 +91,8 @@ type Facets struct {
 	App string `json:"app,omitempty"`
 	// Paused reports that a service waited for an instance that was stopped or restarted on request.
 	Paused bool `json:"paused,omitempty"`
+	// Severity is that of the record alone; empty in changes that earlier versions have stored.
+	Severity Severity `json:"severity,omitempty"`
 }
 
 // TableName returns the name of the database table.

@@ -212,6 +212,8 @@ const (
 	DiskReadOnly = "DISK_READ_ONLY"
 	// OutOfMemory: the kernel killed a process in an instance or service, which continues to run.
 	OutOfMemory = "OUT_OF_MEMORY"
+	// OutOfProcesses: an instance or a service in it has reached its limit of processes and threads.
+	OutOfProcesses = "OUT_OF_PROCESSES"
 	// ServicesRestricted: services and commands in instances inherit a restriction of the agent's systemd unit that
 	// makes some of them crash.
 	ServicesRestricted = "SERVICES_RESTRICTED"

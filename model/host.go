@@ -170,6 +170,7 @@ type Host struct {
 	StatusReason string     `json:"statusReason,omitempty"`
 	State        string     `json:"state,omitempty"` // Status, or DOWN or DEGRADED while requests fail
 	StateReason  string     `json:"stateReason,omitempty"`
+	Severity     Severity   `json:"severity,omitempty"` // of State
 	// FrontPageNote says how the last update has changed the answer of its front page. It is computed too.
 	FrontPageNote string           `json:"frontPageNote,omitempty"`
 	Certificate   *HostCertificate `json:"certificate,omitempty"`

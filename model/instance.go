@@ -266,6 +266,9 @@ type InstanceFilter struct {
 	InProject func(*Instance) bool `json:"-"`
 	// SkipEnded leaves out instances that have ended.
 	SkipEnded bool `json:"skipEnded,omitempty"`
+	// Severity is for lists only. The registry sets HasSeverity from it.
+	Severity    []Severity           `json:"severity,omitempty"`
+	HasSeverity func(*Instance) bool `json:"-"`
 }
 
 // HasEnded reports whether the instance is STOPPED, FAILED or TERMINATED.
@@ -286,7 +289,8 @@ func (f *InstanceFilter) Matches(i *Instance) bool {
 		(f.Type == nil || *f.Type == i.Type) &&
 		(f.Name == nil || *f.Name == i.Name) &&
 		(f.InProject == nil || f.InProject(i)) &&
-		i.Labels.Matches(f.Labels)
+		i.Labels.Matches(f.Labels) &&
+		(f.HasSeverity == nil || f.HasSeverity(i))
 }
 
 // LaunchInstanceInput has the settings of an instance to launch.

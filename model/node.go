@@ -219,6 +219,9 @@ type NodeFilter struct {
 	Role        *NodeRole    `json:"role,omitempty"`
 	Schedulable *bool        `json:"schedulable,omitempty"`
 	Labels      Map          `json:"labels,omitempty"`
+	// Severity is for lists only. The registry sets HasSeverity from it.
+	Severity    []Severity       `json:"severity,omitempty"`
+	HasSeverity func(*Node) bool `json:"-"`
 }
 
 // Matches reports whether the filter selects n. A nil filter selects all nodes.
@@ -229,7 +232,8 @@ func (f *NodeFilter) Matches(n *Node) bool {
 	return (len(f.Status) == 0 || slices.Contains(f.Status, n.Status)) &&
 		(f.Role == nil || *f.Role == n.Role) &&
 		(f.Schedulable == nil || *f.Schedulable == n.Schedulable) &&
-		n.Labels.Matches(f.Labels)
+		n.Labels.Matches(f.Labels) &&
+		(f.HasSeverity == nil || f.HasSeverity(n))
 }
 
 // Capacity is an amount of CPU and memory.

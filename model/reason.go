@@ -30,6 +30,8 @@ const (
 	BecauseLeaseExpired ReasonCode = "LEASE_EXPIRED"
 	// BecauseNoNodePort: the node cannot forward the service's port.
 	BecauseNoNodePort ReasonCode = "NO_NODE_PORT"
+	// BecauseCheckUnknown: a check of the service has had its time, and says UNKNOWN.
+	BecauseCheckUnknown ReasonCode = "CHECK_UNKNOWN"
 	// BecauseNoSpace: a disk has too few free bytes. Subject: the directory.
 	BecauseNoSpace ReasonCode = "NO_SPACE"
 	// BecauseNoInodes: a disk has too few free inodes. Subject: the directory.

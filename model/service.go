@@ -209,6 +209,12 @@ type ServiceFilter struct {
 	InstanceID *InstanceID     `json:"instanceId,omitempty"`
 	NodeID     *string         `json:"nodeId,omitempty"`
 	Project    *string         `json:"project,omitempty"`
+	// Severity is for lists only. The registry sets HasSeverity from it.
+	Severity    []Severity          `json:"severity,omitempty"`
+	HasSeverity func(*Service) bool `json:"-"`
+	// Derived asks a watch for the services of each node that falls silent or returns. It is an argument of the
+	// subscription.
+	Derived bool `json:"-"`
 }
 
 // Matches reports whether the filter selects s by status, name and instance. The registry checks the node and the
@@ -219,7 +225,8 @@ func (f *ServiceFilter) Matches(s *Service) bool {
 	}
 	return (len(f.Status) == 0 || slices.Contains(f.Status, s.Status)) &&
 		(f.Name == nil || *f.Name == s.Name) &&
-		(f.InstanceID == nil || *f.InstanceID == s.InstanceID)
+		(f.InstanceID == nil || *f.InstanceID == s.InstanceID) &&
+		(f.HasSeverity == nil || f.HasSeverity(s))
 }
 
 // ServiceEdge is a service with its cursor.

@@ -22,7 +22,7 @@ func (s Seen) Instance(id model.InstanceID) *model.Instance {
 
 // Instances returns a page of the instances in order of their number.
 func (s Seen) Instances(f *model.InstanceFilter, page model.PageInput) (*model.InstanceConnection, error) {
-	return s.r.fleet.Instances(s.scope, f, page)
+	return s.r.insight.Instances(s.scope, f, page)
 }
 
 // LaunchInstance creates an instance and places it on a node.
@@ -81,7 +81,7 @@ func (s Seen) Node(id string) *model.Node { return s.r.fleet.Node(s.scope, id) }
 
 // Nodes returns a page of the nodes in order of their id.
 func (s Seen) Nodes(f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {
-	return s.r.fleet.Nodes(s.scope, f, page)
+	return s.r.insight.Nodes(s.scope, f, page)
 }
 
 // Allocated returns the capacity that a node's instances have reserved.
@@ -167,7 +167,7 @@ func (s Seen) Service(id model.ServiceID) *model.Service { return s.r.fleet.Serv
 
 // Services returns a page of the services in order of their number.
 func (s Seen) Services(f *model.ServiceFilter, page model.PageInput) (*model.ServiceConnection, error) {
-	return s.r.fleet.Services(s.scope, f, page)
+	return s.r.insight.Services(s.scope, f, page)
 }
 
 // ServicesOf returns the services of an instance that are not removed.
@@ -185,5 +185,5 @@ func (r *Registry) ServiceEvidence(s *model.Service) *model.Evidence {
 
 // CheckResults returns the results of a service's checks, with their last output if it is known.
 func (r *Registry) CheckResults(s *model.Service) []model.CheckResult {
-	return r.fleet.CheckResults(s)
+	return r.fleet.CheckResultsThen(s)
 }

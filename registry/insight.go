@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/insight"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -124,6 +125,24 @@ func (r *Registry) WhyService(ctx context.Context, s *model.Service) *model.Why 
 // WhyApp explains the state of an app.
 func (r *Registry) WhyApp(ctx context.Context, a *model.App) *model.Why {
 	return r.insight.WhyApp(ctx, a)
+}
+
+// NodeVerdict returns the state of a node in one word, as WhyNode does.
+func (r *Registry) NodeVerdict(n *model.Node) model.Verdict { return state.NodeVerdict(n) }
+
+// InstanceVerdict returns the state of an instance in one word, as WhyInstance does.
+func (r *Registry) InstanceVerdict(ctx context.Context, i *model.Instance) model.Verdict {
+	return r.insight.InstanceVerdict(ctx, i)
+}
+
+// ServiceVerdict returns the state of a service in one word, as WhyService does.
+func (r *Registry) ServiceVerdict(ctx context.Context, s *model.Service) model.Verdict {
+	return r.insight.ServiceVerdict(ctx, s)
+}
+
+// ProjectVerdict returns the state of a project in one word, as Why does, and the main reason.
+func (r *Registry) ProjectVerdict(ctx context.Context, p *model.Project) (v model.Verdict, reason string) {
+	return r.insight.ProjectVerdict(ctx, p)
 }
 
 // AppVerdict returns the state of an app in one word, as WhyApp does.

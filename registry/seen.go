@@ -21,7 +21,7 @@ func (r *Registry) Node(id string) *model.Node { return r.fleet.Node(state.Scope
 
 // Nodes does the same as Seen.Nodes for the whole cluster.
 func (r *Registry) Nodes(f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {
-	return r.fleet.Nodes(state.Scope{}, f, page)
+	return r.insight.Nodes(state.Scope{}, f, page)
 }
 
 // Instance returns the instance, or nil when there is none.
@@ -31,7 +31,7 @@ func (r *Registry) Instance(id model.InstanceID) *model.Instance {
 
 // Instances does the same as Seen.Instances for the whole cluster.
 func (r *Registry) Instances(f *model.InstanceFilter, page model.PageInput) (*model.InstanceConnection, error) {
-	return r.fleet.Instances(state.Scope{}, f, page)
+	return r.insight.Instances(state.Scope{}, f, page)
 }
 
 // ClusterHealth does the same as Seen.ClusterHealth for the whole cluster.

@@ -49,11 +49,16 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 		}
 	}
 	o.Order = d.machine(spec.Machine).InMachine(r, o.Order, spec.TreeOnly...)
+	wasAtLimit := isOutOfProcesses(r)
 	pumps := newPumps(streams)
 	exit, err := d.execute(ctx, o, pumps)
 	for _, output := range pumps.held {
 		o.Group = groupFor(r, machine.ExecGroupPrefix+rand.Text())
 		d.discardInside(ctx, o, output)
+	}
+	hasFailed := err != nil || exit != driver.Exit{}
+	if hasFailed && ctx.Err() == nil && wasAtLimit {
+		return blameProcessLimit(r, exit, err, streams)
 	}
 	return exit, err
 }

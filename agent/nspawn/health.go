@@ -17,7 +17,7 @@ import (
 // Problems implements driver.Health.
 func (d *Driver) Problems(ctx context.Context) []model.NodeConditionInput {
 	return slices.Concat(d.diskProblems(), d.mountProblems(), d.memoryProblems(ctx), unitProblems(), d.net.Problems(),
-		d.slowBoots(ctx))
+		d.slowBoots(ctx), d.processProblems())
 }
 
 const (

@@ -3698,6 +3698,8 @@ type Instance struct {
 	HasUserData bool `json:"hasUserData"`
 	// Whether it can run containers, such as those of Docker. A change applies at its next start.
 	Nesting bool `json:"nesting"`
+	// How much attention the instance needs. It is the `severity` of `why`.
+	Severity model.Severity `json:"severity"`
 }
 
 // GetID returns Instance.ID, and is useful for accessing the field via an interface.
@@ -3844,6 +3846,9 @@ func (v *Instance) GetHasUserData() bool { return v.HasUserData }
 // GetNesting returns Instance.Nesting, and is useful for accessing the field via an interface.
 func (v *Instance) GetNesting() bool { return v.Nesting }
 
+// GetSeverity returns Instance.Severity, and is useful for accessing the field via an interface.
+func (v *Instance) GetSeverity() model.Severity { return v.Severity }
+
 func (v *Instance) UnmarshalJSON(b []byte) error {
 
 	if string(b) == "null" {
@@ -3974,6 +3979,8 @@ type __premarshalInstance struct {
 	HasUserData bool `json:"hasUserData"`
 
 	Nesting bool `json:"nesting"`
+
+	Severity model.Severity `json:"severity"`
 }
 
 func (v *Instance) MarshalJSON() ([]byte, error) {
@@ -4048,6 +4055,7 @@ func (v *Instance) __premarshalJSON() (*__premarshalInstance, error) {
 	retval.SSHKeys = v.SSHKeys
 	retval.HasUserData = v.HasUserData
 	retval.Nesting = v.Nesting
+	retval.Severity = v.Severity
 	return &retval, nil
 }
 
@@ -5951,6 +5959,8 @@ type Node struct {
 	Allocated model.Capacity `json:"allocated"`
 	// The resources left for new instances.
 	Free model.Capacity `json:"free"`
+	// How much attention the node needs. It is the `severity` of `why`.
+	Severity model.Severity `json:"severity"`
 }
 
 // GetID returns Node.ID, and is useful for accessing the field via an interface.
@@ -6045,6 +6055,9 @@ func (v *Node) GetAllocated() model.Capacity { return v.Allocated }
 
 // GetFree returns Node.Free, and is useful for accessing the field via an interface.
 func (v *Node) GetFree() model.Capacity { return v.Free }
+
+// GetSeverity returns Node.Severity, and is useful for accessing the field via an interface.
+func (v *Node) GetSeverity() model.Severity { return v.Severity }
 
 // NodeByIDResponse is returned by NodeByID on success.
 type NodeByIDResponse struct {
@@ -6535,6 +6548,12 @@ type Project struct {
 	Isolated bool `json:"isolated"`
 	// What it is a copy of; null unless it is one.
 	Copy *model.ProjectCopy `json:"copy"`
+	// Its status and health in one word, such as DEGRADED, or CHECKING while a failing page still has time. As in `why`.
+	State string `json:"state"`
+	// Why it is in its `state`; empty if there is nothing to say.
+	StateReason string `json:"stateReason"`
+	// How much attention the project needs. It is the `severity` of `why`.
+	Severity model.Severity `json:"severity"`
 }
 
 // GetName returns Project.Name, and is useful for accessing the field via an interface.
@@ -6563,6 +6582,15 @@ func (v *Project) GetIsolated() bool { return v.Isolated }
 
 // GetCopy returns Project.Copy, and is useful for accessing the field via an interface.
 func (v *Project) GetCopy() *model.ProjectCopy { return v.Copy }
+
+// GetState returns Project.State, and is useful for accessing the field via an interface.
+func (v *Project) GetState() string { return v.State }
+
+// GetStateReason returns Project.StateReason, and is useful for accessing the field via an interface.
+func (v *Project) GetStateReason() string { return v.StateReason }
+
+// GetSeverity returns Project.Severity, and is useful for accessing the field via an interface.
+func (v *Project) GetSeverity() model.Severity { return v.Severity }
 
 // ProjectApp includes the requested fields of the GraphQL type App.
 // The GraphQL type's documentation follows.
@@ -10163,6 +10191,8 @@ type Service struct {
 	Revision int64 `json:"revision"`
 	// The code of `statusReason`, or of `healthReason` if that is empty.
 	ReasonCode model.ReasonCode `json:"reasonCode"`
+	// How much attention the service needs. It is the `severity` of `why`.
+	Severity model.Severity `json:"severity"`
 }
 
 // GetID returns Service.ID, and is useful for accessing the field via an interface.
@@ -10299,6 +10329,9 @@ func (v *Service) GetRevision() int64 { return v.Revision }
 
 // GetReasonCode returns Service.ReasonCode, and is useful for accessing the field via an interface.
 func (v *Service) GetReasonCode() model.ReasonCode { return v.ReasonCode }
+
+// GetSeverity returns Service.Severity, and is useful for accessing the field via an interface.
+func (v *Service) GetSeverity() model.Severity { return v.Severity }
 
 func (v *Service) UnmarshalJSON(b []byte) error {
 
@@ -10505,6 +10538,8 @@ type __premarshalService struct {
 	Revision int64 `json:"revision"`
 
 	ReasonCode model.ReasonCode `json:"reasonCode"`
+
+	Severity model.Severity `json:"severity"`
 }
 
 func (v *Service) MarshalJSON() ([]byte, error) {
@@ -10641,6 +10676,7 @@ func (v *Service) __premarshalJSON() (*__premarshalService, error) {
 	retval.RemovedAt = v.RemovedAt
 	retval.Revision = v.Revision
 	retval.ReasonCode = v.ReasonCode
+	retval.Severity = v.Severity
 	return &retval, nil
 }
 
@@ -11921,9 +11957,10 @@ type WatchAllHealthHealthChangesHealthChange struct {
 	// The name of the object for people, such as `web-1` or `shop/web`; null on SYNCED and PROGRESS.
 	Name *string `json:"name"`
 	// How well the object is, whatever its kind; null on SYNCED and PROGRESS. A change of an object has the severity of the
-	// status and health that it brought. PRESENT and `derived` events also count a silent node, and the event of a problem
-	// counts the other problems of its subject. With `all`, the last event without `problem` of each node, instance and
-	// service has the severity that a new subscription would begin with.
+	// status and health that it brought. PRESENT and `derived` events also count a silent node, and with `all` the object's
+	// problems and an instance's services. The event of a problem counts the other problems of its subject. With `all`, the
+	// last event without `problem` of each node, instance and service has the severity that a new subscription would begin
+	// with.
 	Severity *model.Severity `json:"severity"`
 	// Whether this CHANGE is a consequence of another one, as when the node of a service falls silent or returns. Only `all`
 	// delivers such events. They are not in the change log, have the cursor of their cause and the object as it is now, and
@@ -12098,6 +12135,87 @@ type WatchAppsResponse struct {
 // GetAppChanges returns WatchAppsResponse.AppChanges, and is useful for accessing the field via an interface.
 func (v *WatchAppsResponse) GetAppChanges() *WatchAppsAppChangesAppChange { return v.AppChanges }
 
+// WatchDerivedServicesResponse is returned by WatchDerivedServices on success.
+type WatchDerivedServicesResponse struct {
+	// Streams every change of services. Their health is the one that their agents report: a node that becomes UNHEALTHY
+	// causes an event in `nodeChanges`, and only with `derived` one for each of its services.
+	ServiceChanges *WatchDerivedServicesServiceChangesServiceChange `json:"serviceChanges"`
+}
+
+// GetServiceChanges returns WatchDerivedServicesResponse.ServiceChanges, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesResponse) GetServiceChanges() *WatchDerivedServicesServiceChangesServiceChange {
+	return v.ServiceChanges
+}
+
+// WatchDerivedServicesServiceChangesServiceChange includes the requested fields of the GraphQL type ServiceChange.
+// The GraphQL type's documentation follows.
+//
+// An event of `serviceChanges`.
+type WatchDerivedServicesServiceChangesServiceChange struct {
+	// The type of the event.
+	Type model.EventType `json:"type"`
+	// The cursor with which to resume after this event; null on PRESENT.
+	Cursor *string `json:"cursor"`
+	// The position in the change log.
+	Revision int64 `json:"revision"`
+	// The time at which the change was committed. It never decreases from one change to the next.
+	At time.Time `json:"at"`
+	// The kind of object that changed; null on SYNCED and PROGRESS.
+	Kind *model.ChangeKind `json:"kind"`
+	// The reason for the change.
+	Reason string `json:"reason"`
+	// The name of the caller or component that made the change.
+	Actor string `json:"actor"`
+	// The status before the change; empty if the object is new.
+	PreviousStatus string `json:"previousStatus"`
+	// The status after the change.
+	Status string `json:"status"`
+	// Whether the object was deleted or no longer matches the filter. Delivered once.
+	Left bool `json:"left"`
+	// Whether this CHANGE follows from one of the node. It has the cursor of that change, and may repeat.
+	Derived bool `json:"derived"`
+	// The service at this revision; null on SYNCED and PROGRESS.
+	Service *Service `json:"service"`
+}
+
+// GetType returns WatchDerivedServicesServiceChangesServiceChange.Type, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetType() model.EventType { return v.Type }
+
+// GetCursor returns WatchDerivedServicesServiceChangesServiceChange.Cursor, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetCursor() *string { return v.Cursor }
+
+// GetRevision returns WatchDerivedServicesServiceChangesServiceChange.Revision, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetRevision() int64 { return v.Revision }
+
+// GetAt returns WatchDerivedServicesServiceChangesServiceChange.At, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetAt() time.Time { return v.At }
+
+// GetKind returns WatchDerivedServicesServiceChangesServiceChange.Kind, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetKind() *model.ChangeKind { return v.Kind }
+
+// GetReason returns WatchDerivedServicesServiceChangesServiceChange.Reason, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetReason() string { return v.Reason }
+
+// GetActor returns WatchDerivedServicesServiceChangesServiceChange.Actor, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetActor() string { return v.Actor }
+
+// GetPreviousStatus returns WatchDerivedServicesServiceChangesServiceChange.PreviousStatus, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetPreviousStatus() string {
+	return v.PreviousStatus
+}
+
+// GetStatus returns WatchDerivedServicesServiceChangesServiceChange.Status, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetStatus() string { return v.Status }
+
+// GetLeft returns WatchDerivedServicesServiceChangesServiceChange.Left, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetLeft() bool { return v.Left }
+
+// GetDerived returns WatchDerivedServicesServiceChangesServiceChange.Derived, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetDerived() bool { return v.Derived }
+
+// GetService returns WatchDerivedServicesServiceChangesServiceChange.Service, and is useful for accessing the field via an interface.
+func (v *WatchDerivedServicesServiceChangesServiceChange) GetService() *Service { return v.Service }
+
 // WatchHealthHealthChangesHealthChange includes the requested fields of the GraphQL type HealthChange.
 // The GraphQL type's documentation follows.
 //
@@ -12118,9 +12236,10 @@ type WatchHealthHealthChangesHealthChange struct {
 	// The name of the object for people, such as `web-1` or `shop/web`; null on SYNCED and PROGRESS.
 	Name *string `json:"name"`
 	// How well the object is, whatever its kind; null on SYNCED and PROGRESS. A change of an object has the severity of the
-	// status and health that it brought. PRESENT and `derived` events also count a silent node, and the event of a problem
-	// counts the other problems of its subject. With `all`, the last event without `problem` of each node, instance and
-	// service has the severity that a new subscription would begin with.
+	// status and health that it brought. PRESENT and `derived` events also count a silent node, and with `all` the object's
+	// problems and an instance's services. The event of a problem counts the other problems of its subject. With `all`, the
+	// last event without `problem` of each node, instance and service has the severity that a new subscription would begin
+	// with.
 	Severity *model.Severity `json:"severity"`
 	// The reason for the change.
 	Reason string `json:"reason"`
@@ -12540,7 +12659,7 @@ func (v *WatchRegistrationsResponse) GetRegistrationChanges() *WatchRegistration
 // WatchServicesResponse is returned by WatchServices on success.
 type WatchServicesResponse struct {
 	// Streams every change of services. Their health is the one that their agents report: a node that becomes UNHEALTHY
-	// causes an event in `nodeChanges`, but none for its services.
+	// causes an event in `nodeChanges`, and only with `derived` one for each of its services.
 	ServiceChanges *WatchServicesServiceChangesServiceChange `json:"serviceChanges"`
 }
 
@@ -16942,6 +17061,22 @@ func (v *__WatchAppsInput) GetInitial() *bool { return v.Initial }
 // GetFilter returns __WatchAppsInput.Filter, and is useful for accessing the field via an interface.
 func (v *__WatchAppsInput) GetFilter() *model.AppFilter { return v.Filter }
 
+// __WatchDerivedServicesInput is used internally by genqlient
+type __WatchDerivedServicesInput struct {
+	Since   *string              `json:"since"`
+	Initial *bool                `json:"initial"`
+	Filter  *model.ServiceFilter `json:"filter"`
+}
+
+// GetSince returns __WatchDerivedServicesInput.Since, and is useful for accessing the field via an interface.
+func (v *__WatchDerivedServicesInput) GetSince() *string { return v.Since }
+
+// GetInitial returns __WatchDerivedServicesInput.Initial, and is useful for accessing the field via an interface.
+func (v *__WatchDerivedServicesInput) GetInitial() *bool { return v.Initial }
+
+// GetFilter returns __WatchDerivedServicesInput.Filter, and is useful for accessing the field via an interface.
+func (v *__WatchDerivedServicesInput) GetFilter() *model.ServiceFilter { return v.Filter }
+
 // __WatchHealthInput is used internally by genqlient
 type __WatchHealthInput struct {
 	Since   *string             `json:"since"`
@@ -17266,6 +17401,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -17468,6 +17604,9 @@ fragment Project on Project {
 	copy {
 		... ProjectCopyFields
 	}
+	state
+	stateReason
+	severity
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -17764,6 +17903,7 @@ fragment HostFields on Host {
 	}
 	state
 	stateReason
+	severity
 	frontPageNote
 }
 fragment CertificateFields on HostCertificate {
@@ -18204,6 +18344,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -19193,6 +19334,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -19271,6 +19413,9 @@ fragment Project on Project {
 	copy {
 		... ProjectCopyFields
 	}
+	state
+	stateReason
+	severity
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -19522,6 +19667,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -20278,6 +20424,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -20579,6 +20726,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -20938,6 +21086,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -21316,6 +21465,9 @@ fragment Project on Project {
 	copy {
 		... ProjectCopyFields
 	}
+	state
+	stateReason
+	severity
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -21845,6 +21997,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -21923,6 +22076,7 @@ fragment HostFields on Host {
 	}
 	state
 	stateReason
+	severity
 	frontPageNote
 }
 fragment CertificateFields on HostCertificate {
@@ -22111,6 +22265,9 @@ fragment Project on Project {
 	copy {
 		... ProjectCopyFields
 	}
+	state
+	stateReason
+	severity
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -22504,6 +22661,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -22610,6 +22768,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -22725,6 +22884,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -22876,6 +23036,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -23114,6 +23275,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -23348,6 +23510,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -23930,6 +24093,7 @@ fragment HostFields on Host {
 	}
 	state
 	stateReason
+	severity
 	frontPageNote
 }
 fragment CertificateFields on HostCertificate {
@@ -24266,6 +24430,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -24401,6 +24566,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -24803,6 +24969,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -24929,6 +25096,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -25117,6 +25285,9 @@ fragment Project on Project {
 	copy {
 		... ProjectCopyFields
 	}
+	state
+	stateReason
+	severity
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -25596,6 +25767,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -25847,6 +26019,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -26565,6 +26738,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -26684,6 +26858,9 @@ fragment Project on Project {
 	copy {
 		... ProjectCopyFields
 	}
+	state
+	stateReason
+	severity
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -29805,6 +29982,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment VolumeJobFields on VolumeJob {
 	id
@@ -30296,6 +30474,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -30920,6 +31099,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -31268,6 +31448,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -31643,6 +31824,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -31980,6 +32162,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -32347,6 +32530,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -32532,6 +32716,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -32972,6 +33157,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -34234,6 +34420,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -34458,6 +34645,7 @@ fragment HostFields on Host {
 	}
 	state
 	stateReason
+	severity
 	frontPageNote
 }
 fragment CertificateFields on HostCertificate {
@@ -34964,6 +35152,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -35149,6 +35338,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -35479,6 +35669,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -35664,6 +35855,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -35892,6 +36084,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -36032,6 +36225,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -36214,6 +36408,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -36364,6 +36559,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -36822,6 +37018,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment Instance on Instance {
 	id
@@ -36893,6 +37090,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Service on Service {
 	id
@@ -36999,6 +37197,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment App on App {
 	id
@@ -37279,172 +37478,25 @@ func WatchAppsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage)
 	return nil
 }
 
-// The subscription executed by WatchHealth.
-const WatchHealth_Operation = `
-subscription WatchHealth ($since: Cursor, $initial: Boolean, $filter: HealthFilter) {
-	healthChanges(since: $since, initial: $initial, filter: $filter) {
+// The subscription executed by WatchDerivedServices.
+const WatchDerivedServices_Operation = `
+subscription WatchDerivedServices ($since: Cursor, $initial: Boolean, $filter: ServiceFilter) {
+	serviceChanges(since: $since, initial: $initial, filter: $filter, derived: true) {
 		type
 		cursor
 		revision
 		at
 		kind
-		objectId
-		name
-		severity
 		reason
 		actor
 		previousStatus
 		status
 		left
-		node {
-			... Node
-		}
-		instance {
-			... Instance
-		}
+		derived
 		service {
 			... Service
 		}
-		app {
-			... App
-		}
-		condition {
-			... Condition
-		}
 	}
-}
-fragment Node on Node {
-	id
-	uid
-	hostname
-	addr
-	port
-	role
-	cpuCount
-	memoryMb
-	status
-	statusReason
-	statusSince
-	unhealthyBecause {
-		... Evidence
-	}
-	schedulable
-	drain {
-		since
-		deadline
-		stopping
-		done
-		removes
-		movesData
-		dataFailure
-	}
-	labels
-	lastSeen
-	incarnation
-	version
-	bootId
-	images
-	volumes {
-		name
-		removing
-	}
-	hostPaths
-	diskLimits
-	features
-	conditions {
-		node
-		code
-		message
-		fix
-		object
-		notice
-		since
-	}
-	subnet
-	desiredRevision
-	registeredAt
-	revision
-	allocated {
-		cpuPercent
-		memoryMb
-		instances
-	}
-	free {
-		cpuPercent
-		memoryMb
-		instances
-	}
-}
-fragment Instance on Instance {
-	id
-	name
-	node {
-		id
-		uid
-	}
-	type
-	cpuLimit
-	memLimitMb
-	reservation {
-		cpuPercent
-		memoryMb
-	}
-	baseImage
-	imageDigest
-	entrypoint
-	capabilities
-	command
-	envNames
-	labels
-	nodeSelector
-	volumes {
-		name
-		hostPath
-		path
-		readOnly
-		subpath
-		noCopy
-		createHostPath
-		tmpfs
-	}
-	diskLimitMb
-	status
-	statusReason
-	unhealthyBecause {
-		... Evidence
-	}
-	desired
-	generation
-	machine
-	addr
-	pid
-	exitCode
-	output
-	createdAt
-	startedAt
-	endedAt
-	terminatedAt
-	queueDeadline
-	drainUntil
-	revision
-	reasonCode
-	restart
-	rootVolume
-	resumes
-	restartAt
-	restarts
-	stopGrace
-	protected
-	rescue
-	nextSize {
-		type
-		cpuLimit
-		memLimitMb
-	}
-	userNamespace
-	sshKeys
-	hasUserData
-	nesting
 }
 fragment Service on Service {
 	id
@@ -37551,6 +37603,423 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
+	volumeFills {
+		volume
+		ids
+		transient
+		dataId
+		afterFailure
+	}
+	internal
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	userNamespace
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
+	aliases
+	networks
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+// To unsubscribe, use [graphql.WebSocketClient.Unsubscribe]
+func WatchDerivedServices(
+	ctx_ context.Context,
+	client_ graphql.WebSocketClient,
+	since *string,
+	initial *bool,
+	filter *model.ServiceFilter,
+) (dataChan_ chan WatchDerivedServicesWsResponse, subscriptionID_ string, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "WatchDerivedServices",
+		Query:  WatchDerivedServices_Operation,
+		Variables: &__WatchDerivedServicesInput{
+			Since:   since,
+			Initial: initial,
+			Filter:  filter,
+		},
+	}
+
+	dataChan_ = make(chan WatchDerivedServicesWsResponse)
+	subscriptionID_, err_ = client_.Subscribe(req_, dataChan_, WatchDerivedServicesForwardData)
+
+	return dataChan_, subscriptionID_, err_
+}
+
+type WatchDerivedServicesWsResponse graphql.BaseResponse[*WatchDerivedServicesResponse]
+
+func WatchDerivedServicesForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage) error {
+	var gqlResp graphql.Response
+	var wsResp WatchDerivedServicesWsResponse
+	err := json.Unmarshal(jsonRawMsg, &gqlResp)
+	if err != nil {
+		return err
+	}
+	if len(gqlResp.Errors) == 0 {
+		err = json.Unmarshal(jsonRawMsg, &wsResp)
+		if err != nil {
+			return err
+		}
+	} else {
+		wsResp.Errors = gqlResp.Errors
+	}
+	dataChan_, ok := interfaceChan.(chan WatchDerivedServicesWsResponse)
+	if !ok {
+		return errors.New("failed to cast interface into 'chan WatchDerivedServicesWsResponse'")
+	}
+	dataChan_ <- wsResp
+	return nil
+}
+
+// The subscription executed by WatchHealth.
+const WatchHealth_Operation = `
+subscription WatchHealth ($since: Cursor, $initial: Boolean, $filter: HealthFilter) {
+	healthChanges(since: $since, initial: $initial, filter: $filter) {
+		type
+		cursor
+		revision
+		at
+		kind
+		objectId
+		name
+		severity
+		reason
+		actor
+		previousStatus
+		status
+		left
+		node {
+			... Node
+		}
+		instance {
+			... Instance
+		}
+		service {
+			... Service
+		}
+		app {
+			... App
+		}
+		condition {
+			... Condition
+		}
+	}
+}
+fragment Node on Node {
+	id
+	uid
+	hostname
+	addr
+	port
+	role
+	cpuCount
+	memoryMb
+	status
+	statusReason
+	statusSince
+	unhealthyBecause {
+		... Evidence
+	}
+	schedulable
+	drain {
+		since
+		deadline
+		stopping
+		done
+		removes
+		movesData
+		dataFailure
+	}
+	labels
+	lastSeen
+	incarnation
+	version
+	bootId
+	images
+	volumes {
+		name
+		removing
+	}
+	hostPaths
+	diskLimits
+	features
+	conditions {
+		node
+		code
+		message
+		fix
+		object
+		notice
+		since
+	}
+	subnet
+	desiredRevision
+	registeredAt
+	revision
+	allocated {
+		cpuPercent
+		memoryMb
+		instances
+	}
+	free {
+		cpuPercent
+		memoryMb
+		instances
+	}
+	severity
+}
+fragment Instance on Instance {
+	id
+	name
+	node {
+		id
+		uid
+	}
+	type
+	cpuLimit
+	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
+	baseImage
+	imageDigest
+	entrypoint
+	capabilities
+	command
+	envNames
+	labels
+	nodeSelector
+	volumes {
+		name
+		hostPath
+		path
+		readOnly
+		subpath
+		noCopy
+		createHostPath
+		tmpfs
+	}
+	diskLimitMb
+	status
+	statusReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	machine
+	addr
+	pid
+	exitCode
+	output
+	createdAt
+	startedAt
+	endedAt
+	terminatedAt
+	queueDeadline
+	drainUntil
+	revision
+	reasonCode
+	restart
+	rootVolume
+	resumes
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	userNamespace
+	sshKeys
+	hasUserData
+	nesting
+	severity
+}
+fragment Service on Service {
+	id
+	name
+	instanceId
+	node {
+		id
+		uid
+		addr
+		publishAddress
+	}
+	ownsInstance
+	announced
+	registeredByNode
+	deployUrl
+	sha256
+	command
+	envNames
+	user
+	dir
+	stopSignal
+	runtime {
+		... RuntimeFields
+	}
+	port
+	publish {
+		port
+		protocol
+		address
+	}
+	checks {
+		name
+		kind
+		command
+		port
+		path
+		host
+		tls
+		skipVerify
+		status
+		body
+		interval
+		timeout
+		tries
+		pause
+		initialDelay
+		startPeriod
+		failAfter
+		passAfter
+	}
+	checkResults {
+		name
+		status
+		since
+		output
+		at
+	}
+	restart {
+		when
+		backoff
+		longest
+		attempts
+		window
+		onCheck
+	}
+	registerWhenStable {
+		cluster
+		protocol
+		service
+		address
+		port
+		priority
+		annotations
+		ttl
+	}
+	stableFor
+	requireReachable
+	drainFor
+	drainUntil
+	notRegisteredBecause
+	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
+	status
+	statusReason
+	health
+	reportedHealth
+	healthReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	restarts
+	pid
+	exitCode
+	createdAt
+	startedAt
+	endedAt
+	removedAt
+	revision
+	reasonCode
+	severity
 }
 fragment App on App {
 	id
@@ -37819,6 +38288,7 @@ fragment Instance on Instance {
 	sshKeys
 	hasUserData
 	nesting
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -37959,6 +38429,7 @@ fragment Node on Node {
 		memoryMb
 		instances
 	}
+	severity
 }
 fragment Evidence on Evidence {
 	reason
@@ -38362,6 +38833,7 @@ fragment Service on Service {
 	removedAt
 	revision
 	reasonCode
+	severity
 }
 fragment RuntimeFields on Runtime {
 	stopGrace

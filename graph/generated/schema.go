@@ -1743,7 +1743,7 @@ type Subscription {
 
   """
   Streams every change of services. Their health is the one that their agents report: a node that becomes UNHEALTHY
-  causes an event in ` + "`" + `nodeChanges` + "`" + `, but none for its services.
+  causes an event in ` + "`" + `nodeChanges` + "`" + `, and only with ` + "`" + `derived` + "`" + ` one for each of its services.
   """
   serviceChanges(
     "Resume after this cursor: first the changes since then, then new ones."
@@ -1752,6 +1752,8 @@ type Subscription {
     initial: Boolean = true
     "Deliver only changes of services that match every given field."
     filter: ServiceFilter
+    "Also deliver the services of each node that falls silent or returns."
+    derived: Boolean = false
   ): ServiceChange @auth(requires: VIEWER)
 
   """
@@ -2169,6 +2171,8 @@ type Node {
     "The maximum number of results, from 1 to 100; 10 by default."
     first: Int = 10
   ): [Change!]!
+  "How much attention the node needs. It is the ` + "`" + `severity` + "`" + ` of ` + "`" + `why` + "`" + `."
+  severity: Severity!
   "Explains the present state of the node, and what to do about it."
   why: Why!
   "The services on the node that are not removed, sorted by the number in their id."
@@ -2268,6 +2272,8 @@ input NodeFilter {
   schedulable: Boolean
   "Match nodes that have all of these labels."
   labels: Map
+  "Match any of these severities. Subscriptions refuse it: follow severities with ` + "`" + `healthChanges` + "`" + `."
+  severity: [Severity!]
 }
 
 "A page of nodes."
@@ -2726,6 +2732,8 @@ type Instance {
     "The maximum number of results, from 1 to 100; 10 by default."
     first: Int = 10
   ): [Change!]!
+  "How much attention the instance needs. It is the ` + "`" + `severity` + "`" + ` of ` + "`" + `why` + "`" + `."
+  severity: Severity!
   "Explains the present state of the instance, and what to do about it."
   why: Why!
   """
@@ -2790,6 +2798,8 @@ input InstanceFilter {
   project: String
   "Leave out STOPPED, FAILED and TERMINATED instances."
   skipEnded: Boolean = false
+  "Match any of these severities. Subscriptions refuse it: follow severities with ` + "`" + `healthChanges` + "`" + `."
+  severity: [Severity!]
 }
 
 "A page of instances."
@@ -3374,6 +3384,8 @@ type Service {
   stopSignal: String!
   "Its place in an app; null for a service that was deployed directly."
   replica: Replica
+  "How much attention the service needs. It is the ` + "`" + `severity` + "`" + ` of ` + "`" + `why` + "`" + `."
+  severity: Severity!
   "Explains the present state of the service, and what to do about it."
   why: Why!
   "Further settings that the node applies."
@@ -3872,7 +3884,7 @@ input RegistrationSpecInput {
   """
   annotations: Map
   """
-  The time after which the entry expires without a refresh, in whole seconds and at most the maximum of the feed,
+  How long the entry stays in the feed while the server is down, in whole seconds and at most the maximum of the feed,
   which is the default. Values below three heartbeat intervals are raised to that.
   """
   ttl: Duration
@@ -3892,6 +3904,8 @@ input ServiceFilter {
   nodeId: ID
   "The name or id of the project. What belongs to no app or job is in the project ` + "`" + `main` + "`" + `."
   project: String
+  "Match any of these severities. Subscriptions refuse it: follow severities with ` + "`" + `healthChanges` + "`" + `."
+  severity: [Severity!]
 }
 
 "A page of services."
@@ -3944,6 +3958,8 @@ type ServiceChange implements ChangeEvent {
   left: Boolean!
   "The service at this revision; null on SYNCED and PROGRESS."
   service: Service
+  "Whether this CHANGE follows from one of the node. It has the cursor of that change, and may repeat."
+  derived: Boolean!
 }
 
 "The settings of a service to deploy."
@@ -4325,8 +4341,9 @@ input RegisterInput {
   "Additional data for clients of the feed."
   annotations: Map
   """
-  The time after which the entry expires without a refresh, in whole seconds and at most the maximum of the feed,
-  which is the default.
+  How long the entry stays in the feed while the server is down, in whole seconds and at most the maximum of the feed,
+  which is the default. The server refreshes the entry until ` + "`" + `deregister` + "`" + `, also if its program has died. For an entry
+  that ends with its program, use ` + "`" + `registerService` + "`" + ` with a TTL check.
   """
   ttl: Duration
 }
@@ -4401,9 +4418,10 @@ type HealthChange implements ChangeEvent {
   name: String
   """
   How well the object is, whatever its kind; null on SYNCED and PROGRESS. A change of an object has the severity of the
-  status and health that it brought. PRESENT and ` + "`" + `derived` + "`" + ` events also count a silent node, and the event of a problem
-  counts the other problems of its subject. With ` + "`" + `all` + "`" + `, the last event without ` + "`" + `problem` + "`" + ` of each node, instance and
-  service has the severity that a new subscription would begin with.
+  status and health that it brought. PRESENT and ` + "`" + `derived` + "`" + ` events also count a silent node, and with ` + "`" + `all` + "`" + ` the object's
+  problems and an instance's services. The event of a problem counts the other problems of its subject. With ` + "`" + `all` + "`" + `, the
+  last event without ` + "`" + `problem` + "`" + ` of each node, instance and service has the severity that a new subscription would begin
+  with.
   """
   severity: Severity
   """
@@ -4450,9 +4468,9 @@ input HealthFilter {
   kinds: [ChangeKind!]
   "Match this node and its instances: its id or uid."
   nodeId: ID
-  "Match this instance, its services and its node."
+  "Match this instance, its services and its node. A name also matches each later instance with that name."
   instanceId: ID
-  "Match this service, its instance and its node."
+  "Match this service, its instance and its node. A name matches all services with that name, also later ones."
   serviceId: ID
   "Match this project with its apps, replicas, domains, jobs and volumes, and their problems."
   project: String
@@ -6789,6 +6807,12 @@ type Project {
   copy: ProjectCopy
   "Its present copies, sorted by name."
   copies: [ProjectCopy!]!
+  "Its status and health in one word, such as DEGRADED, or CHECKING while a failing page still has time. As in ` + "`" + `why` + "`" + `."
+  state: String!
+  "Why it is in its ` + "`" + `state` + "`" + `; empty if there is nothing to say."
+  stateReason: String!
+  "How much attention the project needs. It is the ` + "`" + `severity` + "`" + ` of ` + "`" + `why` + "`" + `."
+  severity: Severity!
 }
 
 "The state of a project that is deployed as a whole."
@@ -10236,6 +10260,8 @@ type Host {
   stateReason: String!
   "What the last update of its Compose service has changed at its front page, such as a new 404; usually empty."
   frontPageNote: String!
+  "How much attention its ` + "`" + `state` + "`" + ` needs. A domain whose app or instance was stopped on request is IDLE."
+  severity: Severity!
 }
 
 "A page of domains."

@@ -67,6 +67,11 @@ type Follower struct {
 // Follow begins a subscription on a shared scan: after the cursor r.Since, with the present state, or now. COMPACTED:
 // it cannot resume from the cursor.
 func (s *Scan) Follow(ctx context.Context, r Request) (*Follower, error) {
+	if r.Since == nil && s.spec.CheckStart != nil {
+		if err := s.spec.CheckStart(); err != nil {
+			return nil, err
+		}
+	}
 	f := &Follower{scan: s, phase: replaying, last: time.Now()}
 	at := s.hub.snapshot()
 	f.history, f.pos, f.target = at.history, at.head, at.head

@@ -19,6 +19,8 @@ type Spec struct {
 	// Stale reports whether a new subscription must not share this Spec, because a name in the filter no longer refers
 	// to the same object. Nil: never.
 	Stale func() bool
+	// CheckStart can refuse a subscription that does not resume. Nil: it refuses none.
+	CheckStart func() error
 	// Deriver adds events that are not in the log. Nil: none.
 	Deriver Deriver
 }

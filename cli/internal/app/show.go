@@ -69,6 +69,7 @@ func addApp(t *output.Table, o *client.App, note string) {
 	t.AddRow(output.AppPath(o), output.AppState(o)+note, fmt.Sprintf("%d/%d", o.ReadyReplicas, o.Replicas),
 		releaseText(o),
 		phrase.Ago(time.Now(), o.CreatedAt), output.AppReason(o))
+	t.ShowSeverity(o.Severity, 1)
 }
 
 // releaseText returns the release of an app, or the two of its rollout.

@@ -71,6 +71,7 @@ func PrintHosts(cli *kit.CLI, w io.Writer, hosts List) {
 		source := cmp.Or(h.Certificate, &model.HostCertificate{}).Source
 		t.AddRow(h.URL, cmp.Or(h.AppName, "(console)"), cmp.Or(h.State, string(h.Status)), string(source),
 			formatSettings(h), cmp.Or(h.StateReason, h.StatusReason))
+		t.ShowSeverity(h.Severity, 2)
 	}
 	t.Print(w)
 }

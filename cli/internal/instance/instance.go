@@ -146,6 +146,7 @@ func addInstance(t *output.Table, i *client.Instance, note string) {
 		string(i.ID), i.Name, string(i.Status)+note, string(i.Type), output.NodeOf(i), i.Addr,
 		i.BaseImage, phrase.Ago(time.Now(), i.CreatedAt), listedReason(i),
 	)
+	t.ShowSeverity(i.Severity, 2)
 }
 
 // listedReason returns the status reason, or the cause that delays stopping.

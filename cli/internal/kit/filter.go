@@ -197,3 +197,13 @@ func (n *FilterFlags[F]) CompleteTerms(
 	}
 	return out, directive
 }
+
+// SeverityCriterion returns the key severity of a list. field returns where the filter keeps it.
+func SeverityCriterion[F any](field func(*F) *[]model.Severity) Criterion[F] {
+	return Criterion[F]{
+		Key:   "severity",
+		Words: []string{"OK", "IDLE", "BUSY", "WARNING", "CRITICAL"},
+		Many:  true,
+		Add:   func(filter *F, value string) { *field(filter) = append(*field(filter), model.Severity(value)) },
+	}
+}

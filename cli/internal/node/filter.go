@@ -23,6 +23,7 @@ func newFilterFlags() *kit.FilterFlags[model.NodeFilter] {
 				Key: "schedulable", Words: []string{"true", "false"},
 				Add: func(f *filter, v string) { yes := v == "true"; f.Schedulable = &yes },
 			},
+			kit.SeverityCriterion(func(f *filter) *[]model.Severity { return &f.Severity }),
 		},
 		Label: func(f *filter, labels model.Map) { f.Labels = labels },
 	}

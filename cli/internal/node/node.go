@@ -86,6 +86,7 @@ func addNode(cli *kit.CLI, t *output.Table, n *client.Node, note string) {
 		fmt.Sprintf("%d%%", n.Free.CPUPercent), fmt.Sprintf("%d MiB", n.Free.MemoryMB),
 		strings.Join(n.Images, " "), output.FormatSince(time.Now(), n.LastSeen), conditionCodes(n),
 	)
+	t.ShowSeverity(n.Severity, 1)
 }
 
 // nodeStatus returns the status, with a mark for degraded, cordoned, drained and storage nodes.

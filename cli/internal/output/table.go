@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -23,8 +25,9 @@ type Table struct {
 
 	least map[int]int // minimum width of columns, for rows that follow
 
-	rows   [][]string // rows to print
-	headed bool       // the header is printed
+	rows   [][]string                // rows to print
+	judged map[[2]int]model.Severity // by row and column
+	headed bool                      // the header is printed
 	widths []int
 	titles []int // widths of the header's cells
 }
@@ -41,19 +44,37 @@ func (t *Table) AddRow(cells ...string) {
 	t.rows = append(t.rows, row)
 }
 
+// ShowSeverity colours cells of the last row by the server's severity, and not by their words. An older server sends none.
+func (t *Table) ShowSeverity(severity model.Severity, columns ...int) {
+	if t.judged == nil {
+		t.judged = map[[2]int]model.Severity{}
+	}
+	for _, column := range columns {
+		t.judged[[2]int{len(t.rows) - 1, column}] = severity
+	}
+}
+
+func (t *Table) paintCell(cell string, severity model.Severity) string {
+	if severity == "" {
+		return t.Paint(cell)
+	}
+	word, _, _ := strings.Cut(cell, " (")
+	return strings.Replace(t.Paint(string(severity)), string(severity), word, 1) + cell[len(word):]
+}
+
 // Print writes the new rows. Columns never become narrower than before. Colour is added after the widths are known.
 func (t *Table) Print(w io.Writer) {
 	t.measure()
 	if IsTerminal(w) {
 		t.fit(TerminalWidth(w))
 	}
-	for _, row := range t.rows {
+	for k, row := range t.rows {
 		var b strings.Builder
 		for i, cell := range row {
 			cell = shorten(cell, t.widths[i])
 			pad := t.widths[i] - utf8.RuneCountInString(cell) + tableGap
 			if t.headed && t.Paint != nil {
-				cell = t.Paint(cell)
+				cell = t.paintCell(cell, t.judged[[2]int{k, i}])
 			}
 			b.WriteString(cell)
 			if i < len(row)-1 {
@@ -63,11 +84,12 @@ func (t *Table) Print(w io.Writer) {
 		_, _ = fmt.Fprintln(w, b.String())
 		t.headed = true
 	}
-	t.rows = nil
+	t.rows, t.judged = nil, nil
 }
 
 // DropRows discards the new rows, but not the header.
 func (t *Table) DropRows() {
+	t.judged = nil
 	if t.headed {
 		t.rows = nil
 	} else if len(t.rows) > 0 {

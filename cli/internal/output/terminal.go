@@ -20,7 +20,7 @@ func PaintStatus(cell string) string {
 		return green + word + plain + more
 	case "PENDING", "PROVISIONING", "STOPPING", "TERMINATING", "DEGRADED",
 		"HOLDS", "WARN", "WARNING", "DEPLOYING", "RESTARTING", "REMOVING", "PAUSED", "ROLLING_OUT",
-		"ROLLED_BACK", "WAITING":
+		"ROLLED_BACK", "WAITING", "BUSY", "CHECKING":
 		return yellow + word + plain + more
 	case "UNHEALTHY", "CRITICAL", "FAILED", "LOST", "UNKNOWN", "PRUNED", "DOWN", "UNREACHABLE", "MISSED",
 		"REMOVED", "FAIL", "EXPIRED", "REVOKED", "UNAUTHENTICATED", "FORBIDDEN":

@@ -71,13 +71,9 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 			return cli.PrintResult(all, func(w io.Writer) {
 				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
 				t.AddRow("NAME", "ACCESS", "APPS", "STATUS", "ALLOWED")
-				open := readProblems(c.Context(), api)
 				for _, p := range all {
-					status := open.stateOf(p)
-					if p.Copy != nil && p.Applied == nil {
-						status = string(p.Copy.Status)
-					}
-					t.AddRow(p.Name, describeAccess(p), strconv.Itoa(len(p.Apps)), status, strings.Join(p.Allowed, ", "))
+					t.AddRow(p.Name, describeAccess(p), strconv.Itoa(len(p.Apps)), stateOf(p), strings.Join(p.Allowed, ", "))
+					t.ShowSeverity(p.Severity, 3)
 				}
 				t.Print(w)
 			})
@@ -103,7 +99,7 @@ func verbCommand(cli *kit.CLI, verb, short string, call projectCall) *cobra.Comm
 				return err
 			}
 			return cli.PrintResult(p, func(w io.Writer) {
-				printProject(cli, w, readProblems(c.Context(), api).markDegraded(p))
+				printProject(cli, w, withState(p))
 				if all, err := api.Operations(c.Context(), p.Name); err == nil && len(all) > 0 {
 					_, _ = fmt.Fprintln(w)
 					printOperations(cli, w, all)

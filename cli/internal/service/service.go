@@ -92,6 +92,7 @@ func serviceListCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			filter.Derived = true
 			return serviceListing(cli).Print(c.Context(), cli, filter, watch)
 		},
 	}
@@ -135,6 +136,7 @@ func addService(cli *kit.CLI, t *output.Table, s *client.Service, note string) {
 		PublishedAddress(cli, s),
 		phrase.Ago(time.Now(), s.CreatedAt), listedServiceReason(s),
 	)
+	t.ShowSeverity(s.Severity, 2, 3)
 }
 
 const isWithheld = " (withheld)"

@@ -117,7 +117,10 @@ func (b *board) compare(l *serverRun) string {
 	}
 	for id, severity := range b.severities {
 		s := l.View().Service(model.ServiceID(id))
-		if s != nil && (severity == model.SeverityOK) != (l.ServiceHealth(s) == model.HealthOK) && s.Status == model.ServiceRunning {
+		if s == nil || s.Status != model.ServiceRunning || severity == l.ServiceVerdict(l.ctx, s).Severity {
+			continue
+		}
+		if (severity == model.SeverityOK) != (l.ServiceHealth(s) == model.HealthOK) {
 			return fmt.Sprintf("a board shows %s as %s, and a query as %s", id, severity, l.ServiceHealth(s))
 		}
 	}

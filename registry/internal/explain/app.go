@@ -78,7 +78,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 func (e Explainer) failsUnseen(a *model.App) bool {
 	sick, _ := e.sickReplicas(a)
 	return slices.ContainsFunc(sick, func(s *model.Service) bool {
-		return e.keepsCrashing(s) || hasFullMount(s, e.View.NodeByUID(state.NodeOf(e.View.AnyInstance(s.InstanceID))))
+		return e.keepsCrashing(s) || lacksResources(s, e.View.NodeByUID(state.NodeOf(e.View.AnyInstance(s.InstanceID))))
 	})
 }
 
@@ -86,7 +86,7 @@ func (e Explainer) failsUnseen(a *model.App) bool {
 func (w answer) replicas(a *model.App) (own bool) {
 	sick, _ := w.sickReplicas(a)
 	for _, s := range sick[:min(len(sick), named)] {
-		if !failsFrontPage(s) { // otherwise the reason of the app says it
+		if !state.FailsFrontPage(s) { // otherwise the reason of the app says it
 			w.because("%s is %s: %s", s.Name, w.serviceState(s), w.serviceReason(s))
 		}
 		w.adviseOnMemory(w.View.AnyInstance(s.InstanceID))

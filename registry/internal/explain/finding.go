@@ -93,7 +93,7 @@ func (e Explainer) subjectVerdict(subject string) model.Verdict {
 	switch kind, name, _ := strings.Cut(subject, "/"); kind {
 	case "node":
 		if n := e.listedNode(name); n != nil {
-			return e.NodeVerdict(n)
+			return state.NodeVerdict(n)
 		}
 	case "app":
 		if a := e.View.AppAt(name); a != nil {

@@ -23,7 +23,7 @@ func (e Explainer) judgeNode(n *model.Node) (found []*Finding) {
 	if n == nil {
 		return nil
 	}
-	if v := e.NodeVerdict(n); v.Stale {
+	if v := state.NodeVerdict(n); v.Stale {
 		f := nodeFinding(n, problemcode.NodeSilent, v.Severity)
 		f.Summary = fmt.Sprintf("node %s is %s", n.ID, n.Status)
 		f.Explain = func() *model.Why { return e.Node(n) }

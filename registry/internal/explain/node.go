@@ -9,11 +9,12 @@ import (
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/problemcode"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Node explains a node.
 func (e Explainer) Node(n *model.Node) *model.Why {
-	w := e.begin(model.KindNode, string(n.ID), string(n.ID), e.NodeVerdict(n))
+	w := e.begin(model.KindNode, string(n.ID), string(n.ID), state.NodeVerdict(n))
 	w.LogID, w.CauseID, w.Evidence = string(n.UID), string(n.UID), e.Facts.NodeEvidence(n)
 	w.Summary = fmt.Sprintf("node %s is %s for %s", n.ID, n.Status, phrase.Ago(e.Now, n.StatusSince))
 	switch n.Status {
@@ -198,7 +199,7 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 	ofNode := w.Kind == model.KindNode
 	for _, c := range n.Conditions {
 		concerns := c.Object == "" || slices.Contains(objects, c.Object) ||
-			ofNode && (c.Code == model.ServiceFlapping || isOfNode(c))
+			ofNode && (c.Code == model.ServiceFlapping || state.IsOfNode(c))
 		// The status of the service already shows that it has failed.
 		if !concerns || c.Code == model.FailedService {
 			continue
@@ -226,7 +227,7 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 			w.advise(onHost)
 		}
 		ofIngress := problemcode.Has(c.Code, problemcode.OfIngress) // which no drain repairs
-		if ofNode && !ofIngress && !c.Notice && isOfNode(c) && n.Status == model.Healthy && n.Drain == nil {
+		if ofNode && !ofIngress && !c.Notice && state.IsOfNode(c) && n.Status == model.Healthy && n.Drain == nil {
 			w.drain(n)
 		}
 	}

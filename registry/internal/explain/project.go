@@ -7,20 +7,21 @@ import (
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Project explains a project by its apps, which are in the order of their dependencies. id is its id in the change log.
 // It adds the problems of its volumes, jobs and hosts from those of the cluster.
 func (e Explainer) Project(p *model.Project, id string, apps []*model.App, problems map[string]*Finding) *model.Why {
-	own := slices.DeleteFunc(Ranked(problems), func(f *Finding) bool {
-		ofApp := f.Kind == model.KindApp || f.Instance != "" && f.Cause != ""
-		return f.Project != p.Name || ofApp || f.Covered || f.Notice
-	})
+	own := ownProblems(p, problems)
 	w := e.begin(model.KindProject, p.Name, p.Name, e.projectVerdict(p, apps, len(own) > 0))
 	w.LogID = id
 	w.CauseID = id
 	w.Well = w.Severity == model.SeverityOK || w.Severity == model.SeverityIdle
 	w.Summary = fmt.Sprintf("project %s is %s with %s", p.Name, w.State, phrase.Counted(len(apps), "app"))
+	if state.WaitsOnPage(p.Applied) {
+		w.because("%s", describeWait(p.Applied))
+	}
 	w.explainApps(apps)
 	w.addFindings(own)
 	w.adviseOnLostNode(apps...)
@@ -51,33 +52,6 @@ func (e Explainer) Project(p *model.Project, id string, apps []*model.App, probl
 	w.explainNewerData(p, apps...)
 	w.addFindings(notices)
 	return w.withoutRepetitions()
-}
-
-func (e Explainer) projectVerdict(p *model.Project, apps []*model.App, problem bool) model.Verdict {
-	status := model.ProjectRunning
-	for _, a := range apps {
-		severity := e.AppVerdict(a).Severity
-		problem = problem || severity.IsProblem()
-		if severity == model.SeverityBusy {
-			status = model.ProjectDeploying
-		}
-	}
-	if p.Applied != nil {
-		status = p.Applied.Status
-	}
-	switch {
-	case status == model.ProjectFailed, slices.ContainsFunc(apps, isLeftStopped):
-		return is(status, model.SeverityCritical)
-	case status == model.ProjectDegraded && p.Applied.Verdict.Is(model.VersionBroken):
-		return is(degraded, model.SeverityCritical)
-	case status == model.ProjectDeploying, status == model.ProjectRemoving:
-		return is(status, model.SeverityBusy)
-	case problem, status == model.ProjectDegraded:
-		return is(degraded, model.SeverityWarning)
-	case status == model.ProjectRunning:
-		return is(status, model.SeverityOK)
-	}
-	return is(status, model.SeverityIdle)
 }
 
 // explainApps adds the apps that neither run nor have completed.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Service explains a service.
@@ -69,7 +70,7 @@ func (e Explainer) serviceReason(s *model.Service) string {
 	if health != model.HealthOK || s.Status != model.ServiceRunning {
 		return cmp.Or(reason, s.StatusReason)
 	}
-	if failsFrontPage(s) {
+	if state.FailsFrontPage(s) {
 		return s.Replica.Front.Failure
 	}
 	if e.ServiceVerdict(s).State == unstable {
@@ -77,8 +78,8 @@ func (e Explainer) serviceReason(s *model.Service) string {
 	}
 	if i := e.View.AnyInstance(s.InstanceID); i != nil && e.liveNode(i) != nil {
 		for _, c := range e.liveNode(i).Conditions {
-			isFull := c.Code == model.MountFull && c.Object == string(i.ID)
-			if isFull || c.Object == string(s.ID) && !c.Notice {
+			isOwn := c.Object == string(s.ID) && !c.Notice
+			if isOwn || isExhaustion(c, i.ID) {
 				return c.Message
 			}
 		}
@@ -92,6 +93,10 @@ func (w answer) service(s *model.Service) {
 	case model.ServiceRunning:
 		w.runs(s)
 	case model.ServiceDeploying, model.ServicePending:
+		if s.Announced {
+			w.awaitsChecks(s)
+			return
+		}
 		w.because("its node is preparing it: %s", s.StatusReason)
 		w.follow("--service", string(s.ID))
 	case model.ServiceStopped, model.ServiceStopping:
@@ -204,7 +209,7 @@ func (w answer) runs(s *model.Service) {
 	switch {
 	case health == model.HealthOK:
 		w.Well = true
-		w.because("its process runs, and all of its checks are OK")
+		w.because("%s", describeHealthy(s))
 		if reason := w.Facts.Withheld(s); reason != "" {
 			w.because("it is not in the discovery feed, so load balancers do not get it: %s", reason)
 		}
@@ -212,7 +217,7 @@ func (w answer) runs(s *model.Service) {
 		w.because("%s", orNothing(cmp.Or(reason, s.StatusReason)))
 		w.logs(s)
 	}
-	if failsFrontPage(s) {
+	if state.FailsFrontPage(s) {
 		w.Well = false
 		w.because("%s", s.Replica.Front.Failure)
 		w.logs(s)
@@ -228,9 +233,10 @@ const CheckOutputIntro = ", and says:"
 // check adds the result of a failing check and how to investigate it.
 func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 	what := phrase.Check(c, s.Port)
-	if r.At == nil && r.Status != model.CheckCritical && r.Status != model.CheckWarning {
-		w.because("its check %s (%s) has no result yet; it runs every %s", c.Name, what, phrase.Span(c.Interval))
-		w.follow("--service", string(s.ID))
+	isUnknown := r.Status == model.CheckUnknown && state.HasUnknownCheck(s)
+	hasFailed := r.Status == model.CheckCritical || r.Status == model.CheckWarning || isUnknown
+	if r.At == nil && !hasFailed {
+		w.awaitsResult(s, c)
 		return
 	}
 	text := fmt.Sprintf("its check %s (%s) is %s", c.Name, what, r.Status)
@@ -248,17 +254,57 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 	}
 	switch c.Kind {
 	case model.ExecCheck:
+		if isUnknown {
+			w.because("the command of a check must exit with 0 for OK, 1 for WARNING or 2 for CRITICAL")
+		}
 		w.advise(model.Remedy{
 			Title: "Run the check", Text: "run the check yourself: %s",
 			Command: fmt.Sprintf("muster exec %s -- %s", s.ID, phrase.Words(c.Command)),
 		})
 	case model.TTLCheck:
 		w.advise(model.Remedy{
-			Title: "Report the check", Text: "report its status within the interval: %s",
-			Command: fmt.Sprintf("muster service check %s %s ok", s.ID, c.Name),
+			Title: "Repair the service",
+			Text:  fmt.Sprintf("repair the service, or the program that reports its check %s", c.Name),
 		})
 	}
 	if !s.Announced && r.Status == model.CheckCritical {
 		w.change(s, "restart", "or restart it: %s", "is stopped and started again")
 	}
+}
+
+func describeHealthy(s *model.Service) string {
+	switch {
+	case !s.Announced:
+		return "its process runs, and all of its checks are OK"
+	case len(s.Checks) == 0:
+		return "it has no checks, so it counts as healthy while its instance runs"
+	}
+	return "all of its checks are OK"
+}
+
+// awaitsChecks explains a registered service that its node has not reported yet.
+func (w answer) awaitsChecks(s *model.Service) {
+	for _, c := range s.Checks {
+		w.awaitsResult(s, c)
+	}
+	if len(s.Checks) == 0 {
+		w.because("it is registered, and its node has not confirmed that yet")
+		w.follow("--service", string(s.ID))
+	}
+}
+
+// awaitsResult explains a check without a result.
+func (w answer) awaitsResult(s *model.Service, c model.Check) {
+	interval := phrase.Span(c.Interval)
+	if c.Kind != model.TTLCheck {
+		w.because("its check %s (%s) has no result yet; it runs every %s", c.Name, phrase.Check(c, s.Port), interval)
+		w.follow("--service", string(s.ID))
+		return
+	}
+	w.because("its check %s waits for the first report, and then needs one every %s", c.Name, interval)
+	w.advise(model.Remedy{
+		Title:   "Report the check",
+		Text:    "once the service works, report that: %s",
+		Command: fmt.Sprintf("muster service check %s %s ok", s.ID, c.Name),
+	})
 }

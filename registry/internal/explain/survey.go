@@ -58,7 +58,7 @@ func (s *surveyor) node(n *model.Node, total model.Capacity) {
 	}
 	held := s.View.Allocation(n.UID).Held
 	o := &model.Summary{
-		Verdict: s.NodeVerdict(n), Kind: model.KindNode, ID: string(n.ID), Name: string(n.ID), Address: n.Addr,
+		Verdict: state.NodeVerdict(n), Kind: model.KindNode, ID: string(n.ID), Name: string(n.ID), Address: n.Addr,
 		Count: held.Instances, CPUPercent: held.CPUPercent, MemoryMB: held.MemoryMB,
 		CPUCapacity: total.CPUPercent, MemoryCapacityMB: total.MemoryMB,
 	}
@@ -66,7 +66,7 @@ func (s *surveyor) node(n *model.Node, total model.Capacity) {
 		o.Reason = n.StatusReason
 	}
 	for _, c := range n.Conditions {
-		if o.Reason == "" && !c.Notice && isOfNode(c) {
+		if o.Reason == "" && !c.Notice && state.IsOfNode(c) {
 			o.Reason = c.Message
 		}
 	}

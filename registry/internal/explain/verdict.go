@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -22,41 +21,14 @@ const (
 const (
 	unreachable = "UNREACHABLE"
 	stuck       = "STUCK"
-	degraded    = "DEGRADED"
-	starting    = "STARTING"
+	degraded    = state.Degraded
+	starting    = state.Starting
 	unstable    = "UNSTABLE"
 	rolledBack  = "ROLLED_BACK"
 )
 
 func is[S ~string](state S, severity model.Severity) model.Verdict {
 	return model.Verdict{State: string(state), Severity: severity}
-}
-
-// NodeVerdict judges a node.
-func (e Explainer) NodeVerdict(n *model.Node) model.Verdict {
-	own := func(c model.NodeCondition) bool { return !c.Notice && isOfNode(c) }
-	switch {
-	case nodeSeverity(n).IsProblem():
-		return model.Verdict{State: string(n.Status), Severity: nodeSeverity(n), Stale: true}
-	case !n.Live():
-		return is(n.Status, model.SeverityIdle)
-	case slices.ContainsFunc(n.Conditions, own):
-		return is(degraded, model.SeverityWarning)
-	case n.Drain != nil && n.Drain.Done == nil:
-		return is("DRAINING", model.SeverityBusy)
-	case n.Drain != nil:
-		return is("DRAINED", model.SeverityIdle)
-	case !n.Schedulable:
-		return is("CORDONED", model.SeverityIdle)
-	case n.HasCondition(model.Simulated, ""):
-		return is(model.Simulated, model.SeverityIdle)
-	}
-	return is(n.Status, model.SeverityOK)
-}
-
-// isOfNode reports whether a condition concerns the node, and not one instance or service on it.
-func isOfNode(c model.NodeCondition) bool {
-	return !naming.IsInstanceID(c.Object) && !naming.IsServiceID(c.Object)
 }
 
 // troubles reports whether a node has a condition of this object that is more than a notice.
@@ -91,122 +63,155 @@ func (e Explainer) InstanceVerdict(i *model.Instance) model.Verdict {
 
 // withService returns the verdict of a running instance with one more of its services taken into account.
 func withService(v, service model.Verdict) model.Verdict {
-	switch {
-	case service.Severity.IsProblem():
-		return is(degraded, model.SeverityWarning)
-	case service.State == starting && v.Severity == model.SeverityOK:
+	switch effect := EffectOnInstance(model.ServiceStatus(service.State), service.Severity); {
+	case effect.IsProblem():
+		return is(degraded, effect)
+	case effect == model.SeverityBusy && v.Severity == model.SeverityOK:
 		return service
 	}
 	return v
 }
 
-// machineVerdict judges an instance without its services.
-func (e Explainer) machineVerdict(i *model.Instance, n *model.Node) (v model.Verdict) {
-	defer func() { v.Stale = isSilent(n) || i.Status == model.Lost }()
-	switch i.Status {
-	case model.Failed, model.Lost, model.Pending, model.Unknown, model.Stopped, model.Terminated:
-		return is(i.Status, state.InstanceSeverity(i))
-	case model.Stopping, model.Terminating:
-		if isSilent(n) || e.isStuck(string(i.ID), i.Revision, i.DrainUntil) {
-			return is(stuck, model.SeverityWarning)
-		}
-		return is(i.Status, model.SeverityBusy)
-	}
+// EffectOnInstance returns the severity of a running instance with only one service; empty if the severity of that is.
+func EffectOnInstance(status model.ServiceStatus, severity model.Severity) model.Severity {
 	switch {
-	case i.Status == model.Running && i.Rescue:
-		return is("RESCUE", state.InstanceSeverity(i))
-	case isSilent(n):
-		return is(unreachable, model.SeverityCritical)
-	case i.IsBooting() && troubles(n, string(i.ID)):
-		return is(degraded, model.SeverityWarning)
-	case i.Status == model.Provisioning && e.isStuck(string(i.ID), i.Revision, nil):
-		return is(stuck, model.SeverityWarning)
-	case i.Status == model.Provisioning:
-		return is(starting, model.SeverityBusy)
-	case troubles(n, string(i.ID)):
-		return is(degraded, model.SeverityWarning)
+	case severity.IsProblem():
+		return model.SeverityWarning
+	case severity == model.SeverityIdle, isEnding(status):
+		return model.SeverityOK
 	}
-	return is(i.Status, model.SeverityOK)
+	return severity
+}
+
+// placedInstance judges an instance by its record and that of its node, which may be nil.
+func placedInstance(i *model.Instance, n *model.Node) model.Verdict {
+	v := state.InstanceVerdict(i)
+	if isSilent(n) {
+		v = onSilentNode(v, i.Status == model.Stopping || i.Status == model.Terminating)
+	}
+	v.Stale = isSilent(n) || i.Status == model.Lost
+	return v
+}
+
+// onSilentNode corrects the verdict of something that needs its node in order to run or to stop.
+func onSilentNode(v model.Verdict, isEnding bool) model.Verdict {
+	switch {
+	case isEnding:
+		return is(stuck, model.SeverityWarning)
+	case v.Severity == model.SeverityOK, v.Severity == model.SeverityBusy:
+		return is(unreachable, model.SeverityCritical)
+	}
+	return v
+}
+
+// machineVerdict judges an instance without its services.
+func (e Explainer) machineVerdict(i *model.Instance, n *model.Node) model.Verdict {
+	v := placedInstance(i, n)
+	isUp := v.Severity == model.SeverityOK || i.IsBooting()
+	isEnding := i.Status == model.Stopping || i.Status == model.Terminating
+	switch {
+	case v.Stale:
+	case isUp && troubles(n, string(i.ID)):
+		return is(degraded, model.SeverityWarning)
+	case isEnding && e.isStuck(string(i.ID), i.Revision, i.DrainUntil),
+		i.Status == model.Provisioning && e.isStuck(string(i.ID), i.Revision, nil):
+		return is(stuck, model.SeverityWarning)
+	}
+	return v
 }
 
 // ServiceVerdict judges a service with its instance and node.
 func (e Explainer) ServiceVerdict(s *model.Service) model.Verdict {
 	i := e.View.AnyInstance(s.InstanceID)
+	return e.serviceVerdict(s, i, e.View.NodeByUID(state.NodeOf(i)))
+}
+
+// placedService judges a service by its record and those of its instance and node. Both may be nil.
+func placedService(s *model.Service, i *model.Instance, n *model.Node) model.Verdict {
 	if i == nil {
 		return is(s.Status, model.SeverityIdle)
 	}
-	return e.serviceVerdict(s, i, e.View.NodeByUID(i.NodeUID))
+	v := state.ServiceVerdict(s)
+	switch {
+	case isEnding(s.Status) && isSilent(n):
+		v = onSilentNode(v, true)
+	case !waitsForInstance(s, i, n):
+	case isInterrupted(s):
+		v.State = string(i.Status)
+	default:
+		v = placedInstance(i, n)
+	}
+	v.Stale = isSilent(n) || i.Status == model.Lost
+	return v
 }
 
-func (e Explainer) serviceVerdict(s *model.Service, i *model.Instance, n *model.Node) (v model.Verdict) {
-	defer func() { v.Stale = isSilent(n) || i.Status == model.Lost }()
-	switch {
-	case s.Gone(), s.Status == model.ServiceStopped, s.Status == model.ServiceUnknown:
-		return is(s.Status, serviceSeverity(s))
-	case s.Status == model.ServiceStopping, s.Status == model.ServiceRemoving:
-		if isSilent(n) || e.isStuck(string(s.ID), s.Revision, s.DrainUntil) {
-			return is(stuck, model.SeverityWarning)
-		}
-		return is(s.Status, model.SeverityBusy)
-	case s.Status == model.ServiceFailed, s.Status == model.ServiceLost:
-		return is(s.Status, model.SeverityCritical)
-	case hasLostItsInstance(s, i):
-		return is(i.Status, serviceSeverity(s))
-	case i.Status != model.Running || i.Rescue || isSilent(n):
-		return e.machineVerdict(i, n)
-	case s.Status == model.ServiceRestarting:
-		return is(s.Status, model.SeverityCritical)
-	case s.Status != model.ServiceRunning && e.isStuck(string(s.ID), s.Revision, nil):
-		return is(stuck, model.SeverityWarning)
-	case s.Status != model.ServiceRunning:
-		return is(starting, model.SeverityBusy)
+func isEnding(status model.ServiceStatus) bool {
+	return status == model.ServiceStopping || status == model.ServiceRemoving
+}
+
+// waitsForInstance reports whether a service should run, and its instance is not known to.
+func waitsForInstance(s *model.Service, i *model.Instance, n *model.Node) bool {
+	switch s.Status {
+	case model.ServicePending, model.ServiceDeploying, model.ServiceRunning, model.ServiceRestarting:
+		return i.Status != model.Running || i.Rescue || isSilent(n)
 	}
-	return e.runningVerdict(s, n)
+	return false
+}
+
+// isInterrupted reports whether a service has run until its instance ended, and nobody has asked for that.
+func isInterrupted(s *model.Service) bool {
+	return s.Status == model.ServicePending && state.ServiceVerdict(s).Severity.IsProblem()
+}
+
+func (e Explainer) serviceVerdict(s *model.Service, i *model.Instance, n *model.Node) model.Verdict {
+	v := placedService(s, i, n)
+	switch {
+	case i == nil, v.Stale, isInterrupted(s):
+	case waitsForInstance(s, i, n):
+		return e.machineVerdict(i, n)
+	case s.Status == model.ServiceRunning:
+		return e.runningVerdict(v, s, n)
+	case v.Severity == model.SeverityBusy && e.isStuck(string(s.ID), s.Revision, s.DrainUntil):
+		return is(stuck, model.SeverityWarning)
+	}
+	return v
+}
+
+// runningVerdict adds time and symptoms to the verdict of a service whose process runs on a node that is heard.
+func (e Explainer) runningVerdict(v model.Verdict, s *model.Service, n *model.Node) model.Verdict {
+	switch {
+	case v.Severity == model.SeverityCritical:
+	case e.keepsCrashing(s):
+		return is(unstable, model.SeverityCritical)
+	case s.Restarts > 1 && e.Now.Sub(e.Facts.ChangedAt(string(s.ID), s.Revision)) < settleFor:
+		return is(unstable, model.SeverityWarning)
+	case v.Severity != model.SeverityOK:
+	case troubles(n, string(s.ID)), lacksResources(s, n):
+		return is(degraded, model.SeverityWarning)
+	case len(s.RegisterWhenStable) > 0 && e.Facts.Withheld(s) != "":
+		return is("WITHHELD", model.SeverityWarning)
+	}
+	return v
 }
 
 // hasLostItsInstance reports whether a service is down although its instance has not failed: that has exited with 0, or
 // its boot hangs.
 func hasLostItsInstance(s *model.Service, i *model.Instance) bool {
 	hasExited := i.Status == model.Stopped && i.Desired == model.WantRunning
-	return (hasExited || i.IsBooting()) && serviceSeverity(s).IsProblem()
-}
-
-// runningVerdict judges a service whose process runs on a node that is heard.
-func (e Explainer) runningVerdict(s *model.Service, n *model.Node) model.Verdict {
-	fails := func(c model.CheckResult) bool {
-		return c.Status == model.CheckCritical || c.Status == model.CheckWarning
-	}
-	switch {
-	case s.Health == model.HealthBad:
-		return is(s.Health, model.SeverityCritical)
-	case failsFrontPage(s):
-		return is(model.HealthBad, model.SeverityCritical)
-	case e.keepsCrashing(s):
-		return is(unstable, model.SeverityCritical)
-	case s.Restarts > 1 && e.Now.Sub(e.Facts.ChangedAt(string(s.ID), s.Revision)) < settleFor:
-		return is(unstable, model.SeverityWarning)
-	case s.Health == model.HealthUnknown:
-		return is(starting, model.SeverityBusy)
-	case s.Health != model.HealthOK, slices.ContainsFunc(s.CheckResults, fails), troubles(n, string(s.ID)):
-		return is(degraded, model.SeverityWarning)
-	case hasFullMount(s, n):
-		return is(degraded, model.SeverityWarning)
-	case len(s.RegisterWhenStable) > 0 && e.Facts.Withheld(s) != "":
-		return is("WITHHELD", model.SeverityWarning)
-	}
-	return is(s.Health, model.SeverityOK)
+	return (hasExited || i.IsBooting()) && state.ServiceVerdict(s).Severity.IsProblem()
 }
 
 func (e Explainer) keepsCrashing(s *model.Service) bool { return state.IsInCrashLoop(s, e.Now) }
 
-// failsFrontPage is false for a replica that gets no visitors yet, because it may still be starting.
-func failsFrontPage(s *model.Service) bool {
-	return s.Replica != nil && s.Replica.Serving && s.Replica.Front.Failure != ""
+// lacksResources is true only for replicas, whose app stands for their instances.
+func lacksResources(s *model.Service, n *model.Node) bool {
+	return s.Replica != nil && n != nil &&
+		slices.ContainsFunc(n.Conditions, func(c model.NodeCondition) bool { return isExhaustion(c, s.InstanceID) })
 }
 
-// hasFullMount is true only for replicas, whose app stands for their instances.
-func hasFullMount(s *model.Service, n *model.Node) bool {
-	return s.Replica != nil && n != nil && n.HasCondition(model.MountFull, string(s.InstanceID))
+// isExhaustion reports whether a condition says that an instance has no disk space or no processes left.
+func isExhaustion(c model.NodeCondition, id model.InstanceID) bool {
+	return c.Object == string(id) && (c.Code == model.MountFull || c.Code == model.OutOfProcesses)
 }
 
 // AppVerdict judges an app with its replicas and its hosts.
@@ -233,43 +238,32 @@ func withOutages(v model.Verdict, symptoms []state.Symptom) model.Verdict {
 }
 
 func (e Explainer) replicasVerdict(a *model.App) model.Verdict {
+	v := state.AppVerdict(a)
 	switch a.Status {
-	case model.AppStopped:
-		return is(a.Status, model.SeverityIdle)
-	case model.AppStopping, model.AppRemoving:
-		return is(a.Status, model.SeverityBusy)
-	case model.AppFailed:
-		return is(a.Status, model.SeverityCritical)
+	case model.AppStopped, model.AppStopping, model.AppRemoving, model.AppFailed:
+		return v
 	}
 	sick, works := e.sickReplicas(a)
 	isDegraded := len(sick) > 0 || a.Status == model.AppDegraded
+	isSettled := v.Severity == model.SeverityOK || v.Severity == model.SeverityIdle
 	switch {
 	case isDegraded && works == 0 && a.Replicas > 0 && e.hasServed(a):
 		return e.absenceVerdict(a, sick)
 	case a.Status == model.AppPaused:
-		return is(a.Status, model.SeverityWarning)
 	case isDegraded:
 		return is(degraded, model.SeverityWarning)
 	case a.CurrentRelease == 0 && a.ReasonCode().LacksRoom() && e.isInterrupted(a): // no deadline ends this after an undo
-		return is("DOWN", model.SeverityCritical)
-	case a.WaitingReplicas > 0:
-		return is("WAITING", model.SeverityWarning)
-	case a.Status == model.AppDeploying:
-		return is(a.Status, model.SeverityBusy)
-	case e.failedRelease(a) != nil:
+		return is(state.Down, model.SeverityCritical)
+	case isSettled && e.failedRelease(a) != nil:
 		return is(rolledBack, model.SeverityWarning)
-	case a.Status == model.AppCompleted:
-		return is(a.Status, model.SeverityIdle)
-	case a.Replicas == 0:
-		return is("IDLE", model.SeverityIdle)
 	}
-	return is(a.Status, model.SeverityOK)
+	return v
 }
 
 // absenceVerdict judges an app of which no replica is known to work. Replicas outlive their agent, unless they need a
 // lease, so only the ingresses can tell whether one on a silent node serves.
 func (e Explainer) absenceVerdict(a *model.App, sick []*model.Service) model.Verdict {
-	v := is("DOWN", model.SeverityCritical)
+	v := is(state.Down, model.SeverityCritical)
 	isOutage := func(s state.Symptom) bool { return failsVisitors(s) && s.Severity == model.SeverityCritical }
 	if slices.ContainsFunc(e.Facts.SymptomsOf(a.ID), isOutage) {
 		return v

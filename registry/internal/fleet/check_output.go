@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // checkOutputs holds the last output of each check. It is not part of the state, so an update is no change.
@@ -66,4 +67,39 @@ func (o *checkOutputs) onto(s *model.Service) []model.CheckResult {
 		}
 	}
 	return out
+}
+
+// latest returns the last reported result of a check, or the zero value.
+func (o *checkOutputs) latest(id model.ServiceID, check string) model.CheckResult {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	return resultOf(o.of[id], check)
+}
+
+// resultOf returns the result of a check, or the zero value.
+func resultOf(results []model.CheckResult, check string) model.CheckResult {
+	for _, result := range results {
+		if result.Name == check {
+			return result
+		}
+	}
+	return model.CheckResult{}
+}
+
+// CheckResultsThen is CheckResults for a service that may come from a past change. That gets the output of a run only
+// if the same run has caused its status.
+func (r *Area) CheckResultsThen(s *model.Service) []model.CheckResult {
+	results := r.CheckResults(s)
+	present := r.View().Service(s.ID)
+	if present == nil || present.Revision == s.Revision {
+		return results
+	}
+	for k, result := range results {
+		isSameStatus := r.CheckOutputs.latest(s.ID, result.Name).Status == result.Status
+		isLaterRun := result.At == nil || result.Since == nil || state.Stamp(*result.At).After(*result.Since)
+		if !isSameStatus || isLaterRun {
+			results[k] = s.CheckResults[k]
+		}
+	}
+	return results
 }

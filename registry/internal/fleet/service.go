@@ -223,7 +223,11 @@ func (r *Area) put(v View, w *Writes, s *model.Service, i *model.Instance) error
 	if err := r.AttachService(v, s, i); err != nil {
 		return err
 	}
-	w.AssignService(s, "deployed")
+	reason := "deployed"
+	if s.Announced {
+		reason = "registered"
+	}
+	w.AssignService(s, reason)
 	return nil
 }
 

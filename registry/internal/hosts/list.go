@@ -106,6 +106,7 @@ func (r *Area) ChangedHost(c *model.Change) *model.Host {
 		observed := state.ObservationOf(c.Stored)
 		h.Status, h.StatusReason = observed.Status, observed.Reason
 		h.State, h.StateReason = string(h.Status), h.StatusReason
+		h.Severity = state.HostSeverity(h.State)
 	}
 	return h
 }

@@ -134,6 +134,7 @@ func (s *survey) describeHost(stored *model.Host) *model.Host {
 	}
 	h.Status, h.StatusReason = s.judgeHost(h, c)
 	h.State, h.StateReason = s.judgeRequests(h)
+	h.Severity = severityOf(s.stock.view, h)
 	h.FrontPageNote = frontPageNote(s.stock.view, h)
 	return h
 }

@@ -122,6 +122,9 @@ func (r *Area) keepOwnChanges(ctx context.Context, changes []*model.Change) []*m
 
 // WatchNodes streams the changes of the nodes that match the filter.
 func (r *Area) WatchNodes(ctx context.Context, f *model.NodeFilter, q watch.Request) (<-chan *model.Event, error) {
+	if f != nil && len(f.Severity) > 0 {
+		return nil, severityNotWatchable()
+	}
 	return r.Hub.Serve(ctx, watch.Spec{
 		Match: r.ScopedMatch(state.ScopeOf(ctx), func(c *model.Change) (bool, bool) { return matchNode(c, f) }),
 		Snapshot: r.ScopedSnapshot(state.ScopeOf(ctx), func(v View) []state.Walk {
@@ -134,6 +137,9 @@ func (r *Area) WatchNodes(ctx context.Context, f *model.NodeFilter, q watch.Requ
 func (r *Area) WatchInstances(
 	ctx context.Context, f *model.InstanceFilter, q watch.Request,
 ) (<-chan *model.Event, error) {
+	if f != nil && len(f.Severity) > 0 {
+		return nil, severityNotWatchable()
+	}
 	if _, err := fleet.ResolveInstanceFilter(r.ViewFor(ctx), f); err != nil {
 		return nil, err
 	}
@@ -159,47 +165,6 @@ func (r *Area) WatchInstances(
 	}, q)
 }
 
-// WatchServices streams the changes of the services that match the filter. Events have the health that the agent
-// reported; changes of a service's instance or node are events of those objects.
-func (r *Area) WatchServices(
-	ctx context.Context, f *model.ServiceFilter, q watch.Request,
-) (<-chan *model.Event, error) {
-	scope := state.ScopeOf(ctx)
-	resolved, err := core.WithInstanceID(r.ViewOf(scope), f)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := fleet.ServiceMatcher(r.ViewOf(scope), resolved); err != nil {
-		return nil, err
-	}
-	anywhere := *cmp.Or(resolved, &model.ServiceFilter{})
-	node := &watchedNode{area: r, scope: scope, id: anywhere.NodeID}
-	anywhere.NodeID = nil
-	matcherOn := func(v View, uid model.NodeUID) func(*model.Service) bool {
-		matches, _ := fleet.ServiceMatcher(v, &anywhere) // cannot fail without a node
-		if uid == "" {
-			return matches
-		}
-		return func(s *model.Service) bool { return state.NodeOf(v.AnyInstance(s.InstanceID)) == uid && matches(s) }
-	}
-	return r.Hub.Serve(ctx, watch.Spec{
-		Match: r.ScopedMatch(scope, func(c *model.Change) (bool, bool) {
-			uid := node.advanceTo(c)
-			if c.Kind != model.KindService {
-				return false, false
-			}
-			return matchService(c, matcherOn(r.ViewOf(scope), uid))
-		}),
-		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
-			return []state.Walk{v.WalkServices(matcherOn(v, node.uidIn(v)))}
-		}),
-		Stale: func() bool {
-			now, err := core.WithInstanceID(r.ViewOf(scope), f)
-			return err != nil || f != nil && f.InstanceID != nil && *now.InstanceID != *resolved.InstanceID
-		},
-	}, q)
-}
-
 // WatchHealth streams changes of health: the status of nodes, instances and services, and the conditions of the
 // cluster. With a filter by instance, it includes the changes of the instance's node.
 func (r *Area) WatchHealth(
@@ -212,16 +177,20 @@ func (r *Area) WatchHealth(
 	}
 	var deriver watch.Deriver
 	if h.all {
-		deriver = healthDeriver{h, scope, func() explain.Explainer { return r.quickExplainer(ctx) }}
+		deriver = healthDeriver{h, func() explain.Explainer { return r.quickExplainer(ctx) }}
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
-		Deriver: deriver,
+		Deriver:    deriver,
+		CheckStart: h.checkObjects,
 		Match: r.ScopedMatch(scope, func(c *model.Change) (bool, bool) {
 			h.node.advanceTo(c)
 			return h.match(c)
 		}),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
 			h.node.refresh()
+			if h.all {
+				return r.withSeverities(r.quickExplainerOf(ctx, v), h.present(v))
+			}
 			return h.present(v)
 		}),
 		Stale: func() bool {

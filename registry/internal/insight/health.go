@@ -1,7 +1,7 @@
 package insight
 
 import (
-	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -17,8 +17,9 @@ type healthScope struct {
 	kinds    []model.ChangeKind
 	nodeID   *string
 	node     *watchedNode
-	instance model.InstanceID
-	service  model.ServiceID
+	instance watchedName
+	service  watchedName
+	scope    state.Scope
 	project  string
 	all      bool
 
@@ -26,7 +27,7 @@ type healthScope struct {
 }
 
 func (r *Area) newHealthScope(scope state.Scope, f *model.HealthFilter) (*healthScope, error) {
-	h := &healthScope{registry: r, node: &watchedNode{area: r}}
+	h := &healthScope{registry: r, scope: scope, node: &watchedNode{area: r}}
 	if f == nil {
 		return h, nil
 	}
@@ -43,31 +44,66 @@ func (r *Area) newHealthScope(scope state.Scope, f *model.HealthFilter) (*health
 	if _, err := core.ResolveNodeUID(v, f.NodeID); err != nil {
 		return nil, err
 	}
-	if f.InstanceID != nil {
-		i, err := r.FindInstance(scope, string(*f.InstanceID))
-		if err != nil {
-			return nil, err
-		}
-		if i == nil {
-			return nil, core.InstanceNotFound(*f.InstanceID)
-		}
-		h.instance = i.ID
+	h.instance, h.service = watchInstance(v, f.InstanceID), watchService(v, f.ServiceID)
+	if f.InstanceID != nil && !h.instance.isSet() {
+		return nil, core.InstanceNotFound("")
 	}
-	if f.ServiceID != nil {
-		o, err := r.FindService(scope, string(*f.ServiceID))
-		if err != nil {
-			return nil, err
-		}
-		if o == nil {
-			return nil, core.ServiceNotFound(*f.ServiceID)
-		}
-		if h.instance != "" && h.instance != o.InstanceID {
-			return nil, model.InvalidField("serviceId",
-				"the service %s is in instance %s; omit instanceId", o.ID, o.InstanceID)
-		}
-		h.service, h.instance = o.ID, o.InstanceID
+	if f.ServiceID != nil && !h.service.isSet() {
+		return nil, core.ServiceNotFound("")
 	}
 	return h, nil
+}
+
+// checkObjects returns NOT_FOUND if the instance or the service of the filter does not exist.
+func (h *healthScope) checkObjects() error {
+	v := h.registry.ViewOf(h.scope)
+	if h.instance.isSet() && len(h.instance.instances(v)) == 0 {
+		return core.InstanceNotFound(model.InstanceID(h.instance.given))
+	}
+	if !h.service.isSet() {
+		return nil
+	}
+	services := h.service.services(v)
+	if len(services) == 0 {
+		return core.ServiceNotFound(model.ServiceID(h.service.given))
+	}
+	if len(h.namedInstances(0)) == 0 {
+		return model.InvalidField("serviceId",
+			"the service %s is in instance %s; omit instanceId", services[0].ID, services[0].InstanceID)
+	}
+	return nil
+}
+
+// namesObject reports whether the filter has an instance or a service.
+func (h *healthScope) namesObject() bool { return h.instance.isSet() || h.service.isSet() }
+
+// atPresent stands for the revision of the present state.
+const atPresent = math.MaxInt64
+
+// namedInstances returns the instances that the filter names, directly or by a service. Of a name, it leaves out what
+// has ended before a revision.
+func (h *healthScope) namedInstances(revision int64) (found []*model.Instance) {
+	v := h.registry.ViewOf(h.scope)
+	if !h.service.isSet() {
+		return slices.DeleteFunc(h.instance.instances(v), func(i *model.Instance) bool {
+			return h.instance.name != "" && i.Status == model.Terminated && i.Revision < revision
+		})
+	}
+	for _, s := range h.service.services(v) {
+		hasEnded := h.service.name != "" && s.Gone() && s.Revision < revision
+		if i := instanceOf(v, s); !hasEnded && h.instance.matchesInstance(i) {
+			found = append(found, i)
+		}
+	}
+	return found
+}
+
+func (h *healthScope) namesInstance(id model.InstanceID, revision int64) bool {
+	return slices.ContainsFunc(h.namedInstances(revision), func(i *model.Instance) bool { return i.ID == id })
+}
+
+func (h *healthScope) namesInstanceOn(uid model.NodeUID, revision int64) bool {
+	return slices.ContainsFunc(h.namedInstances(revision), func(i *model.Instance) bool { return i.NodeUID == uid })
 }
 
 func (h *healthScope) on(uid model.NodeUID) bool {
@@ -75,42 +111,37 @@ func (h *healthScope) on(uid model.NodeUID) bool {
 	return asked == "" || asked == uid
 }
 
-// hostOf returns the node of the filter's instance, or "" while the instance waits for one.
-func (h *healthScope) hostOf() model.NodeUID {
-	if i := h.registry.View().Instance(h.instance); i != nil {
-		return i.NodeUID
-	}
-	return ""
-}
-
 func (h *healthScope) wants(k model.ChangeKind) bool {
 	return len(h.kinds) == 0 || slices.Contains(h.kinds, k)
 }
 
-func (h *healthScope) wantsNode(n *model.Node) bool {
+func (h *healthScope) wantsNode(n *model.Node, revision int64) bool {
 	return h.wants(model.KindNode) && h.project == "" && h.on(n.UID) &&
-		(h.instance == "" || h.hostOf() == n.UID)
+		(!h.namesObject() || h.namesInstanceOn(n.UID, revision))
 }
 
-func (h *healthScope) wantsInstance(i *model.Instance) bool {
-	return h.wants(model.KindInstance) && h.on(i.NodeUID) && h.within(i.AppPath) &&
-		(h.instance == "" || h.instance == i.ID)
+func (h *healthScope) presentsNode(n *model.Node) bool { return h.wantsNode(n, atPresent) }
+
+func (h *healthScope) wantsInstance(i *model.Instance, revision int64) bool {
+	return h.wants(model.KindInstance) && h.on(i.NodeUID) && h.within(i.AppPath) && h.instance.matchesInstance(i) &&
+		(!h.service.isSet() || h.namesInstance(i.ID, revision))
 }
 
 func (h *healthScope) presentsInstance(i *model.Instance) bool {
 	isSkipped := h.skipEnded && i.HasEnded()
-	return !isSkipped && h.wantsInstance(i)
+	isPredecessor := h.instance.name != "" && i.Status == model.Terminated
+	return !isSkipped && !isPredecessor && h.wantsInstance(i, atPresent)
 }
 
 func (h *healthScope) wantsService(s *model.Service) bool {
-	i := cmp.Or(h.registry.View().AnyInstance(s.InstanceID), &model.Instance{})
-	return h.wants(model.KindService) && (h.service == "" || h.service == s.ID) &&
-		(h.instance == "" || h.instance == s.InstanceID) && h.on(i.NodeUID) && h.within(i.AppPath)
+	i := instanceOf(h.registry.View(), s)
+	return h.wants(model.KindService) && h.service.matches(string(s.ID), s.Name, i.AppPath) &&
+		h.instance.matchesInstance(i) && h.on(i.NodeUID) && h.within(i.AppPath)
 }
 
 // wantsCluster reports whether conditions of the cluster match. A filter by node, instance or project excludes them.
 func (h *healthScope) wantsCluster() bool {
-	return h.wants(model.KindCluster) && h.nodeID == nil && h.instance == "" && h.project == ""
+	return h.wants(model.KindCluster) && h.nodeID == nil && !h.namesObject() && h.project == ""
 }
 
 // within reports whether [PROJECT/]NAME matches the filter's project.
@@ -121,7 +152,7 @@ func (h *healthScope) within(path string) bool {
 // wantsNewer matches an object of a kind that must be requested, because earlier clients do not know it.
 func (h *healthScope) wantsNewer(k model.ChangeKind, path string) bool {
 	requested := slices.Contains(h.kinds, k) || len(h.kinds) == 0 && (h.all || h.project != "")
-	return requested && h.nodeID == nil && h.instance == "" && h.within(path)
+	return requested && h.nodeID == nil && !h.namesObject() && h.within(path)
 }
 
 func (h *healthScope) wantsApp(a *model.App) bool {
@@ -140,7 +171,7 @@ func (h *healthScope) wantsObject(c *model.Change) bool {
 const storedHosts = state.Kind[model.Host](model.KindHost)
 
 // wantsProblem keeps problems from subscriptions that earlier clients make, whose events have always had their object.
-func (h *healthScope) wantsProblem(p *state.Problem) bool {
+func (h *healthScope) wantsProblem(p *state.Problem, revision int64) bool {
 	requested := slices.Contains(h.kinds, model.KindProblem) || (h.all || h.project != "") && h.wants(p.Kind)
 	switch p.Kind {
 	case model.KindNode, model.KindInstance, model.KindService, model.KindCluster, model.KindApp:
@@ -150,28 +181,30 @@ func (h *healthScope) wantsProblem(p *state.Problem) bool {
 	switch {
 	case !requested, !h.on(p.NodeUID), h.project != "" && h.project != p.Project:
 		return false
-	case h.instance == "":
+	case !h.namesObject():
 		return true
 	case p.Kind == model.KindNode:
-		return h.hostOf() == p.NodeUID
-	case p.Kind == model.KindService && h.service != "":
-		return string(h.service) == p.SubjectID
+		return h.namesInstanceOn(p.NodeUID, revision)
+	case p.Kind == model.KindService && h.service.isSet():
+		isInInstance := !h.instance.isSet() || h.namesInstance(p.InstanceID, revision)
+		return isInInstance && h.service.matches(p.SubjectID, p.Subject, p.Project+"/")
 	}
-	return h.instance == p.InstanceID
+	return h.namesInstance(p.InstanceID, revision)
 }
 
 func (h *healthScope) match(c *model.Change) (deliver, left bool) {
 	if c.Kind == model.KindService {
 		return h.matchService(c)
 	}
-	if c.Status == c.PreviousStatus && !c.Deleted {
+	hasNewVerdict := c.Kind == model.KindProject && c.Previous != nil && altersSeverity(c)
+	if c.Status == c.PreviousStatus && !c.Deleted && !hasNewVerdict {
 		return false, false
 	}
 	switch c.Kind {
 	case model.KindNode:
-		return h.wantsNode(c.Node), !c.Node.Live()
+		return h.wantsNode(c.Node, c.Revision), !c.Node.Live()
 	case model.KindInstance:
-		return h.wantsInstance(c.Instance), c.Deleted
+		return h.wantsInstance(c.Instance, c.Revision), c.Deleted
 	case model.KindCluster:
 		return h.wantsCluster(), false
 	case model.KindApp:
@@ -180,8 +213,8 @@ func (h *healthScope) match(c *model.Change) (deliver, left bool) {
 		return h.wantsObject(c), c.Deleted || c.Status == ""
 	case model.KindHost:
 		return h.wantsObject(c), c.Deleted
-	case model.KindProblem:
-		return h.wantsProblem(state.Problems.Changed(c)), false
+	case model.KindProblem: // a problem can end after its subject
+		return h.wantsProblem(state.Problems.Changed(c), 0), false
 	}
 	return false, false
 }
@@ -197,15 +230,16 @@ func (h *healthScope) matchService(c *model.Change) (deliver, left bool) {
 	isPaused := state.IsPaused(c.Service)
 	pauseHasFailed := !newHealth && c.Previous.Paused && !isPaused && c.Service.Health == model.HealthBad
 	newStatus := (c.Status != c.PreviousStatus || isPaused) && (h.all || h.project != "")
-	return (left || newHealth || newStatus || pauseHasFailed) && h.wantsService(c.Service), left
+	checkHasFailed := state.HasUnknownCheck(c.Service) && altersSeverity(c)
+	return (left || newHealth || newStatus || pauseHasFailed || checkHasFailed) && h.wantsService(c.Service), left
 }
 
 func (h *healthScope) present(v View) []state.Walk {
 	return []state.Walk{
-		v.WalkConditions(h.wantsCluster()), v.WalkNodes(h.wantsNode), v.WalkInstances(h.presentsInstance),
+		v.WalkConditions(h.wantsCluster()), v.WalkNodes(h.presentsNode), v.WalkInstances(h.presentsInstance),
 		v.WalkServices(func(s *model.Service) bool { return !s.Gone() && h.wantsService(s) }),
 		v.WalkApps(h.wantsApp), h.walkObjects(state.Projects.Walk(v)), h.walkObjects(storedHosts.Walk(v)),
-		state.WalkProblems(v, h.wantsProblem),
+		state.WalkProblems(v, func(p *state.Problem) bool { return h.wantsProblem(p, atPresent) }),
 	}
 }
 
@@ -217,4 +251,9 @@ func (h *healthScope) walkObjects(all state.Walk) state.Walk {
 			}
 		}
 	}
+}
+
+// altersSeverity reports whether a change gives its record another severity. If the previous one is not known, it may.
+func altersSeverity(c *model.Change) bool {
+	return c.Previous == nil || c.Previous.Severity != explain.ChangeSeverity(c)
 }

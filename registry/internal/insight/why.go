@@ -1,6 +1,7 @@
 package insight
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -41,13 +42,16 @@ func (r *Area) explainer(ctx context.Context, lookUpTag bool) explain.Explainer 
 
 // quickExplainer returns one with the symptoms of the last poll, for the rows of lists.
 func (r *Area) quickExplainer(ctx context.Context) explain.Explainer {
-	v, polled := r.ViewFor(ctx), r.symptoms.Load()
-	if polled == nil {
-		polled = &observation{}
-	} else if !v.Scope.All() {
-		polled = polled.within(v)
+	return r.quickExplainerOf(ctx, r.ViewFor(ctx))
+}
+
+func (r *Area) quickExplainerOf(ctx context.Context, v View) explain.Explainer {
+	polled := cmp.Or(r.symptoms.Load(), &observation{})
+	observed := func() *observation { return polled }
+	if !v.Scope.All() {
+		observed = sync.OnceValue(func() *observation { return polled.within(v) })
 	}
-	return r.explainerOf(facts{r, ctx, v, false, func() *observation { return polled }})
+	return r.explainerOf(facts{r, ctx, v, false, observed})
 }
 
 func (r *Area) explainerOf(f facts) explain.Explainer {

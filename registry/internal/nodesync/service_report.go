@@ -127,6 +127,9 @@ func (r *Area) observeService(
 	if apps.IsFinishedTask(r.View(), next) {
 		next.Health, next.HealthReason = model.HealthUnknown, ""
 	}
+	if state.AwaitsCheck(next) && fleet.SaysUnknown(s, next, m.Checks) {
+		state.MarkCheckUnknown(next)
+	}
 	if sameService(s, next) {
 		return
 	}
@@ -153,6 +156,10 @@ func observed(s, next *model.Service) string {
 		return next.StatusReason
 	case next.Health != s.Health && next.HealthReason != "":
 		return next.HealthReason
+	case state.HasUnknownCheck(next) && !state.HasUnknownCheck(s):
+		return next.HealthReason
+	case next.Status != s.Status && next.Status == model.ServiceRunning && next.Announced:
+		return describeRegistered(next)
 	case next.Status != s.Status && next.Status == model.ServiceRunning:
 		return "its process runs"
 	case next.Status != s.Status && next.Status == model.ServiceStopped:
@@ -175,6 +182,17 @@ func observed(s, next *model.Service) string {
 		return "its process was replaced"
 	}
 	return "reported by its node"
+}
+
+// describeRegistered describes the first report of a registered service, whose process muster does not see.
+func describeRegistered(s *model.Service) string {
+	switch {
+	case len(s.Checks) == 0:
+		return "it has no checks, and its instance runs"
+	case s.Health == model.HealthOK:
+		return "all of its checks are OK"
+	}
+	return "it waits for the first result of its checks"
 }
 
 // observable reports whether an agent can report that status while the instance runs. Only the registry sets the
@@ -209,7 +227,7 @@ func sameService(a, b *model.Service) bool {
 	return a.SHA256 == b.SHA256 && a.Status == b.Status && a.StatusReason == b.StatusReason &&
 		a.Health == b.Health && a.HealthReason == b.HealthReason && core.EqualPointees(a.Replica, b.Replica) &&
 		a.Restarts == b.Restarts && core.EqualPointees(a.PID, b.PID) && core.EqualPointees(a.ExitCode, b.ExitCode) &&
-		slices.EqualFunc(a.CheckResults, b.CheckResults, same)
+		slices.EqualFunc(a.CheckResults, b.CheckResults, same) && state.HasUnknownCheck(a) == state.HasUnknownCheck(b)
 }
 
 // reportable returns the service if the caller may report its TTL checks, otherwise nil. For a REGISTRAR, the key's

@@ -151,6 +151,7 @@ var table = map[model.ConditionName]row{
 	model.NameServiceFailed:   {traits: BreaksNames},
 	model.NetworkNotRepaired:  {},
 	model.OutOfMemory:         {},
+	model.OutOfProcesses:      {},
 	model.PathMissing:         {},
 	model.PathNotEncrypted:    {},
 	model.PortUnreachable:     {},

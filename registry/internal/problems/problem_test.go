@@ -53,18 +53,21 @@ func TestProblems_EachCode(t *testing.T) {
 
 func (p *faultyCluster) liveThrough(code string, set faultSwitch) {
 	t, start := p.T, p.ServerInfo().Cursor
+	board := newBoard(t, p.Server, model.HealthFilter{})
 	p.on.Store(true)
 	set(p, true)
 	first := p.awaitProblems(code, 1)[0]
 	p.checkSubject(first)
 	p.run(50 * time.Second)
 	p.checkReaders(first, true)
+	board.wantAgreement()
 	head := p.View().Head()
 	if p.run(30 * time.Second); code != "SERVICE_FLAPPING" {
 		fixture.Equal(t, "the head of an idle cluster", head, p.View().Head())
 	}
 	reopen(p.AlertCluster, p.setup)
 	p.run(100 * time.Second)
+	board = newBoard(t, p.Server, model.HealthFilter{})
 	p.checkReaders(first, true)
 	p.checkCondition(code, true)
 	p.on.Store(false)
@@ -72,6 +75,7 @@ func (p *faultyCluster) liveThrough(code string, set faultSwitch) {
 	p.awaitProblems(code, 0)
 	p.run(50 * time.Second)
 	p.checkReaders(first, false)
+	board.wantAgreement()
 	p.checkCondition(code, false)
 
 	told, _ := ofCode(p.Follow(t, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})(), code)

@@ -32,7 +32,12 @@ func instances() kind[model.InstanceID, model.Instance] {
 		status:    func(i *model.Instance) (string, string) { return string(i.Status), i.StatusReason },
 		mayBecome: mayBecome[model.InstanceStatus],
 		facets: func(i *model.Instance) *model.Facets {
-			return &model.Facets{Labels: i.Labels, NodeUID: i.NodeUID, Type: new(i.Type)}
+			return &model.Facets{
+				Labels:   i.Labels,
+				NodeUID:  i.NodeUID,
+				Type:     new(i.Type),
+				Severity: InstanceSeverity(i),
+			}
 		},
 		changed: (*Batch).instanceChanged,
 		uses:    instanceUses,

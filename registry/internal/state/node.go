@@ -29,7 +29,12 @@ func nodes() kind[model.NodeUID, model.Node] {
 		status:    func(n *model.Node) (string, string) { return string(n.Status), n.StatusReason },
 		mayBecome: mayBecome[model.NodeStatus],
 		facets: func(n *model.Node) *model.Facets {
-			return &model.Facets{Labels: n.Labels, Role: n.Role, Schedulable: n.Schedulable}
+			return &model.Facets{
+				Labels:      n.Labels,
+				Role:        n.Role,
+				Schedulable: n.Schedulable,
+				Severity:    NodeVerdict(n).Severity,
+			}
 		},
 		changed: (*Batch).nodeChanged,
 	}

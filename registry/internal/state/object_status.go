@@ -35,12 +35,14 @@ func objectStatus(o *model.Object) (status, reason string) {
 	return "", ""
 }
 
-// objectFacets notes the app of a host, because an app of another project can get the host next.
 func objectFacets(o *model.Object) *model.Facets {
-	if o.Kind != model.KindHost {
-		return nil
+	switch o.Kind {
+	case model.KindHost: // an app of another project can get the host next
+		return &model.Facets{App: Kind[model.Host](o.Kind).decode(o).AppName}
+	case model.KindProject:
+		return &model.Facets{Severity: ProjectVerdict(Projects.decode(o)).Severity}
 	}
-	return &model.Facets{App: Kind[model.Host](o.Kind).decode(o).AppName}
+	return nil
 }
 
 // ObservedHost is the row of a host after its status was recorded. New settings replace the row, and so the status.

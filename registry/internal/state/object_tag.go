@@ -33,6 +33,7 @@ const (
 	Broken         Tag = "broken"    // projects with a BrokenVersion that are not STOPPED
 	PinsForUndo    Tag = "undo/"     // projects, by the volumes and the values of secrets of their undo points
 	CopiesPath     Tag = "path/"     // projects, by the locations and the identities of their local paths, and of their checkout
+	concerning     Tag = "about/"    // problems but no notices, by the logged ids of their subject, instance and project
 	InPlace        Tag = "in-place"  // projects that have mounted a local path in place
 )
 
@@ -69,6 +70,12 @@ func objectTags(o *model.Object) (keys []string) {
 		add(true, OfApp.Is(string(h.AppID)))
 		add(len(h.Withheld) > 0, WithheldIn.Is(routing.Wildcard(h.Name)))
 		add(h.ForwardAuth != "", AdmittedBy.Is(authProject(h)))
+	case model.KindProblem:
+		if p := Problems.decode(o); !p.Notice {
+			add(true, concerning.Is(p.SubjectID))
+			add(p.InstanceID != "" && p.Kind != model.KindInstance, concerning.Is(string(p.InstanceID)))
+			add(p.Project != "" && p.Kind != model.KindProject, concerning.Is(Projects.ID(p.Project)))
+		}
 	case model.KindCertificate:
 		add(peek[model.HostCertificate](o).Source == model.CertificateOwn, UsersOwn)
 	case model.KindAddress:

@@ -70,3 +70,25 @@ func SeesProblem(v View, s Scope, p *Problem) bool {
 	}
 	return s.SeesNode(v.NodeByUID(p.NodeUID))
 }
+
+// ProblemsOf returns the stored problems of an object, by its id in the change log, without notices. An instance and a
+// project also have those of their contents.
+func ProblemsOf(v View, id string) (found []*Problem) {
+	scope := v.Scope
+	v.Scope = Scope{} // a key for some nodes could not walk the problems
+	for _, p := range Problems.Tagged(v, concerning.Is(id)) {
+		if scope.All() || SeesProblem(v, scope, p) {
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
+// HasProblem reports whether ProblemsOf would find any without a scope.
+func HasProblem(v View, id string) bool {
+	v.Scope = Scope{}
+	for range Problems.Tagged(v, concerning.Is(id)) {
+		return true
+	}
+	return false
+}

@@ -35,16 +35,21 @@ func services() kind[model.ServiceID, model.Service] {
 				index(byApp, appOf, optional),
 				index(byExpiry, expiryOf, optional),
 				index(byRegistrant, registrantOf, optional),
+				index(byAwaitedCheck, awaitedCheckKey, optional),
 				listIndex(byFeedName, nodeServiceFeedNames),
 			}
 		},
 		sequence:  model.ServiceSequence,
 		status:    func(s *model.Service) (string, string) { return string(s.Status), s.StatusReason },
 		mayBecome: mayBecome[model.ServiceStatus],
-		facets:    func(s *model.Service) *model.Facets { return &model.Facets{Health: s.Health, Paused: IsPaused(s)} },
+		facets:    serviceFacets,
 		changed:   (*Batch).serviceChanged,
 		uses:      serviceUses,
 	}
+}
+
+func serviceFacets(s *model.Service) *model.Facets {
+	return &model.Facets{Health: s.Health, Paused: IsPaused(s), Severity: ServiceVerdict(s).Severity}
 }
 
 // serviceChanged raises the desired revision of the service's node when its agent has to apply the change.

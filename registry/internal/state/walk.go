@@ -52,3 +52,8 @@ func PresentService(v View, s *model.Service) *model.Change {
 func PresentApp(v View, a *model.App) *model.Change {
 	return apps().present(a, v.Meta().at)
 }
+
+// PresentObject returns a generated change that shows a row of the shared table as it is.
+func PresentObject(v View, row *model.Object) *model.Change {
+	return objects(row.Kind).present(row, v.Meta().at)
+}

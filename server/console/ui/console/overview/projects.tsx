@@ -4,10 +4,12 @@ import type { Cluster } from '../cluster';
 import { useCluster, useConsole } from '../context';
 import { compact, counted } from '../format';
 import { addressOf, type Line, projectOf } from '../line';
+import { ProjectState } from '../operations';
 import { Card } from '../parts/card';
 import { ExternalLink } from '../parts/link';
 import { Name, State } from '../parts/state';
 import { useOriginals } from '../project/originals';
+import { ofKinds, useQuery } from '../query';
 import { href } from '../route';
 import { Bars, type Reach, sum } from './traffic';
 
@@ -26,10 +28,9 @@ function findPublished(cluster: Cluster): Map<string, string> {
 // Projects shows the apps by project. Of many it picks the worst, and it orders them by name so that they stay put.
 export function Projects({ reach }: { reach?: Map<string, Reach> }): ReactNode {
   const cluster = useCluster();
+  const { at } = useConsole();
   const originals = useOriginals();
   const published = findPublished(cluster);
-  const isBroken = (name: string): boolean =>
-    Boolean(cluster.why?.problems.some((p) => p.code === 'VERSION_BROKEN' && p.name === name));
   const projects = new Map<string, Line[]>();
   for (const app of cluster.all('APP')) {
     if (!projects.has(projectOf(app))) projects.set(projectOf(app), []);
@@ -49,7 +50,7 @@ export function Projects({ reach }: { reach?: Map<string, Reach> }): ReactNode {
             title={<Name kind="PROJECT" id={name} />}
             actions={
               <>
-                {isBroken(name) && <State of={{ state: 'BROKEN', severity: 'CRITICAL' }} />}
+                {!at && <StateOfProject name={name} />}
                 {apps.length > mostApps ? (
                   <a href={href('projects', name)}>All {apps.length} apps</a>
                 ) : (
@@ -74,6 +75,17 @@ export function Projects({ reach }: { reach?: Map<string, Reach> }): ReactNode {
         </p>
       )}
     </>
+  );
+}
+
+// StateOfProject shows nothing for a project that is well.
+function StateOfProject({ name }: { name: string }): ReactNode {
+  const project = useQuery(ProjectState, { name }, ofKinds('PROJECT', 'APP', 'PROBLEM')).data?.project;
+  if (!project || project.severity === 'OK' || project.severity === 'IDLE') return null;
+  return (
+    <span title={project.stateReason}>
+      <State of={project} />
+    </span>
   );
 }
 

@@ -6,7 +6,6 @@ import type { AppTrafficQuery } from '../operations';
 import { Card } from '../parts/card';
 import { Charts } from '../parts/charts';
 import { FailingRequests, mostlyFail } from '../parts/failing';
-import { hostVerdict } from '../parts/host-state';
 import { Lines } from '../parts/lines';
 import { ExternalLink } from '../parts/link';
 import { Facts } from '../parts/page';
@@ -70,7 +69,7 @@ function Addresses({ app, release: { spec }, traffic }: Props): ReactNode {
   const range = (first: number, count: number): string => (count > 1 ? `${first}–${first + count - 1}` : `${first}`);
   const hosts = traffic?.hosts.map((h) => (
     <div key={h.name + h.path}>
-      <ExternalLink url={h.url} /> {h.state !== 'READY' && <State of={hostVerdict(h)} />}
+      <ExternalLink url={h.url} /> {h.state !== 'READY' && <State of={h} />}
       {h.stateReason && <bdi className="muted clamp">{sentence(h.stateReason)}</bdi>}
     </div>
   ));

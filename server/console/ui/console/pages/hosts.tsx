@@ -14,7 +14,6 @@ import { counted, quoted, some } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Card, Empty } from '../parts/card';
-import { hostVerdict } from '../parts/host-state';
 import { ExternalLink } from '../parts/link';
 import { Page, Trouble } from '../parts/page';
 import { Buttons, Note, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
@@ -44,7 +43,7 @@ export function HostsPage(): ReactNode {
   const names = useFilter('hosts', hosts, (h) => `${h.url} ${h.appName} ${h.state}`);
   const certificates = useFilter('certificates', issued.data?.map(({ node }) => node) ?? [], (c) => c.names.join(' '));
   const machines = useFilter('machines', ingress?.nodes ?? [], (n) => `${n.node} ${n.addr} ${n.reason}`);
-  const failing = hosts.filter((h) => hostVerdict(h).severity === 'CRITICAL').length;
+  const failing = hosts.filter((h) => h.severity === 'CRITICAL').length;
   const expiry = hosts.flatMap((h) => h.certificate?.notAfter ?? []).sort()[0];
   return (
     <Page
@@ -179,7 +178,7 @@ const columns: Column<Host>[] = [
     title: 'State',
     cell: (h) => (
       <>
-        <State of={hostVerdict(h)} />
+        <State of={h} />
         <Note>{h.stateReason}</Note>
       </>
     ),

@@ -13,7 +13,7 @@ import { Ago } from '../parts/time';
 import { type Concerns, ofKinds, usePages } from '../query';
 import { href } from '../route';
 import { PastApps } from './past';
-import { isProblem, verdictOf } from './project';
+import { isProblem } from './project';
 import { Requests } from './requests';
 
 const mostApps = 5; // of a card
@@ -108,7 +108,7 @@ function ProjectCard({ project, reach }: { project: ProjectSummaryFragment; reac
             {urls.length > 1 && ` +${urls.length - 1}`}
           </small>
         </div>
-        <State of={verdictOf(project)} />
+        <State of={project} />
       </div>
       <ul>
         {apps.slice(0, mostApps).map((app) => (

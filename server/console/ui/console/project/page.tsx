@@ -21,7 +21,7 @@ import { Copies, CopyNotice } from './copies';
 import { Following } from './following';
 import { PastApps } from './past';
 import { Picture } from './picture';
-import { type App, inOrder, isProblem, type Project, verdictOf, volumeNamesOf } from './project';
+import { type App, inOrder, isProblem, type Project, volumeNamesOf } from './project';
 import { RehearsalNotice, Rehearsals } from './rehearsal';
 import { OffersUndo, RollbackDialog, UndoNotice } from './rollback';
 import { Variables } from './variables';
@@ -71,7 +71,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
     <Page
       title={project.name}
       above={above}
-      beside={<State of={verdictOf(project)} />}
+      beside={<State of={project} />}
       below={<Origin project={project} />}
       actions={<Actions project={project} />}
       source={{ op: api.ProjectPage, variables: { name }, command: `muster project show ${quoted(name)}` }}
@@ -189,14 +189,20 @@ function Problems({ project }: { project: Project }): ReactNode {
   } = project;
   const apps = inOrder(project.apps).filter(isProblem).reverse();
   const isBroken = applied?.verdict?.result === 'BROKEN' && applied.status !== 'STOPPED';
-  if (apps.length === 0 && !isBroken) return null;
+  const hasOwnReason = project.state === 'CHECKING' || (isProblem(project) && apps.length === 0 && !isBroken);
+  if (apps.length === 0 && !isBroken && !hasOwnReason) return null;
   const hasFailed = applied?.status === 'FAILED' && !latest?.completed;
   const former = hasFailed || isBroken ? applied.formerVersion : 0;
   const good = latest?.completed && !isBroken && hasDrifted(project) ? latest.number : former;
   const recover = `muster project recover ${name}`;
   return (
-    <section className={`card project-problems ${verdictOf(project).severity.toLowerCase()}`} aria-label="Problems">
+    <section className={`card project-problems ${project.severity.toLowerCase()}`} aria-label="Problems">
       <ul>
+        {hasOwnReason && (
+          <li>
+            <State of={project} /> <bdi>{project.stateReason}</bdi>
+          </li>
+        )}
         {isBroken && (
           <li>
             <State of={{ state: 'BROKEN', severity: 'CRITICAL' }} /> Version {applied.version}:{' '}

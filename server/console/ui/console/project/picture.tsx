@@ -15,7 +15,6 @@ import { useCluster } from '../context';
 import { bytes, sentence, some, word } from '../format';
 import { periods, type Reach, sum, useTraffic } from '../overview/traffic';
 import type { Line } from '../line';
-import { hostVerdict } from '../parts/host-state';
 import { ExternalLink } from '../parts/link';
 import { Name, State, type Verdict } from '../parts/state';
 import { Ago } from '../parts/time';
@@ -191,7 +190,7 @@ function Address({ replicas, ports }: Row): ReactNode {
 }
 
 function HostBox({ host }: { host: App['hosts'][number] }): ReactNode {
-  const severity = hostVerdict(host).severity.toLowerCase();
+  const severity = host.severity.toLowerCase();
   const ready = host.redirectTo
     ? `Redirects to ${host.redirectTo.replace('https://', '')}`
     : `${host.url.split(':')[0]!.toUpperCase()} ready`;

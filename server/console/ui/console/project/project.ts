@@ -1,4 +1,4 @@
-import type { CopyFactsFragment, ProjectPageQuery, ProjectSummaryFragment, ProjectVolumesQuery } from '../operations';
+import type { CopyFactsFragment, ProjectPageQuery, ProjectVolumesQuery } from '../operations';
 import type { Verdict } from '../parts/state';
 
 export type Project = NonNullable<ProjectPageQuery['project']>;
@@ -11,19 +11,6 @@ export const verdictOfCopy = ({ status }: CopyFactsFragment): Verdict => ({
   state: status,
   severity: ({ RESTORING: 'BUSY', STARTED: 'IDLE', FAILED: 'CRITICAL', REMOVING: 'BUSY' } as const)[status],
 });
-
-// verdictOf returns the state of a project. One whose apps were deployed one by one has no status of its own.
-export function verdictOf({ applied, apps, copy }: ProjectSummaryFragment): Verdict {
-  if (copy && copy.status !== 'STARTED') return verdictOfCopy(copy);
-  const state = applied?.status;
-  if (state === 'FAILED') return { state, severity: 'CRITICAL' };
-  if (state === 'DEPLOYING' || state === 'REMOVING') return { state, severity: 'BUSY' };
-  if (state === 'DEGRADED' && applied?.verdict?.result === 'BROKEN') return { state, severity: 'CRITICAL' };
-  if (state === 'DEGRADED' || apps.some(isProblem)) return { state: 'DEGRADED', severity: 'WARNING' };
-  if (apps.some((app) => app.severity === 'BUSY')) return { state: 'DEPLOYING', severity: 'BUSY' };
-  if (apps.some((app) => app.severity === 'OK')) return { state: 'RUNNING', severity: 'OK' };
-  return { state: state ?? (apps.length > 0 ? 'STOPPED' : 'EMPTY'), severity: 'IDLE' };
-}
 
 export const specOf = (app: App): App['releases'][number]['spec'] | undefined =>
   (app.releases.find((release) => release.number === app.targetRelease) ?? app.releases[0])?.spec;

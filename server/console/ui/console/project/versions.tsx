@@ -11,7 +11,7 @@ import { State, type Verdict } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago } from '../parts/time';
 import { useQuery } from '../query';
-import { type Project, verdictOf } from './project';
+import type { Project } from './project';
 import { RollbackDialog } from './rollback';
 
 type Version = Project['versions'][number];
@@ -29,7 +29,7 @@ function stateOf(project: Project, version: Version): Verdict {
   if (version.verdict?.result === 'BROKEN') return { state: 'BROKEN', severity: 'CRITICAL' };
   if (version !== project.versions[0])
     return { state: version.completed ? 'REPLACED' : 'NOT_COMPLETED', severity: 'IDLE' };
-  if (!version.completed) return verdictOf(project);
+  if (!version.completed) return project;
   if (version.verdict?.result === 'PENDING') return { state: 'CHECKING', severity: 'BUSY' };
   return hasDrifted(project) ? { state: 'CHANGED_SINCE', severity: 'BUSY' } : { state: 'CURRENT', severity: 'OK' };
 }

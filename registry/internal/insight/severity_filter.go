@@ -1,0 +1,52 @@
+package insight
+
+import (
+	"context"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Nodes returns a page of the nodes, as package fleet does, and also filters by severity.
+func (r *Area) Nodes(scope state.Scope, filter *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {
+	if filter != nil && len(filter.Severity) > 0 {
+		filter = new(*filter)
+		filter.HasSeverity = hasSeverity(filter.Severity, state.NodeVerdict)
+	}
+	return r.fleet.Nodes(scope, filter, page)
+}
+
+// Instances returns a page of the instances, as package fleet does, and also filters by severity.
+func (r *Area) Instances(
+	scope state.Scope, filter *model.InstanceFilter, page model.PageInput,
+) (*model.InstanceConnection, error) {
+	if filter != nil && len(filter.Severity) > 0 {
+		judge := r.quickExplainerOf(context.Background(), r.ViewOf(scope))
+		filter = new(*filter)
+		filter.HasSeverity = hasSeverity(filter.Severity, judge.InstanceVerdict)
+	}
+	return r.fleet.Instances(scope, filter, page)
+}
+
+// Services returns a page of the services, as package fleet does, and also filters by severity.
+func (r *Area) Services(
+	scope state.Scope, filter *model.ServiceFilter, page model.PageInput,
+) (*model.ServiceConnection, error) {
+	if filter != nil && len(filter.Severity) > 0 {
+		judge := r.quickExplainerOf(context.Background(), r.ViewOf(scope))
+		filter = new(*filter)
+		filter.HasSeverity = hasSeverity(filter.Severity, judge.ServiceVerdict)
+	}
+	return r.fleet.Services(scope, filter, page)
+}
+
+func hasSeverity[T any](wanted []model.Severity, judge func(*T) model.Verdict) func(*T) bool {
+	return func(object *T) bool { return slices.Contains(wanted, judge(object).Severity) }
+}
+
+// severityNotWatchable is the error for a subscription that would miss outages.
+func severityNotWatchable() error {
+	return model.InvalidField("severity",
+		"it can change without a change of the object, so only lists take it: use healthChanges, or muster watch")
+}

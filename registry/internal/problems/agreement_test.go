@@ -1,0 +1,219 @@
+package problems_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// board keeps the last event of each object from a watcher of all health.
+type board struct {
+	t      *testing.T
+	server *fixture.Server
+	events func() []*model.Event
+	lines  map[string]*model.Event
+}
+
+func newBoard(t *testing.T, server *fixture.Server, filter model.HealthFilter) *board {
+	filter.All = true
+	events := server.Follow(t, fixture.Ctx, &filter, watch.Request{Initial: true})
+	return &board{t, server, events, map[string]*model.Event{}}
+}
+
+func (b *board) read() {
+	for _, e := range b.events() {
+		switch {
+		case e.Problem() != nil, e.Kind == model.KindCluster:
+		case e.Left:
+			delete(b.lines, e.ObjectID)
+		default:
+			b.lines[e.ObjectID] = e
+		}
+	}
+}
+
+func (b *board) wantLines(want ...string) {
+	b.t.Helper()
+	b.read()
+	var got []string
+	for id, e := range b.lines {
+		if e.Node != nil {
+			id = string(e.Node.ID)
+		}
+		got = append(got, fmt.Sprint(id, " ", *b.server.EventSeverity(fixture.Ctx, e)))
+	}
+	slices.Sort(got)
+	fixture.Equal(b.t, "the board", want, got)
+}
+
+// wantAgreement compares each line with a new watcher, a query and why. It returns the number of lines.
+func (b *board) wantAgreement() int {
+	b.t.Helper()
+	fresh := newBoard(b.t, b.server, model.HealthFilter{})
+	b.read()
+	fresh.read()
+	for id, present := range fresh.lines {
+		if b.lines[id] == nil {
+			b.t.Errorf("the watcher lacks %s", id)
+			continue
+		}
+		queried, name := b.query(present)
+		explained := queried
+		if name != "" {
+			why, err := b.server.Why(fixture.Ctx, name, false)
+			fixture.WantCode(b.t, err, "")
+			explained = why.Severity
+		}
+		watched, first := *b.server.EventSeverity(fixture.Ctx, b.lines[id]), *b.server.EventSeverity(fixture.Ctx, present)
+		if watched != queried || first != queried || explained != queried {
+			b.t.Errorf("%s (%s) is %s: query %s, watcher %s, new watcher %s, why %s",
+				id, *present.SubjectName(), present.Status, queried, watched, first, explained)
+		}
+	}
+	return len(fresh.lines)
+}
+
+// query returns the severity of an object, and its name for why, which does not take domains.
+func (b *board) query(e *model.Event) (model.Severity, string) {
+	switch e.Kind {
+	case model.KindNode:
+		return b.server.NodeVerdict(e.Node).Severity, string(e.Node.ID)
+	case model.KindInstance:
+		return b.server.InstanceVerdict(fixture.Ctx, e.Instance).Severity, e.ObjectID
+	case model.KindService:
+		return b.server.ServiceVerdict(fixture.Ctx, e.Service).Severity, e.ObjectID
+	case model.KindApp:
+		return b.server.AppVerdict(fixture.Ctx, e.App).Severity, e.ObjectID
+	case model.KindProject:
+		verdict, _ := b.server.ProjectVerdict(fixture.Ctx, state.Projects.Changed(e.Change))
+		return verdict.Severity, *e.SubjectName()
+	}
+	return b.server.Seen(fixture.Ctx).Host(e.ObjectID).Severity, ""
+}
+
+func TestSeverity_AllViewsAgreeOnEachStatus(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+		p.Up(fixture.ShopFile("web"))
+		p.keepHost(true, model.HostInput{Host: "a.localhost"})
+		p.run(time.Minute)
+		board := newBoard(t, p.Server, model.HealthFilter{})
+		write := func(change func(state.View, *state.Writes)) { // no time passes, so no controller corrects it
+			t.Helper()
+			p.commit(change)
+			board.wantAgreement()
+		}
+		for _, status := range []model.AppStatus{
+			model.AppDeploying, model.AppDegraded, model.AppPaused, model.AppFailed, model.AppStopping, model.AppStopped,
+			model.AppCompleted, model.AppRemoving, model.AppRunning,
+		} {
+			write(func(v state.View, w *state.Writes) {
+				app := new(*v.AppAt("web"))
+				app.Status = status
+				w.App(app, "")
+			})
+		}
+		for _, status := range []model.ProjectStatus{
+			model.ProjectDeploying, model.ProjectDegraded, model.ProjectFailed, model.ProjectStopped, model.ProjectRemoving,
+			model.ProjectRemoved, model.ProjectRunning,
+		} {
+			for _, result := range []model.VersionResult{model.VersionPending, model.VersionBroken, model.VersionWorked} {
+				write(func(v state.View, w *state.Writes) {
+					project := new(*state.Projects.Get(v, "shop"))
+					project.Applied = new(*project.Applied)
+					project.Applied.Status, project.Applied.Verdict = status, &model.VersionVerdict{Result: result, Reason: "500"}
+					fixture.WantCode(t, state.Projects.Put(w, "shop", project, nil, ""), "")
+				})
+			}
+		}
+		node := p.Join(t, "table", 4, 4096)
+		write(func(_ state.View, w *state.Writes) { writeEachStatus(w, node.UID) })
+		for _, edit := range []func(*model.Node){
+			func(n *model.Node) { n.Schedulable = false },
+			func(n *model.Node) { n.Drain = &model.Drain{} },
+			func(n *model.Node) { n.Conditions = []model.NodeCondition{{Code: model.DiskFull}} },
+			func(n *model.Node) { n.Status = model.Unhealthy },
+			func(n *model.Node) { n.Drain = &model.Drain{Done: &n.StatusSince} },
+			func(n *model.Node) { n.Status, n.Conditions = model.Healthy, nil },
+		} {
+			write(func(v state.View, w *state.Writes) {
+				next := v.NodeByUID(node.UID).Clone()
+				edit(next)
+				w.Node(next, "")
+			})
+		}
+		if lines := board.wantAgreement(); lines < 100 {
+			t.Errorf("only %d objects were compared", lines)
+		}
+	})
+}
+
+// writeEachStatus writes instances of each status with a waiting service, and running ones with a service of each
+// status and health.
+func writeEachStatus(w *state.Writes, node model.NodeUID) {
+	number := int64(100)
+	add := func(ofInstance model.InstanceStatus, ofService model.ServiceStatus, health model.ServiceHealth) {
+		number++
+		id, name := model.InstanceID(fmt.Sprint("i-", number)), fmt.Sprint(ofInstance, "-", ofService, "-", health)
+		for _, status := range pathTo(ofInstance, model.InstanceStatuses()) {
+			w.Instance(&model.Instance{
+				ID: id, Name: name, Machine: name, Type: model.Nano, NodeUID: node, Status: status, Desired: model.WantRunning,
+			}, "")
+		}
+		for _, status := range pathTo(ofService, model.ServiceStatuses()) {
+			w.Service(&model.Service{
+				ID: model.ServiceIDOf(number), Name: name, InstanceID: id, Status: status, Health: health, Desired: model.WantRunning,
+			}, "")
+		}
+	}
+	for _, health := range []model.ServiceHealth{model.HealthOK, model.HealthWarning, model.HealthBad, model.HealthUnknown} {
+		for _, status := range model.ServiceStatuses() {
+			add(model.Running, status, health)
+		}
+		for _, status := range model.InstanceStatuses() {
+			add(status, model.ServicePending, health)
+		}
+	}
+}
+
+// pathTo returns the fewest statuses by which a new object can reach one.
+func pathTo[S interface {
+	~string
+	MayBecome(S) bool
+}](goal S, all []S) []S {
+	for paths := [][]S{{""}}; ; paths = paths[1:] {
+		path := paths[0]
+		if path[len(path)-1] == goal {
+			return path[1:]
+		}
+		for _, next := range all {
+			if path[len(path)-1].MayBecome(next) && !slices.Contains(path, next) {
+				paths = append(paths, append(slices.Clone(path), next))
+			}
+		}
+	}
+}
+
+func TestSeverity_FiltersLists(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := fixture.NewHost(t, fixture.Setup{})
+		h.ReportStatus(t, model.Running, fixture.ServiceReport(h.Deploy(t, nil), model.ServiceRunning, model.HealthBad))
+		for severity, want := range map[model.Severity][]int{"OK": {1, 0, 0}, "WARNING": {0, 1, 0}, "CRITICAL": {0, 0, 1}} {
+			only, seen := []model.Severity{severity}, h.Seen(fixture.Ctx)
+			nodes, _ := seen.Nodes(&model.NodeFilter{Severity: only}, model.PageInput{})
+			instances, _ := seen.Instances(&model.InstanceFilter{Severity: only}, model.PageInput{})
+			services, _ := seen.Services(&model.ServiceFilter{Severity: only}, model.PageInput{})
+			fixture.Equal(t, string(severity), want, []int{len(nodes.Edges), instances.Count(), len(services.Edges)})
+			_, err := h.WatchServices(t.Context(), &model.ServiceFilter{Severity: only}, watch.Request{})
+			fixture.WantCode(t, err, model.Invalid)
+		}
+	})
+}

@@ -170,6 +170,8 @@ func writeEachStatus(w *state.Writes, node model.NodeUID) {
 		for _, status := range pathTo(ofService, model.ServiceStatuses()) {
 			w.Service(&model.Service{
 				ID: model.ServiceIDOf(number), Name: name, InstanceID: id, Status: status, Health: health, Desired: model.WantRunning,
+				Command: []string{}, EnvNames: []string{}, Env: model.Map{}, Checks: []model.Check{},
+				CheckResults: []model.CheckResult{}, RegisterWhenStable: []model.RegistrationSpec{},
 			}, "")
 		}
 	}

@@ -1,5 +1,16 @@
 package e2e_test
 
+import "strings"
+
+// breakACheck registers a service whose check cannot run, and finds it by its severity.
+func (j *journey) breakACheck() {
+	j.muster("service", "register", "queue", "--instance", "worker", "--check", "name=c,kind=exec,command=/no/such/program")
+	until(j.t, "the service is critical", func() bool {
+		return strings.Contains(j.muster("service", "list", "--filter", "severity=critical"), "its check c is UNKNOWN")
+	})
+	says(j.t, j.muster("instance", "list", "--filter", "severity=warning"), "worker")
+}
+
 // keepAnInstance resizes and protects an instance, and repairs its disk after that has kept it from starting.
 func (j *journey) keepAnInstance() {
 	j.muster("instance", "launch", "--type", "NANO", "--name", "worker", "--protected", "--wait", "--",
@@ -10,6 +21,7 @@ func (j *journey) keepAnInstance() {
 	j.muster("exec", "worker", "--", "rm", "/broken")
 	j.muster("instance", "restart", "worker", "--wait")
 	says(j.t, j.muster("instance", "show", "worker"), "RUNNING", "160 MiB)\n")
+	j.breakACheck()
 	j.refused("protected", "instance", "terminate", "worker")
 	j.muster("instance", "update", "worker", "--protected=false")
 	j.muster("instance", "terminate", "worker", "--wait")

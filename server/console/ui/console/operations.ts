@@ -59,6 +59,7 @@ export type NodeFilter = {
   role?: InputMaybe<NodeRole>;
   schedulable?: InputMaybe<Scalars['Boolean']['input']>;
   labels?: InputMaybe<Scalars['Map']['input']>;
+  severity?: InputMaybe<Array<Severity>>;
 };
 
 export type PathKind = 'DIRECT' | 'WIREGUARD' | 'RELAY' | 'OPERATOR' | 'NONE' | 'UNKNOWN';
@@ -127,6 +128,7 @@ export type InstanceFilter = {
   labels?: InputMaybe<Scalars['Map']['input']>;
   project?: InputMaybe<Scalars['String']['input']>;
   skipEnded?: InputMaybe<Scalars['Boolean']['input']>;
+  severity?: InputMaybe<Array<Severity>>;
 };
 
 export type LabelInstanceInput = {
@@ -376,6 +378,7 @@ export type ServiceFilter = {
   instanceId?: InputMaybe<Scalars['ID']['input']>;
   nodeId?: InputMaybe<Scalars['ID']['input']>;
   project?: InputMaybe<Scalars['String']['input']>;
+  severity?: InputMaybe<Array<Severity>>;
 };
 
 export type DeployServiceInput = {
@@ -3015,7 +3018,7 @@ export type AppTrafficQueryVariables = Exact<{
 
 export type AppTrafficQuery = {
   app?: {
-    hosts: Array<{ name: string; path: string; url: string; state: string; stateReason: string }>;
+    hosts: Array<{ name: string; path: string; url: string; state: string; stateReason: string; severity: Severity }>;
     requests: { count: number; serverErrors: number };
   } | null;
 };
@@ -3193,6 +3196,9 @@ export type SearchNamesQuery = {
 
 export type ProjectSummaryFragment = {
   name: string;
+  state: string;
+  stateReason: string;
+  severity: Severity;
   copy?: {
     name: string;
     copyOf: string;
@@ -3222,6 +3228,9 @@ export type ProjectListQuery = {
     edges: Array<{
       node: {
         name: string;
+        state: string;
+        stateReason: string;
+        severity: Severity;
         copy?: {
           name: string;
           copyOf: string;
@@ -3262,6 +3271,9 @@ export type ProjectPageQuery = {
     closed: boolean;
     allowed: Array<string>;
     name: string;
+    state: string;
+    stateReason: string;
+    severity: Severity;
     copies: Array<{
       name: string;
       copyOf: string;
@@ -3315,7 +3327,14 @@ export type ProjectPageQuery = {
       replicas: number;
       readyReplicas: number;
       member?: { dependsOn: Array<{ app: string }> } | null;
-      hosts: Array<{ url: string; status: HostStatus; state: string; stateReason: string; redirectTo: string }>;
+      hosts: Array<{
+        url: string;
+        status: HostStatus;
+        state: string;
+        stateReason: string;
+        severity: Severity;
+        redirectTo: string;
+      }>;
       releases: Array<{
         number: number;
         status: ReleaseStatus;
@@ -3578,6 +3597,12 @@ export type ApplyProjectVariablesMutationVariables = Exact<{
 }>;
 
 export type ApplyProjectVariablesMutation = { applyProjectVariables?: { revision: number } | null };
+
+export type ProjectStateQueryVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type ProjectStateQuery = { project?: { state: string; stateReason: string; severity: Severity } | null };
 
 export type CopyFactsFragment = {
   name: string;
@@ -3908,6 +3933,7 @@ export type HostListQuery = {
         url: string;
         state: string;
         stateReason: string;
+        severity: Severity;
         certificate?: { notAfter?: string | null } | null;
       };
     }>;
@@ -4633,8 +4659,8 @@ export const AppPage: Operation<AppPageQuery, AppPageQueryVariables> = {
   role: 'VIEWER',
 };
 export const AppTraffic: Operation<AppTrafficQuery, AppTrafficQueryVariables> = {
-  text: 'query AppTraffic($id: ID!) {\n  app(id: $id) {\n    hosts {\n      name\n      path\n      url\n      state\n      stateReason\n    }\n    requests {\n      count\n      serverErrors\n    }\n  }\n}',
-  past: 'query AppTraffic($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      hosts {\n        name\n        path\n        url\n        state\n        stateReason\n      }\n      requests {\n        count\n        serverErrors\n      }\n    }\n  }\n}',
+  text: 'query AppTraffic($id: ID!) {\n  app(id: $id) {\n    hosts {\n      name\n      path\n      url\n      state\n      stateReason\n      severity\n    }\n    requests {\n      count\n      serverErrors\n    }\n  }\n}',
+  past: 'query AppTraffic($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      hosts {\n        name\n        path\n        url\n        state\n        stateReason\n        severity\n      }\n      requests {\n        count\n        serverErrors\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const AppSettings: Operation<AppSettingsQuery, AppSettingsQueryVariables> = {
@@ -4698,12 +4724,12 @@ export const SearchNames: Operation<SearchNamesQuery, SearchNamesQueryVariables>
   role: 'VIEWER',
 };
 export const ProjectList: Operation<ProjectListQuery, ProjectListQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
-  past: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      edges {\n        node {\n          ...ProjectSummary\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
+  past: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      edges {\n        node {\n          ...ProjectSummary\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
   role: 'VIEWER',
 };
 export const ProjectPage: Operation<ProjectPageQuery, ProjectPageQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    copies {\n      ...CopyFacts\n    }\n    applied {\n      source\n      formerVersion\n      undoVersion\n      undoPoints {\n        version\n        status\n      }\n      undo {\n        ...UndoFacts\n      }\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      verdict {\n        result\n        reason\n      }\n      actor\n      commit {\n        hash\n        subject\n        clean\n      }\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      stateReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        state\n        stateReason\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}\n\nfragment UndoFacts on ProjectUndo {\n  version\n  dataAt\n  status\n  statusReason\n  changedSecrets\n  volumes {\n    name\n    restored\n    keptAs\n    reason\n    undecided\n  }\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    copies {\n      ...CopyFacts\n    }\n    applied {\n      source\n      formerVersion\n      undoVersion\n      undoPoints {\n        version\n        status\n      }\n      undo {\n        ...UndoFacts\n      }\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      verdict {\n        result\n        reason\n      }\n      actor\n      commit {\n        hash\n        subject\n        clean\n      }\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      stateReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        state\n        stateReason\n        severity\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}\n\nfragment UndoFacts on ProjectUndo {\n  version\n  dataAt\n  status\n  statusReason\n  changedSecrets\n  volumes {\n    name\n    restored\n    keptAs\n    reason\n    undecided\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -4776,6 +4802,11 @@ export const ApplyProjectVariables: Operation<ApplyProjectVariablesMutation, App
   text: 'mutation ApplyProjectVariables($project: String!) {\n  applyProjectVariables(input: {project: $project}) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
+};
+export const ProjectState: Operation<ProjectStateQuery, ProjectStateQueryVariables> = {
+  text: 'query ProjectState($name: String!) {\n  project(name: $name) {\n    state\n    stateReason\n    severity\n  }\n}',
+  past: null,
+  role: 'VIEWER',
 };
 export const CopyNames: Operation<CopyNamesQuery, CopyNamesQueryVariables> = {
   text: 'query CopyNames($after: String) {\n  projects(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        copy {\n          copyOf\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
@@ -4888,8 +4919,8 @@ export const InstanceWarnings: Operation<InstanceWarningsQuery, InstanceWarnings
   role: 'VIEWER',
 };
 export const HostList: Operation<HostListQuery, HostListQueryVariables> = {
-  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        instanceId\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        sticky\n        noCompression\n        requestGrace\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          notAfter\n        }\n        state\n        stateReason\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          path\n          appId\n          appName\n          instanceId\n          port\n          protocol\n          stripPath\n          redirectTo\n          allowHttp\n          users\n          allowFrom\n          headers\n          redirects\n          rateLimit\n          rateBurst\n          sticky\n          noCompression\n          requestGrace\n          forwardAuth\n          authHeaders\n          withheld\n          waived\n          url\n          certificate {\n            notAfter\n          }\n          state\n          stateReason\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        instanceId\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        sticky\n        noCompression\n        requestGrace\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          notAfter\n        }\n        state\n        stateReason\n        severity\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          path\n          appId\n          appName\n          instanceId\n          port\n          protocol\n          stripPath\n          redirectTo\n          allowHttp\n          users\n          allowFrom\n          headers\n          redirects\n          rateLimit\n          rateBurst\n          sticky\n          noCompression\n          requestGrace\n          forwardAuth\n          authHeaders\n          withheld\n          waived\n          url\n          certificate {\n            notAfter\n          }\n          state\n          stateReason\n          severity\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const HostIngress: Operation<HostIngressQuery, HostIngressQueryVariables> = {

@@ -50,7 +50,7 @@ func hasServiceAtLimit(r machine.Record) bool {
 func describeProcessLimit(r machine.Record) string {
 	limit := cmp.Or(machine.OrZero(r.Spec.Runtime.PidsLimit), r.Limits.Processes)
 	return fmt.Sprintf("instance %s has reached its limit of %d processes and threads, so it cannot start more: "+
-		"restart it, or give it a higher --pids-limit", r.Spec.Instance, limit)
+		"run fewer of them, or for an app raise --pids-limit", r.Spec.Instance, limit)
 }
 
 // blameProcessLimit names the limit as the cause of a failed command. One that has run keeps its exit status.

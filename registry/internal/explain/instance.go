@@ -325,3 +325,14 @@ func pull(name, reference string) model.Remedy {
 	r.Mutation = Mutation("pullImage", input...)
 	return r
 }
+
+// adviseOnProcesses advises on an instance that has used up its processes, so that no command can kill any.
+func (w answer) adviseOnProcesses(id string) {
+	w.advise(model.Remedy{
+		Title:    "Restart it",
+		Text:     "to free them, restart it: %s",
+		Command:  "muster instance restart " + id,
+		Mutation: Mutation("restartInstance", "id", id),
+		Affects:  "all processes of instance " + id + " are stopped",
+	})
+}

@@ -210,6 +210,9 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 			w.adviseOnMissingVolume(n, c)
 			continue
 		}
+		if c.Code == model.OutOfProcesses {
+			w.adviseOnProcesses(c.Object)
+		}
 		if c.Code == model.PathMissing { // its message has the remedy
 			w.advise(model.Remedy{
 				Title: "See the paths", Text: "repair the path as said above, and check it: %s",

@@ -63,6 +63,8 @@ func (e Explainer) projectVerdict(p *model.Project, apps []*model.App, hasOwnPro
 	switch {
 	case slices.ContainsFunc(apps, isLeftStopped):
 		v.Severity = model.SeverityCritical
+	case isChanging && slices.Contains(ofApps, model.SeverityCritical):
+		v.Severity = model.SeverityWarning
 	case v.Severity == model.SeverityCritical, isChanging:
 	case hasOwnProblem, slices.ContainsFunc(ofApps, model.Severity.IsProblem):
 		return is(degraded, model.SeverityWarning)

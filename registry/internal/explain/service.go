@@ -255,12 +255,20 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 	switch c.Kind {
 	case model.ExecCheck:
 		if isUnknown {
-			w.because("the command of a check must exit with 0 for OK, 1 for WARNING or 2 for CRITICAL")
+			w.because("the command of a check must run, and exit with 0 for OK, 1 for WARNING or 2 for CRITICAL")
 		}
 		w.advise(model.Remedy{
 			Title: "Run the check", Text: "run the check yourself: %s",
 			Command: fmt.Sprintf("muster exec %s -- %s", s.ID, phrase.Words(c.Command)),
 		})
+	case model.TCPCheck, model.HTTPCheck:
+		if s.Announced && c.Port == 0 {
+			w.advise(model.Remedy{
+				Title:   "Correct the port",
+				Text:    "if it listens on another port: %s",
+				Command: "muster service update " + string(s.ID) + " --port PORT",
+			})
+		}
 	case model.TTLCheck:
 		w.advise(model.Remedy{
 			Title: "Repair the service",

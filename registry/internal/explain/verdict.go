@@ -220,6 +220,10 @@ func (e Explainer) AppVerdict(a *model.App) model.Verdict {
 	if code, severity, _ := e.overrunOf(a); code != "" && v.Severity != model.SeverityCritical {
 		v.Severity = severity
 	}
+	isOverdue := e.isInterrupted(a) && state.HasCriticalProblem(e.View, string(a.ID)) // a short interruption has none
+	if isOverdue || isLeftStopped(a) {
+		v.Severity = model.SeverityCritical
+	}
 	if v.Severity == model.SeverityOK && len(e.missedSecrets(a)) > 0 {
 		v = is(degraded, model.SeverityWarning)
 	}

@@ -9,6 +9,8 @@ import (
 func severityOf(v View, h *model.Host) model.Severity {
 	var ofOwner model.Severity
 	switch o := ownerOf(v, h.AppID); {
+	case h.State == string(model.HostPending) && o.app != nil && state.HasCriticalProblem(v, string(h.AppID)):
+		return model.SeverityCritical
 	case h.State != state.Down, state.HasProblem(v, string(h.AppID)):
 	case o.app != nil && o.app.Status != model.AppDeploying:
 		ofOwner = state.AppVerdict(o.app).Severity

@@ -1,7 +1,6 @@
 package insight
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
@@ -224,7 +223,7 @@ func (d *derivation) followService(s *model.Service) {
 		d.followName(i, d.cause.Service.Gone())
 	}
 	if c := state.PresentInstance(d.v, i); d.wantsPresent(c) && d.mayAlterInstance(i) {
-		c.Reason = fmt.Sprintf("its service %s is %s", d.cause.Service.Name, state.ServiceVerdict(d.cause.Service).State)
+		c.Reason = serviceReason(d.cause.Service)
 		d.addPresent(c)
 	}
 }
@@ -351,21 +350,12 @@ func (d *derivation) addPresent(objects ...*model.Change) {
 		}
 		severity := d.registry.watchedSeverity(d.judge, c)
 		if severity != explain.ChangeSeverity(c) {
-			c.Reason = adjustedReason(d.judge.View, c)
+			c.Reason = adjustedReason(d.judge.View, c, severity)
+		} else if c.Reason == "" && d.cause != nil {
+			c.Reason = d.describeCause(c)
 		}
 		d.add(watch.Consequence{Change: c, Severity: severity})
 	}
-}
-
-// adjustedReason says why an object has another severity than its record.
-func adjustedReason(v View, c *model.Change) string {
-	if n := v.NodeByUID(state.NodeOf(explain.InstanceOf(v, c))); isSilent(n) {
-		return nodeReason(n)
-	}
-	if problems := state.ProblemsOf(v, c.ObjectID); len(problems) > 0 {
-		return problems[0].Summary
-	}
-	return c.Reason
 }
 
 func (d *derivation) addNode(n *model.Node) {
@@ -391,8 +381,6 @@ func (d *derivation) isNewer(c *model.Change) bool {
 	}
 	return c.Instance.CreatedAt.After(d.cause.At)
 }
-
-func nodeReason(n *model.Node) string { return fmt.Sprintf("its node %s is %s", n.ID, n.Status) }
 
 // contents returns an instance, and then its services.
 func (d *derivation) contents(i *model.Instance) []*model.Change {

@@ -48,5 +48,5 @@ func hasSeverity[T any](wanted []model.Severity, judge func(*T) model.Verdict) f
 // severityNotWatchable is the error for a subscription that would miss outages.
 func severityNotWatchable() error {
 	return model.InvalidField("severity",
-		"it can change without a change of the object, so only lists take it: use healthChanges, or muster watch")
+		"this watch cannot filter by it, and would miss outages: use muster watch, or healthChanges in the API")
 }

@@ -219,3 +219,23 @@ func TestSeverity_FiltersLists(t *testing.T) {
 		}
 	})
 }
+
+func TestSeverity_AnUpdateWithoutAReadyReplicaBecomesCritical(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+		p.Up(fixture.ShopFile("web @data"))
+		board := newBoard(t, p.Server, model.HealthFilter{})
+		p.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
+			for k := range m.Services {
+				m.Services[k].Health, m.Services[k].Checks = model.HealthUnknown, nil
+			}
+		}
+		update := fixture.ShopFile("web=web2 @data")
+		update.Apps[0].App.Deadline = new(time.Hour)
+		p.Apply(update)
+		p.run(10 * time.Minute)
+		board.wantAgreement()
+		fixture.Equal(t, "the app", model.SeverityCritical, p.AppVerdict(fixture.Ctx, p.View().AppAt("shop/web")).Severity)
+		fixture.Equal(t, "the project", model.SeverityWarning, *p.EventSeverity(fixture.Ctx, board.lines["project:shop"]))
+	})
+}

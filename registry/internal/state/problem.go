@@ -2,6 +2,7 @@ package state
 
 import (
 	"encoding/json"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -91,4 +92,9 @@ func HasProblem(v View, id string) bool {
 		return true
 	}
 	return false
+}
+
+// HasCriticalProblem reports whether one of ProblemsOf is CRITICAL.
+func HasCriticalProblem(v View, id string) bool {
+	return slices.ContainsFunc(ProblemsOf(v, id), func(p *Problem) bool { return p.Severity == model.SeverityCritical })
 }

@@ -95,10 +95,8 @@ func healthVerdict(s *model.Service) model.Verdict {
 		return c.Status == model.CheckCritical || c.Status == model.CheckWarning
 	}
 	switch {
-	case s.Health == model.HealthBad, FailsFrontPage(s):
+	case s.Health == model.HealthBad, FailsFrontPage(s), HasUnknownCheck(s):
 		return verdict(model.HealthBad, model.SeverityCritical)
-	case HasUnknownCheck(s):
-		return verdict(model.BecauseCheckUnknown, model.SeverityCritical)
 	case s.Health == model.HealthUnknown:
 		return verdict(Starting, model.SeverityBusy)
 	case s.Health != model.HealthOK, slices.ContainsFunc(s.CheckResults, fails):

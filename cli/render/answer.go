@@ -13,6 +13,8 @@ type Answer struct {
 	Entries  []*model.Entry // sorted by model.CompareEntries
 	Complete bool           // entries of other publishers are current; otherwise they are as of AsOf
 	AsOf     time.Time
+
+	holder *holder // of the render that runs a template with this answer; nil: none
 }
 
 // AnswerOf converts the result of a lookup.

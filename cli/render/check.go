@@ -34,10 +34,9 @@ func (o *output) checked(said string, err error) error {
 	if err == nil {
 		return nil
 	}
-	problem := failure(CheckFailed, o.Output, err,
-		"the check %q rejected the new text: %s; the file is unchanged", o.Check, err)
+	problem := failure(CheckFailed, o.Output, err, "the check %q rejected the new text: %s", o.Check, err)
 	problem.Output = said
-	return problem
+	return problem.withEffect("the file is unchanged")
 }
 
 // shadow returns a command that finds the new text at the file's path, while other processes still see the old text.

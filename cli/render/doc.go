@@ -5,8 +5,12 @@
 // to a file beside it, checked, and renamed. If the reload fails, the old file is restored. If this process may not
 // mount, a check without {} sees the new text in the real file; if the check fails or this process is killed, the old
 // file is restored, at the latest by the next run. Unchanged text does not touch the file, not even its modification
-// time. The guard keeps a file if the entries that it was made from suddenly disappear; its counts persist in a
-// directory beside the file.
+// time. The guard refuses a text if the entries that the file was made from suddenly disappear.
+//
+// If the template, the guard, the check or the reload fails, a second attempt holds what has left the feed: services also
+// returns its previous names, and a lookup that trips the guard also its previous entries. All other lookups are current,
+// so that one stopped service does not freeze the others. The render still fails as its first attempt did. Counts and
+// results persist in a directory beside the file.
 //
 // Not every change causes a render: changes are batched, and only the latest state is rendered. Annotations are not
 // validated. Once does not retry.

@@ -13,7 +13,8 @@ import (
 )
 
 // DryRun writes the changes that Once would make as unified diffs. It changes nothing and runs no check or reload. It
-// returns an error if the guard would refuse the change.
+// returns an error if the guard would refuse the change. If the file would then stay as it is, the diff shows what is
+// refused.
 func (r *Renderer) DryRun(ctx context.Context, w io.Writer) error {
 	found, err := r.source.Registrations(ctx, model.RegistrationFilter{}, false)
 	if err != nil {
@@ -33,21 +34,28 @@ func dryRun(w io.Writer, o *output, a *Answer) error {
 		return cannotWrite(o.Output, err)
 	}
 	o.file = &managedFile{path: path, dir: filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".muster")}
-	text, calls, err := o.Content(a)
-	if err != nil {
-		return err
-	}
 	present, err := o.file.present()
 	if err != nil {
 		return cannotWrite(o.Output, err)
 	}
-	if !bytes.Equal(present, text) {
-		if _, err := w.Write(diff.Diff(o.Output, present, o.Output+" (new)", text)); err != nil {
+	stateErr := o.file.readState() // a user who may not read the state still gets the diff
+	o.draft, o.problem = o.firstDraft(a)
+	switch {
+	case o.problem != nil:
+		o.draft.text = present
+	case stateErr != nil:
+		o.problem = cannotWrite(o.Output, stateErr)
+	default:
+		o.problem = o.judge(a, len(present) > 0, o.draft)
+	}
+	second, ok := o.secondDraft(a)
+	if ok && !bytes.Equal(present, second.text) && o.judge(a, len(present) > 0, second) == nil {
+		o.draft = second
+	}
+	if !bytes.Equal(present, o.draft.text) {
+		if _, err := w.Write(diff.Diff(o.Output, present, o.Output+" (new)", o.draft.text)); err != nil {
 			return err
 		}
 	}
-	if err := o.file.readState(); err != nil {
-		return cannotWrite(o.Output, err)
-	}
-	return o.judge(a, len(present) > 0, text, calls)
+	return o.problem
 }

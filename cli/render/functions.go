@@ -80,6 +80,25 @@ func sortedKeys(m map[string]any) []string { return slices.Sorted(maps.Keys(m)) 
 type lookups struct {
 	answer *Answer
 	calls  Calls
+	holder *holder
+}
+
+// lookup has the arguments of the function registrations.
+type lookup struct {
+	filter              model.RegistrationFilter
+	preferred, optional bool
+}
+
+// key identifies the result of a lookup in the state file.
+func (l lookup) key() string {
+	key := callOf(l.filter)
+	if l.preferred {
+		key += " preferred"
+	}
+	if l.optional {
+		key += " optional"
+	}
+	return key
 }
 
 func (l *lookups) functions() template.FuncMap {
@@ -91,23 +110,24 @@ func (l *lookups) registrations(args ...string) ([]Entry, error) {
 	if len(args) < 4 {
 		return nil, fmt.Errorf("it takes a cluster, a protocol, a service and an address, each of which can be \"*\"")
 	}
-	preferred, optional := false, false
+	query := lookup{filter: model.RegistrationFilter{Cluster: args[0], Protocol: args[1], Service: args[2], Address: args[3]}}
 	for _, option := range args[4:] {
 		switch option {
 		case "preferred":
-			preferred = true
+			query.preferred = true
 		case "optional":
-			optional = true
+			query.optional = true
 		default:
 			return nil, fmt.Errorf("the address can be followed by \"preferred\" or \"optional\", not %q", option)
 		}
 	}
-	found, err := l.find(model.RegistrationFilter{Cluster: args[0], Protocol: args[1], Service: args[2], Address: args[3]}, optional)
+	found, err := l.find(query.filter, query.optional)
 	if err != nil {
 		return nil, err
 	}
-	if preferred {
-		found = model.PreferredEntries(found)
+	found, err = l.holder.registrations(query, found)
+	if err != nil {
+		return nil, err
 	}
 	out := make([]Entry, len(found))
 	for i, e := range found {
@@ -121,15 +141,12 @@ func (l *lookups) services(args ...string) ([]string, error) {
 	if len(args) != 2 {
 		return nil, fmt.Errorf("it takes a cluster and a protocol, each of which can be \"*\"")
 	}
-	found, err := l.find(model.RegistrationFilter{Cluster: args[0], Protocol: args[1]}, false)
+	filter := model.RegistrationFilter{Cluster: args[0], Protocol: args[1]}
+	found, err := l.find(filter, false)
 	if err != nil {
 		return nil, err
 	}
-	names := map[string]bool{}
-	for _, e := range found {
-		names[e.Service] = true
-	}
-	return slices.Sorted(maps.Keys(names)), nil
+	return l.holder.services(filter, found)
 }
 
 func (l *lookups) find(f model.RegistrationFilter, optional bool) ([]*model.Entry, error) {

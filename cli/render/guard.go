@@ -15,12 +15,15 @@ import (
 type Calls map[string]int
 
 // Note records the result of a lookup.
-func (c Calls) Note(f model.RegistrationFilter, found int) {
+func (c Calls) Note(f model.RegistrationFilter, found int) { c[callOf(f)] = found }
+
+// callOf returns the key of a lookup in Calls.
+func callOf(f model.RegistrationFilter) string {
 	parts := []string{f.Cluster, f.Protocol, f.Service, f.Address}
 	for i, part := range parts {
 		parts[i] = cmp.Or(part, "*")
 	}
-	c[strings.Join(parts, "/")] = found
+	return strings.Join(parts, "/")
 }
 
 // total returns the sum. An entry found by two lookups counts twice.
@@ -36,19 +39,8 @@ func (c Calls) total() int {
 // exists, but the counts are unknown.
 func (t *Target) guard(text []byte, before, now Calls) error {
 	for _, call := range slices.Sorted(maps.Keys(now)) {
-		n := now[call]
-		was, known := before[call]
-		switch {
-		case n == 0 && t.AllowEmpty:
-		case n == 0 && before == nil:
-			return t.refuse("--allow-empty",
-				"no entry matches %s, and the number of entries in the current file is unknown", call)
-		case n == 0 && was > 0:
-			return t.refuse("--allow-empty", "no entry matches %s any more; there were %d", call, was)
-		case n > 0 && known && (was-n)*100 > was*t.maxShrink():
-			return t.refuse("--max-shrink",
-				"only %d of %d entries are left for %s; at most %d %% may disappear at once",
-				n, was, call, t.maxShrink())
+		if err := t.guardLookup(call, before, now[call]); err != nil {
+			return err
 		}
 	}
 	// A template that changed must not empty the file either. One without lookups may be a fixed text on purpose.
@@ -63,7 +55,26 @@ func (t *Target) guard(text []byte, before, now Calls) error {
 	return nil
 }
 
+// guardLookup refuses the number of entries that one lookup has found.
+func (t *Target) guardLookup(call string, before Calls, count int) error {
+	was, known := before[call]
+	switch {
+	case count == 0 && t.AllowEmpty:
+	case count == 0 && before == nil:
+		return t.refuse("--allow-empty",
+			"no entry matches %s, and the number of entries in the current file is unknown", call)
+	case count == 0 && was > 0:
+		return t.refuse("--allow-empty", "no entry matches %s any more; there were %d", call, was)
+	case count > 0 && known && (was-count)*100 > was*t.maxShrink():
+		return t.refuse("--max-shrink",
+			"only %d of %d entries are left for %s; at most %d %% may disappear at once",
+			count, was, call, t.maxShrink())
+	}
+	return nil
+}
+
 func (t *Target) refuse(flag, format string, args ...any) error {
-	return failure(Refused, t.Output, nil, "%s; the file is unchanged: use %s if this is intended",
-		fmt.Sprintf(format, args...), flag)
+	refusal := failure(Refused, t.Output, nil, format, args...)
+	refusal.advice = fmt.Sprintf("use %s if this is intended", flag)
+	return refusal.withEffect("the file is unchanged")
 }

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,6 +36,8 @@ type managedFile struct {
 type state struct {
 	// Entries are the lookup counts of the current text; nil: unknown.
 	Entries Calls `json:"entries"`
+	// Results are the accepted results of the lookups. Releases up to 0.7.0 saved none.
+	Results results `json:"results,omitzero"`
 	// Unfinished is set while a new text is in place, but its check or reload has not finished.
 	Unfinished bool `json:"unfinished,omitempty"`
 }
@@ -102,12 +105,23 @@ func (s *managedFile) readState() error {
 	return nil
 }
 
+func (s *managedFile) setUnfinished(unfinished bool) error {
+	next := s.state
+	next.Unfinished = unfinished
+	return s.save(next)
+}
+
+// save writes the state, if it has changed.
 func (s *managedFile) save(next state) error {
 	text, err := json.Marshal(next)
 	if err != nil {
 		return err
 	}
 	path := filepath.Join(s.dir, stateName)
+	if saved, err := os.ReadFile(path); err == nil && bytes.Equal(saved, text) {
+		s.state = next
+		return nil
+	}
 	// The name is fixed, so that killed processes leave at most one file. The lock prevents concurrent writes.
 	file, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -194,7 +208,7 @@ func (s *managedFile) place() error {
 	if err := s.removeBackup(); err != nil {
 		return err
 	}
-	if err := s.save(state{Entries: s.Entries, Unfinished: true}); err != nil {
+	if err := s.setUnfinished(true); err != nil {
 		return err
 	}
 	err := os.Link(s.path, s.backup())
@@ -206,7 +220,7 @@ func (s *managedFile) place() error {
 		err = os.Rename(s.candidate(), s.path)
 	}
 	if err != nil {
-		return errors.Join(err, s.save(state{Entries: s.Entries}), s.removeBackup())
+		return errors.Join(err, s.setUnfinished(false), s.removeBackup())
 	}
 	if err := replace.SyncDir(filepath.Dir(s.path)); err != nil {
 		return errors.Join(err, s.undo())
@@ -225,12 +239,12 @@ func (s *managedFile) undo() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(replace.SyncDir(filepath.Dir(s.path)), s.save(state{Entries: s.Entries}))
+	return errors.Join(replace.SyncDir(filepath.Dir(s.path)), s.setUnfinished(false))
 }
 
-// finish makes the new text permanent and saves its lookup counts.
-func (s *managedFile) finish(calls Calls) error {
-	if err := s.save(state{Entries: calls}); err != nil {
+// finish makes the new text permanent and saves its state.
+func (s *managedFile) finish(next state) error {
+	if err := s.save(next); err != nil {
 		return err
 	}
 	return s.removeBackup()

@@ -32,15 +32,15 @@ func newMetrics(path string) *metrics {
 }
 
 // note records the result of a render.
-func (m *metrics) note(o *output, err error) {
+func (m *metrics) note(o *output) {
 	outcome, failing := "unchanged", 0.0
-	switch e, ok := errors.AsType[*Error](err); {
+	switch e, ok := errors.AsType[*Error](o.problem); {
 	case ok:
 		outcome, failing = string(e.Kind), 1
-	case err != nil:
+	case o.problem != nil:
 		outcome, failing = "failed", 1
 	default:
-		if o.calls != nil {
+		if o.written {
 			outcome = "written"
 		}
 		m.good.WithLabelValues(o.Output).SetToCurrentTime()
@@ -48,7 +48,6 @@ func (m *metrics) note(o *output, err error) {
 	m.renders.WithLabelValues(o.Output, outcome).Inc()
 	m.failing.WithLabelValues(o.Output).Set(failing)
 	m.entries.WithLabelValues(o.Output).Set(float64(o.file.Entries.total()))
-	o.calls = nil
 }
 
 func (m *metrics) write() error {

@@ -12,39 +12,52 @@ import (
 type output struct {
 	*Target
 	file    *managedFile
-	begun   bool  // it was rendered or found unchanged at least once
-	calls   Calls // lookup counts of the new text
+	begun   bool // it was rendered or found unchanged at least once
+	retried bool // the last reload failed
+
+	// These describe the latest render.
+	draft   draft // of its latest attempt
 	changed bool  // the new text is in place and needs a reload
-	retried bool  // the last reload failed
+	written bool  // the new text is permanent
+	problem error // why the file is not up to date
 }
 
-// render updates the file of a target, including its check. If the file changed, the caller has to run the reload.
-func (o *output) render(ctx context.Context, a *Answer, log *slog.Logger) error {
-	o.changed = false
-	text, calls, err := o.Content(a)
-	if err != nil {
-		return err
+// render updates the file of a target, including its check, and sets problem. If the file changed, the caller has to
+// run the reload.
+func (o *output) render(ctx context.Context, a *Answer, log *slog.Logger) {
+	o.changed, o.written = false, false
+	o.draft, o.problem = o.firstDraft(a)
+	if o.problem == nil {
+		o.problem = o.applyDraft(ctx, a, log)
 	}
+	if second, ok := o.secondDraft(a); ok && ctx.Err() == nil {
+		o.draft = second
+		o.problem = second.problem(o.applyDraft(ctx, a, log))
+	}
+}
+
+// applyDraft puts the draft in place, if the guard and the check accept it.
+func (o *output) applyDraft(ctx context.Context, a *Answer, log *slog.Logger) error {
 	present, err := o.file.present()
 	if err != nil {
 		return cannotWrite(o.Output, err)
 	}
-	if err := o.judge(a, len(present) > 0, text, calls); err != nil {
+	if err := o.judge(a, len(present) > 0, o.draft); err != nil {
 		return err
 	}
-	if present != nil && bytes.Equal(text, present) && !o.file.Unfinished {
-		return o.unchanged(calls)
+	if present != nil && bytes.Equal(o.draft.text, present) && !o.file.Unfinished {
+		return o.unchanged()
 	}
-	if err := o.bring(ctx, text, log); err != nil {
+	if err := o.bring(ctx, o.draft.text, log); err != nil {
 		o.file.discard()
 		return err
 	}
-	o.calls, o.changed = calls, true
+	o.changed = true
 	return nil
 }
 
 // judge refuses a render that the guard does not allow.
-func (o *output) judge(a *Answer, there bool, text []byte, calls Calls) error {
+func (o *output) judge(a *Answer, there bool, candidate draft) error {
 	if !there {
 		return nil
 	}
@@ -53,16 +66,13 @@ func (o *output) judge(a *Answer, there bool, text []byte, calls Calls) error {
 			"the server cannot reach the feed, and entries from other publishers are as of %s; the file is unchanged: use --allow-incomplete to accept this",
 			a.AsOf.UTC().Format(time.RFC3339))
 	}
-	return o.guard(text, o.file.Entries, calls)
+	return o.guard(candidate.text, o.file.Entries, candidate.state.Entries)
 }
 
-// unchanged saves the new lookup counts of an unchanged text.
-func (o *output) unchanged(calls Calls) error {
+// unchanged saves the new counts and results of an unchanged text.
+func (o *output) unchanged() error {
 	o.begun = true
-	if equal(o.file.Entries, calls) {
-		return nil
-	}
-	if err := o.file.save(state{Entries: calls}); err != nil {
+	if err := o.file.save(o.draft.state); err != nil {
 		return cannotWrite(o.Output, err)
 	}
 	return nil
@@ -102,9 +112,10 @@ func (o *output) undone(problem error) error {
 
 // finish makes the new text permanent.
 func (o *output) finish() error {
-	o.changed, o.begun = false, true
-	if err := o.file.finish(o.calls); err != nil {
+	o.begun = true
+	if err := o.file.finish(o.draft.state); err != nil {
 		return cannotWrite(o.Output, err)
 	}
+	o.written = true
 	return nil
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -57,7 +57,7 @@ func New(source Source, targets []Target, o Options) (*Renderer, error) {
 	return &Renderer{source: source, targets: targets, opts: o, metrics: newMetrics(o.MetricsFile)}, nil
 }
 
-// Once renders all files whose text changed. A failure does not affect the other files. The error joins one *Error for
+// Once renders all files whose text changed. A failure does not affect the other files. The error joins the *Error of
 // each failed file, or is the error of the lookup.
 func (r *Renderer) Once(ctx context.Context) (err error) {
 	if err := r.open(); err != nil {
@@ -96,35 +96,49 @@ func (r *Renderer) close() error {
 	return errors.Join(problems...)
 }
 
-// pass renders all files from one answer, then runs each necessary reload command once.
+// pass renders all files from one answer, then runs the necessary reload commands.
 func (r *Renderer) pass(ctx context.Context, a *Answer) error {
-	var problems []error
+	var failed, accepted []*output
 	for _, o := range r.outputs {
-		err := o.render(ctx, a, r.opts.Log)
-		if err != nil || !o.changed {
-			r.metrics.note(o, err)
+		o.render(ctx, a, r.opts.Log)
+		if o.problem != nil {
+			failed = append(failed, o)
+		} else {
+			accepted = append(accepted, o)
 		}
-		problems = append(problems, err)
 	}
-	for i, o := range r.outputs {
+	for _, o := range r.outputs {
 		if !o.changed {
 			continue
 		}
-		var group []*output
-		for _, other := range r.outputs[i:] {
-			if other.changed && other.Reload == o.Reload {
-				group = append(group, other)
-			}
+		group := r.awaitingReload(o.Reload)
+		if !r.reload(ctx, group) {
+			r.reloadSecondDrafts(ctx, a, group)
 		}
-		problems = append(problems, r.reload(ctx, group))
+	}
+	var problems []error
+	for _, o := range slices.Concat(failed, accepted) { // the earliest failure decides the exit code
+		r.metrics.note(o)
+		problems = append(problems, o.problem)
 	}
 	problems = append(problems, r.metrics.write())
 	return errors.Join(problems...)
 }
 
-// reload runs a command for all files that share it, and restores the old files if it fails. It ignores cancellation,
-// because the reloading program may be reading the files.
-func (r *Renderer) reload(ctx context.Context, group []*output) error {
+// awaitingReload returns the changed files that share a reload command.
+func (r *Renderer) awaitingReload(command string) []*output {
+	var group []*output
+	for _, o := range r.outputs {
+		if o.changed && o.Reload == command {
+			group = append(group, o)
+		}
+	}
+	return group
+}
+
+// reload runs a command for all files that share it. If that fails, it restores the old files and reports false. It
+// ignores cancellation, because the reloading program may be reading the files.
+func (r *Renderer) reload(ctx context.Context, group []*output) bool {
 	first := group[0]
 	var said string
 	var failed error
@@ -132,17 +146,39 @@ func (r *Renderer) reload(ctx context.Context, group []*output) error {
 		said, failed = shell(first.Reload, first.file.path, first.timeout()).run(context.WithoutCancel(ctx))
 		r.reloaded = time.Now()
 	}
-	var problems []error
 	for _, o := range group {
-		err := o.settled(said, failed)
-		r.metrics.note(o, err)
-		if err == nil {
+		o.changed = false
+		o.problem = o.draft.problem(o.settled(said, failed))
+		if o.written {
 			r.opts.Log.Info("rendered", withOutput(said, "file", o.Output, "entries", o.file.Entries.total())...)
 		}
-		o.changed = false
-		problems = append(problems, err)
 	}
-	return errors.Join(problems...)
+	return failed == nil
+}
+
+// reloadSecondDrafts repeats a failed reload, if one of its files has something to hold. The others get the same text
+// again.
+func (r *Renderer) reloadSecondDrafts(ctx context.Context, a *Answer, group []*output) {
+	hasSecondDraft := false
+	for _, o := range group {
+		if o.file.Unfinished { // the old file could not be restored
+			return
+		}
+		if second, ok := o.secondDraft(a); ok {
+			o.draft = second
+			hasSecondDraft = true
+		}
+	}
+	if !hasSecondDraft || ctx.Err() != nil {
+		return
+	}
+	for _, o := range group {
+		o.problem = o.draft.problem(o.applyDraft(ctx, a, r.opts.Log))
+	}
+	if changed := r.awaitingReload(group[0].Reload); len(changed) > 0 {
+		time.Sleep(time.Until(r.reloaded.Add(reloadGap)))
+		r.reload(ctx, changed)
+	}
 }
 
 // withOutput adds the output of a command to log attributes, unless it is empty.
@@ -160,10 +196,7 @@ func (o *output) settled(said string, failed error) error {
 	if failed == nil {
 		return o.finish()
 	}
-	problem := failure(ReloadFailed, o.Output, failed,
-		"the reload %q failed: %s; the old file was restored", o.Reload, failed)
+	problem := failure(ReloadFailed, o.Output, failed, "the reload %q failed: %s", o.Reload, failed)
 	problem.Output = said
-	return o.undone(problem)
+	return o.undone(problem.withEffect("the old file was restored"))
 }
-
-func equal(a, b Calls) bool { return a != nil && maps.Equal(a, b) }

@@ -41,9 +41,11 @@ for all processes, and the old file is restored if the check fails. After the
 replacement, --reload is run; if it fails, the old file is restored. After
 --command-timeout, a command is killed with all its child processes.
 
-A guard keeps the file if a lookup that found entries before finds none, or far fewer:
-see --allow-empty and --max-shrink. It stores the previous counts in .FILE.muster beside
-the file.
+A guard refuses the text if a lookup that found entries before finds none, or far fewer:
+see --allow-empty and --max-shrink. If the guard, the check or the reload refuses it,
+muster renders once more: such lookups keep their previous entries, services keeps its
+previous names, and the rest is current. The exit code still reports the refusal.
+Previous results are stored in .FILE.muster beside the file.
 
 --config FILE describes several files, as YAML:
 
@@ -58,7 +60,7 @@ the file.
         allowEmpty: false
         allowIncomplete: false
 
-The exit code is 2 if a template is wrong or fails, 9 if the guard kept the file, 10 if
+The exit code is 2 if a template is wrong or fails, 9 if the guard refused, 10 if
 a check failed and 11 if a reload failed. With several files, it is that of the first
 failure.`
 

@@ -17,9 +17,9 @@ const exitCodesText = `muster's exit codes, for scripts:
     6  the server cannot be reached or is temporarily unavailable: try again
     7  --wait: another status was reached, or the time ran out
     8  muster cluster health: the cluster is DEGRADED; muster doctor: a check is FAIL
-    9  muster render: the guard kept the old file
+    9  muster render: the guard kept the old file, or old entries in it
    10  muster render: the check of the new text failed
-   11  muster render: the reload failed; the old file was restored
+   11  muster render: the reload failed; the refused file was taken back
   130  interrupted, for example by Ctrl-C
 
 muster exec and muster run exit with the exit code of the command, or with 128 plus the

@@ -46,7 +46,7 @@ func TestNginx_FollowsTheFeed(t *testing.T) {
 	s := serve(t)
 	first, second := newBackend(t), newBackend(t)
 	s.register(first.RegisterInput)
-	address := s.startNginx()
+	address := s.startNginx("")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	rendered := make(chan struct{})
@@ -95,17 +95,18 @@ client_body_temp_path %[1]s/t1; proxy_temp_path %[1]s/t2; fastcgi_temp_path %[1]
 uwsgi_temp_path %[1]s/t4; scgi_temp_path %[1]s/t5;
 `
 
-// startNginx starts a load balancer for the upstream web.
-func (s *site) startNginx() (address string) {
+// startNginx starts a load balancer for the upstream web, with further locations.
+func (s *site) startNginx(locations string) (address string) {
 	s.t.Helper()
 	address = testport.Address(s.t)
-	if err := os.WriteFile(filepath.Join(s.dir, "upstreams.conf"), []byte("upstream web { server 127.0.0.1:9 down; }\n"), 0o644); err != nil {
+	const upstreams = "upstream web { server 127.0.0.1:9 down; } upstream blog { server 127.0.0.1:9 down; }\n"
+	if err := os.WriteFile(filepath.Join(s.dir, "upstreams.conf"), []byte(upstreams), 0o644); err != nil {
 		s.t.Fatal(err)
 	}
 	text := fmt.Sprintf(`daemon off; worker_processes 1; error_log %[1]s/error.log; pid %[1]s/nginx.pid;
 events {}
-http { access_log off;`+nginxTempPaths+`include %[1]s/up*.conf; server { listen %[2]s; location / { proxy_pass http://web; } } }
-`, s.dir, address)
+http { access_log off;`+nginxTempPaths+`include %[1]s/up*.conf; server { listen %[2]s; location / { proxy_pass http://web; } %[3]s } }
+`, s.dir, address, locations)
 	if err := os.WriteFile(filepath.Join(s.dir, "nginx.conf"), []byte(text), 0o644); err != nil {
 		s.t.Fatal(err)
 	}

@@ -1,0 +1,147 @@
+package render
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+var errNoPreviousResult = errors.New("the previous result of the lookup is unknown")
+
+// results has what the lookups of a template returned, by lookup.
+type results struct {
+	Services      map[string][]string      `json:"services,omitempty"`
+	Registrations map[string][]model.Entry `json:"registrations,omitempty"`
+}
+
+// holder records the results of one run of a template. In the second attempt of a render, it also holds names and
+// entries: it adds those that have left the feed to the results.
+type holder struct {
+	target   *Target
+	previous state // of the present file; empty in the first attempt, which therefore holds nothing
+	answer   *Answer
+
+	next   results
+	exempt Calls           // the previous counts of the lookups that trip the guard
+	held   map[string]bool // names and lookups, for messages
+
+	guardedNames map[string]bool // names that have left a list of services that trips the guard
+	endpoints    map[string]bool // of all entries of the answer; filled at first use
+}
+
+func newHolder(target *Target, previous state, answer *Answer) *holder {
+	return &holder{
+		target:       target,
+		previous:     previous,
+		answer:       answer,
+		next:         results{Services: map[string][]string{}, Registrations: map[string][]model.Entry{}},
+		exempt:       Calls{},
+		held:         map[string]bool{},
+		guardedNames: map[string]bool{},
+	}
+}
+
+// exemptFromGuard reports whether a lookup trips the guard. If so, it keeps its previous count, which lets this attempt
+// pass the guard, and makes the next render trip it again.
+func (h *holder) exemptFromGuard(call string, count int) bool {
+	before, known := h.previous.Entries[call]
+	if !known || h.target.guardLookup(call, h.previous.Entries, count) == nil {
+		return false
+	}
+	h.exempt[call] = before
+	return true
+}
+
+// services returns the sorted names of a lookup's entries, with its previous names.
+func (h *holder) services(filter model.RegistrationFilter, found []*model.Entry) ([]string, error) {
+	call := callOf(filter)
+	previous, known := h.previous.Results.Services[call]
+	tripsGuard := h.exemptFromGuard(call, len(found))
+	if tripsGuard && !known {
+		return nil, errNoPreviousResult
+	}
+	names := map[string]bool{}
+	for _, entry := range found {
+		names[entry.Service] = true
+	}
+	for _, name := range previous {
+		if names[name] {
+			continue
+		}
+		names[name] = true
+		h.held["the name "+name] = true
+		if tripsGuard && !h.target.AllowEmpty {
+			h.guardedNames[name] = true
+		}
+	}
+	sorted := slices.Sorted(maps.Keys(names))
+	h.next.Services[call] = slices.Clone(sorted) // a template can change its list
+	return sorted, nil
+}
+
+// registrations returns the result of a lookup that has found these entries. If it trips the guard, its previous entries
+// are added.
+func (h *holder) registrations(query lookup, found []*model.Entry) ([]*model.Entry, error) {
+	call, key := callOf(query.filter), query.key()
+	// An optional lookup has no guard of its own, but that of the list of services protects it against an empty feed.
+	tripsGuard := h.guardedNames[query.filter.Service]
+	if !query.optional {
+		tripsGuard = h.exemptFromGuard(call, len(found))
+	}
+	if query.preferred { // before entries are held, which must not outrank those that work
+		found = model.PreferredEntries(found)
+	}
+	if !tripsGuard {
+		h.record(key, found)
+		return found, nil
+	}
+	previous, known := h.previous.Results.Registrations[key]
+	if !known {
+		return nil, errNoPreviousResult
+	}
+	remaining, gone := h.splitPrevious(previous, found)
+	h.record(key, slices.Concat(remaining, gone)) // without new entries, which would pile up with each restart
+	h.held["the previous entries of "+call] = true
+	return slices.SortedFunc(slices.Values(slices.Concat(found, gone)), model.CompareEntries), nil
+}
+
+// splitPrevious returns the previous entries that a lookup still finds, and those that have left the feed. An entry
+// that exists but no longer matches, such as a demoted primary, is in neither list.
+func (h *holder) splitPrevious(previous []model.Entry, found []*model.Entry) (remaining, gone []*model.Entry) {
+	current := map[string]*model.Entry{}
+	for _, entry := range found {
+		current[endpointOf(entry)] = entry
+	}
+	for _, entry := range previous {
+		endpoint := endpointOf(&entry)
+		if current[endpoint] != nil {
+			remaining = append(remaining, current[endpoint])
+		} else if !h.isRegistered(endpoint) {
+			gone = append(gone, &entry)
+		}
+	}
+	return remaining, gone
+}
+
+func (h *holder) isRegistered(endpoint string) bool {
+	if h.endpoints == nil {
+		h.endpoints = map[string]bool{}
+		for _, entry := range h.answer.Entries {
+			h.endpoints[endpointOf(entry)] = true
+		}
+	}
+	return h.endpoints[endpoint]
+}
+
+func (h *holder) record(key string, entries []*model.Entry) {
+	saved := make([]model.Entry, len(entries))
+	for i, entry := range entries {
+		saved[i] = *entry
+	}
+	h.next.Registrations[key] = saved
+}
+
+// endpointOf identifies an entry, whoever publishes it.
+func endpointOf(entry *model.Entry) string { return model.OwnEntryKey(&entry.Registration) }

@@ -83,8 +83,8 @@ func interruption(c *cobra.Command) string {
 	return "interrupted; the server continues with the request"
 }
 
-const rootLong = `muster manages a small cloud. It runs your apps in containers on your machines, updates
-them, and restarts what fails.
+const rootLong = `muster is the control plane of a small cloud: a GraphQL API over nodes, instances and
+services. It runs your apps in containers, updates them, and restarts what fails.
 
 ` + firstSteps + `
 

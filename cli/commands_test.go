@@ -48,6 +48,20 @@ func TestHelp_FitsOnAScreenAndNamesRealCommands(t *testing.T) {
 	}
 }
 
+func TestHelp_BeginsAsTheREADME(t *testing.T) {
+	_, summary, _ := run(nil, "--help")
+	rest := summary
+	for _, want := range []string{
+		"muster is the control plane of a small cloud",
+		"\n  node ", "\n  instance ", "\n  service ", "\n  watch ", "\n  playground ", "\n  up ",
+	} {
+		var found bool
+		if _, rest, found = strings.Cut(rest, want); !found {
+			t.Fatalf("%q is missing or out of order:\n%s", want, summary)
+		}
+	}
+}
+
 func TestExec_NeedsNoDashes(t *testing.T) {
 	for line, want := range map[string]string{
 		"exec i-1 sh":                         ": sh",

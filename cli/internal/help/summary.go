@@ -10,28 +10,28 @@ import (
 )
 
 // summary is the help of the root command. It fits on a screen of 80 columns and 24 lines.
-const summary = `muster runs your apps in containers on your machines.
+const summary = `muster is the control plane of a small cloud: nodes, instances and services.
 Usage:
   muster COMMAND
 
-Commands for every day:
-  init      Start a cluster on another machine with ssh, and log in to it
-  up        Deploy the Compose file of this directory
-  ps        List apps
-  logs      Print the log of an app
-  why       Explain why something is not healthy, and what to do
-  exec      Run a command in a running app
-  console   Print a link to the web console
-  project   History, rollback, variables and copies of a project
-  compose   Use the commands of docker compose
-  down      Remove the apps of a project; volumes stay
-  secret    Passwords and keys for apps
-  volume    List, back up and restore data
-  backup    Back up and recover the whole cluster
-  machine   Add machines
-  login     Use an existing cluster; muster context switches between several
+Commands to launch, register and watch:
+  node        List and drain the machines of the cluster
+  instance    Launch and manage containers on the nodes
+  service     Register services, and check their health
+  watch       Follow the health of nodes, instances and services
+  playground  Print a link to the playground of the GraphQL API
 
-The GraphQL API: muster playground, muster instance, muster watch.
+Commands for apps:
+  up          Deploy the Compose file of this directory; down removes its apps
+  ps          List apps
+  logs        Print the log of an app
+  why         Explain why something is not healthy, and what to do
+  exec        Run a command in a running app
+  project     History, rollback, variables and copies of a project
+  backup      Back up and recover the whole cluster
+  console     Print a link to the web console
+
+Start a cluster with muster init, or use an existing one with muster login.
 All commands and shared flags: muster help all. Details: muster help COMMAND.
 `
 

@@ -101,6 +101,7 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (m
 			"the image %s does not boot systemd, so it takes no ssh keys or user data: "+
 				"launch without them, or use an image of muster image build-debian", cmp.Or(spec.Image, "in its root"))
 	}
+	r.AllAddressFamilies = d.defaults.nspawnHasFlag(ctx, "--restrict-address-families", r.StartTimeout)
 	r.Standalone = machine.Exists(filepath.Join(r.Disk, machine.StandaloneFile))
 	return r, d.launcher(ctx).place(ctx, &r)
 }

@@ -118,6 +118,9 @@ func (d *Driver) start(ctx context.Context, m machine.Machine, lock *os.File) (*
 	if err := d.seedVolumes(ctx, r); err != nil {
 		return nil, err
 	}
+	if r.Boot {
+		d.defaults.raiseInotifyLimit()
+	}
 	startConnected := d.startWhileConnecting
 	if r.Shift() != 0 {
 		startConnected = d.startThenConnect

@@ -16,6 +16,7 @@ import (
 	"github.com/muster-cloud/muster/agent/internal/netd"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/internal/applog"
+	"github.com/muster-cloud/muster/internal/sys/inotifylimit"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -60,6 +61,7 @@ type Driver struct {
 	secrets sync.Map // by machine, the values for its next launch
 	steady  sync.Map // by machine, a *steadyMachine
 
+	defaults          hostDefaults
 	unrecovered       recoveryFailures
 	hasUserNamespaces atomic.Bool // CheckUserNamespaces has succeeded
 
@@ -98,6 +100,7 @@ func New(opts Options) *Driver {
 		network:  network.New(opts.StateDir),
 		keys:     keys{held: map[string]*key{}},
 		slots:    make(chan struct{}, opts.Parallel),
+		defaults: hostDefaults{inotify: inotifylimit.Kernel},
 		children: map[string]*os.Process{},
 	}
 	d.net = d.newNetClient()

@@ -33,7 +33,7 @@ func TestExamine_FindsAWellMachineOK(t *testing.T) {
 			t.Errorf("%s is %s: %s", f.Check, f.Level, f.Text)
 		}
 	}
-	if len(findings) != 17 || doctor.Failed(findings) {
+	if len(findings) != 18 || doctor.Failed(findings) {
 		t.Errorf("there are %d findings: %v", len(findings), findings)
 	}
 }
@@ -76,6 +76,9 @@ func TestExamine_SaysWhatToDo(t *testing.T) {
 		{"overlay without root", both(noRoot, lack(nspawn.NeedOverlay, "none")), "overlay", doctor.Warn, "modprobe overlay"},
 		{"no nspawn", lack(nspawn.NeedNspawn, "not in PATH: apt-get install systemd-container"), "systemd-nspawn", doctor.Fail, "apt-get install systemd-container"},
 		{"silent nspawn", func(f *doctor.Facts) { f.NspawnVersion = "" }, "systemd-nspawn", doctor.Warn, "systemd-nspawn --version"},
+		{"few inotify instances", func(f *doctor.Facts) { f.InotifyLimit = 128 }, "inotify", doctor.OK, "is 128; the agent raises it to 1024"},
+		{"a fixed inotify limit", func(f *doctor.Facts) { f.InotifyErr = wrong }, "inotify", doctor.Warn, "sysctl fs.inotify.max_user_instances=1024"},
+		{"inotify without root", both(noRoot, func(f *doctor.Facts) { f.InotifyErr = wrong }), "inotify", doctor.Warn, "as root"},
 		{"no nft", func(f *doctor.Facts) { f.Nft = false }, "nftables", doctor.Warn, "apt-get install nftables"},
 		{"no image", func(f *doctor.Facts) { f.Images = nil }, "images", doctor.Warn, "muster image build-minimal"},
 		{"only pulled images", func(f *doctor.Facts) { f.Images, f.PulledImages = nil, 2 }, "images", doctor.OK, "2 from the server"},

@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/cli/internal/launchcheck"
 	"github.com/muster-cloud/muster/internal/sys/distro"
+	"github.com/muster-cloud/muster/internal/sys/inotifylimit"
 )
 
 // Level is the severity of a finding.
@@ -53,7 +54,7 @@ func Examine(f Facts, version string) []Finding {
 		f.root(), f.launcher(), f.cgroups(), f.overlay(), f.nspawn(), f.nftables(), f.images(),
 		f.stateDir(), f.disk(), f.diskLimits(), f.port(), f.network(),
 		f.forwarding(), f.names(), f.server(version), f.clock(),
-		f.leftovers(),
+		f.leftovers(), f.inotify(),
 	}
 }
 
@@ -195,6 +196,22 @@ func (f Facts) disk() Finding {
 			"%s, but only %d more files can be created; delete some files", free, d.FreeNodes)}
 	}
 	return Finding{"disk", OK, free}
+}
+
+func (f Facts) inotify() Finding {
+	limit := fmt.Sprintf("fs.inotify.max_user_instances is %d", f.InotifyLimit)
+	switch {
+	case f.InotifyErr != nil && !f.Root:
+		return Finding{"inotify", Warn, "not checked, it needs root; run muster doctor as root"}
+	case f.InotifyErr != nil:
+		return Finding{"inotify", Warn, fmt.Sprintf(
+			"each booted system needs about 9 inotify instances, and the agent cannot raise their limit: %s; "+
+				"on the host, run sysctl fs.inotify.max_user_instances=%d", f.InotifyErr, inotifylimit.Wanted)}
+	case f.InotifyLimit < inotifylimit.Wanted:
+		return Finding{"inotify", OK, fmt.Sprintf("%s; the agent raises it to %d when it first boots a system",
+			limit, inotifylimit.Wanted)}
+	}
+	return Finding{"inotify", OK, limit}
 }
 
 func (f Facts) diskLimits() Finding {

@@ -27,6 +27,9 @@ type Facts struct {
 
 	DiskLimitErr error // why disk limits are not supported
 
+	InotifyLimit int   // of instances for each user
+	InotifyErr   error // why the agent cannot raise that limit although it has to
+
 	StateDir Directory
 	Listen   Port
 	Network  Network

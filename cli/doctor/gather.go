@@ -29,6 +29,7 @@ import (
 	"github.com/muster-cloud/muster/internal/net/loopback"
 	"github.com/muster-cloud/muster/internal/net/nameserver"
 	"github.com/muster-cloud/muster/internal/sys/diskreserve"
+	"github.com/muster-cloud/muster/internal/sys/inotifylimit"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -65,6 +66,7 @@ func Gather(ctx context.Context, o Options) (Facts, error) {
 	f.lookForPrograms(ctx)
 	f.lookForImages(o.Machines.StateDir)
 	f.DiskLimitErr = machines.DiskLimits(ctx)
+	f.InotifyLimit, f.InotifyErr = inotifylimit.Kernel.Check()
 	f.StateDir = lookAtDirectory(o.Machines.StateDir)
 	f.Listen = lookAtPort(ctx, o)
 	f.Names = lookForNames(machines, o.Machines.ResolvConf)

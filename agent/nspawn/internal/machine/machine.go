@@ -75,6 +75,8 @@ type Record struct {
 	Gated   bool                `json:"gated,omitempty"` // the agent sends NetworkIsUp; earlier ones do not
 	// Standalone reports that its disk has StandaloneFile.
 	Standalone bool `json:"standalone,omitempty"`
+	// AllAddressFamilies turns off the filter of sockets that systemd-nspawn has since version 261.
+	AllAddressFamilies bool `json:"allAddressFamilies,omitempty"`
 }
 
 // Progress describes a live machine. The supervisor stores it.

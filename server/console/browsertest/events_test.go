@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"golang.org/x/sync/errgroup"
 
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -44,6 +47,51 @@ func TestPlayground_ListsEvents(t *testing.T) {
 		chromedp.Click(execute), shows(".graphiql-response", `"epoch": "`))
 	screenshot(t, ctx, "explorer")
 	do(t, ctx, openTab("Watch"), shows(events, "5 events · listening"), shows(events+" li:last-child", "meanwhile"))
+}
+
+const editorHasFocus = `document.activeElement.closest(".graphiql-query-editor") !== null`
+
+func pressCtrlEnter() step {
+	return chromedp.KeyEvent(kb.Enter, chromedp.KeyModifiers(chromedp.ModifierCtrl))
+}
+
+func TestPlayground_RunsByCtrlEnter(t *testing.T) {
+	site := serve(t, server.Options{Keyless: true})
+	ctx, _ := open(t)
+	do(t, ctx, chromedp.Navigate("http://"+site.addr+"/playground/"), shows(".graphiql-query-editor", "Welcome"),
+		holds(editorHasFocus), pressCtrlEnter(), shows(".graphiql-response", "clusterHealth"))
+	do(t, ctx, openTab("Watch"), holds(editorHasFocus), pressCtrlEnter(), shows(".muster-events", "listening"))
+	do(t, ctx, openTab("Report"), holds(editorHasFocus), pressCtrlEnter(), shows(".graphiql-response", "NOT_FOUND"))
+	screenshot(t, ctx, "ctrl-enter")
+}
+
+func TestPlayground_SurvivesABurst(t *testing.T) {
+	const events, burst = ".muster-events", 2000
+	site := serve(t, server.Options{Keyless: true})
+	api := site.as("")
+	var registering errgroup.Group
+	registering.SetLimit(32)
+	for n := range burst {
+		registering.Go(func() error {
+			_, err := api.Register(t.Context(), model.RegisterInput{
+				Cluster: "prod", Protocol: "http", Service: "web", Address: "127.0.0.1", Port: new(n + 1),
+			})
+			return err
+		})
+	}
+	if err := registering.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	ctx, _ := open(t)
+	const storeQuery = `localStorage["graphiql:query"] = "subscription Burst { registrationChanges { type cursor } }"`
+	const countUpdates = `(window.updates = 0, new MutationObserver(changes => {
+		if (changes.some(change => change.target.matches(".muster-events ol"))) updates++
+	}).observe(document.body, {subtree: true, childList: true}), true)`
+	do(t, ctx, chromedp.Navigate("http://"+site.addr+"/healthz"), holds(storeQuery),
+		chromedp.Navigate("http://"+site.addr+"/playground/"), shows(".graphiql-query-editor", "Burst"), holds(countUpdates))
+	do(t, ctx, chromedp.Click(execute), shows(events+" header", fmt.Sprintf("The newest 1000 of %d events · listening", burst+1)),
+		shows(events+" li:nth-child(1000)", "SYNCED"), holds(fmt.Sprint("updates < ", burst/10)))
+	screenshot(t, ctx, "burst")
 }
 
 // tabHas waits until the open tab has stored a text of the editor. GraphiQL does that 100 ms after a change, and a click

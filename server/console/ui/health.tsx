@@ -1,5 +1,6 @@
 import { memo, type ReactNode, useEffect, useState } from 'react';
 import { ChevronRight } from 'lucide-react';
+import { batchNewest } from './batch';
 import type { Entry } from './gate';
 import { type Connection, followHealth, type HealthChange } from './health_stream';
 import './health.css';
@@ -49,19 +50,22 @@ export function HealthList({ session, onEnd }: Entry): ReactNode {
   const [connection, setConnection] = useState<Connection>('connecting');
   const [gap, setGap] = useState(false);
   const [open, setOpen] = useState(true);
-  useEffect(
-    () =>
-      followHealth(session.key, {
-        onChange: (change) => setChanges((older) => [change, ...older.slice(0, mostRows - 1)]),
-        onConnection: setConnection,
-        onGap: () => {
-          setChanges([]);
-          setGap(true);
-        },
-        onKeyEnded: (reason) => onEnd(session, reason),
-      }),
-    [session, onEnd],
-  );
+  useEffect(() => {
+    const batch = batchNewest<HealthChange>(mostRows, (newer) => {
+      newer.reverse();
+      setChanges((older) => [...newer, ...older].slice(0, mostRows));
+    });
+    return followHealth(session.key, {
+      onChange: batch.add,
+      onConnection: setConnection,
+      onGap: () => {
+        batch.flush();
+        setChanges([]);
+        setGap(true);
+      },
+      onKeyEnded: (reason) => onEnd(session, reason),
+    });
+  }, [session, onEnd]);
   return (
     <aside className="muster-health" aria-label="Health changes" data-open={open}>
       <header>

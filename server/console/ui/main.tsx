@@ -6,6 +6,7 @@ import { explorerPlugin } from '@graphiql/plugin-explorer';
 import { createGraphiQLFetcher, type Fetcher } from '@graphiql/toolkit';
 import { type Client, createClient } from 'graphql-ws';
 import './main.css';
+import { EditorFocus } from './editor_focus';
 import { dark, EditorOptions } from './editor_options';
 import { EventList } from './events';
 import { type Entry, Gate } from './gate';
@@ -178,6 +179,7 @@ function Editor(entry: Entry): ReactNode {
         <EventList subscriptions={connection.subscriptions} />
       </GraphiQL.Footer>
       <EditorOptions />
+      <EditorFocus atStart={!framed || handed.query !== undefined} />
     </GraphiQL>
   );
 }

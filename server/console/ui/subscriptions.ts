@@ -1,4 +1,5 @@
 import type { Client, SubscribePayload } from 'graphql-ws';
+import { batchNewest } from './batch';
 
 export const mostEvents = 1000;
 
@@ -83,14 +84,18 @@ export class Subscriptions {
       run.state = { ...run.state, ...change };
       this.notify();
     };
+    const batch = batchNewest<Received>(mostEvents, (events) =>
+      update({ events: [...run.state.events, ...events].slice(-mostEvents) }),
+    );
+    const end = (errors?: unknown): void => {
+      batch.flush();
+      update({ listening: false, errors: errors ?? run.state.errors });
+    };
     let count = 0;
     run.cancel = this.client.subscribe(payload, {
-      next: (result) => {
-        const event = { number: ++count, at: new Date(), result };
-        update({ events: [...run.state.events.slice(1 - mostEvents), event] });
-      },
-      error: (cause) => update({ listening: false, errors: errorsOf(cause) }),
-      complete: () => update({ listening: false }),
+      next: (result) => batch.add({ number: ++count, at: new Date(), result }),
+      error: (cause) => end(errorsOf(cause)),
+      complete: () => end(),
     });
     this.byTab.set(this.activeTab, run);
     this.notify();

@@ -28,6 +28,9 @@ const fourthRelease = "c8a43f7"
 // fifthRelease has no persistent instances.
 const fifthRelease = "772964c"
 
+// sixthRelease has neither clones nor verdicts.
+const sixthRelease = "7cbf217"
+
 // lastRelease stands for the commit of the baseline of internal/test/compat.
 const lastRelease = ""
 
@@ -53,6 +56,13 @@ type upgrade struct {
 func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease, "server first") }
 
 func TestUpgrade_AgentsFirst(t *testing.T) { upgradeWithProject(t, lastRelease, "agents first") }
+
+// TestUpgrade_FromSixthRelease skips the later releases, in both orders.
+func TestUpgrade_FromSixthRelease(t *testing.T) {
+	for _, order := range []string{"agents first", "server first"} {
+		t.Run(order, func(t *testing.T) { upgradeWithProject(t, sixthRelease, order) })
+	}
+}
 
 // TestUpgrade_FromFifthRelease skips the later releases, in both orders.
 func TestUpgrade_FromFifthRelease(t *testing.T) {

@@ -4,7 +4,7 @@ package main
 
 import "github.com/muster-cloud/muster/graph/generated"
 
-// This file uses names that 0.6.0 lacks by mistake. It is compiled, but not checked against the baseline.
+// This file uses names that 0.6.0 lacks by mistake.
 
 func withComplexity(config generated.Config) generated.Config {
 	config.Complexity.Node.ID = func(childComplexity int) int { return childComplexity + 1 }

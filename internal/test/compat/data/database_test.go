@@ -32,7 +32,7 @@ func compareColumns(t *testing.T, r release) {
 		t.Fatalf("there are only %d tables", len(was))
 	}
 	for name, want := range was {
-		isOptional := r == withRoot || r != first && mayBeEmpty(name) // the small set leaves apps to the earlier ones
+		isOptional := r.isSmall() || r != first && mayBeEmpty(name)
 		if len(want) == 0 && !isOptional {
 			t.Errorf("no %s are recorded", name)
 		}

@@ -78,3 +78,29 @@ func TestBackup_OfAVolumeThatIsARoot(t *testing.T) {
 		}
 	})
 }
+
+// TestServer_CloneAndCommonVolume finds a clone with its own data, and a volume that two instances mount.
+func TestServer_CloneAndCommonVolume(t *testing.T) {
+	since(t, withClone, func(t *testing.T, r release) {
+		o := openServer(t, r)
+		instances := map[string]any{}
+		for name, want := range map[string]string{
+			"origin": "before the clone\nafter the clone\n",
+			"twin":   "before the clone\n",
+			"left":   "of both\n",
+			"right":  "of both\n",
+		} {
+			instances[name] = o.named("instances", name, "status rootVolume volumes { name path readOnly }")
+			var got string
+			for _, mount := range field(instances[name], "volumes").([]any) {
+				if field(mount, "path") != "/" {
+					got += string(readFile(t, o.dir, "agent/volumes", field(mount, "name").(string), "note"))
+				}
+			}
+			if got != want {
+				t.Errorf("the volume of %s has %q, want %q", name, got, want)
+			}
+		}
+		r.compare(t, o.dir, "mounts", instances)
+	})
+}

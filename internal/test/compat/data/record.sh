@@ -30,7 +30,7 @@ if [ -z "${INNER:-}" ]; then
 	grep -rq RegistryNow "$old/server" || sed -i /RegistryNow/d server_test.go
 	rm -rf "testdata/$commit/said"
 	mkdir "testdata/$commit/said"
-	go test -vet=off -trimpath -count=1 -run="/$commit" . -args -record
+	go test -vet=off -trimpath -count=1 -run="/$commit" -skip=TestDowngrade . -args -record # its manual lacks its own row
 	rm -rf "$set/said"
 	cp -r "testdata/$commit/said" "$set"
 	exit
@@ -110,6 +110,7 @@ graphql() { # prints the answer to an operation
 
 # A scenario that builds on an earlier one replaces these.
 extend_single_server() { :; }
+extend_instances() { :; }
 extend_projects() { :; }
 extend_updates() { :; }
 extend_without_agent() { :; }

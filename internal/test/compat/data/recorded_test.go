@@ -43,18 +43,22 @@ const (
 	withUndo     release = "c8a43f7"
 	withDisk     release = "772964c"
 	withRoot     release = "7cbf217"
+	withClone    release = "0892b60"
 )
 
 // releases returns all data sets, oldest first.
 func releases() []release {
-	return []release{first, withApps, withProjects, withUndo, withDisk, withRoot}
+	return []release{first, withApps, withProjects, withUndo, withDisk, withRoot, withClone}
 }
+
+// isSmall reports whether a data set leaves apps and projects to the earlier ones.
+func (r release) isSmall() bool { return r == withRoot || r == withClone }
 
 // since runs a test for the data of a release and of each later one that builds on it.
 func since(t *testing.T, oldest release, test func(*testing.T, release)) {
 	all := releases()
-	if oldest != first && oldest != withRoot { // its data has no apps
-		all = slices.DeleteFunc(all, func(r release) bool { return r == withRoot })
+	if oldest != first && !oldest.isSmall() {
+		all = slices.DeleteFunc(all, release.isSmall)
 	}
 	for _, r := range all[slices.Index(all, oldest):] {
 		t.Run(string(r), func(t *testing.T) { test(t, r) })

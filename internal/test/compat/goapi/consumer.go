@@ -10,8 +10,7 @@ import (
 )
 
 // CheckConsumer returns an error if the package in dir, which uses the API, doesn't compile with the baseline in files.
-// The normal build checks that it compiles with the module. The file earlier.go is for names that only earlier releases
-// have.
+// The normal build checks that it compiles with the module.
 func (m *Module) CheckConsumer(files fs.FS, dir string) error {
 	b, err := m.readBaseline(files)
 	if err != nil {
@@ -23,9 +22,6 @@ func (m *Module) CheckConsumer(files fs.FS, dir string) error {
 	}
 	var parsed []*ast.File
 	for _, name := range names {
-		if filepath.Base(name) == "earlier.go" {
-			continue
-		}
 		file, err := parser.ParseFile(b.set, name, nil, parser.SkipObjectResolution)
 		if err != nil {
 			return err

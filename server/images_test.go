@@ -3,11 +3,11 @@ package server_test
 import (
 	"archive/tar"
 	"bytes"
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -182,10 +182,20 @@ type failing struct{ err error }
 
 func (f failing) Read([]byte) (int, error) { return 0, f.err }
 
+// awaitImport waits until the server has admitted an import. That the client has sent a part of it does not show this.
+func awaitImport(t *testing.T, dataDir string) {
+	t.Helper()
+	eventually(t, "the server receives an archive", func() bool {
+		unfinished, _ := filepath.Glob(filepath.Join(dataDir, "images", ".import-*"))
+		return len(unfinished) > 0
+	})
+}
+
 // A stop does not wait for who reads an archive slowly, or sends one.
 func TestServer_StopEndsTransfers(t *testing.T) {
 	t.Parallel()
-	s := open(t, server.Options{})
+	dir := t.TempDir()
+	s := open(t, server.Options{DataDir: dir})
 	stop := run(t, s)
 	c := connect(t, s)
 	image, err := c.ImportImage(t.Context(), "web", "", bytes.NewReader(tree(t, "a", 32<<20)))
@@ -200,29 +210,26 @@ func TestServer_StopEndsTransfers(t *testing.T) {
 	if _, err := io.ReadFull(body, make([]byte, 1000)); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
 	sending, sent := io.Pipe()
+	defer sent.Close()
 	imported := make(chan error, 1)
 	go func() {
-		_, err := c.ImportImage(ctx, "other", "", sending)
+		_, err := c.ImportImage(t.Context(), "other", "", sending)
 		imported <- err
 	}()
 	if _, err := sent.Write(tree(t, "a", 5000)[:2000]); err != nil {
 		t.Fatal(err)
 	}
+	awaitImport(t, dir)
 	stopped := make(chan error, 1)
 	go func() { stopped <- stop() }()
+	// This comes first, because the download could be complete before the stop has begun.
+	if err := <-imported; model.CodeOf(err) != model.Unavailable {
+		t.Errorf("the sender of half an archive got %v", err)
+	}
 	n, err := io.Copy(io.Discard, body)
 	if err == nil {
 		t.Errorf("all of it was sent after the stop: %d bytes", n)
-	}
-	cancel()
-	if err := sent.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-imported; err == nil {
-		t.Error("half of an archive was imported")
 	}
 	if err := <-stopped; err != nil {
 		t.Error(err)
@@ -232,7 +239,8 @@ func TestServer_StopEndsTransfers(t *testing.T) {
 // A transfer ends when its access key becomes invalid.
 func TestImages_TransfersEndWithTheirKey(t *testing.T) {
 	t.Parallel()
-	w := newAccessCluster(t)
+	var dir string
+	w := newClusterThatLogs(t, slog.DiscardHandler, func(o *server.Options) { dir = o.DataDir })
 	revoke := func(key string) {
 		w.must(admin, fmt.Sprintf(`mutation { revokeAccessKey(input: {id: %q}) { revision } }`, idOf(key)))
 	}
@@ -267,6 +275,7 @@ func TestImages_TransfersEndWithTheirKey(t *testing.T) {
 		if _, err := sent.Write(tree(t, "b", 5000)[:2000]); err != nil {
 			t.Fatal(err)
 		}
+		awaitImport(t, dir)
 		revoke(key)
 		if err := <-imported; model.CodeOf(err) != model.Forbidden {
 			t.Errorf("its sender got %v", err)
@@ -285,6 +294,7 @@ func TestImages_TransfersEndWithTheirKey(t *testing.T) {
 		if _, err := io.CopyN(sent, archive, 1000); err != nil {
 			t.Fatal(err)
 		}
+		awaitImport(t, dir)
 		revoke(key)
 		if n, err := io.Copy(sent, archive); err == nil {
 			t.Errorf("all of it was taken: %d bytes", n)

@@ -17,6 +17,7 @@ import (
 	"github.com/vektah/gqlparser/v2/validator/rules"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/client/internal/olderschema"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -103,7 +104,7 @@ func checkOperationsAgainst(t *testing.T, dir string) (reduced int) {
 			if err == nil {
 				break
 			}
-			shorter, ok := client.WithoutUnknown(text, err)
+			shorter, ok := olderschema.WithoutUnknown(text, err)
 			if !ok {
 				t.Errorf("%s is refused: %v", o.Name, err)
 				break

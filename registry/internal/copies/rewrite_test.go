@@ -1,12 +1,17 @@
-package copies
+package copies_test
 
 import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/confine"
+	"github.com/muster-cloud/muster/registry/internal/copies"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // classesInCopy says what a copy does with each setting. "guarded" ones are kept by the rewriting, and another part makes
@@ -100,13 +105,23 @@ func TestCopy_ClassesEverySetting(t *testing.T) {
 			classes[name] = class
 		}
 	}
-	r := Rewrite{Writes: &Writes{}, Copy: &model.ProjectCopy{Name: "try", CopyOf: "shop"}}
+	empty := state.NewCommitter(state.CommitterOptions{})
+	if err := empty.Load(&model.State{}, time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	r := copies.Rewrite{
+		Catalog: &catalog.Area{Core: &core.Core{}},
+		View:    empty.Snapshot(),
+		Writes:  &state.Writes{},
+		Copy:    &model.ProjectCopy{Name: "try", CopyOf: "shop"},
+	}
 	checkClasses(t, "", classes, func(in *model.ProjectAppInput) error {
-		r.rewriteInput(&in.App, nil)
+		r.Input(&in.App)
 		return confine.CheckCopyMounts(r.Copy, "web", nil, in.App.Runtime.Devices) // mounts follow, field by field
 	})
 	checkClasses(t, "mount.", classes, func(m *model.VolumeMount) error {
-		mounts := r.rewriteSettings(model.AppSettings{Volumes: []model.VolumeMount{*m}}, nil).Volumes
+		release := &model.Release{Settings: model.AppSettings{Volumes: []model.VolumeMount{*m}}}
+		mounts := r.Release(release).Settings.Volumes
 		*m = mounts[0]
 		return confine.CheckCopyMounts(r.Copy, "web", mounts, nil)
 	})

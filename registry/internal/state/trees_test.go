@@ -1,14 +1,33 @@
-package state
+package state_test
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
+
+// changeDuringWalk applies a change to the draft after each row of a walk.
+func changeDuringWalk(
+	t *testing.T, w *state.Writes, walk iter.Seq[*model.Entry], want []*model.Entry, change func(*state.Writes),
+) {
+	next, stop := iter.Pull(walk)
+	t.Cleanup(stop)
+	for _, entry := range append(want, nil) {
+		w.Then(func(_ state.View, w *state.Writes) error {
+			if got, _ := next(); got != entry {
+				t.Error("a walk saw the changes made during it")
+			}
+			change(w)
+			return nil
+		})
+	}
+}
 
 // Random changes, also during walks and in drafts that are discarded, leave every version equal to its model.
 func TestTables_VersionsAndWalksAreIsolated(t *testing.T) {
@@ -22,39 +41,43 @@ func TestTables_VersionsAndWalksAreIsolated(t *testing.T) {
 		}
 		return list
 	}
-	head := newTables(schemas(), &Meta{})
-	versions := map[*tables]rows{head: {}}
+	c := committer(t, &memory{}, &model.State{ClusterUID: "c"})
+	head, versions := rows{}, map[*state.View]rows{new(c.Snapshot()): {}}
 	for range 60 {
-		b, now := &Batch{View: View{tables: head.draft()}}, maps.Clone(versions[head])
-		change := func() {
+		now := maps.Clone(head)
+		change := func(w *state.Writes) {
 			e := &model.Entry{Key: fmt.Sprint(dice.IntN(600))}
 			e.Service = names[dice.IntN(len(names))]
 			if now[e.Key] != nil && dice.IntN(2) == 0 {
-				tableEntry.delete(b, e)
+				w.ForgetEntry(e, "")
 				delete(now, e.Key)
 			} else {
-				tableEntry.put(b, e)
+				w.Entry(e, "")
 				now[e.Key] = e
 			}
 		}
-		for range 20 {
-			change()
+		mutation := func(_ state.View, w *state.Writes) error {
+			for range 20 {
+				change(w)
+			}
+			w.Then(func(v state.View, w *state.Writes) error {
+				changeDuringWalk(t, w, v.EntriesNamed("a"), named(now, "a"), change)
+				return nil
+			})
+			return nil
 		}
-		want, got := named(now, "a"), []*model.Entry(nil)
-		for e := range b.View.EntriesNamed("a") {
-			got = append(got, e)
-			change()
+		var err error
+		if dice.IntN(4) == 0 {
+			err = c.Try(mutation)
+		} else {
+			err = c.CommitNow(t.Context(), model.Actor{}, mutation)
+			head, versions[new(c.Snapshot())] = now, now
 		}
-		if !slices.Equal(got, want) {
-			t.Fatal("a walk saw the changes made during it")
-		}
-		if dice.IntN(4) > 0 {
-			head = b.View.tables.freeze()
-			versions[head] = now
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
-	for version, want := range versions {
-		v := View{tables: version}
+	for v, want := range versions {
 		if !slices.Equal(slices.Collect(v.Entries()), named(want, "")) || v.Entry("1") != want["1"] {
 			t.Fatal("a version has other rows than it had")
 		}

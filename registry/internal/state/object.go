@@ -1,10 +1,7 @@
 package state
 
 import (
-	"encoding/json"
-	"fmt"
 	"iter"
-	"strings"
 	"sync/atomic"
 
 	"github.com/muster-cloud/muster/model"
@@ -56,65 +53,33 @@ func (v View) Objects() iter.Seq[*model.Object] {
 }
 
 // ID returns the id of an object in the change log.
-func (k Kind[T]) ID(key string) string { return strings.ToLower(string(k)) + ":" + key }
+func (k Kind[T]) ID(key string) string { return untypedKind(k).id(key) }
 
 // Put inserts or replaces an object, together with its sealed part, which may be nil.
 func (k Kind[T]) Put(w *Writes, key string, value *T, sealed []byte, reason string) error {
-	body, err := json.Marshal(value)
-	if err != nil {
-		return fmt.Errorf("encode %s: %w", k.ID(key), err)
-	}
-	o := &model.Object{
-		ID:      k.ID(key),
-		Kind:    model.ChangeKind(k),
-		Body:    string(body),
-		Sealed:  sealed,
-		Decoded: new(atomic.Value), // readers get what a restart would give them
-	}
-	w.add(objects(o.Kind).write(o, reason))
-	return nil
+	return untypedKind(k).put(w, key, value, sealed, reason)
 }
 
 // Delete deletes an object, and reports whether the view has it.
 func (k Kind[T]) Delete(v View, w *Writes, key, reason string) bool {
-	o := k.Row(v, key)
-	if o != nil {
-		w.add(objects(o.Kind).remove(o, reason))
-	}
-	return o != nil
+	return untypedKind(k).delete(&v, w, key, reason)
 }
 
 // Row returns the stored form of an object, with its revision and its sealed part, or nil.
-func (k Kind[T]) Row(v View, key string) *model.Object {
-	if o := tableObject.get(v, byID, k.ID(key)); v.Scope.seesObject(v, o) {
-		return o
-	}
-	return nil
-}
+func (k Kind[T]) Row(v View, key string) *model.Object { return untypedKind(k).row(&v, key) }
 
 // Get returns an object, or nil.
-func (k Kind[T]) Get(v View, key string) *T { return k.decode(k.Row(v, key)) }
+func (k Kind[T]) Get(v View, key string) *T { return k.decode(untypedKind(k).row(&v, key)) }
 
 // From walks the objects and their keys in order, from a key on. An empty key means all objects.
 func (k Kind[T]) From(v View, key string) iter.Seq2[string, *T] {
 	return func(yield func(string, *T) bool) {
-		if !v.Scope.SeesApps() {
-			return
-		}
-		prefix := k.ID("")
-		for o := range tableObject.from(v, byID, prefix+key) {
-			if key, ok := strings.CutPrefix(o.ID, prefix); !ok || v.Scope.seesObject(v, o) && !yield(key, k.decode(o)) {
-				return
-			}
-		}
+		untypedKind(k).ascend(v, key, func(key string, o *model.Object) bool { return yield(key, k.decode(o)) })
 	}
 }
 
 // Walk walks the objects as the first events of a subscription.
-func (k Kind[T]) Walk(v View) Walk {
-	all := objects(model.ChangeKind(k))
-	return all.walk(v, byID, func(o *model.Object) bool { return o.Kind == all.log && v.Scope.seesObject(v, o) })
-}
+func (k Kind[T]) Walk(v View) Walk { return untypedKind(k).walk(v) }
 
 // Changed returns the object of a change, or nil if the change is of another kind.
 func (k Kind[T]) Changed(c *model.Change) *T {
@@ -134,11 +99,6 @@ func (k Kind[T]) decode(o *model.Object) *T {
 		}
 	}
 	value := new(T)
-	if err := json.Unmarshal([]byte(o.Body), value); err != nil {
-		panic(fmt.Sprintf("state: CheckRows has missed that %s does not fit its type: %v", o.ID, err))
-	}
-	if o.Decoded != nil {
-		o.Decoded.Store(value)
-	}
+	decodeObject(o, value)
 	return value
 }

@@ -45,15 +45,7 @@ func (k Kind[T]) Tagged(v View, tag Tag) iter.Seq2[string, *T] { return k.Tagged
 // TaggedLike walks the objects with a tag that has a prefix, in the order of the tags.
 func (k Kind[T]) TaggedLike(v View, prefix Tag) iter.Seq2[string, *T] {
 	return func(yield func(string, *T) bool) {
-		if !v.Scope.SeesApps() {
-			return
-		}
-		first := string(k) + ":" + string(prefix)
-		for o := range tableObject.ascend(v, tableObject.index(v, byTag), first, first) {
-			if v.Scope.seesObject(v, o) && !yield(o.ID[len(k)+1:], k.decode(o)) {
-				return
-			}
-		}
+		untypedKind(k).ascendTagged(v, prefix, func(key string, o *model.Object) bool { return yield(key, k.decode(o)) })
 	}
 }
 

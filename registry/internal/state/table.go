@@ -25,33 +25,15 @@ func (t table[T]) index(v View, name string) *tableIndex {
 }
 
 // get returns the first row with the key in the index, or nil.
-func (t table[T]) get(v View, index string, key any) (found *T) {
-	v.count()
-	i := t.index(v, index)
-	rows, encoded := v.tables.trees[i.tree], i.encode(key)
-	if index == byID {
-		row, _ := rows.Get(encoded)
-		found, _ = row.(*T)
-		return found
-	}
-	rows.Ascend(encoded, func(at string, row any) bool {
-		if strings.HasPrefix(at, encoded) {
-			found = row.(*T)
-		}
-		return false
-	})
-	return found
+func (t table[T]) get(v View, index string, key any) *T {
+	row, _ := findRow(&v, string(t), index, key).(*T)
+	return row
 }
 
 // floor returns the last row whose id is not after the key, or nil.
-func (t table[T]) floor(v View, key any) (found *T) {
-	v.count()
-	i := t.index(v, byID)
-	v.tables.trees[i.tree].Descend(i.encode(key), func(_ string, row any) bool {
-		found = row.(*T)
-		return false
-	})
-	return found
+func (t table[T]) floor(v View, key any) *T {
+	row, _ := findFloor(&v, string(t), key).(*T)
+	return row
 }
 
 // all walks the rows with the key in an index other than byID, or without a key all rows, in the order of the index.
@@ -72,13 +54,7 @@ func (t table[T]) from(v View, index string, key any) iter.Seq[*T] {
 // ascend walks the rows from an encoded key on, as long as their keys have the prefix.
 func (table[T]) ascend(v View, i *tableIndex, first, prefix string) iter.Seq[*T] {
 	return func(yield func(*T) bool) {
-		v.tables.stable(i).Ascend(first, func(at string, row any) bool {
-			if !strings.HasPrefix(at, prefix) {
-				return false
-			}
-			v.count()
-			return yield(row.(*T))
-		})
+		ascendRows(v, i, first, prefix, func(row any) bool { return yield(row.(*T)) })
 	}
 }
 

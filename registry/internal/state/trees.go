@@ -17,7 +17,7 @@ const treeDegree = 8
 // goroutine; after freeze it is read-only and safe for concurrent use.
 type tables struct {
 	schemas map[string]*tableSchema
-	trees   []*tree
+	trees   []any  // of *tree, which other packages must not reach: see rows.go
 	private []bool // by tree: no other version and no iterator uses it; nil: frozen
 	meta    *Meta
 }
@@ -51,29 +51,31 @@ func (t *tables) freeze() *tables {
 	return t
 }
 
-// writable returns the tree of an index for a change.
-func (t *tables) writable(i *tableIndex) *tree {
+func treeOf(t *tables, i *tableIndex) *tree { return t.trees[i.tree].(*tree) }
+
+// writableTree returns the tree of an index for a change.
+func writableTree(t *tables, i *tableIndex) *tree {
 	if !t.private[i.tree] {
-		shared := *t.trees[i.tree] // Copy writes to its receiver, which other goroutines read
+		shared := *treeOf(t, i) // Copy writes to its receiver, which other goroutines read
 		t.trees[i.tree] = shared.Copy()
 		t.private[i.tree] = true
 	}
-	return t.trees[i.tree]
+	return treeOf(t, i)
 }
 
-// stable returns the tree of an index for an iterator, which does not see later changes.
-func (t *tables) stable(i *tableIndex) *tree {
+// stableTree returns the tree of an index for an iterator, which does not see later changes.
+func stableTree(t *tables, i *tableIndex) *tree {
 	if t.private != nil {
 		t.private[i.tree] = false
 	}
-	return t.trees[i.tree]
+	return treeOf(t, i)
 }
 
 // put inserts a row, or replaces the one with the same id.
 func (t *tables) put(table string, row any) {
 	indexes := t.schemas[table].indexes
 	id := indexes[0].idOf(row)
-	before, _ := t.writable(indexes[0]).Set(id, row)
+	before, _ := writableTree(t, indexes[0]).Set(id, row)
 	for _, i := range indexes[1:] {
 		keys := i.keysOf(row)
 		if before != nil {
@@ -82,7 +84,7 @@ func (t *tables) put(table string, row any) {
 			}
 		}
 		for _, key := range keys {
-			t.writable(i).Set(string(key)+id, row)
+			writableTree(t, i).Set(string(key)+id, row)
 		}
 	}
 }
@@ -91,7 +93,7 @@ func (t *tables) put(table string, row any) {
 func (t *tables) delete(table string, row any) bool {
 	indexes := t.schemas[table].indexes
 	id := indexes[0].idOf(row)
-	before, found := t.writable(indexes[0]).Delete(id)
+	before, found := writableTree(t, indexes[0]).Delete(id)
 	if found {
 		for _, i := range indexes[1:] {
 			t.deleteKeys(i, i.keysOf(before), id)
@@ -102,6 +104,6 @@ func (t *tables) delete(table string, row any) bool {
 
 func (t *tables) deleteKeys(i *tableIndex, keys [][]byte, id string) {
 	for _, key := range keys {
-		t.writable(i).Delete(string(key) + id)
+		writableTree(t, i).Delete(string(key) + id)
 	}
 }

@@ -47,7 +47,7 @@ func (k ResourceKind) key(name string) string { return string(rune(k)) + name }
 func nextResource(v View, kind ResourceKind, after string) (name string) {
 	v.count()
 	beyondItsUsers := kind.key(after) + "\x01"
-	v.tables.trees[tableUser.index(v, byResource).tree].Ascend(beyondItsUsers, func(key string, _ any) bool {
+	treeOf(v.tables, tableUser.index(v, byResource)).Ascend(beyondItsUsers, func(key string, _ any) bool {
 		if rest, ok := strings.CutPrefix(key, kind.key("")); ok {
 			name, _, _ = strings.Cut(rest, "\x00")
 		}

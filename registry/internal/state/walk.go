@@ -12,11 +12,10 @@ type Walk func() (*model.Change, bool)
 
 // walk walks the objects that keep selects, in the order of an index.
 func (k kind[K, T]) walk(v View, index string, keep func(*T) bool) Walk {
-	it, at := v.tables.stable(k.table.index(v, index)).Iter(), v.Meta().at
+	next, at := iterateRows(v, k.table.index(v, index)), v.Meta().at
 	return func() (*model.Change, bool) {
-		for it.Next() {
-			v.count()
-			if object := it.Value().(*T); keep(object) {
+		for row := next(); row != nil; row = next() {
+			if object := row.(*T); keep(object) {
 				return k.present(object, at), true
 			}
 		}

@@ -107,6 +107,25 @@ func BenchmarkServicePage(b *testing.B) {
 	})
 }
 
+// BenchmarkLookUp reads entries of the feed through their shortcut.
+func BenchmarkLookUp(b *testing.B) {
+	for _, entries := range []int{10, 2000} {
+		b.Run(fmt.Sprint("entries=", entries), func(b *testing.B) {
+			c := newBenchCluster(b)
+			for port := range entries {
+				c.must(b, `mutation($port: Int) { register(input: {cluster: "prod", protocol: "http", service: "api",
+					address: "127.0.0.1", port: $port}) { revision } }`, map[string]any{"port": 1 + port})
+			}
+			c.measure(func(int) {
+				response := c.postRaw(`{ registrations { entries { service address port } } }`, "{}")
+				if bytes.Count(response.Body.Bytes(), []byte(`"port"`)) != entries {
+					b.Fatal(response.Body)
+				}
+			})
+		})
+	}
+}
+
 // BenchmarkDirectoryChange commits a change of the directory, and delivers it to 250 sockets.
 func BenchmarkDirectoryChange(b *testing.B) {
 	c := newBenchCluster(b)

@@ -7,6 +7,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/graph/internal/encodehook"
 	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
@@ -105,9 +106,11 @@ func (s shortcuts) register() *transport.Shortcut {
 		return &generated.RegisterPayload{Registration: e, Revision: revision}, nil
 	}
 	shortcut := compile(s, registerFields(), resolve)
-	if shortcut != nil {
-		shortcut.Waits = true
+	// The answer is not charged to the budget, so it must not be a multiple of the request.
+	if shortcut == nil || countFields(s.op, s.field.SelectionSet, "annotations") > 1 {
+		return nil
 	}
+	shortcut.Waits = true
 	return shortcut
 }
 
@@ -116,12 +119,30 @@ func (s shortcuts) registrations() *transport.Shortcut {
 	if read == nil {
 		return nil
 	}
-	return compile(s, registrationsFields(), func(_ context.Context, variables []byte) (*model.Registrations, error) {
+	shortcut := compile(s, registrationsFields(), func(ctx context.Context, variables []byte) (*limitedLookUp, error) {
 		in, ok := read(variables)
 		if !ok {
 			return nil, nil
 		}
 		found, _ := r.Registrations(in.filter, in.preferred) // gqlgen gets the same error
-		return found, nil
+		if found == nil {
+			return nil, nil
+		}
+		return &limitedLookUp{found, encodehook.LimiterOf(ctx)}, nil
 	})
+	if shortcut != nil {
+		shortcut.Grows = true
+	}
+	return shortcut
+}
+
+// countFields returns how often a selection has a field, at any depth.
+func countFields(op *graphql.OperationContext, set ast.SelectionSet, name string) (count int) {
+	for _, field := range graphql.CollectFields(op, set, nil) {
+		if field.Name == name {
+			count++
+		}
+		count += countFields(op, field.Selections, name)
+	}
+	return count
 }

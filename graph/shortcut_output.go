@@ -10,6 +10,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/graph/internal/encodehook"
 	"github.com/muster-cloud/muster/graph/scalar"
 	"github.com/muster-cloud/muster/model"
 )
@@ -146,15 +147,36 @@ func registerFields() object[*generated.RegisterPayload] {
 	}}
 }
 
-func registrationsFields() object[*model.Registrations] {
-	type found = *model.Registrations
+// limitedLookUp is the result of a lookup with the limit of its text.
+type limitedLookUp struct {
+	*model.Registrations
+	limiter encodehook.Limiter // nil: no limit
+}
+
+// appendEntries stops when the limiter refuses a larger buffer.
+func appendEntries(b []byte, found *limitedLookUp, each encoder[*model.Entry]) []byte {
+	allowed := cap(b)
+	b = append(b, '[')
+	for k, entry := range found.Entries {
+		if cap(b) > allowed && found.limiter != nil && !found.limiter.Allows(cap(b)) {
+			break
+		}
+		allowed = cap(b)
+		if k > 0 {
+			b = append(b, ',')
+		}
+		b = each(b, entry)
+	}
+	return append(b, ']')
+}
+
+func registrationsFields() object[*limitedLookUp] {
+	type found = *limitedLookUp
 	return object[found]{"Registrations", map[string]fieldOf[found]{
 		"complete": flag(func(v found) bool { return v.Complete }),
 		"asOf":     moment(func(v found) time.Time { return v.AsOf }),
 		"revision": number(func(v found) int64 { return v.Revision }),
-		"entries": inner(entryFields(), func(b []byte, v found, each encoder[*model.Entry]) []byte {
-			return appendList(b, v.Entries, each)
-		}),
+		"entries":  inner(entryFields(), appendEntries),
 	}}
 }
 

@@ -19,6 +19,7 @@ type route struct {
 
 // routes lists all HTTP routes.
 func (t *leaderTerm) routes() []route {
+	budgeted := func(handler http.Handler) http.Handler { return t.transport.Budgeted(handler, refuseDiscovery) }
 	return []route{
 		{"/graphql", public, t.transport}, // checks the access level of each field itself
 		{"/playground", public, toPlayground()},
@@ -42,8 +43,8 @@ func (t *leaderTerm) routes() []route {
 		{"POST " + joinPath, model.ForJoining, t.admitServer()},
 		{"GET /healthz", public, healthz()},
 		{"GET /readyz", public, readyz(t.ready)},
-		{"GET /discovery/prometheus", model.ForLookup, t.discovery.PrometheusHandler(refuseDiscovery)},
-		{"GET /metrics", model.ForViewer, t.metrics()},
+		{"GET /discovery/prometheus", model.ForLookup, budgeted(t.discovery.PrometheusHandler(refuseDiscovery))},
+		{"GET /metrics", model.ForViewer, budgeted(t.metrics())},
 		{"GET /debug/pprof/", model.ForAdmin, http.HandlerFunc(pprof.Index)},
 		{"GET /debug/pprof/profile", model.ForAdmin, http.HandlerFunc(pprof.Profile)},
 		{"GET /debug/pprof/trace", model.ForAdmin, http.HandlerFunc(pprof.Trace)},

@@ -102,8 +102,9 @@ func UnmarshalMap(v any) (model.Map, error) {
 
 // MarshalBytes writes base64 text.
 func MarshalBytes(b []byte) graphql.Marshaler {
-	text := append(base64.StdEncoding.AppendEncode([]byte{'"'}, b), '"') // base64 needs no escapes
-	return graphql.WriterFunc(func(w io.Writer) { _, _ = w.Write(text) })
+	return graphql.WriterFunc(func(w io.Writer) {
+		_, _ = w.Write(append(base64.StdEncoding.AppendEncode([]byte{'"'}, b), '"')) // base64 needs no escapes
+	})
 }
 
 // UnmarshalBytes reads base64 text.

@@ -28,18 +28,23 @@ const (
 )
 
 // budget limits the memory of the requests in progress. A large body first takes a place, in which it is received. Then
-// it is charged for its decoding. No request waits while it holds a charge, so they cannot block each other for good.
-type budget struct{ shared, agents share }
+// it is charged for its decoding. No request waits for a second such charge, so they cannot block each other for good.
+// They may wait for the memory of their answer, whose holders wait only for their clients.
+type budget struct {
+	shared, agents share
+	answers        *answerBudget
+}
 
 type share struct {
 	places chan struct{}
 	memory *semaphore.Weighted
 }
 
-func newBudget(places int) budget {
+func newBudget(places int, serverMemory int64) budget {
 	return budget{
-		shared: share{make(chan struct{}, places), semaphore.NewWeighted(sharedMemory)},
-		agents: share{make(chan struct{}, max(1, places/4)), semaphore.NewWeighted(agentsMemory)},
+		answers: newAnswerBudget(serverMemory),
+		shared:  share{make(chan struct{}, places), semaphore.NewWeighted(sharedMemory)},
+		agents:  share{make(chan struct{}, max(1, places/4)), semaphore.NewWeighted(agentsMemory)},
 	}
 }
 

@@ -219,6 +219,7 @@ func (c *conn) tell(ctx context.Context, m message) bool {
 		return true
 	case <-ctx.Done():
 		c.writer.queued.Add(-1)
+		m.charge.release()
 		return false
 	}
 }

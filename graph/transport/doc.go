@@ -4,6 +4,7 @@
 //
 // Limits apply before the work that they limit: to the body, the text, the document, the operation and the connection.
 // Large requests wait for their share of a budget of memory. Their caller is checked before their variables are decoded.
+// Answers and events count against the budget until the client has read them, for which it has a limited time.
 //
 // Subscriptions have no queues. The writer of a connection fetches the next event when the socket accepts data, so a
 // client that reads slowly does not delay others. It is disconnected after some time without progress. Identical

@@ -29,6 +29,8 @@ func (h *Handler) present(ctx context.Context, err error) *gqlerror.Error {
 		return fill(shown, known)
 	}
 	switch {
+	case errors.Is(err, errBusy):
+		return fill(shown, busy())
 	case isGQL && fromParser(from):
 		shown.Path = nil // the path names a variable, not a field of the response
 		return fill(shown,

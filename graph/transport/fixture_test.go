@@ -73,6 +73,9 @@ func newFixture(t testing.TB, o transport.Options) *fixture {
 		if err := f.handler.Shutdown(context.Background()); err != nil {
 			t.Error(err)
 		}
+		if held := f.handler.Stats().AnswerBytes; held != 0 {
+			t.Errorf("answers hold %d bytes after the shutdown", held)
+		}
 		f.server.Client().CloseIdleConnections()
 	})
 	return f

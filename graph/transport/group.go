@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/99designs/gqlgen/graphql"
@@ -53,7 +54,8 @@ type group struct {
 	h       *Handler
 	key     groupKey
 	id      uint64
-	members int // protected by groups.mu
+	role    model.Role // of all members
+	members int        // protected by groups.mu
 
 	started sync.Once
 	cancel  context.CancelFunc
@@ -63,7 +65,7 @@ type group struct {
 	stale   func() bool // see watch.Spec
 
 	mu      sync.Mutex // serializes events
-	respond func() *graphql.Response
+	respond func(*draft) (*graphql.Response, error)
 	broken  bool
 
 	listening sync.Mutex
@@ -77,6 +79,8 @@ type member struct {
 	follower *watch.Follower
 	release  func() // of admitStream
 	left     sync.Once
+
+	isWaiting atomic.Bool // for the memory of an event: see deliverLater
 }
 
 func newGroups(h *Handler) *groups { return &groups{h: h, byKey: map[groupKey]*group{}} }
@@ -258,6 +262,8 @@ func (g *group) start(from context.Context, operation *graphql.OperationContext)
 	ctx = context.WithValue(ctx, callerKey{}, model.PrincipalOf(from))
 	ctx = model.WithPrincipal(ctx, anyOf(model.PrincipalOf(from)))
 	ctx = watch.WithStream(graphql.StartOperationTrace(ctx), g.stream)
+	g.role = model.PrincipalOf(from).Role
+	e := newExecution(operation)
 	respond, ctx := g.h.exec.DispatchOperation(ctx, operation)
 	spec, ok := g.stream.Spec()
 	if !ok {
@@ -271,10 +277,10 @@ func (g *group) start(from context.Context, operation *graphql.OperationContext)
 	}
 	g.scan, g.stale = g.h.hub.Scan(spec), spec.Stale
 	g.h.groups.watch(g)
-	g.respond = func() *graphql.Response {
+	g.respond = func(d *draft) (*graphql.Response, error) {
 		timed, cancel := context.WithTimeout(ctx, g.h.options.OperationTime)
 		defer cancel()
-		return respond(timed)
+		return e.run(timed, d, respond)
 	}
 }
 
@@ -284,14 +290,7 @@ func (g *group) setCancel(cancel context.CancelFunc) {
 	g.cancel = cancel
 }
 
-// payload returns the encoded event. The first member that needs it executes the subscription, the others use the
-// cache.
-func (g *group) payload(item watch.Item, now time.Time) ([]byte, error) {
-	if item.Source == watch.FromMemory { // it has no position of its own
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		return g.execute(item.Event(now))
-	}
+func (g *group) keyOf(item watch.Item, now time.Time) payloadKey {
 	key := payloadKey{group: g.id, kind: item.Type, at: item.Position}
 	if item.Type != model.EventChange {
 		key.second = now.Unix()
@@ -299,19 +298,47 @@ func (g *group) payload(item watch.Item, now time.Time) ([]byte, error) {
 	if item.Type == model.EventPresent {
 		key.object = item.Change.ObjectID
 	}
-	if b, ok := g.h.payloads.get(key); ok {
-		g.h.count.fromCache.Add(1)
-		return b, nil
+	return key
+}
+
+// payload returns the encoded event, or errNoMemory. The first member that needs it executes the subscription, the others
+// use the cache.
+func (g *group) payload(item watch.Item, now time.Time) (answer, error) {
+	if item.Source != watch.FromMemory {
+		if b, ok := g.h.payloads.get(g.keyOf(item, now)); ok && len(b) <= trivialAnswer {
+			g.h.count.fromCache.Add(1)
+			return answer{text: b}, nil
+		}
 	}
+	d := g.h.newDraft(g.role)
+	defer d.close()
+	return g.buildPayload(d, item, now)
+}
+
+// awaitPayload returns the encoded event as soon as the budget has room for it.
+func (g *group) awaitPayload(ctx context.Context, item watch.Item, now time.Time) (answer, error) {
+	d := g.h.newDraft(g.role)
+	defer d.close()
+	return d.repeat(ctx, func() (answer, error) { return g.buildPayload(d, item, now) })
+}
+
+func (g *group) buildPayload(d *draft, item watch.Item, now time.Time) (answer, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if b, ok := g.h.payloads.get(key); ok {
-		g.h.count.fromCache.Add(1)
-		return b, nil
+	if item.Source == watch.FromMemory { // it has no position of its own
+		return g.execute(d, item.Event(now))
 	}
-	b, err := g.execute(item.Event(now))
+	key := g.keyOf(item, now)
+	if b, ok := g.h.payloads.get(key); ok {
+		cached, err := d.adopt(b) // a slow client keeps it for longer than the cache
+		if err == nil {
+			g.h.count.fromCache.Add(1)
+		}
+		return cached, err
+	}
+	built, err := g.execute(d, item.Event(now))
 	if err != nil {
-		return nil, err
+		return answer{}, err
 	}
 	switch item.Source {
 	case watch.FromRing:
@@ -319,32 +346,38 @@ func (g *group) payload(item watch.Item, now time.Time) ([]byte, error) {
 	case watch.FromLog:
 		g.h.count.fromLog.Add(1)
 	}
-	g.h.payloads.put(key, b, len(b)+payloadOverhead)
-	return b, nil
+	g.h.payloads.put(key, built.text, cap(built.text)+payloadOverhead)
+	return built, nil
 }
 
-// execute resolves the subscription for one event. The group is unusable after an error, because the event may remain
-// in the stream.
-func (g *group) execute(e *model.Event) (b []byte, err error) {
+// execute resolves the subscription for one event.
+func (g *group) execute(d *draft, e *model.Event) (_ answer, err error) {
 	if g.broken {
-		return nil, errGroupEnded
+		return answer{}, errGroupEnded
 	}
 	defer func() {
 		if v := recover(); v != nil {
 			err = recovered(context.Background(), v)
-		}
-		if err != nil {
-			g.broken = true
-			g.h.groups.forget(g)
+			g.markBroken()
 		}
 	}()
 	g.h.count.executions.Add(1)
 	g.stream.Feed(e)
-	response := g.respond()
-	if response == nil {
-		return nil, errGroupEnded
+	response, err := g.respond(d)
+	if err != nil {
+		return answer{}, err
 	}
-	return encode(response), nil
+	if response == nil {
+		g.markBroken()
+		return answer{}, errGroupEnded
+	}
+	return d.finishResponse(response), nil
+}
+
+// markBroken makes the group unusable, because an event may have remained in the stream.
+func (g *group) markBroken() {
+	g.broken = true
+	g.h.groups.forget(g)
 }
 
 var errGroupEnded = errors.New("the subscription's execution has ended")

@@ -67,7 +67,7 @@ func New(es graphql.ExecutableSchema, hub *watch.Hub, options Options) *Handler 
 		buffers:    sync.Pool{New: func() any { return new(bytes.Buffer) }},
 		crossSite:  http.NewCrossOriginProtection(),
 		originKey:  []byte(rand.Text()),
-		budget:     newBudget(options.Limits.AgentBodies),
+		budget:     newBudget(options.Limits.AgentBodies, options.Memory),
 		conns:      map[connection]*slot{},
 		principals: map[string]int{},
 	}

@@ -101,7 +101,7 @@ func (x *exchange) serveOperation() *graphql.OperationContext {
 	defer cancel()
 	operation, release, err := x.h.prepare(waiting, rawRequest{b.bytes, size})
 	if err != nil {
-		x.refuseUnprepared(err)
+		x.refuseOperation(err)
 		return nil
 	}
 	defer release()
@@ -115,10 +115,10 @@ func (x *exchange) serveOperation() *graphql.OperationContext {
 	response, err := x.h.execute(ctx, operation, x.tried)
 	release() // the client may read slowly
 	if err != nil {
-		x.refuseError(err)
+		x.refuseOperation(err)
 		return nil
 	}
-	x.write(http.StatusOK, response)
+	x.writeAnswer(http.StatusOK, response)
 	return nil
 }
 
@@ -203,8 +203,8 @@ func (x *exchange) checkKind(kind ast.Operation) bool {
 	return true
 }
 
-// refuseUnprepared responds with an error of prepare.
-func (x *exchange) refuseUnprepared(err error) {
+// refuseOperation responds with an error of prepare or execute.
+func (x *exchange) refuseOperation(err error) {
 	var rejected *rejectedError
 	var forbidden *forbiddenError
 	switch {
@@ -291,18 +291,30 @@ func (x *exchange) refuseStatus(status int, e *model.Error) {
 	x.write(status, encodeErrors(gqlerror.List{fill(&gqlerror.Error{}, e)}))
 }
 
-// write sends a whole response. Clients of event streams parse only those with the status 200, so others are JSON.
-func (x *exchange) write(status int, b []byte) {
-	mediaType := x.mediaType
+func (x *exchange) write(status int, b []byte) { x.writeAnswer(status, answer{text: b}) }
+
+// writeAnswer sends a whole response. Clients of event streams parse only those with the status 200, so others are JSON.
+func (x *exchange) writeAnswer(status int, body answer) {
+	defer body.charge.release()
+	mediaType, parts := x.mediaType, [][]byte{body.text}
 	if mediaType == typeEvents && status == http.StatusOK {
-		b = append(appendEvent(nil, b, ""), completeEvent...)
-		x.w.Header().Set("Content-Length", strconv.Itoa(len(b))) // tells a forwarding server that it has an end
+		parts = append(eventParts(body.text, ""), []byte(completeEvent))
+		length := 0
+		for _, part := range parts {
+			length += len(part)
+		}
+		x.w.Header().Set("Content-Length", strconv.Itoa(length)) // tells a forwarding server that it has an end
 	} else if mediaType == typeEvents {
 		mediaType = typeJSON
 	}
 	setContentHeaders(x.w.Header(), mediaType)
 	x.w.WriteHeader(status)
-	_, _ = x.w.Write(b) // the client may have disconnected
+	w := x.h.writerFor(x.w, body)
+	for _, part := range parts {
+		if _, err := w.Write(part); err != nil {
+			return // the client has left or stalled
+		}
+	}
 }
 
 func setContentHeaders(header http.Header, mediaType string) {

@@ -23,6 +23,7 @@ type message struct {
 	kind    kind
 	op      *operation
 	body    []byte
+	charge  *charge // of the body; nil: none
 	member  *member
 	written chan<- struct{} // confirms an event; has room for one
 }
@@ -41,6 +42,12 @@ func pong(payload json.RawMessage) message {
 // failed returns the error of an operation that was not started.
 func failed(quotedID []byte, errs gqlerror.List) message {
 	return message{body: appendMessage(nil, quotedID, "error", encodeJSON(errs))}
+}
+
+// appendNextOpening appends what precedes the payload in a message of the type next. A brace follows the payload.
+func appendNextOpening(b, quotedID []byte) []byte {
+	b = appendMessage(b, quotedID, "next", []byte{})
+	return b[:len(b)-1]
 }
 
 // appendMessage appends a message of an operation. complete has no payload.

@@ -22,7 +22,7 @@ func (c *conn) execute(ctx context.Context, op *operation, request rawRequest, t
 	}()
 	operation, release, err := c.h.prepare(ctx, request)
 	if err != nil {
-		c.refuseUnprepared(ctx, op, err)
+		c.refuseOperation(ctx, op, err)
 		return
 	}
 	defer release()
@@ -37,23 +37,21 @@ func (c *conn) execute(ctx context.Context, op *operation, request rawRequest, t
 	response, err := c.h.execute(ctx, operation, tried)
 	release() // the client may read slowly
 	if err != nil {
-		c.fail(ctx, op, c.h.failure(ctx, err))
+		c.refuseOperation(ctx, op, err)
 		return
 	}
 	c.finish(ctx, op, response)
 }
 
-// refuseUnprepared ends an operation or the connection with an error of prepare.
-func (c *conn) refuseUnprepared(ctx context.Context, op *operation, err error) {
+// refuseOperation ends an operation or the connection with an error of prepare or execute.
+func (c *conn) refuseOperation(ctx context.Context, op *operation, err error) {
 	var rejected *rejectedError
 	var forbidden *forbiddenError
 	switch {
 	case errors.As(err, &rejected):
 		c.fail(ctx, op, rejected.errs)
 	case errors.As(err, &forbidden):
-		c.finish(ctx, op, forbidden.response)
-	case errors.Is(err, errBusy):
-		c.fail(ctx, op, c.h.failure(ctx, busy()))
+		c.finish(ctx, op, answer{text: forbidden.response})
 	case errors.Is(err, errMalformed), errors.Is(err, errNoQuery), errors.Is(err, errPersistedQuery):
 		c.close(closeBadRequest, invalidSubscribe)
 	default:
@@ -80,12 +78,13 @@ func (c *conn) fail(ctx context.Context, op *operation, errs gqlerror.List) {
 }
 
 // finish sends the result of an operation.
-func (c *conn) finish(ctx context.Context, op *operation, body []byte) {
-	c.writeOrTell(ctx, message{op: op, kind: result, body: body})
+func (c *conn) finish(ctx context.Context, op *operation, body answer) {
+	c.writeOrTell(ctx, message{op: op, kind: result, body: body.text, charge: body.charge})
 }
 
 // writeOrTell writes a message itself if the socket is free, and otherwise queues it for the writer.
 func (c *conn) writeOrTell(ctx context.Context, m message) {
+	c.h.limitReading(c, m.charge)
 	if !c.writer.tryLock() {
 		c.tell(ctx, m)
 		return
@@ -93,6 +92,21 @@ func (c *conn) writeOrTell(ctx context.Context, m message) {
 	defer c.writer.mu.Unlock()
 	if err := c.writer.handle(m); err != nil {
 		c.writer.abort(err)
+	}
+}
+
+// sendEvent writes an event, and returns when that is done or ctx ends.
+func (c *conn) sendEvent(ctx context.Context, op *operation, body answer, written chan struct{}) {
+	c.writeOrTell(ctx, message{
+		op:      op,
+		kind:    event,
+		body:    body.text,
+		charge:  body.charge,
+		written: written,
+	})
+	select {
+	case <-written:
+	case <-ctx.Done():
 	}
 }
 

@@ -5,11 +5,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/vektah/gqlparser/v2/ast"
 
+	"github.com/muster-cloud/muster/internal/sys/memlimit"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -45,9 +47,13 @@ type Options struct {
 	ConnOf func(*http.Request) net.Conn
 
 	Limits Limits
+	// Memory is that of the server in bytes. One answer may take a quarter of it. Default: the memory of the machine, or
+	// the limit of the process's cgroup.
+	Memory int64
 
 	OperationTime time.Duration // timeout of an operation or of one event of a subscription; default: 30 s
 	BodyTime      time.Duration // timeout for the part of a body above Limits.Body; default: 10 s
+	AnswerTime    time.Duration // time in which a client must read an answer above 64 KiB; default: 60 s
 	InitTimeout   time.Duration // timeout from the upgrade to connection_init; default: 3 s
 	Ping          time.Duration // interval of pings; default: 20 s
 	Silence       time.Duration // time without a message or pong until a client is disconnected; default: twice Ping
@@ -102,6 +108,10 @@ func (o Options) withDefaults() Options {
 	if o.Admitted == nil {
 		o.Admitted = func(model.Principal) bool { return true }
 	}
+	if o.Memory == 0 {
+		o.Memory = memlimit.Read(os.DirFS("/"))
+	}
+	orElse(&o.AnswerTime, time.Minute)
 	orElse(&o.OperationTime, 30*time.Second)
 	orElse(&o.BodyTime, 10*time.Second)
 	orElse(&o.InitTimeout, 3*time.Second)

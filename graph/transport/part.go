@@ -32,19 +32,19 @@ type encodedPart struct {
 type partSender struct {
 	h         *Handler
 	operation *graphql.OperationContext
-	write     func(body []byte)
-	encoded   chan []byte // the result of the part that gqlgen was given
+	write     func(body answer)
+	encoded   chan answer // the result of the part that gqlgen was given
 }
 
 // newPartSender returns nil if the events of an operation are no parts, or cannot be shared.
-func (h *Handler) newPartSender(operation *graphql.OperationContext, write func(body []byte)) *partSender {
+func (h *Handler) newPartSender(operation *graphql.OperationContext, write func(body answer)) *partSender {
 	if h.guard.planOf(operation).root.Definition.Type.Name() != "DirectoryPart" {
 		return nil
 	}
 	if strings.Contains(operation.RawQuery, "@") { // with a directive, variables may select the fields
 		return nil
 	}
-	return &partSender{h, operation, write, make(chan []byte, 1)}
+	return &partSender{h, operation, write, make(chan answer)}
 }
 
 // send writes a part. Unless another subscriber has encoded it, it calls resolve, which passes the part to gqlgen.
@@ -57,7 +57,16 @@ func (s *partSender) send(ctx context.Context, part *model.DirectoryPart, resolv
 	return ctx.Err()
 }
 
-func (s *partSender) encodeOnce(ctx context.Context, part *model.DirectoryPart, resolve func() error) ([]byte, error) {
+// handOver passes the result of gqlgen to the producer.
+func (s *partSender) handOver(ctx context.Context, body answer) {
+	select {
+	case s.encoded <- body:
+	case <-ctx.Done():
+		body.charge.release()
+	}
+}
+
+func (s *partSender) encodeOnce(ctx context.Context, part *model.DirectoryPart, resolve func() error) (answer, error) {
 	key := partKey{s.operation.RawQuery, s.operation.OperationName, string(part.Data), part.More}
 	const copies = 3 // the key, and base64 in the event
 	shared := s.h.parts.put(key, &encodedPart{}, len(key.query)+copies*len(key.data)+payloadOverhead)
@@ -65,18 +74,20 @@ func (s *partSender) encodeOnce(ctx context.Context, part *model.DirectoryPart, 
 	defer shared.mu.Unlock()
 	if shared.body != nil {
 		s.h.count.fromCache.Add(1)
-		return shared.body, nil
+		return answer{text: shared.body}, nil
 	}
 	if err := resolve(); err != nil {
-		return nil, err
+		return answer{}, err
 	}
 	select {
 	case body := <-s.encoded:
-		if len(body) <= (copies-1)*len(key.data)+payloadOverhead { // aliases can repeat the data
-			shared.body = body
+		if len(body.text) > (copies-1)*len(key.data)+payloadOverhead { // aliases can repeat the data
+			return body, nil
 		}
-		return body, nil
+		body.charge.release() // the cache accounts for it
+		shared.body = body.text
+		return answer{text: shared.body}, nil
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return answer{}, ctx.Err()
 	}
 }

@@ -93,13 +93,7 @@ func (p *production) finish(produce func() error) {
 // pull executes a subscription for one subscriber until either side ends it. It runs as a task of the connection.
 func (c *conn) pull(ctx context.Context, op *operation, operation *graphql.OperationContext) {
 	written := make(chan struct{}, 1)
-	errs := c.h.runProducer(ctx, operation, &production{}, func(body []byte) {
-		c.writeOrTell(ctx, message{op: op, kind: event, body: body, written: written})
-		select {
-		case <-written:
-		case <-ctx.Done():
-		}
-	})
+	errs := c.h.runProducer(ctx, operation, &production{}, func(body answer) { c.sendEvent(ctx, op, body, written) })
 	switch {
 	case ctx.Err() != nil: // the subscriber has left
 	case errs != nil:
@@ -112,11 +106,11 @@ func (c *conn) pull(ctx context.Context, op *operation, operation *graphql.Opera
 // runProducer produces and writes one event after another, until the resolver or ctx ends. It returns the errors with
 // which the resolver refused or ended the subscription.
 func (h *Handler) runProducer(
-	ctx context.Context, operation *graphql.OperationContext, p *production, write func(body []byte),
+	ctx context.Context, operation *graphql.OperationContext, p *production, write func(body answer),
 ) (errs gqlerror.List) {
-	release, e := h.admitStream(ctx)
-	if e != nil {
-		return h.failure(ctx, e)
+	release, refusal := h.admitStream(ctx)
+	if refusal != nil {
+		return h.failure(ctx, refusal)
 	}
 	defer release()
 	ctx, cancel := context.WithCancel(ctx)
@@ -128,23 +122,38 @@ func (h *Handler) runProducer(
 		}
 	}()
 	p.parts = h.newPartSender(operation, write)
+	e := newExecution(operation)
+	e.waits = true
 	respond, ctx := h.exec.DispatchOperation(context.WithValue(ctx, productionKey{}, p), operation)
-	for ctx.Err() == nil {
-		switch response := respond(ctx); {
+	deliverNext := func() (_ gqlerror.List, hasEnded bool) {
+		d := h.newDraft(model.PrincipalOf(ctx).Role)
+		defer d.close()
+		response, err := e.run(ctx, d, respond)
+		switch {
 		case ctx.Err() != nil:
+			return nil, true
+		case err != nil:
+			return h.failure(ctx, err), true
 		case response == nil && p.err != nil:
-			return h.failure(ctx, p.err)
+			return h.failure(ctx, p.err), true
 		case response == nil:
-			return nil
+			return nil, true
 		case len(response.Errors) > 0 && len(response.Data) == 0:
-			return response.Errors
-		case p.isShared:
-			h.count.executions.Add(1)
-			p.parts.encoded <- encode(response)
-		default:
-			h.count.executions.Add(1)
-			write(encode(response))
+			return response.Errors, true
+		}
+		h.count.executions.Add(1)
+		body := d.finishResponse(response)
+		d.close() // the client may read slowly
+		if p.isShared {
+			p.parts.handOver(ctx, body)
+		} else {
+			write(body)
+		}
+		return nil, false
+	}
+	for {
+		if errs, hasEnded := deliverNext(); hasEnded {
+			return errs
 		}
 	}
-	return nil
 }

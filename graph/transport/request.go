@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -70,18 +71,45 @@ func (h *Handler) prepare(ctx context.Context, r rawRequest) (_ *graphql.Operati
 	return operation, refund, nil
 }
 
-// execute executes a query or mutation, and returns its response.
-func (h *Handler) execute(ctx context.Context, operation *graphql.OperationContext, tried attempt) ([]byte, error) {
+// execute executes a query or mutation, and returns its answer. A query keeps nothing while it waits for memory, and is
+// then executed again. The errors are those of prepare and of ctx.
+func (h *Handler) execute(ctx context.Context, operation *graphql.OperationContext, tried attempt) (answer, error) {
 	h.learn(tried.key, operation)
 	h.count.operations.Add(1)
-	ctx, cancel := context.WithTimeout(tried.in(ctx), h.options.OperationTime)
-	defer cancel()
-	respond, ctx := h.exec.DispatchOperation(ctx, operation)
-	response := respond(ctx)
-	if response == nil {
-		return nil, ctx.Err()
+	e := newExecution(operation)
+	d := h.newDraft(model.PrincipalOf(ctx).Role)
+	defer d.close()
+	built, err := d.repeat(ctx, func() (answer, error) {
+		ctx, cancel := context.WithTimeout(tried.in(ctx), h.options.OperationTime)
+		defer cancel()
+		respond, ctx := h.exec.DispatchOperation(ctx, operation)
+		response, err := e.run(ctx, d, respond)
+		if response == nil {
+			return answer{}, cmp.Or(err, ctx.Err())
+		}
+		return d.finishResponse(response), nil
+	})
+	switch {
+	case err == nil:
+		return built, nil
+	case e.kind == ast.Mutation && e.err != nil:
+		return h.answerUnsentMutation(ctx, err), nil
+	case model.CodeOf(err) == model.Limit:
+		return answer{}, &rejectedError{h.failure(ctx, err)}
 	}
-	return encode(response), nil
+	return answer{}, err
+}
+
+// answerUnsentMutation returns the answer of a mutation for whose result there was no memory. It must not look like the
+// refusal of a request, which clients and proxies send again.
+func (h *Handler) answerUnsentMutation(ctx context.Context, err error) answer {
+	if errors.Is(err, errBusy) {
+		err = model.Errorf(model.Unavailable, "there are too many large answers at once; query its result, or retry "+
+			"it with the same requestId")
+	}
+	shown := h.present(ctx, err)
+	shown.Message = "the mutation was executed, but " + shown.Message
+	return answer{text: encodeJSON(&graphql.Response{Errors: gqlerror.List{shown}})}
 }
 
 // isTrivial reports whether a request takes little memory, even if each $ in it stands for all of its variables.
@@ -165,7 +193,7 @@ func (h *Handler) authorize(ctx context.Context, operation *ast.OperationDefinit
 	if hasData {
 		response.Data = encodeJSON(data)
 	}
-	return &forbiddenError{encode(&response)}
+	return &forbiddenError{encodeJSON(&response)}
 }
 
 // parseParams decodes a request. It refuses data after the JSON object.

@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/muster-cloud/muster/graph/internal/encodehook"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -18,6 +19,9 @@ type Shortcut struct {
 	Answer func(ctx context.Context, variables, b []byte) ([]byte, error)
 	// Waits says that Answer may block. Otherwise the goroutine that reads a socket calls it.
 	Waits bool
+	// Grows says that Answer has no effect, and that its size depends on the state. If the budget of answers has no room
+	// for it, gqlgen executes the operation.
+	Grows bool
 }
 
 type outcomeKey struct{}
@@ -91,11 +95,11 @@ func (a attempt) in(ctx context.Context) context.Context {
 	return context.WithValue(ctx, outcomeKey{}, a.err)
 }
 
-// take appends the response of a shortcut to b, or returns nil. ctx has the principal.
-func (h *Handler) take(ctx context.Context, s *Shortcut, variables, b []byte) (response []byte, err error) {
+// take appends the response of a shortcut to b, or returns no text. ctx has the principal.
+func (h *Handler) take(ctx context.Context, s *Shortcut, variables, b []byte) (response answer, err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			response, err = nil, recovered(ctx, v)
+			response, err = answer{}, recovered(ctx, v)
 		}
 	}()
 	if s.Waits {
@@ -103,12 +107,25 @@ func (h *Handler) take(ctx context.Context, s *Shortcut, variables, b []byte) (r
 		ctx, cancel = context.WithTimeout(ctx, h.options.OperationTime)
 		defer cancel()
 	}
-	if b, err = s.Answer(ctx, variables, append(b, `{"data":`...)); b == nil {
-		return nil, err
+	var d *draft
+	if s.Grows {
+		d = h.newDraft(model.PrincipalOf(ctx).Role)
+		defer d.close()
+		ctx = encodehook.WithLimiter(ctx, d)
+	}
+	if b, err = s.Answer(ctx, variables, append(b, dataOpening...)); b == nil {
+		return answer{}, err
+	}
+	response.text = append(b, '}')
+	if s.Grows {
+		if !d.Allows(cap(response.text)) {
+			return answer{}, nil
+		}
+		response = d.finish(response.text)
 	}
 	h.count.operations.Add(1)
 	h.count.shortcuts.Add(1)
-	return append(b, '}'), nil
+	return response, nil
 }
 
 // scratch has the buffer for one response.
@@ -116,7 +133,7 @@ type scratch struct{ response []byte }
 
 // keep reuses the buffer of a response, unless it is large.
 func (s *scratch) keep(response []byte) {
-	if response != nil && cap(response) <= keptFrame {
+	if cap(response) <= keptFrame {
 		s.response = response[:0]
 	}
 }
@@ -137,22 +154,24 @@ func (x *exchange) shortcut(p model.Principal, body []byte) (a attempt, answered
 	if !ok {
 		return a, false
 	}
-	var response []byte
+	var response answer
 	response, a.err = x.h.take(model.WithPrincipal(x.r.Context(), p), shortcut, request.Variables, s.response)
-	if s.keep(response); response != nil {
-		x.write(http.StatusOK, response)
+	if response.text == nil {
+		return a, false
 	}
-	return a, response != nil
+	s.keep(response.text)
+	x.writeAnswer(http.StatusOK, response)
+	return a, true
 }
 
 // shortcut answers a message by a shortcut, if it has one. A shortcut that waits runs in a new goroutine.
-func (c *conn) shortcut(ctx context.Context, message []byte) (a attempt, handled bool) {
+func (c *conn) shortcut(ctx context.Context, text []byte) (a attempt, handled bool) {
 	s := c.h.scratches.Get().(*scratch)
 	defer c.h.scratches.Put(s)
-	if !c.acknowledged || !c.h.mayShortcut(message) {
+	if !c.acknowledged || !c.h.mayShortcut(text) {
 		return a, false
 	}
-	id, request, ok := readSubscribe(message)
+	id, request, ok := readSubscribe(text)
 	if !ok {
 		return a, false
 	}
@@ -163,17 +182,22 @@ func (c *conn) shortcut(ctx context.Context, message []byte) (a attempt, handled
 	}
 	if shortcut.Waits {
 		opCtx, op, _, _ := c.begin(ctx, id) // only this goroutine begins operations
-		sent := append([]byte(nil), message...)
+		sent := append([]byte(nil), text...)
 		c.tasks.Go(func() { c.await(opCtx, op, shortcut, request.Variables, sent) })
 		return a, true
 	}
 	quotedID := append(append([]byte{'"'}, id...), '"')
-	opening := appendMessage(s.response, quotedID, "next", []byte{})
-	var next []byte
-	if next, a.err = c.h.take(c.asCaller, shortcut, request.Variables, opening[:len(opening)-1]); next == nil {
+	var response answer
+	response, a.err = c.h.take(c.asCaller, shortcut, request.Variables, appendNextOpening(s.response, quotedID))
+	if response.text == nil {
 		return a, false
 	}
-	next = append(next, '}')
+	next := append(response.text, '}')
+	if response.charge != nil {
+		c.writeOrTell(ctx, message{body: next, charge: response.charge})
+		c.writeOrTell(ctx, message{body: appendMessage(nil, quotedID, "complete", nil)})
+		return a, true
+	}
 	both := appendMessage(next, quotedID, "complete", nil)
 	c.answer(ctx, both[:len(next)], both[len(next):])
 	s.keep(both)
@@ -193,7 +217,7 @@ func isPlainID(id string) bool {
 // await runs a shortcut that waits. If it gives no answer, gqlgen executes the message.
 func (c *conn) await(ctx context.Context, op *operation, s *Shortcut, variables, sent []byte) {
 	response, err := c.h.take(model.WithPrincipal(ctx, c.principal), s, variables, nil)
-	if response != nil {
+	if response.text != nil {
 		c.finish(ctx, op, response)
 		return
 	}

@@ -100,7 +100,7 @@ func (s *eventStream) deliver(
 	if s.h.guard.planOf(operation).produced {
 		resumeAfter(operation, last)
 		p := &production{positionOf: s.h.options.PositionOf, positions: make(chan string, 1)}
-		return s.h.runProducer(ctx, operation, p, func(body []byte) { s.out.writeEvent(body, p.takePosition()) })
+		return s.h.runProducer(ctx, operation, p, func(body answer) { s.writeEvent(body, p.takePosition()) })
 	}
 	m, errs := s.h.groups.join(ctx, operation, last)
 	if errs != nil {
@@ -124,7 +124,7 @@ func (s *eventStream) followLog(ctx context.Context, m *member) error {
 			err = m.follower.Load(ctx)
 		case err != nil:
 		case item.Type != "":
-			err = s.writeItem(m.group, item, now)
+			err = s.writeItem(ctx, m.group, item, now)
 		default:
 			select {
 			case <-s.wake:
@@ -139,8 +139,11 @@ func (s *eventStream) followLog(ctx context.Context, m *member) error {
 	return nil
 }
 
-func (s *eventStream) writeItem(g *group, item watch.Item, now time.Time) error {
+func (s *eventStream) writeItem(ctx context.Context, g *group, item watch.Item, now time.Time) error {
 	payload, err := g.payload(item, now)
+	if errors.Is(err, errNoMemory) {
+		payload, err = g.awaitPayload(ctx, item, now)
+	}
 	if err != nil {
 		return err
 	}
@@ -148,8 +151,19 @@ func (s *eventStream) writeItem(g *group, item watch.Item, now time.Time) error 
 	if item.Type != model.EventPresent { // a client that resumed there would miss the other objects
 		id = model.Cursor{Epoch: item.Epoch, Position: item.Position}.String()
 	}
-	s.out.writeEvent(payload, id)
+	s.writeEvent(payload, id)
 	return nil
+}
+
+func (s *eventStream) writeEvent(response answer, id string) {
+	s.h.count.deliveries.Add(1)
+	if response.charge == nil {
+		s.out.write(appendEvent(nil, response.text, id))
+		return
+	}
+	defer response.charge.release()
+	s.h.limitReading(s, response.charge)
+	s.out.write(eventParts(response.text, id)...)
 }
 
 // sendPings keeps proxies from closing a quiet stream, and lets the kernel notice a client that has vanished.

@@ -15,13 +15,25 @@ import (
 // completeEvent ends an operation. Browsers ignore an event without the field data.
 const completeEvent = "event: complete\ndata:\n\n"
 
-// appendEvent appends a response as the event `next`. The id is last, so that a script that reads lines stores it only
-// after it has the data.
+const eventOpening = "event: next\ndata: "
+
+// appendEvent appends a response as the event `next`.
 func appendEvent(b, response []byte, id string) []byte {
-	b = append(slices.Grow(b, len(response)+len(id)+32), "event: next\ndata: "...)
+	b = append(slices.Grow(b, len(response)+len(id)+32), eventOpening...)
 	for line := range bytes.SplitSeq(response, []byte("\n")) { // in JSON, a line break is only white space
 		b = append(b, line...)
 	}
+	return appendEventEnd(b, id)
+}
+
+// eventParts returns the same event as appendEvent, without copying the response.
+func eventParts(response []byte, id string) [][]byte {
+	parts := slices.AppendSeq([][]byte{[]byte(eventOpening)}, bytes.SplitSeq(response, []byte("\n")))
+	return append(parts, appendEventEnd(nil, id))
+}
+
+// appendEventEnd puts the id last, so that a script that reads lines stores it only after it has the data.
+func appendEventEnd(b []byte, id string) []byte {
 	if id != "" && !strings.ContainsAny(id, "\r\n") {
 		b = append(append(b, "\nid: "...), id...)
 	}
@@ -59,19 +71,14 @@ func (w *eventWriter) writeHeader() {
 	w.write([]byte(":\n\n"))
 }
 
-func (w *eventWriter) writeEvent(response []byte, id string) {
-	w.h.count.deliveries.Add(1)
-	w.write(appendEvent(nil, response, id))
-}
-
-// write sends b and reports whether that has succeeded. The first failure is passed to onError.
-func (w *eventWriter) write(b []byte) bool {
+// write sends the parts and reports whether that has succeeded. The first failure is passed to onError.
+func (w *eventWriter) write(parts ...[]byte) bool {
 	w.writing.Lock()
 	defer w.writing.Unlock()
 	if w.failed {
 		return false
 	}
-	err := w.writeChunks(b)
+	err := w.writeChunks(parts)
 	if err == nil {
 		w.setDeadline(time.Time{})
 		return true
@@ -87,11 +94,13 @@ func (w *eventWriter) write(b []byte) bool {
 	return false
 }
 
-func (w *eventWriter) writeChunks(b []byte) error {
-	for part := range slices.Chunk(b, chunk) {
-		w.setDeadline(time.Now().Add(w.h.options.WriteStall))
-		if _, err := w.w.Write(part); err != nil {
-			return err
+func (w *eventWriter) writeChunks(parts [][]byte) error {
+	for _, b := range parts {
+		for part := range slices.Chunk(b, chunk) {
+			w.setDeadline(time.Now().Add(w.h.options.WriteStall))
+			if _, err := w.w.Write(part); err != nil {
+				return err
+			}
 		}
 	}
 	return w.control.Flush()

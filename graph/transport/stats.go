@@ -20,6 +20,9 @@ type Stats struct {
 	Streams     int64 // active subscriptions
 	Groups      int64 // shared executions of subscriptions
 	LargeBodies int64 // requests in progress above the usual size limit
+
+	AnswerBytes    int64 // of the budget that answers hold
+	WaitingAnswers int64 // answers that wait for the budget
 }
 
 type counters struct {
@@ -49,5 +52,8 @@ func (h *Handler) Stats() Stats {
 		Streams:     h.agents.streams.Load() + h.others.streams.Load(),
 		Groups:      int64(h.groups.count()),
 		LargeBodies: int64(len(h.budget.shared.places) + len(h.budget.agents.places)),
+
+		AnswerBytes:    h.budget.answers.charged.Load(),
+		WaitingAnswers: h.budget.answers.waiting.Load(),
 	}
 }

@@ -99,7 +99,7 @@ func (w *writer) step(ctx context.Context, pings *time.Timer) (busy bool, err er
 func (w *writer) idle(now time.Time) time.Duration {
 	idle := time.Hour
 	for _, m := range w.members {
-		if m != w.behind {
+		if m != w.behind && !m.isWaiting.Load() {
 			idle = min(idle, max(0, m.follower.Due().Sub(now)))
 		}
 	}
@@ -118,6 +118,7 @@ func (w *writer) abort(err error) {
 
 // handle processes a message.
 func (w *writer) handle(m message) error {
+	defer m.charge.release()
 	switch m.kind {
 	case plain:
 		return w.write(m.body)
@@ -132,6 +133,12 @@ func (w *writer) handle(m message) error {
 		if !w.c.end(m.op) {
 			return nil
 		}
+		if len(m.body) > trivialAnswer {
+			if err := w.sendNext(m.op, m.body); err != nil {
+				return err
+			}
+			return w.send(m.op, "complete", nil)
+		}
 		next := appendMessage(nil, m.op.quoted, "next", m.body)
 		return w.writeBoth(next, appendMessage(nil, m.op.quoted, "complete", nil))
 	case failure:
@@ -139,13 +146,11 @@ func (w *writer) handle(m message) error {
 			return w.send(m.op, "error", m.body)
 		}
 	case event:
-		if m.op.ended.Load() {
-			return nil
+		defer func() { m.written <- struct{}{} }()
+		if !m.op.ended.Load() {
+			w.c.h.count.deliveries.Add(1)
+			return w.sendNext(m.op, m.body)
 		}
-		w.c.h.count.deliveries.Add(1)
-		err := w.send(m.op, "next", m.body)
-		m.written <- struct{}{}
-		return err
 	case finished:
 		if w.c.end(m.op) {
 			return w.send(m.op, "complete", nil)
@@ -163,7 +168,7 @@ func (w *writer) deliver(ctx context.Context, now time.Time) (bool, error) {
 		}
 		m := w.members[w.turn]
 		switch {
-		case m == w.behind:
+		case m == w.behind, m.isWaiting.Load():
 		case m.op.ended.Load():
 			w.drop(m)
 			return true, nil
@@ -190,11 +195,34 @@ func (w *writer) deliverTo(ctx context.Context, m *member, now time.Time) (bool,
 		return false, nil
 	}
 	payload, err := m.group.payload(item, now)
+	if errors.Is(err, errNoMemory) {
+		w.deliverLater(ctx, m, item, now)
+		return true, nil
+	}
 	if err != nil {
 		return true, w.failMember(ctx, m, err)
 	}
 	w.c.h.count.deliveries.Add(1)
-	return true, w.send(m.op, "next", payload)
+	defer payload.charge.release()
+	w.c.h.limitReading(w.c, payload.charge)
+	return true, w.sendNext(m.op, payload.text)
+}
+
+// deliverLater pauses a member until the budget has room for its event. The writer itself must not wait: it sends the
+// pings, and the answers in its queue may hold that memory.
+func (w *writer) deliverLater(ctx context.Context, m *member, item watch.Item, now time.Time) {
+	m.isWaiting.Store(true)
+	c := w.c
+	c.tasks.Go(func() {
+		if payload, err := m.group.awaitPayload(ctx, item, now); err == nil {
+			c.sendEvent(ctx, m.op, payload, make(chan struct{}, 1))
+		} else if c.end(m.op) { // before the member continues, which would skip the event
+			c.tell(ctx, failed(m.op.quoted, c.h.failure(ctx, err)))
+		}
+		m.isWaiting.Store(false)
+		w.progressDue.Store(true)
+		c.poke()
+	})
 }
 
 // catchUp reads changes from the log for a member that is behind, one member at a time. The follower must not be used
@@ -245,6 +273,23 @@ func (w *writer) send(op *operation, name string, payload []byte) error {
 	return err
 }
 
+// sendNext sends a result or an event. A large one is not copied, and goes out in several frames.
+func (w *writer) sendNext(op *operation, payload []byte) error {
+	if len(payload) <= trivialAnswer {
+		return w.send(op, "next", payload)
+	}
+	frames, err := w.c.ws.NextWriter(websocket.TextMessage)
+	if err != nil {
+		return err
+	}
+	for _, part := range [][]byte{appendNextOpening(nil, op.quoted), payload, {'}'}} {
+		if _, err := frames.Write(part); err != nil {
+			return err
+		}
+	}
+	return frames.Close()
+}
+
 func (w *writer) write(b []byte) error { return w.c.ws.WriteMessage(websocket.TextMessage, b) }
 
 // writeBoth writes two messages, with one system call if they are small.
@@ -268,6 +313,7 @@ func (w *writer) release() {
 	for {
 		select {
 		case m := <-w.c.control:
+			m.charge.release()
 			if m.member != nil {
 				m.member.leave()
 			}

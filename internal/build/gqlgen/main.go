@@ -27,5 +27,5 @@ func generate() error {
 	if err := api.Generate(cfg, api.AddPlugin(musterPlugin{})); err != nil {
 		return err
 	}
-	return useDeferredSchema(cfg.Exec.Filename)
+	return editExecutor(cfg.Exec.Filename)
 }

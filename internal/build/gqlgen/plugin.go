@@ -1,10 +1,7 @@
 package main
 
 import (
-	"fmt"
-	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/99designs/gqlgen/codegen"
 	"github.com/99designs/gqlgen/codegen/templates"
@@ -65,19 +62,4 @@ func deferSchemaParsing(data *codegen.Data) error {
 		GeneratedHeader: true,
 		Packages:        data.Config.Packages,
 	})
-}
-
-// useDeferredSchema makes NewExecutableSchema parse the schema if its caller gives none. No hook of gqlgen reaches that
-// function, so this edits the written file.
-func useDeferredSchema(executor string) error {
-	const original, edited = "SchemaData: cfg.Schema,", "SchemaData: givenOrParsed(cfg.Schema),"
-	text, err := os.ReadFile(executor)
-	if err != nil {
-		return err
-	}
-	before, after, found := strings.Cut(string(text), original)
-	if !found {
-		return fmt.Errorf("%s lacks %q: adapt useDeferredSchema to this version of gqlgen", executor, original)
-	}
-	return os.WriteFile(executor, []byte(before+edited+after), 0o644)
 }

@@ -28,9 +28,13 @@ BUILD_FLAGS := -trimpath
 # Debug information costs build time, and only a debugger needs it: stack traces and profiles work without.
 ifndef DWARF
 BUILD_FLAGS += -gcflags=all=-dwarf=false -ldflags=-w
-export CGO_CFLAGS ?= -O2
+# Inlining makes these large packages slow to compile, and gains little when they run.
+NOT_INLINED := graph/generated client/operations cli/... registry/internal/test/... internal/test/simulation internal/test/e2e
+BUILD_FLAGS += $(foreach package,$(NOT_INLINED),'-gcflags=github.com/muster-cloud/muster/$(package)=-dwarf=false -l')
+# SQLite compiles much faster than with -O2, and the benchmarks of the store lose 2 %.
+export CGO_CFLAGS ?= -O1
 endif
-export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell PATH="$(PATH)" GOTOOLCHAIN=local go env GOFLAGS 2>/dev/null)) $(BUILD_FLAGS)
+export GOFLAGS := $(strip $(subst $(BUILD_FLAGS),,$(shell PATH="$(PATH)" GOTOOLCHAIN=local go env GOFLAGS 2>/dev/null)) $(BUILD_FLAGS))
 # Tests and checks are limited by processor time, so they trade memory for fewer garbage collections.
 # The programs that tests start do not inherit this.
 test lint vet check-source check-client check-generated: export GOGC ?= 400
@@ -48,7 +52,7 @@ RACE := -run=. -skip='$(MEASURING)' \
 	./agent/internal/proxy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... ./internal/net/nameserver \
 	./internal/test/simulation ./registration ./registry/... ./server ./server/internal/quorum
 
-.PHONY: help setup run build client install package release man test test-all test-v2 test-upgrade test-packages test-images test-console proof race cover fuzz soak bench bench-peers bench-growth lint vet generate check compat clean
+.PHONY: help setup env run build client install package release man test test-all test-v2 test-upgrade test-packages test-images test-console proof race cover fuzz soak bench bench-peers bench-growth lint vet generate check compat clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -56,6 +60,9 @@ help: ## list the targets
 setup: ## get this machine ready for the tests of TIER: as root install, else say what to install
 	@internal/build/setup.sh $(TIER)
 	@[ $(TIER) = quick ] || internal/build/console-check.sh --install
+
+env: ## print the settings with which go shares the build cache of make: eval "$(make -s env)"
+	@printf 'export GOFLAGS=%q CGO_CFLAGS=%q\n' "$$GOFLAGS" "$${CGO_CFLAGS:-}"
 
 run: ## build, start a one-machine cluster with examples; stays until Ctrl-C
 	@internal/build/setup.sh run

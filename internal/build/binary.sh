@@ -10,9 +10,9 @@ packages=bin/build.packages
 mkdir -p bin
 began=$SECONDS
 
-# With memory to spare, the compiler collects garbage less often.
+# With memory to spare, the compiler collects garbage only in large packages.
 if awk '/^MemAvailable:/ { plenty = $2 > 8 * 2^20 } END { exit !plenty }' /proc/meminfo 2>/dev/null; then
-	export GOGC=${GOGC:-400}
+	export GOGC=${GOGC:-1600} GOMEMLIMIT=${GOMEMLIMIT:-3GiB}
 fi
 
 compile() { go build -v -trimpath "$@" 2>>"$log"; }

@@ -31,7 +31,7 @@ func TestPackages_Version(t *testing.T) {
 	})
 	t.Setenv("GOPROXY", "file://"+proxy+","+strings.TrimSpace(command(t, "go", "env", "GOPROXY"))) // for its dependencies
 	t.Setenv("GOSUMDB", "off")                                                                     // it knows no such version
-	t.Setenv("GOFLAGS", "-modcacherw -trimpath -gcflags=all=-dwarf=false")
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -modcacherw -trimpath")
 	t.Setenv("GOBIN", programs)
 	command(t, "go", "install", modulePath+"/cmd/muster@v"+version)
 	if out := command(t, filepath.Join(programs, "muster"), "version"); !strings.HasPrefix(out, "muster "+version+" (") {

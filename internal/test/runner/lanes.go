@@ -3,9 +3,11 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"syscall"
 
@@ -30,6 +32,7 @@ type lanes struct {
 	external map[string]bool      // the packages that start other programs
 	asUser   *syscall.SysProcAttr // drops the privileges of go test; nil keeps them
 	loopback bool                 // tests that download nothing get a network with only loopback
+	isQuick  bool                 // few tests need a privilege, so their lane takes over some of the others
 }
 
 // run runs the tests that need a privilege beside the others. The packages that start many instances take turns: the
@@ -37,20 +40,28 @@ type lanes struct {
 func (l lanes) run() error {
 	// The compiler keeps the settings of the garbage collector. Programs under test have their defaults.
 	uncached := []string{"-count=1", "-exec=env -u GOGC -u GOMEMLIMIT"}
+	isExternal := func(pkg string) bool { return l.external[pkg] }
 	var group errgroup.Group
 	group.Go(func() error {
-		return errors.Join(
+		err := errors.Join(
 			// Each scenario makes its own network, unless it downloads. A second go test for those would add minutes.
 			l.runTests(access{privileged: true, internet: true}, l.isScenario, uncached),
 			l.runPackages(true, func(pkg string) bool { return pkg == driver }, uncached),
 			l.runPackages(true, func(pkg string) bool { return pkg != e2e && pkg != driver }, uncached),
 		)
+		if !l.isQuick {
+			return err
+		}
+		narrow := l // it only fills the gaps that the other lane leaves
+		narrow.flags = append(slices.Clone(l.flags), fmt.Sprint("-p=", runtime.NumCPU()))
+		return errors.Join(err, narrow.runPackages(false, isExternal, uncached))
 	})
 	group.Go(func() error {
-		return errors.Join(
-			l.runPackages(false, func(pkg string) bool { return !l.external[pkg] }, nil),
-			l.runPackages(false, func(pkg string) bool { return l.external[pkg] }, uncached),
-		)
+		err := l.runPackages(false, func(pkg string) bool { return !isExternal(pkg) }, nil)
+		if l.isQuick {
+			return err
+		}
+		return errors.Join(err, l.runPackages(false, isExternal, uncached))
 	})
 	return group.Wait()
 }

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"runtime"
 	"slices"
 
@@ -75,10 +76,8 @@ func runTier(chosen tier.Tier, flags []string) error {
 
 	r := newReport(os.Stdout, p)
 	fmt.Printf("test: running %d tests\n", len(p.run))
-	if chosen > tier.Quick { // several packages would build it at once
-		if _, err := program.Path(); err != nil {
-			return err
-		}
+	if err := buildSharedParts(chosen); err != nil {
+		return err
 	}
 	err = lanes{
 		report:   r,
@@ -88,11 +87,24 @@ func runTier(chosen tier.Tier, flags []string) error {
 		external: external,
 		asUser:   asUser,
 		loopback: loopback,
+		isQuick:  chosen == tier.Quick,
 	}.run()
 	if !r.summarize() {
 		return errors.New("not all tests passed")
 	}
 	return err
+}
+
+// buildSharedParts builds what several lanes or packages would otherwise build at the same time.
+func buildSharedParts(chosen tier.Tier) error {
+	if chosen > tier.Quick {
+		_, err := program.Path()
+		return err
+	}
+	// Only one test needs the program, and linking it here would leave all processors but one idle.
+	build := exec.Command("go", "build", "-buildvcs=false", "./cli", "testing/internal/testdeps", "testing")
+	build.Stderr = os.Stderr
+	return build.Run()
 }
 
 func setEnvironment(chosen tier.Tier) error {

@@ -263,6 +263,8 @@ bindings:
     type: github.com/muster-cloud/muster/model.RestoreVolumeInput
   RecoverAppInput:
     type: github.com/muster-cloud/muster/model.RecoverAppInput
+  PlanMountsInput:
+    type: github.com/muster-cloud/muster/model.PlanMountsInput
   JobVolume:
     type: github.com/muster-cloud/muster/model.JobVolume
   VolumeBackup:

@@ -55,3 +55,21 @@ func (c *Client) CloneInstance(ctx context.Context, input model.CloneInstanceInp
 	return unwrap(ctx, c, repeat, with(operations.CloneInstance, input),
 		func(a *operations.CloneInstanceResponse) *Instance { return a.CloneInstance.Instance })
 }
+
+// PlanMounts returns a warning for each volume of another persistent instance among some mounts. It changes nothing.
+func (c *Client) PlanMounts(ctx context.Context, input model.PlanMountsInput) ([]model.Warning, error) {
+	answer, err := repeat(ctx, c, with(operations.PlanMounts, input))
+	if err != nil {
+		return nil, err
+	}
+	return answer.PlanMounts, nil
+}
+
+// OwnedVolumes returns the names of the volumes that belong to a persistent instance. A server before 0.8.0 names none.
+func (c *Client) OwnedVolumes(ctx context.Context, id model.InstanceID) ([]string, error) {
+	answer, err := repeat(ctx, c, with(operations.ReadOwnedVolumes, string(id)))
+	if err != nil || answer.Instance == nil {
+		return nil, err
+	}
+	return answer.Instance.OwnedVolumeNames, nil
+}

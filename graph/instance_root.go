@@ -11,6 +11,15 @@ func (r *instanceResolver) Move(ctx context.Context, i *model.Instance) (*model.
 	return r.registry.InstanceMove(ctx, i.ID), nil
 }
 
+func (r *instanceResolver) OwnedVolumeNames(ctx context.Context, i *model.Instance) ([]string, error) {
+	return r.at(ctx).Seen(ctx).OwnedVolumes(i), nil
+}
+
+func (r *queryResolver) PlanMounts(ctx context.Context, input model.PlanMountsInput) ([]*model.Warning, error) {
+	warnings, err := r.seen(ctx).PlanMounts(input)
+	return pointers(warnings), err
+}
+
 func (r *mutationResolver) MoveInstance(
 	ctx context.Context, input model.MoveInstanceInput,
 ) (*generated.MoveInstancePayload, error) {

@@ -54,7 +54,7 @@ func Features() []string {
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue, FeatureServiceUpdates, FeatureSSHKeyOptions, FeatureNesting,
-		FeatureCloneKeys,
+		FeatureCloneKeys, FeatureVolumeKeys,
 	)
 	slices.Sort(features)
 	return features

@@ -98,6 +98,8 @@ type Instance struct {
 	Root *InstanceRoot `gorm:"column:root;serializer:json" json:"root,omitempty"`
 	// LeftOutMounts has the previous mounts of its root that its launch has not mounted again.
 	LeftOutMounts []VolumeMount `gorm:"column:left_out_mounts;serializer:json" json:"leftOutMounts,omitempty"`
+	// MismatchedMounts has the volumes of another moment that its launch has mounted, until an update names them.
+	MismatchedMounts []MismatchedMount `gorm:"column:mismatched_mounts;serializer:json" json:"mismatchedMounts,omitempty"`
 	// DetachedVolumes has the volumes that its stopped container still holds on the node, until its next start.
 	DetachedVolumes []string `gorm:"column:detached_volumes;serializer:json" json:"detachedVolumes,omitempty"`
 	// StoredCode is read with ReasonCode.

@@ -13,6 +13,11 @@ type FirstBoot struct {
 	SSHKeys []string `json:"sshKeys,omitempty"`
 	// UserDataID is the id under which the node fetches the user data, like a secret; empty: there is none.
 	UserDataID string `json:"userDataId,omitempty"`
+	// CopiedVolumes names the volumes that come from another instance, and whose ssh keys SSHKeys replace. It is set
+	// only in assignments, and nil in those of a server before 0.8.0.
+	CopiedVolumes []string `json:"copiedVolumes,omitzero"`
+	// NewVolumes names the instance's own volumes on which it has never booted. They count as copied if its root is.
+	NewVolumes []string `json:"newVolumes,omitempty"`
 }
 
 // SSHKeys returns the public keys that the instance was launched with.

@@ -22,6 +22,9 @@ type InstanceRoot struct {
 	Since int64 `json:"since,omitempty"`
 	// Cloning is set in a clone until it has its volumes.
 	Cloning *Cloning `json:"cloning,omitempty"`
+	// Identity is the ID of its MachineIdentity. It is empty if a release before 0.8.0 has launched the instance, or if
+	// the server has found it on a node.
+	Identity string `json:"identity,omitempty"`
 }
 
 // Cloning has what the server needs to complete a clone. It is not part of the API.

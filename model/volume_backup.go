@@ -153,6 +153,9 @@ type VolumeBackup struct {
 	Damaged bool `json:"damaged,omitempty"`
 	// MayBeDeleted reports that a later backup has ended without a report, and no node has listed this one since.
 	MayBeDeleted bool `json:"mayBeDeleted,omitempty"`
+	// Provenance describes the persistent instance of the volume, in a form that only servers read; empty: none, or
+	// unknown.
+	Provenance string `json:"provenance,omitempty"`
 }
 
 // VolumeRecord describes a volume that belongs to an app or has backups. It outlasts the volume and its node.
@@ -189,6 +192,12 @@ type VolumeRecord struct {
 	FailureOutput string `gorm:"column:failure_output" json:"failureOutput,omitempty"`
 	// Mounts has those of the instance that last ran on this root volume, the root first; empty: unknown.
 	Mounts []RootMount `gorm:"column:mounts;serializer:json" json:"mounts,omitempty"`
+	// Machine is the persistent instance that owns the volume, also after its termination. It outranks an app in Owner.
+	Machine MachineIdentity `gorm:"column:machine;serializer:json" json:"machine,omitzero"`
+	// Origin is set if a restore has brought the data from or to a persistent instance.
+	Origin VolumeOrigin `gorm:"column:origin;serializer:json" json:"origin,omitzero"`
+	// Moment is equal in the volumes of a persistent instance whose data is from one run or backup; empty: unknown.
+	Moment string `gorm:"column:moment" json:"moment,omitempty"`
 }
 
 // TableName returns the name of the database table.

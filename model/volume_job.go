@@ -97,6 +97,8 @@ type JobVolume struct {
 	LostNode NodeID `json:"lostNode,omitempty"`
 	// Recovery is set in the first volume of a recovery. It is not part of the API.
 	Recovery *JobRecovery `json:"recovery,omitempty"`
+	// Provenance is stored with a backup, as VolumeBackup.Provenance.
+	Provenance string `json:"provenance,omitempty"`
 }
 
 // The values of JobVolume.Examine. The backup repairs the damage that it finds.
@@ -178,8 +180,10 @@ type VolumeTask struct {
 	Hooks []BackupHook
 	// Damaged has the ids of the backups that are known to lack data. While one is retained, no data is deleted.
 	Damaged []string
-	// WantsDetails is true from servers that accept all fields of a VolumeBackup in the result, for any kind of task.
+	// WantsDetails is true from servers that accept the details of a VolumeBackup in the result, for any kind of task.
 	WantsDetails bool
+	// WantsProvenance is true from servers that also accept VolumeBackup.Provenance.
+	WantsProvenance bool
 }
 
 // VolumeTaskResult is the outcome of a task.
@@ -211,7 +215,9 @@ func checkTaskResults(results []VolumeTaskResult) error {
 				len(r.Volumes), MaxJobVolumes)
 		}
 		for _, o := range r.Volumes {
-			malformed := func(b VolumeBackup) bool { return !backupID.MatchString(b.ID) || len(b.Fill) > MaxNameBytes }
+			malformed := func(b VolumeBackup) bool {
+				return !backupID.MatchString(b.ID) || len(b.Fill) > MaxNameBytes || len(b.Provenance) > MaxProvenanceBytes
+			}
 			if len(o.Backups) > MaxListedBackups || slices.ContainsFunc(o.Backups, malformed) {
 				return InvalidField("volumeTasks.volumes.backups", "give at most %d, each with an id of 8 hex digits",
 					MaxListedBackups)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // MoveInstance starts to move a persistent instance and its volumes to a node, or returns the same move if that is in
@@ -48,4 +49,14 @@ func (r *Registry) RestoreInstance(ctx context.Context, in model.RestoreInstance
 // volumes. CONFLICT: a name is taken, or the original cannot be backed up. NO_CAPACITY: no node fits.
 func (r *Registry) CloneInstance(ctx context.Context, in model.CloneInstanceInput) (*model.Instance, int64, error) {
 	return r.restores.CloneInstance(ctx, in)
+}
+
+// OwnedVolumes returns the names of the existing volumes that belong to a persistent instance, sorted.
+func (s Seen) OwnedVolumes(i *model.Instance) []string {
+	return volumes.OwnedBy(s.r.core.ViewOf(s.scope), i)
+}
+
+// PlanMounts returns a warning for each volume of another persistent instance among some mounts. INVALID: a mount is.
+func (s Seen) PlanMounts(in model.PlanMountsInput) ([]model.Warning, error) {
+	return volumes.PlanMounts(s.r.core.ViewOf(s.scope), in)
 }

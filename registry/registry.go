@@ -219,6 +219,9 @@ func Open(ctx context.Context, deps Deps, opts Options) (*Registry, error) {
 	if err := r.backups.LoadKey(ctx); err != nil {
 		return nil, fmt.Errorf("load the key of volume backups: %w", err)
 	}
+	if err := r.core.Commits.CommitNow(ctx, core.SystemActor, volumes.UpgradeOwners); err != nil {
+		return nil, fmt.Errorf("record the owners of volumes: %w", err)
+	}
 	r.heartbeats.LoadNodes()
 	if err := r.disaster.BeginRecovery(ctx); err != nil {
 		return nil, fmt.Errorf("begin the recovery: %w", err)

@@ -120,6 +120,7 @@ func queries() map[string]rule {
 		"rehearsals":          none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`rehearsals(project: "none") { id }`)),
 		"rehearsalLog":        none(admin+operator+scopedOperator, plain(`rehearsalLog(id: "none.1")`)),
 		"planNodeRecovery":    none(admin+operator, plain(`planNodeRecovery(input: {id: "none"}) { node }`)),
+		"planMounts":          only(admin+operator+scopedOperator, plain(`planMounts(input: {volumes: []}) { code }`)),
 		"planDataMoves":       none(admin+operator, plain(`planDataMoves(id: "none") { to }`)),
 		"planDrain":           operating(plain(`planDrain(id: "a1") { action }`), plain(`planDrain(id: "b1") { action }`)),
 		"volumeRecord":        none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`volumeRecord(name: "none") { name }`)),

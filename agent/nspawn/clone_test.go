@@ -36,6 +36,7 @@ for home in /root /plain /linked/user /data/nested /team /other; do
 done`: ""})
 			remove(t, d)
 
+			// An older server lists no volumes.
 			spec.Hostname, spec.Root = "b", &model.InstanceRoot{Volume: "b.root", New: true}
 			spec.Command, spec.FirstBoot = nil, &model.FirstBoot{SSHKeys: []string{"new"}}
 			run(t, d, spec)
@@ -43,6 +44,31 @@ done`: ""})
 				"for home in /plain /data/*; do ls $home/.ssh; done | uniq -c":    "3 authorized_keys.before-clone",
 				"cd /root/.ssh; cat authorized_keys*; stat -c %u authorized_keys": "new old 0",
 				"cat /team/.ssh/authorized_keys /other/.ssh/authorized_keys":      "old old",
+			})
+			wantOutputs(t, d, spec.Machine, "0", map[string]string{`mkdir -p /other/unlisted/.ssh; ln -s /plain /other/link
+echo link:x:1000:1000::/other/link:/bin/sh >>/etc/passwd
+for home in /root /plain /data/user /other/unlisted; do echo added >$home/.ssh/authorized_keys; done`: ""})
+			remove(t, d)
+
+			spec.Root.New, spec.FirstBoot.CopiedVolumes = false, []string{"other"}
+			run(t, d, spec)
+			wantOutputs(t, d, spec.Machine, "0", map[string]string{
+				"for home in /other /other/unlisted; do ls $home/.ssh; done | uniq -c":         "2 authorized_keys.before-clone",
+				"for home in /root /plain /data/user; do cat $home/.ssh/authorized_keys; done": "added added added",
+			})
+			wantOutputs(t, d, spec.Machine, "0", map[string]string{"echo later >/other/.ssh/authorized_keys": ""})
+			_, err := d.Stop(t.Context(), spec.Machine, 0)
+			noError(t, err)
+			_, err = d.Relaunch(t.Context(), spec.Machine)
+			noError(t, err)
+			wantOutputs(t, d, spec.Machine, "0", map[string]string{"cat /other/.ssh/authorized_keys": "later"})
+			wantOutputs(t, d, spec.Machine, "0", map[string]string{`echo '{"name":"a"}' >/etc/muster-instance`: ""})
+			remove(t, d)
+
+			spec.FirstBoot.CopiedVolumes, spec.FirstBoot.NewVolumes = []string{}, []string{"b-admin"}
+			run(t, d, spec)
+			wantOutputs(t, d, spec.Machine, "0", map[string]string{
+				"cat /root/.ssh/authorized_keys /data/user/.ssh/authorized_keys; ls /plain/.ssh": "new added authorized_keys.before-clone",
 			})
 			remove(t, d)
 			for _, v := range append(spec.Volumes, model.VolumeMount{Name: "b.root"}) {

@@ -68,6 +68,9 @@ func describeBackup(id string, at time.Time, tags []string) model.VolumeBackup {
 		if fill, ok := strings.CutPrefix(tag, tagFill); ok && len(fill) <= longestFill {
 			b.Fill = fill
 		}
+		if text, ok := strings.CutPrefix(tag, tagProvenance); ok && len(text) <= model.MaxProvenanceBytes {
+			b.Provenance = text
+		}
 	}
 	return b
 }

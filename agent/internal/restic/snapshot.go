@@ -30,6 +30,8 @@ const (
 	tagVersion  = "muster-version:" // and the version of the project
 	tagFill     = "muster-fill:"    // and the beginning of an id
 	tagUnpaused = "muster-unpaused"
+
+	tagProvenance = "muster-provenance:" // and a text of the server
 )
 
 const idDigits = 8
@@ -124,6 +126,9 @@ func tagsOf(from Source) []string {
 	}
 	if from.Fill != "" {
 		tags = append(tags, tagFill+from.Fill)
+	}
+	if from.Provenance != "" {
+		tags = append(tags, tagProvenance+from.Provenance)
 	}
 	if from.Unpaused {
 		tags = append(tags, tagUnpaused)

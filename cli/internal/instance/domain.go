@@ -78,7 +78,7 @@ func terminateWithNotes(cli *kit.CLI) verbCall {
 		if err != nil {
 			return nil, err
 		}
-		noteKeptRoot(cli, i)
+		noteKeptVolumes(ctx, cli, api, i)
 		for _, h := range domains {
 			cli.Notify("its domain %s is removed, with its settings", h.Name+h.Path)
 		}

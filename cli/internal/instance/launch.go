@@ -48,7 +48,7 @@ type launchFlags struct {
 	queueTimeout          time.Duration
 	lifeCycle             lifeCycleFlags
 	firstBoot             firstBootFlags
-	userNamespace         bool
+	userNamespace, yes    bool
 	root                  rootFlags
 	domains               domainFlags
 	wait                  kit.WaitFlags
@@ -73,6 +73,12 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 			api, err := cli.Connect()
 			if err != nil {
 				return err
+			}
+			if !l.yes && !input.IfMissing {
+				mounts := model.PlanMountsInput{Volumes: input.Volumes, Name: input.Name, RootVolume: input.RootVolume}
+				if err := confirmMounts(c.Context(), cli, api, mounts); err != nil {
+					return err
+				}
 			}
 			instance, err := image.CallAfterPull(c.Context(), cli, api, input.Image, func() (*client.Instance, error) {
 				return api.LaunchInstance(c.Context(), input)
@@ -110,6 +116,7 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 		"idempotency `KEY`: a repeated request with the same key returns the same instance; if unset, random")
 	f.BoolVar(&l.userNamespace, "user-namespace",
 		false, spec.UserNamespaceUsage+"; the default of persistent instances")
+	f.BoolVarP(&l.yes, "yes", "y", false, yesUsage)
 	l.lifeCycle.declare(f)
 	l.firstBoot.declare(f)
 	l.root.declare(f)

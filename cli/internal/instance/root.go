@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -43,8 +45,9 @@ func (r *rootFlags) applyTo(f *pflag.FlagSet, in *model.LaunchInstanceInput) {
 	in.RemoveVolumes = append(in.RemoveVolumes, r.removed...)
 }
 
-// noteKeptRoot prints a launch with the size and all mounts, which also works with a server that has recorded none.
-func noteKeptRoot(cli *kit.CLI, i *client.Instance) {
+// noteKeptVolumes names the volumes that outlast a persistent instance. It prints a launch with the size and all mounts,
+// which also works with a server that has recorded none.
+func noteKeptVolumes(ctx context.Context, cli *kit.CLI, api *client.Client, i *client.Instance) {
 	root, others := model.SplitRoot(i.Volumes)
 	if root == "" || i.Generation == 0 {
 		return
@@ -66,6 +69,16 @@ func noteKeptRoot(cli *kit.CLI, i *client.Instance) {
 		launch = append(append(launch, "--"), i.Command...)
 	}
 	cli.Notify("its root stays in the volume %s; to delete that, run muster volume remove %[1]s", root)
+	kept, _ := api.OwnedVolumes(ctx, i.ID) // the termination has succeeded in any case
+	for _, m := range others {
+		if m.Name != "" && !slices.Contains(kept, m.Name) {
+			kept = append(kept, m.Name)
+		}
+	}
+	kept = slices.DeleteFunc(kept, func(name string) bool { return name == root })
+	if len(kept) > 0 {
+		cli.Notify("these volumes stay too: %s", strings.Join(kept, " "))
+	}
 	cli.Notify("to boot it again, run muster instance launch %s", output.QuoteCommand(launch))
 }
 

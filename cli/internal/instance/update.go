@@ -30,7 +30,7 @@ Volumes can be attached and detached while the instance is stopped. Detaching de
 
 const updateExamples = `  muster instance update dev --memory 2G
   muster instance update dev --restart on-failure --protected
-  muster instance update dev --volume data:/srv
+  muster instance update dev --volume dev-data:/srv
   muster instance update dev --host dev.example,port=80,logins=users.txt`
 
 // lifeCycleFlags are the flags that launch and update share.
@@ -93,6 +93,7 @@ type updateFlags struct {
 	detached    []string
 	domains     domainFlags
 	removeHosts []string
+	yes         bool
 }
 
 func updateCommand(cli *kit.CLI) *cobra.Command {
@@ -112,6 +113,11 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 			api, err := cli.Connect()
 			if err != nil {
 				return err
+			}
+			if !u.yes {
+				if err := confirmAttachments(c.Context(), cli, api, in); err != nil {
+					return err
+				}
 			}
 			warnOfUnknownDomains(c.Context(), cli, api, in)
 			i, err := api.UpdateInstance(c.Context(), in)
@@ -138,6 +144,7 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 	f.StringToStringVar(&u.labels, "label", nil, "label `KEY=VALUE` to set; may be repeated")
 	f.StringArrayVarP(&u.attached, "volume", "v", nil, "volume to attach, as `NAME:/PATH` like at a launch; may be repeated")
 	f.StringArrayVar(&u.detached, "remove-volume", nil, "`VOLUME` to detach, by name or path; may be repeated")
+	f.BoolVarP(&u.yes, "yes", "y", false, yesUsage)
 	u.lifeCycle.declare(f)
 	u.domains.declare(f)
 	f.StringSliceVar(&u.removeHosts, "remove-host", nil, "`NAME[/PATH]` of a domain to remove; may be repeated")

@@ -62,8 +62,8 @@ func backUpInstance(ctx context.Context, cli *kit.CLI, name string, detach bool)
 }
 
 const instanceRestoreLong = `Return a persistent instance to a backup, and wait until it runs again. It stops only after
-the download. The replaced volumes are renamed and kept. Shared volumes, and those attached
-after the backup, stay as they are.`
+the download. The replaced volumes are renamed and kept. A volume stays as it is, and is
+named, if it is shared, is detached, or has no backup of that moment.`
 
 // InstanceRestoreCommand returns `muster instance restore`.
 func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
@@ -132,19 +132,25 @@ func isStarting(i *client.Instance) bool {
 // awaitUsersOf waits for the persistent instances whose volumes a job has replaced, and then for the replicas
 // of the apps that it has stopped.
 func awaitUsersOf(ctx context.Context, api *client.Client, j *model.VolumeJob) error {
-	isRestored := func(m model.VolumeMount) bool {
-		return slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return o.As == m.Name })
+	users, err := persistentUsersOf(ctx, api, j)
+	if err != nil {
+		return err
 	}
-	for i, err := range api.AllInstances(ctx, &model.InstanceFilter{NodeID: new(string(j.Node))}) {
-		if err != nil {
-			return err
-		}
-		if i.RootVolume == "" || !slices.ContainsFunc(i.Volumes, isRestored) {
-			continue
-		}
+	for _, i := range users {
 		if _, err := AwaitResume(ctx, api, i.ID); err != nil {
 			return err
 		}
 	}
 	return awaitAppsOf(ctx, api, j)
+}
+
+// persistentUsersOf returns the persistent instances whose volumes a job has replaced.
+func persistentUsersOf(ctx context.Context, api *client.Client, j *model.VolumeJob) ([]*client.Instance, error) {
+	isRestored := func(m model.VolumeMount) bool {
+		return slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return o.As == m.Name })
+	}
+	all, err := kit.Collect(api.AllInstances(ctx, &model.InstanceFilter{NodeID: new(string(j.Node))}))
+	return slices.DeleteFunc(all, func(i *client.Instance) bool {
+		return i.RootVolume == "" || i.Desired == model.WantTerminated || !slices.ContainsFunc(i.Volumes, isRestored)
+	}), err
 }

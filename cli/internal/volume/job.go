@@ -40,7 +40,10 @@ func runJob(
 	if err != nil {
 		return err
 	}
-	_, err = finishJob(ctx, cli, api, j, detach)
+	j, err = finishJob(ctx, cli, api, j, detach)
+	if j.Kind == model.RestoreJob && j.Status == model.JobSucceeded {
+		noteWayBack(ctx, cli, api, j)
+	}
 	return err
 }
 

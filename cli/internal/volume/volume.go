@@ -177,8 +177,8 @@ func printVolumes(cli *kit.CLI, w io.Writer, volumes []*client.Volume) {
 		for _, path := range v.Jobs {
 			others = append(others, "job:"+path)
 		}
-		isUsedRoot := strings.HasPrefix(owner, "instance:") && len(users) > 0
-		if owner != "" && !isUsedRoot && !slices.Contains(others, owner) {
+		isUsedByInstance := strings.HasPrefix(owner, "instance:") && len(users) > 0
+		if owner != "" && !isUsedByInstance && !slices.Contains(others, owner) {
 			owner += " (left behind)"
 		}
 		others = slices.DeleteFunc(others, func(path string) bool { return path == v.Owner })

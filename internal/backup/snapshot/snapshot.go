@@ -84,6 +84,7 @@ type Source struct {
 	ProjectVersion int
 	Fill           string
 	Unpaused       bool
+	Provenance     string
 }
 
 // Originals are directories of a volume in use that equal their copies. A snapshot records the inode and the time of

@@ -26,7 +26,8 @@ func (j *journey) launchPersistent() {
 	j.muster("instance", "update", "trial", "--volume", "drafts:/drafts")
 	j.muster("instance", "start", "trial", "--wait")
 	says(j.t, j.muster("exec", "trial", "--", "cat", "/notes", "/proc/mounts"), "my notes", " /drafts ")
-	j.muster("instance", "terminate", "trial", "--wait")
+	says(j.t, j.muster("volume", "list"), "instance:trial")
+	says(j.t, j.muster("instance", "terminate", "trial", "--wait"), "stay too: drafts")
 	for _, volume := range []string{"trial.root", "drafts"} {
 		until(j.t, "no backup reads "+volume, func() bool {
 			_, err := j.try("volume", "remove", volume)

@@ -39,8 +39,16 @@ func TestPersistent_Busybox(t *testing.T) {
 	s.createKey()
 	s.prints("writers were paused", "instance", "backup", "dev")
 	run("dev", "rm /note /srv/note")
-	s.mustCLI("instance", "restore", "dev")
+	restored := s.mustCLI("instance", "restore", "dev")
 	says(t, run("dev", state), saved)
+	says(t, s.mustCLI("why"), "muster volume remove data.kept-")
+	_, wayBack, _ := strings.Cut(restored, "back, run:\n")
+	wayBack, _, _ = strings.Cut(wayBack, "\nmuster: ")
+	if out, err := s.beside("sh", "-c", wayBack).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", wayBack, err, out)
+	}
+	run("dev", "test ! -e /note; test ! -e /srv/note")
+	s.mustCLI("instance", "restore", "dev")
 
 	s.mustCLI("volume", "restore", "dev.root", "--as", "twin.root", "--node", to.id())
 	s.prints("lacks the volume data", "instance", "launch", "--root", "twin.root", "--name", "twin", "--type", "NANO", "--wait")
@@ -205,7 +213,8 @@ func (d *debianSite) clone() {
 	}
 	inClone("cd /opt/guest/.ssh && test ! -e authorized_keys && test -s authorized_keys.before-clone")
 	d.muster("volume", "restore", "dev.root", "--as", "twin.root", "--stop-apps")
-	keys := inClone("find /root /home -name authorized_keys -exec cat {} +")
+	d.muster("volume", "restore", "data", "--as", "twin-data", "--stop-apps")
+	keys := inClone("find /root /home /opt -name authorized_keys -exec cat {} +")
 	if want := command(d.t, "cat", d.home+"/ann.pub"); strings.TrimSpace(keys) != strings.TrimSpace(want) {
 		d.t.Errorf("keys of the refreshed clone = %q, want %q", keys, want)
 	}

@@ -14,6 +14,7 @@ const (
 	writesLast       invariant = "acknowledged writes exist"
 	oneWriter        invariant = "a volume has one writer"
 	backupsRestore   invariant = "a listed backup restores the data of one moment"
+	oneMoment        invariant = "no instance runs on volumes of two moments without a warning"
 	migrationsFinish invariant = "no migration is interrupted or repeated unasked"
 	operationsEnd    invariant = "every operation ends"
 	noInternalError  invariant = "no error is INTERNAL"

@@ -57,7 +57,7 @@ func (s *system) changeExtra(name string) verdict {
 		name = volumeAt(s.instance().Volumes, extraPath)
 	}
 	if result != refused {
-		s.w.edit(func() { s.attached = name })
+		s.w.edit(func() { s.told, s.attached = append(s.told, s.attached, name), name })
 	}
 	return result
 }
@@ -83,6 +83,7 @@ func (s *system) checkExtra(h *host, spec driver.Spec) {
 func (s *system) demandExtra(name string) {
 	s.wantAccepted("a change of its volumes", s.changeExtra(name), s.isIdle)
 	s.wantAccepted("start", s.ask("start"), s.runs)
+	s.checkMoments()
 }
 
 // attachAndRestore wants a restore from before an attachment to leave that volume alone.
@@ -100,12 +101,20 @@ func (s *system) attachAndRestore() {
 	s.w.edit(func() { s.mayRestore = false })
 }
 
-// detachAndAttach wants a volume to keep its data while it is detached.
+// detachAndAttach wants a volume to keep its data while it is detached, also during a restore of its instance.
 func (s *system) detachAndAttach() {
 	name := s.newExtra()
-	for _, attached := range []string{name, "", name} {
-		s.demandExtra(attached)
-	}
+	s.demandExtra(name)
+	saved := s.backUp()
+	backup := s.w.view().VolumeRecord(systemRoot).Backups[0].ID
+	s.demandExtra("")
+	s.w.edit(func() { s.mayRestore = true })
+	s.demand("restoreInstance", fields{"id": systemName, "backup": backup}, func() error {
+		return cmp.Or(s.runs(), want(s.state().found == saved, "it has started with %s, not %s", s.state().found, saved))
+	})
+	s.w.edit(func() { s.mayRestore = false })
+	s.checkMoments()
+	s.demandExtra(name)
 }
 
 // planClone returns the name and the host of the next clone.

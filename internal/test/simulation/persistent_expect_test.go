@@ -70,7 +70,7 @@ func (s *system) reach(after string, g goal) {
 
 func (s *system) demand(mutation string, input fields, g goal) {
 	if !s.w.hasFailed() {
-		s.wantAccepted(mutation, s.w.send(request{mutation: mutation, input: input}), g)
+		s.wantAccepted(mutation, s.send(mutation, input), g)
 	}
 }
 
@@ -147,6 +147,8 @@ func (w *world) demandOfSystem(_ *project, variant string) {
 	if s.settle(); w.hasFailed() {
 		return
 	}
+	s.checkMoments()
+	defer s.checkMoments()
 	switch variant {
 	case "move":
 		to := s.hostAfter(1)

@@ -57,6 +57,8 @@ type system struct {
 	mayRestore bool
 	attached   string            // the volume at extraPath, by the acknowledged requests; empty: none
 	extras     map[string]string // what it has written last to each volume that was attached
+	told       []string          // the volumes that a warning or a change of mounts has named since the last demand
+	mixed      []string          // the volumes that it has found at another moment than its root, or lacked, since then
 	clones     map[string]int    // the number of backups at the request of each clone
 }
 
@@ -78,6 +80,7 @@ func (s *system) programOn(h *host) drivertest.Program {
 		if process.Spec.Hostname != systemName {
 			return s.runClone(h, process)
 		}
+		s.noteMoments(h, process.Spec)
 		s.checkStart(h)
 		s.checkExtra(h, process.Spec)
 		defer s.w.edit(func() { s.host = nil })
@@ -220,7 +223,7 @@ func (s *system) ask(variant string) verdict {
 		s.mayStop = s.mayStop || variant == "stop"
 	})
 	mutation, input := s.requestOf(variant)
-	result := s.w.send(request{mutation: mutation, input: input})
+	result := s.send(mutation, input)
 	if result == refused {
 		s.w.edit(func() { s.mayRestore, s.mayStop = before.mayRestore, before.mayStop })
 	}

@@ -30,6 +30,8 @@ type request struct {
 	// volume limits the permits about data to one volume, and backups limits mayRestore.
 	volume  string
 	backups backupChoice
+	// onWarnings, unless nil, gets the warnings of the answer. isRepeated: an earlier answer may have had others.
+	onWarnings func(warnings string, isRepeated bool)
 }
 
 // verdict is what the person knows about a request.
@@ -90,6 +92,9 @@ func (w *world) retry(r request) (repeated bool, err error) {
 	for attempt := range 40 {
 		var answer string
 		if answer, err = w.execute(r); err == nil {
+			if _, warnings, _ := strings.Cut(answer, warningsKey); r.onWarnings != nil {
+				r.onWarnings(warnings, attempt > 0)
+			}
 			w.checkRepetition(r, answer)
 		}
 		if !isUnclear(err) {
@@ -99,6 +104,9 @@ func (w *world) retry(r request) (repeated bool, err error) {
 	}
 	return true, err
 }
+
+// warningsKey begins the last field of an answer for request.onWarnings.
+const warningsKey = `"warnings":`
 
 // recoverySelections has what a repeated recovery has to answer again.
 var recoverySelections = map[string]string{
@@ -113,7 +121,8 @@ func (w *world) checkRepetition(r request, answer string) {
 	if recoverySelections[r.mutation] == "" || r.document != "" {
 		return
 	}
-	if again, err := w.execute(r); !isUnclear(err) && again != answer {
+	answer, _, _ = strings.Cut(answer, warningsKey)
+	if again, err := w.execute(r); !isUnclear(err) && !strings.HasPrefix(again, answer) {
 		w.fault("%s answers %s, and its repetition %s, %v", r.mutation, answer, again, err)
 	}
 }
@@ -150,9 +159,13 @@ func (w *world) documentOf(r request) *graphql.RawParams {
 	if schema.Types[inputType].Fields.ForName("requestId") != nil {
 		r.input["requestId"] = fmt.Sprint("request-", w.requests)
 	}
+	selection := recoverySelections[r.mutation]
+	if r.onWarnings != nil {
+		selection += " warnings { message }"
+	}
 	params := &graphql.RawParams{
 		Query: fmt.Sprintf("mutation($input: %s!) { %s(input: $input) { __typename %s } }",
-			inputType, r.mutation, recoverySelections[r.mutation]),
+			inputType, r.mutation, selection),
 	}
 	variables := json.NewDecoder(strings.NewReader(encoded(fields{"input": r.input})))
 	variables.UseNumber()

@@ -144,7 +144,12 @@ func (s *session) Snapshots(ctx context.Context, volume string, _ time.Time) (sn
 			l.Drafts = append(l.Drafts, one.ID)
 			continue
 		}
-		l.Backups = append(l.Backups, model.VolumeBackup{ID: one.ID, At: one.At, VolumeID: one.VolumeID})
+		l.Backups = append(l.Backups, model.VolumeBackup{
+			ID:         one.ID,
+			At:         one.At,
+			VolumeID:   one.VolumeID,
+			Provenance: one.Provenance,
+		})
 		l.With[one.ID] = one.With
 	}
 	return l, nil

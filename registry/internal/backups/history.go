@@ -21,6 +21,7 @@ func mergeBackups(
 			VolumeID:       o.VolumeID,
 			ProjectVersion: o.ProjectVersion,
 			Unpaused:       o.Unpaused,
+			Provenance:     o.Provenance,
 		}
 	}
 	for _, b := range before {
@@ -63,6 +64,7 @@ func withDetails(known, reported model.VolumeBackup, kind model.VolumeJobKind) m
 		known.ProjectVersion = cmp.Or(known.ProjectVersion, max(reported.ProjectVersion, 0))
 	}
 	known.Fill = cmp.Or(known.Fill, reported.Fill)
+	known.Provenance = cmp.Or(known.Provenance, reported.Provenance)
 	known.Unpaused = known.Unpaused || reported.Unpaused
 	known.UploadedInPause = known.UploadedInPause || reported.UploadedInPause
 	if kind == model.BackupJob {

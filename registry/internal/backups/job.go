@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/moves"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // VolumeJob returns a job, or nil. A key that is limited to some nodes sees none.
@@ -143,6 +144,7 @@ func (r Jobs) Start(v View, w *Writes, j *model.VolumeJob) {
 	case model.BackupJob:
 		j.Task, j.StatusReason, j.Service = model.BackupTask, "backing up", hookService(v, j)
 		noteVersions(v, j)
+		volumes.NoteProvenance(v, j)
 		r.planExaminations(v, j)
 	case model.ScanJob:
 		j.Task, j.StatusReason = model.ListTask, "reading the list of backups"
@@ -206,7 +208,8 @@ func (r *Area) Assign(v View, n *model.Node, to *model.Assignments) {
 			continue
 		}
 		t := &model.VolumeTask{Job: j.ID, Kind: j.Task, Volumes: taskVolumes(j), Now: state.Stamp(r.Opts.Now())}
-		t.Retain, t.Damaged, t.WantsDetails = []string{}, []string{}, true
+		t.Retain, t.Damaged = []string{}, []string{}
+		t.WantsDetails, t.WantsProvenance = true, true
 		tasks = append(tasks, t)
 		if usesRepositories(j) {
 			t.Key = r.volumeKey.get()

@@ -128,6 +128,7 @@ func (r Jobs) Install(v View, w *Writes, j *model.VolumeJob) {
 			w.Then(func(v View, w *Writes) error { return setUnused(v, w, o.As, true) })
 		}
 		r.setHome(v, w, o, j.NodeUID, j.Kind)
+		volumes.NoteOrigin(w, j.Kind, o)
 	}
 }
 
@@ -164,7 +165,7 @@ const maxSuperseded = 32
 
 // setHome makes a node the home of a volume; empty: it has none. Its directories on other nodes are set aside.
 func (r *Area) setHome(v View, w *Writes, o model.JobVolume, home model.NodeUID, kind model.VolumeJobKind) {
-	volumes.NoteCopyOfRoot(w, o.As, o.KeptAs)
+	volumes.NoteKeptCopy(w, o.As, o.KeptAs)
 	r.detachUsers(v, w, o.As, home)
 	isLost := volumes.WhereLost(v, o.As) != ""
 	var kept []model.KeptVolume
@@ -223,7 +224,7 @@ func leftBy(n *model.Node, kind model.VolumeJobKind) model.OperationKind {
 // setAside orders a node to rename a volume, however long it stays away.
 func (r *Area) setAside(w *Writes, uid model.NodeUID, o model.JobVolume) {
 	o.Name = o.As
-	volumes.NoteCopyOfRoot(w, o.As, o.KeptAs)
+	volumes.NoteOwnerOfCopy(w, o.As, o.KeptAs)
 	w.Then(func(v View, w *Writes) error {
 		if n := v.NodeByUID(uid); n != nil && !claims.IsSetAside(v, uid, o.As) {
 			j := r.jobs.New(v, model.SetAsideJob, n, 0)

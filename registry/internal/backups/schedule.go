@@ -65,9 +65,9 @@ func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 			r.CommitStep(ctx, "set the outdated volume "+
 				o.Name+" aside", func(v View, w *Writes) error { return r.setAsideReturned(v, w, o.Name) })
 		}
-		if o.Home == "" && volumes.IsRoot(v, o.Name) {
+		if o.Home == "" && volumes.HasMachineData(o) {
 			r.CommitStep(ctx, "free the name "+o.Name, func(v View, w *Writes) error {
-				return volumes.ReleaseRootName(v, w, o.Name)
+				return volumes.ReleaseName(v, w, o.Name)
 			})
 		}
 		if isStaleList(o.Backups) {

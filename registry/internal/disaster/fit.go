@@ -2,6 +2,7 @@ package disaster
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -35,6 +36,29 @@ func cautionsOf(v View, o outcome) []string {
 	for _, name := range slices.Sorted(maps.Keys(o.Restored)) {
 		if text := backups.Caution(v, name, o.Restored[name]); text != "" {
 			sentences = append(sentences, "the volume "+name+": "+text)
+		}
+		sentences = append(sentences, momentCautions(v, o, name)...)
+	}
+	return sentences
+}
+
+// momentCautions has a sentence for each volume that has come back from another time than a root, or that the root had
+// at its backup and lacks now.
+func momentCautions(v View, o outcome, root string) (sentences []string) {
+	instance, backup := volumes.InstanceOf(v, root), o.Restored[root]
+	if instance == nil || instance.Root.Volume != root {
+		return nil
+	}
+	for _, name := range volumes.NamesOf(instance.Volumes) {
+		if other, isRestored := o.Restored[name]; isRestored && !other.At.Equal(backup.At) {
+			sentences = append(sentences, fmt.Sprintf("the volume %s has the data of %s, and %s that of %s",
+				name, other.At.UTC().Format(time.RFC3339), root, backup.At.UTC().Format(time.RFC3339)))
+		}
+	}
+	for _, m := range volumes.ProvenanceOf(&backup).Mounts {
+		if m.Name != "" && m.Path != "/" && !volumes.IsMounted(instance, m.Name) {
+			sentences = append(sentences, fmt.Sprintf("the volume %s was attached to %s at its backup: stop %[2]s, "+
+				"and run muster instance update %[2]s --volume %s", m.Name, instance.Name, m.FlagValue()))
 		}
 	}
 	return sentences

@@ -27,6 +27,7 @@ func NewClone(r *Area, v View, w *Writes, original *model.Instance, in model.Clo
 	i := r.NewInstance(v, launch)
 	i.Status = model.Pending
 	i.Root = &model.InstanceRoot{Volume: root, New: true, Cloning: &model.Cloning{Original: original.Name}}
+	i.Root.Identity = volumes.NewMachine(in.Name).ID
 	cloneMounts(v, original, i)
 	if len(i.LeftOutMounts) > 0 {
 		i.Desired = model.WantStopped
@@ -76,8 +77,7 @@ func cloneMounts(v View, original, clone *model.Instance) {
 	clone.Root.Cloning.Volumes = names
 }
 
-// clonedVolumeName returns test-home for home or dev-home. It has no dot, which would open it to the key of a project
-// with the clone's name.
+// clonedVolumeName returns test-home for home or dev-home. It has no dot, so that it takes no name from a project.
 func clonedVolumeName(original, clone *model.Instance, volume string) string {
 	undotted := strings.NewReplacer(".", "-").Replace
 	base := undotted(clone.Name) + "-" + strings.TrimPrefix(undotted(volume), undotted(original.Name)+"-")

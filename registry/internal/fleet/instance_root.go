@@ -25,6 +25,7 @@ func addRoot(v View, i *model.Instance, in *model.LaunchInstanceInput) error {
 	if err := cmp.Or(checkRootSettings(in, root), checkFreeName(v, in.Name), checkRootVolume(v, root)); err != nil {
 		return err
 	}
+	root.Identity = cmp.Or(volumes.ContinuedMachine(v, in.RootVolume, in.Name), volumes.NewMachine(in.Name)).ID
 	i.Root = root
 	i.Volumes = slices.Insert(i.Volumes, 0, model.VolumeMount{Name: root.Volume, Path: "/"})
 	if !root.Fill {
@@ -32,6 +33,7 @@ func addRoot(v View, i *model.Instance, in *model.LaunchInstanceInput) error {
 		if err := remountVolumes(v, i, in.RemoveVolumes); err != nil {
 			return err
 		}
+		i.MismatchedMounts = volumes.MismatchedMounts(v, i)
 	}
 	return checkNoneLost(v, i)
 }
@@ -149,8 +151,11 @@ func checkRootStart(v View, i *model.Instance) error {
 				name, home.ID, i.ID)
 		}
 	}
-	if n := v.NodeByUID(i.NodeUID); n != nil && state.IsDetached(i) {
-		reason := cmp.Or(whyNoReturn(v, i, n), volumes.PendingRename(v, n, volumes.NamesOf(i.Volumes)))
+	if n := v.NodeByUID(i.NodeUID); n != nil {
+		reason := volumes.WhyKeysStay(v, n, i)
+		if state.IsDetached(i) {
+			reason = cmp.Or(reason, whyNoReturn(v, i, n), volumes.PendingRename(v, n, volumes.NamesOf(i.Volumes)))
+		}
 		if reason != "" {
 			return model.Errorf(model.Conflict, "node %s: %s", n.ID, reason)
 		}

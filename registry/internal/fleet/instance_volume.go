@@ -85,6 +85,9 @@ func editMounts(i *model.Instance, in model.UpdateInstanceInput) error {
 	i.LeftOutMounts = slices.Collect(state.Where(slices.Values(i.LeftOutMounts), func(m model.VolumeMount) bool {
 		return !isRemoved(m) && indexOfPath(i.Volumes, m.Path) < 0
 	}))
+	i.MismatchedMounts = slices.Collect(state.Where(slices.Values(i.MismatchedMounts), func(m model.MismatchedMount) bool {
+		return !isRemoved(m.VolumeMount) && indexOfPath(in.Volumes, m.Path) < 0
+	}))
 	return nil
 }
 

@@ -77,7 +77,8 @@ func needWith(v View, i *model.Instance, services []*model.Service) scheduler.As
 	a.NeedsContainer = slices.ContainsFunc(services, func(s *model.Service) bool { return core.ContainerNeed(s) != "" })
 	a.Refuse = func(n *model.Node) string {
 		reason := cmp.Or(moving, core.MissingFeature(n, features), catalog.WhyUnfit(n, architectures),
-			volumes.PendingRename(v, n, a.Mounts.Volumes), volumes.MissingOnNode(v, n, a.Mounts.Volumes))
+			volumes.PendingRename(v, n, a.Mounts.Volumes), volumes.MissingOnNode(v, n, a.Mounts.Volumes),
+			volumes.WhyKeysStay(v, n, i))
 		if reason != "" || portTaken == nil {
 			return reason
 		}

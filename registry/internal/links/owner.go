@@ -29,7 +29,7 @@ func projectName(v View, from model.LinkSource) string {
 		return from.Secret.Project
 	case from.Host != nil:
 		return projectIn(from.Host.AppName)
-	case from.Volume != nil && volumes.IsRoot(v, from.Volume.Name):
+	case from.Volume != nil && volumes.OwningMachine(v, from.Volume.Name).ID != "":
 		return ""
 	case from.Volume != nil:
 		return projectIn(strings.TrimPrefix(volumes.OwnerOf(v, from.Volume.Name), state.JobPrefix))

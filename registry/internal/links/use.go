@@ -101,7 +101,7 @@ func volumeNames(v View, from model.LinkSource) map[string]bool {
 		return names
 	}
 	for o := range v.VolumeRecords() {
-		if volumes.IsInProject(volumes.OwnerOf(v, o.Name), from.Project.Name) {
+		if volumes.IsInProject(volumes.AnyOwnerOf(v, o.Name), from.Project.Name) {
 			names[o.Name] = true
 		}
 	}

@@ -247,6 +247,7 @@ func (r *Area) observe(w *Writes, n *model.Node, i *model.Instance, m *model.Ins
 	fleet.NoteRun(next)
 	if !sameInstance(i, next) {
 		w.Instance(next, changeReason(next))
+		volumes.NoteRun(w, i, next)
 	}
 }
 

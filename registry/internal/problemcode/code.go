@@ -35,6 +35,8 @@ const (
 	NewerDataKept = "NEWER_DATA_KEPT"
 	// MovedCopiesKept is the code of the notice that moves have left copies of volumes on their previous nodes.
 	MovedCopiesKept = "MOVED_COPIES_KEPT"
+	// ReplacedCopiesKept is the code of the notice that restores, imports or renewals have kept the previous volumes.
+	ReplacedCopiesKept = "REPLACED_COPIES_KEPT"
 	// FollowingFailed: three scheduled checks for automatic updates have failed in a row.
 	FollowingFailed = "FOLLOWING_FAILED"
 	// BackupsInherited is the code of the notice that backups from before a restore of the server take space, and never

@@ -176,6 +176,7 @@ var table = map[model.ConditionName]row{
 	NodeSilent:                    {},
 	PullFailed:                    {},
 	ReleaseFailed:                 {},
+	ReplacedCopiesKept:            {traits: KnownAtStart},
 	VersionBroken:                 {},
 	RolloutPaused:                 {},
 	SecretOutdated:                {},

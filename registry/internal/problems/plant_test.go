@@ -302,8 +302,9 @@ func keepCopy(leftBy model.OperationKind) faultSwitch {
 
 func dataPlants() map[string]faultSwitch {
 	return map[string]faultSwitch{
-		"NEWER_DATA_KEPT":   keepCopy(model.OperationRecovery),
-		"MOVED_COPIES_KEPT": keepCopy(model.OperationMove),
+		"NEWER_DATA_KEPT":      keepCopy(model.OperationRecovery),
+		"MOVED_COPIES_KEPT":    keepCopy(model.OperationMove),
+		"REPLACED_COPIES_KEPT": keepCopy(""),
 		"VOLUME_BACKUP_LATE": func(p *faultyCluster, on bool) {
 			p.editRecord("data", func(o *model.VolumeRecord) { o.Failure, o.AttemptedAt = fixture.When(on, "no room"), new(time.Now()) })
 		},

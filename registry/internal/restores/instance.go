@@ -3,7 +3,6 @@ package restores
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
@@ -25,7 +24,7 @@ func (r *Area) RestoreInstance(ctx context.Context, in model.RestoreInstanceInpu
 		if err := cmp.Or(claims.Check(v, claims.Restore, claims.Instance(i)), r.jobs.CheckTarget()); err != nil {
 			return nil, err
 		}
-		own := slices.DeleteFunc(volumes.NamesOf(i.Volumes), func(name string) bool { return volumes.IsShared(v, name) })
+		own := slices.DeleteFunc(volumes.NamesOf(i.Volumes), func(name string) bool { return volumes.IsSharedBy(v, i, name) })
 		for _, name := range own {
 			if where := volumes.WhereLost(v, name); where != "" {
 				return nil, model.Errorf(model.Conflict, "the volume %s %s: run muster instance recover %s", name, where, i.Name)
@@ -38,52 +37,6 @@ func (r *Area) RestoreInstance(ctx context.Context, in model.RestoreInstanceInpu
 		restore := model.RestoreVolumeInput{Name: i.Root.Volume, Backup: in.Backup, StopApps: true}
 		return r.enqueueRestore(v, w, restore, volumes.Set{BackedUp: own})
 	})
-}
-
-// unrestoredWarnings names the volumes that keep their data when a job replaces the root of their instance. It omits
-// the volumes that the request excludes.
-func unrestoredWarnings(v View, j *model.VolumeJob) (warnings []model.Warning) {
-	root := j.Volumes[0]
-	i := volumes.InstanceOf(v, root.As)
-	if i == nil || i.Root.Volume != root.As {
-		return nil
-	}
-	for _, name := range volumes.NamesOf(i.Volumes) {
-		reason := "it was attached later, or is not in that backup"
-		path := i.Volumes[slices.IndexFunc(i.Volumes, func(m model.VolumeMount) bool { return m.Name == name })].Path
-		advice := fmt.Sprintf("stop %s, and run muster instance update %[1]s --remove-volume %s; add --volume NAME:%s "+
-			"if another volume was there at the time of the backup", i.Name, name, path)
-		original := volumeAt(v, root.Name, path)
-		switch {
-		case slices.Contains(claims.ReplacedNames(j), name):
-			continue
-		case volumes.IsShared(v, name):
-			reason, advice = "it is shared", "run muster volume restore "+name+" --alone --stop-apps afterwards"
-		case root.Name != root.As && original != "":
-			reason = "only the root is restored"
-			advice = "run muster volume restore " + original + " --as " + name + " --stop-apps afterwards"
-		case root.Name == root.As && len(backedUpWith(v, volumes.SingleSet(name), root.Name, root.Backup)) > 0:
-			continue
-		}
-		warnings = append(warnings, model.Warning{
-			Code:        model.WarnVolumeNotRestored,
-			Message:     "the volume " + name + " of " + i.Name + " keeps its present data, because " + reason,
-			Avoid:       advice,
-			Acknowledge: "do nothing",
-		})
-	}
-	return warnings
-}
-
-// volumeAt returns the volume that was last mounted at a path of a root, or "".
-func volumeAt(v View, root, path string) string {
-	_, mounts := volumes.RootMounts(v, root)
-	for _, m := range mounts {
-		if m.Path == path {
-			return m.Name
-		}
-	}
-	return ""
 }
 
 // InstanceRecovery is the result of RecoverInstance.
@@ -138,11 +91,14 @@ func selectInstance(v View, id model.InstanceID) (workload, error) {
 }
 
 // checkInstances refuses a new job that would give a root to a project, or take volumes to a node on which their
-// persistent instance cannot run.
+// persistent instance cannot run, or would admit the ssh keys of another.
 func (r *Area) checkInstances(v View, j *model.VolumeJob) error {
 	arrival := fleet.Arrival{Node: j.NodeUID, Refuse: func(*model.Node) string { return "" }}
 	for _, o := range j.Volumes {
 		arrival.Volumes = append(arrival.Volumes, o.As)
+		if err := checkKeysReplaced(v, j, o); err != nil {
+			return err
+		}
 		if !volumes.IsRoot(v, o.Name) {
 			continue
 		}
@@ -154,6 +110,19 @@ func (r *Area) checkInstances(v View, j *model.VolumeJob) error {
 		if err := fleet.CheckArrival(r.fleet, v, i, arrival); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkKeysReplaced refuses to restore another instance's volume on a node whose agent would leave the ssh keys in it.
+func checkKeysReplaced(v View, j *model.VolumeJob, volume model.JobVolume) error {
+	i := volumes.InstanceOf(v, volume.As)
+	if i == nil || j.Kind != model.RestoreJob {
+		return nil
+	}
+	source := volumes.SourceOfRestore(v, volume)
+	if reason := volumes.WhyKeysStayIn(v, v.NodeByUID(j.NodeUID), i, volume.As, source); reason != "" {
+		return model.Errorf(model.Conflict, "node %s: %s", j.Node, reason)
 	}
 	return nil
 }

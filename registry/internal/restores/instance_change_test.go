@@ -45,7 +45,8 @@ func withDev(t *testing.T, test func(*testing.T, devSite)) {
 func parseMounts(text string) (mounts []model.VolumeMount) {
 	for word := range strings.FieldsSeq(text) {
 		source, path, _ := strings.Cut(word, ":")
-		m := model.VolumeMount{Name: source, Path: path}
+		path, option, _ := strings.Cut(path, ":")
+		m := model.VolumeMount{Name: source, Path: path, Shared: option == "shared", ReadOnly: option == "ro"}
 		if source[0] == '/' {
 			m.Name, m.HostPath = "", source
 		}
@@ -86,7 +87,7 @@ func (s devSite) write(name, text string) {
 	}
 }
 
-// want checks the status of an instance, the content of its volumes, and the mounts that it warns of.
+// want checks the status of an instance, the content of its volumes, the mounts that it lacks, and other warnings.
 func (s devSite) want(name, want string) {
 	s.t.Helper()
 	i := s.named(name)
@@ -95,8 +96,11 @@ func (s devSite) want(name, want string) {
 		got += " " + m.Name + "=" + s.Disks.Volumes[i.NodeUID][m.Name]
 	}
 	for _, w := range s.Seen(fixture.Ctx).InstanceWarnings(i) {
-		_, source, _ := strings.Cut(w.Acknowledge, "--remove-volume ")
-		got += " -" + source
+		if _, source, isLeftOut := strings.Cut(w.Acknowledge, "--remove-volume "); isLeftOut {
+			got += " -" + source
+		} else {
+			got += " " + w.Code
+		}
 	}
 	if got != want {
 		s.t.Fatalf("%s = %q (%s), want %q", name, got, i.StatusReason, want)
@@ -164,7 +168,7 @@ func TestRootMounts_AreRefusedWithoutTheirData(t *testing.T) {
 	withDev(t, func(t *testing.T, s devSite) {
 		s.must(s.TerminateInstance(fixture.Ctx, "dev"))
 		s.must(s.LaunchInstance(fixture.Ctx, launchOf("box", "home:/home")))
-		fixture.WantText(t, s.try(s.relaunch("dev", "")), "now belongs to instance:box")
+		fixture.WantText(t, s.try(s.relaunch("dev", "")), "is now used by instance:box")
 		s.must(s.TerminateInstance(fixture.Ctx, "box"))
 		s.must(s.remove("home"))
 		fixture.WantText(t, s.try(s.relaunch("dev", "")), "is gone")
@@ -250,6 +254,6 @@ func TestRestore_OfATerminatedInstanceHasOneMoment(t *testing.T) {
 		s.must(s.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root"}))
 		s.must(s.relaunch("dev", "", "taken"))
 		s.want("dev", "RUNNING dev.root=first home=first")
-		s.want("box", "RUNNING taken=second")
+		s.want("box", "RUNNING taken=second VOLUME_SHARED")
 	})
 }

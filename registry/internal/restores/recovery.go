@@ -73,6 +73,9 @@ func (r *Area) beginRecovery(v View, w *Writes, o workload, c choices) (*recover
 	if err := claims.Check(v, claims.Recover, claims.Apps(o.apps...)); err != nil {
 		return nil, err
 	}
+	if o.instance != nil && c.backup == "" {
+		o.losses = []loss{{instance: o.instance, names: withoutOtherMoments(v, o.volumeNames())}}
+	}
 	jobs, err := r.planJobs(v, o, c)
 	if err != nil {
 		return nil, err
@@ -173,6 +176,9 @@ func (r *Area) startJobs(v View, w *Writes, o workload, jobs []*model.VolumeJob)
 	out.Warnings = append(out.Warnings, emptyWarnings(v, names)...)
 	if o.instance != nil {
 		out.Warnings = append(out.Warnings, instanceWarnings(v, o.instance)...)
+		for _, j := range jobs {
+			out.Warnings = append(out.Warnings, momentWarnings(v, j)...)
+		}
 	}
 	out.addMigrations(v)
 	return out, nil

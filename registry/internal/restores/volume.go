@@ -20,7 +20,7 @@ func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (
 	return r.jobs.Order(ctx, r.checkRestore(ctx, &in), func(v View, w *Writes) (*model.VolumeJob, error) {
 		set := volumes.SetOf(v, in.Name)
 		if chosen := backups.BackupForCopy(v, in.Name, in.Backup, nil); chosen != nil {
-			set.BackedUp = slices.Concat(set.BackedUp, volumes.LeftBehindWith(v, in.Name, chosen.At))
+			set.BackedUp = slices.Concat(set.BackedUp, volumes.LeftBehindWith(v, in.Name, chosen))
 		}
 		return r.enqueueRestore(v, w, in, set)
 	})
@@ -49,6 +49,9 @@ func (r *Area) enqueueRestore(v View, w *Writes, in model.RestoreVolumeInput, se
 	}
 	j := r.jobs.New(v, model.RestoreJob, n, 0)
 	backup := in.Backup
+	if backup == "" && !r.jobs.AwaitsScan(v, in.Name) {
+		backup = newestCompleteBackup(v, in.Name)
+	}
 	if backup == "" && name == in.Name {
 		backup = newestBeforeOpenBackup(v, name)
 	}
@@ -99,7 +102,12 @@ func checkNotShared(v View, j *model.VolumeJob) error {
 // an empty id, any backup counts, and the node chooses the newest moment that is complete.
 func backedUpWith(v View, set volumes.Set, name, id string) (others []model.JobVolume) {
 	chosen := backups.BackupForCopy(v, name, id, nil)
-	isAttachedLater := func(name string) bool { return chosen != nil && chosen.At.Before(volumes.AttachedAt(v, name)) }
+	if i := volumes.InstanceOf(v, name); i != nil && chosen != nil {
+		chosen = cmp.Or(backupAt(v, i.Root.Volume, chosen.At), chosen) // only that of the root has the mounts
+	}
+	isAttachedLater := func(name string) bool {
+		return volumes.WasAttachedAfter(chosen, name, volumes.AttachedAt(v, name))
+	}
 	for _, other := range set.BackedUp {
 		if isAttachedLater(name) || isAttachedLater(other) { // a daily backup has unrelated volumes at one moment
 			continue

@@ -20,7 +20,7 @@ func RepeatedWorkWarnings(dataAt time.Time) []model.Warning {
 	}}
 }
 
-// RestoreWarnings returns the warnings for a restore that replaces volumes of apps, or the root of an instance.
+// RestoreWarnings returns the warnings for a restore that replaces volumes of apps, or of a persistent instance.
 func RestoreWarnings(v View, j *model.VolumeJob) []model.Warning {
 	for _, o := range j.Volumes {
 		users, all := volumes.AppsOf(v, o.As), backups.Of(v, o.Name)
@@ -38,5 +38,5 @@ func RestoreWarnings(v View, j *model.VolumeJob) []model.Warning {
 		}
 		return warnings
 	}
-	return unrestoredWarnings(v, j)
+	return momentWarnings(v, j)
 }

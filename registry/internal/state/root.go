@@ -3,6 +3,7 @@ package state
 import (
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -12,6 +13,29 @@ const InstancePrefix = "instance:"
 
 // ClonePrefix precedes the id of a clone in that of its operation.
 const ClonePrefix = "clone:"
+
+// UnrecordedMachine returns the identity of a persistent instance from before release 0.8.0, which has only its name.
+func UnrecordedMachine(name string) model.MachineIdentity {
+	return model.MachineIdentity{ID: InstancePrefix + name, Name: name}
+}
+
+// OwningMachine returns the persistent instance that owns the volume of a record, or the zero value. record may be nil.
+func OwningMachine(record *model.VolumeRecord) model.MachineIdentity {
+	if record == nil {
+		return model.MachineIdentity{}
+	}
+	if name, isRoot := strings.CutPrefix(record.Owner, InstancePrefix); isRoot && record.Machine.ID == "" {
+		return UnrecordedMachine(name)
+	}
+	return record.Machine
+}
+
+// PersistentWriters returns the persistent instances that mount a volume writable, oldest first.
+func PersistentWriters(v View, volume string) []*model.Instance {
+	writes := func(m model.VolumeMount) bool { return m.Name == volume && !m.ReadOnly }
+	return slices.DeleteFunc(PersistentUsers(v, volume),
+		func(i *model.Instance) bool { return !slices.ContainsFunc(i.Volumes, writes) })
+}
 
 // IsDetached reports whether a volume of a persistent instance was replaced or detached since its last start. No node
 // is assigned the instance until its next one.

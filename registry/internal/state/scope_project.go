@@ -57,7 +57,7 @@ func (s Scope) SeesPath(path string) bool {
 	return s.All() || qualified && s.SeesProject(project)
 }
 
-// SeesVolume reports whether a volume, which need not exist, is of the scope's project or was granted. Its owner
+// SeesVolume reports whether a volume, which need not exist, is of the scope's project or was granted. Its record
 // decides, or else its name. Other scopes hide no volume by name.
 func (s Scope) SeesVolume(v View, name string) bool {
 	if s.Project() == "" {
@@ -70,10 +70,26 @@ func (s Scope) SeesVolume(v View, name string) bool {
 	if s.Key.HasGrant(grant.Volume.With(name).String()) {
 		return true
 	}
-	if o != nil && cmp.Or(o.Owner, o.App) != "" {
+	switch {
+	case o == nil:
+		return s.OwnsName(name)
+	case o.Machine.ID != "":
+		return false
+	case cmp.Or(o.Owner, o.App) != "":
 		return s.SeesPath(strings.TrimPrefix(cmp.Or(o.Owner, o.App), JobPrefix))
+	case o.Origin.Volume != "": // the key may have restored it from a volume that it was granted
+		return s.OwnsName(name) && s.Key.HasGrant(grant.Volume.With(o.Origin.Volume).String())
 	}
-	return s.OwnsName(name)
+	return s.OwnsName(name) && !hasDataOfMachine(v, o)
+}
+
+// hasDataOfMachine reports whether a volume without an owner, or its newest backup, has data of a persistent instance.
+// That happens if two instances shared it before release 0.8.0, or if a restored server has forgotten its owner.
+func hasDataOfMachine(v View, record *model.VolumeRecord) bool {
+	if len(record.Backups) > 0 && record.Backups[0].Provenance != "" {
+		return true
+	}
+	return len(PersistentWriters(v, record.Name)) > 0
 }
 
 // OwnsName reports whether the name of a volume or an image begins with the scope's project or one of its copies.

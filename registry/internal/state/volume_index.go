@@ -22,6 +22,11 @@ const (
 // OwnedBy is the trait of the records that name an owner.
 func OwnedBy(owner string) RecordTrait { return "owner/" + RecordTrait(owner) }
 
+// OfMachine is the trait of the records of a persistent instance's volumes.
+func OfMachine(machine model.MachineIdentity) RecordTrait {
+	return "machine/" + RecordTrait(machine.ID)
+}
+
 // AtHomeOn is the trait of the records that name a node as their home.
 func AtHomeOn(uid model.NodeUID) RecordTrait { return "home/" + RecordTrait(uid) }
 
@@ -38,6 +43,7 @@ func volumeRecordIndexes() []*tableIndex {
 		add(o.Every > 0 || o.Paused > 0, IsBackedUp)
 		add(slices.ContainsFunc(o.Backups, func(b model.VolumeBackup) bool { return b.Damaged }), HasDamagedBackup)
 		add(o.Owner != "", OwnedBy(o.Owner))
+		add(OwningMachine(o).ID != "", OfMachine(OwningMachine(o)))
 		add(o.Home != "", AtHomeOn(o.Home))
 		return keys
 	})}

@@ -71,7 +71,7 @@ func ownVolumeAdvice(j *model.JobSettings, m model.VolumeMount) string {
 // project share their volumes without a warning.
 func JobWarnings(v View, j *model.JobSettings) (warnings []model.Warning) {
 	for _, m := range j.Volumes {
-		owner, access := OwnerOf(v, m.Name), "write to"
+		owner, access := AnyOwnerOf(v, m.Name), "write to"
 		if m.ReadOnly {
 			access = "read"
 		}

@@ -17,11 +17,10 @@ func KeptIndex(o *model.VolumeRecord, name string, node model.NodeID) int {
 	return slices.IndexFunc(o.Kept, func(kept model.KeptVolume) bool { return kept.Name == name && kept.Node == node })
 }
 
-// KeptSymptoms returns a problem for each volume that a node has brought back after its recovery, and one notice for
-// all the copies that moves have left.
+// KeptSymptoms returns a problem for each volume that a node has brought back after its recovery, and one notice each
+// for the copies that moves and restores have left.
 func KeptSymptoms(r *Area, v View) (found []state.Symptom) {
-	var moved []string
-	var size int64
+	var moved, replaced spareCopies
 	for o := range state.RecordsThat(v, state.HasKeptCopy) {
 		for _, kept := range o.Kept {
 			n := v.LiveNode(string(kept.Node))
@@ -31,25 +30,32 @@ func KeptSymptoms(r *Area, v View) (found []state.Symptom) {
 			if len(ClaimantsOf(v, kept.Name)) > 0 || InstanceOf(v, kept.Name) != nil {
 				continue
 			}
+			size := core.ValueOrZero(r.VolumeSize(&model.Volume{Name: kept.Name, NodeUID: n.UID}))
 			switch {
 			case kept.LeftBy == model.OperationRecovery:
 				found = append(found, newerDataSymptom(v, o.Name, kept))
 			case isSpareCopy(v, o.Name, kept):
-				moved = append(moved, kept.Name)
-				size += core.ValueOrZero(r.VolumeSize(&model.Volume{Name: kept.Name, NodeUID: n.UID}))
+				moved.add(kept.Name, size)
+			case isSettled(v, o.Name) && state.CopyWithVolume(v, o.Name) == nil: // a project's copy deletes its own
+				replaced.add(kept.Name, size)
 			}
 		}
 	}
-	if len(moved) > 0 {
-		found = append(found, movedCopiesNotice(moved, size))
-	}
-	return found
+	return slices.Concat(found,
+		moved.notices(problemcode.MovedCopiesKept, "moves have left copies of volumes on their previous nodes",
+			"once the apps work on their new nodes: %s"),
+		replaced.notices(problemcode.ReplacedCopiesKept, "the previous data of restored or replaced volumes is kept",
+			"once nobody needs that data, which may be in no backup: %s"))
 }
 
-// isSpareCopy reports whether a move has left a copy that is safe to delete. While the volume itself is lost, the copy
-// may be its newest data.
+// isSpareCopy reports whether a move has left a copy that is safe to delete.
 func isSpareCopy(v View, volume string, kept model.KeptVolume) bool {
-	return kept.LeftBy == model.OperationMove && WhereLost(v, volume) == "" && claims.RestoreOf(v, volume) == nil
+	return kept.LeftBy == model.OperationMove && isSettled(v, volume)
+}
+
+// isSettled reports whether a volume is neither lost nor being restored. Otherwise a kept copy may be its newest data.
+func isSettled(v View, volume string) bool {
+	return WhereLost(v, volume) == "" && claims.RestoreOf(v, volume) == nil
 }
 
 func newerDataSymptom(v View, name string, kept model.KeptVolume) state.Symptom {
@@ -81,22 +87,37 @@ func newerDataSymptom(v View, name string, kept model.KeptVolume) state.Symptom 
 	}
 }
 
-func movedCopiesNotice(names []string, size int64) state.Symptom {
-	amount := "their size is not measured yet"
-	if size > 0 {
-		amount = fmt.Sprintf("they take %d MiB", (size-1)>>20+1)
+// spareCopies has kept copies, and their size in bytes.
+type spareCopies struct {
+	names []string
+	size  int64
+}
+
+func (c *spareCopies) add(name string, size int64) {
+	c.names = append(c.names, name)
+	c.size += size
+}
+
+// notices returns one notice for all the copies, if there are any.
+func (c *spareCopies) notices(code, summary, advice string) []state.Symptom {
+	if len(c.names) == 0 {
+		return nil
 	}
-	return state.Symptom{
-		Code:     problemcode.MovedCopiesKept,
+	amount := "their size is not measured yet"
+	if c.size > 0 {
+		amount = fmt.Sprintf("they take %d MiB", (c.size-1)>>20+1)
+	}
+	return []state.Symptom{{
+		Code:     code,
 		Kind:     model.KindCluster,
 		Severity: model.SeverityWarning,
 		Notice:   true,
-		Summary:  "moves have left copies of volumes on their previous nodes",
+		Summary:  summary,
 		Because:  []string{amount},
 		Remedies: []model.Remedy{{
 			Title:   "Delete them",
-			Text:    "once the apps work on their new nodes: %s",
-			Command: "muster volume remove " + strings.Join(names[:min(len(names), model.MaxPage)], " "),
+			Text:    advice,
+			Command: "muster volume remove " + strings.Join(c.names[:min(len(c.names), model.MaxPage)], " "),
 		}},
-	}
+	}}
 }

@@ -43,6 +43,14 @@ func OwnerOf(v View, name string) string {
 	return oldest.user.Name()
 }
 
+// AnyOwnerOf is OwnerOf that also knows persistent instances, as instance:NAME. No app or job takes over from one.
+func AnyOwnerOf(v View, name string) string {
+	if machine := state.OwningMachine(v.VolumeRecord(name)); machine.ID != "" {
+		return state.InstancePrefix + machine.Name
+	}
+	return OwnerOf(v, name)
+}
+
 func isJobName(owner string) bool { return strings.HasPrefix(owner, state.JobPrefix) }
 
 // IsInProject reports whether the owner of a volume, which may be empty, is in a project.
@@ -54,10 +62,10 @@ func IsInProject(owner, project string) bool {
 	return owner != "" && !isInstanceName(owner) && strings.EqualFold(own, project)
 }
 
-// VolumeOwner returns the app or job that owns a volume, or "". A key that is limited to some nodes sees none.
+// VolumeOwner returns the app, job or instance that owns a volume, or "". A key that is limited to some nodes sees none.
 func (r *Area) VolumeOwner(scope state.Scope, o *model.Volume) string {
 	if v := r.ViewOf(scope); v.Scope.SeesApps() {
-		return OwnerOf(v, o.Name)
+		return AnyOwnerOf(v, o.Name)
 	}
 	return ""
 }
@@ -89,9 +97,9 @@ func OwnMounts(a *model.App, release *model.Release, number int) []model.VolumeM
 	return state.OwnMounts(a, release, number)
 }
 
-// OtherOwner returns the app or job of another project that owns a volume, or "".
+// OtherOwner returns the persistent instance, or the app or job of another project, that owns a volume, or "".
 func OtherOwner(v View, project, volume string) string {
-	owner := OwnerOf(v, volume)
+	owner := AnyOwnerOf(v, volume)
 	if IsInProject(owner, project) {
 		return ""
 	}

@@ -97,7 +97,7 @@ func ChangeRecord(v View, w *Writes, name, reason string, change func(*model.Vol
 
 func isWorthKeeping(o *model.VolumeRecord) bool {
 	exists := o.Home != "" || o.Declared
-	isExpected := o.App != "" || o.Every > 0 || isInstanceName(o.Owner)
+	isExpected := o.App != "" || o.Every > 0 || HasMachineData(o)
 	hasFormerData := len(o.Backups)+len(o.Kept)+len(o.Superseded) > 0
 	return exists || isExpected || hasFormerData
 }
@@ -110,8 +110,8 @@ func forgetVolume(v View, w *Writes, n *model.Node, name string) {
 			if o.Name == name && isHome {
 				o.Home, o.Every, o.Failure, o.App = "", 0, "", ""
 				o.VolumeID = ""
-				if !isInstanceName(o.Owner) { // see ReleaseRootName
-					o.Owner = ""
+				if !isInstanceName(o.Owner) { // see ReleaseName
+					disown(o)
 				}
 				o.Declared = false
 			}

@@ -28,7 +28,8 @@ func InstanceOf(v View, name string) *model.Instance {
 	if len(users) == 0 || len(ClaimantsOf(v, name)) > 0 {
 		return nil
 	}
-	return users[0]
+	isOwner := func(i *model.Instance) bool { return MachineOf(v, i) == OwningMachine(v, name) }
+	return users[max(slices.IndexFunc(users, isOwner), 0)]
 }
 
 // SetOfInstance returns the volumes for which InstanceOf returns an instance, the root first.
@@ -46,31 +47,12 @@ func AwaitsFill(v View, name string) bool {
 	return i != nil && i.Root.Fill && i.Root.Volume == name
 }
 
-// NoteInstanceVolumes records the owner of an instance's root, and the nodes of its volumes. From then on, it gets no
-// empty volume in the place of one.
-func NoteInstanceVolumes(w *Writes, i *model.Instance) {
-	if i.Root == nil {
-		return
-	}
-	w.Then(func(v View, w *Writes) error {
-		for _, name := range NamesOf(i.Volumes) {
-			ChangeRecord(v, w, name, "a persistent instance uses it", func(o *model.VolumeRecord) {
-				if name == i.Root.Volume {
-					o.Owner = state.InstancePrefix + i.Name
-				}
-				UpdateHome(v, o)
-			})
-		}
-		return nil
-	})
-}
-
 // NoteCopyOfRoot keeps a name from all projects, if it is for a copy of a root.
 func NoteCopyOfRoot(w *Writes, original, name string) {
 	w.Then(func(v View, w *Writes) error {
 		if IsRoot(v, original) && !IsRoot(v, name) {
 			ChangeRecord(v, w, name, "it is a copy of "+original, func(o *model.VolumeRecord) {
-				o.Owner = v.VolumeRecord(original).Owner
+				o.Owner, o.Machine = v.VolumeRecord(original).Owner, v.VolumeRecord(original).Machine
 				_, o.Mounts = RootMounts(v, original)
 			})
 		}
@@ -78,9 +60,9 @@ func NoteCopyOfRoot(w *Writes, original, name string) {
 	})
 }
 
-// ReleaseRootName frees the name of a root of which neither a directory nor a backup is left.
-func ReleaseRootName(v View, w *Writes, name string) error {
-	if !IsRoot(v, name) || len(v.VolumeRecord(name).Backups) > 0 {
+// ReleaseName frees the name of a persistent instance's volume of which neither a directory nor a backup is left.
+func ReleaseName(v View, w *Writes, name string) error {
+	if record := v.VolumeRecord(name); record == nil || len(record.Backups) > 0 {
 		return nil
 	}
 	for n := range v.Nodes() {
@@ -89,8 +71,12 @@ func ReleaseRootName(v View, w *Writes, name string) error {
 		}
 	}
 	if !Exists(v, name) && !claims.IsKeptName(v, name) && core.Count(state.InstancesWith(v, name)) == 0 {
-		ChangeRecord(v, w, name, "nothing is left of the root",
-			func(o *model.VolumeRecord) { o.Owner, o.Mounts = "", nil })
+		ChangeRecord(v, w, name, "nothing is left of the volume", func(o *model.VolumeRecord) {
+			if isInstanceName(o.Owner) {
+				o.Owner, o.Mounts = "", nil
+			}
+			o.Machine, o.Origin, o.Moment = model.MachineIdentity{}, model.VolumeOrigin{}, ""
+		})
 	}
 	return nil
 }
@@ -156,8 +142,7 @@ func forgetLostVolume(v View, w *Writes, name string) *model.Volume {
 	if o == nil || o.Home == "" || !v.Scope.All() || firstNodeOf(v, name) != nil {
 		return nil
 	}
-	isOfProject := o.Owner != "" && !isInstanceName(o.Owner)
-	if isOfProject || state.HasUser(v, state.Volume, name, state.AnyUser) || claims.RestoreOf(v, name) != nil {
+	if isOfProject(o) || state.HasUser(v, state.Volume, name, state.AnyUser) || claims.RestoreOf(v, name) != nil {
 		return nil
 	}
 	forgetVolume(v, w, &model.Node{UID: o.Home}, name)
@@ -173,25 +158,18 @@ func assignRoots(v View, n *model.Node, a *model.Assignments) {
 		if name, _ := model.SplitRoot(wanted.Volumes); name == "" {
 			continue
 		}
-		root := v.AnyInstance(wanted.ID).Root
+		i := v.AnyInstance(wanted.ID)
+		root := i.Root
 		wanted.Root = &model.InstanceRoot{Volume: root.Volume, Fill: root.Fill, New: root.New}
 		if !root.Fill {
 			wanted.ImageDigest = ""
 		}
-		if !root.New {
-			wanted.FirstBoot = onlyKeys(wanted.FirstBoot)
+		wanted.FirstBoot = assignedFirstBoot(v, i)
+		if i.Status == model.Provisioning && WhyKeysStay(v, n, i) != "" { // its agent was downgraded since the start
+			wanted.Ended = true
 		}
 		if !slices.Contains(n.Features, model.FeatureRootVolumes) { // an older agent would start the image again
 			wanted.Ended = true
 		}
 	}
-}
-
-// onlyKeys returns the ssh keys of a launch, or nil. A node needs them again if it finds another instance's system in the
-// root volume.
-func onlyKeys(first *model.FirstBoot) *model.FirstBoot {
-	if first == nil || len(first.SSHKeys) == 0 {
-		return nil
-	}
-	return &model.FirstBoot{SSHKeys: first.SSHKeys}
 }

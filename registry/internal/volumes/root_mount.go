@@ -46,7 +46,7 @@ func mountIndex(mounts []model.RootMount, volume string) int {
 	return slices.IndexFunc(mounts, func(m model.RootMount) bool { return m.Name == volume })
 }
 
-// ownerBeside returns the app or job that owns a volume, or else the oldest instance of another name that mounts it.
+// ownerBeside returns the app or job that owns a volume, or else an instance of another name that mounts or owns it.
 func ownerBeside(v View, volume, instance string) string {
 	if owner := OwnerOf(v, volume); owner != "" {
 		return owner
@@ -55,6 +55,9 @@ func ownerBeside(v View, volume, instance string) string {
 		if other.Name != instance {
 			return state.InstancePrefix + other.Name
 		}
+	}
+	if owner := OwningMachine(v, volume); owner.ID != "" && owner.Name != instance {
+		return state.InstancePrefix + owner.Name
 	}
 	return ""
 }
@@ -85,21 +88,38 @@ func WhyNotRemounted(v View, m model.RootMount, instance string) string {
 	if !isSame {
 		return "was removed and created again"
 	}
-	if owner := ownerBeside(v, m.Name, instance); owner != "" && owner != m.Owner {
-		return "now belongs to " + owner
+	other := ownerBeside(v, m.Name, instance)
+	switch {
+	case other == "" || other == m.Owner:
+		return ""
+	case other != AnyOwnerOf(v, m.Name) && isSharedOnPurpose(v, m.Name):
+		return ""
+	case other != AnyOwnerOf(v, m.Name):
+		return "is now used by " + other
 	}
-	return ""
+	return "now belongs to " + other
 }
 
-// LeftBehindWith returns the volumes that a terminated instance had beside its root since some time, and that nothing
-// else has taken over. It returns none for any other volume, or for a copy of a root.
-func LeftBehindWith(v View, root string, since time.Time) (names []string) {
+// isSharedOnPurpose reports whether only instances use a volume, and each of them mounts it as shared.
+func isSharedOnPurpose(v View, name string) bool {
+	for user := range state.InstancesWith(v, name) {
+		if slices.ContainsFunc(user.Volumes, func(m model.VolumeMount) bool { return m.Name == name && !m.Shared }) {
+			return false
+		}
+	}
+	return len(ClaimantsOf(v, name)) == 0
+}
+
+// LeftBehindWith returns the volumes that a terminated instance had beside its root, and that nothing else has taken
+// over. Unless backup is nil, it leaves out those that the instance lacked at that backup of the root. It returns none
+// for any other volume, or for a copy of a root.
+func LeftBehindWith(v View, root string, backup *model.VolumeBackup) (names []string) {
 	instance, mounts := RootMounts(v, root)
 	if len(mounts) == 0 || mounts[0].Name != root || InstanceOf(v, root) != nil {
 		return nil
 	}
 	for _, m := range mounts[1:] {
-		if m.Name == "" || m.Owner != "" || m.AttachedAt.After(since) || slices.Contains(names, m.Name) {
+		if m.Name == "" || m.Owner != "" || WasAttachedAfter(backup, m.Name, m.AttachedAt) || slices.Contains(names, m.Name) {
 			continue
 		}
 		isUnused := len(ClaimantsOf(v, m.Name)) == 0 && core.Count(state.InstancesWith(v, m.Name)) == 0
@@ -108,6 +128,15 @@ func LeftBehindWith(v View, root string, since time.Time) (names []string) {
 		}
 	}
 	return names
+}
+
+// WasAttachedAfter reports whether an instance lacked a volume at a backup of its root, which may be nil. The time of
+// the last attachment decides if the backup has recorded no mounts.
+func WasAttachedAfter(backup *model.VolumeBackup, name string, attachedAt time.Time) bool {
+	if recorded := ProvenanceOf(backup); len(recorded.Mounts) > 0 {
+		return !recorded.HasVolume(name)
+	}
+	return backup != nil && backup.At.Before(attachedAt)
 }
 
 // AttachedAt returns when a volume was attached to its persistent instance. It is zero if that has always had it, and

@@ -83,7 +83,7 @@ func (c *Review) warnOfOthers(m replicaMount, writers []string) {
 	if len(writers) == 0 && !reachesExisting {
 		return
 	}
-	owner := OwnerOf(c.v, m.Name)
+	owner := AnyOwnerOf(c.v, m.Name)
 	sameProject := IsInProject(owner, c.app.Project)
 	w := model.Warning{Code: model.WarnVolumeShared, Avoid: c.separateAdvice(m)}
 	joinsWriters := isNew || c.wasIdle || owner != self
@@ -291,15 +291,15 @@ func (c *Review) warnOfTmp() {
 	})
 }
 
-// InstanceWarnings names the previous mounts of its root that an instance lacks. For a key without limits, it also
-// warns of each volume of an app or job to which the instance can write.
+// InstanceWarnings names the previous mounts of its root that an instance lacks, and its volumes of another moment or
+// instance. For a key without limits, it also warns of each volume of an app or job to which the instance can write.
 func (r *Area) InstanceWarnings(scope state.Scope, i *model.Instance) (warnings []model.Warning) {
 	v := r.ViewOf(scope)
 	isPlain := core.ReplicaIn(v, i) == nil && v.RunIn(i) == nil
 	if i.Status == model.Terminated || !isPlain {
 		return nil
 	}
-	warnings = leftOutWarnings(i)
+	warnings = slices.Concat(leftOutWarnings(i), mismatchWarnings(i), otherMachineWarnings(v, i))
 	if !v.Scope.All() {
 		return warnings
 	}

@@ -285,6 +285,7 @@ func (t *volumeTask) sourceOf(c *volumeCopy, at time.Time) restic.Source {
 	for _, other := range t.Volumes {
 		if other.Name == c.name {
 			from.VolumeID, from.ProjectVersion = other.VolumeID, other.ProjectVersion
+			from.Provenance = other.Provenance
 		} else {
 			from.With = append(from.With, other.Name)
 		}

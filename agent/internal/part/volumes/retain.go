@@ -93,3 +93,12 @@ func withoutDetails(backups []model.VolumeBackup) (plain []model.VolumeBackup) {
 	}
 	return plain
 }
+
+// withoutProvenance returns backups without the field that servers before 0.8.0 refuse.
+func withoutProvenance(backups []model.VolumeBackup) []model.VolumeBackup {
+	plain := slices.Clone(backups)
+	for k := range plain {
+		plain[k].Provenance = ""
+	}
+	return plain
+}

@@ -184,6 +184,9 @@ func (t *volumeTask) note(name, used string, backups []model.VolumeBackup) {
 	if !t.WantsDetails {
 		backups = withoutDetails(backups)
 	}
+	if !t.WantsProvenance {
+		backups = withoutProvenance(backups)
+	}
 	t.result.Volumes = append(t.result.Volumes,
 		model.VolumeResult{Name: name, Backup: used, Backups: backups[:min(len(backups), model.MaxListedBackups)]})
 }

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"strings"
+	"syscall"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
@@ -23,23 +25,65 @@ func KeysOfClone(root machine.Rootfs, spec driver.Spec) []string {
 
 // ReplaceKeys renames the authorized_keys files of a clone's users, and authorizes the given keys for root.
 func ReplaceKeys(root machine.Rootfs, keys []string) error {
-	text := strings.Join(keys, "\n") + "\n"
+	return ReplaceKeysWhere(root, keys, func(string) (bool, error) { return true, nil })
+}
+
+// ReplaceKeysWhere is ReplaceKeys for the directories that a function selects. These need not exist.
+func ReplaceKeysWhere(root machine.Rootfs, keys []string, selects func(dir string) (bool, error)) error {
 	homes, err := listHomes(root)
 	if err != nil {
 		return err
 	}
+	ifSelected := func(dir string, change func() error) error {
+		if isSelected, err := selects(dir); err != nil || !isSelected {
+			return err
+		}
+		return change()
+	}
 	for _, home := range homes {
-		for _, name := range []string{"authorized_keys", "authorized_keys2"} {
-			file := path.Join(home, ".ssh", name)
-			if present, _ := root.Text(file, int64(len(text))); present == text {
-				continue // the same person's, or written before a crash
-			}
-			if err := setAside(root, file); err != nil {
-				return fmt.Errorf("rename its %s: %w", file, err)
-			}
+		if err := ifSelected(path.Join(home, ".ssh"), func() error { return setKeysAside(root, home, keys) }); err != nil {
+			return err
 		}
 	}
-	return errors.Join(authorizeKeys(root, keys), replaceSeededKeys(root, keys))
+	return errors.Join(
+		ifSelected(path.Dir(rootKeysFile), func() error { return authorizeKeys(root, keys) }),
+		ifSelected(seedDir, func() error { return replaceSeededKeys(root, keys) }))
+}
+
+// SetKeysAsideIn renames the authorized_keys files of a volume that is a home directory, or has some at its top. That
+// reaches the users who come only with a later restore of the root.
+func SetKeysAsideIn(volume machine.Rootfs, keys []string) error {
+	entries, err := os.ReadDir(string(volume))
+	if errors.Is(err, syscall.ENOTDIR) {
+		return nil // a mounted file
+	}
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if !entry.IsDir() {
+			continue
+		}
+		if err := setKeysAside(volume, "/"+entry.Name(), keys); err != nil {
+			return err
+		}
+	}
+	return setKeysAside(volume, "/", keys)
+}
+
+// setKeysAside renames the authorized_keys files in a home directory, unless they have exactly the given keys.
+func setKeysAside(root machine.Rootfs, home string, keys []string) error {
+	text := strings.Join(keys, "\n") + "\n"
+	for _, name := range []string{"authorized_keys", "authorized_keys2"} {
+		file := path.Join(home, ".ssh", name)
+		if present, _ := root.Text(file, int64(len(text))); present == text {
+			continue // the same person's, or written before a crash
+		}
+		if err := setAside(root, file); err != nil {
+			return fmt.Errorf("rename its %s: %w", file, err)
+		}
+	}
+	return nil
 }
 
 func listHomes(root machine.Rootfs) ([]string, error) {

@@ -3,6 +3,8 @@ package supervisor
 import (
 	"fmt"
 	"os"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -10,39 +12,115 @@ import (
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/firstboot"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/internal/sys/thread"
 )
 
-// replaceKeysInVolumes replaces the ssh keys of a clone's users as its sshd will see them: with its own volumes
-// mounted. These mounts are in a namespace that ends at once.
-func replaceKeysInVolumes(root machine.Rootfs, r machine.Record, keys []string) error {
-	return thread.Run(func() error {
-		if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
+// keysReplacedFile is on the disk of an instance, and names the container for which ssh keys were last replaced. A node
+// that reboots starts the same container again, and the keys that were added meanwhile have to stay.
+const keysReplacedFile = "keys-replaced"
+
+// replaceCopiedKeys replaces the ssh keys in the volumes that come from another instance.
+func replaceCopiedKeys(root machine.Rootfs, r machine.Record) error {
+	isClone := len(firstboot.KeysOfClone(root, r.Spec)) > 0
+	copied := copiedVolumes(r, isClone)
+	if len(copied) == 0 {
+		return nil
+	}
+	mark := filepath.Join(r.Disk, keysReplacedFile)
+	if done, _ := os.ReadFile(mark); string(done) == r.Spec.Machine && !isClone {
+		return nil
+	}
+	if err := thread.Run(func() error { return replaceKeysInVolumes(root, r, copied) }); err != nil {
+		return err
+	}
+	return replace.File(mark, []byte(r.Spec.Machine))
+}
+
+// copiedVolumes returns the volumes whose ssh keys are replaced. isClone says whether another instance ran on the root.
+func copiedVolumes(r machine.Record, isClone bool) []string {
+	first := machine.OrZero(r.Spec.FirstBoot)
+	if !isClone {
+		return first.CopiedVolumes
+	}
+	names := slices.Concat([]string{r.Spec.Root.Volume}, first.CopiedVolumes, first.NewVolumes)
+	if first.CopiedVolumes != nil {
+		return names
+	}
+	// A server before 0.8.0 lists none, but names the volumes of a clone after it.
+	prefix := strings.ReplaceAll(r.Spec.Hostname, ".", "-") + "-"
+	for _, v := range r.Spec.Volumes {
+		if strings.HasPrefix(v.Name, prefix) && !v.Shared {
+			names = append(names, v.Name)
+		}
+	}
+	return names
+}
+
+// replaceKeysInVolumes finds the ssh keys as sshd will: with all volumes mounted. It changes only those in the copied
+// ones, wherever a link leads. The mounts are in a new namespace, so the calling thread has to end afterwards.
+func replaceKeysInVolumes(root machine.Rootfs, r machine.Record, copied []string) error {
+	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
+		return err
+	}
+	if err := r.Shift().BecomeRoot(); err != nil {
+		return err
+	}
+	id, err := mountIDOf(root, "/")
+	if err != nil {
+		return err
+	}
+	keys := r.Spec.FirstBoot.SSHKeys
+	isCopied := map[uint64]bool{id: slices.Contains(copied, r.Spec.Root.Volume)}
+	for _, n := range namedVolumes(r) {
+		name, at := r.Spec.Volumes[n].Name, r.Binds[n].At
+		if err := mountInRoot(root, stagedAt(n), at); err != nil {
+			return fmt.Errorf("mount the volume %s to replace ssh keys: %w", name, err)
+		}
+		if !slices.Contains(copied, name) || !root.Has(at) {
+			continue
+		}
+		if id, err = mountIDOf(root, at); err != nil {
 			return err
 		}
-		if err := r.Shift().BecomeRoot(); err != nil {
-			return err
+		isCopied[id] = true
+		if err := firstboot.SetKeysAsideIn(machine.Rootfs(stagedAt(n)), keys); err != nil {
+			return fmt.Errorf("replace the ssh keys in the volume %s: %w", name, err)
 		}
-		for _, n := range clonedVolumes(r) {
-			if err := mountInRoot(root, stagedAt(n), r.Binds[n].At); err != nil {
-				return fmt.Errorf("mount the volume %s to replace its ssh keys: %w", r.Spec.Volumes[n].Name, err)
-			}
-		}
-		return firstboot.ReplaceKeys(root, keys)
+	}
+	return firstboot.ReplaceKeysWhere(root, keys, func(dir string) (bool, error) {
+		id, err := mountIDOf(root, dir)
+		return isCopied[id], err
 	})
 }
 
-// clonedVolumes returns the indexes of the volumes that the server has named after a clone, outer mount points first.
-// In any other volume, the keys may be in use by other instances.
-func clonedVolumes(r machine.Record) (indexes []int) {
-	prefix := strings.ReplaceAll(r.Spec.Hostname, ".", "-") + "-"
+// namedVolumes returns the indexes of the mounts that are not bind mounts, outer mount points first.
+func namedVolumes(r machine.Record) (indexes []int) {
 	for n, v := range r.Spec.Volumes {
-		if strings.HasPrefix(v.Name, prefix) && !v.Shared {
+		if v.Name != "" {
 			indexes = append(indexes, n)
 		}
 	}
 	slices.SortFunc(indexes, func(a, b int) int { return strings.Compare(r.Binds[a].At, r.Binds[b].At) })
 	return indexes
+}
+
+// mountIDOf identifies the mount that has a path of a machine, or in which that would be created.
+func mountIDOf(root machine.Rootfs, name string) (uint64, error) {
+	name = path.Join("/", name)
+	for name != "/" && !root.Has(name) {
+		name = path.Dir(name)
+	}
+	file, err := root.Locate(name)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	var info unix.Statx_t
+	if err := unix.Statx(int(file.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_MNT_ID, &info); err != nil {
+		return 0, fmt.Errorf("find the mount of its %s: %w", name, err)
+	}
+	return info.Mnt_id, nil
 }
 
 // mountInRoot bind-mounts a directory or file at a path of a machine. It skips a file without a mount point.

@@ -35,10 +35,8 @@ func completeRootVolume(root machine.Rootfs, r machine.Record) error {
 	if err := applyFirstBoot(root, r); err != nil {
 		return err
 	}
-	if keys := firstboot.KeysOfClone(root, r.Spec); len(keys) > 0 {
-		if err := replaceKeysInVolumes(root, r, keys); err != nil {
-			return err
-		}
+	if err := replaceCopiedKeys(root, r); err != nil {
+		return err
 	}
 	return firstboot.TakeOver(root, r)
 }

@@ -1,0 +1,170 @@
+package restores_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+const colleagueKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPuvzYp9dh9IqZBwjWF0egAj8hEJ5EHVO1Cxuxe9XLQz"
+
+func (s devSite) launchMachine(name, mounts string) {
+	s.t.Helper()
+	in := launchOf(name, mounts)
+	in.Persistent = true
+	s.must(s.LaunchInstance(fixture.Ctx, in))
+}
+
+func TestMachine_OwnsItsVolumesForGood(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		plan := func(name, root, mounts string) int {
+			in := model.PlanMountsInput{Name: name, RootVolume: root, Volumes: parseMounts(mounts)}
+			warnings, err := s.Seen(fixture.Ctx).PlanMounts(in)
+			fixture.WantCode(t, err, "")
+			return len(warnings)
+		}
+		s.restartWith("read:/read:ro", "home")
+		fixture.Equal(t, "its volumes", []string{"dev.root", "home"}, s.Seen(fixture.Ctx).OwnedVolumes(s.named("dev")))
+		fixture.Equal(t, "the warnings of plans", []int{0, 1, 0},
+			[]int{plan("dev", "dev.root", "home:/a"), plan("bob", "", "home:/a"), plan("bob", "", "home:/a:shared read:/b")})
+		s.launchMachine("bob", "home:/home")
+		s.Has(s.warningsAbout("bob"), "bob can write to the data of instance dev in the volume home")
+
+		s.must(s.TerminateInstance(fixture.Ctx, "bob"))
+		s.must(s.TerminateInstance(fixture.Ctx, "dev"))
+		s.must(s.remove("dev.root"))
+		s.launchMachine("dev", "home:/home")
+		s.Has(s.warningsAbout("dev"), "an earlier instance dev")
+
+		s.restartWith("", "home")
+		s.must(s.remove("home"))
+		fixture.Equal(t, "the record of the removed volume", nil, s.View().VolumeRecord("home"))
+		s.restartWith("home:/home")
+		s.want("dev", "RUNNING dev.root=empty home=empty")
+	})
+}
+
+func TestMachine_HidesItsVolumesFromAProjectOfTheirName(t *testing.T) {
+	for _, isUpgraded := range []bool{false, true} {
+		t.Run(fmt.Sprint("upgraded=", isUpgraded), func(t *testing.T) {
+			withDev(t, func(t *testing.T, s devSite) {
+				key := state.ProjectScope(model.KeyScope{Project: "shop"})
+				wantHidden := func(names ...string) {
+					t.Helper()
+					for _, name := range names {
+						fixture.Equal(t, "whether the key sees "+name, false, key.SeesVolume(s.View(), name))
+					}
+				}
+				s.restartWith("shop.data:/srv shop.both:/both")
+				s.launchMachine("bob", "shop.both:/both")
+				s.backUp()
+				s.restore()
+				if isUpgraded {
+					s.upgrade()
+					fixture.Equal(t, "the owner of a volume of two", "", volumes.AnyOwnerOf(s.View(), "shop.both"))
+				}
+				s.must(s.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.data", As: "shop.copy"}))
+				s.must(s.TerminateInstance(fixture.Ctx, "dev"))
+				wantHidden("shop.data", "shop.both", "shop.copy", s.keptCopyOf("shop.data"))
+				granted := state.ProjectScope(model.KeyScope{Project: "shop", Grants: []string{"volume=shop.data"}})
+				for _, name := range []string{"shop.data", "shop.copy"} {
+					fixture.Equal(t, "whether a grant reaches "+name, true, granted.SeesVolume(s.View(), name))
+				}
+				s.must(s.remove("shop.data")) // its backups stay
+				wantHidden("shop.data")
+			})
+		})
+	}
+}
+
+func TestMachine_KeepsItsVolumeAtTheRemovalOfAProject(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		s.restartWith("shop.data:/srv")
+		s.backUp() // so it looks like a volume that was restored for the project
+		s.must(s.TerminateInstance(fixture.Ctx, "dev"))
+		s.ApplyDataApps(t, fixture.DataApp("db", "shop.data", "shop.own"))
+		s.must(s.Versions().Remove(fixture.Ctx, model.RemoveProjectInput{Name: "shop", Volumes: true}))
+		s.must(nil, 0, nil)
+		fixture.Equal(t, "the volumes", []string{"dev.root on n1", "home on n1", "shop.data on n1"}, s.Volumes(t))
+	})
+}
+
+// cloneForColleague leaves the clone test stopped before its first boot. Its volumes are test-home and test-disk.
+func (s devSite) cloneForColleague() {
+	s.restartWith("disk:/disk /srv:/mnt")
+	s.must(s.CloneInstance(fixture.Ctx, model.CloneInstanceInput{ID: "dev", Name: "test", SSHKeys: []string{colleagueKey}}))
+}
+
+// wantKeysReplaced starts and stops the clone, and checks the copied and the new volumes in its assignment.
+func (s devSite) wantKeysReplaced(want string) {
+	s.t.Helper()
+	fixture.WantCode(s.t, errorOf(s.StartInstance(fixture.Ctx, "test")), "")
+	wanted, err := s.Assignments(fixture.Ctx, s.Machines[0].UID, s.Machines[0].Incarnation)
+	s.must(nil, 0, err)
+	k := slices.IndexFunc(wanted.Instances, func(a *model.Assignment) bool { return a.Name == "test" })
+	first := wanted.Instances[k].FirstBoot
+	fixture.Equal(s.t, "the copied and the new volumes", want, fmt.Sprint(first.CopiedVolumes, first.NewVolumes))
+	s.must(s.StopInstance(fixture.Ctx, "test"))
+}
+
+func (s devSite) restoreAs(name, as string) (*model.VolumeJob, int64, error) {
+	return s.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: name, As: as, NodeID: new("n1")})
+}
+
+func TestKeys_AreReplacedOnceInEachCopy(t *testing.T) {
+	withDev(t, func(_ *testing.T, s devSite) {
+		s.cloneForColleague()
+		s.must(s.BackUpInstance(fixture.Ctx, model.BackUpInstanceInput{ID: "test"}))
+		s.must(s.update("test", "seeded:/seeded"))
+		s.wantKeysReplaced("[test-home test-disk] [seeded]")
+		s.wantKeysReplaced("[] []")
+
+		s.must(s.restoreAs("dev.root", "test.root"))
+		s.wantKeysReplaced("[] []")
+		s.must(s.restoreAs("home", "test-home"))
+		s.wantKeysReplaced("[test-home] []")
+
+		s.must(s.RestoreInstance(fixture.Ctx, model.RestoreInstanceInput{ID: "test"})) // from before its first boot
+		s.wantKeysReplaced("[test-home test-disk] []")
+		s.must(s.BackUpInstance(fixture.Ctx, model.BackUpInstanceInput{ID: "test"}))
+		s.must(s.RestoreInstance(fixture.Ctx, model.RestoreInstanceInput{ID: "test"}))
+		s.wantKeysReplaced("[] []")
+
+		s.must(s.restoreAs("home", "any"))
+		s.must(s.restoreAs("home", "team"))
+		s.must(s.update("test", "any:/any team:/team:shared home:/original"))
+		s.wantKeysReplaced("[any] []")
+	})
+}
+
+func TestKeys_OfACloneFromBeforeTheUpgrade(t *testing.T) {
+	withDev(t, func(_ *testing.T, s devSite) {
+		s.cloneForColleague()
+		s.upgrade()
+		s.wantKeysReplaced("[] [test-home test-disk]")
+		s.must(s.restoreAs("home", "test-home"))
+		s.wantKeysReplaced("[test-home] []")
+	})
+}
+
+func TestKeys_KeepACopyFromAnOlderAgent(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		fixture.Commit(t, s.Registry, func(v state.View, w *state.Writes) error {
+			n := v.LiveNode("n1").Clone()
+			n.Features = slices.DeleteFunc(slices.Clone(n.Features), func(f string) bool { return f == model.FeatureVolumeKeys })
+			w.Node(n, "made older")
+			return nil
+		})
+		s.cloneForColleague()
+		s.wantKeysReplaced("[test-home test-disk] []") // it finds these by their names
+		s.must(s.restoreAs("dev.root", "test.root"))
+		fixture.WantText(t, s.try(s.restoreAs("home", "test-home")), "lacks the feature volume-keys")
+		s.must(s.restoreAs("home", "any"))
+		fixture.WantText(t, s.try(s.update("test", "any:/any")), "lacks the feature volume-keys")
+	})
+}

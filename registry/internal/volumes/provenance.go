@@ -1,0 +1,164 @@
+package volumes
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/claims"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Provenance is what a backup records about the persistent instance of its volume. It is stored with the snapshot, so
+// it survives the loss of the server, and later releases have to read it.
+type Provenance struct {
+	Machine model.MachineIdentity `json:"machine,omitzero"` // the owner
+	// KeysOf is the instance whose ssh keys the volume had, unless that is the owner.
+	KeysOf model.MachineIdentity `json:"keysOf,omitzero"`
+	// Mounts has those of a root, itself first. It is empty for other volumes, and if they are too many.
+	Mounts []BackedUpMount `json:"mounts,omitempty"`
+}
+
+// BackedUpMount is a mount of an instance at the time of a backup.
+type BackedUpMount struct {
+	model.VolumeMount
+	IsInJob bool `json:"inJob,omitempty"` // the same job was to back up its volume
+}
+
+// HasVolume reports whether the instance mounted a volume.
+func (p Provenance) HasVolume(name string) bool {
+	return slices.ContainsFunc(p.Mounts, func(m BackedUpMount) bool { return m.Name == name })
+}
+
+// encode returns a text without commas, at which restic would split a tag.
+func (p Provenance) encode() string {
+	text, _ := json.Marshal(p) // it has only strings and booleans
+	if base64.RawURLEncoding.EncodedLen(len(text)) > model.MaxProvenanceBytes && p.Mounts != nil {
+		p.Mounts = nil
+		return p.encode()
+	}
+	return base64.RawURLEncoding.EncodeToString(text)
+}
+
+// ProvenanceOf returns the zero value for nil, and for a backup without a valid provenance.
+func ProvenanceOf(backup *model.VolumeBackup) Provenance {
+	var p Provenance
+	text, err := base64.RawURLEncoding.DecodeString(core.ValueOrZero(backup).Provenance)
+	if err != nil || json.Unmarshal(text, &p) != nil || !p.isValid() {
+		return Provenance{}
+	}
+	return p
+}
+
+func (p Provenance) isValid() bool {
+	if p.Machine.ID == "" {
+		return len(p.Mounts) == 0
+	}
+	var mounts []model.VolumeMount
+	for _, m := range p.Mounts {
+		mounts = append(mounts, m.VolumeMount)
+	}
+	root, others := model.SplitRoot(mounts)
+	lacksRoot := root == "" && len(others) > 0
+	return !lacksRoot && cmp.Or(model.CheckName("name", p.Machine.Name), model.CheckVolumeMounts("mounts", others)) == nil
+}
+
+// NoteProvenance describes the persistent instances of the volumes in a backup that begins. job must be a copy.
+func NoteProvenance(v View, job *model.VolumeJob) {
+	for k, volume := range job.Volumes {
+		record := v.VolumeRecord(volume.Name)
+		if record == nil || !HasMachineData(record) || isOfProject(record) {
+			continue
+		}
+		p := Provenance{Machine: state.OwningMachine(record)}
+		if holder := keyHolder(record); holder != p.Machine {
+			p.KeysOf = holder
+		}
+		_, mounts := RootMounts(v, volume.Name)
+		for _, m := range mounts {
+			p.Mounts = append(p.Mounts, BackedUpMount{m.VolumeMount, m.Name != "" && claims.IsInJob(job, m.Name)})
+		}
+		job.Volumes[k].Provenance = p.encode()
+	}
+}
+
+func isOfProject(record *model.VolumeRecord) bool {
+	return state.OwningMachine(record).ID == "" && cmp.Or(record.Owner, record.App) != ""
+}
+
+// BackupOf returns the backup that a job restores for a volume, or nil. While its node has yet to choose, that is the
+// newest one.
+func BackupOf(v View, volume model.JobVolume) *model.VolumeBackup {
+	for _, backup := range core.ValueOrZero(v.VolumeRecord(volume.Name)).Backups {
+		isDefault := volume.Backup == "" && !backup.Former
+		if backup.ID == volume.Backup || isDefault {
+			return &backup
+		}
+	}
+	return nil
+}
+
+// SourceOfRestore returns the persistent instance whose ssh keys a restore brings, or the zero value. If an instance
+// gets the copy of a volume without a known one, that volume stands in for it.
+func SourceOfRestore(v View, volume model.JobVolume) model.MachineIdentity {
+	p := ProvenanceOf(BackupOf(v, volume))
+	source := cmp.Or(p.KeysOf, p.Machine)
+	if record := v.VolumeRecord(volume.Name); record != nil && !isOfProject(record) {
+		source = cmp.Or(source, keyHolder(record))
+	}
+	concernsMachine := OwningMachine(v, volume.As).ID != "" || InstanceOf(v, volume.Name) != nil
+	if source.ID == "" && volume.As != volume.Name && concernsMachine {
+		return model.MachineIdentity{ID: "volume:" + volume.Name}
+	}
+	return source
+}
+
+// NoteOrigin records where the data comes from that a job puts in the place of a volume. A move changes nothing.
+func NoteOrigin(w *Writes, kind model.VolumeJobKind, volume model.JobVolume) {
+	w.Then(func(v View, w *Writes) error {
+		ChangeRecord(v, w, volume.As, "its data has another origin", func(record *model.VolumeRecord) {
+			if kind == model.ImportJob {
+				record.Moment = ""
+			}
+			source, backup := SourceOfRestore(v, volume), BackupOf(v, volume)
+			if kind != model.RestoreJob || source.ID == "" || backup == nil {
+				return
+			}
+			record.Origin = model.VolumeOrigin{Volume: volume.Name, At: backup.At, Machine: source}
+			record.Moment = "backup of " + backup.At.UTC().Format(time.RFC3339Nano)
+			restoreOwner(v, record, ProvenanceOf(backup))
+		})
+		return nil
+	})
+}
+
+// restoreOwner gives a restored root on which nothing has run the instance and the mounts of its backup. Any other
+// volume gets its owner back only under its own name. record must be a copy.
+func restoreOwner(v View, record *model.VolumeRecord, p Provenance) {
+	hasOwner := AnyOwnerOf(v, record.Name) != ""
+	if len(p.Mounts) == 0 {
+		if !hasOwner && record.Origin.Volume == record.Name {
+			record.Machine = p.Machine
+		}
+		return
+	}
+	hasRun := len(record.Mounts) > 0 && record.Mounts[0].Name == record.Name
+	isOtherVolume := hasOwner && !IsRoot(v, record.Name)
+	if hasRun || isOtherVolume || state.HasUser(v, state.Volume, record.Name, state.AnyUser) {
+		return
+	}
+	known := record.Mounts
+	record.Owner, record.Machine, record.Mounts = state.InstancePrefix+p.Machine.Name, p.Machine, nil
+	for _, m := range p.Mounts {
+		var described model.RootMount
+		if k := mountIndex(known, m.Name); k >= 0 {
+			described = known[k]
+		}
+		described.VolumeMount = m.VolumeMount
+		record.Mounts = append(record.Mounts, described)
+	}
+}

@@ -45,15 +45,15 @@ done`: ""})
 				"cd /root/.ssh; cat authorized_keys*; stat -c %u authorized_keys": "new old 0",
 				"cat /team/.ssh/authorized_keys /other/.ssh/authorized_keys":      "old old",
 			})
-			wantOutputs(t, d, spec.Machine, "0", map[string]string{`mkdir -p /other/unlisted/.ssh; ln -s /plain /other/link
+			wantOutputs(t, d, spec.Machine, "0", map[string]string{`mkdir -p /other/no/user/.ssh; ln -s /plain /other/link
 echo link:x:1000:1000::/other/link:/bin/sh >>/etc/passwd
-for home in /root /plain /data/user /other/unlisted; do echo added >$home/.ssh/authorized_keys; done`: ""})
+for home in /root /plain /data/user /other/no/user; do echo added >$home/.ssh/authorized_keys; done`: ""})
 			remove(t, d)
 
 			spec.Root.New, spec.FirstBoot.CopiedVolumes = false, []string{"other"}
 			run(t, d, spec)
 			wantOutputs(t, d, spec.Machine, "0", map[string]string{
-				"for home in /other /other/unlisted; do ls $home/.ssh; done | uniq -c":         "2 authorized_keys.before-clone",
+				"for home in /other /other/no/user; do ls $home/.ssh; done | uniq -c":          "2 authorized_keys.before-clone",
 				"for home in /root /plain /data/user; do cat $home/.ssh/authorized_keys; done": "added added added",
 			})
 			wantOutputs(t, d, spec.Machine, "0", map[string]string{"echo later >/other/.ssh/authorized_keys": ""})

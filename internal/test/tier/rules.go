@@ -125,7 +125,7 @@ func inProcessRules() Table {
 				`cli\.Test(Flags_HaveAnEffect|Docs_CommandsAreThere)|internal/compose\.TestTranslate_AnyValueAtAnyKey|`+
 				`internal/volume/volumefill\.TestFill_(NeverMixesDatabases|ContinuesAfterAnInterruption)`),
 		newRule(CI, "tables with a rollout in each row",
-			`registry/internal/.*\.Test(Undo_ReturnsToTheDataBeforeTheFirstAttempt|`+
+			`registry/internal/.*\.Test(Undo_ReturnsToTheDataBeforeTheFirstAttempt|VolumesOfInstances|`+
 				`Rehearsal_(ComparesPagesAndRows|AsksAsAVisitorDoes|SaysWhatItWaitsFor)|Recovery_EndsWhenTheNodeReturns|`+
 				`Migration_(FinishesBeforeALaterRequest|AFollowedTagAndItsRehearsal.*))`),
 		newRule(CI, "large clusters and loads",

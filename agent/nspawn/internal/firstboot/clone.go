@@ -3,11 +3,10 @@ package firstboot
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
-	"os"
 	"path"
 	"strings"
-	"syscall"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
@@ -50,25 +49,59 @@ func ReplaceKeysWhere(root machine.Rootfs, keys []string, selects func(dir strin
 		ifSelected(seedDir, func() error { return replaceSeededKeys(root, keys) }))
 }
 
-// SetKeysAsideIn renames the authorized_keys files of a volume that is a home directory, or has some at its top. That
-// reaches the users who come only with a later restore of the root.
+// The limits of the search for home directories in a volume, for which a start has to wait.
+const (
+	maxHomeDepth   = 3
+	maxHomeEntries = 20_000
+)
+
+// SetKeysAsideIn renames the authorized_keys files of the home directories near the top of a volume. That reaches the
+// users who come only with a later restore of the root.
 func SetKeysAsideIn(volume machine.Rootfs, keys []string) error {
-	entries, err := os.ReadDir(string(volume))
-	if errors.Is(err, syscall.ENOTDIR) {
-		return nil // a mounted file
-	}
-	if err != nil {
-		return err
-	}
-	for _, entry := range entries {
-		if !entry.IsDir() {
+	remaining := maxHomeEntries
+	for queue := []string{""}; len(queue) > 0; queue = queue[1:] {
+		dir := queue[0]
+		isHome := volume.Has(dir + "/.ssh")
+		if isHome {
+			if err := setKeysAside(volume, dir+"/", keys); err != nil {
+				return err
+			}
+		}
+		hasOnlyUserFiles := isHome && dir != ""
+		if hasOnlyUserFiles || remaining == 0 || strings.Count(dir, "/") == maxHomeDepth {
 			continue
 		}
-		if err := setKeysAside(volume, "/"+entry.Name(), keys); err != nil {
+		entries, err := listEntries(volume, dir, remaining)
+		if err != nil && !errors.Is(err, fs.ErrPermission) { // its owner may be outside of the user namespace
 			return err
 		}
+		remaining -= len(entries)
+		for _, entry := range entries {
+			if entry.IsDir() {
+				queue = append(queue, dir+"/"+entry.Name())
+			}
+		}
 	}
-	return setKeysAside(volume, "/", keys)
+	return nil
+}
+
+// listEntries returns up to limit entries of a directory, and none for anything else.
+func listEntries(root machine.Rootfs, name string, limit int) ([]fs.DirEntry, error) {
+	dir, err := root.Dir(name)
+	if dir == nil {
+		return nil, err
+	}
+	defer dir.Close()
+	file, err := dir.Open(".")
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	entries, err := file.ReadDir(limit)
+	if errors.Is(err, io.EOF) {
+		return nil, nil
+	}
+	return entries, err
 }
 
 // setKeysAside renames the authorized_keys files in a home directory, unless they have exactly the given keys.

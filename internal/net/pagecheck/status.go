@@ -11,7 +11,7 @@ const (
 
 // StatusOf returns an HTTP status, or StatusMaintenance if the app says that it is unavailable on purpose.
 func StatusOf(status int, retryAfter string) int {
-	if status == 503 && retryAfter != "" {
+	if MayBeMaintenance(status) && retryAfter != "" {
 		return StatusMaintenance
 	}
 	return status
@@ -54,8 +54,11 @@ func Classify(status int) Verdict {
 }
 
 // Judge compares the status of a page with an earlier one. It returns OK unless the page has worked then, and now has
-// another verdict.
+// another verdict. A page that was closed can only become Broken.
 func Judge(before, now int) Verdict {
+	if IsClosed(before) && Classify(now) == Broken {
+		return Broken
+	}
 	if !Works(before) || Classify(before) == Classify(now) {
 		return OK
 	}
@@ -67,6 +70,15 @@ func (v Verdict) IsFailure() bool { return v == Broken || v == Rejected }
 
 // Works reports whether a status is a success or a redirect.
 func Works(status int) bool { return Classify(status) == OK || IsRedirect(status) }
+
+// IsClosed reports whether a status is usual at the front page of an API, which needs a login or has no such page.
+func IsClosed(status int) bool { return NeedsLogin(status) || status == 404 }
+
+// IsBaseline reports whether a status shows that an app answers, so that Judge can compare later ones with it.
+func IsBaseline(status int) bool { return Works(status) || IsClosed(status) }
+
+// MayBeMaintenance reports whether a status only lacks the header Retry-After to be StatusMaintenance.
+func MayBeMaintenance(status int) bool { return status == 503 }
 
 // IsRedirect reports whether a status leads to another page.
 func IsRedirect(status int) bool { return Classify(status) == Redirected }

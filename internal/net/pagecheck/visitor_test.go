@@ -104,9 +104,13 @@ func TestJudge_BlamesOnlyAPageThatHasWorked(t *testing.T) {
 		pagecheck.Limited:     {429},
 		pagecheck.Maintenance: {pagecheck.StatusOf(503, "60")},
 	} {
+		ofAPI := pagecheck.OK
+		if want == pagecheck.Broken {
+			ofAPI = want
+		}
 		for _, status := range statuses {
 			got := [...]pagecheck.Verdict{pagecheck.Judge(200, status), pagecheck.Judge(status, status), pagecheck.Judge(404, status)}
-			if got != [...]pagecheck.Verdict{want, pagecheck.OK, pagecheck.OK} {
+			if got != [...]pagecheck.Verdict{want, pagecheck.OK, ofAPI} {
 				t.Errorf("%d after 200, itself and 404: got %v, want %v at first", status, got, want)
 			}
 		}

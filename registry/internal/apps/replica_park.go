@@ -137,14 +137,7 @@ func (o *observedApp) whyObsolete(v View, s *model.Service, older []*model.Servi
 
 // hasParkingDependent reports whether another app has to stop before this one.
 func hasParkingDependent(v View, a *model.App) bool {
-	members := projects.InOrder(projects.MembersOf(v, a.Project)) // the order has no cycles
-	position := slices.IndexFunc(members, func(other *model.App) bool { return other.ID == a.ID })
-	needed := []string{a.Name}
-	for _, other := range members[position+1:] {
-		if !slices.ContainsFunc(needed, func(name string) bool { return projects.DependsOn(other, name) }) {
-			continue
-		}
-		needed = append(needed, other.Name)
+	for _, other := range projects.Dependents(v, a) {
 		for s := range v.ReplicasOf(other.ID) {
 			mayStillRun := s.Desired == model.WantRunning || s.Status == model.ServiceStopping
 			if mayStillRun && isParking(v, s) {

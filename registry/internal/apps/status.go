@@ -21,7 +21,8 @@ import (
 
 // updateApp writes the status of an app that has no step to take, or deletes it when its removal is complete.
 func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
-	if o.app.Desired == model.WantTerminated && len(o.state.Have) == 0 {
+	// An app without replicas, such as a completed one-shot, still links its dependents to its dependencies.
+	if o.app.Desired == model.WantTerminated && len(o.state.Have) == 0 && !o.member.frozen {
 		for _, release := range v.Releases(o.app.ID) {
 			if !state.IsInVersion(v, release) {
 				w.ForgetRelease(release, "its app was removed")
@@ -106,7 +107,7 @@ func (o *observedApp) status(v View, updated int) (model.AppStatus, model.Reason
 		return model.AppRunning,
 			model.Reasonf("", "release %d is rolled out when the app has replicas", a.TargetRelease)
 	case a.RollsOut(), inTransit, o.member.awaits != "", claims.IsHeld(v, claims.ExpectReplicas, claims.Apps(a)):
-		return model.AppDeploying, cmp.Or(o.watchReason(v), awaited)
+		return model.AppDeploying, cmp.Or(o.watchReason(v), o.withTroubleCode(awaited))
 	case updated < a.Replicas:
 		return model.AppDegraded, awaited
 	case o.needsOtherNode(): // a drain waits for room

@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"github.com/muster-cloud/muster/internal/net/pagecheck"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 )
@@ -18,4 +19,18 @@ func (o *observedApp) watchReason(v View) model.Reason {
 	}
 	return model.Reasonf(model.BecauseWatched, "%s of release %d runs, and is being watched for %s",
 		s.Name, s.Replica.Release, s.StableFor)
+}
+
+// withTroubleCode gives the reason of a rollout a code if a person should read it at once.
+func (o *observedApp) withTroubleCode(awaited model.Reason) model.Reason {
+	s := o.pending()
+	isAboutReplica := s != nil && s.Replica.Release == o.app.TargetRelease && o.member.awaits == ""
+	switch {
+	case !isAboutReplica, awaited.Code != "", o.app.Member == nil:
+	case s.Status == model.ServiceRestarting && o.app.CurrentRelease == 0: // only its deadline ends this
+		awaited.Code = model.BecauseCrashing
+	case pagecheck.MayBeMaintenance(s.Replica.Front.Status):
+		awaited.Code = model.BecauseUnavailable
+	}
+	return awaited
 }

@@ -99,12 +99,10 @@ func observeDependency(v View, a *model.App, condition model.DependencyCondition
 
 // EndingDependent returns an app that is being removed too and has to end before this one, or nil.
 func EndingDependent(v View, a *model.App) *model.App {
-	after := false // the order has no cycles, which apps of different versions could form
-	for _, other := range InOrder(MembersOf(v, a.Project)) {
-		if after && other.Desired == model.WantTerminated && DependsOn(other, a.Name) && isHeard(v, other) {
+	for _, other := range Dependents(v, a) {
+		if other.Desired == model.WantTerminated && isHeard(v, other) {
 			return other
 		}
-		after = after || other.ID == a.ID
 	}
 	return nil
 }

@@ -58,3 +58,18 @@ func DependsOn(a *model.App, name string) bool {
 	return a.Member != nil &&
 		slices.ContainsFunc(a.Member.DependsOn, func(d model.Dependency) bool { return d.App == name })
 }
+
+// Dependents returns the apps that depend on an app, also through others, each after its dependencies. Apps of
+// different versions can form a cycle, but no two are dependents of each other.
+func Dependents(v View, a *model.App) (found []*model.App) {
+	members := InOrder(MembersOf(v, a.Project))
+	position := slices.IndexFunc(members, func(other *model.App) bool { return other.ID == a.ID })
+	needed := map[string]bool{a.Name: true}
+	for _, other := range members[position+1:] {
+		if slices.ContainsFunc(other.Member.DependsOn, func(d model.Dependency) bool { return needed[d.App] }) {
+			needed[other.Name] = true
+			found = append(found, other)
+		}
+	}
+	return found
+}

@@ -60,7 +60,7 @@ func findError(lines []string) int {
 // Cause returns at most three lines that say why a program has ended, as one line.
 func Cause(text string) string {
 	const most = 3
-	lines := splitLines(strings.TrimSpace(text))
+	lines := withoutGunicornEnd(splitLines(strings.TrimSpace(text)))
 	chosen := lines[max(len(lines)-most, 0):]
 	if at := findError(lines); at >= 0 && slices.ContainsFunc(chosen, isTrace) {
 		chosen = slices.DeleteFunc(lines[at:], isTrace)
@@ -80,7 +80,7 @@ func Cause(text string) string {
 // Excerpt returns at most limit lines, which must be 3 or more: the last ones or, if these lack the error, the error
 // with the beginning of its trace and the last line.
 func Excerpt(text string, limit int) []string {
-	lines := splitLines(text)
+	lines := withoutGunicornEnd(splitLines(text))
 	first := max(len(lines)-limit, 0)
 	at := findError(lines)
 	if at < 0 || at >= first {

@@ -10,12 +10,14 @@ import (
 
 func TestCrashes_AreToldByTheirErrors(t *testing.T) {
 	for program, want := range map[string]string{
-		"node":        `column "mailed" of relation "orders" does not exist`,
-		"node-module": "Error: Cannot find module 'left-out'",
-		"python":      "RuntimeError: no database is configured",
-		"java":        `NumberFormatException: For input string: "eighty"`,
-		"go":          "invalid memory address or nil pointer dereference",
-		"nginx":       `unknown directive "proxy_pas" in /app/nginx.conf:2`,
+		"node":          `column "mailed" of relation "orders" does not exist`,
+		"node-module":   "Error: Cannot find module 'left-out'",
+		"python":        "RuntimeError: no database is configured",
+		"gunicorn":      "KeyError: 'DATABASE_URL'",
+		"gunicorn-halt": "KeyError: 'DATABASE_URL'",
+		"java":          `NumberFormatException: For input string: "eighty"`,
+		"go":            "invalid memory address or nil pointer dereference",
+		"nginx":         `unknown directive "proxy_pas" in /app/nginx.conf:2`,
 	} {
 		t.Run(program, func(t *testing.T) {
 			recorded, err := os.ReadFile("testdata/" + program + ".txt")

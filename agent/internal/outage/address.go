@@ -53,6 +53,8 @@ type address struct {
 
 func (a address) hasWorked() bool { return a.successes > 0 }
 
+func (a address) hasServedPage() bool { return a.hasWorked() && !a.redirects }
+
 // pace describes how long an app has kept visitors waiting.
 type pace struct {
 	wasPrompt bool // otherwise the address is a long poll or a stream

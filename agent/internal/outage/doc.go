@@ -3,7 +3,7 @@
 // It has two kinds of evidence. After a failed or slow request, it probes the route's front page on each replica until
 // that works. It also remembers which addresses have worked, and reports when nearly all requests to these fail for a
 // minute, or all requests to five of their paths. Anybody can send a request that has never worked, so such a request
-// proves nothing by itself.
+// proves nothing by itself. 403 and 404 count only while no page at all is served.
 //
 // Visits that get 400, 421 or only redirects are no evidence, and prompt a probe. Its rejection counts if the front
 // page has worked for an earlier probe, so a route gets one probe after its first success.

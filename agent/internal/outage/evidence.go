@@ -30,6 +30,7 @@ type visits struct {
 	tally      tally
 	rejections rejections
 	paths      brokenPaths
+	denials    denials
 
 	frontKeys   []addressKey // the front page, and the pages to which it has redirected the last probe
 	probeWorked bool         // ever
@@ -66,7 +67,7 @@ func (v *visits) recordFailure(visit *Visit, cause routing.Cause) {
 func (v *visits) recordErrorStatus(visit *Visit, isServerError bool) {
 	if !isServerError {
 		delete(v.paths.streaks, visit.key)
-	} else if a := v.known[visit.key]; a.hasWorked() && !a.redirects {
+	} else if v.known[visit.key].hasServedPage() {
 		v.paths.recordError(visit)
 	}
 }
@@ -87,6 +88,7 @@ func (v *visits) recordSuccess(visit *Visit) {
 		v.tally = tally{}
 	}
 	v.front = visit.front
+	v.denials = denials{}
 	v.excess = max(v.excess-1, -maxExcess)
 	v.tally.addSuccess(recovers)
 }
@@ -119,7 +121,7 @@ func (v *visits) isFront(visit *Visit) bool {
 // isIncidental reports whether a browser also has this success on its way to a page that fails.
 func (v *visits) isIncidental(visit *Visit) bool {
 	leavesFront := pagecheck.IsRedirect(visit.status) && v.isFront(visit)
-	return visit.isIcon() || leavesFront
+	return visit.isAuxiliary() || leavesFront
 }
 
 // confirm reports whether visitors suffer from what a probe has found. Some apps have no front page, or one that is a

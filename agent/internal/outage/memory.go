@@ -39,6 +39,8 @@ type Memory struct {
 	Explains bool          `json:"explains,omitempty"`
 	// BrokenPaths has the hashes of the paths that keep failing, by those of their addresses.
 	BrokenPaths map[uint32]uint32 `json:"brokenPaths,omitempty"`
+	// Denied reports that all pages get 403 or 404.
+	Denied bool `json:"denied,omitempty"`
 }
 
 // ExportMemory returns the addresses that have worked, and the present faults.
@@ -53,6 +55,7 @@ func (m *Monitor) ExportMemory() Memory {
 		Counted:     m.visits.tally.fault,
 		Front:       m.visits.front,
 		BrokenPaths: m.visits.paths.export(),
+		Denied:      m.visits.denials.showFault(),
 	}
 	if m.reported.Cause != "" {
 		memory.Probed, memory.Explains = m.reported, m.explains
@@ -73,6 +76,9 @@ func (m *Monitor) RestoreMemory(memory Memory) {
 		front:       memory.Front,
 		paths:       restoreBrokenPaths(memory.BrokenPaths, now),
 		tally:       tally{fault: memory.Counted, failedAt: now, provenAt: now},
+	}
+	if memory.Denied {
+		m.visits.denials = denials{first: now, last: now, isProven: true}
 	}
 	if memory.Counted == routing.Unconfirmed {
 		m.visits.tally.provenAt = now.Add(-evidenceTime)

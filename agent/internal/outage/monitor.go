@@ -74,6 +74,9 @@ func (m *Monitor) Check(now time.Time, replicas func() []Replica) routing.Fault 
 	if count := m.visits.paths.reported; count > 0 && m.reported.Cause == "" {
 		return routing.Fault{Cause: routing.BrokenPages, Partial: true, Paths: count}
 	}
+	if m.visits.denials.showFault() && m.reported.Cause == "" {
+		return routing.Fault{Cause: routing.DeniedPages, Partial: true}
+	}
 	return m.reported
 }
 
@@ -86,6 +89,7 @@ func (m *Monitor) ForgetFaults() {
 	m.visits.rejections = rejections{baseline: m.visits.rejections.baseline}
 	m.visits.tally = tally{}
 	m.visits.paths = brokenPaths{}
+	m.visits.denials = denials{}
 }
 
 // dampProbes updates the fault that probes have shown for long enough.

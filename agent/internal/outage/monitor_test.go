@@ -47,6 +47,9 @@ func failingSites() map[string]changingSite {
 		"an API that reads nothing":  {program: "hang /=200", requests: "POST:/graphql", want: "pages-hang"},
 		"most pages fail":            {program: "500 /=200", requests: "/ /a /b /c", want: "pages"},
 		"only the icon works":        {program: "/a=500", requests: "/a /favicon.ico", want: "pages"},
+		"only preflights work":       {program: "/a=500", requests: "preflight:/b /a /robots.txt", want: "pages"},
+		"all pages are gone":         {program: "404", requests: "/ /a /b", want: "pages-denied"},
+		"all calls are forbidden":    {program: "403 /d=200", requests: "/a /b /c preflight:/d", want: "pages-denied"},
 		"connections are reset":      {program: "/a=reset", requests: "/a", want: "pages"},
 		"errors, no front page":      {program: "500 /=404", requests: "/a", want: "pages"},
 		"hangs, no front page":       {program: "hang /=404", requests: "/a", want: "pages-hang", patience: 5},
@@ -101,6 +104,9 @@ func healthySites() map[string]changingSite {
 		"a move to another domain":          {program: ">https://b.example/", requests: "/ /a"},
 		"a redirect that sets a cookie":     {program: "cookie", requests: "/ /a"},
 		"unknown methods":                   {program: "501", requests: "/"},
+		"a crawler at deleted pages":        {before: worked("", "/ /a /b /c"), program: "404 /=200", requests: "/a /b /c"},
+		"a client at a deleted object":      {before: worked("", "/a /b /c"), program: "/a=404", requests: "/a"},
+		"deleted pages beside a good one":   {program: "404 /c=200", requests: "/ /a /b /c"},
 		"expired logins":                    {program: "401", requests: "/ /a"},
 		"one broken page among good ones":   {program: "/a=500", requests: "/a /b /c"},
 		"a broken page among new ones":      {program: "/a=500", requests: "/a /N"},
@@ -275,5 +281,15 @@ func TestMonitor_KeepsPopularAddressesInBoundedMemory(t *testing.T) {
 			t.Errorf("the memory has grown by %d bytes", grown)
 		}
 		s.expect("after a crawler", "pages", phase{85, "/a=500", "/a"})
+	})
+}
+
+func TestMonitor_RemembersDeniedPages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 1)
+		s.expect("at first", "pages-denied", phase{9, "", "/"}, phase{70, "404", "/"})
+		s.restartIngress()
+		s.expect("after a restart", "", phase{30, "404", ""})
+		s.expect("without visitors", "ok", phase{600, "404", ""})
 	})
 }

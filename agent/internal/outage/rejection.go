@@ -45,7 +45,7 @@ func (v *visits) countRejection(visit *Visit) {
 		}
 		return
 	}
-	if visit.front != r.baseline.Front || visit.isIcon() {
+	if visit.front != r.baseline.Front || visit.isAuxiliary() {
 		return
 	}
 	switch {

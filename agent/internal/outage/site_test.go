@@ -167,7 +167,9 @@ func (s *site) visit(request string, to *replica) {
 	defer cancel()
 	manner, path, _ := strings.Cut(request, "/")
 	r, _ := http.NewRequestWithContext(ctx, http.MethodGet, "/"+path, nil)
-	if manner != "" && manner != "sip:" {
+	if manner == "preflight:" {
+		r.Method = http.MethodOptions
+	} else if manner != "" && manner != "sip:" {
 		r.Method = http.MethodPost
 		r.Body = io.NopCloser(readFunc(func() (int, error) {
 			switch manner {

@@ -149,7 +149,13 @@ func (v *Visit) endWith(judge func()) {
 	judge()
 }
 
-func (v *Visit) isIcon() bool { return v.request.URL.Path == "/favicon.ico" }
+// isAuxiliary reports whether clients send a request by themselves, such as a CORS preflight. A proxy or a middleware
+// answers these, so their success says nothing about the app.
+func (v *Visit) isAuxiliary() bool {
+	path := v.request.URL.Path
+	isIcon := strings.HasPrefix(path, "/favicon.") || strings.HasPrefix(path, "/apple-touch-icon")
+	return isIcon || path == "/robots.txt" || v.request.Method == http.MethodOptions
+}
 
 func (v *Visit) hasVisitorLeft() bool { return v.request.Context().Err() != nil }
 
@@ -174,6 +180,7 @@ func (v *Visit) judgeErrorStatus(r *http.Response) {
 	if v.upload.broken.Load() {
 		return
 	}
+	v.monitor.visits.recordDenial(v)
 	v.monitor.visits.recordErrorStatus(v, cause == routing.Errors)
 	if cause == "" {
 		return

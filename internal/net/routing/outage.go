@@ -36,9 +36,10 @@ const (
 // The causes that the requests of visitors show, at addresses that used to work. Their faults are partial, so that a
 // server that does not know them only warns.
 const (
-	BrokenPages  Cause = "pages"       // they get server errors
-	HangingPages Cause = "pages-hang"  // they get no header
-	StalledPages Cause = "pages-stall" // their bodies stop half-way
-	Maintenance  Cause = "maintenance" // they or the probes get the status 503 with Retry-After
-	Unconfirmed  Cause = "unconfirmed" // a fault has ended for lack of requests, and was not seen to recover
+	BrokenPages  Cause = "pages"        // they get server errors
+	HangingPages Cause = "pages-hang"   // they get no header
+	StalledPages Cause = "pages-stall"  // their bodies stop half-way
+	DeniedPages  Cause = "pages-denied" // they all get 403 or 404
+	Maintenance  Cause = "maintenance"  // they or the probes get the status 503 with Retry-After
+	Unconfirmed  Cause = "unconfirmed"  // a fault has ended for lack of requests, and was not seen to recover
 )

@@ -62,8 +62,12 @@ func (t *trial) checkFront(ctx context.Context, w way, began time.Time) error {
 		return t.recordFinding(c, true, finding)
 	}
 	change := describeFrontChange(w, before, status)
-	if result == model.RehearsalInconclusive {
-		stops := t.judge.Object(fmt.Sprint("status ", w.name, " ", status), 1, change)
+	isDenied := pagecheck.Judge(before, status) == pagecheck.Denied
+	if result == model.RehearsalInconclusive || isDenied {
+		stops := t.judge.Object(statusDifference(w, status), 1, change)
+		if stops && isDenied {
+			t.hasNewDenial = true
+		}
 		_ = t.recordFinding(c, !stops, finding) // the comparisons go on
 		return nil
 	}
@@ -73,6 +77,9 @@ func (t *trial) checkFront(ctx context.Context, w way, began time.Time) error {
 	}
 	return err
 }
+
+// statusDifference identifies the new status of a front page in later rehearsals.
+func statusDifference(w way, status int) string { return fmt.Sprint("status ", w.name, " ", status) }
 
 func describeFront(w way, status int) string {
 	switch status {
@@ -121,7 +128,8 @@ func (t *trial) awaitFront(
 		}
 		isHopeless := slices.Contains(t.base.Excused, w.name) || t.findNeedyApp(ctx, anyApp) != ""
 		deadline := began.Add(t.patienceFor(w.app, status))
-		if isHopeless || !t.now().Before(deadline) {
+		_, isAccepted := t.judge.Accepted[statusDifference(w, status)]
+		if isHopeless || isAccepted || !t.now().Before(deadline) {
 			return status, result, nil
 		}
 		seen := "the front page of " + w.name + " gives " + pagecheck.Describe(status)

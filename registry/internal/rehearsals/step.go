@@ -60,6 +60,7 @@ type observations struct {
 	outside      outsideAttempts
 	judgedFronts []string // the names of the ways whose front pages have changed or failed
 	disturbance  string   // see noteDisturbance
+	hasNewDenial bool     // a front page has a new 4xx that was not accepted
 	hasCompared  bool
 }
 

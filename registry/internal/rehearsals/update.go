@@ -43,7 +43,7 @@ func (t *trial) tryUpdate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return t.judgeDifferences()
+	return t.judgeDifferences(ctx)
 }
 
 // observeUpdate returns a *verdict if a check fails.
@@ -85,11 +85,15 @@ func (t *trial) observeUpdate(ctx context.Context, isResumed bool) error {
 }
 
 // judgeDifferences returns the verdict on an update that has passed all checks.
-func (t *trial) judgeDifferences() *verdict {
+func (t *trial) judgeDifferences(ctx context.Context) *verdict {
 	t.Differences = t.judge.Differences
 	if objections := slices.Compact(t.judge.Objections); len(objections) > 0 {
 		t.judge.Report.Acceptable = true
-		return inconclusive("%s", core.JoinFirst(objections, "; "))
+		reason := core.JoinFirst(objections, "; ")
+		if t.hasNewDenial {
+			return t.assignBlame(ctx, &verdict{result: model.RehearsalFailed, reason: reason})
+		}
+		return inconclusive("%s", reason)
 	}
 	passed := &verdict{result: model.RehearsalPassed, reason: "the update works in the copy"}
 	if len(t.base.Failures) > 0 {

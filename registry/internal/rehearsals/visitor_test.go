@@ -21,6 +21,8 @@ func answerBehindProxy(command string, r model.PageRequest) model.PageAnswer {
 	switch {
 	case command == "wrong-host", command == "orders-400" && strings.HasPrefix(at.Path, "/orders/"):
 		return model.PageAnswer{Status: 400}
+	case command == "login":
+		return model.PageAnswer{Status: 401}
 	case command == "errors":
 		return model.PageAnswer{Status: 500}
 	case command == "starting":
@@ -93,6 +95,20 @@ func TestRehearsal_AsksAsAVisitorDoes(t *testing.T) {
 		files.App.Hosts = []model.HostInput{{Host: "shop.localhost/static", Port: new(80)}}
 		split.Apps = append(split.Apps, files)
 		s.wantVerdict(split, model.RehearsalPassed, "23 of 23 the same")
+	})
+}
+
+func TestRehearsal_ANewLoginFailsUntilItIsAccepted(t *testing.T) {
+	t.Parallel()
+	onProxiedRehearsal(t, func(t *testing.T, s *visitedRehearsal) {
+		s.Rehearse(stagedFile("index", "login"))
+		failed := s.ends(model.RehearsalFailed, "status 401 instead of 200", 0)
+		fixture.Equal(t, "whether it can be accepted", true, failed.Report.Acceptable)
+		accept := model.RehearsalOptions{Only: true, Accept: failed.ID}
+		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile("index", "only-local"), accept), "")
+		s.ends(model.RehearsalFailed, "status 403 instead of 200", 0)
+		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile("index", "login"), accept), "")
+		s.ends(model.RehearsalPassed, "with accepted differences", 0)
 	})
 }
 

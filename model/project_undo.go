@@ -23,8 +23,8 @@ type UndoPoint struct {
 	StatusReason string          `json:"statusReason"`
 	DataAt       *time.Time      `json:"dataAt"` // nil unless it has succeeded
 	ExpiresAt    time.Time       `json:"expiresAt"`
-	// Retry reports that the update after the previous point had failed or was rolled back, or had begun with a
-	// one-off command.
+	// Retry reports that the update after the previous point had failed without a rollback that worked, or had begun
+	// with a one-off command.
 	Retry bool `json:"retry"`
 	// Undone reports that an undo has returned to this point or to an earlier one.
 	Undone bool `json:"undone"`
@@ -35,6 +35,21 @@ type UndoPoint struct {
 	Secrets Map `json:"secrets,omitempty"`
 	// ReasonOutput is the part of StatusReason that a program has printed.
 	ReasonOutput string `json:"reasonOutput,omitempty"`
+	// RolledBack is the earlier version that a person had rolled back without its data, so that this backup may hold
+	// its migration; 0 for none. It is not part of the API.
+	RolledBack int `json:"rolledBack,omitempty"`
+}
+
+// StartBackup is the backup of a removed project from before it has started with changed code. It is no undo point,
+// because the removal has deleted the version that wrote the data.
+type StartBackup struct {
+	Status       VolumeJobStatus `json:"status"`
+	StatusReason string          `json:"statusReason"`
+	// Backups has the ids of its backups by volume. The server retains them until ExpiresAt.
+	Backups   Map       `json:"backups"`
+	ExpiresAt time.Time `json:"expiresAt"`
+	// Jobs has the ids of its volume jobs that have not ended. They are not part of the API.
+	Jobs []string `json:"jobs,omitempty"`
 }
 
 // UndoInput makes a rollback restore the volumes too.
@@ -99,6 +114,8 @@ const (
 	WarnNotUndone = "DATA_NOT_UNDONE"
 	// WarnLaterUndoPoint: an undo goes back further than the newest backup.
 	WarnLaterUndoPoint = "LATER_UNDO_POINT"
+	// WarnEarlierMigration: the data of an undo may hold the migration of an update that was rolled back before.
+	WarnEarlierMigration = "EARLIER_MIGRATION"
 	// WarnRepeatedWork: restored data may have queued work that was done since.
 	WarnRepeatedWork = "REPEATED_WORK"
 )

@@ -33,6 +33,8 @@ type AppliedProject struct {
 	UndoVersion int `json:"undoVersion,omitempty"`
 	// Undo is the rollback with data that runs, or that has ended since the last deployment; nil for none.
 	Undo *ProjectUndo `json:"undo,omitempty"`
+	// StartBackup is the last backup from before a start with changed code after a removal; nil for none.
+	StartBackup *StartBackup `json:"startBackup,omitempty"`
 	// Migrations is the last mode that a deployment has named, for followed tags. It is not part of the API.
 	Migrations MigrationMode `json:"migrations,omitempty"`
 	// KeptVersions has the version that wrote each volume which an undo has set aside. It is not part of the API.
@@ -169,6 +171,8 @@ type ProjectVersion struct {
 	Verdict *VersionVerdict `json:"verdict,omitempty"`
 	// Pages is the evidence for Verdict. It is not part of the API.
 	Pages VersionPages `json:"pages,omitzero"`
+	// Visitors is further evidence for Verdict. It is not part of the API.
+	Visitors VersionVisitors `json:"visitors,omitzero"`
 }
 
 // VersionApp is an app in a ProjectVersion. The server retains its release, also after the removal of the app.

@@ -151,6 +151,7 @@ func (r *Registry) connectProjectAreas(c *core.Core) {
 	r.versions = versions.New(c, versions.Areas{
 		Backups:    r.backups,
 		AgentCalls: r.agentcalls,
+		Hosts:      r.hosts,
 		Jobs:       r.jobs,
 		Volumes:    r.volumes,
 		Catalog:    r.catalog,

@@ -51,7 +51,7 @@ func activitiesOf(ctx context.Context, l *serverRun, p *project) []activity {
 
 func versionActivities(p *model.AppliedProject) (all []activity) {
 	if isBackingUp(p) {
-		all = append(all, activity{kind: "update", step: "BACKING_UP", detail: p.UndoPoints[0].StatusReason})
+		all = append(all, activity{kind: "update", step: "BACKING_UP", detail: p.StatusReason})
 	}
 	if p.Undo != nil && p.Undo.EndedAt == nil {
 		all = append(all, activity{kind: "undo", step: string(p.Undo.Status), detail: p.Undo.StatusReason})

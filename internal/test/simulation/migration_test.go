@@ -70,6 +70,9 @@ func (w *world) awaitsUndoPoint(p *project) bool {
 }
 
 func isBackingUp(p *model.AppliedProject) bool {
+	if p.StartBackup != nil && p.StartBackup.Status == model.JobRunning {
+		return true
+	}
 	if len(p.UndoPoints) == 0 {
 		return false
 	}

@@ -87,7 +87,7 @@ func (r *Area) examineFormer(ctx context.Context, a *model.App, s *model.Service
 	v := r.View()
 	pages := model.FrontPages{Current: a.CurrentRelease, Target: a.TargetRelease, FromNode: hosts.CanProbeFromNode(v, s)}
 	for _, answer := range r.requestFronts(ctx, s, hosts.FrontsOf(v, s), pages.FromNode, hosts.FormerAnswerTime) {
-		if pagecheck.Works(answer.status) {
+		if pagecheck.IsBaseline(answer.status) {
 			pages.Hosts = append(pages.Hosts, answer.host)
 			pages.Statuses = withEntry(pages.Statuses, answer.host, answer.status)
 		} else if answer.isLate && a.RollsOut() {

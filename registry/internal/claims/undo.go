@@ -16,7 +16,11 @@ func appliedOf(v View, project string) model.AppliedProject {
 
 // PendingUndoPoint returns the backup for which the rollouts of a project wait, or nil.
 func PendingUndoPoint(v View, project string) *model.UndoPoint {
-	if points := appliedOf(v, project).UndoPoints; len(points) > 0 && points[0].Status == model.JobRunning {
+	applied := appliedOf(v, project)
+	if b := applied.StartBackup; b != nil && b.Status == model.JobRunning {
+		return new(state.PointOfStart(b))
+	}
+	if points := applied.UndoPoints; len(points) > 0 && points[0].Status == model.JobRunning {
 		return &points[0]
 	}
 	return nil
@@ -53,8 +57,10 @@ func undoPointOperation(v View, project string, point *model.UndoPoint) *Operati
 	if point.Before > 0 {
 		o.CancelCommand = "muster project rollback " + project
 	} else if len(point.Jobs) > 0 {
-		o.Summary = project + " is being backed up before a command with a new image"
 		o.CancelCommand = "muster volume cancel " + point.Jobs[0]
+	}
+	if point.Before == 0 && point.OneOffImage != "" {
+		o.Summary = project + " is being backed up before a command with a new image"
 	}
 	o.hold(protects, Project(project))
 	return o

@@ -47,6 +47,7 @@ func New(c *core.Core, agents *agentcalls.Area) *Area {
 	r := &Area{core: c, agents: agents}
 	r.feed.changed = make(chan struct{})
 	r.feed.reports = map[model.NodeUID]*model.ReportIngressInput{}
+	r.feed.denials = map[model.NodeUID]denials{}
 	r.feed.streams = map[model.NodeUID]int{}
 	r.feed.challenges = map[string]string{}
 	r.requests.byApp = map[model.AppID]*appCounts{}

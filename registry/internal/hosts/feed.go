@@ -25,6 +25,7 @@ type feed struct {
 	latest  *edition
 	changed chan struct{} // closed when the table, or the set of nodes that get it, may have changed
 	reports map[model.NodeUID]*model.ReportIngressInput
+	denials map[model.NodeUID]denials
 	streams map[model.NodeUID]int // the number of open ones
 }
 
@@ -102,6 +103,7 @@ func (f *feed) reviewNodes(v View) {
 	maps.DeleteFunc(f.reports, func(uid model.NodeUID, _ *model.ReportIngressInput) bool {
 		return v.NodeByUID(uid) == nil
 	})
+	maps.DeleteFunc(f.denials, func(uid model.NodeUID, _ denials) bool { return f.reports[uid] == nil })
 	f.wakeStreams()
 }
 
@@ -112,11 +114,12 @@ func (f *feed) wakeStreams() {
 }
 
 // storeReport returns false if the report repeats an earlier one.
-func (f *feed) storeReport(in *model.ReportIngressInput) bool {
+func (f *feed) storeReport(in *model.ReportIngressInput, now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	last := f.reports[in.UID]
 	f.reports[in.UID] = in
+	f.denials[in.UID] = f.denials[in.UID].after(in.Outages, now)
 	return last == nil || last.Incarnation != in.Incarnation || last.Sequence != in.Sequence
 }
 

@@ -36,6 +36,8 @@ func MayBeStarting(status int, deadline time.Duration) bool {
 func DescribeFrontChange(host string, status int) string {
 	page := "the front page of " + host + " used to work, and now "
 	switch meaning := pagecheck.Classify(status); {
+	case pagecheck.MayBeMaintenance(status):
+		return page + "gets a server error (503); a maintenance page needs the header Retry-After"
 	case meaning == pagecheck.Broken && status != pagecheck.StatusNone:
 		return fmt.Sprintf("%sgets a server error (%d)", page, status)
 	case meaning == pagecheck.Rejected:

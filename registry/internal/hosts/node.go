@@ -151,7 +151,7 @@ func (r *Area) Report(ctx context.Context, in model.ReportIngressInput) (int64, 
 	in.Problem = model.Printable(in.Problem, model.MaxReasonBytes)
 	in.Unreachable = in.Unreachable[:min(len(in.Unreachable), maxUnreachable)]
 	in.Outages = in.Outages[:min(len(in.Outages), routing.MaxOutages)]
-	if r.feed.storeReport(&in) {
+	if r.feed.storeReport(&in, r.now()) {
 		r.requests.add(v, r.now(), requests)
 	}
 	published, _ := r.feed.current()

@@ -27,6 +27,7 @@ type appCounts struct {
 	recent   map[int64]*model.RequestCountInput // by slot
 	history  series.Requests
 	servedAt time.Time // of the last report of a status 2xx
+	failedAt time.Time // of the last report of a status 5xx
 }
 
 func newCounts() *model.RequestCountInput {
@@ -81,6 +82,9 @@ func (c *requestCounts) add(v View, now time.Time, all []model.RequestCountInput
 		if more.Statuses[1] > 0 {
 			a.servedAt = now
 		}
+		if more.Statuses[4] > 0 {
+			a.failedAt = now
+		}
 	}
 }
 
@@ -90,6 +94,15 @@ func ServedAt(r *Area, id model.AppID) time.Time {
 	defer r.requests.mu.Unlock()
 	if a := r.requests.byApp[id]; a != nil {
 		return a.servedAt
+	}
+	return time.Time{}
+}
+
+func (c *requestCounts) lastFailure(id model.AppID) time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if a := c.byApp[id]; a != nil {
+		return a.failedAt
 	}
 	return time.Time{}
 }

@@ -36,7 +36,7 @@ func (o nodeOutage) extent() extent {
 		return isUnconfirmed
 	case routing.Maintenance:
 		return isAnnounced
-	case routing.BrokenPages, routing.HangingPages, routing.StalledPages:
+	case routing.BrokenPages, routing.HangingPages, routing.StalledPages, routing.DeniedPages:
 		return failsBehindFront
 	}
 	if o.Partial {
@@ -197,6 +197,10 @@ func (f *feed) listOutages(v View) map[string][]nodeOutage {
 			if n == nil || n.Status != model.Healthy || !sendsTo(v, storedHosts.Get(v, o.Host), o.App) {
 				continue
 			}
+			isDenial := routing.Cause(o.Cause) == routing.DeniedPages
+			if isDenial && !followsUpdate(v, v.App(o.App), f.denials[uid][o.Host]) {
+				continue
+			}
 			if o.Paths == 0 || !isBeingUpdated(v, v.App(o.App)) {
 				byHost[o.Host] = append(byHost[o.Host], nodeOutage{o, n.ID})
 			}
@@ -297,6 +301,8 @@ func describeCause(v View, o nodeOutage) string {
 			return fmt.Sprintf("%d paths of %s that used to work get only server errors", o.Paths, app)
 		}
 		return "URLs of " + app + " that used to work get server errors"
+	case routing.DeniedPages:
+		return "URLs of " + app + " that used to work get only 403 or 404 after an update"
 	case routing.HangingPages:
 		return "URLs of " + app + " that used to work get no answer"
 	case routing.StalledPages:
@@ -333,7 +339,7 @@ func outageRemedies(h *model.Host, failing owner, cause routing.Cause) []model.R
 		return []model.Remedy{trace, log}
 	case routing.NoConnection: // older agents also say this of a frozen program
 		return []model.Remedy{trace, restart}
-	case routing.BrokenPages, routing.Unconfirmed, routing.Rejected, routing.Loop:
+	case routing.BrokenPages, routing.DeniedPages, routing.Unconfirmed, routing.Rejected, routing.Loop:
 		return []model.Remedy{log, requests}
 	case routing.HangingPages, routing.StalledPages:
 		return []model.Remedy{log, requests, restart}

@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/undo"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -58,11 +59,16 @@ func (c *change) beginBackup(v View, w *Writes) error {
 	if c.Backup == nil && !c.mayMigrate(v) {
 		return nil
 	}
+	if p.Version == 0 && projects.AppliedOf(v, c.Name).Version > 0 { // after muster down
+		var warnings []model.Warning
+		p.Planned, warnings = c.uses.Undo.PlanStartBackup(v, c.Name)
+		c.plan.Warnings = append(c.plan.Warnings, warnings...)
+	}
 	if p.Refusal != nil {
 		return model.Errorf(model.CodeOf(p.Refusal), "%s cannot be backed up first, so nothing was changed: %v; %s",
 			c.Name, p.Refusal, withoutBackup)
 	}
-	c.plan.Warnings = append(c.plan.Warnings, p.Warnings(c.Name)...)
+	c.plan.Warnings = append(c.plan.Warnings, undo.WarnOfOmitted(p.Omitted)...)
 	for _, j := range p.Planned {
 		for _, o := range j.Volumes {
 			c.plan.BacksUp = append(c.plan.BacksUp, o.Name)
@@ -93,10 +99,15 @@ func (c *change) recordUndoPoints(v View, applied *model.AppliedProject) {
 	if c.failedPoint != nil {
 		points = slices.Insert(points, 0, *c.failedPoint)
 	}
-	hasBegun := c.adoptOneOffPoints(v, points, applied.Version+1) || c.followsMigration(v, points)
-	if p := c.point; p != nil && p.Started {
+	hasBegun := c.adoptOneOffPoints(v, points, applied.Version+1)
+	switch p := c.point; {
+	case p == nil, !p.Started:
+	case p.Version == 0:
+		applied.StartBackup = c.uses.Undo.NewStartBackup(p.Planned)
+	default:
+		continuesUpdate := p.RolledBack == 0 && c.followsMigration(v, points)
 		p.Before = applied.Version + 1
-		p.Retry = p.Retry || hasBegun
+		p.Retry = p.Retry || hasBegun || continuesUpdate
 		points = p.AddTo(points)
 	}
 	applied.UndoPoints = points

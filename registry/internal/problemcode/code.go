@@ -9,7 +9,7 @@ const (
 	// ReleaseFailed: the latest release of an app or project has failed. The next deployment or restart ends this
 	// problem.
 	ReleaseFailed = "RELEASE_FAILED"
-	// VersionBroken: a front page of a project fails since an update. It ends when the page works.
+	// VersionBroken: a front page or a domain of a project fails since an update. It ends when that works.
 	VersionBroken = "VERSION_BROKEN"
 	// RolloutPaused: the rollout of an app is paused.
 	RolloutPaused = "ROLLOUT_PAUSED"

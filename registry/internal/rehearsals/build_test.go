@@ -1,7 +1,6 @@
 package rehearsals_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
@@ -134,15 +133,15 @@ func TestUndo_ReturnsTheNameOfABuild(t *testing.T) {
 	})
 }
 
-func TestUndo_IsMissedAfterDownOnlyForOtherCode(t *testing.T) {
+func TestStartBackup_IsOnlyForOtherCode(t *testing.T) {
 	t.Parallel()
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
 		s.Must(s.Versions().Remove(fixture.Ctx, model.RemoveProjectInput{Name: "shop"}))
 		s.Reach(model.ProjectRemoved, "")
-		for migrate, warns := range map[string]bool{"migrate": false, "rename": true} {
+		for migrate, backsUp := range map[string]bool{"migrate": false, "rename": true} {
 			plan, err := s.Versions().Plan(fixture.Ctx, fixture.Untested(fixture.ThreeTiers(migrate, "web")), model.InspectMissing)
 			fixture.WantCode(t, err, "")
-			fixture.Equal(t, "the warning for "+migrate, warns, strings.Contains(fixture.WarningsOfProject(plan), "takes no backup"))
+			fixture.Equal(t, "the backup for "+migrate, backsUp, len(plan.BacksUp) > 0)
 		}
 	})
 }

@@ -11,8 +11,26 @@ import (
 // PendingPoint is the name for UndoPoints that no volume or value has.
 const PendingPoint = "*"
 
+// PointOfStart returns the backup before a start as a point without versions. It holds up rollouts and retains its
+// backups as an undo point does.
+func PointOfStart(b *model.StartBackup) model.UndoPoint {
+	return model.UndoPoint{
+		Status:    b.Status,
+		ExpiresAt: b.ExpiresAt,
+		Jobs:      b.Jobs,
+		Backups:   b.Backups,
+	}
+}
+
+func pinningPoints(applied *model.AppliedProject) []model.UndoPoint {
+	if applied.StartBackup == nil {
+		return applied.UndoPoints
+	}
+	return append(slices.Clone(applied.UndoPoints), PointOfStart(applied.StartBackup))
+}
+
 func pinnedNames(applied *model.AppliedProject) (names []string) {
-	for _, point := range applied.UndoPoints {
+	for _, point := range pinningPoints(applied) {
 		names = slices.AppendSeq(names, maps.Keys(point.Backups))
 		names = slices.AppendSeq(names, maps.Values(point.Secrets))
 		if len(point.Jobs) > 0 {
@@ -29,7 +47,7 @@ func UndoPoints(v View, name string) iter.Seq[model.UndoPoint] {
 	v.Scope = Scope{}
 	return func(yield func(model.UndoPoint) bool) {
 		for _, p := range Projects.Tagged(v, PinsForUndo.Is(name)) {
-			for _, point := range p.Applied.UndoPoints {
+			for _, point := range pinningPoints(p.Applied) {
 				if !yield(point) {
 					return
 				}

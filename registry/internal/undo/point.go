@@ -31,17 +31,14 @@ type Point struct {
 // PlanPoint returns the backup of a project as it runs now. It starts nothing.
 func (r *Area) PlanPoint(v View, project string) *Point {
 	p := &Point{UndoPoint: model.UndoPoint{
-		Version:   backups.RunningVersion(v, project),
-		Status:    model.JobRunning,
-		ExpiresAt: state.Stamp(r.core.Opts.Now()).Add(model.UndoPeriod),
-		Retry:     isRetry(v, project),
-		Secrets:   model.Map{},
+		Version:    backups.RunningVersion(v, project),
+		Status:     model.JobRunning,
+		ExpiresAt:  state.Stamp(r.core.Opts.Now()).Add(model.UndoPeriod),
+		Retry:      isRetry(v, project),
+		RolledBack: rolledBackVersion(v, project),
+		Secrets:    model.Map{},
 	}}
 	if p.Version == 0 { // muster down has deleted the versions
-		remembered := projects.RememberedVolumes(new(projects.AppliedOf(v, project)))
-		for _, name := range projects.ExistingVolumes(v, nil, remembered...) {
-			p.Omitted = append(p.Omitted, "the volume "+name)
-		}
 		return p
 	}
 	var names []string
@@ -77,16 +74,6 @@ func writableHostPaths(release *model.Release) (texts []string) {
 	return texts
 }
 
-// Warnings is WarnOfOmitted for the point of an update.
-func (p *Point) Warnings(project string) []model.Warning {
-	warnings := WarnOfOmitted(p.Omitted)
-	if len(warnings) > 0 && p.Version == 0 {
-		warnings[0].Message = project + " is not running, so this update takes no backup of " +
-			core.JoinFirst(p.Omitted, ", ")
-	}
-	return warnings
-}
-
 // WarnOfOmitted returns a warning with the data that an undo does not restore, if there is any.
 func WarnOfOmitted(omitted []string) []model.Warning {
 	if len(omitted) == 0 {
@@ -95,7 +82,7 @@ func WarnOfOmitted(omitted []string) []model.Warning {
 	return []model.Warning{{
 		Code:        model.WarnNotUndone,
 		Message:     "a rollback with data does not restore " + core.JoinFirst(core.Sorted(omitted), ", "),
-		Avoid:       "keep the data in volumes with backups, and update the project without muster down",
+		Avoid:       "keep the data in volumes with backups",
 		Acknowledge: "do nothing",
 	}}
 }
@@ -173,6 +160,7 @@ func (r *Area) advancePoints(v View, w *Writes, p model.Project) error {
 			points[k].ID = fmt.Sprintf("undo-v%d-%d", point.Before, len(points)-k)
 		}
 	}
+	p.Applied.StartBackup = r.advanceStartBackup(v, w, p.Name, before.StartBackup)
 	p.Applied.UndoPoints = points
 	p.Applied.UndoVersion = core.ValueOrZero(defaultPoint(v, p.Name, points)).Version
 	if core.SameJSON(before, p.Applied) {
@@ -213,17 +201,23 @@ func collectBackups(v View, point *model.UndoPoint) {
 
 // StatusWithBackup corrects the status of a project whose version waits for a backup, or was stopped by one.
 func StatusWithBackup(p *model.AppliedProject, s model.ProjectStatus, reason string) (model.ProjectStatus, string) {
+	if b := p.StartBackup; b != nil && b.Status == model.JobRunning && s != model.ProjectStopped {
+		return model.ProjectDeploying, describeBackup(p.Version, b.Jobs)
+	}
 	if len(p.UndoPoints) == 0 || p.UndoPoints[0].Before == 0 {
 		return s, reason
 	}
 	switch point := p.UndoPoints[0]; {
 	case point.Status == model.JobRunning:
-		return model.ProjectDeploying, fmt.Sprintf("backing up before version %d (%s)", p.Version,
-			core.JoinFirst(point.Jobs, ", "))
+		return model.ProjectDeploying, describeBackup(p.Version, point.Jobs)
 	case point.Status == model.JobFailed && s != model.ProjectDeploying && s != model.ProjectStopped:
 		return model.ProjectFailed, "the backup before the update has failed: " + point.StatusReason
 	}
 	return s, reason
+}
+
+func describeBackup(version int, jobs []string) string {
+	return fmt.Sprintf("backing up before version %d (%s)", version, core.JoinFirst(jobs, ", "))
 }
 
 // FailingPoint returns the point for which a version still waits although its backup has failed, or nil.

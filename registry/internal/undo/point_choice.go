@@ -24,12 +24,39 @@ func firstAttempt(points []model.UndoPoint) int {
 	return slices.IndexFunc(points, func(p model.UndoPoint) bool { return !p.Retry && p.Before > 0 })
 }
 
-// isRetry reports whether the last update of a project has failed or was rolled back, so that its data may be migrated
-// for a version that does not run.
+// endOfAttempts returns the number of the rollback by which a person has returned to a working version since the newest
+// of some points, or 0. The project has then worked on, so the next update begins a new series of attempts.
+func endOfAttempts(v View, project string, points []model.UndoPoint) int {
+	if len(points) == 0 || points[0].Undone {
+		return 0
+	}
+	for _, version := range core.VersionsOf(v, project) {
+		isByPerson := version.RollbackOf > 0 && version.Actor != core.SystemActor.Name
+		hasWorked := version.HasWorked() && !version.Verdict.Is(model.VersionPending)
+		if version.Number > points[0].Before && isByPerson && hasWorked {
+			return version.Number
+		}
+	}
+	return 0
+}
+
+// rolledBackVersion returns the first attempt of the last update if a rollback that worked has taken it back, or 0.
+func rolledBackVersion(v View, project string) int {
+	points := UpdatePoints(projects.AppliedOf(v, project).UndoPoints)
+	rollback := core.ProjectVersions.Get(v, core.VersionKey(project, endOfAttempts(v, project, points)))
+	first := firstAttempt(points)
+	if rollback == nil || first < 0 || rollback.RollbackOf >= points[first].Before {
+		return 0
+	}
+	return points[first].Before
+}
+
+// isRetry reports whether the last update of a project has failed without a rollback that worked, so that its data may
+// be migrated for a version that does not run.
 func isRetry(v View, project string) bool {
 	points := UpdatePoints(projects.AppliedOf(v, project).UndoPoints)
 	first := firstAttempt(points)
-	if first < 0 || points[0].Undone {
+	if first < 0 || points[0].Undone || endOfAttempts(v, project, points) > 0 {
 		return false
 	}
 	attempt := core.ValueOrZero(core.ProjectVersions.Get(v, core.VersionKey(project, points[first].Before)))
@@ -61,10 +88,13 @@ func defaultPoint(v View, project string, all []model.UndoPoint) *model.UndoPoin
 	if first < 0 || points[0].Undone {
 		return nil
 	}
-	replaced := false
+	replaced, end := false, endOfAttempts(v, project, points)
 	for _, version := range core.VersionsOf(v, project) {
 		if version.Number < points[0].Before || version.RollbackOf > 0 {
 			continue
+		}
+		if end > 0 && version.Number > end {
+			return nil
 		}
 		if replaced && version.HasWorked() {
 			return nil
@@ -146,4 +176,25 @@ func warnOfLaterPoint(all []model.UndoPoint, chosen *model.UndoPoint) []model.Wa
 		Avoid:       "choose " + core.JoinFirst(choices, ", or "),
 		Acknowledge: "do nothing",
 	}}
+}
+
+// warnOfEarlierMigration names the point from before an update that was rolled back before the chosen point was made.
+func warnOfEarlierMigration(all []model.UndoPoint, chosen *model.UndoPoint) []model.Warning {
+	if chosen.RolledBack == 0 {
+		return nil
+	}
+	warning := model.Warning{
+		Code: model.WarnEarlierMigration,
+		Message: fmt.Sprintf("this backup may hold a migration of version %d, which was rolled back without its data",
+			chosen.RolledBack),
+		Avoid:       "restore an earlier backup with muster volume restore",
+		Acknowledge: "do nothing",
+	}
+	for _, point := range slices.Backward(usablePoints(all)) {
+		if point.Before == chosen.RolledBack {
+			warning.Avoid = "choose " + describePoint(point.ID, point)
+			break
+		}
+	}
+	return []model.Warning{warning}
 }

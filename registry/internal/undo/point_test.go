@@ -153,3 +153,43 @@ func TestRollback_WarnsOfNewerDataAndNamesTheUndo(t *testing.T) {
 		}
 	})
 }
+
+func TestUndo_GoesBackOverNoRollbackThatHasWorked(t *testing.T) {
+	t.Parallel()
+	file := func(s *fixture.UndoShop, image int, web string) model.ApplyProjectInput {
+		return s.WithImage(image, fixture.Untested(fixture.ThreeTiers("migrate", web)))
+	}
+	for name, image := range map[string]int{"the same image again": 2, "another image": 3} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+				s.Up(file(s, 2, "web2"))
+				older := s.Applied().UndoPoints[0].ID
+				s.RollBack(model.RollbackProjectInput{})
+				fixture.Equal(t, "the default after the rollback", 1, s.Applied().UndoVersion)
+				s.Write("later rows")
+				for range 2 {
+					s.Apply(file(s, image, "broken"))
+					s.Reach(model.ProjectFailed, "")
+					s.Write("damaged")
+				}
+				s.Has(planUndo(s).Warnings, "may hold a migration of version 2", "--to "+older)
+				fixture.Equal(t, "the data", "later rows", undoTo(s, ""))
+				fixture.Equal(t, "the data of the older point", "rows", undoTo(s, older))
+			})
+		})
+	}
+}
+
+func TestUndo_AfterARollbackNeedsAChoiceIfTheNextUpdateHasNoBackup(t *testing.T) {
+	t.Parallel()
+	fixture.WithUndoShop(t, func(_ *testing.T, s *fixture.UndoShop) {
+		s.Apply(fixture.ThreeTiers("broken", "web2"))
+		s.Reach(model.ProjectFailed, "")
+		s.RollBack(model.RollbackProjectInput{})
+		unsaved := fixture.ThreeTiers("rename", "web3")
+		unsaved.Backup = new(false)
+		s.Up(unsaved)
+		_, err := s.TryUndo(0, model.UndoInput{})
+		s.Has(err, "no backup from before its last change", "--to 1")
+	})
+}

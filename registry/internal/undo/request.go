@@ -54,6 +54,7 @@ func (r *Area) Plan(ctx context.Context, in model.RollbackProjectInput) (*model.
 	}
 	plan.Warnings = slices.Concat(plan.Warnings, WarnOfOmitted(omitted),
 		warnOfLaterPoint(projects.AppliedOf(v, in.Name).UndoPoints, point),
+		warnOfEarlierMigration(projects.AppliedOf(v, in.Name).UndoPoints, point),
 		restores.RepeatedWorkWarnings(*point.DataAt))
 	plan.Undo = &model.ProjectUndo{
 		Version:        point.Version,

@@ -21,7 +21,7 @@ import (
 // Advance takes the next step of a project's backup or undo. It reports whether that needs another pass.
 func (r *Area) Advance(ctx context.Context, name string) (busy bool) {
 	applied := projects.AppliedOf(r.core.View(), name)
-	if len(applied.UndoPoints) == 0 && applied.Undo == nil {
+	if len(applied.UndoPoints) == 0 && applied.Undo == nil && applied.StartBackup == nil {
 		return false
 	}
 	failing := FailingPoint(r.core.View(), name)

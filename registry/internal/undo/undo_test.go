@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
+// No rollback works here, because the previous code crashes on the migrated data.
 func TestUndo_ReturnsToTheDataBeforeTheFirstAttempt(t *testing.T) {
 	t.Parallel()
 	for _, steps := range []string{"up", "up up", "up rollback", "up rollback up", "up revert up"} {

@@ -24,6 +24,7 @@ type (
 // Area probes the front pages of a project before and after an update, and stores the verdict.
 type Area struct {
 	core    *core.Core
+	hosts   *hosts.Area
 	open    controller.Queue[string] // names of projects, in lower case
 	running sync.Map                 // of task
 	workers sync.WaitGroup
@@ -31,13 +32,22 @@ type Area struct {
 
 // task identifies a worker. A request that hangs for one version must not delay the next.
 type task struct {
-	project    string
-	version    int
-	isBaseline bool
+	project string
+	version int
+	stage   stage
 }
 
+// stage is a part of the work on a version.
+type stage int
+
+const (
+	beforeRollout stage = iota
+	afterRollout
+	afterVerdict
+)
+
 // New returns the area. It starts nothing.
-func New(c *core.Core) *Area { return &Area{core: c} }
+func New(c *core.Core, domains *hosts.Area) *Area { return &Area{core: c, hosts: domains} }
 
 // Run judges the latest versions until ctx ends.
 func (r *Area) Run(ctx context.Context) error {
@@ -54,22 +64,26 @@ func (r *Area) startDueTasks(ctx context.Context) time.Duration {
 		}
 	}
 	for _, c := range work.Changes {
-		if version := core.ProjectVersions.Changed(c); version != nil && isOpen(*version) {
+		if version := core.ProjectVersions.Changed(c); version != nil {
 			work.Keys[strings.ToLower(version.Project)] = true
 		}
 	}
 	next := controller.FullPassEvery
 	for name := range work.Keys {
 		version := history.Latest(v, name)
-		if !isOpen(version) {
+		isWatched := r.isWatched(version)
+		if !isOpen(version) && !isWatched {
 			continue
 		}
 		r.open.Add(name)
 		next = controller.RetryAfter
-		if version.Pages.AwaitsBaseline {
-			r.startTask(task{name, version.Number, true}, func() { r.recordBaseline(ctx, v, version) })
-		} else if isDue(v, version) {
-			r.startTask(task{name, version.Number, false}, func() { r.judgeVersion(ctx, name, version.Number) })
+		switch {
+		case isWatched:
+			r.startTask(task{name, version.Number, afterVerdict}, func() { r.watchVisitors(ctx, name, version.Number) })
+		case version.Pages.AwaitsBaseline:
+			r.startTask(task{name, version.Number, beforeRollout}, func() { r.recordBaseline(ctx, v, version) })
+		case isDue(v, version):
+			r.startTask(task{name, version.Number, afterRollout}, func() { r.judgeVersion(ctx, name, version.Number) })
 		}
 	}
 	return next
@@ -85,8 +99,11 @@ func (r *Area) startTask(key task, work func()) {
 	})
 }
 
-// isOpen reports whether the verdict on a latest version can still change.
+// isOpen reports whether the front pages of a latest version can still change its verdict.
 func isOpen(version model.ProjectVersion) bool {
+	if failsVisitors(version) {
+		return false
+	}
 	return version.Verdict.Is(model.VersionPending) || version.Verdict.Is(model.VersionBroken)
 }
 

@@ -30,6 +30,7 @@ func Begin(c *core.Core, v View, next *model.ProjectVersion, restarts bool) {
 		AwaitsBaseline: slices.ContainsFunc(pages, func(p *page) bool { return p.replica != nil }),
 		KeepsBaseline:  !wasSound || restarts,
 	}
+	next.Visitors.Served = inheritedDomains(previous, *next)
 }
 
 // Supersede ends the pending verdict on the latest version of a project, which another one replaces.
@@ -48,7 +49,7 @@ func Supersede(v View, w *Writes, project string) error {
 
 // Reopen has a version judged again that completes after its verdict, as after a pause or a failure.
 func Reopen(version *model.ProjectVersion) {
-	if len(version.Pages.Baseline) > 0 && !isOpen(*version) {
+	if len(version.Pages.Baseline) > 0 && !isOpen(*version) && !failsVisitors(*version) {
 		version.Verdict = &model.VersionVerdict{Result: model.VersionPending}
 	}
 }
@@ -74,12 +75,14 @@ func (r *Area) recordBaseline(ctx context.Context, v View, version model.Project
 	pages := r.requestPages(ctx, v, version.Project, nil)
 	found := nextBaseline(v, version, pages, version.Pages.KeepsBaseline)
 	found.Baseline = withoutWaived(v, version, found.Baseline)
+	served := r.servedDomains(v, pages)
 	r.core.CommitStep(ctx, "record the front pages of "+version.Project, func(v View, w *Writes) error {
 		latest := history.Latest(v, version.Project)
 		if ctx.Err() != nil || latest.Number != version.Number || !latest.Pages.AwaitsBaseline {
 			return nil
 		}
 		latest.Pages = found
+		latest.Visitors.Served = core.Sorted(slices.Concat(latest.Visitors.Served, served))
 		if err := creditPrevious(v, w, latest, pages); err != nil {
 			return err
 		}
@@ -90,7 +93,13 @@ func (r *Area) recordBaseline(ctx context.Context, v View, version model.Project
 // creditPrevious notes that the version before this one has worked, if that was not known. It may have started slowly.
 func creditPrevious(v View, w *Writes, version model.ProjectVersion, pages []*page) error {
 	previous := core.ValueOrZero(core.ProjectVersions.Get(v, core.VersionKey(version.Project, version.Number-1)))
-	allWork := len(pages) > 0 && !slices.ContainsFunc(pages, func(p *page) bool { return !p.works() })
+	// A 401, 403 or 404 in its baseline was seen by its verdict, and may be the reason for that.
+	isInDoubt := func(p *page) bool {
+		_, wasJudged := previous.Pages.Baseline[p.name]
+		isStillClosed := wasJudged && pagecheck.IsClosed(p.status)
+		return !p.isBaseline() || isStillClosed
+	}
+	allWork := len(pages) > 0 && !slices.ContainsFunc(pages, isInDoubt)
 	if !allWork || !previous.Completed || !previous.Verdict.Is(model.VersionInconclusive) {
 		return nil
 	}
@@ -107,9 +116,10 @@ func nextBaseline(v View, version model.ProjectVersion, pages []*page, keepsFail
 		before, isOwed := version.Pages.Baseline[p.name]
 		meaning := pagecheck.Classify(p.status)
 		switch {
-		case p.works():
+		case p.isBaseline():
 			next.Baseline[p.name] = model.WorkingPage{Status: p.status, FromNode: p.fromNode}
 		case !isOwed, meaning == pagecheck.Denied, p.refusesOurName():
+		case meaning == pagecheck.Rejected && pagecheck.IsClosed(before.Status): // which is no failure
 		case !p.hasResult, !meaning.IsFailure(), keepsFailing:
 			next.Baseline[p.name] = before
 			next.Running = core.Sorted(slices.Concat(next.Running, version.Pages.Running))

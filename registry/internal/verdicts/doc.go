@@ -4,6 +4,9 @@
 // single replica cannot: a proxy passes while the old app behind it still serves, and a migration can break an app that
 // does not change. A rollout that stalls on a front page can be found broken earlier.
 //
-// It never rolls a version back, because that may have migrated data. It sends nothing after a verdict, unless the
-// version is broken.
+// For ten minutes after that verdict, it also follows what the ingress reports about the requests of visitors. It never
+// repeats one of these.
+//
+// It never rolls a version back, because that may have migrated data. It sends nothing after a verdict, unless a
+// front page fails.
 package verdicts

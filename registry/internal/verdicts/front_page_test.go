@@ -91,6 +91,12 @@ func TestFrontPage_AReleaseThatBreaksItGetsNoVisitors(t *testing.T) {
 			f.Running("good n1")
 		}
 		f.Up(siteFile("404"))
+		f.Apply(siteFile("503"))
+		f.Reach(model.ProjectDeploying, "a maintenance page needs the header Retry-After")
+		fixture.Equal(t, "the code of the reason", model.BecauseUnavailable, f.View().AppAt("shop/web").ReasonCode())
+		f.Reach(model.ProjectFailed, "gets a server error (503)")
+		f.Running("404 n1")
+		f.Up(siteFile("400"))
 		f.Up(siteFile("500")) // the former front page has not worked either
 		f.requests.Store(0)
 		f.WritesNothing()

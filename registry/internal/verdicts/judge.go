@@ -37,6 +37,9 @@ func (r *Area) judgeVersion(ctx context.Context, project string, number int) {
 			next = j.version
 			next.Verdict, next.Pages.Failing = &model.VersionVerdict{Result: model.VersionPending}, false
 		}
+		if hasEnded && !next.Verdict.Is(model.VersionPending) {
+			beginWatch(j.view, &next, r.core.Opts.Now())
+		}
 		if !core.SameJSON(j.version, next) {
 			r.commitVerdict(ctx, j.version, next)
 		}
@@ -127,7 +130,7 @@ func (j *judge) judgePage(p *page) finding {
 	before, isOwed := j.version.Pages.Baseline[p.name]
 	isServerError := p.status != pagecheck.StatusNone && pagecheck.Classify(p.status) == pagecheck.Broken
 	switch {
-	case p.works():
+	case p.worksAs(j.version.Pages.Baseline):
 		return finding{result: model.VersionWorked}
 	case !isOwed && isServerError:
 		return finding{reason: fmt.Sprintf("%s gives %d, and did not work before this version", subject, p.status)}
@@ -142,9 +145,11 @@ func (j *judge) judgePage(p *page) finding {
 	meaning := pagecheck.Judge(before.Status, p.status)
 	reason := hosts.DescribeFrontChange(p.name, p.status)
 	if !meaning.IsFailure() {
-		return finding{result: model.VersionInconclusive, reason: reason, isUnknown: meaning != pagecheck.Denied}
+		now := pagecheck.Classify(p.status)
+		isAnswered := now == pagecheck.Denied || now == pagecheck.Rejected
+		return finding{result: model.VersionInconclusive, reason: reason, isUnknown: !isAnswered}
 	}
-	if stopped := j.findStopped(); stopped != "" {
+	if stopped := findStopped(j.view, j.version); stopped != "" {
 		reason = subject + " was not judged, because " + stopped + " does not run"
 		return finding{result: model.VersionInconclusive, reason: reason, isUnknown: true}
 	}
@@ -182,9 +187,9 @@ func (j *judge) patienceFor(p *page) time.Duration {
 }
 
 // findStopped returns an app that a person has stopped since the pages worked, or "".
-func (j *judge) findStopped() string {
-	for _, a := range projects.MembersOf(j.view, j.version.Project) {
-		if isIdle(a) && slices.Contains(j.version.Pages.Running, a.Name) {
+func findStopped(v View, version model.ProjectVersion) string {
+	for _, a := range projects.MembersOf(v, version.Project) {
+		if isIdle(a) && slices.Contains(version.Pages.Running, a.Name) {
 			return a.Name
 		}
 	}

@@ -26,7 +26,13 @@ type page struct {
 	status    int  // as package pagecheck has it
 }
 
-func (p *page) works() bool { return p.hasResult && pagecheck.Works(p.status) }
+func (p *page) isBaseline() bool { return p.hasResult && pagecheck.IsBaseline(p.status) }
+
+// worksAs reports whether a page is at least as good as in a baseline. A 401, 403 or 404 is, unless it gave more there.
+func (p *page) worksAs(baseline map[string]model.WorkingPage) bool {
+	hasClosed := pagecheck.Works(baseline[p.name].Status) && pagecheck.IsClosed(p.status)
+	return p.isBaseline() && !hasClosed
+}
 
 // refusesOurName reports whether a port may only dislike the host name of our request, which visitors don't use.
 func (p *page) refusesOurName() bool {

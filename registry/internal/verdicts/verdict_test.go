@@ -111,8 +111,22 @@ func TestVerdict_AStopIsNoFaultAndHidesNone(t *testing.T) {
 func TestVerdict_BlamesNoUpdateForWhatMayBeIntendedOrFailedBefore(t *testing.T) {
 	behindProxy(t, func(_ *testing.T, f *frontPageShop) {
 		f.Up(fixture.ProxiedFile("401"))
+		f.Up(fixture.ProxiedFile("400"))
 		f.Up(fixture.ProxiedFile("500"))
-		f.wantVerdicts("WORKED INCONCLUSIVE INCONCLUSIVE", false)
+		f.wantVerdicts("WORKED INCONCLUSIVE INCONCLUSIVE INCONCLUSIVE", false)
+	})
+}
+
+func TestVerdict_OnlyAServerErrorBreaksAnAPI(t *testing.T) {
+	t.Parallel()
+	inFrontPageShop(t, func(_ *testing.T, f *frontPageShop) {
+		for _, status := range []string{"401", "403", "404"} {
+			f.Up(fixture.ProxiedFile(status))
+		}
+		f.Apply(fixture.ProxiedFile("500"))
+		f.Reach(model.ProjectDegraded, "(500)")
+		f.Up(fixture.ProxiedFile("401"))
+		f.wantVerdicts("WORKED WORKED WORKED BROKEN WORKED", false)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/copies"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/plans"
 	"github.com/muster-cloud/muster/registry/internal/projects"
@@ -47,6 +48,7 @@ type Areas struct {
 	Jobs       *jobs.Area
 	AgentCalls *agentcalls.Area
 	Backups    *backups.Area
+	Hosts      *hosts.Area
 }
 
 // New returns the area. It starts nothing.

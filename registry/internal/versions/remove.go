@@ -118,7 +118,7 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	plans.RememberNodes(applied, members)
 	applied.FormerVersion = 0
 	applied.Verdict, applied.BrokenVersion = nil, 0
-	applied.UndoPoints, applied.UndoVersion, applied.Undo = nil, 0, nil
+	undo.DropPoints(applied)
 	applied.KeptVersions = nil
 	applied.Status = model.ProjectRemoving
 	applied.StatusReason = "removal was requested"

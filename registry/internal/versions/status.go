@@ -25,7 +25,7 @@ import (
 func (r *Area) Run(ctx context.Context) error {
 	r.encryptEarlierFiles(ctx)
 	loop := controller.Loop{Hub: r.core.Hub, Pass: r.reconcileDueProjects, LongestRest: controller.RetryAfter / 4}
-	return core.RunAll(ctx, loop.Run, r.copies.Run, verdicts.New(r.core).Run)
+	return core.RunAll(ctx, loop.Run, r.copies.Run, verdicts.New(r.core, r.uses.Hosts).Run)
 }
 
 func (r *Area) reconcileDueProjects(ctx context.Context) time.Duration {

@@ -1,0 +1,81 @@
+package hosts
+
+import (
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/net/routing"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// denialTime is the time after a release in which pages that begin to give 403 or 404 are a problem. A quiet site may
+// get its next visitors only in the morning.
+const denialTime = 24 * time.Hour
+
+// Outage sums up what the ingresses report about a domain.
+type Outage struct {
+	App           model.AppID // of the domain
+	IsMaintenance bool
+	// ServerErrorAt is the time of the last report of a 5xx. It is zero unless the app itself fails most requests so.
+	ServerErrorAt time.Time
+}
+
+// Outages returns the domains that have a problem or a notice because of their requests, by NAME[/PATH].
+func Outages(r *Area, v View) map[string]Outage {
+	all := map[string]Outage{}
+	for name, reported := range r.feed.listOutages(v) {
+		worst := worstOutage(reported)
+		outage := Outage{App: storedHosts.Get(v, name).AppID, IsMaintenance: worst.extent() == isAnnounced}
+		if worst.App == outage.App && worst.isOfServerErrors() {
+			outage.ServerErrorAt = r.requests.lastFailure(worst.App)
+		}
+		all[name] = outage
+	}
+	return all
+}
+
+// isOfServerErrors reports whether all replicas are reachable, and fail most requests.
+func (o nodeOutage) isOfServerErrors() bool {
+	switch routing.Cause(o.Cause) {
+	case routing.Errors:
+		return !o.Partial
+	case routing.BrokenPages:
+		return o.Paths == 0
+	}
+	return false
+}
+
+// denials has the time since which a node reports routing.DeniedPages, by NAME[/PATH].
+type denials map[string]time.Time
+
+// after returns the denials of a node's next report.
+func (d denials) after(outages []model.HostOutageInput, now time.Time) denials {
+	next := denials{}
+	for _, o := range outages {
+		if routing.Cause(o.Cause) != routing.DeniedPages {
+			continue
+		}
+		next[o.Host] = now
+		if since, isKnown := d[o.Host]; isKnown {
+			next[o.Host] = since
+		}
+	}
+	return next
+}
+
+// followsUpdate reports whether an app, or one that was applied with it, was updated within denialTime before a time,
+// or later. a may be nil.
+func followsUpdate(v View, a *model.App, at time.Time) bool {
+	isUpdated := func(a *model.App) bool {
+		release := v.Release(a.ID, a.LatestRelease)
+		return release != nil && release.Number > 1 && at.Sub(release.CreatedAt) < denialTime
+	}
+	switch {
+	case a == nil:
+		return false
+	case a.Member == nil:
+		return isUpdated(a)
+	}
+	return slices.ContainsFunc(slices.Collect(state.AppsIn(v, a.Project)), isUpdated)
+}

@@ -1,0 +1,145 @@
+package verdicts
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/net/pagecheck"
+	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/history"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+const (
+	// watchTime is the time after a rollout in which the server errors of visitors break its version.
+	watchTime = 10 * time.Minute
+	// settleTime follows a rollout, a stop or a maintenance. An ingress reports an outage until it has seen it end, so
+	// only later errors prove that this version causes it.
+	settleTime = 30 * time.Second
+	watchPause = 2 * time.Second
+)
+
+// failsVisitors reports whether the requests of visitors have shown that a version is broken.
+func failsVisitors(version model.ProjectVersion) bool { return version.Visitors.Failing != "" }
+
+// inheritedDomains returns the domains that a new version has to serve, whatever they answer before its rollout.
+func inheritedDomains(previous, next model.ProjectVersion) (names []string) {
+	isOnTrial := previous.Verdict.Is(model.VersionPending) || next.CreatedAt.Before(previous.Visitors.Until)
+	if isOnTrial || !previous.HasWorked() {
+		names = slices.Clone(previous.Visitors.Served)
+	}
+	if !next.Pages.AwaitsBaseline { // the project is stopped
+		names = slices.AppendSeq(names, maps.Keys(next.Pages.Baseline))
+	}
+	return core.Sorted(names)
+}
+
+// servedDomains returns the domains at which neither the request for the front page nor visitors find a fault.
+func (r *Area) servedDomains(v View, pages []*page) (names []string) {
+	outages := hosts.Outages(r.hosts, v)
+	for _, p := range pages {
+		_, hasOutage := outages[p.name]
+		if !p.isPort && !hasOutage && pagecheck.Classify(p.status) != pagecheck.Broken {
+			names = append(names, p.name)
+		}
+	}
+	return names
+}
+
+// beginWatch starts the time in which visitors can break a version, unless that has begun or is not needed.
+func beginWatch(v View, version *model.ProjectVersion, now time.Time) {
+	visitors := &version.Visitors
+	if visitors.Until.IsZero() && len(visitors.Served) > 0 && len(changedApps(v, *version)) > 0 {
+		visitors.Until = state.Stamp(now).Add(watchTime)
+	}
+}
+
+// isWatched reports whether the requests of visitors can still change the verdict on a latest version.
+func (r *Area) isWatched(version model.ProjectVersion) bool {
+	if failsVisitors(version) {
+		return true
+	}
+	return !isOpen(version) && r.core.Opts.Now().Before(version.Visitors.Until)
+}
+
+// watchVisitors commits when visitors break a version, and when it recovers. It returns once it is no longer watched.
+func (r *Area) watchVisitors(ctx context.Context, project string, number int) {
+	disturbedAt := r.core.Opts.Now()
+	for delay.Sleep(ctx, watchPause) {
+		v := r.core.View()
+		version := history.Latest(v, project)
+		if version.Number != number || !r.isWatched(version) {
+			return
+		}
+		mayRecover := failsVisitors(version) && hosts.HasAllReports(r.hosts, v) // first: a report may arrive meanwhile
+		outages := hosts.Outages(r.hosts, v)
+		_, stillFails := outages[version.Visitors.Failing]
+		next := version
+		switch {
+		case isDisturbed(v, version, outages):
+			disturbedAt = r.core.Opts.Now()
+		case !failsVisitors(version):
+			next = judgeOutages(v, version, outages, disturbedAt.Add(settleTime))
+		case mayRecover && !stillFails:
+			next.Verdict = version.Visitors.FrontVerdict
+			next.Visitors.Failing, next.Visitors.FrontVerdict = "", nil
+			next = judgeOutages(v, next, outages, disturbedAt.Add(settleTime)) // another domain may fail too
+		}
+		if next.Visitors.Failing != version.Visitors.Failing {
+			r.commitVerdict(ctx, version, next)
+		}
+	}
+}
+
+// judgeOutages returns a version as broken if a domain that it has to serve has given server errors since a time.
+func judgeOutages(
+	v View, version model.ProjectVersion, outages map[string]hosts.Outage, since time.Time,
+) model.ProjectVersion {
+	for _, name := range version.Visitors.Served {
+		outage := outages[name]
+		if outage.ServerErrorAt.After(since) && projects.IsMemberOf(v.App(outage.App), version.Project) {
+			version.Visitors.Failing, version.Visitors.FrontVerdict = name, version.Verdict
+			version.Verdict = &model.VersionVerdict{
+				Result: model.VersionBroken,
+				Reason: name + " used to work, and its visitors now get server errors",
+			}
+			break
+		}
+	}
+	return version
+}
+
+// isDisturbed reports whether visitors say nothing about a version: during a rollout or maintenance, and while one of
+// its apps is stopped or on a silent node.
+func isDisturbed(v View, version model.ProjectVersion, outages map[string]hosts.Outage) bool {
+	isInMaintenance := func(name string) bool { return outages[name].IsMaintenance }
+	if slices.ContainsFunc(version.Visitors.Served, isInMaintenance) {
+		return true
+	}
+	if !hasRolloutEnded(v, version.Project) || findStopped(v, version) != "" {
+		return true
+	}
+	return slices.ContainsFunc(projects.MembersOf(v, version.Project), func(a *model.App) bool {
+		// An app that was stopped before the update must not keep the version from recovering.
+		mayBeCause := a.Desired != model.WantRunning && !failsVisitors(version)
+		return mayBeCause || isOnSilentNode(v, a)
+	})
+}
+
+func isOnSilentNode(v View, a *model.App) bool {
+	for s := range v.ReplicasOf(a.ID) {
+		if s.Gone() || s.Desired != model.WantRunning {
+			continue
+		}
+		if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n == nil || n.Status != model.Healthy {
+			return true
+		}
+	}
+	return false
+}

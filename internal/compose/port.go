@@ -112,7 +112,7 @@ func (s *Service) translatePort(given types.ServicePortConfig) (m model.PortMapp
 		s.note(at, "the first port of the range is used, and the replicas of a node share it")
 	}
 	if strings.HasPrefix(given.HostIP, "127.") {
-		s.project.Files.Warn(at, "unlike under Docker, other projects on its machine reach this port too; to keep "+
+		s.note(at, "unlike under Docker, other projects on its machine reach this port too; to keep "+
 			"them out, remove it, and use muster forward")
 	}
 	return model.PortMapping{

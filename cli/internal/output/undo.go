@@ -2,6 +2,8 @@ package output
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -25,4 +27,18 @@ func UndoAdvice(name string, p *model.AppliedProject) string {
 			p.UndoVersion, name)
 	}
 	return ""
+}
+
+// DescribeStartBackup returns the commands that restore the backup before a start, or why it has failed. b may be nil.
+func DescribeStartBackup(b *model.StartBackup) (lines []string) {
+	if b == nil || b.Status == model.JobRunning {
+		return nil
+	}
+	if b.Status == model.JobFailed {
+		return []string{"warning: the changed code has started without a backup: " + b.StatusReason}
+	}
+	for _, name := range slices.Sorted(maps.Keys(b.Backups)) {
+		lines = append(lines, "for the data from before the start: muster volume restore "+name+" --backup "+b.Backups[name])
+	}
+	return lines
 }

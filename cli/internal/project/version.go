@@ -140,6 +140,9 @@ func printApplied(cli *kit.CLI, w io.Writer, p *client.Project) {
 		}
 	}
 	printDetail("undo points", describeUndoPoints(p.Applied))
+	for _, line := range output.DescribeStartBackup(p.Applied.StartBackup) {
+		_, _ = fmt.Fprintln(w, output.OneLine("  "+line))
+	}
 	if u := p.Applied.Undo; u != nil && u.EndedAt != nil {
 		printDetail("rollback with data", fmt.Sprintf("%s; %s", u.Status, u.StatusReason))
 	}

@@ -58,7 +58,7 @@ func (p *liveProject) listContainers(ctx context.Context, apps []*liveApp) (all 
 		for _, s := range a.replicas {
 			present[s.Replica.Number] = true
 			c := describe(s.Replica.Number, s.Replica.Release, s.CreatedAt)
-			c.describeReplica(s, p.exposedPorts(a))
+			c.describeReplica(a, s, p.exposedPorts(a))
 			all = append(all, c)
 		}
 		for number := 1; number <= a.Replicas; number++ {
@@ -126,7 +126,7 @@ func (c *container) describeAbsence(a *liveApp) {
 	}
 }
 
-func (c *container) describeReplica(s *client.Service, exposed []string) {
+func (c *container) describeReplica(a *liveApp, s *client.Service, exposed []string) {
 	c.ID = string(s.ID)
 	c.State = stateOf(s)
 	if s.Node != nil {
@@ -139,7 +139,7 @@ func (c *container) describeReplica(s *client.Service, exposed []string) {
 		c.Status += fmt.Sprintf(" (%d)", c.ExitCode)
 	case "running":
 		c.Status = "Up " + strings.TrimSuffix(output.FormatSince(time.Now(), s.StartedAt), " ago")
-		if c.Health = healthOf(s); c.Health == "starting" {
+		if c.Health = healthOf(a, s); c.Health == "starting" {
 			c.Status += " (health: starting)"
 		} else if c.Health != "" {
 			c.Status += " (" + c.Health + ")"
@@ -197,7 +197,9 @@ func stateOf(s *client.Service) string {
 }
 
 // healthOf returns Docker's word for the health of a running replica; "" if it has no healthcheck and nothing is wrong.
-func healthOf(s *client.Service) string {
+func healthOf(a *liveApp, s *client.Service) string {
+	// A first release gets requests before its checks pass, and muster's own checks of its ports have no start period.
+	isFirstStart := a.CurrentRelease == 0 && a.Status == model.AppDeploying
 	k := slices.IndexFunc(s.Checks, func(c model.Check) bool { return c.Kind == model.HealthCheck })
 	fails := func(r model.CheckResult) bool {
 		return k >= 0 && r.Name == s.Checks[k].Name && r.Status == model.CheckCritical
@@ -206,7 +208,7 @@ func healthOf(s *client.Service) string {
 	case s.Status != model.ServiceRunning:
 		return ""
 	case slices.ContainsFunc(s.CheckResults, fails), s.Health != s.ReportedHealth,
-		s.Health == model.HealthBad && s.Replica.Serving:
+		s.Health == model.HealthBad && s.Replica.Serving && !isFirstStart:
 		return "unhealthy"
 	case s.Health != model.HealthOK && s.Health != model.HealthWarning && len(s.Checks) > 0:
 		return "starting"

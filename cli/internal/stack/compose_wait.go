@@ -30,8 +30,9 @@ type startup struct {
 	// outdated has the generations of the replicas that are still to stop for a restart.
 	outdated map[model.ServiceID]int64
 
-	began time.Time
-	said  map[string]string // by app
+	began          time.Time
+	said           map[string]string // by app
+	hasShownBackup bool
 }
 
 // newStartup takes the last reading of the project as the state before the change.
@@ -66,6 +67,7 @@ func (s *startup) await(ctx context.Context, seconds int) error {
 
 // step judges the last reading of the project, and reports whether all apps have started.
 func (s *startup) step(ctx context.Context) (bool, error) {
+	s.showStartBackup()
 	for _, name := range slices.Clone(s.pending) {
 		a := s.app(name)
 		if a == nil || a.Desired != model.WantRunning {
@@ -165,7 +167,7 @@ func (s *startup) judge(a *liveApp, condition model.DependencyCondition) (event,
 		}
 		ended := a.Replicas > 1 && r.Status == model.ServiceStopped && exitCodeOf(r) == 0 // before the others
 		servesDegraded := r.Replica.Serving && a.Status == model.AppDegraded
-		runs := healthOf(r) == "starting" || a.member.OneShot || servesDegraded
+		runs := healthOf(a, r) == "starting" || a.member.OneShot || servesDegraded
 		lacksHealth := r.Replica.Serving && needsHealth
 		hasCompleted := ended && !needsHealth
 		hasStarted := r.Status == model.ServiceRunning && runs && !lacksHealth
@@ -186,7 +188,7 @@ func (s *startup) judge(a *liveApp, condition model.DependencyCondition) (event,
 func (s *startup) problemOf(a *liveApp, r *client.Service, patient bool) string {
 	name := "container " + s.containerName(a, r.Replica.Number)
 	switch {
-	case healthOf(r) == "unhealthy":
+	case healthOf(a, r) == "unhealthy":
 		return name + " is unhealthy: " + s.hide(r.HealthReason)
 	case r.Status != model.ServiceRestarting:
 		return ""

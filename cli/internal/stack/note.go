@@ -32,6 +32,9 @@ func noteID(subject, text string) string {
 	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(subject+" "+text)))
 }
 
+// stopHintID identifies the hint that a service could be updated without a stop.
+func stopHintID(app string) string { return noteID(app, "stops first") }
+
 func (u *up) shownNotes() []string { return strings.Fields(u.base.Notes[shownNotesKey]) }
 
 // isOldNews reports whether a note is left out, because the last deployment had it too.
@@ -60,6 +63,11 @@ func (u *up) recordShownNotes(in *model.ApplyProjectInput) {
 	}
 	for _, r := range variableRows(u.result.Variables) {
 		ids = append(ids, noteID(r.name, r.text))
+	}
+	for _, a := range u.result.Plan.Apps {
+		if id := stopHintID(a.Name); u.stopsByDefault(a) || slices.Contains(u.shownNotes(), id) {
+			ids = append(ids, id)
+		}
 	}
 	slices.Sort(ids)
 	ids = slices.Compact(ids)

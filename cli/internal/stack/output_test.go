@@ -42,10 +42,13 @@ func TestUp_PrintsOnlyWhatHasChanged(t *testing.T) {
 	c.muster(0, "up -o json", "services.web.logging")
 
 	c.env["WORD"] = "three"
-	c.muster(0, "up --verbose"+wait, append(everything, "= db unchanged", "shop/db RUNNING")...)
+	c.muster(0, "up --verbose"+wait, append(everything, "order: start-first", "= db unchanged", "shop/db RUNNING")...)
+	c.env["WORD"] = "four"
+	c.muster(0, "up"+wait, "stops first", "not start-first")
 	c.write("compose.override.yaml", "services: {db: {cpu_shares: 5, ports: ['127.0.0.1:8099:80']}}")
 	c.muster(0, "up", "db.cpu_shares", "reach this port too", "not web.logging")
-	c.muster(0, "up", "reach this port too", "not db.cpu_shares")
+	c.muster(0, "up", "not reach this port too", "not db.cpu_shares")
+	c.muster(0, "up --plan", "reach this port too")
 }
 
 func TestUp_SaysThatItWatchesAnApp(t *testing.T) {

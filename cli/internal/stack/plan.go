@@ -27,7 +27,8 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 	} else {
 		printSection(w, "services", u.serviceRows(plan))
 	}
-	if slices.ContainsFunc(plan.Apps, u.stopsByDefault) {
+	needsHint := func(a model.PlannedApp) bool { return u.stopsByDefault(a) && !u.isOldNews(stopHintID(a.Name)) }
+	if slices.ContainsFunc(plan.Apps, needsHint) {
 		printLine(w, "  deploy.update_config.order: start-first avoids the stop; it is safe if two replicas can run at "+
 			"once, never for a database")
 	}
@@ -42,8 +43,11 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 	}
 	printSection(w, "bind mounts", u.bindRows(plan.Changed))
 	if len(plan.BacksUp) > 0 && !u.isBrief() {
-		printSection(w, "backed up first, for muster project rollback --with-data",
-			[]row{{" ", strings.Join(plan.BacksUp, ", "), ""}})
+		use := "muster project rollback --with-data"
+		if !u.isUpdate() {
+			use = "muster volume restore; muster project show " + u.result.Project + " names the backups"
+		}
+		printSection(w, "backed up first, for "+use, []row{{" ", strings.Join(plan.BacksUp, ", "), ""}})
 	}
 	var rows []row
 	for _, q := range u.result.Questions {
@@ -343,6 +347,9 @@ func (u *up) printWarnings(plan *model.ProjectPlan) {
 	warnings = slices.DeleteFunc(warnings, func(w model.Warning) bool {
 		return slices.Contains(u.flags.consent.codes, w.Code) || slices.Contains(u.warned, w)
 	})
+	if !u.printsAll() {
+		warnings = volume.WithoutRoutineWarnings(warnings)
+	}
 	u.warned = append(u.warned, warnings...)
 	volume.PrintWarnings(u.CLI, warnings)
 }

@@ -52,7 +52,9 @@ func (u *up) runSteps(ctx context.Context, view rolloutView) error {
 		return u.announceRollout()
 	}
 	deadline := time.Now().Add(u.flags.wait.Timeout)
-	if err := view.awaitRollout(ctx); err != nil {
+	err := view.awaitRollout(ctx)
+	u.printStartBackup()
+	if err != nil {
 		return err
 	}
 	outage := u.awaitVerdict(ctx, deadline)

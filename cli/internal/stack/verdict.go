@@ -40,7 +40,7 @@ func (u *up) awaitVerdict(ctx context.Context, deadline time.Time) error {
 		printLogEnd(u.Std.Err, replica+" | ", u.project.HideSecrets(lines), shownLogLines)
 	}
 	return &exit.WaitError{Text: fmt.Sprintf("version %d of %s is broken; %s", state.Version, name,
-		output.RollbackAdvice(name, state))}
+		output.RollbackAdvice(name, u.withUsefulUndo(state)))}
 }
 
 // changedApps returns those that the plan gives a changed release, each after its dependencies.

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -90,14 +91,18 @@ func (d withSites) DialMachine(ctx context.Context, machine, _, _ string) (net.C
 type siteShape struct {
 	proxy, order, command string
 	migrates              bool
+	isAPI                 bool // its front page gives 401 or 404
 }
 
 func siteShapes() (all []siteShape) {
 	for _, proxy := range []string{"none", "unchanged", "changed"} {
 		for _, order := range []string{"start-first", "stop-first"} {
 			for _, command := range []string{"up", "compose up"} {
-				all = append(all, siteShape{proxy, order, command, false}, siteShape{proxy, order, command, true})
+				all = append(all,
+					siteShape{proxy, order, command, false, false},
+					siteShape{proxy, order, command, true, false})
 			}
+			all = append(all, siteShape{proxy, order, "up", false, true})
 		}
 	}
 	return all
@@ -134,7 +139,11 @@ func (s siteShape) checkUpdates(c *cluster, project string) {
 	if s.command != "up" {
 		line, failure = "compose -f "+path+" up --wait", 1
 	}
-	for _, answer := range []string{"200", "slow"} {
+	good := []string{"200", "slow"}
+	if s.isAPI {
+		good = []string{"404", "401"}
+	}
+	for _, answer := range good {
 		c.write(path, s.file(project, answer, "2m"))
 		c.muster(0, line)
 	}
@@ -173,4 +182,13 @@ func TestVerdict_IsTheSameForEachShapeOfUpdate(t *testing.T) {
 		})
 	}
 	rows.Wait()
+}
+
+func TestVerdict_AFirstStartGetsItsDeadline(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", `services: {web: {image: minimal, command: serve,
+  x-muster: {stable_for: 0s, hosts: [{host: a.localhost, port: 1}]}}}`)
+	c.muster(0, "up")
+	c.until(func() bool { return strings.Contains(c.muster(0, "app show shop/web"), "CRITICAL") })
+	c.muster(1, "compose up --wait --wait-timeout 2", "not is unhealthy", "application not healthy after")
 }

@@ -26,6 +26,7 @@ type progress struct {
 	timeline  *output.Timeline
 	changing  map[string]bool // by app
 	watched   map[string]bool // the apps that were said to be watched
+	crashed   map[string]bool // the apps whose crash was shown
 	hasFailed bool            // a failed release was shown
 }
 
@@ -37,6 +38,9 @@ func (p *progress) show(e client.Event) error {
 	case o.ReasonCode == model.BecauseWatched && !p.watched[o.Name]:
 		p.watched[o.Name] = true
 		p.timeline.Note(o.Name, string(o.Status), o.StatusReason, true)
+	case o.ReasonCode == model.BecauseCrashing:
+		p.timeline.Note(o.Name, string(o.Status), p.hide(o.StatusReason), !p.crashed[o.Name])
+		p.crashed[o.Name] = true
 	case o.ReasonCode == model.BecauseReleaseFailed && p.isBrief: // the result names the others
 		if !p.hasFailed {
 			p.timeline.Note(o.Name, string(o.Status), p.hide(o.StatusReason), true)
@@ -53,6 +57,7 @@ func (p *progress) awaitProject(
 	ctx context.Context, api *client.Client, r *Result, timeout time.Duration,
 ) (*model.AppliedProject, error) {
 	p.changing, p.watched = map[string]bool{}, map[string]bool{}
+	p.crashed = map[string]bool{}
 	width := 0
 	for _, a := range r.Plan.Apps {
 		if a.Action != model.ActionKeep && a.Action != model.ActionOrphan {
@@ -199,7 +204,7 @@ func (u *up) judge(state *model.AppliedProject) error {
 	case state.Status == model.ProjectFailed:
 		advice = "correct it and run muster up again"
 	}
-	advice += output.UndoAdvice(name, state)
+	advice += output.UndoAdvice(name, u.withUsefulUndo(state))
 	if !u.printsAll() && !u.hasSucceeded(state) { // printFailure has printed the cause
 		return &exit.WaitError{Text: fmt.Sprintf("%s is %s; %s", name, state.Status, advice)}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
@@ -20,6 +21,11 @@ func PrintWarnings(cli *kit.CLI, warnings []model.Warning) {
 		_, _ = fmt.Fprintf(cli.Std.Err, "  to avoid that, %s\n  if it is intended, %s\n",
 			output.OneLine(w.Avoid), output.OneLine(w.Acknowledge))
 	}
+}
+
+// WithoutRoutineWarnings leaves out those that every new app gets. Plans, -o json and muster why have them.
+func WithoutRoutineWarnings(all []model.Warning) []model.Warning {
+	return slices.DeleteFunc(slices.Clone(all), func(w model.Warning) bool { return w.Code == model.WarnFeedPrivate })
 }
 
 // PrintPlan prints a table with the volume of each path.
@@ -46,13 +52,15 @@ func volumeUseText(o model.PlannedVolume) string {
 
 // PrintPlanOutcome prints on standard error what a change of an app does with its volumes.
 func PrintPlanOutcome(cli *kit.CLI, d *client.Deployment) {
+	warnings := d.Warnings
 	if cli.Format == output.AsTable {
+		warnings = WithoutRoutineWarnings(warnings)
 		for _, o := range d.Volumes {
 			text := strings.TrimSpace("volume "+o.Volume) + " at " + o.Path + ": " + volumeUseText(o)
 			_, _ = fmt.Fprintf(cli.Std.Err, "  %s\n", output.OneLine(text))
 		}
 	}
-	PrintWarnings(cli, d.Warnings)
+	PrintWarnings(cli, warnings)
 }
 
 // PrintInstanceWarnings prints the warnings about the volumes and the domains of an instance, after a change.

@@ -3,11 +3,12 @@ package e2e_test
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 )
 
-// rehearseAndUndo applies an update that rewrites its data after a rehearsal, and takes both back. It needs the image
-// minimal and a key for backups.
+// rehearseAndUndo applies an update that rewrites its data after a rehearsal, and takes both back, also
+// after muster down. It needs the image minimal and a key for backups.
 func rehearseAndUndo(t *testing.T, muster func(...string) string) {
 	path := t.TempDir() + "/compose.yaml"
 	fileWith := func(script string) string {
@@ -24,8 +25,16 @@ func rehearseAndUndo(t *testing.T, muster func(...string) string) {
 	says(t, run("cat /data/rows"), "live new")
 	muster("project", "rollback", "ledger", "--with-data", "--yes", "--wait")
 	says(t, run("cat /data/rows"), "live old")
+	muster("down", update)
+	said := muster("up", update, "--backup", "--wait")
+	says(t, run("cat /data/rows"), "live new")
+	muster("down", update)
+	restore := regexp.MustCompile(`volume restore ledger\.data --backup \S+`).FindString(said)
+	muster(strings.Fields(restore)...)
+	muster("up", fileWith("true"), "--backup=false", "--wait")
+	says(t, run("cat /data/rows"), "live old")
 	muster("down", update, "--volumes")
-	for _, kept := range regexp.MustCompile(`ledger\.data\.kept-\S+`).FindAllString(muster("volume", "list"), 1) {
+	for _, kept := range regexp.MustCompile(`ledger\.data\.kept-\S+`).FindAllString(muster("volume", "list"), -1) {
 		muster("volume", "remove", kept)
 	}
 }

@@ -75,3 +75,34 @@ func TestVerdict_ACrashIsToldBriefly(t *testing.T) {
 		{`END=2 c up -d 2>&1 | grep 'migrate-1 | '`, 0, `column "mailed"`},
 	})
 }
+
+// splitProject has an app with data, and one without. Each prints the recorded crash of gunicorn unless it may sleep.
+const splitProject = `
+name: shop
+x-base: &base {image: toolbox, stop_grace_period: 1s, x-muster: {stable_for: 2s, deadline: "$DEADLINE"}}
+services:
+  api: {<<: *base, command: sh -c "$API; cat /crash; exit 3", volumes: ["./crash:/crash:ro", "data:/data"]}
+  site: {<<: *base, command: sh -c "$SITE; cat /crash; exit 3", volumes: ["./crash:/crash:ro"]}
+volumes: {data: }
+`
+
+func TestVerdict_AFailureNamesItsErrorAndOnlyUsefulAdvice(t *testing.T) {
+	recorded, err := filepath.Abs("../../text/crashlog/testdata/gunicorn.txt")
+	check(t, err)
+	site := newAppSite(t, 1, "--volume-backup-to", t.TempDir())
+	site.createKey()
+	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
+	const (
+		good    = `API='sleep 1d' SITE='sleep 1d' DEADLINE=2m `
+		badAPI  = `API=true SITE='sleep 1d' DEADLINE=15s `
+		badSite = `API='sleep 1d' SITE=true DEADLINE=15s `
+	)
+	runComposeSteps(t, site, splitProject, []composeStep{
+		{`cp '` + recorded + `' crash && ` + good + `muster up --plan`, 0, "the discovery feed has"},
+		{badAPI + `muster up --wait >out 2>&1; ! grep 'discovery feed' out && grep DEPLOYING out`, 0, "KeyError"},
+		{good + `muster up --wait`, 0, "RUNNING"},
+		{badSite + `muster up --backup --wait 2>&1 | tee out && ! grep -q with-data out`, 0, "FAILED"},
+		{good + `muster up --wait`, 0, "RUNNING"},
+		{badAPI + `muster up --backup --wait`, 7, "--with-data"},
+	})
+}

@@ -214,6 +214,19 @@ func (c *Client) StartApp(ctx context.Context, id model.AppID) (*App, error) {
 	return once(ctx, c, newCall(operations.StartApp, string(id), pick))
 }
 
+// AppRemovalWarnings returns the warnings or the error that RemoveApp would cause, and changes nothing. A server from
+// before 0.8.0 has none.
+func (c *Client) AppRemovalWarnings(ctx context.Context, id model.AppID) ([]model.Warning, error) {
+	answer, err := repeat(ctx, c, with(operations.AppRemovalWarnings, string(id)))
+	if model.ServerLacks(err, "planAppRemoval") {
+		return nil, nil
+	}
+	if err != nil || answer.PlanAppRemoval == nil {
+		return nil, err
+	}
+	return answer.PlanAppRemoval.Warnings, nil
+}
+
 // RemoveApp removes all replicas, and then the app.
 func (c *Client) RemoveApp(ctx context.Context, id model.AppID) (*App, error) {
 	pick := func(r *operations.RemoveAppResponse) *App { return orZero(r.RemoveApp).App }

@@ -130,11 +130,15 @@ func (r *mutationResolver) StartApp(
 func (r *mutationResolver) RemoveApp(
 	ctx context.Context, input generated.RemoveAppInput,
 ) (*generated.RemoveAppPayload, error) {
-	a, revision, err := r.registry.RemoveApp(ctx, model.AppID(input.ID))
+	a, plan, revision, err := r.registry.RemoveAppWithPlan(ctx, model.AppID(input.ID))
 	if err != nil {
 		return nil, err
 	}
-	return &generated.RemoveAppPayload{App: a, Revision: revision}, nil
+	return &generated.RemoveAppPayload{App: a, Plan: plan, Revision: revision}, nil
+}
+
+func (r *queryResolver) PlanAppRemoval(ctx context.Context, input generated.RemoveAppInput) (*model.AppPlan, error) {
+	return r.registry.PlanAppRemoval(ctx, model.AppID(input.ID))
 }
 
 func (r *mutationResolver) PauseRollout(

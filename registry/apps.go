@@ -59,7 +59,18 @@ func (r *Registry) StartApp(ctx context.Context, id model.AppID) (*model.App, in
 
 // RemoveApp removes all replicas, and then the app with its releases.
 func (r *Registry) RemoveApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+	a, _, revision, err := r.apps.RemoveApp(ctx, id)
+	return a, revision, err
+}
+
+// RemoveAppWithPlan is RemoveApp that also returns what it has begun, with the warnings.
+func (r *Registry) RemoveAppWithPlan(ctx context.Context, id model.AppID) (*model.App, *model.AppPlan, int64, error) {
 	return r.apps.RemoveApp(ctx, id)
+}
+
+// PlanAppRemoval returns what RemoveApp would do, or its error.
+func (r *Registry) PlanAppRemoval(ctx context.Context, id model.AppID) (*model.AppPlan, error) {
+	return r.apps.PlanAppRemoval(ctx, id)
 }
 
 // PauseRollout keeps a rollout from replacing further replicas.

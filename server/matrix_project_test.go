@@ -45,6 +45,7 @@ func deployerCalls() map[string][]string {
 			`rehearsal(id: "$project.1")`, `rehearsals(project: "$project")`, `rehearsalLog(id: "$project.1")`,
 			`planApp(input: {name: "web", project: "$project", env: {A: "b"}})`, `planRollback(input: {id: "$app", release: 1})`,
 			`planProject(input: ` + wholeProject + `)`, `planCompose(input: ` + pasted + `)`,
+			`planAppRemoval(input: {id: "$app"})`,
 			`planProjectRollback(input: {name: "$project", version: 1})`, `planProjectRemoval(input: {name: "$project"})`,
 		},
 		"subscription": {

@@ -109,6 +109,7 @@ func queries() map[string]rule {
 		"planProjectRollback": none(admin+operator, plain(`planProjectRollback(input: {name: "none"}) { version }`)),
 		"planProjectRemoval":  none(admin+operator, plain(`planProjectRemoval(input: {name: "none"}) { version }`)),
 		"appSettings":         none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`appSettings(id: "none") { version }`)),
+		"planAppRemoval":      none(admin+operator, plain(`planAppRemoval(input: {id: "none"}) { release }`)),
 		"planRollback":        none(admin+operator, plain(`planRollback(input: {id: "none"}) { release }`)),
 		"parseVariables":      only(admin+operator+scopedOperator, plain(`parseVariables(text: "A=b") { notes }`)),
 		"planApp":             only(admin+operator, plain(`planApp(input: {name: "planned", command: ["x"]}) { release }`)),

@@ -39,7 +39,7 @@ func idPaths(schema *ast.Schema, path string, of *ast.Type) (paths []string) {
 // agents report by id. The names of apps, hosts and secrets are unique, so they need none of these checks. The log of
 // an app has many replicas of one name.
 var nameless = regexp.MustCompile(
-	`\.(nodeId|uid|to|from|accept)$|^(node|\w+Node|revokeJoinToken|reportInstances|reportIngress|reportPaths|host|secret|app|apps|appChanges|appLogs|appSettings|planRollback|\w+App|\w+Rollout|planDrain|planDataMoves|planNodeRecovery|launchOneOff|rehearsal|rehearsalLog|cancelRehearsal|cancelOperation|pruneBackups|\w*[vV]olumeJob)\.`)
+	`\.(nodeId|uid|to|from|accept)$|^(node|\w+Node|revokeJoinToken|reportInstances|reportIngress|reportPaths|host|secret|app|apps|appChanges|appLogs|appSettings|planRollback|planAppRemoval|\w+App|\w+Rollout|planDrain|planDataMoves|planNodeRecovery|launchOneOff|rehearsal|rehearsalLog|cancelRehearsal|cancelOperation|pruneBackups|\w*[vV]olumeJob)\.`)
 
 // refusesScopes matches the paths that take names, but no key with a scope. Their own tests use names.
 var refusesScopes = regexp.MustCompile(`^(reach|(move|recover|backUp|restore|clone)Instance)\.`)

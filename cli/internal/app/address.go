@@ -32,9 +32,6 @@ func printAddresses(w io.Writer, o outcome) {
 	if text != "" && (len(o.Hosts) == 0 || !strings.HasSuffix(text, onlyInside)) {
 		_, _ = fmt.Fprintf(w, "address: %s\n", output.OneLine(text))
 	}
-	for _, bypass := range host.Bypasses(o.Hosts, o.Release) {
-		_, _ = fmt.Fprintf(w, "warning: %s\n", output.OneLine(bypass))
-	}
 }
 
 // readAddresses returns the published addresses of a deployment's replicas that get requests: alone for programs, and

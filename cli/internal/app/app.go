@@ -28,7 +28,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		appVerbCommand(cli, "start", "Start the replicas of a stopped app", (*client.Client).StartApp),
 		appVerbCommand(cli, "pause", "Keep a rollout from replacing further replicas", (*client.Client).PauseRollout),
 		appVerbCommand(cli, "resume", "Continue a paused rollout", (*client.Client).ResumeRollout),
-		appVerbCommand(cli, "remove", "Remove an app with its releases; volumes stay", (*client.Client).RemoveApp),
+		appRemoveCommand(cli),
 	)
 }
 

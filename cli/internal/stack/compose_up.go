@@ -299,7 +299,6 @@ func (u *composeUp) findAddresses(ctx context.Context) {
 			}
 		}
 	}
-	u.printBypasses()
 }
 
 func (u *composeUp) printResult() error { return u.PrintResult(u.result, func(io.Writer) {}) }

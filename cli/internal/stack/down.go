@@ -29,7 +29,7 @@ created. It never deletes one that is external, is shared with others, or has th
 copy of a relative bind mount. It also forgets the domains of muster up --host.
 A copy of a project is always deleted with its data.`
 
-const downYesUsage = "do not ask before deleting volumes, or removing a project from another directory"
+const downYesUsage = "do not ask before deleting volumes, opening a path, or removing a project from another directory"
 
 type down struct {
 	*kit.CLI
@@ -102,6 +102,9 @@ func (d *down) run(ctx context.Context) error {
 	if err := d.confirmSource(ctx, name, dir, applied); err != nil {
 		return err
 	}
+	if err := d.confirmOpenings(ctx, r.Plan); err != nil {
+		return err
+	}
 	if err := d.confirmDeletion(ctx, api, r); err != nil {
 		return err
 	}
@@ -127,12 +130,18 @@ func (d *down) run(ctx context.Context) error {
 
 // removeCopy deletes a copy of a project, which may have no apps.
 func (d *down) removeCopy(ctx context.Context, api *client.Client, r *Result) (err error) {
-	call := api.RemoveProject
-	if d.plan {
-		call = api.PlanProjectRemoval
-	}
-	if r.Plan, err = call(ctx, model.RemoveProjectInput{Name: r.Project}); err != nil {
+	in := model.RemoveProjectInput{Name: r.Project}
+	if r.Plan, err = api.PlanProjectRemoval(ctx, in); err != nil {
 		return err
+	}
+	volume.PrintWarnings(d.CLI, r.Plan.Warnings)
+	if !d.plan {
+		if err := d.confirmOpenings(ctx, r.Plan); err != nil {
+			return err
+		}
+		if r.Plan, err = api.RemoveProject(ctx, in); err != nil {
+			return err
+		}
 	}
 	if !d.plan && d.wait.Wanted {
 		ctx, cancel := context.WithTimeout(ctx, d.wait.Timeout)
@@ -150,6 +159,17 @@ func (d *down) removeCopy(ctx context.Context, api *client.Client, r *Result) (e
 			printLine(w, "the copy %s was removed", r.Project)
 		}
 	})
+}
+
+// confirmOpenings asks on a terminal before a restricted path passes to an open domain.
+func (d *down) confirmOpenings(ctx context.Context, plan *model.ProjectPlan) error {
+	var questions []Question
+	for _, w := range plan.Warnings {
+		if w.Code == model.WarnPathOpened {
+			questions = append(questions, Question{w.Code, w.Message})
+		}
+	}
+	return d.consent.confirmOnTerminal(ctx, d.CLI, questions)
 }
 
 // confirmSource asks if the project comes from another directory than dir, unless that is empty.

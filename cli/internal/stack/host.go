@@ -51,11 +51,10 @@ func (u *up) cutService(flag, given string) (*compose.Service, string, error) {
 		flag, names[0], output.JoinWords(names, "and"))
 }
 
-// awaitHosts returns the URLs of an app, each with its problem if it has one. It adds to u.bypasses, and to
-// u.downURLs if the command waits for this app and no rollout has judged it.
+// awaitHosts returns the URLs of an app, each with its problem if it has one. It adds to u.downURLs if the
+// command waits for this app and no rollout has judged it.
 func (u *up) awaitHosts(ctx context.Context, o *client.App) (urls []string) {
 	hosts := host.Await(ctx, u.api, o.ID)
-	u.bypasses = append(u.bypasses, host.ReadBypasses(ctx, u.api, o, hosts)...)
 	isAwaited := u.flags.wait.Wanted && u.project.Service(o.Name) != nil
 	for _, h := range hosts {
 		urls = append(urls, host.Describe(h))

@@ -64,7 +64,6 @@ type up struct {
 	urlsBefore host.Survey         // see noteServedURLs
 	downURLs   []string            // see awaitHosts
 	pageNotes  []string            // that were printed
-	bypasses   []string            // of the restrictions of hosts
 	addresses  map[string][]string // those of the result, with who reaches each port
 }
 

@@ -95,9 +95,3 @@ func (u *up) endPlan() {
 		printLine(u.Std.Err, "")
 	}
 }
-
-func (u *up) printBypasses() {
-	for _, text := range u.bypasses {
-		printLine(u.Std.Err, "warning: %s", text)
-	}
-}

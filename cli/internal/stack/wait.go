@@ -134,7 +134,6 @@ func (v *timelineView) printResult() error {
 				printLine(v.Std.Err, "address of %s: %s", o.Name, strings.Join(addresses, ", "))
 			}
 		}
-		v.printBypasses()
 	})
 }
 

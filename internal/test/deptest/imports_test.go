@@ -116,7 +116,6 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"cmd/muster", []string{"cli"}, "main hands over"},
 	{"examples/systemd", nil, "only files"},
 	{"internal/net/pagecheck", []string{"model"}, "server and ingress judge a page alike, and each sends its own requests"},
-	{"internal/net/bypass", []string{"model", "internal/net/pagecheck"}, "server and commands warn of the same bypasses"},
 	{"internal/net/keepalive", nil, "both ends of a connection tell a dead peer in the same way"},
 	{"internal/test/compat/consumer", []string{".", "agent", "agent/driver", "agent/hollow", "cli", "client", "graph/generated", "registration", "server"}, "it is a program of somebody outside"},
 	{"internal/test/compat", []string{"internal/test/compat/goapi", "internal/test/compat/program", "internal/test/compat/promise", "internal/test/compat/schema", "internal/test/program"}, "it runs the checks"},
@@ -183,7 +182,7 @@ func areaLayers() (rows []layer) {
 		"internal/notify", "internal/net/hostcert", "internal/net/pagecheck", "internal/backup/inventory", "internal/protocol/mailbox", "internal/net/routing", "internal/text/redact",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/text/schedule", "internal/text/phrase", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
-		"registry/internal/problemcode", "registry/internal/comparison", "internal/net/bypass", "internal/text/sshkeys", "internal/text/textfile",
+		"registry/internal/problemcode", "registry/internal/comparison", "internal/text/sshkeys", "internal/text/textfile",
 	}
 	for area := range strings.FieldsSeq(`controller confine core claims network volumes heartbeats access catalog agentcalls
 		hosts fleet discovery projects traffic swap apps moves backups restores testrestores
@@ -204,7 +203,7 @@ func commandLayers() (rows []layer) {
 		"internal/backup", "internal/text/naming", "internal/text/phrase", "internal/text/textfile", "internal/text/units", "internal/volume/upload",
 		"internal/image/imageref", "internal/sys/distro", "internal/net/mesh", "internal/protocol/agentport", "internal/applog",
 		"internal/text/schedule", "internal/compose", "internal/compose/composefile", "internal/net/routing", "internal/volume/volumefill",
-		"internal/volume/filemeta", "internal/volume/volumetar", "internal/protocol/userdata", "internal/net/bypass",
+		"internal/volume/filemeta", "internal/volume/volumetar", "internal/protocol/userdata",
 		"internal/net/pagecheck",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue failover kit help projectdir localpath spec access
@@ -221,7 +220,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/text/crashlog", "internal/protocol/removal", "internal/protocol/readahead", "internal/compose/placeholder", "internal/sys/fscall", "internal/sys/mounttable", "internal/sys/replace", "internal/sys/diskreserve", "internal/protocol/takeover", "internal/sys/delay", "internal/text/lazy", "internal/net/loopback", "internal/net/cors", "internal/net/tcplimit", "agent/internal/workers"}
+var anywhere = []string{"internal/sys/dirowner", "internal/text/crashlog", "internal/protocol/removal", "internal/protocol/readahead", "internal/compose/placeholder", "internal/sys/fscall", "internal/sys/mounttable", "internal/sys/replace", "internal/sys/diskreserve", "internal/protocol/takeover", "internal/sys/delay", "internal/text/lazy", "internal/net/loopback", "internal/net/cors", "internal/net/tcplimit", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {

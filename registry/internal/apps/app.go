@@ -9,7 +9,6 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/watch"
 )
@@ -149,20 +148,6 @@ func (r *Area) StartApp(ctx context.Context, id model.AppID) (*model.App, int64,
 		}
 		a.Desired, a.Baseline = model.WantRunning, 0
 		return "a start was requested", nil
-	})
-}
-
-// RemoveApp removes all replicas, and then the app with its releases. Volumes stay.
-func (r *Area) RemoveApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
-	if a := r.App(state.ScopeOf(ctx), id); a != nil && a.Desired == model.WantTerminated {
-		return a, a.Revision, nil
-	}
-	return r.changeAppWith(ctx, id, func(v View, _ *Writes, a *model.App) (string, error) {
-		if err := hosts.CheckRemoval(v, a); err != nil {
-			return "", err
-		}
-		a.Desired = model.WantTerminated
-		return "removal was requested", nil
 	})
 }
 

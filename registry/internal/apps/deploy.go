@@ -169,9 +169,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	}
 	review.Warnings = append(review.Warnings, networkWarnings(v, a, base, release, from.project)...)
 	review.Warnings = append(review.Warnings, r.followWarnings(v, a, in, release)...)
-	if !from.project { // a project compares the hosts of all its apps at once
-		review.Warnings = append(review.Warnings, hosts.OpeningWarnings(v, a, in)...)
-	}
+	review.Warnings = append(review.Warnings, reviewExposure(v, hosts.AppSite(a, base, release), in, from).Warnings()...)
 	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
 	if !isNew {
 		release.Actor = from.actor
@@ -217,10 +215,17 @@ func (r *Area) beginDeployment(
 	return a, &model.Release{}, checkNewApp(v, a, in, from)
 }
 
+func reviewExposure(v View, site hosts.Site, in *model.DeployAppInput, from origin) hosts.Exposure {
+	if from.project { // which compares the domains of all its apps at once
+		return hosts.Review(v, hosts.Change{Sites: []hosts.Site{site}})
+	}
+	return hosts.ReviewDeployment(v, site, in)
+}
+
 // networkWarnings returns the warnings about ports and addresses. If a whole project is deployed, it leaves out those
 // about the discovery feed, because the project gives one for all its apps.
 func networkWarnings(v View, a *model.App, base, release *model.Release, wholeProject bool) []model.Warning {
-	all := slices.Concat(release.PortWarnings(), a.AddressWarnings(), projects.PublicPortWarnings(v, a, base, release))
+	all := slices.Concat(release.PortWarnings(), a.AddressWarnings())
 	if !wholeProject && projects.NeedsFeedWarning(v, base, release) {
 		all = append(all, projects.FeedWarnings(v, projects.SettingsOf(v, a.Project), a.Name)...)
 	}

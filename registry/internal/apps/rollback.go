@@ -26,11 +26,16 @@ const (
 // release by default, otherwise to the previous one.
 func (r *Area) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Deployment, error) {
 	warnings := r.warnOfFills(ctx, in)
-	d, err := r.redeploy(ctx, in.ID, in.RequestID, []any{rollbackTag, in}, r.prepareRollback(ctx, in))
-	if err == nil && len(d.Changes) > 0 {
+	var exposure hosts.Exposure
+	d, err := r.redeploy(ctx, in.ID, in.RequestID, []any{rollbackTag, in}, r.prepareRollback(ctx, in, &exposure))
+	if err != nil {
+		return nil, err
+	}
+	d.Warnings = append(d.Warnings, exposure.Warnings()...)
+	if len(d.Changes) > 0 {
 		d.Warnings = append(d.Warnings, warnings...)
 	}
-	return d, err
+	return d, nil
 }
 
 // PlanRollback returns what RollbackApp would do, which it runs on a copy of the state.
@@ -38,7 +43,8 @@ func (r *Area) PlanRollback(ctx context.Context, in model.RollbackAppInput) (*mo
 	if err := core.RequireAllNodes(ctx); err != nil {
 		return nil, err
 	}
-	choose := r.prepareRollback(ctx, in)
+	var exposure hosts.Exposure
+	choose := r.prepareRollback(ctx, in, &exposure)
 	plan := &model.AppPlan{}
 	err := core.Try(ctx, r.Core, func(v View, w *Writes) error {
 		before := core.FindApp(v, in.ID)
@@ -57,12 +63,15 @@ func (r *Area) PlanRollback(ctx context.Context, in model.RollbackAppInput) (*mo
 	if err != nil {
 		return nil, err
 	}
+	plan.Warnings = append(plan.Warnings, exposure.Warnings()...)
 	plan.Warnings = append(plan.Warnings, r.warnOfFills(ctx, in)...)
 	return plan, nil
 }
 
-// prepareRollback retains the files that a rollback needs, and returns its mutation.
-func (r *Area) prepareRollback(ctx context.Context, in model.RollbackAppInput) releaseChooser {
+// prepareRollback retains the files that a rollback needs, and returns its mutation, which sets exposure.
+func (r *Area) prepareRollback(
+	ctx context.Context, in model.RollbackAppInput, exposure *hosts.Exposure,
+) releaseChooser {
 	var noUpload error
 	if a := r.App(state.ScopeOf(ctx), in.ID); a != nil {
 		if release := r.View().Release(a.ID, rollbackTarget(a, in.Release)); release != nil {
@@ -98,6 +107,7 @@ func (r *Area) prepareRollback(ctx context.Context, in model.RollbackAppInput) r
 		if err := projects.CheckNames(v, a, release); err != nil {
 			return nil, err
 		}
+		*exposure = hosts.ReviewRollback(v, a, baseRelease(v, a), release)
 		copied, err := r.restoreWithPresentSecrets(ctx, v, w, a, release)
 		if copied != nil || err != nil {
 			hosts.FollowRelease(v, w, a, release)

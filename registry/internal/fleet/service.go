@@ -349,6 +349,9 @@ func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Se
 			if err := checkUnprotected(v.AnyInstance(s.InstanceID)); err != nil {
 				return nil, err
 			}
+			if err := hosts.CheckTermination(v, v.AnyInstance(s.InstanceID)); err != nil {
+				return nil, err
+			}
 		}
 		return r.BeginRemoval(v, w, s, "removal was requested"), nil
 	})

@@ -2,16 +2,122 @@ package hosts
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/problemcode"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// Bypasses returns the new public hosts that lead to pages which their owner has served only with a restriction. It
-// omits those whose inputs expressly have none.
-func Bypasses(v View, before, after Routes, inputs ...*model.DeployAppInput) (all []Opening) {
+// bypass is a way around the restrictions of a host.
+type bypass struct {
+	host         *model.Host
+	message, fix string
+}
+
+func (b bypass) warning() model.Warning {
+	return model.Warning{
+		Code:        routing.WarnBypassed,
+		Message:     b.message,
+		Avoid:       b.fix,
+		Acknowledge: "do nothing",
+	}
+}
+
+// findBypasses compares settings only: it does not know what a program serves on its other ports. own has the serving
+// hosts of the site among the routes.
+func (s *Site) findBypasses(routes Routes, own []*model.Host) (found []bypass) {
+	name := s.owner.name
+	if s.owner.instance != nil {
+		name = "instance " + s.owner.instance.Name
+	}
+	for _, h := range own {
+		if admitsEverybody(h) {
+			continue
+		}
+		port := cmp.Or(h.Port, s.defaultPort)
+		if s.isPublished(port) {
+			message := fmt.Sprintf("port %d of %s is also published, without the %s of %s",
+				port, name, missingKeys(h, &model.Host{}), keyOf(h))
+			found = append(found, bypass{h, message, "publish it only at 127.0.0.1, or not at all"})
+		}
+		for _, other := range own {
+			page := sharedPage(h, other)
+			if cmp.Or(other.Port, s.defaultPort) != port || !routes.reaches(h, page) || !routes.reaches(other, page) {
+				continue
+			}
+			if keys := missingKeys(h, other); keys != "" {
+				message := fmt.Sprintf("%s serves pages of %s without its %s", keyOf(other), keyOf(h), keys)
+				found = append(found, bypass{h, message, "restrict both"})
+			}
+		}
+	}
+	return found
+}
+
+// missingKeys names the keys of --host that restrict a host, and not another. The other may allow its own networks.
+func missingKeys(h, other *model.Host) string {
+	var intended model.HostInput
+	if len(other.AllowFrom) > 0 {
+		intended.AllowFrom = other.AllowFrom
+	}
+	lost := lostRestrictions(h, other, intended)
+	var keys []string
+	if len(lost.Logins) > 0 {
+		keys = append(keys, "logins")
+	}
+	if len(lost.AllowFrom) > 0 {
+		keys = append(keys, "allow-from")
+	}
+	if valueOr(lost.ForwardAuth, "") != "" {
+		keys = append(keys, "forward-auth")
+	}
+	return strings.Join(keys, " and ")
+}
+
+// bypassNotices returns a notice for each restricted host that visitors can avoid now.
+func bypassNotices(v View) (found []state.Symptom) {
+	var keys []string
+	var sites []Site
+	seen := map[model.AppID]bool{}
+	for _, h := range storedHosts.Tagged(v, state.Restricted) {
+		if o := ownerOf(v, h.AppID); o.isLive && o.isWanted && !seen[o.id] {
+			seen[o.id] = true
+			keys = append(keys, keysOfOwner(v, o.id)...)
+			sites = append(sites, presentSite(v, o))
+		}
+	}
+	var previous *model.Host
+	for _, b := range Review(v, Change{After: RoutesOf(v, keys), Sites: sites}).bypasses {
+		if b.host != previous {
+			previous = b.host
+			found = append(found, state.Symptom{
+				Code:     problemcode.HostBypassed,
+				Kind:     model.KindHost,
+				Name:     keyOf(b.host),
+				App:      b.host.AppID,
+				Severity: model.SeverityWarning,
+				Notice:   true,
+				Summary:  "visitors can bypass the restrictions of " + keyOf(b.host),
+			})
+		}
+		notice := &found[len(found)-1]
+		notice.Because = append(notice.Because, b.message)
+		notice.Remedies = append(notice.Remedies, model.Remedy{Title: "Close the bypass", Text: b.fix})
+	}
+	return found
+}
+
+// sharedPage returns the longer of the paths at which two hosts enter their app, if these overlap.
+func sharedPage(a, b *model.Host) string { return max(pathInApp(a), pathInApp(b)) }
+
+// openedAddresses returns the new public hosts that lead to pages which their owner has served only with a
+// restriction. It omits those whose inputs expressly have none.
+func openedAddresses(v View, before, after Routes, inputs []*model.DeployAppInput) (all []Opening) {
 	given, formerByOwner := givenHosts(inputs), map[string][]*model.Host{}
 	for _, h := range before.servingHosts() {
 		formerByOwner[ownerArgument(h)] = append(formerByOwner[ownerArgument(h)], h)
@@ -24,7 +130,7 @@ func Bypasses(v View, before, after Routes, inputs ...*model.DeployAppInput) (al
 		former := slices.DeleteFunc(slices.Clone(formerByOwner[ownerArgument(now)]),
 			func(h *model.Host) bool { return portInApp(v, h) != portInApp(v, now) })
 		for _, old := range former {
-			page := max(pathInApp(old), pathInApp(now)) // the longer one, if they overlap
+			page := sharedPage(old, now)
 			wasPublicAt := func(h *model.Host) bool { return !isRestricted(h) && before.reaches(h, page) }
 			if !before.reaches(old, page) || !after.reaches(now, page) || slices.ContainsFunc(former, wasPublicAt) {
 				continue

@@ -26,7 +26,7 @@ func (r *Area) Conditions(v View) (found []*model.Condition) {
 	return append(found, state.ConditionsOf(r.certificateSymptoms(s.stock))...)
 }
 
-// SettingSymptoms returns the hosts that lack a certificate or the app of their authentication.
+// SettingSymptoms returns the hosts that lack a certificate or the app of their authentication, or are bypassed.
 func SettingSymptoms(r *Area, v View) []state.Symptom {
 	found := r.certificateSymptoms(newStock(v, r.now()))
 	for _, gap := range AuthGaps(v) {
@@ -42,7 +42,7 @@ func SettingSymptoms(r *Area, v View) []state.Symptom {
 			})
 		}
 	}
-	return found
+	return append(found, bypassNotices(v)...)
 }
 
 // certificateSymptoms has one symptom for each name. It is critical once an issued certificate has expired.

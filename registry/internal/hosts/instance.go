@@ -2,11 +2,8 @@ package hosts
 
 import (
 	"context"
-	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster/internal/net/bypass"
-	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -62,7 +59,7 @@ func (c InstanceChange) Apply(v View, w *Writes, i *model.Instance) error {
 	if _, err := applyTo(v, w, o, 0, c.in); err != nil {
 		return err
 	}
-	if openings := reviewChange(v, o, c.in).Openings; len(openings) > 0 {
+	if openings := ReviewDeployment(v, presentSite(v, o), c.in).Openings; len(openings) > 0 {
 		return openings[0].refusal()
 	}
 	return nil
@@ -89,30 +86,13 @@ func InstanceWarnings(v View, i *model.Instance) (all []model.Warning) {
 	if !state.HasDomain(v, i) {
 		return nil
 	}
-	site := bypass.Site{Owner: "instance " + i.Name}
-	var keys []string
-	for _, h := range Of(v, model.AppID(i.ID)) {
-		site.Hosts = append(site.Hosts, *h)
-		keys = append(keys, keyOf(h))
+	o := instanceOwner(i)
+	present := Change{After: RoutesOf(v, keysOfOwner(v, o.id)), Sites: []Site{presentSite(v, o)}, Owner: o.argument()}
+	all = Review(v, present).Warnings()
+	for k := range all {
+		all[k].Acknowledge = "do nothing"
 	}
-	for _, s := range v.ServicesOf(i.ID) {
-		if !s.Gone() && s.Desired != model.WantTerminated {
-			site.AddPorts(s.Ports(), s.Port)
-		}
-	}
-	for _, found := range site.Find() {
-		all = append(all, model.Warning{
-			Code:        routing.WarnBypassed,
-			Message:     found.Message,
-			Avoid:       found.Fix,
-			Acknowledge: "do nothing",
-		})
-	}
-	paths := PathReview{After: RoutesOf(v, keys), Owner: string(i.ID)}.Warnings()
-	for k := range paths {
-		paths[k].Acknowledge = "do nothing"
-	}
-	return slices.Concat(all, paths)
+	return all
 }
 
 // judgeInstance is judgeOwner for the host of an instance.

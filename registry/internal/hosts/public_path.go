@@ -43,33 +43,24 @@ func (p publicPath) String() string {
 	return keyOf(p.host) + " is public, without the " + strings.Join(names, " and ") + " of " + keyOf(p.above)
 }
 
-// PathReview finds the public paths of restricted domains in a deployment.
-type PathReview struct {
-	Before, After Routes
-	Inputs        []*model.DeployAppInput
-	Openings      []Opening // these have their own warnings
-	// Either a Project is deployed, or one Owner changes: an app as [PROJECT/]NAME, or an instance by its id.
-	Project, Owner string
-}
-
-// Warnings names each public path of the deployed apps, and below their hosts. One whose input expressly has no
-// restriction is named only once.
-func (r PathReview) Warnings() (all []model.Warning) {
-	given, wasNamed := givenHosts(r.Inputs), map[string]bool{}
-	for _, p := range r.Before.publicPaths() {
+// warnOfPublicPaths names each public path of the deployed apps, and below their hosts. One whose input expressly has
+// no restriction is named only once. The openings have their own warnings.
+func (c Change) warnOfPublicPaths(openings []Opening) (all []model.Warning) {
+	given, wasNamed := givenHosts(c.Inputs), map[string]bool{}
+	for _, p := range c.Before.publicPaths() {
 		wasNamed[keyOf(p.host)] = true
 	}
-	for _, p := range r.After.publicPaths() {
+	for _, p := range c.After.publicPaths() {
 		key := keyOf(p.host)
-		isConcerned := r.deploys(p.host) || r.deploys(p.above)
-		isOpened := slices.ContainsFunc(r.Openings, func(o Opening) bool { return o.Key == key })
+		isConcerned := c.deploys(p.host) || c.deploys(p.above)
+		isOpened := slices.ContainsFunc(openings, func(o Opening) bool { return o.Key == key })
 		isIntended := given[key].Logins != nil || given[key].AllowFrom != nil || given[key].ForwardAuth != nil
 		isSettled := isIntended && wasNamed[key]
 		if isConcerned && !isOpened && !isSettled {
 			all = append(all, model.Warning{
 				Code:        model.WarnPathPublic,
 				Message:     p.String(),
-				Avoid:       r.advise(p),
+				Avoid:       c.advise(p),
 				Acknowledge: "give that domain logins: [] in the file, or give --acknowledge " + model.WarnPathPublic,
 			})
 		}
@@ -77,20 +68,20 @@ func (r PathReview) Warnings() (all []model.Warning) {
 	return all
 }
 
-func (r PathReview) deploys(h *model.Host) bool {
-	if r.Owner != "" {
-		return strings.EqualFold(ownerArgument(h), r.Owner)
+func (c Change) deploys(h *model.Host) bool {
+	if c.Owner != "" {
+		return strings.EqualFold(ownerArgument(h), c.Owner)
 	}
-	return !isOfInstance(h) && strings.EqualFold(h.AppName, model.AppPath(r.Project, path.Base(h.AppName)))
+	return !isOfInstance(h) && strings.EqualFold(h.AppName, model.AppPath(c.Project, path.Base(h.AppName)))
 }
 
-func (r PathReview) advise(p publicPath) string {
+func (c Change) advise(p publicPath) string {
 	_, keys := p.missingRestrictions()
 	value := quoteHost(keyOf(p.host)) + keys
 	switch {
-	case r.deploys(p.host) && r.Project != "":
+	case c.deploys(p.host) && c.Project != "":
 		return "restrict it in the file, or with --host " + path.Base(p.host.AppName) + "=" + value
-	case r.deploys(p.host), inSameProject(p.host, p.above):
+	case c.deploys(p.host), inSameProject(p.host, p.above):
 		return "restrict it with " + changeCommand(p.host) + " --host " + value
 	}
 	return "restrict it in the project that serves it" // the caller may not see that project

@@ -3,6 +3,7 @@ package hosts
 import (
 	"slices"
 
+	"github.com/muster-cloud/muster/internal/image/imageref"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -25,30 +26,53 @@ func CheckTermination(v View, i *model.Instance) error {
 	return openings[0].removalRefusal()
 }
 
-// CheckRemoval is CheckTermination for apps that are removed together. It only refuses if the path would pass to an app
-// with the same image, which has the same pages.
-func CheckRemoval(v View, apps ...*model.App) error {
+// ReviewRemoval warns of each restricted path of apps that would pass to a host that lacks the restriction. CONFLICT:
+// that host's app runs or has run the same program, and so probably has the same pages.
+func ReviewRemoval(v View, apps ...*model.App) (warnings []model.Warning, err error) {
 	v.Scope = state.Scope{}
 	var ids []model.AppID
 	for _, a := range apps {
 		ids = append(ids, a.ID)
 	}
 	for _, o := range openingsWithout(v, ids...) {
-		owner, heir := v.App(o.before.AppID), v.App(o.after.AppID)
-		if owner != nil && heir != nil && haveSameImage(v, owner, heir) {
-			return o.removalRefusal()
+		if shareImage(v, o.before.AppID, o.after.AppID) {
+			return nil, o.removalRefusal()
 		}
+		warning := o.Warning(false)
+		warning.Avoid = "restrict " + keyOf(o.after)
+		warnings = append(warnings, warning)
 	}
-	return nil
+	return warnings, nil
 }
 
-func haveSameImage(v View, a, b *model.App) bool {
-	first, second := v.Release(a.ID, a.TargetRelease), v.Release(b.ID, b.TargetRelease)
-	if first == nil || second == nil || first.Spec.DeployURL != second.Spec.DeployURL {
-		return false
+// shareImage reports whether any releases of two apps have the same repository or digest.
+func shareImage(v View, first, second model.AppID) bool {
+	ofFirst := imagesOf(v, first)
+	return slices.ContainsFunc(imagesOf(v, second), func(image string) bool { return slices.Contains(ofFirst, image) })
+}
+
+// imagesOf returns the repositories and the digests in the retained releases of an app.
+func imagesOf(v View, app model.AppID) (all []string) {
+	for _, release := range v.Releases(app) {
+		all = append(all, repositoryOf(release.Spec.Image))
+		if release.ImageDigest != "" {
+			all = append(all, release.ImageDigest)
+		}
+		if release.OCI != nil && release.OCI.Reference != "" {
+			all = append(all, repositoryOf(release.OCI.Reference))
+		}
 	}
-	sameDigest := first.ImageDigest != "" && first.ImageDigest == second.ImageDigest
-	return sameDigest || first.Spec.Image == second.Spec.Image
+	return all
+}
+
+// repositoryOf returns the same text for all tags and spellings of an image.
+func repositoryOf(image string) string {
+	ref, err := imageref.Parse(image)
+	if err != nil { // the name of an imported image need not be a reference
+		return image
+	}
+	ref = ref.In(imageref.DockerHub)
+	return ref.Registry + "/" + ref.Path()
 }
 
 // openingsWithout returns the paths that lose a restriction when the hosts of some owners are gone.
@@ -56,7 +80,7 @@ func openingsWithout(v View, owners ...model.AppID) []Opening {
 	var keys []string
 	var removed []*model.Host
 	for _, id := range owners {
-		keys = append(keys, KeysOf(InputsOf(v, id))...)
+		keys = append(keys, keysOfOwner(v, id)...)
 		removed = append(removed, Of(v, id)...)
 	}
 	after := RoutesOf(v, keys)
@@ -64,7 +88,7 @@ func openingsWithout(v View, owners ...model.AppID) []Opening {
 		delete(after[h.Name], h.Path)
 	}
 	passesToWildcard := func(o Opening) bool { return o.before.Name != o.after.Name } // which has its own pages
-	return slices.DeleteFunc(Openings(RoutesOf(v, keys), after), passesToWildcard)
+	return slices.DeleteFunc(Review(v, Change{Before: RoutesOf(v, keys), After: after}).Openings, passesToWildcard)
 }
 
 func (o Opening) removalRefusal() error {

@@ -127,8 +127,8 @@ func givenHosts(inputs []*model.DeployAppInput) map[string]model.HostInput {
 	return given
 }
 
-// Openings compares the route of each path. It omits the restrictions that the inputs end expressly.
-func Openings(before, after Routes, inputs ...*model.DeployAppInput) (all []Opening) {
+// openedPaths compares the route of each path. It omits the restrictions that the inputs end expressly.
+func openedPaths(before, after Routes, inputs []*model.DeployAppInput) (all []Opening) {
 	given, removed, keys := givenHosts(inputs), map[string]bool{}, map[string]bool{}
 	for _, in := range inputs {
 		for _, key := range in.RemoveHosts {
@@ -244,46 +244,6 @@ func (o Opening) Warning(ofProject bool) model.Warning {
 // Removal returns the command that removes the host which has the restriction.
 func (o Opening) Removal() string {
 	return changeCommand(o.before) + " --remove-host " + quoteHost(keyOf(o.before))
-}
-
-// OpeningWarnings names the paths that the deployment of a single app opens or leaves public. Apply must have
-// accepted the input.
-func OpeningWarnings(v View, a *model.App, in *model.DeployAppInput) (all []model.Warning) {
-	if len(in.Hosts) == 0 && !in.Replace {
-		return nil
-	}
-	review := reviewChange(v, appOwner(a), in)
-	for _, o := range review.Openings {
-		all = append(all, o.Warning(false))
-	}
-	return append(all, review.Warnings()...)
-}
-
-// reviewChange compares the routes before and after the change of one owner's hosts.
-func reviewChange(v View, o owner, in *model.DeployAppInput) PathReview {
-	keys := KeysOf(in.Hosts, InputsOf(v, o.id))
-	after, own := RoutesOf(v, keys), map[string]*model.Host{}
-	for _, h := range Of(v, o.id) {
-		own[keyOf(h)] = h
-		if removes(in, h) {
-			delete(after[h.Name], h.Path)
-		}
-	}
-	for _, given := range in.Hosts {
-		h, _ := mergeHost(v, own[given.Host], given, in.Replace)
-		h.AppID, h.AppName = o.id, o.name
-		_ = applyWaiver(own[given.Host], h, given, in.Replace) // Apply has returned its error
-		after.put(h)
-	}
-	before := RoutesOf(v, keys)
-	before.AddFormerOfInstances(v, keys)
-	return PathReview{
-		Before:   before,
-		After:    after,
-		Inputs:   []*model.DeployAppInput{in},
-		Openings: slices.Concat(Openings(before, after, in), Bypasses(v, before, after, in)),
-		Owner:    o.argument(),
-	}
 }
 
 // AuthGap is a host that answers 503, because the app of its forward authentication is missing or stopped.

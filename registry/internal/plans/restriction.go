@@ -5,9 +5,10 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/projects"
 )
 
-// reviewRestrictions returns the step that warns of opened and public paths, and of hosts that lose their
+// reviewRestrictions returns the step that warns of what the change exposes, and of hosts that lose their
 // authentication app. It refuses a rollback that opens or loses one, because that asks no questions.
 // Call it before the change forgets removed apps.
 func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
@@ -36,24 +37,19 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 	}
 	return func(v View, w *Writes) error {
 		after := hosts.RoutesOf(v, keys)
-		openings := hosts.Openings(routes, after, inputs...)
-		if c.failedPoint == nil { // otherwise the version that is taken back has never run
-			openings = append(openings, hosts.Bypasses(v, routes, after, inputs...)...)
+		exposure := hosts.Review(v, hosts.Change{
+			Before:         routes,
+			After:          after,
+			Sites:          c.sites(v),
+			Inputs:         inputs,
+			Project:        c.Name,
+			BeforeNeverRan: c.failedPoint != nil,
+		})
+		if c.rollbackOf > 0 && len(exposure.Openings) > 0 {
+			o := exposure.Openings[0]
+			return refuseRollback(o.Warning(true), "if that is intended, first run "+o.Removal())
 		}
-		for _, o := range openings {
-			if c.rollbackOf > 0 {
-				return refuseRollback(o.Warning(true), "if that is intended, first run "+o.Removal())
-			}
-			c.plan.Warnings = append(c.plan.Warnings, o.Warning(true))
-		}
-		review := hosts.PathReview{
-			Before:   routes,
-			After:    after,
-			Inputs:   inputs,
-			Openings: openings,
-			Project:  c.Name,
-		}
-		c.plan.Warnings = append(c.plan.Warnings, review.Warnings()...)
+		c.plan.Warnings = append(c.plan.Warnings, exposure.Warnings()...)
 		for _, gap := range hosts.AuthGaps(v) {
 			isOld := slices.ContainsFunc(gaps, func(old hosts.AuthGap) bool { return old.Key == gap.Key })
 			if isOld || !routes.Serves(gap.Key) {
@@ -70,6 +66,16 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 		}
 		return routes.RecordFormer(v, w, c.Name, after)
 	}
+}
+
+// sites returns the apps that the project has after the change. The plan of each has named its new ports already.
+func (c *change) sites(v View) (all []hosts.Site) {
+	for _, a := range projects.MembersOf(v, c.Name) {
+		if release := v.Release(a.ID, a.TargetRelease); release != nil {
+			all = append(all, hosts.AppSite(a, release, release))
+		}
+	}
+	return all
 }
 
 // RecordRestrictions stores how the hosts of apps that are about to be forgotten were restricted.

@@ -31,6 +31,9 @@ const (
 	// AuthMissing is the code of the problem that a domain answers 503, because the app of its forward
 	// authentication is missing or stopped.
 	AuthMissing = "AUTH_APP_MISSING"
+	// HostBypassed is the code of the notice that a published port or another domain bypasses the restrictions of a
+	// domain.
+	HostBypassed = "HOST_BYPASSED"
 	// NewerDataKept: a volume was recovered from a backup, and a node that has returned, or a move, has kept newer files.
 	NewerDataKept = "NEWER_DATA_KEPT"
 	// MovedCopiesKept is the code of the notice that moves have left copies of volumes on their previous nodes.

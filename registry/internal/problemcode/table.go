@@ -168,6 +168,7 @@ var table = map[model.ConditionName]row{
 	BackupsInherited:              {},
 	Drill:                         {},
 	FollowingFailed:               {},
+	HostBypassed:                  {traits: KnownAtStart},
 	InstanceUnhealthy:             {},
 	JobFailing:                    {},
 	MigrationOverdue:              {},

@@ -363,6 +363,10 @@ func hostPlants() map[string]faultSwitch {
 		"HOST_IN_MAINTENANCE": plantOutage("maintenance"),
 		"NO_INGRESS":          func(p *faultyCluster, on bool) { p.keepHost(on, model.HostInput{Host: "a.localhost"}) },
 		"CERTIFICATE_FAILING": func(p *faultyCluster, on bool) { p.keepHost(on, model.HostInput{Host: "shop.example"}) },
+		"HOST_BYPASSED": func(p *faultyCluster, on bool) {
+			p.keepHost(true, model.HostInput{Host: "a.localhost", AllowFrom: []string{"192.0.2.1"}})
+			p.keepHost(on, model.HostInput{Host: "b.localhost"})
+		},
 		"AUTH_APP_MISSING": func(p *faultyCluster, on bool) {
 			p.keepHost(on, model.HostInput{Host: "a.localhost", ForwardAuth: new("http://login:9091/verify")})
 		},

@@ -1,51 +1,13 @@
 package projects
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/network"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 )
-
-// hasPublicNode reports whether a machine publishes ports at all of its addresses, unlike that of a trial cluster.
-func hasPublicNode(v View) bool {
-	for n := range v.LiveNodes() {
-		if at := n.PublishAddress(); network.FollowsDirectory(n) && (at == "" || at == "0.0.0.0") {
-			return true
-		}
-	}
-	return false
-}
-
-// PublicPortWarnings names the ports that a release newly publishes at all addresses, unless it asks for 0.0.0.0.
-func PublicPortWarnings(v View, a *model.App, former, release *model.Release) []model.Warning {
-	var public, private []string
-	for _, m := range release.Spec.Ports() {
-		wasPublic := slices.ContainsFunc(former.Spec.Ports(), func(old model.PortMapping) bool {
-			return old.NodePort() == m.NodePort() && old.Size() >= m.Size() && (m.Port != 0 || old.Target == m.Target) &&
-				cmp.Or(old.Address, "0.0.0.0") == "0.0.0.0"
-		})
-		if m.Address == "" && !wasPublic {
-			public = append(public, m.String())
-			m.Address = "127.0.0.1"
-			private = append(private, m.String())
-		}
-	}
-	if len(public) == 0 || !hasPublicNode(v) {
-		return nil
-	}
-	return []model.Warning{{
-		Code: model.WarnPortPublic,
-		Message: fmt.Sprintf("%s publishes %s at all addresses of its machine, where a firewall's rules for incoming "+
-			"connections do not cover it", a.Name, strings.Join(public, ", ")),
-		Avoid:       "publish " + strings.Join(private, ", ") + " instead; other apps need no published port",
-		Acknowledge: "do nothing",
-	}}
-}
 
 // RegistersInstances reports whether a release, which may be nil, puts addresses of instances into the discovery feed.
 func RegistersInstances(r *model.Release) bool {
@@ -75,7 +37,7 @@ func FeedWarnings(v View, p *model.Project, apps ...string) []model.Warning {
 		return ok
 	}
 	if len(apps) == 0 || !core.RefusesOutsiders(v, p.Closed) || slices.ContainsFunc(p.Allowed, isNetwork) ||
-		!hasPublicNode(v) {
+		!hosts.HasPublicNode(v) {
 		return nil
 	}
 	return []model.Warning{{

@@ -22,6 +22,7 @@ const (
 	OfApp          Tag = "app/"      // hosts and jobs, by the id of their app; freed addresses, by its path
 	AdmittedBy     Tag = "auth/"     // hosts with forward authentication, by the project of that app in lower case
 	WithheldIn     Tag = "withheld/" // withheld hosts, by the wildcard of their name
+	Restricted     Tag = "guarded"   // hosts with logins, allowed networks or forward authentication
 	UsersOwn       Tag = "own"       // certificates that a user has added
 	Held           Tag = "held"      // freed addresses and ports of instances
 	Scheduled      Tag = "next/"     // jobs, by their next time
@@ -69,6 +70,7 @@ func objectTags(o *model.Object) (keys []string) {
 		add(true, OfApp.Is(string(h.AppID)))
 		add(len(h.Withheld) > 0, WithheldIn.Is(routing.Wildcard(h.Name)))
 		add(h.ForwardAuth != "", AdmittedBy.Is(authProject(h)))
+		add(len(h.Users)+len(h.AllowFrom) > 0 || h.ForwardAuth != "", Restricted)
 	case model.KindCertificate:
 		add(peek[model.HostCertificate](o).Source == model.CertificateOwn, UsersOwn)
 	case model.KindAddress:

@@ -70,6 +70,9 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 		if len(core.ValueOrZero(in.KeepVolumes)) > 0 {
 			return model.InvalidField("keepVolumes", "a copy is always deleted with its data")
 		}
+		if err := reviewExposure(v, projects.AppsOf(v, in.Name), plan); err != nil {
+			return err
+		}
 		return r.copies.BeginRemoval(v, w, in.Name, plan, reason)
 	}
 	p := new(*projects.SettingsOf(v, in.Name))
@@ -90,7 +93,7 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	if applied.Status == model.ProjectRemoved && !in.Volumes {
 		return nil
 	}
-	if err := hosts.CheckRemoval(v, members...); err != nil {
+	if err := reviewExposure(v, members, plan); err != nil {
 		return err
 	}
 	if err := r.plans.RemoveApps(v, w, members, plan, reason); err != nil {
@@ -124,6 +127,13 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	applied.StatusReason = "removal was requested"
 	plan.Changed = true
 	return core.Projects.Put(w, p.Name, p, remembered.Encode(), applied.StatusReason)
+}
+
+// reviewExposure adds the paths that the removal of apps opens to a plan, or refuses it.
+func reviewExposure(v View, removed []*model.App, plan *model.ProjectPlan) error {
+	warnings, err := hosts.ReviewRemoval(v, removed...)
+	plan.Warnings = append(plan.Warnings, warnings...)
+	return err
 }
 
 // chooseVolumes records which volumes a removal deletes: in the plan, and in p.Applied, which must be a clone.

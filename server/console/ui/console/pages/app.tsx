@@ -15,7 +15,7 @@ import { Sections } from '../parts/sections';
 import { Meter, Name, State } from '../parts/state';
 import { Terminal } from '../parts/terminal';
 import { Timeline } from '../parts/timeline';
-import { warningsDialog } from '../parts/warnings';
+import { Warnings, warningsDialog } from '../parts/warnings';
 import { Why } from '../parts/why';
 import { about, ofKinds, useQuery } from '../query';
 import { CopyMark } from '../project/originals';
@@ -189,10 +189,21 @@ function Actions({ app, image }: { app: App; image: string }): ReactNode {
           op={api.RemoveApp}
           {...of}
           command={command('remove')}
+          details={<RemovalWarnings id={app.id} />}
           affects={`the app is deleted with its releases; volumes stay. Its replicas are deleted: ${replicas}`}
         />
       </More>
       <WhoCan what="deploy, scale and roll back" />
+    </>
+  );
+}
+
+function RemovalWarnings({ id }: { id: string }): ReactNode {
+  const loaded = useQuery(api.PlanAppRemoval, { id });
+  return (
+    <>
+      <Trouble of={loaded} />
+      <Warnings warnings={loaded.data?.planAppRemoval?.warnings ?? []} />
     </>
   );
 }

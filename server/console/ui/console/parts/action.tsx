@@ -40,11 +40,12 @@ interface ActionProps extends Offer {
   mutation: string;
   variables?: unknown;
   affects?: string; // what ends or is deleted; if there is any, the user is asked first
+  details?: ReactNode; // shown with that question
   command?: string; // does the same
 }
 
 // RawAction is a button that sends a mutation.
-export function RawAction({ mutation, variables, affects, command, ...offer }: ActionProps): ReactNode {
+export function RawAction({ mutation, variables, affects, details, command, ...offer }: ActionProps): ReactNode {
   const { client, show, say } = useConsole();
   const [busy, setBusy] = useState(false);
   const title = offer.about ? `${offer.label} ${offer.about}` : offer.label;
@@ -59,6 +60,7 @@ export function RawAction({ mutation, variables, affects, command, ...offer }: A
       return show(
         <Ask title={`${title}?`} submit={offer.label} danger onSubmit={send}>
           <p>{sentence(affects)}.</p>
+          {details}
           {command && <Code text={command} />}
         </Ask>,
       );

@@ -1,0 +1,57 @@
+package apps
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// RemoveApp removes all replicas, and then the app with its releases. Volumes stay. It returns the errors of
+// hosts.ReviewRemoval.
+func (r *Area) RemoveApp(ctx context.Context, id model.AppID) (*model.App, *model.AppPlan, int64, error) {
+	plan := &model.AppPlan{}
+	if a := r.App(state.ScopeOf(ctx), id); a != nil && a.Desired == model.WantTerminated {
+		return a, plan, a.Revision, nil
+	}
+	a, revision, err := r.changeAppWith(ctx, id, func(v View, _ *Writes, a *model.App) (_ string, err error) {
+		if plan, err = planRemoval(v, a); err != nil {
+			return "", err
+		}
+		a.Desired = model.WantTerminated
+		return "removal was requested", nil
+	})
+	return a, plan, revision, err
+}
+
+// PlanAppRemoval returns what RemoveApp would do, or its error.
+func (r *Area) PlanAppRemoval(ctx context.Context, id model.AppID) (*model.AppPlan, error) {
+	if err := core.RequireAllNodes(ctx); err != nil {
+		return nil, err
+	}
+	v := r.ViewFor(ctx)
+	if a := core.FindApp(v, id); a != nil && a.Desired == model.WantTerminated {
+		return &model.AppPlan{}, nil
+	}
+	a, err := ChangeableApp(v, id)
+	if err != nil {
+		return nil, err
+	}
+	return planRemoval(v, a)
+}
+
+func planRemoval(v View, a *model.App) (*model.AppPlan, error) {
+	warnings, err := hosts.ReviewRemoval(v, a)
+	if err != nil {
+		return nil, err
+	}
+	plan := &model.AppPlan{Warnings: warnings}
+	for s := range v.ReplicasOf(a.ID) {
+		if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil && !s.Gone() {
+			plan.Placements = append(plan.Placements, model.Placement{Replica: s.Name, Action: model.RemoveReplica, Node: n.ID})
+		}
+	}
+	return plan, nil
+}

@@ -404,3 +404,20 @@ func (b blankMachine) hasFile(name, part string) string {
 	}
 	return string(text)
 }
+
+func TestBackupRestore_PrintsTheSettingsWithoutSecrets(t *testing.T) {
+	m, place := newServerMachine(t), t.TempDir()
+	stop := m.start("--backup-to", place, "--acme-directory", "https://ann:hunter2@127.0.0.1:1/")
+	m.await("a backup", func() bool { return len(matches(place+"/*.backup")) > 0 })
+	stop()
+
+	blank := newServerMachine(t)
+	said := blank.expect(0, `MUSTER_LISTEN="127.0.0.1:0"`, "", "backup", "restore", matches(place + "/*.backup")[0])
+	if strings.Contains(said, "hunter2") || !strings.Contains(said, "MUSTER_ACME_DIRECTORY has a secret") {
+		t.Errorf("the restore has printed:\n%s", said)
+	}
+	file, err := os.ReadFile(blank.env["MUSTER_DATA_DIR"] + "/settings.env")
+	if err != nil || !strings.Contains(string(file), "hunter2") {
+		t.Errorf("settings.env = %q, %v, want all settings", file, err)
+	}
+}

@@ -229,6 +229,7 @@ func (s *Server) Run(ctx context.Context) error {
 		group.Go(func() error { return s.serveDNS(s.closingDown) })
 		group.Go(func() error { return s.storage.Scan(s.closingDown, s.filesEvery()) })
 		group.Go(func() error { return s.keepDiskReserve(s.closingDown) })
+		group.Go(func() error { return s.keepDataOwner(s.closingDown) })
 		close(s.serving)
 		s.log.Info("serving", "url", s.URL(), "addr", s.Addr().String(), "data_dir", s.options.DataDir)
 	}
@@ -331,7 +332,7 @@ func (s *Server) close() error {
 	if s.first != nil {
 		err = errors.Join(err, s.first.close())
 	}
-	err = errors.Join(err, s.feedHost.Close())
+	err = errors.Join(err, s.feedHost.Close(), s.adoptBackups())
 	if g := s.group.Load(); g != nil {
 		err = errors.Join(err, g.Close())
 	}

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/sys/dirowner"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -42,8 +43,10 @@ func claim(dir string) (*lockFile, error) {
 }
 
 // Close unlocks and closes the file. Closing alone would leave it locked while a child process is being started.
+// Every writer of a data directory ends here, so this is where root hands its files over.
 func (l *lockFile) Close() error {
-	return errors.Join(unix.Flock(int(l.Fd()), unix.LOCK_UN), l.File.Close())
+	err := dirowner.AdoptFiles(filepath.Dir(l.Name()))
+	return errors.Join(err, unix.Flock(int(l.Fd()), unix.LOCK_UN), l.File.Close())
 }
 
 func lock(f *os.File, dir string) error {

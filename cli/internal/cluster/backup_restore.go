@@ -54,7 +54,8 @@ func backupShowCommand(cli *kit.CLI) *cobra.Command {
 }
 
 const backupRestoreLong = `Create the data directory of a server from a backup. The directory must be empty or
-missing.
+missing. The server's unit gets the settings of the backup that it lacks, and access to
+the backup destination. Without a unit, the settings are printed. Nothing is started.
 
 As soon as their nodes report, instances from the backup are managed again, with the
 same ids. Instances launched after the backup continue to run and are listed as UNKNOWN
@@ -90,7 +91,14 @@ func restoreBackup(ctx context.Context, cli *kit.CLI, path, dir string, keys *ba
 		return err
 	}
 	meter := startMeter(ctx, cli, "restoring into "+dir, "read")
-	o := restore.Options{Beside: folderOf(path), Identity: keys.identity, Progress: meter}
+	restored := findRestoredServer(ctx, cli, dir)
+	o := restore.Options{
+		Beside:           folderOf(path),
+		Identity:         keys.identity,
+		Progress:         meter,
+		Settings:         restored.chooseSettings,
+		ReadsDestination: restored.hasUnit,
+	}
 	content, err := restore.Into(ctx, io.TeeReader(from, meter), dir, o)
 	meter.Stop()
 	if err := errors.Join(err, from.Close()); err != nil {
@@ -100,6 +108,7 @@ func restoreBackup(ctx context.Context, cli *kit.CLI, path, dir string, keys *ba
 		cli.Notify("warning: the folder %s beside the backup lacks an intact copy of %s",
 			content.Inventory.Pool, strings.Join(content.LostNames(), ", "))
 	}
+	restored.prepareMachine(ctx, content)
 	m := content.Manifest
 	if err := cli.PrintResult(m, func(w io.Writer) { printManifest(w, m) }); err != nil {
 		return err
@@ -108,6 +117,7 @@ func restoreBackup(ctx context.Context, cli *kit.CLI, path, dir string, keys *ba
 		"%s is restored. Start the server; instances launched after the backup become UNKNOWN: adopt or terminate "+
 			"them.",
 		dir)
+	restored.printStartCommand()
 	cli.Notify("Keys and join tokens that were revoked or used after the backup are valid again: " +
 		"check muster key list and muster token list.")
 	if len(m.ImagesLeftOut) > 0 {

@@ -141,15 +141,26 @@ func (m *blankMachine) prepareUnits(ctx context.Context, place, settings string,
 	if !m.hasUnits {
 		return nil
 	}
-	own, err := os.ReadFile(serverSettings)
+	if err := writeUnitSettings(func(string) string { return settings }); err != nil {
+		return err
+	}
+	return grantAccess(ctx, place, drill)
+}
+
+// writeUnitSettings changes the lines of the unit's settings that come from a backup. The operator's own follow them.
+func writeUnitSettings(change func(previous string) string) error {
+	text, err := os.ReadFile(serverSettings)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	const end = "# The lines above are from muster backup recover. Later lines take precedence.\n"
-	parts := strings.Split(string(own), end)
-	if err := replace.File(serverSettings, []byte(settings+end+parts[len(parts)-1])); err != nil {
-		return err
-	}
+	parts := strings.Split(string(text), end)
+	previous, own := strings.Join(parts[:len(parts)-1], ""), parts[len(parts)-1]
+	return replace.File(serverSettings, []byte(change(previous)+end+own))
+}
+
+// grantAccess lets the server's unit use a backup destination.
+func grantAccess(ctx context.Context, place string, drill bool) error {
 	switch {
 	case !filepath.IsAbs(place):
 		return nil

@@ -12,15 +12,31 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 )
 
-// adaptSettings returns the settings of a backup for a shell or systemd on this machine, and a sentence for each one
-// that would not work here.
-func adaptSettings(stored string, drill, hasUnits bool) (file string, omitted []string) {
-	values := map[string]string{}
+// settings has the values of the server's environment variables.
+type settings map[string]string
+
+// parseSettings reads those of a backup.
+func parseSettings(stored string) settings {
+	values := settings{}
 	for line := range strings.Lines(stored) {
 		if name, value, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "="); ok && strings.HasPrefix(name, "MUSTER_") {
 			values[name] = value
 		}
 	}
+	return values
+}
+
+// adaptSettings returns the settings of a backup for a recovery on this machine, and a sentence for each one that would
+// not work here.
+func adaptSettings(stored string, drill, hasUnits bool) (file string, omitted []string) {
+	values := parseSettings(stored)
+	delete(values, kit.VariableOf("volume-backup-to")) // a recovery stores its own destination
+	omitted = values.fitToMachine(drill, hasUnits)
+	return values.format(), omitted
+}
+
+// fitToMachine deletes the settings that would not work on this machine, and returns a sentence for each.
+func (values settings) fitToMachine(drill, hasUnits bool) (omitted []string) {
 	omit := func(flags, reason string) {
 		for flag := range strings.FieldsSeq(flags) {
 			name := kit.VariableOf(flag)
@@ -30,7 +46,7 @@ func adaptSettings(stored string, drill, hasUnits bool) (file string, omitted []
 			delete(values, name)
 		}
 	}
-	omit("data-dir join-server server-name vote-only advertise volume-backup-to keyless", "")
+	omit("data-dir join-server server-name vote-only advertise keyless", "")
 	if drill {
 		omit("listen dns-listen backup-to nats-url nats-context nats-creds nats-listen nats-token-file "+
 			"registration-replicas", "")
@@ -54,11 +70,16 @@ func adaptSettings(stored string, drill, hasUnits bool) (file string, omitted []
 			omit(group, "this machine lacks "+path)
 		}
 	}
+	return omitted
+}
+
+// format returns the settings for a shell or systemd.
+func (values settings) format() (file string) {
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`")
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		file += name + `="` + quote.Replace(values[name]) + "\"\n"
 	}
-	return file, omitted
+	return file
 }
 
 func isOwnAddress(address string) bool {

@@ -65,6 +65,29 @@ func WriteAccess(dir string) string {
 		dropIn(dir, `User=`+userName+`\nBindPaths=`)
 }
 
+// HasOwnAccess reports whether the lines of a unit show that its operator has arranged the access to a directory, so
+// that WriteAccess would overrule that.
+func HasOwnAccess(unit []string, dir string) bool {
+	covers := func(path string) bool { return model.Within(dir, filepath.Clean(strings.Trim(path, `"-+`))) }
+	return slices.ContainsFunc(unit, func(line string) bool {
+		switch key, value, _ := strings.Cut(line, "="); key {
+		case "User":
+			return value != userName
+		case "ReadWritePaths":
+			return slices.ContainsFunc(strings.Fields(value), covers)
+		}
+		return false
+	})
+}
+
+// HasBackups reports whether a server has used a directory as its backup destination.
+func HasBackups(dir string) bool {
+	return slices.ContainsFunc([]string{"_server", "_lines"}, func(folder string) bool {
+		_, err := os.Stat(filepath.Join(dir, folder))
+		return err == nil
+	})
+}
+
 // ReadAccess returns the commands that let the unit read such a directory, whoever owns it, and keep it from writing.
 func ReadAccess(dir string) string {
 	const capability = `=CAP_DAC_READ_SEARCH\n`

@@ -22,7 +22,7 @@ import (
 // orderFile has the inventory.Recovery of a data directory.
 const orderFile = "recovery.json"
 
-// SettingsFile has the variables for the server of a recovered data directory, for a shell or for systemd.
+// SettingsFile has the variables for the server of a restored data directory, for a shell or for systemd.
 const SettingsFile = "settings.env"
 
 // Recovery describes a restore after which the server gives up all nodes, and restores their volumes.
@@ -41,6 +41,7 @@ type Recovery struct {
 // Recover creates a data directory. It returns the errors of Into.
 func Recover(ctx context.Context, dir string, r Recovery) error {
 	o := Options{Beside: backup.Below(r.Place, backup.ServerFolder), Progress: r.Progress}
+	o.Settings = func(string) string { return r.Settings }
 	o.prepare = func(staged string, content *Content) error { return r.writeOrder(ctx, staged, content) }
 	return readEncrypted(ctx, o.Beside, r.Backup, r.Key, func(plain io.Reader) error {
 		_, err := Into(ctx, plain, dir, o)
@@ -66,8 +67,7 @@ func (r Recovery) writeOrder(ctx context.Context, dir string, content *Content) 
 	if err != nil {
 		return err
 	}
-	err = errors.Join(replace.File(filepath.Join(dir, orderFile), text),
-		replace.File(filepath.Join(dir, SettingsFile), []byte(r.Settings)))
+	err = replace.File(filepath.Join(dir, orderFile), text)
 	if err != nil || r.PrepareMachine == nil {
 		return err
 	}

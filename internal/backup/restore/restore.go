@@ -5,6 +5,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,11 +13,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/backup/inventory"
+	"github.com/muster-cloud/muster/internal/sys/dirowner"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
@@ -41,6 +42,10 @@ type Options struct {
 	Beside   backup.Target // the folder of the backup; default: the files of its pool are left out
 	Identity []byte        // of age, for those files; default: none
 	Progress io.Writer     // receives their content; default: none
+	// Settings returns the content of SettingsFile for the settings in the backup; default: there is no such file.
+	Settings func(stored string) string
+	// ReadsDestination sets Content.Destination; default: false.
+	ReadsDestination bool
 	// prepare changes the complete directory before a server can use it.
 	prepare func(staged string, content *Content) error
 }
@@ -50,6 +55,8 @@ type Content struct {
 	Manifest  *backup.Manifest
 	Inventory inventory.Inventory
 	Lost      []inventory.File // missing in the pool, or damaged
+	// Destination is where its server has kept backups, unless a flag has set that.
+	Destination string
 	// Ancestors has the earlier epochs of its database. Only Verify sets it.
 	Ancestors []string
 }
@@ -115,6 +122,12 @@ func restoreInto(ctx context.Context, from io.Reader, dir string, o Options) (*C
 	}
 	if err == nil {
 		err = content.fetchFiles(ctx, staged, o)
+	}
+	if err == nil && o.Settings != nil {
+		err = replace.File(filepath.Join(staged, SettingsFile), []byte(o.Settings(content.Inventory.Settings)))
+	}
+	if err == nil && o.ReadsDestination {
+		content.Destination = readDestination(ctx, staged)
 	}
 	if err == nil && o.prepare != nil {
 		err = o.prepare(staged, content)
@@ -203,6 +216,21 @@ func openRestored(ctx context.Context, dir string, m *backup.Manifest) error {
 		fmt.Sprintf("a backup of %s was restored", m.CreatedAt.UTC().Format(time.RFC3339)))
 }
 
+// readDestination returns "" if the database does not open, as without its key. The server reports that at its start.
+func readDestination(ctx context.Context, dir string) string {
+	db, err := store.Open(ctx, store.Options{Dir: dir})
+	if err != nil {
+		return ""
+	}
+	defer db.Close()
+	var target model.SetVolumeBackupTargetInput
+	text, err := db.VolumeBackupTarget(ctx)
+	if err != nil || json.Unmarshal([]byte(text), &target) != nil {
+		return ""
+	}
+	return target.Place
+}
+
 func examineRestored(ctx context.Context, dir string) (*model.State, error) {
 	path := filepath.Join(dir, store.FileName)
 	if _, err := os.Stat(path); err != nil {
@@ -214,7 +242,7 @@ func examineRestored(ctx context.Context, dir string) (*model.State, error) {
 // publishRestored moves the files to their final paths. The database is last, because a server does not start without
 // it.
 func publishRestored(staged, dir string) error {
-	if err := sameOwner(staged, dir); err != nil {
+	if err := dirowner.AdoptFiles(dir); err != nil {
 		return err
 	}
 	for _, name := range append(sideFiles(), store.FileName) {
@@ -227,27 +255,6 @@ func publishRestored(staged, dir string) error {
 		}
 	}
 	return os.RemoveAll(staged)
-}
-
-// sameOwner gives files that root restored to the owner of the directory, as which the server may run.
-func sameOwner(staged, dir string) error {
-	info, err := os.Stat(dir)
-	if err != nil {
-		return err
-	}
-	owner, ok := info.Sys().(*syscall.Stat_t)
-	if !ok || os.Geteuid() != 0 {
-		return nil
-	}
-	if err := os.Lchown(filepath.Join(dir, lockFile), int(owner.Uid), int(owner.Gid)); err != nil {
-		return err
-	}
-	return filepath.WalkDir(staged, func(path string, _ os.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		return os.Lchown(path, int(owner.Uid), int(owner.Gid))
-	})
 }
 
 // Verify reads a whole backup and opens its database in a temporary directory. It does not read the pool.

@@ -27,7 +27,7 @@ func scenarioRules() Table {
 		newRule(All, "further rollouts and failures under requests, beside TestFront and TestIngress_KeepsServing",
 			e2e+`\.Test(Apps_BehindLoadBalancers|Services|Traffic)`, root),
 		newRule(All, "the long forms of the journey's reboot, missing disk and exec",
-			e2e+`\.Test(Systemd_(Reboot|SecretsAfterABoot)|Volumes_MissingDisk|App_ExecRunCopyAndForward)`, root),
+			e2e+`\.Test(Systemd_(Reboot|SecretsAfterABoot|ServerRepair)|Volumes_MissingDisk|App_ExecRunCopyAndForward)`, root),
 		newRule(All, "real forms of what the simulation and the tests of several servers cover",
 			e2e+`\.Test(Apps_ServerKilledAtEachStep|Volumes_MovedWhileInUse|Servers_JoinUnderLoad)`, root),
 		newRule(All, "a crowded node, and the largest app", e2e+`\.Test(Many|LargestApp)`, root),
@@ -145,7 +145,8 @@ func inProcessRules() Table {
 		newRule(Quick, "git repositories", `cli/internal/projectdir\.Test(Repository|OnceTracked)`, "git"),
 		newRule(Quick, "the Makefile", `internal/build\.TestMakefile_.*`, "make"),
 		newRule(CI, "files of other users",
-			`keyfile\.TestReplace_KeepsTheOwner|local\.Test(Servers_BelieveOnlyWhoLivesAndMay|Home)|`+
+			`server\.TestDataOwner_.*|`+
+				`keyfile\.TestReplace_KeepsTheOwner|local\.Test(Servers_BelieveOnlyWhoLivesAndMay|Home)|`+
 				`agent/internal/volumecopy\.TestUpdate_KeepsEveryKindOfFileThroughEveryChange|internal/volume/volumetar\.TestCopy_AgreesWithGNUTar`, containerRoot),
 		newRule(CI, "a shell in the minimal image", `agent/image\.TestStore_BuildMinimal`, containerRoot, "busybox"),
 		newRule(Quick, "failed builds of the minimal image", `agent/image\.TestStore_BuildMinimalRefuses`, "busybox"),

@@ -138,7 +138,9 @@ func (b *Backups) step(ctx context.Context) (wait time.Duration, err error) {
 		return 0, err
 	}
 	cipher := backup.Cipher{Backup: recipients, Files: recipients, Salt: b.EncryptTo}
-	_, err = b.extendSeries(ctx, backupOrder{series: series, cipher: cipher, extent: b.Extent})
+	order := backupOrder{series: series, cipher: cipher, extent: b.Extent}
+	order.settings = b.Settings
+	_, err = b.extendSeries(ctx, order)
 	return every, err
 }
 

@@ -23,6 +23,8 @@ const (
 	longestGap = 5 * time.Second
 	// recoverFor is the time in which effects must end after their cause.
 	recoverFor = 2 * time.Minute
+	// backUpWithin is that time for the late backup of a volume that was recovered.
+	backUpWithin = 15 * time.Minute
 	// maxWaiting is the length of a target's queue from which new problems wait outside of it.
 	maxWaiting = 1000
 )
@@ -33,6 +35,7 @@ type tracker struct {
 	started  time.Time
 	episodes map[string]*episode  // the problems without a known cause, by key
 	unwellAt map[string]time.Time // when the problem of a record was last seen unwell, or the record was closed
+	tracedAt map[string]time.Time // when the state last showed the cause of a problem, by key
 	// postponement is how long EXPIRY_POSTPONED outlasts its cause.
 	postponement time.Duration
 }
@@ -65,6 +68,7 @@ func newTracker(l *ledger, postponement time.Duration) *tracker {
 		started:      time.Now(),
 		episodes:     map[string]*episode{},
 		unwellAt:     map[string]time.Time{},
+		tracedAt:     map[string]time.Time{},
 		postponement: postponement,
 	}
 }

@@ -1,0 +1,89 @@
+package problems_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+)
+
+// wantAlerts is WantAlerts while the ingress keeps reporting.
+func (s *visitedShop) wantAlerts(within time.Duration, want ...string) {
+	s.T.Helper()
+	s.run(within)
+	s.WantAlerts(0, want...)
+}
+
+// loseAndRecover has an outage that outlasts two intervals of backups, and a restore that takes minutes.
+func (s *visitedShop) loseAndRecover() {
+	s.WantAlerts(0)
+	s.silence(true, 1)
+	s.failRequests("no-connection", false)
+	s.wantAlerts(2*time.Minute, "problem node/n1")
+	saved := s.Disks.Backups["data"]
+	saved[0].At = time.Now().Add(-50 * time.Hour)
+	s.commit(func(v state.View, w *state.Writes) {
+		o := v.VolumeRecord("data").Clone()
+		o.Backups, o.AttemptedAt = slices.Clone(saved), new(saved[0].At)
+		w.VolumeRecord(o, "")
+	})
+	s.report.Outages[0].Cause, s.report.Outages[0].Replica = "no-replica", ""
+	s.wantAlerts(time.Minute)
+	s.Disks.Stalled = model.FetchTask
+	fixture.WantCode(s.T, s.recoverProject(true), "")
+	s.wantAlerts(3 * time.Minute)
+	s.Disks.Stalled = model.BackupTask
+	s.Reach(model.ProjectRunning, "")
+}
+
+func TestAlerts_NoneForTheOutageThatARecoveryHasCured(t *testing.T) {
+	t.Parallel()
+	withVisitedShop(t, func(_ *testing.T, s *visitedShop) {
+		s.SetJob(fixture.TidyJob("*/2 * * * *"))
+		s.loseAndRecover()
+		s.wantAlerts(time.Minute)
+		s.Has(s.describeProblems(), "HOST_NOT_SERVED", "VOLUME_BACKUP_LATE", "JOB_FAILING")
+		s.Acts["tidy"] = "exit 0"
+		s.report.Outages = nil
+		s.Disks.Stalled = ""
+		s.wantAlerts(3 * time.Minute)
+	})
+}
+
+func TestAlerts_AnOutageThatOutlastsARecovery(t *testing.T) {
+	t.Parallel()
+	withVisitedShop(t, func(_ *testing.T, s *visitedShop) {
+		s.loseAndRecover()
+		s.Disks.Stalled = ""
+		s.wantAlerts(3*time.Minute, "problem host/shop.localhost")
+	})
+}
+
+func TestAlerts_OneForAllVolumesOfAReturnedNode(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(_ *testing.T, p *faultyCluster) {
+		p.runWithVolumes("a", "b", "c")
+		keep := func(name string) {
+			p.editRecord(name, func(o *model.VolumeRecord) {
+				o.Kept = []model.KeptVolume{{Name: name + ".kept", Node: "n1", LeftBy: model.OperationRecovery}}
+			})
+			p.Disks.Volumes[p.Machines[0].UID][name+".kept"] = "rows"
+		}
+		remove := func(name string) {
+			p.Must(p.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: name + ".kept"}))
+		}
+		keep("b")
+		keep("c")
+		p.Has(p.WantAlerts(time.Minute, "problem volume/b.kept"), "also affects volume/c.kept")
+		keep("a") // the node sets its volumes aside one after another
+		p.WantAlerts(time.Minute)
+		remove("b")
+		p.WantAlerts(4 * time.Minute)
+		remove("a")
+		remove("c")
+		p.WantAlerts(time.Minute, "resolved volume/b.kept")
+	})
+}

@@ -23,3 +23,6 @@ var (
 var _ interface {
 	BeginEpoch(ctx context.Context, reason string, fork *model.ServerStart) error
 } = (*store.Store)(nil)
+
+// The registry backs the server up after a change of credentials.
+var _ interface{ CredentialWrites() int64 } = (*store.Store)(nil)

@@ -146,7 +146,7 @@ func (s *Store) readText(ctx context.Context, column textColumn, key string) (te
 }
 
 func (s *Store) writeText(ctx context.Context, column textColumn, key, text string) error {
-	return s.tx(ctx, func(tx *gorm.DB) error { return column.write(tx, s.newCoder(tx, false), key, text) })
+	return s.writeCredential(ctx, func(tx *gorm.DB) error { return column.write(tx, s.newCoder(tx, false), key, text) })
 }
 
 // Vacuum removes the remains of replaced and deleted rows from this server's files. Commits wait meanwhile.

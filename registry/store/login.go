@@ -26,7 +26,7 @@ func (s *Store) RegistryLogins(ctx context.Context) (all []*model.RegistryLogin,
 
 // SaveRegistryLogin adds or replaces the settings of a registry. It causes no revision.
 func (s *Store) SaveRegistryLogin(ctx context.Context, l model.RegistryLogin) error {
-	err := s.tx(ctx, func(tx *gorm.DB) error {
+	err := s.writeCredential(ctx, func(tx *gorm.DB) error {
 		c := s.newCoder(tx, false)
 		c.convertLogin(&l)
 		if c.err != nil {
@@ -42,9 +42,23 @@ func (s *Store) SaveRegistryLogin(ctx context.Context, l model.RegistryLogin) er
 
 // DeleteRegistryLogin deletes the settings of a registry, if there are any. It causes no revision.
 func (s *Store) DeleteRegistryLogin(ctx context.Context, host string) error {
-	err := s.tx(ctx, func(tx *gorm.DB) error { return tx.Delete(&model.RegistryLogin{}, "host = ?", host).Error })
+	err := s.writeCredential(ctx, func(tx *gorm.DB) error {
+		return tx.Delete(&model.RegistryLogin{}, "host = ?", host).Error
+	})
 	if err != nil {
 		return s.refused("delete the login of a registry", err)
 	}
+	return nil
+}
+
+// CredentialWrites counts the changes since Open that cause no revision, and that a backup needs: of the logins of
+// registries, of the certificate authority, and of the key and the destination of backups.
+func (s *Store) CredentialWrites() int64 { return s.credentialWrites.Load() }
+
+func (s *Store) writeCredential(ctx context.Context, write func(*gorm.DB) error) error {
+	if err := s.tx(ctx, write); err != nil {
+		return err
+	}
+	s.credentialWrites.Add(1)
 	return nil
 }

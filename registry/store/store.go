@@ -35,6 +35,8 @@ type Store struct {
 	self    atomic.Pointer[identity]
 	// diskFailed is set when a write fails because of the disk, and cleared when one succeeds.
 	diskFailed atomic.Bool
+	// credentialWrites is the result of CredentialWrites.
+	credentialWrites atomic.Int64
 
 	format  int64 // the newest migration
 	applied atomic.Uint64

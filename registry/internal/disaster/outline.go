@@ -2,7 +2,6 @@ package disaster
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"hash/fnv"
 	"maps"
@@ -18,54 +17,30 @@ import (
 // outline has checksums of what a recovery needs from the server's backup. Statuses and times are not part of it.
 type outline struct {
 	revision    int64
-	definitions uint64 // releases, versions, secrets, hosts, jobs, keys and images
+	definitions uint64 // of rows, and of the credentials that are stored without a revision
 	volumes     uint64 // which of them have backups
+	rows        rowSums
 }
+
+// credentialStore is a store that counts the changes which cause no revision.
+type credentialStore interface{ CredentialWrites() int64 }
 
 func (r *Area) outlineOf(v View) outline {
 	r.mu.Lock()
 	o := r.outline
 	r.mu.Unlock()
 	if revision := v.Meta().Head.Revision; o.revision != revision {
-		o = outline{revision, sumDefinitions(v), sumVolumes(v)}
+		o.revision, o.volumes = revision, sumVolumes(v)
+		o.definitions, o.rows = sumDefinitions(v, o.rows)
 		r.mu.Lock()
 		r.outline = o
 		r.mu.Unlock()
 	}
+	if store, counts := r.core.Store.(credentialStore); counts {
+		o.definitions += uint64(store.CredentialWrites())
+	}
+	o.rows = nil // callers keep an outline for hours
 	return o
-}
-
-func sumDefinitions(v View) uint64 {
-	sum := fnv.New64a()
-	add := func(values ...any) { _, _ = fmt.Fprintln(sum, values...) }
-	for a := range v.Apps() {
-		add(a.ID, a.Desired, a.Replicas, a.TargetRelease, a.CurrentRelease, a.LatestRelease, *a.Backup.Policy())
-	}
-	for o := range v.Objects() {
-		switch o.Kind {
-		case model.KindProject, model.KindProjectVersion, model.KindSecret, model.KindSecretValue, model.KindHost,
-			model.KindAlertTarget, model.KindSetting, model.KindProjectVariable:
-			if !volumes.IsPlaceHealth(o) {
-				add(o.ID, o.Revision)
-			}
-		case model.KindCertificate, model.KindIssuer:
-			add(o.ID, string(o.Sealed))
-		}
-	}
-	for key, j := range state.Jobs.From(v, "") {
-		settings, _ := json.Marshal(j.JobSettings) // it was decoded from JSON
-		add(key, string(settings), string(state.Jobs.Row(v, key).Sealed))
-	}
-	for k := range v.Keys() {
-		add(k.ID, k.RevokedAt != nil)
-	}
-	for i := range v.Images() {
-		add(i.Name, i.Revision)
-	}
-	for o := range v.VolumeRecords() {
-		add(o.Name, o.VolumeID, o.Every, o.Mounts)
-	}
-	return sum.Sum64()
 }
 
 func sumVolumes(v View) uint64 {

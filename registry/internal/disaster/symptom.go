@@ -1,15 +1,12 @@
 package disaster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/muster-cloud/muster/registry/internal/volumes"
 
 	"github.com/muster-cloud/muster/internal/backup/inventory"
 	"github.com/muster-cloud/muster/model"
@@ -49,9 +46,7 @@ func (r *Area) Symptoms() (found []state.Symptom) {
 	if core.IsDrill(v) {
 		return nil
 	}
-	if fault := cmp.Or(s.placeFault, volumes.PlaceFault(v)); fault != "" {
-		found = append(found, outageSymptom(fault))
-	}
+	found = r.failureSymptoms(v, s)
 	if s.inspectedAt.IsZero() {
 		return found
 	}
@@ -92,22 +87,6 @@ func (r *Area) Symptoms() (found []state.Symptom) {
 		found = append(found, notice)
 	}
 	return found
-}
-
-func outageSymptom(fault string) state.Symptom {
-	return state.Symptom{
-		Code:     model.BackupPlaceFailing,
-		Kind:     model.KindCluster,
-		Severity: model.SeverityWarning,
-		Summary:  "the backup destination cannot be used",
-		Because:  []string{fault},
-		Remedies: []model.Remedy{{
-			Title: "Repair the destination",
-			Text: "correct that; the server retries within 10 minutes. " +
-				"For other credentials or another destination: %s",
-			Command: "muster backup setup DESTINATION",
-		}},
-	}
 }
 
 func isAncestor(v View, epoch string) bool {

@@ -10,24 +10,24 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/problemcode"
 )
 
-// foldIntoLostNodes returns problems in which each lost node stands for those that follow from it, with the worst of
-// their severities.
-func foldIntoLostNodes(problems map[string]*Finding) map[string]*Finding {
+// foldIntoCauses returns problems in which a lost node or a failing backup destination stands for those that follow
+// from it, with the worst of their severities.
+func foldIntoCauses(problems map[string]*Finding) map[string]*Finding {
 	folded := maps.Clone(problems)
 	effects := map[*Finding]map[string]*Finding{}
 	for key, f := range problems {
-		node := lostNodeBehind(problems, f)
-		if node == nil || f.Covered || needsOwnRemedy(f) {
+		cause := foldingCauseOf(problems, f)
+		if cause == nil || f.Covered || needsOwnRemedy(f) {
 			continue
 		}
-		if effects[node] == nil {
-			effects[node] = map[string]*Finding{}
+		if effects[cause] == nil {
+			effects[cause] = map[string]*Finding{}
 		}
-		effects[node][key] = f
+		effects[cause][key] = f
 		delete(folded, key)
 	}
-	for node, all := range effects {
-		folded[node.Key] = withEffects(node, Ranked(all))
+	for cause, all := range effects {
+		folded[cause.Key] = withEffects(cause, Ranked(all))
 	}
 	return folded
 }
@@ -38,11 +38,11 @@ func needsOwnRemedy(f *Finding) bool {
 	return isOfPlainInstance || f.Code == string(model.ServersAtRisk)
 }
 
-// lostNodeBehind returns the problem of a silent or pruned node among the causes of a problem, or nil.
-func lostNodeBehind(problems map[string]*Finding, f *Finding) *Finding {
+// foldingCauseOf returns the problem of a lost node or of the backup destination among the causes of a problem, or nil.
+func foldingCauseOf(problems map[string]*Finding, f *Finding) *Finding {
 	for range len(problems) { // causes may run in a circle
 		f = problems[f.Cause]
-		if f == nil || f.Code == problemcode.NodeSilent {
+		if f == nil || f.Code == problemcode.NodeSilent || f.Code == model.BackupPlaceFailing {
 			return f
 		}
 	}

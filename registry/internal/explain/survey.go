@@ -163,7 +163,7 @@ func hostPort(host string, port int) string {
 // Cluster sums the problems up. It omits those that the explanation of another includes.
 func (e Explainer) Cluster(problems map[string]*Finding, summaries []*model.Summary) *model.Why {
 	w := e.begin(model.KindCluster, "", "", is(model.ClusterHealthy, model.SeverityOK))
-	for _, f := range Ranked(foldIntoLostNodes(problems)) {
+	for _, f := range Ranked(foldIntoCauses(problems)) {
 		list := &w.Problems
 		switch {
 		case f.Covered:

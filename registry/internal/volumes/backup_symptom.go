@@ -3,6 +3,7 @@ package volumes
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -22,6 +23,7 @@ func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) 
 		return nil
 	}
 	health := PlaceHealthOf(v)
+	failures := sync.OnceValue(func() FailureTimes { return FailureTimesOf(v, model.VolumeBackupLate) })
 	for o := range state.RecordsThat(v, state.IsBackedUp) {
 		if since, summary, reason := whyLate(v, o, now); reason != "" {
 			s := symptomOf(v, o, model.VolumeBackupLate, since, reason)
@@ -30,6 +32,11 @@ func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) 
 			s.Node = o.Home
 			s.Cause = placeCause(health.Backups, o.Name)
 			s.Remedies = []model.Remedy{backUpRemedy(v, o, hasKey)}
+			gap := gapOf(o, failures().Since(o.Name, now))
+			// A cluster that was switched off for days needs time for its first attempt.
+			if o.Failure != "" || now.Sub(gap.FailingSince) > lateAfter {
+				gap.AddTo(&s, now)
+			}
 			found = append(found, s)
 		}
 		if hasFailedTest(o) {

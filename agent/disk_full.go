@@ -34,8 +34,9 @@ const (
 
 // diskUser is an app or a plain instance, with the space that its disks and writable volumes take.
 type diskUser struct {
-	name  string
-	bytes int64
+	name      string
+	bytes     int64
+	isPartial bool // a measurement was cut short
 }
 
 // diskRanking has the largest users of a full disk.
@@ -96,10 +97,11 @@ func (a *Agent) rankDiskUsers(ctx context.Context) []diskUser {
 		walks.Go(func() error {
 			limited, cancel := context.WithTimeout(ctx, rankLimit)
 			defer cancel()
-			bytes, _ := usage(limited, object)
+			bytes, err := usage(limited, object)
+			wasCutShort := err != nil && limited.Err() != nil
 			mu.Lock()
 			defer mu.Unlock()
-			users[user] = diskUser{user, users[user].bytes + bytes}
+			users[user] = diskUser{user, users[user].bytes + bytes, users[user].isPartial || wasCutShort}
 			return nil
 		})
 	}
@@ -137,7 +139,7 @@ func (r *diskRanking) update(users []diskUser) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	similar := func(x, y diskUser) bool {
-		return x.name == y.name && max(x.bytes-y.bytes, y.bytes-x.bytes) < x.bytes/10
+		return x.name == y.name && x.isPartial == y.isPartial && max(x.bytes-y.bytes, y.bytes-x.bytes) < x.bytes/10
 	}
 	if !slices.EqualFunc(r.users, users, similar) {
 		r.users = users
@@ -150,7 +152,11 @@ func (r *diskRanking) addTo(found []model.NodeConditionInput) []model.NodeCondit
 	defer r.mu.Unlock()
 	var users []string
 	for _, u := range r.users {
-		users = append(users, fmt.Sprintf("%s takes %d MiB", u.name, mebibytes(u.bytes)))
+		size := fmt.Sprintf("%d MiB", mebibytes(u.bytes))
+		if u.isPartial {
+			size = "at least " + size
+		}
+		users = append(users, u.name+" takes "+size)
 	}
 	for k, c := range found {
 		if c.Code == model.DiskFull && len(users) > 0 {

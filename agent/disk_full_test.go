@@ -34,6 +34,32 @@ func (d crowded) DiskUsage(_ context.Context, machine string) (int64, error) {
 	return 2 << 20, nil
 }
 
+// endless is a crowded driver that cannot count all files in time.
+type endless struct{ crowded }
+
+func (endless) DiskUsage(ctx context.Context, _ string) (int64, error) {
+	<-ctx.Done()
+	return 30 << 20, ctx.Err()
+}
+
+func TestDiskReserve_APartialSizeSaysSo(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		smalldisk.Mount(t, w.dir, 100)
+		if err := os.Mkdir(w.dir+"/disks", 0o700); err != nil {
+			t.Fatal(err)
+		}
+		w.cloud.launch()
+		w.change = func(o *agent.Options) { o.Driver = endless{crowded{Fake: drivertest.NewFake(w.host)}} }
+		w.start()
+		pass(5 * time.Second)
+		smalldisk.Fill(t, w.dir+"/disks/log")
+		pass(time.Minute)
+		if got := w.conditions()[0].Message; !strings.Contains(got, "takes at least 30 MiB") {
+			t.Errorf("the condition says: %s", got)
+		}
+	})
+}
+
 func TestDiskReserve_TheLargestAppIsNamedAndBootsLast(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		smalldisk.Mount(t, w.dir, 500)

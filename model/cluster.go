@@ -98,10 +98,12 @@ const (
 	FeedUnreachable ConditionName = "FEED_UNREACHABLE"
 	// FeedFlawed: the discovery feed rejects some entries or has too few replicas.
 	FeedFlawed ConditionName = "FEED_FLAWED"
-	// BackupLate: a scheduled backup of the server has failed.
+	// BackupLate: a scheduled backup of the server has failed. It is critical once the newest is older than both two
+	// intervals and a day.
 	BackupLate ConditionName = "BACKUP_LATE"
 	// VolumeBackupLate: a volume's last scheduled backup has failed, or its newest is older than two intervals plus 10
 	// minutes.
+	// It becomes critical like `BACKUP_LATE`.
 	VolumeBackupLate ConditionName = "VOLUME_BACKUP_LATE"
 	// VolumeBackupUnverified: the last test restore of a volume has failed.
 	VolumeBackupUnverified ConditionName = "VOLUME_BACKUP_UNVERIFIED"
@@ -205,10 +207,11 @@ const (
 	RecordDamaged = "RECORD_DAMAGED"
 	// DiskFull: less than 5 % and less than 1 GiB of the node's disk are free, or too few inodes. It gets no new
 	// instances.
+	// It is critical once instances can no longer write.
 	DiskFull = "DISK_FULL"
 	// MountFull: another file system to which an instance writes is full. Object is the instance.
 	MountFull = "MOUNT_FULL"
-	// DiskReadOnly: the disk of the node is read-only. The node gets no new instances.
+	// DiskReadOnly: the disk of the node is read-only (critical). The node gets no new instances.
 	DiskReadOnly = "DISK_READ_ONLY"
 	// OutOfMemory: the kernel killed a process in an instance or service, which continues to run.
 	OutOfMemory = "OUT_OF_MEMORY"

@@ -34,6 +34,10 @@ const (
 	BecauseNoSpace ReasonCode = "NO_SPACE"
 	// BecauseNoInodes: a disk has too few free inodes. Subject: the directory.
 	BecauseNoInodes ReasonCode = "NO_INODES"
+	// BecauseSpaceExhausted: a disk has no bytes left for the files of instances. Subject: the directory.
+	BecauseSpaceExhausted ReasonCode = "SPACE_EXHAUSTED"
+	// BecauseInodesExhausted: a disk has no inodes left for the files of instances. Subject: the directory.
+	BecauseInodesExhausted ReasonCode = "INODES_EXHAUSTED"
 )
 
 // The codes of the life cycle of instances, and of the services that wait for them.

@@ -49,6 +49,19 @@ func (s *diskSpace) findLack(dir string, fs *unix.Statfs_t) model.Reason {
 	return model.Reason{}
 }
 
+// findExhaustion returns the code of what a file system has run out of, or "".
+func (s *diskSpace) findExhaustion(dir string, fs *unix.Statfs_t) model.ReasonCode {
+	const lastBytes, lastInodes = 1 << 20, 16 // file systems refuse writes before they count 0
+	disk := diskreserve.SpaceOf(fs)
+	if s.below("last bytes "+dir, uint64(disk.Free), min(lastBytes, uint64(diskreserve.Margin(disk.Size)))) {
+		return model.BecauseSpaceExhausted
+	}
+	if s.below("last inodes "+dir, disk.FreeInodes, min(lastInodes, diskreserve.InodeMargin(disk.Inodes))) {
+		return model.BecauseInodesExhausted
+	}
+	return ""
+}
+
 // stateParts returns the parts of the state directory that may be disks of their own.
 func stateParts() []string { return []string{".", "disks", "volumes", "images", "machines"} }
 
@@ -63,9 +76,20 @@ func (d *Driver) diskProblems() (found []model.NodeConditionInput) {
 		}
 		seen[fs.Fsid] = true
 		for _, c := range d.space.problems(dir, &fs) {
+			var exhaustion model.ReasonCode
+			if c.Code == model.DiskFull && part != "images" { // which instances only read
+				exhaustion = d.space.findExhaustion(dir, &fs)
+			}
+			if exhaustion != "" {
+				c.ReasonCode = exhaustion
+				c.Message = "instances can no longer write, because " + c.Message
+			}
 			// Report each kind of condition once, because it applies to the whole node.
-			if !slices.ContainsFunc(found, func(o model.NodeConditionInput) bool { return o.Code == c.Code }) {
+			k := slices.IndexFunc(found, func(o model.NodeConditionInput) bool { return o.Code == c.Code })
+			if k < 0 {
 				found = append(found, c)
+			} else if exhaustion != "" {
+				found[k] = c
 			}
 		}
 	}

@@ -95,6 +95,9 @@ func TestDiskSpace_Full(t *testing.T) {
 	if codes(full) != model.DiskFull || !strings.Contains(full[0].Message, "less than 3 MiB of 64 MiB are free") {
 		t.Errorf("a full disk has %+v", full)
 	}
+	if got := full[0].ReasonCode; got != model.BecauseSpaceExhausted {
+		t.Errorf("reason = %s, want SPACE_EXHAUSTED", got)
+	}
 	if m, err := d.Stop(t.Context(), a, grace); err != nil || m.State != driver.Exited {
 		t.Errorf("on a full disk it is stopped as %+v, %v", m, err)
 	}

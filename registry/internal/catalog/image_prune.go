@@ -73,6 +73,38 @@ func (r *Area) unusedImages(v View, in model.PruneImagesInput) []*model.Image {
 	return unused
 }
 
+// UnusedImageBytes returns what a prune of all images would free on the server. A layer counts once, and not at all if
+// an image or a release that stays has it too.
+func UnusedImageBytes(r *Area, v View) (bytes int64) {
+	sizes, isUnused := map[string]int64{}, map[string]bool{}
+	for _, i := range r.unusedImages(v, model.PruneImagesInput{Imported: true}) {
+		isUnused[i.Name] = true
+		if i.OCI == nil {
+			sizes[i.Digest] = i.Size
+		}
+		for _, layer := range core.ValueOrZero(i.OCI).Layers {
+			sizes[layer.Digest] = layer.Size
+		}
+	}
+	keepLayers := func(image *model.OCIImage) {
+		for _, layer := range core.ValueOrZero(image).Layers {
+			delete(sizes, layer.Digest)
+		}
+	}
+	for i := range v.Images() {
+		if !isUnused[i.Name] {
+			keepLayers(i.OCI)
+		}
+	}
+	for release := range v.AllReleases() {
+		keepLayers(release.OCI)
+	}
+	for _, size := range sizes {
+		bytes += size
+	}
+	return bytes
+}
+
 // pulledFrom returns the reference of an image; "" if it was imported, or is nil.
 func pulledFrom(i *model.Image) string {
 	if i == nil || i.OCI == nil {

@@ -70,6 +70,7 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 			Title: "Check the disk", Text: "free space on the disk of the server's data directory, or repair it: %s",
 			Command: "df -h", Host: theServer,
 		})
+		w.adviseOnUnusedImages()
 	default:
 		w.advise(model.Remedy{
 			Title: "Read the log of the server", Text: "wait; if it lasts, read the log of the server: %s",

@@ -46,6 +46,10 @@ type Facts interface {
 	UnsavedOn(*model.Node) (turnedOff, others []string)
 	// RecoverCommand returns the command that recovers an app, and the volumes that it starts empty.
 	RecoverCommand(*model.App) (command string, emptied []string)
+	// UnusedImages returns what a prune of all images would free on the server.
+	UnusedImages() SpareData
+	// KeptVolumesOn returns the previous copies of volumes on a node that are safe to delete.
+	KeptVolumesOn(*model.Node) SpareData
 	ListServers() []*model.Server
 	Conditions() []*model.Condition
 	FailedPulls() []FailedPull

@@ -268,3 +268,7 @@ func TestExplain(t *testing.T) {
 }
 
 func (*serviceFacts) DataLostWith(*model.Node) []string { return nil }
+
+func (*serviceFacts) UnusedImages() explain.SpareData { return explain.SpareData{} }
+
+func (*serviceFacts) KeptVolumesOn(*model.Node) explain.SpareData { return explain.SpareData{} }

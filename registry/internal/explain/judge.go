@@ -67,7 +67,7 @@ func nodeConditionKey(n *model.Node, code, object string) string {
 func (e Explainer) judgeNodeCondition(n *model.Node, c model.NodeCondition) *Finding {
 	// Visitors of this node are not served. The condition is a notice only to keep the exit code of cluster health.
 	c.Notice = c.Notice && c.Code != model.IngressFailed && (c.Code != model.IngressPortInUse || e.hasWholeIngress())
-	f := nodeFinding(n, c.Code, model.SeverityWarning)
+	f := nodeFinding(n, c.Code, severityOfConditions(c))
 	f.Explain = func() *model.Why { return e.nodeCondition(n, c) }
 	i := e.View.Instance(model.InstanceID(c.Object))
 	if s := e.View.Service(model.ServiceID(c.Object)); s != nil {

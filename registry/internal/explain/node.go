@@ -92,7 +92,7 @@ func newInstances(n *model.Node) string {
 func (e Explainer) nodeCondition(n *model.Node, c model.NodeCondition) *model.Why {
 	only := *n
 	only.Conditions = []model.NodeCondition{c}
-	w := e.begin(model.KindNode, string(n.ID), string(n.ID), is(degraded, model.SeverityWarning))
+	w := e.begin(model.KindNode, string(n.ID), string(n.ID), is(degraded, severityOfConditions(c)))
 	w.LogID, w.CauseID, w.Evidence = string(n.UID), string(n.UID), e.Facts.NodeEvidence(n)
 	w.Summary = fmt.Sprintf("node %s is %s", n.ID, w.State)
 	w.nodeConditions(&only, c.Object)
@@ -184,9 +184,9 @@ func (w answer) instancesOn(n *model.Node, prefix string) string {
 // largeDirectories returns the command that shows what fills a disk, or "".
 func largeDirectories(full model.Reason) string {
 	switch full.Code {
-	case model.BecauseNoSpace:
+	case model.BecauseNoSpace, model.BecauseSpaceExhausted:
 		return "du -xhd3 " + full.Subject + " | sort -h"
-	case model.BecauseNoInodes:
+	case model.BecauseNoInodes, model.BecauseInodesExhausted:
 		return "du -x --inodes -d3 " + full.Subject + " | sort -n"
 	}
 	return ""
@@ -224,6 +224,10 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 		}
 		if onHost.Command != "" {
 			w.advise(onHost)
+		}
+		if c.Code == model.DiskFull && ofNode { // the key of a project reads the problems of its apps
+			w.adviseOnUnusedImages()
+			w.adviseOnKeptVolumes(n)
 		}
 		ofIngress := problemcode.Has(c.Code, problemcode.OfIngress) // which no drain repairs
 		if ofNode && !ofIngress && !c.Notice && isOfNode(c) && n.Status == model.Healthy && n.Drain == nil {

@@ -41,7 +41,7 @@ func (e Explainer) NodeVerdict(n *model.Node) model.Verdict {
 	case !n.Live():
 		return is(n.Status, model.SeverityIdle)
 	case slices.ContainsFunc(n.Conditions, own):
-		return is(degraded, model.SeverityWarning)
+		return is(degraded, severityOfConditions(n.Conditions...))
 	case n.Drain != nil && n.Drain.Done == nil:
 		return is("DRAINING", model.SeverityBusy)
 	case n.Drain != nil:

@@ -1,0 +1,113 @@
+package problems_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// describeProblems returns a line for each problem that why lists.
+func (p *faultyCluster) describeProblems() (lines []string) {
+	for _, why := range p.WhyCluster(fixture.Ctx).Problems {
+		line := fmt.Sprint(why.Severity, " ", why.Code, " ", why.Because)
+		for _, remedy := range why.Remedies {
+			line += " do: " + remedy.Text
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+		p.runWithVolumes("data", "files")
+		fixture.WantCode(t, p.VolumeTarget.Save(fixture.Ctx, model.SetVolumeBackupTargetInput{Place: "s3://dead/shop"}), "")
+		failWithAge := func(age time.Duration) {
+			for _, name := range []string{"data", "files"} {
+				p.editRecord(name, func(o *model.VolumeRecord) {
+					o.Failure, o.AttemptedAt = "away", new(time.Now())
+					o.Backups = []model.VolumeBackup{{ID: "0000abcd", At: time.Now().Add(-age)}}
+				})
+			}
+		}
+		failWithAge(47 * time.Hour)
+		health := volumes.PlaceHealth{Fault: "away", Backups: []string{"data", "files"}}
+		p.setPlaceHealth(health)
+		p.WantAlerts(time.Minute, "problem cluster/BACKUP_PLACE_FAILING")
+		p.Has(p.describeProblems(), "WARNING BACKUP_PLACE_FAILING", "!VOLUME_BACKUP_LATE",
+			"the backup of the volume files has failed", "muster backup setup s3://dead/shop")
+
+		failWithAge(49 * time.Hour)
+		p.Has(p.WantAlerts(time.Minute, "problem cluster/BACKUP_PLACE_FAILING"), "CRITICAL")
+		p.Has(p.describeProblems(), "CRITICAL BACKUP_PLACE_FAILING", "the newest backup of the volume data is 2d")
+		p.Has(p.presentProblems("VOLUME_BACKUP_LATE")[1].Severity, "CRITICAL")
+
+		health.Damage = []volumes.Damage{{Volume: "data", File: "data/config"}}
+		p.setPlaceHealth(health)
+		p.Has(p.WantAlerts(time.Minute, "problem volume/data"), "BACKUP_DAMAGED")
+	})
+}
+
+func TestBackups_BecomeCriticalADayAfterTheFirstFailure(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(_ *testing.T, p *faultyCluster) {
+		p.on.Store(true)
+		p.run(time.Second)
+		p.setup.Opts.Now = func() time.Time { return time.Now().Add(time.Duration(p.Ahead.Load())) }
+		plants()["BACKUP_LATE"](p, true)
+		p.Alter = nil
+		p.Disks.Failure = "the dump has failed"
+		p.runWithVolumes("data")
+		p.SkipHours(23)
+		p.Has(p.describeProblems(), "WARNING BACKUP_LATE", "WARNING VOLUME_BACKUP_LATE")
+		reopen(p.AlertCluster, p.setup)
+		p.SkipHours(2)
+		p.Has(p.describeProblems(), "CRITICAL BACKUP_LATE", "CRITICAL VOLUME_BACKUP_LATE", "the server has no backup")
+	})
+}
+
+func TestDisk_TheAdviceNamesWhatCanBeDeleted(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+		p.editRecord("data", func(o *model.VolumeRecord) {
+			o.Kept = []model.KeptVolume{
+				{Name: "data.a", Node: "n1"},
+				{Name: "data.b", Node: "n1"},
+				{Name: "data.newer", Node: "n1", LeftBy: model.OperationRecovery},
+			}
+			for _, kept := range o.Kept {
+				p.Disks.Volumes[p.Machines[0].UID][kept.Name] = "rows"
+			}
+		})
+		p.Disks.Directories = []model.VolumeDirectory{{Name: "data.a", Size: new(int64(7 << 20))}}
+		p.commit(func(_ state.View, w *state.Writes) {
+			for _, digit := range []string{"1", "2"} {
+				layers := []model.ImageLayer{{Digest: "base", Size: 30 << 20}, {Digest: digit, Size: 1 << 20}}
+				w.Image(&model.Image{Name: "web-" + digit, Digest: fixture.Digest(digit), OCI: &model.OCIImage{Layers: layers}}, "")
+			}
+		})
+		report := func(reason model.ReasonCode) {
+			full := []model.NodeConditionInput{{Code: model.DiskFull, Message: "full", ReasonCode: reason, ReasonSubject: "/"}}
+			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &full})
+			fixture.WantCode(t, err, "")
+			p.run(15 * time.Second)
+		}
+		report(model.BecauseNoSpace)
+		p.Has(p.Explain("n1"), "WARNING", "images take 32 MiB", "muster image prune --all",
+			"take at least 7 MiB", "muster volume remove data.a data.b", "!data.newer")
+		report(model.BecauseSpaceExhausted)
+		p.Has(p.Explain("n1"), "CRITICAL", "du -xhd3 /")
+		p.Has(p.presentProblems(model.DiskFull)[0].Severity, "CRITICAL")
+
+		p.on.Store(true)
+		p.attach(func(r *registry.Registry) { r.Store = lowDisk{r.Store, &p.on} })
+		p.Has(*p.awaitProblems("DISK_LOW", 1)[0].Remedies[1], "images take 32 MiB")
+	})
+}

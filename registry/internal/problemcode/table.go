@@ -169,6 +169,7 @@ var table = map[model.ConditionName]row{
 	BackupsInherited:              {},
 	Drill:                         {},
 	FollowingFailed:               {},
+	HostBypassed:                  {traits: KnownAtStart},
 	InstanceUnhealthy:             {},
 	JobFailing:                    {},
 	MigrationOverdue:              {},

@@ -34,7 +34,7 @@ func NodeVerdict(n *model.Node) model.Verdict {
 	case !n.Live():
 		return verdict(n.Status, model.SeverityIdle)
 	case slices.ContainsFunc(n.Conditions, isOwnProblem):
-		return verdict(Degraded, model.SeverityWarning)
+		return verdict(Degraded, SeverityOfConditions(n.Conditions...))
 	case isDrained:
 		return verdict("DRAINED", model.SeverityIdle)
 	case n.Drain != nil:
@@ -45,6 +45,18 @@ func NodeVerdict(n *model.Node) model.Verdict {
 		return verdict(model.Simulated, model.SeverityIdle)
 	}
 	return verdict(n.Status, model.SeverityOK)
+}
+
+// SeverityOfConditions is critical if the instances of a node can no longer write to its disk.
+func SeverityOfConditions(conditions ...model.NodeCondition) model.Severity {
+	stopsWrites := func(c model.NodeCondition) bool {
+		isExhausted := c.ReasonCode == model.BecauseSpaceExhausted || c.ReasonCode == model.BecauseInodesExhausted
+		return isExhausted || c.Code == model.DiskReadOnly
+	}
+	if slices.ContainsFunc(conditions, stopsWrites) {
+		return model.SeverityCritical
+	}
+	return model.SeverityWarning
 }
 
 // IsOfNode reports whether a condition concerns the node, and not one instance or service on it.

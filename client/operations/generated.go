@@ -827,6 +827,15 @@ type AppReleasesResponse struct {
 // GetApp returns AppReleasesResponse.App, and is useful for accessing the field via an interface.
 func (v *AppReleasesResponse) GetApp() *AppReleasesApp { return v.App }
 
+// AppRemovalWarningsResponse is returned by AppRemovalWarnings on success.
+type AppRemovalWarningsResponse struct {
+	// Returns what `removeApp` would do, or its error. It changes nothing.
+	PlanAppRemoval *model.AppPlan `json:"planAppRemoval"`
+}
+
+// GetPlanAppRemoval returns AppRemovalWarningsResponse.PlanAppRemoval, and is useful for accessing the field via an interface.
+func (v *AppRemovalWarningsResponse) GetPlanAppRemoval() *model.AppPlan { return v.PlanAppRemoval }
+
 // AppServicesApp includes the requested fields of the GraphQL type App.
 // The GraphQL type's documentation follows.
 //
@@ -4344,7 +4353,7 @@ func (v *InstanceRecovery) __premarshalJSON() (*__premarshalInstanceRecovery, er
 type InstanceRestore struct {
 	// The job.
 	Job *model.VolumeJob `json:"-"`
-	// A warning for each volume that stays as it is.
+	// A warning for each volume that stays as it is, or gets data of another time.
 	Warnings []model.Warning `json:"warnings"`
 }
 
@@ -4552,7 +4561,8 @@ type InstanceWarningsInstance struct {
 	Name string `json:"name"`
 	// A warning for each volume of an app to which this instance, which is no replica, can write without `shared`, and for
 	// each published port or domain that bypasses the restrictions of its domains. Others name the previous mounts of its
-	// root that it lacks.
+	// root that it lacks, the volumes of other instances that it mounts without `shared`, and those that had data of another
+	// moment than its root at its launch.
 	Warnings []model.Warning `json:"warnings"`
 }
 
@@ -6453,6 +6463,15 @@ type PlanDrainResponse struct {
 // GetPlanDrain returns PlanDrainResponse.PlanDrain, and is useful for accessing the field via an interface.
 func (v *PlanDrainResponse) GetPlanDrain() []model.Move { return v.PlanDrain }
 
+// PlanMountsResponse is returned by PlanMounts on success.
+type PlanMountsResponse struct {
+	// Returns a warning for each volume of another persistent instance among some mounts. It changes nothing.
+	PlanMounts []model.Warning `json:"planMounts"`
+}
+
+// GetPlanMounts returns PlanMountsResponse.PlanMounts, and is useful for accessing the field via an interface.
+func (v *PlanMountsResponse) GetPlanMounts() []model.Warning { return v.PlanMounts }
+
 // PlanNodeRecoveryResponse is returned by PlanNodeRecovery on success.
 type PlanNodeRecoveryResponse struct {
 	// Returns what `recoverNode` would do. It changes nothing, and does not ask whether the node still serves.
@@ -7393,6 +7412,32 @@ type ReadLastBackupResponse struct {
 func (v *ReadLastBackupResponse) GetClusterHealth() *ReadLastBackupClusterHealth {
 	return v.ClusterHealth
 }
+
+// ReadOwnedVolumesInstance includes the requested fields of the GraphQL type Instance.
+// The GraphQL type's documentation follows.
+//
+// A systemd-nspawn container on a node.
+type ReadOwnedVolumesInstance struct {
+	// The name of the instance; not unique.
+	Name string `json:"name"`
+	// The names of the volumes that belong to a persistent instance: its root, attached and detached ones, and kept copies.
+	OwnedVolumeNames []string `json:"ownedVolumeNames"`
+}
+
+// GetName returns ReadOwnedVolumesInstance.Name, and is useful for accessing the field via an interface.
+func (v *ReadOwnedVolumesInstance) GetName() string { return v.Name }
+
+// GetOwnedVolumeNames returns ReadOwnedVolumesInstance.OwnedVolumeNames, and is useful for accessing the field via an interface.
+func (v *ReadOwnedVolumesInstance) GetOwnedVolumeNames() []string { return v.OwnedVolumeNames }
+
+// ReadOwnedVolumesResponse is returned by ReadOwnedVolumes on success.
+type ReadOwnedVolumesResponse struct {
+	// Returns an instance, or null if it does not exist.
+	Instance *ReadOwnedVolumesInstance `json:"instance"`
+}
+
+// GetInstance returns ReadOwnedVolumesResponse.Instance, and is useful for accessing the field via an interface.
+func (v *ReadOwnedVolumesResponse) GetInstance() *ReadOwnedVolumesInstance { return v.Instance }
 
 // ReadPeerChangesResponse is returned by ReadPeerChanges on success.
 type ReadPeerChangesResponse struct {
@@ -8456,7 +8501,9 @@ func (v *RemoveAppRemoveAppRemoveAppPayload) GetApp() *App { return v.App }
 
 // RemoveAppResponse is returned by RemoveApp on success.
 type RemoveAppResponse struct {
-	// Removes all replicas, and then the app with its releases. Volumes stay.
+	// Removes all replicas, and then the app with its releases. Volumes stay. If a restricted path passes to a domain without
+	// that restriction, the plan has the warning PATH_OPENED. If releases of the two apps share an image's repository or
+	// digest, that is a CONFLICT.
 	RemoveApp *RemoveAppRemoveAppRemoveAppPayload `json:"removeApp"`
 }
 
@@ -9058,8 +9105,8 @@ func (v *RestartServiceRestartServiceRestartServicePayload) GetRevision() int64 
 // RestoreInstanceResponse is returned by RestoreInstance on success.
 type RestoreInstanceResponse struct {
 	// Starts to return a persistent instance to a backup. It stops only after the download, and starts again if it was
-	// running. The replaced volumes are renamed and kept. Shared volumes, and those attached after the backup, stay as they
-	// are. CONFLICT: it has no backup, or needs `recoverInstance`.
+	// running. The replaced volumes are renamed and kept. A volume stays as it is if it is shared, detached, or has no
+	// backup of that moment. CONFLICT: it has no backup, or needs `recoverInstance`.
 	RestoreInstance *InstanceRestore `json:"restoreInstance"`
 }
 
@@ -11600,7 +11647,7 @@ type Volume struct {
 	// Whether its node has its data.
 	Status model.VolumeStatus `json:"status"`
 	// The app that used it first, as `NAME` or `PROJECT/NAME`, which may have been removed since. Empty for none, and for a
-	// key that is limited to some nodes. A job that owns it has the prefix `job:`.
+	// key that is limited to some nodes. A job that owns it has the prefix `job:`, and a persistent instance `instance:`.
 	Owner string `json:"owner"`
 	// The apps that mount it, including stopped ones, as `NAME` or `PROJECT/NAME`.
 	Apps []string `json:"apps"`
@@ -13079,6 +13126,14 @@ type __AppReleasesInput struct {
 
 // GetId returns __AppReleasesInput.Id, and is useful for accessing the field via an interface.
 func (v *__AppReleasesInput) GetId() string { return v.Id }
+
+// __AppRemovalWarningsInput is used internally by genqlient
+type __AppRemovalWarningsInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __AppRemovalWarningsInput.Id, and is useful for accessing the field via an interface.
+func (v *__AppRemovalWarningsInput) GetId() string { return v.Id }
 
 // __AppServicesInput is used internally by genqlient
 type __AppServicesInput struct {
@@ -14936,6 +14991,14 @@ type __PlanDrainInput struct {
 // GetId returns __PlanDrainInput.Id, and is useful for accessing the field via an interface.
 func (v *__PlanDrainInput) GetId() string { return v.Id }
 
+// __PlanMountsInput is used internally by genqlient
+type __PlanMountsInput struct {
+	Input model.PlanMountsInput `json:"input"`
+}
+
+// GetInput returns __PlanMountsInput.Input, and is useful for accessing the field via an interface.
+func (v *__PlanMountsInput) GetInput() model.PlanMountsInput { return v.Input }
+
 // __PlanNodeRecoveryInput is used internally by genqlient
 type __PlanNodeRecoveryInput struct {
 	Input model.RecoverNodeInput `json:"input"`
@@ -15518,6 +15581,14 @@ type __ReadInstanceMoveInput struct {
 
 // GetId returns __ReadInstanceMoveInput.Id, and is useful for accessing the field via an interface.
 func (v *__ReadInstanceMoveInput) GetId() string { return v.Id }
+
+// __ReadOwnedVolumesInput is used internally by genqlient
+type __ReadOwnedVolumesInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __ReadOwnedVolumesInput.Id, and is useful for accessing the field via an interface.
+func (v *__ReadOwnedVolumesInput) GetId() string { return v.Id }
 
 // __ReadPeerChangesInput is used internally by genqlient
 type __ReadPeerChangesInput struct {
@@ -17644,6 +17715,12 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	startBackup {
+		status
+		statusReason
+		backups
+		expiresAt
+	}
 	verdict {
 		result
 		reason
@@ -18219,6 +18296,46 @@ func AppReleases(
 	}
 
 	data_ = &AppReleasesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by AppRemovalWarnings.
+const AppRemovalWarnings_Operation = `
+query AppRemovalWarnings ($id: ID!) {
+	planAppRemoval(input: {id:$id}) {
+		creates
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
+	}
+}
+`
+
+func AppRemovalWarnings(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *AppRemovalWarningsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AppRemovalWarnings",
+		Query:  AppRemovalWarnings_Operation,
+		Variables: &__AppRemovalWarningsInput{
+			Id: id,
+		},
+	}
+
+	data_ = &AppRemovalWarningsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -19453,6 +19570,12 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	startBackup {
+		status
+		statusReason
+		backups
+		expiresAt
+	}
 	verdict {
 		result
 		reason
@@ -21505,6 +21628,12 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	startBackup {
+		status
+		statusReason
+		backups
+		expiresAt
+	}
 	verdict {
 		result
 		reason
@@ -22305,6 +22434,12 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	startBackup {
+		status
+		statusReason
+		backups
+		expiresAt
+	}
 	verdict {
 		result
 		reason
@@ -25325,6 +25460,12 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	startBackup {
+		status
+		statusReason
+		backups
+		expiresAt
+	}
 	verdict {
 		result
 		reason
@@ -26898,6 +27039,12 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	startBackup {
+		status
+		statusReason
+		backups
+		expiresAt
+	}
 	verdict {
 		result
 		reason
@@ -27378,6 +27525,43 @@ func PlanDrain(
 	}
 
 	data_ = &PlanDrainResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by PlanMounts.
+const PlanMounts_Operation = `
+query PlanMounts ($input: PlanMountsInput!) {
+	planMounts(input: $input) {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func PlanMounts(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.PlanMountsInput,
+) (data_ *PlanMountsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PlanMounts",
+		Query:  PlanMounts_Operation,
+		Variables: &__PlanMountsInput{
+			Input: input,
+		},
+	}
+
+	data_ = &PlanMountsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -28548,6 +28732,7 @@ fragment AssignmentsFields on Assignments {
 		retain
 		damaged
 		wantsDetails
+		wantsProvenance
 		images
 		hooks {
 			service
@@ -28566,6 +28751,7 @@ fragment AssignmentsFields on Assignments {
 			examine
 			keep
 			keepDays
+			provenance
 		}
 		policy {
 			keep
@@ -28594,6 +28780,8 @@ fragment AssignmentsFields on Assignments {
 		firstBoot {
 			sshKeys
 			userDataId
+			copiedVolumes
+			newVolumes
 		}
 		rescue
 		nesting
@@ -28824,6 +29012,7 @@ fragment AssignmentsFields on Assignments {
 		retain
 		damaged
 		wantsDetails
+		wantsProvenance
 		images
 		hooks {
 			service
@@ -28842,6 +29031,7 @@ fragment AssignmentsFields on Assignments {
 			examine
 			keep
 			keepDays
+			provenance
 		}
 		policy {
 			keep
@@ -28870,6 +29060,8 @@ fragment AssignmentsFields on Assignments {
 		firstBoot {
 			sshKeys
 			userDataId
+			copiedVolumes
+			newVolumes
 		}
 		rescue
 		nesting
@@ -29412,6 +29604,41 @@ func ReadLastBackup(
 	}
 
 	data_ = &ReadLastBackupResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ReadOwnedVolumes.
+const ReadOwnedVolumes_Operation = `
+query ReadOwnedVolumes ($id: ID!) {
+	instance(id: $id) {
+		name
+		ownedVolumeNames
+	}
+}
+`
+
+func ReadOwnedVolumes(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *ReadOwnedVolumesResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadOwnedVolumes",
+		Query:  ReadOwnedVolumes_Operation,
+		Variables: &__ReadOwnedVolumesInput{
+			Id: id,
+		},
+	}
+
+	data_ = &ReadOwnedVolumesResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -38548,6 +38775,12 @@ fragment AppliedProjectFields on AppliedProject {
 		undone
 	}
 	undoVersion
+	startBackup {
+		status
+		statusReason
+		backups
+		expiresAt
+	}
 	verdict {
 		result
 		reason

@@ -700,6 +700,8 @@ type RemoveAppInput struct {
 type RemoveAppPayload struct {
 	// The app.
 	App *model.App `json:"app,omitempty"`
+	// What the request has begun, with its warnings. It is empty for a repeated request.
+	Plan *model.AppPlan `json:"plan,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -944,7 +946,7 @@ type RestartServicePayload struct {
 type RestoreInstancePayload struct {
 	// The job.
 	Job *model.VolumeJob `json:"job,omitempty"`
-	// A warning for each volume that stays as it is.
+	// A warning for each volume that stays as it is, or gets data of another time.
 	Warnings []*model.Warning `json:"warnings"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`

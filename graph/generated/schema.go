@@ -314,6 +314,12 @@ type Query {
     input: RollbackAppInput!
   ): AppPlan @auth(requires: OPERATOR)
 
+  "Returns what ` + "`" + `removeApp` + "`" + ` would do, or its error. It changes nothing."
+  planAppRemoval(
+    "The input of ` + "`" + `removeApp` + "`" + `."
+    input: RemoveAppInput!
+  ): AppPlan @auth(requires: OPERATOR)
+
   "Parses environment variables as ` + "`" + `muster deploy --env-file` + "`" + ` does, and stores nothing. Errors quote no text."
   parseVariables(
     "One ` + "`" + `NAME=VALUE` + "`" + ` per line."
@@ -525,6 +531,12 @@ type Query {
     "Only the objects of a project."
     filter: ProjectFilter
   ): VolumeConnection @auth(requires: VIEWER)
+
+  "Returns a warning for each volume of another persistent instance among some mounts. It changes nothing."
+  planMounts(
+    "The mounts, and the instance that is to get them."
+    input: PlanMountsInput!
+  ): [Warning!] @auth(requires: OPERATOR)
 
   "Returns the manifest with which an app fills a volume; empty if there is none, or if the server has lost a part."
   fillManifest(
@@ -864,8 +876,8 @@ type Mutation {
 
   """
   Starts to return a persistent instance to a backup. It stops only after the download, and starts again if it was
-  running. The replaced volumes are renamed and kept. Shared volumes, and those attached after the backup, stay as they
-  are. CONFLICT: it has no backup, or needs ` + "`" + `recoverInstance` + "`" + `.
+  running. The replaced volumes are renamed and kept. A volume stays as it is if it is shared, detached, or has no
+  backup of that moment. CONFLICT: it has no backup, or needs ` + "`" + `recoverInstance` + "`" + `.
   """
   restoreInstance(
     "The instance and the backup."
@@ -1077,7 +1089,11 @@ type Mutation {
     input: StartAppInput!
   ): StartAppPayload @auth(requires: OPERATOR)
 
-  "Removes all replicas, and then the app with its releases. Volumes stay."
+  """
+  Removes all replicas, and then the app with its releases. Volumes stay. If a restricted path passes to a domain without
+  that restriction, the plan has the warning PATH_OPENED. If releases of the two apps share an image's repository or
+  digest, that is a CONFLICT.
+  """
   removeApp(
     "The app."
     input: RemoveAppInput!
@@ -2739,9 +2755,12 @@ type Instance {
   """
   A warning for each volume of an app to which this instance, which is no replica, can write without ` + "`" + `shared` + "`" + `, and for
   each published port or domain that bypasses the restrictions of its domains. Others name the previous mounts of its
-  root that it lacks.
+  root that it lacks, the volumes of other instances that it mounts without ` + "`" + `shared` + "`" + `, and those that had data of another
+  moment than its root at its launch.
   """
   warnings: [Warning!]!
+  "The names of the volumes that belong to a persistent instance: its root, attached and detached ones, and kept copies."
+  ownedVolumeNames: [String!]!
   "Its project; null for a key that is limited to some nodes."
   inProject: Project @backLink
   "The image that it names; null if the server has none. The name may have another digest by now."
@@ -3157,11 +3176,21 @@ input RestoreInstanceInput {
   requestId: String
 }
 
+"The input of ` + "`" + `planMounts` + "`" + `."
+input PlanMountsInput {
+  "The mounts of a launch or an update."
+  volumes: [VolumeMountInput!]!
+  "The name of the instance."
+  name: String
+  "Its root volume, if that exists already."
+  rootVolume: String
+}
+
 "The result of ` + "`" + `restoreInstance` + "`" + `."
 type RestoreInstancePayload {
   "The job."
   job: VolumeJob
-  "A warning for each volume that stays as it is."
+  "A warning for each volume that stays as it is, or gets data of another time."
   warnings: [Warning!]!
   "The revision at which the change was committed."
   revision: Int64!
@@ -6388,6 +6417,8 @@ input RemoveAppInput {
 type RemoveAppPayload {
   "The app."
   app: App
+  "What the request has begun, with its warnings. It is empty for a repeated request."
+  plan: AppPlan
   "The revision at which the change was committed."
   revision: Int64!
 }
@@ -6839,6 +6870,8 @@ type AppliedProject {
   undoPoints: [UndoPoint!]!
   "The version to which a rollback with data returns by default; 0 for none."
   undoVersion: Int!
+  "The last backup from before a start with changed code after a removal; null if there is none."
+  startBackup: StartBackup
   "The rollback with data that runs, or that has ended since the last deployment."
   undo: ProjectUndo
   "The verdict on its latest version; null if that has none. It can still be PENDING when the project is RUNNING."
@@ -6983,7 +7016,10 @@ enum VersionResult {
   PENDING
   "The front pages work. ` + "`" + `completed` + "`" + ` says whether the rollout has succeeded."
   WORKED
-  "A front page that used to work fails. Nothing is rolled back. The latest version becomes WORKED once its pages work."
+  """
+  A front page that used to work fails, or visitors get server errors within ten minutes of the rollout. Nothing is
+  rolled back. The latest version becomes WORKED once that has ended.
+  """
   BROKEN
   "The server could not tell, as for a project without a domain. This fails nothing."
   INCONCLUSIVE
@@ -7706,12 +7742,27 @@ type UndoPoint {
   "When it is no longer retained."
   expiresAt: Time!
   """
-  Whether the update after the previous point had failed or was rolled back, or had begun with a one-off command. By
-  default, an undo then skips this one.
+  Whether the update after the previous point had failed without a rollback that worked, or had begun with a one-off
+  command. By default, an undo then skips this one.
   """
   retry: Boolean!
   "Whether an undo has returned to this point or to an earlier one."
   undone: Boolean!
+}
+
+"""
+The backup of a removed project from before it has started with changed code. It is no undo point: ` + "`" + `restoreVolume` + "`" + `
+brings its data back.
+"""
+type StartBackup {
+  "RUNNING, SUCCEEDED or FAILED. The apps also start after a failure."
+  status: VolumeJobStatus!
+  "Why it has failed."
+  statusReason: String!
+  "The ids of its backups, by volume."
+  backups: Map!
+  "When it is no longer retained."
+  expiresAt: Time!
 }
 
 "The decisions for a rollback with data."
@@ -8955,7 +9006,7 @@ type Volume {
   status: VolumeStatus!
   """
   The app that used it first, as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `, which may have been removed since. Empty for none, and for a
-  key that is limited to some nodes. A job that owns it has the prefix ` + "`" + `job:` + "`" + `.
+  key that is limited to some nodes. A job that owns it has the prefix ` + "`" + `job:` + "`" + `, and a persistent instance ` + "`" + `instance:` + "`" + `.
   """
   owner: String!
   "The apps that mount it, including stopped ones, as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `."
@@ -9327,6 +9378,8 @@ type JobVolume {
   keep: Int!
   "The number of days whose last backup is retained besides ` + "`" + `keep` + "`" + `."
   keepDays: Int!
+  "For a BACKUP task: an opaque description of the volume's persistent instance, to store with the snapshot."
+  provenance: String!
 }
 
 "The purpose of a job."
@@ -11216,6 +11269,13 @@ type FirstBoot {
   sshKeys: [String!]!
   "The id with which ` + "`" + `assignedSecret` + "`" + ` returns the user data; empty for none."
   userDataId: String!
+  """
+  The volumes that come from another instance. ` + "`" + `sshKeys` + "`" + ` replace the keys in them, once before this generation boots.
+  It needs the feature ` + "`" + `volume-keys` + "`" + `.
+  """
+  copiedVolumes: [String!]!
+  "The instance's own volumes on which it has never booted. They count as copied if another instance ran on its root."
+  newVolumes: [String!]!
 }
 
 "The root file system of a persistent instance."
@@ -11781,7 +11841,7 @@ input HostOutageInput {
   app: ID!
   """
   ` + "`" + `no-replica` + "`" + `, ` + "`" + `no-connection` + "`" + `, ` + "`" + `frozen` + "`" + `, ` + "`" + `slow` + "`" + `, ` + "`" + `stalled` + "`" + `, ` + "`" + `errors` + "`" + `, ` + "`" + `pages` + "`" + `, ` + "`" + `pages-hang` + "`" + `, ` + "`" + `pages-stall` + "`" + `,
-  ` + "`" + `rejected` + "`" + `, ` + "`" + `loop` + "`" + `, ` + "`" + `maintenance` + "`" + ` or ` + "`" + `unconfirmed` + "`" + `. Later agents may add others.
+  ` + "`" + `pages-denied` + "`" + `, ` + "`" + `rejected` + "`" + `, ` + "`" + `loop` + "`" + `, ` + "`" + `maintenance` + "`" + ` or ` + "`" + `unconfirmed` + "`" + `. Later agents may add others.
   """
   cause: String!
   "The name of a replica that fails; empty if the cause names none."
@@ -11818,6 +11878,8 @@ input VolumeBackupInput {
   uploadedInPause: Boolean
   "Whether a repair has found that some of its data is lost."
   damaged: Boolean
+  "The ` + "`" + `JobVolume.provenance` + "`" + ` that is stored with the snapshot. It is only for a task with ` + "`" + `wantsProvenance` + "`" + `."
+  provenance: String
 }
 
 "A step of a job on its node. Each may be repeated after an interruption."
@@ -11864,8 +11926,10 @@ type VolumeTask {
   images: [String!]!
   "For BACKUP: the ids of the backups that are known to lack data. While one is retained, no data is deleted."
   damaged: [String!]!
-  "Whether the result may have all fields of ` + "`" + `VolumeBackupInput` + "`" + `. Older servers refuse some."
+  "Whether the result may have the details of ` + "`" + `VolumeBackupInput` + "`" + `. Older servers refuse some."
   wantsDetails: Boolean!
+  "Whether the result may also have ` + "`" + `VolumeBackupInput.provenance` + "`" + `."
+  wantsProvenance: Boolean!
 }
 
 "The outcome of a task."

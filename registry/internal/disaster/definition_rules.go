@@ -88,7 +88,7 @@ func clusterRules() Rules {
 			},
 		},
 		reflect.TypeFor[model.VolumeRecord](): {
-			Covered: "Name Home VolumeID Declared Superseded Owner Every Kept Mounts",
+			Covered: "Name Home VolumeID Declared Superseded Owner Every Kept Mounts Machine Origin Moment",
 			Excluded: Reasons{
 				isDerived:  "App",
 				isReported: "Backups",
@@ -115,7 +115,7 @@ func fleetRules() Rules {
 			Covered: `ID Name NodeUID Type CPULimit MemLimitMB BaseImage Command Labels NodeSelector Volumes
 				DiskLimitMB Desired CPUReservation MemReservationMB ImageDigest Entrypoint AddedCapabilities
 				UserNamespace PinnedNode Env Root LeftOutMounts DetachedVolumes RestartWhen StopGrace
-				Protected Rescue NextSize FirstBoot Nesting`,
+				Protected Rescue NextSize FirstBoot Nesting MismatchedMounts`,
 			Excluded: Reasons{
 				isDerived:    "EnvNames Machine ImageArchitectures",
 				isReported:   "Addr PID ExitCode CapabilityMask Output",

@@ -12,8 +12,7 @@ func TestExposure_CommandsShowWhatTheServerFinds(t *testing.T) {
 		opened   = "loses its allowed networks and becomes public"
 	)
 	c := newCluster(t, 1)
-	c.enter("shop", `-- compose.yaml --
-services:
+	c.enter("shop", `services:
   web: {image: stand-in, ports: ["8088:80"], x-muster: {hosts: [{host: a.internal/admin, allow_from: [192.0.2.1]}]}}
 `)
 	c.muster(0, "deploy front --image minimal --replicas 0 --host a.internal,port=80 -- serve")

@@ -11,12 +11,12 @@ func TestSystemd_ServerRepair(t *testing.T) {
 systemctl start muster-server
 mkdir -p /var/tmp/backups /mnt/backups; mount --bind /var/tmp/backups /mnt/backups
 ` + setUp + ` 2>&1 | tail -n +2 | sh -e
-umask 077; ` + setUp + ` | awk '/ key: /{print $2}' >/var/tmp/backup.key`)
+umask 077; ` + setUp + ` | grep ' key: ' | { read -r _ key _; echo "$key"; } >/var/tmp/backup.key`)
 
 	run(`systemctl stop muster-server; rm /var/lib/muster-server/admin.key
 (set -a; . /etc/default/muster-server; exec muster server --new-admin-key 2>/var/tmp/log) &
 timeout 60 sh -c 'until grep -q "a backup was written" /var/tmp/log; do sleep 0.2; done'; kill $!; wait
-ls -lRA /var/lib/muster-server/ /mnt/backups/muster | awk '$3 == "root" { print; exit 1 }'
+if ls -lRA /var/lib/muster-server/ /mnt/backups/muster | grep -E '^\S+ +[0-9]+ root '; then exit 1; fi
 systemctl start muster-server; muster key list`)
 
 	run(`systemctl disable --now muster-server

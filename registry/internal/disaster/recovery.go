@@ -188,7 +188,7 @@ func (r *Area) giveUpNodes(ctx context.Context, v View, order *inventory.Recover
 				return err
 			}
 		}
-		if _, _, err := r.fleet.ForgetNode(ctx, string(n.UID)); err != nil {
+		if _, _, err := r.fleet.ForgetRecoveredNode(ctx, string(n.UID)); err != nil {
 			return err
 		}
 	}

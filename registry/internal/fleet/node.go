@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -117,8 +118,19 @@ func (r *Area) RemoveNode(ctx context.Context, id string) (*model.Node, int64, e
 //
 // id is the node's uid, or its id if no other node that is not forgotten has the same. The returned node is nil if the
 // machine joined but has no record as a node, so that only its keys were revoked. CONFLICT: the node still sends
-// heartbeats, or the server has not run long enough to know.
+// heartbeats, or the server has not run long enough to know, or the end of an instance would open a restricted path.
 func (r *Area) ForgetNode(ctx context.Context, id string) (*model.Node, int64, error) {
+	return r.forgetNode(ctx, id, hosts.CheckTermination)
+}
+
+// ForgetRecoveredNode is ForgetNode for a recovery, which no domain may hold up.
+func (r *Area) ForgetRecoveredNode(ctx context.Context, id string) (*model.Node, int64, error) {
+	return r.forgetNode(ctx, id, func(View, ...*model.Instance) error { return nil })
+}
+
+func (r *Area) forgetNode(
+	ctx context.Context, id string, checkTermination func(View, ...*model.Instance) error,
+) (*model.Node, int64, error) {
 	if err := model.CheckID("id", id); err != nil {
 		return nil, 0, err
 	}
@@ -132,6 +144,10 @@ func (r *Area) ForgetNode(ctx context.Context, id string) (*model.Node, int64, e
 			return nil
 		}
 		if err != nil {
+			return err
+		}
+		terminated := slices.DeleteFunc(slices.Collect(v.InstancesOn(n.UID)), state.IsPersistent)
+		if err := checkTermination(v, terminated...); err != nil {
 			return err
 		}
 		out = n.Clone()

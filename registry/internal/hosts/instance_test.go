@@ -155,3 +155,19 @@ func TestInstanceHosts_AHandoverOpensNothingUnasked(t *testing.T) {
 		f.Has(owners{f, false}.opening(t, "web", model.HostInput{Host: devDomain}), want)
 	})
 }
+
+func TestInstanceHosts_ForgettingTheirNodeOpensNothingUnasked(t *testing.T) {
+	withDev(t, func(t *testing.T, f *fixture.IngressCluster) {
+		const site, admin = "site.localhost", "site.localhost/admin"
+		f.MustDeploy(model.DeployAppInput{
+			Name: "site", AppSettings: fixture.WebApp(1).AppSettings, Hosts: []model.HostInput{{Host: site}},
+		})
+		fixture.WantCode(t, owners{f, true}.set("dev", model.HostInput{Host: admin, AllowFrom: []string{"192.0.2.1"}}), "")
+		node := string(f.Instance("i-1").NodeUID)
+		fixture.WantCode(t, fixture.ErrOf3(f.RemoveNode(fixture.Ctx, node)), "")
+		fixture.WantText(t, fixture.ErrOf3(f.ForgetNode(fixture.Ctx, node)), admin+" loses its allowed networks")
+		removal := model.UpdateInstanceInput{ID: "dev", RemoveHosts: []string{admin}}
+		fixture.WantCode(t, fixture.ErrOf3(f.UpdateInstance(fixture.Ctx, removal)), "")
+		fixture.WantCode(t, fixture.ErrOf3(f.ForgetNode(fixture.Ctx, node)), "")
+	})
+}

@@ -8,20 +8,26 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// CheckTermination returns CONFLICT if a restricted path of an instance would pass to a host that lacks the restriction.
-func CheckTermination(v View, i *model.Instance) error {
+// CheckTermination returns CONFLICT if a restricted path of instances would pass to a host that lacks the restriction.
+func CheckTermination(v View, instances ...*model.Instance) error {
 	seesHosts := v.Scope.All()
 	v.Scope = state.Scope{}
-	if !state.HasDomain(v, i) {
+	var owners []model.AppID
+	for _, i := range instances {
+		if state.HasDomain(v, i) {
+			owners = append(owners, model.AppID(i.ID))
+		}
+	}
+	if len(owners) == 0 {
 		return nil
 	}
-	openings := openingsWithout(v, model.AppID(i.ID))
+	openings := openingsWithout(v, owners...)
 	if len(openings) == 0 {
 		return nil
 	}
 	if !seesHosts {
 		return model.Errorf(model.Conflict, "the termination of %s would make a restricted path of a domain public: "+
-			"use a key that is not limited to some nodes", i.Name)
+			"use a key that is not limited to some nodes", describeOwner(openings[0].before))
 	}
 	return openings[0].removalRefusal()
 }

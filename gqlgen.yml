@@ -148,6 +148,8 @@ models:
     model: github.com/muster-cloud/muster/model.PortMapping
   CheckInput:
     model: github.com/muster-cloud/muster/model.Check
+  CheckHeaderInput:
+    model: github.com/muster-cloud/muster/model.CheckHeader
   CheckResultInput:
     model: github.com/muster-cloud/muster/model.CheckResult
   RestartPolicyInput:

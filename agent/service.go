@@ -2,6 +2,7 @@ package agent
 
 import (
 	"cmp"
+	"context"
 	"maps"
 
 	"github.com/muster-cloud/muster/agent/artifact"
@@ -18,6 +19,12 @@ func (a *Agent) deployment() deploy.Options {
 	o.HasRequests = a.traffic.HasIngressConnections
 	o.IsLastReplica = a.traffic.IsLastReplica
 	o.AwaitReports = a.awaitConnection
+	if server, ok := a.o.Registry.(secretSource); ok {
+		o.FetchSecret = func(ctx context.Context, id string) ([]byte, error) {
+			is, _ := a.identity()
+			return server.AssignedSecret(ctx, is.UID, is.Incarnation, id)
+		}
+	}
 	if o.Uploads == nil {
 		o.Uploads, _ = a.o.Registry.(artifact.Uploads)
 	}

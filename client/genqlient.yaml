@@ -154,6 +154,11 @@ bindings:
   UpdateServiceInput:
     type: github.com/muster-cloud/muster/model.UpdateServiceInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalUpdateServiceInput
+  Maintenance:
+    type: github.com/muster-cloud/muster/model.Maintenance
+  SetMaintenanceInput:
+    type: github.com/muster-cloud/muster/model.SetMaintenanceInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   ReportCheckInput:
     type: github.com/muster-cloud/muster/model.ReportCheckInput
   NodePath:

@@ -14,6 +14,7 @@ import (
 // Response types for services.
 type (
 	Service           = operations.Service
+	MaintenanceResult = operations.MaintenanceResult
 	ServiceNode       = operations.ServiceNode
 	ServiceEdge       = operations.ServiceEdge
 	ServiceConnection = operations.ServiceConnection
@@ -80,7 +81,8 @@ func (c *Client) DeployServiceWithWarnings(
 	return s, warnings, err
 }
 
-// RegisterService registers a process that already runs as a service. For retries, see DeployService.
+// RegisterService registers a process that already runs, in an instance or at an address, as a service.
+// For retries, see DeployService.
 func (c *Client) RegisterService(ctx context.Context, input model.RegisterServiceInput) (*Service, error) {
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
@@ -94,6 +96,13 @@ func (c *Client) RegisterService(ctx context.Context, input model.RegisterServic
 func (c *Client) UpdateService(ctx context.Context, input model.UpdateServiceInput) (*Service, error) {
 	pick := func(r *operations.UpdateServiceResponse) *Service { return orZero(r.UpdateService).Service }
 	return once(ctx, c, newCall(operations.UpdateService, input, pick))
+}
+
+// SetMaintenance begins, changes or ends the maintenance of a service, or of the services of a node. CONFLICT: the
+// service is a replica.
+func (c *Client) SetMaintenance(ctx context.Context, input model.SetMaintenanceInput) (*MaintenanceResult, error) {
+	pick := func(r *operations.SetMaintenanceResponse) *MaintenanceResult { return r.SetMaintenance }
+	return once(ctx, c, newCall(operations.SetMaintenance, input, pick))
 }
 
 // StartService starts a stopped or failed service.

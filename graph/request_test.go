@@ -26,7 +26,7 @@ func safeToRepeat() map[string]string {
 			removeSecret setProjectVariables enableEncryption createJob cancelJob removeJob grantAccessKey revokeAccessKey revokeJoinToken
 			isolateProject retryRecovery pruneBackups cancelOperation`,
 		"it has several commits, and a repetition completes them and backs up again": `setUpBackups`,
-		"a repetition renews its time":                     `register reportCheck silenceAlerts`,
+		"a repetition renews its time":                     `register reportCheck setMaintenance silenceAlerts`,
 		"its pin names the authority to replace":           `rotateCertificateAuthority`,
 		"it stores nothing, and its answer is its purpose": `testAlertTarget createSignIn revealVolumeBackupKey`,
 		"it is part of the protocol of agents": `

@@ -80,6 +80,12 @@ func (r *mutationResolver) UpdateService(
 	return &generated.UpdateServicePayload{Service: s, Revision: revision}, nil
 }
 
+func (r *mutationResolver) SetMaintenance(
+	ctx context.Context, input model.SetMaintenanceInput,
+) (*model.SetMaintenancePayload, error) {
+	return r.registry.SetMaintenance(ctx, input)
+}
+
 func (r *mutationResolver) StartService(ctx context.Context, input generated.StartServiceInput) (*generated.StartServicePayload, error) {
 	s, revision, err := r.registry.StartService(ctx, model.ServiceID(input.ID))
 	if err != nil {
@@ -127,6 +133,9 @@ func (r *serviceResolver) Instance(ctx context.Context, s *model.Service) (*mode
 
 // Node returns null while the instance is PENDING, and after its node was pruned or removed.
 func (r *serviceResolver) Node(ctx context.Context, s *model.Service) (*model.Node, error) {
+	if s.External != nil && s.External.NodeUID != "" {
+		return r.at(ctx).Seen(ctx).Node(string(s.External.NodeUID)), nil
+	}
 	i := r.at(ctx).Seen(ctx).Instance(s.InstanceID)
 	if i == nil || i.NodeUID == "" {
 		return nil, nil

@@ -93,6 +93,8 @@ type Facets struct {
 	Paused bool `json:"paused,omitempty"`
 	// Severity is that of the record alone; empty in changes that earlier versions have stored.
 	Severity Severity `json:"severity,omitempty"`
+	// Maintenance reports that a service was in maintenance.
+	Maintenance bool `json:"maintenance,omitempty"`
 }
 
 // TableName returns the name of the database table.

@@ -15,7 +15,8 @@ const (
 	ExecCheck CheckKind = "EXEC" // runs a command; its exit code is the status, as in Nagios plugins
 	HTTPCheck CheckKind = "HTTP"
 	TCPCheck  CheckKind = "TCP"
-	TTLCheck  CheckKind = "TTL" // expects the service to call reportCheck within each interval
+	GRPCCheck CheckKind = "GRPC" // calls grpc.health.v1.Health/Check
+	TTLCheck  CheckKind = "TTL"  // expects the service to call reportCheck within each interval
 	// HealthCheck runs a command like Docker's HEALTHCHECK: with the service's environment, and every exit code but 0
 	// is CRITICAL.
 	HealthCheck CheckKind = "HEALTHCHECK"
@@ -53,7 +54,7 @@ const (
 	MaxCheckPath         = 2048
 )
 
-// Check is a health check of a service. It runs on the node of the service.
+// Check is a health check of a service. It runs on the node of the service, or on the server for an external one.
 type Check struct {
 	Name string    `json:"name"`
 	Kind CheckKind `json:"kind"`
@@ -80,7 +81,15 @@ type Check struct {
 	// FailAfter and PassAfter are the numbers of consecutive runs that change the status from OK and back to OK; 0: 1.
 	FailAfter int `json:"failAfter,omitempty"`
 	PassAfter int `json:"passAfter,omitempty"`
+
+	Headers     []CheckHeader `json:"headers,omitempty"`     // HTTP, GRPC
+	GRPCService string        `json:"grpcService,omitempty"` // GRPC: the service to ask about; empty: the whole server
 }
+
+// Connects reports whether the check opens a connection to a port.
+func (c Check) Connects() bool { return c.Kind == TCPCheck || c.sendsRequest() }
+
+func (c Check) sendsRequest() bool { return c.Kind == HTTPCheck || c.Kind == GRPCCheck }
 
 // WithDefaults returns the check with all defaults set.
 func (c Check) WithDefaults() Check {
@@ -94,6 +103,9 @@ func (c Check) WithDefaults() Check {
 	if c.Kind == HTTPCheck && c.Path == "" {
 		c.Path = "/"
 	}
+	if len(c.Headers) == 0 {
+		c.Headers = nil
+	}
 	return c
 }
 
@@ -105,7 +117,7 @@ func (c *Check) Validate(prefix string, servicePort int) error {
 	if err := c.validateKind(prefix, servicePort); err != nil {
 		return err
 	}
-	if err := c.validateHost(prefix); err != nil {
+	if err := first(c.validateHost(prefix), c.validateHeaders(prefix), c.validateGRPC(prefix)); err != nil {
 		return err
 	}
 	return c.validateTimes(prefix)
@@ -118,7 +130,7 @@ func (c *Check) validateKind(prefix string, servicePort int) error {
 			return invalidValue(prefix+".command", "it is empty; give the command of the check %s", c.Name)
 		}
 		return checkWords(prefix+".command", c.Command)
-	case HTTPCheck, TCPCheck:
+	case HTTPCheck, TCPCheck, GRPCCheck:
 		switch {
 		case c.Port < 0 || c.Port > 65535:
 			return InvalidField(prefix+".port", "%d is not between 1 and 65535", c.Port)
@@ -136,7 +148,7 @@ func (c *Check) validateKind(prefix string, servicePort int) error {
 	case TTLCheck:
 		return nil
 	}
-	return InvalidField(prefix+".kind", "%q is not a kind of check; use EXEC, HTTP, TCP or TTL", c.Kind)
+	return InvalidField(prefix+".kind", "%q is not a kind of check; use EXEC, HTTP, GRPC, TCP or TTL", c.Kind)
 }
 
 var checkHostPattern = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
@@ -145,12 +157,23 @@ func (c *Check) validateHost(prefix string) error {
 	const longest = 253 + len(":65535")
 	switch {
 	case c.Host == "":
-	case c.Kind != HTTPCheck:
-		return InvalidField(prefix+".host", "only an HTTP check has a host; omit it")
+	case !c.sendsRequest():
+		return InvalidField(prefix+".host", "only an HTTP or GRPC check has a host; omit it")
 	case len(c.Host) > longest || !checkHostPattern.MatchString(c.Host):
 		return InvalidField(prefix+".host", "%.80q is not a host name; use one in ASCII, such as shop.example", c.Host)
 	}
 	return nil
+}
+
+func (c *Check) validateGRPC(prefix string) error {
+	expectsPage := c.Path != "" || c.Status != 0 || c.Body != ""
+	switch {
+	case c.Kind != GRPCCheck && c.GRPCService != "":
+		return InvalidField(prefix+".grpcService", "only a GRPC check asks about a service; omit it")
+	case c.Kind == GRPCCheck && expectsPage:
+		return InvalidField(prefix+".kind", "a GRPC check has no path, status or body; omit them")
+	}
+	return CheckText(prefix+".grpcService", c.GRPCService, MaxReasonBytes)
 }
 
 func (c *Check) validateTimes(prefix string) error {

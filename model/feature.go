@@ -20,6 +20,10 @@ const (
 	FeatureAppSessions = "app-sessions"
 	// FeatureCheckHost is advertised by agents that send Check.Host.
 	FeatureCheckHost = "check-host"
+	// FeatureCheckHeaders is advertised by agents that send Check.Headers.
+	FeatureCheckHeaders = "check-headers"
+	// FeatureCheckGRPC is advertised by agents that run checks of the kind GRPC.
+	FeatureCheckGRPC = "check-grpc"
 	// FeatureRestic is advertised while restic is installed on the node.
 	FeatureRestic = "restic"
 	// FeatureVolumeIDs is advertised by agents that store an id with each volume, and check it before each use.
@@ -51,6 +55,7 @@ const MaxFeatures = 256
 func Features() []string {
 	features := append(runtimeFeatures(),
 		architectureFeature+runtime.GOARCH, FeatureAppSessions, FeatureCheckHost, FeatureIsolation,
+		FeatureCheckHeaders, FeatureCheckGRPC,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue, FeatureServiceUpdates, FeatureSSHKeyOptions, FeatureNesting,

@@ -15,6 +15,8 @@ type Server struct {
 	UpgradeNext bool         `json:"upgradeNext"`
 	// LacksBackups reports that it does not share the leader's place for backups. It is not in the API.
 	LacksBackups bool `json:"-"`
+	// HasOlderFormat reports that it cannot read what the leader stores. It is not in the API.
+	HasOlderFormat bool `json:"-"`
 }
 
 // ServerRole is the part that a server plays.

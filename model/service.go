@@ -14,7 +14,7 @@ type ServiceID string
 // ServiceSequence is the name of the sequence of service ids.
 const ServiceSequence = "service"
 
-// Service is an application in an instance.
+// Service is an application in an instance, or an external one at an address.
 type Service struct {
 	ID         ServiceID  `gorm:"column:id;primaryKey" json:"id"`
 	Name       string     `gorm:"column:name" json:"name"`
@@ -87,6 +87,12 @@ type Service struct {
 	StoredCode *StoredCode `gorm:"column:stored_code;serializer:json" json:"storedCode,omitempty"`
 	// Registrant is the NODE key that has registered the service; nil for all other services.
 	Registrant *Registrant `gorm:"column:registrant;serializer:json" json:"registrant,omitempty"`
+	// External is set for a service that runs outside muster. Its InstanceID is empty. It is shared between clones.
+	External *External `gorm:"column:external;serializer:json" json:"external,omitempty"`
+	// RemoveAfter is how long a check may be CRITICAL before the service is removed; 0: no limit.
+	RemoveAfter time.Duration `gorm:"column:remove_after" json:"removeAfter,omitempty"`
+	// Maintenance is nil unless the service is in maintenance. It is shared between clones.
+	Maintenance *Maintenance `gorm:"column:maintenance;serializer:json" json:"maintenance,omitempty"`
 }
 
 // Registrant is a NODE key that has registered a service. Its present grants limit the entries of that service.
@@ -362,7 +368,7 @@ func (s ServiceStatus) next() []ServiceStatus {
 	}
 	switch s {
 	case "":
-		return []ServiceStatus{ServicePending, ServiceDeploying, ServiceUnknown}
+		return []ServiceStatus{ServicePending, ServiceDeploying, ServiceUnknown, ServiceRunning} // the last if external
 	case ServiceRemoving:
 		return []ServiceStatus{ServiceRemoved}
 	case ServiceRemoved:

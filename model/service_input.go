@@ -285,13 +285,19 @@ type RegisterServiceInput struct {
 	Port               int                `json:"port,omitempty"`
 	Publish            *Published         `json:"publish,omitempty"`
 	Checks             []Check            `json:"checks,omitempty"`
-	RegisterWhenStable []RegistrationSpec `json:"registerWhenStable,omitempty"`
+	RegisterWhenStable []RegistrationSpec `json:"registerWhenStable,omitzero"` // nil: the default
 	StableFor          time.Duration      `json:"stableFor,omitempty"`
 	RequireReachable   bool               `json:"requireReachable,omitempty"`
 	RequestID          string             `json:"requestId,omitempty"`
 	Ports              []PortMapping      `json:"ports,omitempty"` // instead of Publish
 	// IfMissing returns the service that already has Name, unchanged.
 	IfMissing bool `json:"ifMissing,omitempty"`
+	// Address is the IP address or host name of an external service, instead of InstanceID.
+	Address string `json:"address,omitempty"`
+	// NodeID is the node under which an external service is listed. Its address is the default.
+	NodeID string `json:"nodeId,omitempty"`
+	// RemoveAfter is how long a check may be CRITICAL before the service is removed; 0: no limit.
+	RemoveAfter time.Duration `json:"removeAfter,omitempty"`
 }
 
 // Service returns the settings in the form of a deployment, with complete ports. INVALID: a mapping is invalid.
@@ -313,7 +319,8 @@ func (in *RegisterServiceInput) Service() (*DeployServiceInput, error) {
 func (in *RegisterServiceInput) Validate() error {
 	s, err := in.Service()
 	return first(
-		CheckID("instanceId", string(in.InstanceID)),
+		in.validatePlace(),
+		in.validateRemoveAfter(),
 		err,
 		checkPorts("ports", s.Runtime.Ports), // a default target can move the end of a range
 		exposure{s.Name, s.Port, s.Publish, s.Checks, s.RegisterWhenStable, s.StableFor}.validate(),

@@ -13,4 +13,9 @@ type UpdateServiceInput struct {
 	RegisterWhenStable []RegistrationSpec `json:"registerWhenStable,omitzero"`
 	StableFor          *time.Duration     `json:"stableFor,omitzero"`
 	RequireReachable   *bool              `json:"requireReachable,omitzero"`
+	Address            *string            `json:"address,omitzero"` // empty: that of its node
+	NodeID             *string            `json:"nodeId,omitzero"`  // empty: none
+	RemoveAfter        *time.Duration     `json:"removeAfter,omitzero"`
+	// ResetEntries returns to the entries of a registration without RegisterWhenStable.
+	ResetEntries bool `json:"resetEntries,omitzero"`
 }

@@ -75,6 +75,9 @@ func CheckID(field, s string) error {
 	if strings.Contains(s, "/") { // PROJECT/NAME
 		most += 1 + MaxNameBytes
 	}
+	if strings.Contains(s, "@") { // NAME@ADDRESS:PORT
+		most += len("@:65535") + maxAddressBytes
+	}
 	return first(CheckText(field, s, most), checkNoSecret(field, s))
 }
 

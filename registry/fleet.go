@@ -130,10 +130,16 @@ func (r *Registry) PortWarnings(in model.DeployServiceInput) []model.Warning {
 	return r.fleet.PortWarnings(in)
 }
 
-// RegisterService adds a process that already runs in an instance as a service. FORBIDDEN: the grants of a NODE key do
-// not cover one of its entries.
+// RegisterService adds a process that already runs, in an instance or at an address, as a service. FORBIDDEN: the
+// key does not cover its address, one of its checks or one of its entries.
 func (r *Registry) RegisterService(ctx context.Context, in model.RegisterServiceInput) (*model.Service, int64, error) {
 	return r.fleet.RegisterService(ctx, in, discovery.CheckEntries)
+}
+
+// SetMaintenance begins, changes or ends the maintenance of a service, or of the services of a node. CONFLICT: the
+// service is a replica.
+func (r *Registry) SetMaintenance(ctx context.Context, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
+	return fleet.SetMaintenance(ctx, r.fleet, in)
 }
 
 // UpdateService changes the ports, checks and feed entries of a registered service. CONFLICT: the service was deployed,

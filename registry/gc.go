@@ -27,6 +27,8 @@ func (r *Registry) collectGarbage(ctx context.Context) error {
 			r.expireObjects(ctx)
 			fleet.RestartDueInstances(ctx, r.fleet)
 			fleet.EndOverduePauses(ctx, r.fleet)
+			fleet.EndDueMaintenance(ctx, r.fleet)
+			fleet.RemoveExpiredLeases(ctx, r.fleet)
 			r.fleet.MarkOverdueChecks(ctx)
 			r.fleet.PlaceOnFreedMemory(ctx)
 		case <-flush.C:

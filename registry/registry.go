@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/disaster"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/external"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/following"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
@@ -50,6 +51,7 @@ type Registry struct {
 	catalog    *catalog.Area
 	agentcalls *agentcalls.Area
 	fleet      *fleet.Area
+	external   *external.Area
 	nodesync   *nodesync.Area
 	discovery  *discovery.Area
 	apps       *apps.Area
@@ -87,6 +89,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Access:     r.access,
 		Catalog:    r.catalog,
 	})
+	r.external = external.New(c, r.fleet)
 	r.discovery = discovery.New(c, r.heartbeats, r.fleet)
 	r.projects = projects.New(c)
 	r.links = links.New(c, r.catalog, r.hosts)
@@ -106,6 +109,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Heartbeats: r.heartbeats,
 		AgentCalls: r.agentcalls,
 		Fleet:      r.fleet,
+		External:   r.external,
 	}, r.volumes, r.backups)
 	r.alerts = alerts.New(c)
 	r.insight = insight.New(c, insight.Areas{
@@ -268,7 +272,7 @@ func (r *Registry) newestAt(ctx context.Context, s *model.State) (time.Time, err
 func (r *Registry) Run(ctx context.Context) error {
 	recordHosts := func(ctx context.Context) error { return hosts.RecordStatuses(ctx, r.hosts) }
 	err := core.RunAll(ctx, r.core.Commits.Run, r.core.WriteRefusals, r.collectGarbage, r.heartbeats.Run, r.catalog.Run,
-		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.jobs.Run, r.versions.Run, recordHosts,
+		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.jobs.Run, r.versions.Run, recordHosts, r.external.Run,
 		r.backups.Run, r.rehearsals.Run, r.following.Run, r.disaster.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()

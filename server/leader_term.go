@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/externalcheck"
 	"github.com/muster-cloud/muster/internal/notify/sender"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/watch"
@@ -80,6 +81,7 @@ func (s *Server) newTerm(ctx context.Context) (t *leaderTerm, err error) {
 		Feed:            t.discovery,
 		Servers:         &t.members,
 		ACME:            s.acme,
+		NewChecker:      externalcheck.New,
 		Keyless:         o.Keyless,
 	}
 	deps.Encryptor = encryptor{t}

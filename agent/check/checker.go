@@ -36,6 +36,14 @@ type Options struct {
 	// AwaitReports waits until reports for TTL checks can arrive, or until ctx ends, and returns since when they can.
 	// Default: they always can.
 	AwaitReports func(ctx context.Context) (since time.Time)
+	// Secret returns the present value of a secret for a header. It is called before each run. Default: none exists.
+	Secret func(ctx context.Context, name string) (string, error)
+	// Run makes one run of a check. Default: Probe.Run.
+	Run func(context.Context, model.Check) Outcome
+	// Noted is called from any goroutine after each result that counts. Default: no call.
+	Noted func()
+	// KeepsInterval omits the extra runs of a check that has never passed.
+	KeepsInterval bool
 }
 
 // start returns when the service started, by the monotonic clock, so that setting the wall clock has no effect.
@@ -73,6 +81,9 @@ type state struct {
 func New(o Options) *Checker {
 	if o.Changed == nil {
 		o.Changed = func() {}
+	}
+	if o.Run == nil {
+		o.Run = o.Probe.Run
 	}
 	c := &Checker{o: o}
 	started := o.start()
@@ -158,7 +169,7 @@ func (c *Checker) runAfter(ctx context.Context, s *state, pause time.Duration) (
 	due := time.Now().Add(pause)
 	for {
 		pause = time.Until(due)
-		isExtra := pause > extraPause && time.Now().Before(s.awaited)
+		isExtra := pause > extraPause && time.Now().Before(s.awaited) && !c.o.KeepsInterval
 		if isExtra {
 			pause = extraPause
 		}
@@ -205,17 +216,18 @@ func (c *Checker) begin(ctx context.Context, s *state, started time.Time) bool {
 
 // run runs a check once. False: ctx has ended, and the outcome has no meaning.
 func (c *Checker) run(ctx context.Context, s *state) (Outcome, bool) {
-	if !c.enter(ctx) {
+	filled, ok := c.awaitSecrets(ctx, s)
+	if !ok || !c.enter(ctx) {
 		return Outcome{}, false
 	}
 	defer c.leave()
-	o := c.o.Probe.Run(ctx, s.check)
+	o := c.o.Run(ctx, filled)
 	return o, ctx.Err() == nil
 }
 
 // repeat runs a check at each interval, measured from start to start. Missed runs are not made up for.
 func (c *Checker) repeat(ctx context.Context, s *state, began time.Time) {
-	gathers := !c.o.Epoch.IsZero() && (s.check.Kind == model.TCPCheck || s.check.Kind == model.HTTPCheck)
+	gathers := !c.o.Epoch.IsZero() && s.check.Connects()
 	passes := false
 	for {
 		pause := s.check.Interval
@@ -273,6 +285,9 @@ func (c *Checker) note(s *state, o Outcome) {
 	c.mu.Unlock()
 	if turned || isFirstUnknown {
 		c.o.Changed()
+	}
+	if c.o.Noted != nil {
+		c.o.Noted()
 	}
 	if stuck && c.o.Stuck != nil {
 		c.o.Stuck(s.check.Name)

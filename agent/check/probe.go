@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,10 @@ import (
 type Probe struct {
 	Addr netip.Addr // of the service; default 127.0.0.1
 	Port int        // of the service, for checks without a port
+	// HostName is used if there is no Addr. Dial resolves it.
+	HostName string
+	// OmitsAnswers keeps all text that the service sends out of the output.
+	OmitsAnswers bool
 	// Dial connects from the network of the instance. After driver.ErrNotFound or CONFLICT, the check is UNKNOWN,
 	// because the instance was not reached. Default: connect from this process.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -63,6 +68,8 @@ func (p *Probe) try(ctx context.Context, c model.Check) Outcome {
 		o = p.healthCheck(bounded, c)
 	case model.HTTPCheck:
 		o = p.http(bounded, c)
+	case model.GRPCCheck:
+		o = p.grpc(bounded, c)
 	case model.TCPCheck:
 		o = p.tcp(bounded, c)
 	default:
@@ -78,7 +85,7 @@ func (p *Probe) try(ctx context.Context, c model.Check) Outcome {
 }
 
 func (p *Probe) address(c model.Check) string {
-	host := "127.0.0.1"
+	host := cmp.Or(p.HostName, "127.0.0.1")
 	if p.Addr.IsValid() {
 		host = p.Addr.String()
 	}

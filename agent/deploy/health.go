@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/agent/check"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/internal/protocol/checkhealth"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -91,6 +92,7 @@ func (u *unit) startChecks(ctx context.Context, w wanted, started time.Time, pre
 		checker: check.New(check.Options{
 			Checks: w.service.Checks, Probe: u.probe(w), Started: started, Changed: u.nudge, Slots: u.m.slots,
 			Stuck: u.onStuck(w, started), Hurry: u.onStandby, Epoch: u.m.epoch, AwaitReports: u.m.o.AwaitReports,
+			Secret: u.checkSecret,
 		}),
 		generation: w.service.Generation,
 		machine:    w.machine,
@@ -321,18 +323,11 @@ func (u *unit) judge(c *checking) (model.ServiceHealth, string) {
 
 // worst returns the health that follows from the worst result, and names its check.
 func worst(results []model.CheckResult) (model.ServiceHealth, string) {
-	rank := map[model.CheckStatus]int{model.CheckOK: 0, model.CheckWarning: 1, model.CheckUnknown: 2, model.CheckCritical: 3}
-	healths := []model.ServiceHealth{model.HealthOK, model.HealthWarning, model.HealthUnknown, model.HealthBad}
-	worst, reason := 0, ""
-	for _, r := range results {
-		if n := rank[r.Status]; n > worst {
-			worst, reason = n, "its check "+r.Name+" is "+string(r.Status)
-			if where := check.ListensElsewhere(r.Output); where != "" && r.Status == model.CheckCritical {
-				reason += ": " + where
-			}
-		}
+	health, reason, result := checkhealth.Worst(results)
+	if where := check.ListensElsewhere(result.Output); where != "" && result.Status == model.CheckCritical {
+		reason += ": " + where
 	}
-	return healths[worst], reason
+	return health, reason
 }
 
 func (u *unit) reportCheck(r model.CheckRequest) error {

@@ -79,6 +79,8 @@ type Options struct {
 	HasRequests func(ctx context.Context, machine string) bool
 	// IsLastReplica reports whether no other machine can take the requests, which shortens that delay. Default: never.
 	IsLastReplica func(machine string) bool
+	// FetchSecret asks the server for an assigned secret. Default: checks that name a secret do not run.
+	FetchSecret func(ctx context.Context, id string) ([]byte, error)
 	// AwaitReports is that of check.Options.
 	AwaitReports func(ctx context.Context) (since time.Time)
 }

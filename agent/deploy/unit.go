@@ -89,6 +89,8 @@ type unit struct {
 
 	removalBegan  time.Time
 	requestsUntil time.Time // the end of awaitRequests; zero: it has not begun
+
+	checkSecrets sync.Map // the last value of each secret of its checks, by name
 }
 
 func newUnit(m *Manager, id model.ServiceID) *unit {

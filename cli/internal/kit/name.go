@@ -45,6 +45,13 @@ func ResolveName(ctx context.Context, api *client.Client, given string) (string,
 	if id := resolveContainer(ctx, api, given); id != "" {
 		return id, nil
 	}
+	s, err := api.Service(ctx, model.ServiceID(given))
+	switch {
+	case err == nil && s.Address != "":
+		return string(s.ID), nil
+	case model.CodeOf(err) == model.Conflict:
+		return "", err
+	}
 	return "", unknownName(ctx, api, given)
 }
 
@@ -57,6 +64,9 @@ func findServiceOrInstance(ctx context.Context, api *client.Client, given string
 	for s, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &given}) {
 		if err != nil {
 			return "", err
+		}
+		if s.Address != "" { // external services count last
+			continue
 		}
 		if s.RegisteredByNode { // a node must not attract the commands for an app
 			if o, err := api.App(ctx, model.AppID(given)); err == nil {

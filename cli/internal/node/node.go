@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/inspect"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/service"
 	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
@@ -24,6 +25,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 	c := kit.NewGroup("node", "Nodes: the machines of the cluster",
 		nodeListCommand(cli), nodeShowCommand(cli), nodeCordonCommand(cli), nodeUncordonCommand(cli),
 		nodeDrainCommand(cli),
+		service.NodeMaintenanceCommand(cli),
 		nodeRecoverCommand(cli),
 		inspect.NodeTopCommand(cli), nodeLabelCommand(cli), nodeRemoveCommand(cli), nodeForgetCommand(cli))
 	cli.SetCompletion("NODE", completeNodes)

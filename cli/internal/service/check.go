@@ -1,6 +1,8 @@
 package service
 
 import (
+	"time"
+
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
@@ -14,22 +16,33 @@ const checkLong = `Report the result of a service's check of kind TTL. If no rep
 check's interval, the check becomes CRITICAL. STATUS is ok, warning, critical or
 unknown, or the exit code of a Nagios plugin, 0 to 3.
 
+With --every, it runs a command again and again, as you and on this machine, and reports
+each result. Exit code 0 is OK. Any other is CRITICAL, and so is a run that lasts until
+the next is due. It keeps trying while the server is away, and fails if the service is
+removed. Everyone who can read services sees the output, unless --message replaces it.
+
 This needs an access key with the role REGISTRAR, OPERATOR or ADMIN.`
 
 const checkExamples = `  muster service check svc-1 heartbeat ok
   muster service check svc-1 backup warning --message 'the last one is 26 h old'
-  check_disk -w 10% -c 5% /; muster service check svc-1 disk $?`
+  check_disk -w 10% -c 5% /; muster service check svc-1 disk $?
+  muster service check db ready --every 10s -- pg_isready`
 
 func serviceCheckCommand(cli *kit.CLI) *cobra.Command {
 	var message string
+	var every time.Duration
 	c := &cobra.Command{
 		Use:         "check SERVICE CHECK STATUS",
 		Short:       "Report the result of a service's TTL check",
 		Long:        checkLong,
 		Example:     checkExamples,
-		Args:        kit.ExactArgs(3, "a service's id, a check's name, and a status"),
+		Args:        checkArguments,
 		Annotations: kit.Ignores("output", "no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
+			report := model.ReportCheckInput{ServiceID: model.ServiceID(args[0]), Check: args[1], Output: message}
+			if c.Flags().Changed("every") {
+				return repeatedCheck{report, args[2:], every}.run(c.Context(), cli)
+			}
 			status, err := checkStatus(args[2])
 			if err != nil {
 				return err
@@ -38,15 +51,25 @@ func serviceCheckCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = api.ReportCheck(c.Context(), model.ReportCheckInput{
-				ServiceID: model.ServiceID(args[0]), Check: args[1], Status: status, Output: message,
-			})
+			report.Status = status
+			_, err = api.ReportCheck(c.Context(), report)
 			return err
 		},
 	}
 	c.Flags().StringVarP(&message, "message", "m", "", "`TEXT` that explains the status")
+	c.Flags().DurationVar(&every, "every", 0, "run the command after -- at this interval, in place of STATUS")
 	cli.SetCompletionIn(c, "STATUS", kit.CompleteWords("ok", "warning", "critical", "unknown"))
 	return c
+}
+
+func checkArguments(c *cobra.Command, args []string) error {
+	if !c.Flags().Changed("every") {
+		return kit.ExactArgs(3, "a service's id, a check's name, and a status")(c, args)
+	}
+	if c.ArgsLenAtDash() != 2 || len(args) < 3 {
+		return exit.UsageError("--every needs a command; write %s SERVICE CHECK --every 10s -- COMMAND", c.CommandPath())
+	}
+	return nil
 }
 
 // checkStatus parses a status or the exit code of a Nagios plugin.

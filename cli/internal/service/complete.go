@@ -40,7 +40,14 @@ func completeServices(
 				names.Add(s.Name, string(s.ID))
 			}
 			return cobra.CompletionWithDesc(string(s.ID),
-				output.OneLine(s.Name+", "+serviceState(s)+" in "+string(s.InstanceID)))
+				output.OneLine(s.Name+", "+serviceState(s)+" "+placeOf(s)))
 		})
 	return names.AppendTo(ids), directive
+}
+
+func placeOf(s *client.Service) string {
+	if s.Address != "" {
+		return "at " + s.Address
+	}
+	return "in " + string(s.InstanceID)
 }

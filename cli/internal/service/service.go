@@ -17,13 +17,14 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/spec"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
 // Command returns `muster service`.
 func Command(cli *kit.CLI) *cobra.Command {
-	c := kit.NewGroup("service", "Services: supervised processes in instances",
+	c := kit.NewGroup("service", "Services: checked programs, in instances or elsewhere",
 		serviceDeployCommand(cli), serviceRegisterCommand(cli), serviceUpdateCommand(cli),
 		serviceListCommand(cli), serviceShowCommand(cli),
 		serviceVerbCommand(cli, serviceVerb{
@@ -42,7 +43,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 			use: "remove", short: "Remove a service, and the instance that was launched for it", goal: Removed,
 			call: (*client.Client).RemoveService,
 		}),
-		inspect.LogsCommand(cli, "SERVICE"), serviceCheckCommand(cli),
+		inspect.LogsCommand(cli, "SERVICE"), serviceCheckCommand(cli), serviceMaintenanceCommand(cli),
 	)
 	cli.SetCompletion("SERVICE", completeServices)
 	cli.SetCompletion("HEALTH", kit.CompleteWords(serviceHealths()...))
@@ -151,6 +152,9 @@ func healthText(s *client.Service) string {
 
 // listedServiceReason returns the reason for the status, or why a healthy service is not in the discovery feed.
 func listedServiceReason(s *client.Service) string {
+	if s.Maintenance != nil && s.Status != model.ServiceRemoved {
+		return phrase.Maintenance(s.Maintenance)
+	}
 	if s.Withheld {
 		return "not in the discovery feed: " + s.NotRegisteredBecause
 	}
@@ -168,6 +172,9 @@ func NodeOf(s *client.Service) string {
 // PublishedAddress returns the published address of a service that has the widest audience, and names that audience;
 // empty if it has none.
 func PublishedAddress(cli *kit.CLI, s *client.Service) string {
+	if s.Address != "" {
+		return naming.Endpoint(s.Address, s.Port) + " (external)"
+	}
 	if s.Node == nil || s.Status == model.ServiceRemoved {
 		return ""
 	}
@@ -226,7 +233,10 @@ func serviceShowCommand(cli *kit.CLI) *cobra.Command {
 func printService(cli *kit.CLI, w io.Writer, s *client.Service) {
 	shown := []string{
 		"id", string(s.ID), "name", s.Name, "status", string(s.Status), "reason", s.StatusReason,
-		"health", healthText(s),
+		"health", healthText(s), "maintenance", phrase.Maintenance(s.Maintenance),
+	}
+	if s.RemoveAfter > 0 {
+		shown = append(shown, "removed after", output.FormatDuration(s.RemoveAfter)+" with a CRITICAL check")
 	}
 	if r := s.Replica; r != nil {
 		shown = append(shown, "replica of", fmt.Sprintf("%s, release %d", r.AppID, r.Release))

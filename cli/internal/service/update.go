@@ -1,32 +1,45 @@
 package service
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/spec"
-	"github.com/muster-cloud/muster/cli/internal/volume"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 )
 
 const updateLong = `Change the ports, checks or feed entries of a registered service. It keeps its id, and
 settings without a flag stay. --publish, --check and --register each replace the whole
-list, and none empties it. For their keys, see muster service deploy --help.`
+list, and none empties it. For their keys, see muster service deploy --help.
+
+--file applies a changed file of muster service register. Settings that it lacks return
+to their defaults. Without SERVICE, it changes the service that the file names.`
 
 const updateExamples = `  muster service update web --port 3000
   muster service update web --publish 8080 --check kind=http,path=/health
-  muster service update web --register none`
+  muster service update web --register none
+  muster service update -f db.yaml`
 
 func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
-	var x spec.ExposeFlags
+	var x spec.RegisterFlags
 	c := &cobra.Command{
-		Use:     "update SERVICE",
+		Use:     "update [SERVICE]",
 		Short:   "Change the ports, checks or entries of a registered service",
 		Long:    updateLong,
 		Example: updateExamples,
-		Args:    kit.ExactArgs(1, kit.ServiceArgument),
+		Args: func(c *cobra.Command, args []string) error {
+			if x.File != "" && len(args) == 0 {
+				return nil
+			}
+			return kit.ExactArgs(1, kit.ServiceArgument)(c, args)
+		},
 		RunE: func(c *cobra.Command, args []string) error {
-			input, err := x.BuildUpdateInput(c.Flags(), model.ServiceID(args[0]))
+			update, err := readUpdate(cli, c, &x, args)
 			if err != nil {
 				return err
 			}
@@ -34,14 +47,79 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			service, err := api.UpdateService(c.Context(), input)
+			service, err := update.send(c.Context(), api)
 			if err != nil {
 				return x.Origin.ExplainError(err)
 			}
-			volume.PrintInstanceWarnings(c.Context(), cli, api, service.InstanceID)
-			return finishService(c.Context(), cli, api, service, newWait(kit.WaitFlags{}, Healthy))
+			printWarnings(c.Context(), cli, api, service)
+			return finishService(c.Context(), cli, api, service, nil)
 		},
 	}
-	x.DeclareSettings(c.Flags())
+	x.DeclareForUpdate(c.Flags())
 	return c
+}
+
+// serviceUpdate is a change of the service that the input names, or else the file.
+type serviceUpdate struct {
+	input model.UpdateServiceInput
+	file  model.RegisterServiceInput
+}
+
+func readUpdate(cli *kit.CLI, c *cobra.Command, x *spec.RegisterFlags, args []string) (u serviceUpdate, err error) {
+	if x.File == "" {
+		u.input, err = x.BuildUpdateInput(c.Flags(), model.ServiceID(args[0]))
+		return u, err
+	}
+	if u.file, err = x.BuildRegisterInput(cli, c.Flags(), nil); err != nil {
+		return u, err
+	}
+	u.input = spec.WholeUpdate(u.file)
+	if len(args) > 0 {
+		u.input.ID = model.ServiceID(args[0])
+	} else if u.file.Name == "" {
+		return u, exit.UsageError("the file has no name; add one, or name the service as an argument")
+	}
+	return u, nil
+}
+
+func (u serviceUpdate) send(ctx context.Context, api *client.Client) (*client.Service, error) {
+	switch {
+	case u.input.ID != "":
+	case u.file.IsExternal():
+		return u.sendToExternal(ctx, api)
+	case u.file.InstanceID != "":
+		return u.sendToInstance(ctx, api)
+	default:
+		u.input.ID = model.ServiceID(u.file.Name)
+	}
+	return api.UpdateService(ctx, u.input)
+}
+
+// sendToExternal changes the closest match, because the port or the address may be what has changed in the file.
+func (u serviceUpdate) sendToExternal(ctx context.Context, api *client.Client) (s *client.Service, err error) {
+	for _, endpoint := range []string{naming.Endpoint(u.file.Address, u.file.Port), u.file.Address, ""} {
+		u.input.ID = model.ServiceID(u.file.Name + "@" + endpoint)
+		s, err = api.UpdateService(ctx, u.input)
+		if model.CodeOf(err) != model.NotFound {
+			break
+		}
+		if _, lookup := api.Service(ctx, u.input.ID); lookup == nil { // something else is missing, such as a secret
+			break
+		}
+	}
+	return s, err
+}
+
+func (u serviceUpdate) sendToInstance(ctx context.Context, api *client.Client) (*client.Service, error) {
+	for s, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &u.file.Name, InstanceID: &u.file.InstanceID}) {
+		if err != nil {
+			return nil, err
+		}
+		if s.Status != model.ServiceRemoving {
+			u.input.ID = s.ID
+			return api.UpdateService(ctx, u.input)
+		}
+	}
+	return nil, model.Errorf(model.NotFound, "instance %s has no service %s: add it with muster service register",
+		u.file.InstanceID, u.file.Name)
 }

@@ -152,6 +152,9 @@ func (w *Wait) Run(
 		return kit.PollService(api, s.ID).ContinueWait(ctx, err, watch.onService)
 	})
 	watches.Go(func() error {
+		if s.InstanceID == "" {
+			return nil
+		}
 		filter := &model.HealthFilter{InstanceID: &s.InstanceID, Kinds: []model.ChangeKind{model.KindInstance}}
 		err := api.WatchHealth(ctx, filter, client.WatchOptions{}, watch.onInstance)
 		err = kit.PollInstance(api, s.InstanceID).ContinueWait(ctx, err, watch.onInstance)

@@ -66,6 +66,10 @@ func findTarget(ctx context.Context, cli *kit.CLI, name string, replica int) (*t
 	if err != nil {
 		return nil, err
 	}
+	if t.service.Address != "" {
+		return nil, model.Errorf(model.Conflict,
+			"service %s is external, so muster cannot enter it: log in to %s", t.service.ID, t.service.Address)
+	}
 	isContainerName := t.app == "" && name != id && !strings.HasSuffix(name, "/"+t.service.Name) && name != t.service.Name
 	if isContainerName && t.service.Replica != nil { // as in Docker, a command gets its variables
 		t.app = t.service.Replica.AppID

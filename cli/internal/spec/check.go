@@ -16,7 +16,7 @@ func ParseCheck(text string) (model.Check, error) {
 	var c model.Check
 	err := flagvalue.ParseKeyValues("--check", text, []flagvalue.Key{
 		{Name: "kind", Set: flagvalue.WordKey(&c.Kind,
-			model.HTTPCheck, model.TCPCheck, model.ExecCheck, model.TTLCheck, model.HealthCheck)},
+			model.HTTPCheck, model.TCPCheck, model.ExecCheck, model.TTLCheck, model.HealthCheck, model.GRPCCheck)},
 		{Name: "name", Set: flagvalue.TextKey(&c.Name)},
 		{Name: "command", Set: func(value string) (err error) {
 			if value == flagvalue.BareValue {
@@ -40,7 +40,8 @@ func ParseCheck(text string) (model.Check, error) {
 		{Name: "start-period", Set: delayKey(&c.StartPeriod)},
 		{Name: "fail-after", Set: flagvalue.NumberKey(&c.FailAfter)},
 		{Name: "pass-after", Set: flagvalue.NumberKey(&c.PassAfter)},
-	}, nil)
+		{Name: "grpc-service", Set: flagvalue.TextKey(&c.GRPCService)},
+	}, func(key, value string) bool { return addHeader(&c, key, value) })
 	switch {
 	case err != nil:
 		return c, err
@@ -51,6 +52,21 @@ func ParseCheck(text string) (model.Check, error) {
 		c.Name = strings.ToLower(string(c.Kind))
 	}
 	return c, nil
+}
+
+// addHeader accepts the keys header.NAME and secret-header.NAME.
+func addHeader(c *model.Check, key, value string) bool {
+	switch prefix, name, _ := strings.Cut(key, "."); {
+	case name == "":
+		return false
+	case strings.EqualFold(prefix, "header"):
+		c.Headers = append(c.Headers, model.CheckHeader{Name: name, Value: value})
+	case strings.EqualFold(prefix, "secret-header"):
+		c.Headers = append(c.Headers, model.CheckHeader{Name: name, Secret: value})
+	default:
+		return false
+	}
+	return true
 }
 
 // delayKey is like DurationKey, but accepts zero.

@@ -2,14 +2,10 @@ package spec
 
 import (
 	"crypto/rand"
-	"reflect"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/model"
@@ -40,7 +36,7 @@ func (x *ExposeFlags) Declare(f *pflag.FlagSet) {
 func (x *ExposeFlags) DeclareSettings(f *pflag.FlagSet) {
 	f.Var(flagvalue.Amount{
 		To: &x.Port, Kind: "port", Parse: parseServicePort,
-	}, "port", "`PORT` on which the service listens in the instance, or none")
+	}, "port", "`PORT` on which the service listens, or none")
 	f.StringArrayVarP(&x.publish, "publish", "p", nil,
 		"`PORT` of the node to forward to the service, as [ADDRESS:]PORT[:TARGET][/udp], such as 80:8080; PORT is a "+
 			"number, a range, or any for a free one; none: no port; may be repeated")
@@ -91,75 +87,4 @@ func (x *ExposeFlags) ApplyTo(f *pflag.FlagSet, in *model.DeployServiceInput) er
 		in.RequestID = rand.Text()
 	}
 	return nil
-}
-
-// BuildRegisterInput merges the file and the flags into the input of the API.
-func (x *ExposeFlags) BuildRegisterInput(
-	cli *kit.CLI, f *pflag.FlagSet, args []string,
-) (in model.RegisterServiceInput, err error) {
-	x.Origin = InputOrigin{Flags: f, Name: len(args) > 0}
-	if x.File != "" {
-		if in, x.Origin.File, err = readRegisterFile(cli.Std.In, x.File); err != nil {
-			return in, err
-		}
-	}
-	all := model.DeployServiceInput{
-		Name: in.Name, Port: in.Port, Publish: in.Publish, Checks: in.Checks, RegisterWhenStable: in.RegisterWhenStable,
-		StableFor: in.StableFor, RequireReachable: in.RequireReachable, RequestID: in.RequestID,
-		Runtime: model.Runtime{Ports: in.Ports},
-	}
-	if in.InstanceID != "" {
-		all.InstanceID = &in.InstanceID
-	}
-	if err := x.ApplyTo(f, &all); err != nil {
-		return in, err
-	}
-	if len(args) > 0 {
-		all.Name = args[0]
-	}
-	if all.InstanceID == nil {
-		return in, exit.UsageError("--instance is missing; name the instance in which the process runs")
-	}
-	in = model.RegisterServiceInput{
-		InstanceID: *all.InstanceID, Name: all.Name, Port: all.Port, Publish: all.Publish, Checks: all.Checks,
-		RegisterWhenStable: all.RegisterWhenStable, StableFor: all.StableFor, RequireReachable: all.RequireReachable,
-		RequestID: all.RequestID, Ports: all.Runtime.Ports, IfMissing: in.IfMissing,
-	}
-	x.Origin.Service = all
-	return in, x.Origin.ExplainError(in.Validate())
-}
-
-// BuildUpdateInput returns an input with the settings whose flags were given. The value none empties a list.
-func (x *ExposeFlags) BuildUpdateInput(f *pflag.FlagSet, id model.ServiceID) (model.UpdateServiceInput, error) {
-	isNone := func(text string) bool { return strings.EqualFold(text, "none") }
-	x.Checks, x.Entries = slices.DeleteFunc(x.Checks, isNone), slices.DeleteFunc(x.Entries, isNone)
-	in := model.UpdateServiceInput{ID: id}
-	var given model.DeployServiceInput
-	if err := x.ApplyTo(f, &given); err != nil {
-		return in, err
-	}
-	x.Origin = InputOrigin{Flags: f, Service: given}
-	in.Publish, in.Ports = given.Publish, given.Runtime.Ports
-	if len(given.Ports()) == 0 && slices.ContainsFunc(x.publish, isNone) {
-		in.Ports = []model.PortMapping{}
-	}
-	if f.Changed("port") {
-		in.Port = &given.Port
-	}
-	if f.Changed("check") {
-		in.Checks = append([]model.Check{}, given.Checks...)
-	}
-	if f.Changed("register") {
-		in.RegisterWhenStable = append([]model.RegistrationSpec{}, given.RegisterWhenStable...)
-	}
-	if f.Changed("stable-for") {
-		in.StableFor = &given.StableFor
-	}
-	if f.Changed("require-reachable") {
-		in.RequireReachable = &given.RequireReachable
-	}
-	if reflect.DeepEqual(in, model.UpdateServiceInput{ID: id}) {
-		return in, exit.UsageError("nothing to change; give a flag such as --port, --publish, --check or --register")
-	}
-	return in, nil
 }

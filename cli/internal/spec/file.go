@@ -161,7 +161,7 @@ func InputFileRules() map[string]yamlfile.Field {
 
 		"checks.name": {Example: "web", NonZero: true},
 		"checks.kind": yamlfile.Enum(
-			model.HTTPCheck, model.TCPCheck, model.ExecCheck, model.TTLCheck, model.HealthCheck),
+			model.HTTPCheck, model.TCPCheck, model.ExecCheck, model.TTLCheck, model.HealthCheck, model.GRPCCheck),
 		"checks.port":      {Example: "8080"},
 		"checks.status":    {Example: "200"},
 		"checks.interval":  {Example: "10s", NonZero: true},

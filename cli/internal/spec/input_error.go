@@ -63,6 +63,7 @@ func FlagOfField(field string) (flag, below string) {
 		"nodeId": "--node", "nodeSelector": "--selector", "queueTimeout": "--queue-timeout",
 		"deployUrl": "--url", "sha256": "--sha256", "env": "--env", "user": "--user", "dir": "--dir",
 		"port": "--port", "publish": "--publish", "checks": "--check", "registerWhenStable": "--register",
+		"address": "--address", "removeAfter": "--remove-after",
 		"stableFor": "--stable-for", "drainFor": "--drain-for", "ports": "--publish",
 		"restart": "--restart", "restart.attempts": "--restart-attempts", "restart.window": "--restart-window",
 		"restart.onCheck": "--restart-on-check",

@@ -59,7 +59,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server/internal/zone", []string{"model", "internal/net/directory", "internal/net/nameserver"}, "it answers from what it is given"},
 	{"server/internal/transfer", []string{"model", "registry", "registry/images", "server/internal/exec", "internal/image/...", "internal/protocol/mailbox", "internal/volume/upload"}, "it moves files, and knows neither the database nor the other servers"},
 	{"server/internal/backups", []string{"model", "registry/images", "registry/store", "server/internal/transfer", "internal/backup", "internal/backup/...", "internal/image/scrub", "internal/volume/upload"}, "it copies the database and its files, and does not know which server leads"},
-	{"server", []string{"internal/protocol/grant", "internal/backup/drill", "model", "internal/notify/sender", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/backup/placedir", "internal/backup/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/text/textfile", "internal/volume/upload", "internal/image/imageref", "internal/image/scrub", "internal/net/routing", "server/internal/acmeclient", "server/internal/authority", "server/internal/listener", "server/internal/exec", "server/internal/feed", "server/internal/backups", "server/internal/transfer"}, "the one place where the control plane is put together"},
+	{"server", []string{"internal/externalcheck", "internal/protocol/grant", "internal/backup/drill", "model", "internal/notify/sender", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/backup/placedir", "internal/backup/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/text/textfile", "internal/volume/upload", "internal/image/imageref", "internal/image/scrub", "internal/net/routing", "server/internal/acmeclient", "server/internal/authority", "server/internal/listener", "server/internal/exec", "server/internal/feed", "server/internal/backups", "server/internal/transfer"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
 	{"client", []string{"model", "internal/protocol/packedlog", "client/internal/replay", "client/operations", "registry/auth", "internal/net/keepalive", "internal/text/naming", "internal/protocol/nodelink"}, "it speaks to a registry over the network, never to its code"},
@@ -79,7 +79,8 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/net/directory"}, "it turns the directory into rules"},
 	{"agent/nspawn", []string{"model", "internal/protocol/userdata", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/sys/thread", "internal/sys/distro", "internal/text/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/net/directory", "internal/net/nameserver", "internal/applog", "agent/internal/ingress", "internal/volume/volumedir", "internal/volume/reflink"}, "a driver is put together from parts that know neither it nor each other"},
-	{"agent/deploy", []string{"model", "internal/protocol/serviceenv", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/text/redact"}, "a service is put together from parts that know neither it nor each other"},
+	{"internal/externalcheck", []string{"model", "agent/check"}, "the server runs the same checks as agents"},
+	{"agent/deploy", []string{"model", "internal/protocol/checkhealth", "internal/protocol/serviceenv", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/text/redact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/backup/snapshot", "internal/sys/thread"}, "it runs a program, and knows neither jobs nor instances"},
 	{"agent/internal/netd", []string{"model", "internal/net/directory", "internal/net/nameserver", "internal/text/textfile", "internal/sys/thread", "agent/internal/companion"}, "it outlives the agent, and knows instances only as network namespaces"},
@@ -181,12 +182,13 @@ func areaLayers() (rows []layer) {
 		"internal/backup/place", "internal/net/mesh", "internal/volume/volumefill", "internal/backup/drill", "internal/protocol/grant",
 		"model", "internal/text/naming", "internal/image/imageref", "internal/protocol/agentport", "internal/applog", "internal/net/directory",
 		"internal/notify", "internal/net/hostcert", "internal/net/pagecheck", "internal/backup/inventory", "internal/protocol/mailbox", "internal/net/routing", "internal/text/redact",
+		"internal/net/dialrule", "internal/protocol/checkhealth",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/text/schedule", "internal/text/phrase", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 		"registry/internal/problemcode", "registry/internal/comparison", "internal/net/bypass", "internal/text/sshkeys", "internal/text/textfile",
 	}
 	for area := range strings.FieldsSeq(`controller confine core claims network volumes heartbeats access catalog agentcalls
-		hosts fleet discovery projects traffic swap apps moves backups restores testrestores
+		hosts fleet external discovery projects traffic swap apps moves backups restores testrestores
 		disaster jobs links undo copies history checkouts verdicts plans versions
 		rehearsals operations nodesync problems alerts following insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})

@@ -54,6 +54,12 @@ func (p *playground) runTabs(deploy func(*playground)) {
 	events.Await(`"type":"CHANGE"`, `"name":"play-api"`, `"severity":"CRITICAL"`, "its check alive")
 	events.Await("SYNCED")
 
+	p.runTwice("external", "External")
+	p.awaitFeed("play-real", true)
+	p.runTwice("external", "Maintenance")
+	p.awaitFeed("play-real", false)
+	p.run("external", "Deregister")
+
 	deploy(p)
 	p.run("launch", "Terminate")
 	events.Await(`"name":"play-box"`, `"status":"TERMINATED"`)

@@ -15,6 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/externalcheck"
+	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
@@ -40,8 +42,9 @@ type cluster struct {
 	dir        string // of the data now
 
 	// equipServer adds dependencies to each new server, and onStart is called once it runs. Both may be nil.
-	equipServer func(*serverRun, *registry.Deps)
-	onStart     func(*serverRun)
+	equipServer   func(*serverRun, *registry.Deps)
+	externalHosts outside.Hosts
+	onStart       func(*serverRun)
 
 	nodes     []*node
 	operators []*operator
@@ -117,6 +120,7 @@ func (c *cluster) start() {
 	}
 	logger := c.logger.With("server", c.serverRuns)
 	deps := registry.Deps{Store: disk{l.store, c, l}, History: l.store, Hub: l.hub, Agents: c, Logger: logger, Feed: l.fakeFeed}
+	deps.NewChecker = externalcheck.Network(c.externalHosts.Dial).NewChecker
 	if c.equipServer != nil {
 		c.equipServer(l, &deps)
 	}

@@ -37,7 +37,7 @@ func routines() []string {
 		"up bad-db; rollback",
 		"rehearse bad-web; rehearse only",
 		"backup project; app stop; restore idle; app start",
-		"single-app",
+		"single-app; external",
 		"drain home; uncordon home; cordon next; uncordon next",
 		"up good; up no-backup; undo oldest",
 		"down keep; up good",

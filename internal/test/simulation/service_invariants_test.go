@@ -19,6 +19,9 @@ func (b *changeLog) verifyServiceLocked(row *model.Change, was *model.Service) {
 	if was != nil && (was.InstanceID != s.InstanceID || was.Generation > s.Generation || was.DesiredRevision > s.DesiredRevision || was.Name != s.Name) {
 		b.c.fault("revision %d: %s was %+v and is %+v", row.Revision, s.ID, was, s)
 	}
+	if s.External != nil {
+		return
+	}
 	i := b.instances[s.InstanceID]
 	if i == nil {
 		b.c.fault("revision %d: %s is in %s, which there is not", row.Revision, s.ID, s.InstanceID)
@@ -65,6 +68,15 @@ func (b *changeLog) verifyEntryLocked(row *model.Change) {
 		s := b.services[model.ServiceID(owner)]
 		if s == nil {
 			b.c.fault("revision %d: %s is of %s, which there is not", row.Revision, row.ObjectID, owner)
+			continue
+		}
+		if s.Maintenance != nil {
+			b.c.fault("revision %d: %s is of %s, which is in maintenance", row.Revision, row.ObjectID, owner)
+		}
+		if s.External != nil {
+			if !isHealthy(s) && row.Entry.Status != model.EntryStale {
+				b.c.fault("revision %d: %s is of %+v", row.Revision, row.ObjectID, s)
+			}
 			continue
 		}
 		n := b.nodes[b.nodeOfLocked(s)]
@@ -148,7 +160,8 @@ func (c *cluster) verifySettledServices(l *serverRun, v registry.View) {
 	for s := range v.Services() {
 		c.verifyService(v, s, running)
 		i := v.Instance(s.InstanceID)
-		if want := len(s.RegisterWhenStable) > 0 && isHealthy(s) && i != nil && i.Status == model.Running; owners[string(s.ID)] != want {
+		runs := s.External != nil || i != nil && i.Status == model.Running
+		if want := len(s.RegisterWhenStable) > 0 && isHealthy(s) && runs && s.Maintenance == nil; owners[string(s.ID)] != want {
 			c.fault("that %s is registered is %t: %+v (%s)", s.ID, !want, s, l.NotRegistered(s))
 		}
 		delete(owners, string(s.ID))
@@ -160,6 +173,10 @@ func (c *cluster) verifySettledServices(l *serverRun, v registry.View) {
 
 // verifyService checks that a service got where it was wanted, or ended.
 func (c *cluster) verifyService(v registry.View, s *model.Service, running map[model.ServiceID]driver.ProcessStatus) {
+	if s.External != nil {
+		c.verifyExternal(s)
+		return
+	}
 	i := v.Instance(s.InstanceID)
 	if i == nil {
 		c.fault("%s is in %s, which there is not", s.ID, s.InstanceID)

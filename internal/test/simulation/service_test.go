@@ -16,7 +16,13 @@ import (
 
 // changeSomeService sends a random request about a service.
 func (o *operator) changeSomeService(ctx context.Context) {
-	switch o.random.below(12) {
+	switch o.random.below(18) {
+	case 12, 13, 14:
+		o.registerExternal(ctx)
+	case 15:
+		o.moveExternal(ctx)
+	case 16, 17:
+		o.setMaintenance(ctx)
 	case 0, 1, 2, 3:
 		o.deploy(ctx)
 	case 4:

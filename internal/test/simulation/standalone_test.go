@@ -19,6 +19,7 @@ func standaloneOperations() []operation {
 			mutations: "registerService updateService",
 			variants:  "power resize rescue reboot protect service",
 		},
+		{name: "external", run: (*world).useExternal, mutations: "setMaintenance"},
 		{name: "single-app", run: (*world).useSingleApp},
 	}
 }

@@ -17,11 +17,12 @@ const maxListed = 10
 
 // Candidate is an object that has the name in question.
 type Candidate struct {
-	ID      string
-	Detail  string // distinguishes it from the others in an error
-	Ending  bool   // it is being removed, or is no longer valid
-	Replica bool   // it belongs to an app, so PROJECT/NAME selects it too
-	Owns    string // id of the instance that was launched for this service, or empty
+	ID       string
+	Detail   string // distinguishes it from the others in an error
+	Ending   bool   // it is being removed, or is no longer valid
+	Replica  bool   // it belongs to an app, so PROJECT/NAME selects it too
+	External bool   // NAME@ADDRESS selects it too
+	Owns     string // id of the instance that was launched for this service, or empty
 }
 
 // Service returns the candidate for a service. owns says whether its instance was launched for it.
@@ -96,6 +97,9 @@ func (c *Choice) ID(name string) (string, error) {
 		name, strings.Join(texts[:last], ", "), texts[last])
 	if all[0].Replica {
 		err.Message += ", or PROJECT/NAME"
+	}
+	if all[0].External {
+		err.Message += ", or NAME@ADDRESS:PORT"
 	}
 	err.Details = map[string]any{"candidates": ids}
 	return "", err

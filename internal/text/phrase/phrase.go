@@ -81,12 +81,29 @@ func Check(c model.Check, servicePort int) string {
 			return fmt.Sprintf("%s :%d%s for %s", scheme, port, c.Path, c.Host)
 		}
 		return fmt.Sprintf("%s :%d%s", scheme, port, c.Path)
+	case model.GRPCCheck:
+		return strings.TrimSpace(fmt.Sprintf("grpc :%d %s", port, c.GRPCService))
 	case model.TCPCheck:
 		return fmt.Sprintf("tcp :%d", port)
 	case model.ExecCheck, model.HealthCheck:
 		return strings.ToLower(string(c.Kind)) + " " + Words(c.Command)
 	}
 	return strings.ToLower(string(c.Kind))
+}
+
+// Maintenance describes the maintenance of a service with its end and its reason; empty for nil.
+func Maintenance(m *model.Maintenance) string {
+	if m == nil {
+		return ""
+	}
+	text := "in maintenance"
+	if m.Until != nil {
+		text += " until " + m.Until.UTC().Format(time.RFC3339)
+	}
+	if m.Reason != "" {
+		text += ": " + m.Reason
+	}
+	return text
 }
 
 // Restart describes a restart policy.

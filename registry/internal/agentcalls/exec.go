@@ -29,6 +29,9 @@ func (r *Area) ExecInService(ctx context.Context, s *model.Service, request mode
 	if err := request.Validate(); err != nil {
 		return "", err
 	}
+	if err := core.RequireInstance(s, "run a command in it"); err != nil {
+		return "", err
+	}
 	if s.Status == model.ServiceUnknown {
 		return "", model.Errorf(model.Conflict,
 			"service %s is UNKNOWN: run muster instance adopt %s first", s.ID, s.InstanceID)

@@ -103,6 +103,9 @@ func (r *Area) ServiceLogs(
 		return model.Errorf(model.NotFound,
 			"there is no service %q, or it was removed and its log deleted: see the list of services", id)
 	}
+	if err := core.RequireInstance(s, "read its log"); err != nil {
+		return err
+	}
 	in.ID = s.InstanceID
 	after, err := in.Validate()
 	if err != nil {

@@ -90,7 +90,9 @@ func (r *round) allClear(key string, o *record) notify.Message {
 		m.Because = nil
 	case exists:
 		m.Summary = fmt.Sprintf("%s %s is %s", kind, name, verdict.State)
-	case kind == "node", kind == "app", kind == "instance", kind == "service":
+	case kind == "service":
+		m.Summary = fmt.Sprintf("service %s was removed", name)
+	case kind == "node", kind == "app", kind == "instance":
 		m.Summary = fmt.Sprintf("%s %s is no longer in the cluster", kind, name)
 	case kind == "cluster":
 		m.Summary = fmt.Sprintf("the condition %s has ended", name)

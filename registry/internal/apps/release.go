@@ -47,6 +47,9 @@ func (r *Area) merge(
 	if err := catalog.ResolveSecrets(v, a.Project, &release.Spec.Runtime, env); err != nil {
 		return nil, err
 	}
+	if err := core.RequireCheckSecrets(v, a.Project, release.Spec.Checks); err != nil {
+		return nil, err
+	}
 	if in.DeployURL == nil && release.Spec.DeployURL != "" { // the download stays pinned too
 		release.Spec.SHA256 = cmp.Or(release.Spec.SHA256, base.Spec.SHA256)
 	}

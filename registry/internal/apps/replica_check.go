@@ -30,8 +30,7 @@ func addHostChecks(v View, a *model.App, release *model.Release, s *model.Servic
 			Tries:    2,
 		}
 		covers := func(c model.Check) bool {
-			connects := c.Kind == model.TCPCheck || c.Kind == model.HTTPCheck
-			checksPort := connects && cmp.Or(c.Port, s.Port) == port
+			checksPort := c.Connects() && cmp.Or(c.Port, s.Port) == port
 			return c.Name == check.Name || checksPort
 		}
 		if wantsHostCheck(a, release, check.Name) && !slices.ContainsFunc(s.Checks, covers) &&

@@ -62,6 +62,9 @@ func (r *Area) AssignedSecret(ctx context.Context, uid model.NodeUID, incarnatio
 	if _, err := r.CallingNode(ctx, v, uid, incarnation); err != nil {
 		return nil, err
 	}
+	if value, found := assignedCheckSecret(v, uid, id); found {
+		return value, nil
+	}
 	isOnNode := func(u state.User) bool {
 		if u.Kind == state.InstanceUser {
 			return u.Instance.NodeUID == uid

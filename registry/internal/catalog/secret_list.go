@@ -36,12 +36,12 @@ func (ids secretValueIDs) describe(v View, s *namedSecret) *model.Secret {
 	for u := range state.UsersOf(v, state.SecretName, s.key()) {
 		outdated[u.Name()] = false
 	}
+	for u := range checkUsers(v, s) {
+		outdated[secretUserName(v, u)] = false
+	}
 	for _, id := range ids[s.key()] {
 		for u := range state.Where(state.UsersOf(v, state.SecretValue, id), isActive) {
-			name := u.Name()
-			if u.Service != nil && u.Service.Replica != nil && v.App(u.Service.Replica.AppID) != nil {
-				name = core.AppPath(v.App(u.Service.Replica.AppID))
-			}
+			name := secretUserName(v, u)
 			outdated[name] = outdated[name] || id != s.ValueID
 		}
 	}
@@ -128,4 +128,11 @@ func DescribeChangedSecret(v View, c *model.Change) *model.Secret {
 		return findValueIDs(v).describe(v, s)
 	}
 	return nil
+}
+
+func secretUserName(v View, u state.User) string {
+	if u.Service != nil && u.Service.Replica != nil && v.App(u.Service.Replica.AppID) != nil {
+		return core.AppPath(v.App(u.Service.Replica.AppID))
+	}
+	return u.Name()
 }

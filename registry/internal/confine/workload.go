@@ -133,7 +133,8 @@ func (w workload) volumes() (names []string) {
 	return append(names, w.spec.Runtime.RefreshVolumes...)
 }
 
-func (w workload) secrets() (names []string) {
+func (w workload) secrets() []string {
+	names := model.SecretsOfChecks(w.spec.Checks...)
 	for _, s := range w.spec.Runtime.NamedSecrets {
 		names = append(names, s.Name)
 	}

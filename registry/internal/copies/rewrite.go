@@ -117,6 +117,9 @@ func (r Rewrite) rewriteSettings(s model.AppSettings, resolved *model.DeployServ
 	s.Runtime.SecretEnv = core.Edited(s.Runtime.SecretEnv, func(secret *model.SecretVariable) {
 		secret.Name = r.copySecret(secret.Name, valueIDs[secret.Mount().Path])
 	})
+	for _, name := range model.SecretsOfChecks(s.Checks...) {
+		r.copySecret(name, "") // it has no project, so its name stays
+	}
 	return s
 }
 

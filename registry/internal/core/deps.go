@@ -44,6 +44,8 @@ type Deps struct {
 	RolloutStep func(step, app string)
 	// AlertSender delivers alerts; nil: targets are refused.
 	AlertSender AlertSender
+	// NewChecker returns what runs the checks of an external service; nil: such services are refused.
+	NewChecker func(model.ExternalChecks) model.ExternalChecker
 	// RunCommand runs a command in a service. Without it, a rehearsal that needs it cannot tell.
 	RunCommand func(context.Context, model.ServiceID, []string) (exited model.ExecExited, output string, err error)
 	// FetchPage sends one request to an instance. It fails only if the agent cannot be reached or ctx ends. Without it,

@@ -62,6 +62,12 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 		if slices.ContainsFunc(s.Checks, func(c model.Check) bool { return c.Host != "" }) {
 			features = append(features, model.FeatureCheckHost)
 		}
+		if slices.ContainsFunc(s.Checks, func(c model.Check) bool { return len(c.Headers) > 0 }) {
+			features = append(features, model.FeatureCheckHeaders)
+		}
+		if slices.ContainsFunc(s.Checks, func(c model.Check) bool { return c.Kind == model.GRPCCheck }) {
+			features = append(features, model.FeatureCheckGRPC)
+		}
 		if s.Restart.OnCheck {
 			features = append(features, model.FeatureRestartOnCheck)
 		}

@@ -42,7 +42,7 @@ func ResolveInstanceID(v View, given model.InstanceID) (model.InstanceID, error)
 	return model.InstanceID(id), err
 }
 
-// ResolveServiceID does the same as ResolveInstanceID for services.
+// ResolveServiceID does the same as ResolveInstanceID for services. A name prefers those in instances.
 func ResolveServiceID(v View, given model.ServiceID) (model.ServiceID, error) {
 	if v.Service(given) != nil {
 		return given, nil
@@ -50,6 +50,9 @@ func ResolveServiceID(v View, given model.ServiceID) (model.ServiceID, error) {
 	var choice naming.Choice
 	serviceCandidates(&choice, v, string(given))
 	id, err := choice.ID(string(given))
+	if id == string(given) {
+		return ResolveExternal(v, given, "")
+	}
 	return model.ServiceID(id), err
 }
 
@@ -73,6 +76,16 @@ func (r *Core) ResolveKeyID(v View, given model.KeyID) (model.KeyID, error) {
 // ResolveLoggedID returns the id under which the change log has an object. Text in the form of an id is never a name
 // here, because the log outlives its objects.
 func ResolveLoggedID(v View, given string) (string, error) {
+	id, err := ResolveHostedID(v, given)
+	if id != given || naming.IsInstanceID(id) || naming.IsServiceID(id) || naming.IsAppID(id) {
+		return id, err
+	}
+	external, err := ResolveExternal(v, model.ServiceID(given), "")
+	return string(external), err
+}
+
+// ResolveHostedID resolves the id or name of a node, an app, an instance or a service in an instance for the change log.
+func ResolveHostedID(v View, given string) (string, error) {
 	if v.LiveNode(given) != nil || naming.IsInstanceID(given) || naming.IsServiceID(given) {
 		return changed(v, given), nil
 	}
@@ -130,7 +143,8 @@ func instanceCandidates(choice *naming.Choice, v View, given string) {
 func serviceCandidates(choice *naming.Choice, v View, given string) {
 	project, name := splitProject(given)
 	for s := range v.ServicesNamed(name) {
-		if s.Gone() || project != "" && !isReplicaIn(v, s, project) {
+		isElsewhere := project != "" && !isReplicaIn(v, s, project)
+		if s.Gone() || s.External != nil || isElsewhere {
 			continue
 		}
 		if s.RegisteredByNode() && FindApp(v, model.AppID(given)) != nil {
@@ -162,13 +176,18 @@ func (r *Core) targetIDs(name string) ([]string, error) {
 	if v.LiveNode(name) != nil || naming.IsInstanceID(name) || naming.IsServiceID(name) || naming.IsKeyID(name) {
 		return nil, nil
 	}
-	service, serviceErr := ResolveServiceID(v, model.ServiceID(name))
+	var inInstances naming.Choice
+	serviceCandidates(&inInstances, v, name)
+	service, serviceErr := inInstances.ID(name)
 	instance, instanceErr := ResolveInstanceID(v, model.InstanceID(name))
 	key, keyErr := r.ResolveKeyID(v, model.KeyID(name))
 	if err := cmp.Or(serviceErr, instanceErr, keyErr); err != nil {
 		return nil, err
 	}
-	ids := []string{string(service), string(instance), string(key)}
+	ids := []string{service, string(instance), string(key)}
+	for s := range externalsNamed(v, name) {
+		ids = append(ids, string(s.ID))
+	}
 	if a := FindApp(v, model.AppID(name)); a != nil {
 		ids = append(ids, string(a.ID))
 	}

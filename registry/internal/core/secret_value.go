@@ -32,7 +32,8 @@ func LoadSecret(v View, id string) (value []byte, found bool) {
 const hiddenSecretBytes = 16 << 10
 
 // secretsToHide returns the secrets of a service for HideOutput.
-func secretsToHide(v View, s *model.Service) (values model.Map) {
+func secretsToHide(v View, s *model.Service) model.Map {
+	values := checkSecretsToHide(v, s)
 	for _, m := range s.Runtime.SecretMounts() {
 		if values == nil {
 			values = model.Map{}

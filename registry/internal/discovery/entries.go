@@ -3,6 +3,7 @@ package discovery
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -58,6 +59,9 @@ func (r *Area) NotRegistered(s *model.Service) string {
 // IsWithheld reports whether the discovery feed lacks the entries of a healthy service. A service that is about to be
 // published is not withheld.
 func (r *Area) IsWithheld(s *model.Service) bool {
+	if state.IsInMaintenance(s) {
+		return false
+	}
 	reason, soon := r.notRegistered(s)
 	return reason != "" && !soon && s.Status == model.ServiceRunning && r.fleet.ServiceHealth(s) == model.HealthOK
 }
@@ -68,10 +72,14 @@ func (r *Area) notRegistered(s *model.Service) (reason string, soon bool) {
 	switch {
 	case len(s.RegisterWhenStable) == 0 || s.Gone() || v.HasEntries(s.ID):
 		return "", false
+	case state.IsInMaintenance(s):
+		return inMaintenance, false
 	case WhyUnhealthy(v, s) != "":
 		return WhyUnhealthy(v, s), false
 	case withheld(s) != "":
 		return withheld(s), true
+	case state.HasDefaultEntries(s) && CheckEntries(v, s) != nil:
+		return CheckEntries(v, s).Error(), false
 	case len(r.entriesOf(v, s)) == 0:
 		return "none of its entries can be published", false
 	}
@@ -90,6 +98,9 @@ func (r *Area) notRegistered(s *model.Service) (reason string, soon bool) {
 
 // EntryOf returns one entry of a service with its templates and empty fields filled in.
 func EntryOf(v View, s *model.Service, spec *model.RegistrationSpec) (*model.Registration, error) {
+	if s.External != nil {
+		return externalEntry(v, s, spec)
+	}
 	i := v.AnyInstance(s.InstanceID)
 	n := v.NodeByUID(state.NodeOf(i))
 	if i == nil || n == nil {
@@ -100,25 +111,9 @@ func EntryOf(v View, s *model.Service, spec *model.RegistrationSpec) (*model.Reg
 	bare := *i
 	bare.Env = nil
 	facts := model.EntryFacts{Node: n, Instance: &bare, Service: &safe}
-	e := &model.Registration{
-		Cluster: spec.Cluster, Protocol: spec.Protocol, Service: spec.Service, Port: spec.Port,
-		Priority: model.DefaultPriority,
-		TTL:      spec.TTL, Annotations: model.Map{},
-	}
-	if e.Service == "" {
-		e.Service = s.Name
-	}
-	if spec.Priority != nil {
-		e.Priority = *spec.Priority
-	}
-	var err error
-	if e.Address, err = facts.FillIn("address", spec.Address); err != nil {
+	e, err := fillEntry(facts, spec)
+	if err != nil {
 		return nil, err
-	}
-	for name, value := range spec.Annotations {
-		if e.Annotations[name], err = facts.FillIn("annotations."+name, value); err != nil {
-			return nil, err
-		}
 	}
 	complete(e, s, i, n)
 	if i.Addr != "" && e.Address == i.Addr && network.IsOutside(n, i) {
@@ -131,6 +126,56 @@ func EntryOf(v View, s *model.Service, spec *model.RegistrationSpec) (*model.Reg
 	}
 	if s.RegisteredByNode() {
 		return e, checkNodeEntry(v, facts, e)
+	}
+	return e, nil
+}
+
+// externalEntry is EntryOf for an external service.
+func externalEntry(v View, s *model.Service, spec *model.RegistrationSpec) (*model.Registration, error) {
+	facts := model.EntryFacts{Service: s}
+	if uid := s.External.NodeUID; uid != "" { // the deletion of its node must not withdraw it
+		facts.Node = cmp.Or(v.NodeByUID(uid), &model.Node{UID: uid, Addr: s.Address()})
+	}
+	e, err := fillEntry(facts, spec)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := netip.ParseAddr(s.Address()); err != nil && e.Address == "" {
+		return nil, model.InvalidField("registerWhenStable.address",
+			"the discovery feed has no host names; give the entry an IP address")
+	}
+	if state.HasDefaultEntries(s) && state.IsFeedNameOfApp(v, e.Cluster, e.Service) {
+		return nil, model.Errorf(model.Conflict, "an app publishes %s/%s now: choose an entry, or none, with "+
+			"muster service update %s --register", e.Cluster, e.Service, s.ID)
+	}
+	e.Address = cmp.Or(e.Address, s.Address())
+	if e.Port == nil && s.Port != 0 {
+		e.Port = &s.Port
+	}
+	return e, e.Validate()
+}
+
+// fillEntry executes the templates of an entry, and sets the defaults that do not depend on where its service runs.
+func fillEntry(facts model.EntryFacts, spec *model.RegistrationSpec) (*model.Registration, error) {
+	e := &model.Registration{
+		Cluster: spec.Cluster, Protocol: spec.Protocol, Service: spec.Service, Port: spec.Port,
+		Priority: model.DefaultPriority,
+		TTL:      spec.TTL, Annotations: model.Map{},
+	}
+	if e.Service == "" {
+		e.Service = facts.Service.Name
+	}
+	if spec.Priority != nil {
+		e.Priority = *spec.Priority
+	}
+	var err error
+	if e.Address, err = facts.FillIn("address", spec.Address); err != nil {
+		return nil, err
+	}
+	for name, value := range spec.Annotations {
+		if e.Annotations[name], err = facts.FillIn("annotations."+name, value); err != nil {
+			return nil, err
+		}
 	}
 	return e, nil
 }

@@ -182,6 +182,9 @@ func (r *Area) Withheld(f model.RegistrationFilter) ([]Withheld, error) {
 		if len(s.RegisterWhenStable) == 0 || s.Gone() || s.Desired != model.WantRunning || v.HasEntries(s.ID) {
 			continue
 		}
+		if state.IsInMaintenance(s) {
+			continue
+		}
 		for _, entry := range r.entriesOf(v, s) {
 			if f.Matches(&entry) && v.Entry(model.OwnEntryKey(&entry)) == nil {
 				out = append(out, Withheld{&entry, fleet.HealthOf(v, s).Health})

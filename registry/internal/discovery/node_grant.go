@@ -76,8 +76,11 @@ func hasExpiringKey(v View, s *model.Service) bool {
 	return k != nil && k.ExpiresAt != nil && k.StatusAt(time.Now()) == model.KeyActive
 }
 
-// isOfOperator reports whether the owner of an entry is anything but a service that a node has registered.
+// isOfOperator reports whether the owner of an entry is anything but the service of a node or of a REGISTRAR.
 func (o owned) isOfOperator(owner string) bool {
 	s := o.v.Service(model.ServiceID(owner))
-	return s == nil || !s.RegisteredByNode()
+	if s == nil {
+		return true
+	}
+	return !s.RegisteredByNode() && state.RegistrarOf(s) == ""
 }

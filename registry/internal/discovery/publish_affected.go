@@ -51,6 +51,13 @@ func (g *publishPolicy) due(v View, work dueServices) dueServices {
 			}
 		}
 	}
+	if slices.ContainsFunc(work.Changes, func(c *model.Change) bool { return c.Node != nil }) {
+		for s := range state.ExternalServices(v) {
+			if s.External.NodeUID != "" { // its templates may read that node
+				ids[s.ID] = true
+			}
+		}
+	}
 	for id := range ids {
 		g.prune(v, id)
 	}

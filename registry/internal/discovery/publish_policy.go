@@ -198,7 +198,7 @@ type owned struct {
 }
 
 // add adds a service to the owners of an entry. The first owner determines the entry's content, but services that
-// nodes have registered count last. The entry is stale only if it is for all owners.
+// nodes or REGISTRAR keys have registered count last. The entry is stale only if it is for all owners.
 func (o owned) add(entry model.Registration, id model.ServiceID, status model.EntryStatus) {
 	key := model.OwnEntryKey(&entry)
 	if e := o.entries[key]; e != nil {
@@ -231,6 +231,8 @@ func (r *Area) stable(v View, g *publishPolicy, s *model.Service) (status model.
 		return model.EntryRegistered, false
 	case why == nodeSilent && published && v.Holds(model.Brake):
 		return model.EntryStale, false
+	case why != inMaintenance && state.IsInDoubt(s):
+		return model.EntryStale, false
 	case why != "":
 		if _, wasWell := g.well[s.ID]; (wasWell || published) && fails(v, s) {
 			r.heartbeats.Flaps.MarkFailed(s.ID, time.Now())
@@ -258,8 +260,15 @@ func (r *Area) stable(v View, g *publishPolicy, s *model.Service) (status model.
 // nodeSilent is the reason of a service that is not stable because its node is not HEALTHY.
 const nodeSilent = "its node is not HEALTHY"
 
+const inMaintenance = "it is in maintenance"
+
 // WhyUnstable returns why a service cannot be in the discovery feed, or "" when it can.
-func WhyUnstable(v View, s *model.Service) string { return cmp.Or(WhyUnhealthy(v, s), withheld(s)) }
+func WhyUnstable(v View, s *model.Service) string {
+	if state.IsInMaintenance(s) {
+		return inMaintenance
+	}
+	return cmp.Or(WhyUnhealthy(v, s), withheld(s))
+}
 
 // WhyUnhealthy returns what is wrong with a service, its instance or its node, or "".
 func WhyUnhealthy(v View, s *model.Service) string {
@@ -268,9 +277,9 @@ func WhyUnhealthy(v View, s *model.Service) string {
 	switch {
 	case s.Desired != model.WantRunning:
 		return "it is about to be stopped"
-	case i == nil:
+	case i == nil && s.External == nil:
 		return "its instance is gone"
-	case i.Status != model.Running:
+	case i != nil && i.Status != model.Running:
 		return "its instance is " + string(i.Status)
 	case s.Status != model.ServiceRunning:
 		return "it is " + string(s.Status)
@@ -278,6 +287,7 @@ func WhyUnhealthy(v View, s *model.Service) string {
 		return "it is " + string(s.Health)
 	case awaitsFirstResults(v, s):
 		return "its checks have not all run"
+	case s.External != nil: // only its checks decide
 	case n == nil || !n.Live():
 		return "its node is gone"
 	case n.Status != model.Healthy:
@@ -318,6 +328,12 @@ func hasUnreachablePort(s *model.Service, n *model.Node) bool {
 
 // fails reports whether a service that should be healthy is not, although its instance and its node are.
 func fails(v View, s *model.Service) bool {
+	if state.IsInMaintenance(s) {
+		return false
+	}
+	if s.External != nil {
+		return !state.AwaitsCheck(s) // as after a change of its address
+	}
 	i := v.AnyInstance(s.InstanceID)
 	n := v.NodeByUID(state.NodeOf(i))
 	return s.Desired == model.WantRunning && i != nil &&
@@ -326,6 +342,9 @@ func fails(v View, s *model.Service) bool {
 
 // heardOf reports whether the service's node has sent a recent heartbeat to this server process.
 func (r *Area) heardOf(v View, s *model.Service) bool {
+	if s.External != nil { // this process checks it
+		return true
+	}
 	at := r.heartbeats.Beats.LastSeen(state.NodeOf(v.AnyInstance(s.InstanceID)))
 	return !at.IsZero() && time.Since(at) < r.Opts.Liveness.UnhealthyAfter
 }

@@ -38,12 +38,16 @@ func (e Explainer) judgeNode(n *model.Node) (found []*Finding) {
 	return found
 }
 
-// isProblemOfService reports whether a condition only repeats the problem of a service or its app.
+// isProblemOfService reports whether a condition only repeats the problem of a service or its app, or concerns a
+// service in maintenance.
 func (e Explainer) isProblemOfService(c model.NodeCondition) bool {
+	s := e.View.Service(model.ServiceID(c.Object))
+	if s != nil && state.IsInMaintenance(s) {
+		return true
+	}
 	if c.Code != model.ServiceFlapping {
 		return c.Code == model.FailedService
 	}
-	s := e.View.Service(model.ServiceID(c.Object))
 	return s != nil && state.SettleTime(s) > 0
 }
 
@@ -213,6 +217,7 @@ func (e Explainer) judgeInstance(i *model.Instance) (found []*Finding, unsettled
 		isReplica = isReplica || s.Replica != nil
 		awaitsEntries := v.Severity == model.SeverityOK && len(s.RegisterWhenStable) > 0 && !e.View.HasEntries(s.ID)
 		unsettled = unsettled || awaitsEntries || v.Severity == model.SeverityBusy
+		found = append(found, e.maintenanceNotices(s, i)...)
 		own := v.State == stuck || s.Replica == nil && !v.Stale
 		instanceIsWell := i.Status == model.Running || hasLostItsInstance(s, i)
 		if own && v.Severity.IsProblem() && instanceIsWell && !i.Isolated {
@@ -244,7 +249,12 @@ func (e Explainer) instanceFinding(i *model.Instance, severity model.Severity) *
 }
 
 func (e Explainer) serviceFinding(s *model.Service, i *model.Instance, severity model.Severity) *Finding {
-	f := e.instanceFinding(i, severity)
+	var f *Finding
+	if s.External != nil {
+		f = externalFinding(s, severity)
+	} else {
+		f = e.instanceFinding(i, severity)
+	}
 	f.Key = "service/" + string(s.ID)
 	f.Code = problemcode.ServiceUnhealthy
 	f.Kind, f.SubjectID, f.Name = model.KindService, string(s.ID), s.Name

@@ -15,6 +15,11 @@ func (e Explainer) Service(s *model.Service) *model.Why {
 	w := e.begin(model.KindService, string(s.ID), s.Name, e.ServiceVerdict(s))
 	w.Evidence = e.Facts.ServiceEvidence(s)
 	w.noteOutputs(s.Reason().Output)
+	w.explainMaintenance(s)
+	if s.External != nil {
+		w.explainExternal(s)
+		return w.Why
+	}
 	w.Summary = fmt.Sprintf("service %s (%s) is %s in %s", s.ID, s.Name, e.serviceState(s), s.InstanceID)
 	i := e.View.AnyInstance(s.InstanceID)
 	var n *model.Node
@@ -66,6 +71,9 @@ func (e Explainer) serviceState(s *model.Service) string {
 }
 
 func (e Explainer) serviceReason(s *model.Service) string {
+	if state.IsInMaintenance(s) {
+		return phrase.Maintenance(s.Maintenance)
+	}
 	health, reason := e.Facts.Health(s)
 	if health != model.HealthOK || s.Status != model.ServiceRunning {
 		return cmp.Or(reason, s.StatusReason)
@@ -169,6 +177,10 @@ func listened(s *model.Service) bool {
 
 // logs advises where to read the output. For a registered process, this is the output of its instance.
 func (w answer) logs(s *model.Service) {
+	if s.External != nil {
+		w.advise(model.Remedy{Title: "Look at its host", Text: "look at the program and its log on " + s.Address()})
+		return
+	}
 	if s.Announced {
 		w.output("read the output of its instance: %s", string(s.InstanceID))
 		return
@@ -217,6 +229,9 @@ func (w answer) runs(s *model.Service) {
 		w.because("%s", orNothing(cmp.Or(reason, s.StatusReason)))
 		w.logs(s)
 	}
+	if health == model.HealthBad && s.RemoveAfter > 0 && s.Maintenance == nil {
+		w.because("it is removed when a check has been CRITICAL for %s", phrase.Span(s.RemoveAfter))
+	}
 	if state.FailsFrontPage(s) {
 		w.Well = false
 		w.because("%s", s.Replica.Front.Failure)
@@ -249,7 +264,7 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 	}
 	w.because("%s", text)
 	w.logs(s)
-	if advice := s.PortCheckAdvice(); advice != "" {
+	if advice := s.PortCheckAdvice(); advice != "" && s.External == nil {
 		w.advise(model.Remedy{Title: "Correct the port", Text: advice})
 	}
 	switch c.Kind {
@@ -276,6 +291,8 @@ func describeHealthy(s *model.Service) string {
 	switch {
 	case !s.Announced:
 		return "its process runs, and all of its checks are OK"
+	case len(s.Checks) == 0 && s.External != nil:
+		return "it has no checks, so it always counts as healthy"
 	case len(s.Checks) == 0:
 		return "it has no checks, so it counts as healthy while its instance runs"
 	}

@@ -35,6 +35,9 @@ func (e Explainer) Summaries(capacity func(*model.Node) model.Capacity) []*model
 			s.instance(i)
 		}
 	}
+	for service := range state.ExternalServices(e.View) {
+		s.external(service)
+	}
 	return s.Summaries
 }
 
@@ -195,6 +198,8 @@ func (e Explainer) Cluster(problems map[string]*Finding, summaries []*model.Summ
 		for _, p := range w.Problems[:min(len(w.Problems), named)] {
 			w.because("%s", p.Summary)
 		}
+	case counts[model.KindNode] == 0 && counts[model.KindService] > 0:
+		w.Well, w.Summary = true, "nothing is wrong with "+phrase.Counted(counts[model.KindService], "service")
 	case counts[model.KindNode] == 0:
 		w.Well, w.Summary = true, "nothing is wrong, and no machine has joined yet"
 		w.advise(model.Remedy{Title: "Add a machine", Text: "add a node: %s", Command: "muster token create"})

@@ -9,7 +9,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// Unit is what is judged at once: a node by its name, an app, an instance with its services, or a job by its key.
+// Unit is what is judged at once: a node by its name, an app, an instance with its services, an external service, or a
+// job by its key.
 // The zero value stands for the conditions and the symptoms, which change without a commit.
 type Unit struct {
 	Kind model.ChangeKind
@@ -28,6 +29,9 @@ func Units(v state.View) iter.Seq[Unit] {
 	for i := range v.Instances() {
 		all[Unit{model.KindInstance, string(i.ID)}] = true
 	}
+	for s := range state.ExternalServices(v) {
+		all[Unit{model.KindService, string(s.ID)}] = true
+	}
 	for key := range state.Jobs.From(v, "") {
 		all[Unit{model.KindJob, key}] = true
 	}
@@ -38,6 +42,10 @@ func Units(v state.View) iter.Seq[Unit] {
 func AddChanged(v state.View, changes []*model.Change, due map[Unit]bool) {
 	nodes := map[model.NodeUID]bool{}
 	addService := func(s *model.Service) {
+		if s.External != nil {
+			due[Unit{model.KindService, string(s.ID)}] = true
+			return
+		}
 		due[Unit{model.KindInstance, string(s.InstanceID)}] = true
 		if s.Replica != nil {
 			due[Unit{model.KindApp, string(s.Replica.AppID)}] = true
@@ -91,6 +99,8 @@ func (e Explainer) Judge(u Unit) (found []*Finding, unsettled bool) {
 		found = e.judgeApp(e.View.App(model.AppID(u.ID)))
 	case model.KindInstance:
 		found, unsettled = e.judgeInstance(e.View.Instance(model.InstanceID(u.ID)))
+	case model.KindService:
+		found, unsettled = e.judgeExternal(e.View.Service(model.ServiceID(u.ID)))
 	case model.KindJob:
 		found = e.judgeJob(state.Jobs.Get(e.View, u.ID))
 	default:

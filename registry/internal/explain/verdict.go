@@ -128,6 +128,9 @@ func (e Explainer) ServiceVerdict(s *model.Service) model.Verdict {
 
 // placedService judges a service by its record and those of its instance and node. Both may be nil.
 func placedService(s *model.Service, i *model.Instance, n *model.Node) model.Verdict {
+	if s.External != nil || state.IsInMaintenance(s) {
+		return state.ServiceVerdict(s)
+	}
 	if i == nil {
 		return is(s.Status, model.SeverityIdle)
 	}
@@ -166,6 +169,9 @@ func isInterrupted(s *model.Service) bool {
 func (e Explainer) serviceVerdict(s *model.Service, i *model.Instance, n *model.Node) model.Verdict {
 	v := placedService(s, i, n)
 	switch {
+	case state.IsInMaintenance(s):
+	case s.External != nil:
+		return e.runningVerdict(v, s, nil)
 	case i == nil, v.Stale, isInterrupted(s):
 	case waitsForInstance(s, i, n):
 		return e.machineVerdict(i, n)

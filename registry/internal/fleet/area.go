@@ -28,6 +28,8 @@ type Area struct {
 	catalog    *catalog.Area
 
 	CheckOutputs   checkOutputs
+	protected      protectedNetworks
+	leases         leaseClock
 	retriesWaiting atomic.Bool // since the last PlaceOnFreedMemory, room was counted that no commit may free
 	overuses       sync.Map    // of overuse, by the name of the node
 }

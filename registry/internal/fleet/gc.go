@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -31,6 +32,7 @@ func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
 	}
 	for _, s := range services {
 		w.ForgetService(s, "removed a while ago")
+		heartbeats.ForgetFlaps(r.heartbeats, s.ID)
 		r.CheckOutputs.Forget(s.ID)
 	}
 	for _, n := range r.outlivedNodes(v, now) {

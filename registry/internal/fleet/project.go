@@ -18,6 +18,9 @@ func ProjectOfInstance(v View, i *model.Instance) string {
 
 // ProjectOfService does the same as ProjectOfInstance for a service.
 func ProjectOfService(v View, s *model.Service) string {
+	if s.External != nil && v.Scope.SeesApps() {
+		return model.DefaultProject
+	}
 	if s.Replica != nil {
 		if a := v.App(s.Replica.AppID); a != nil {
 			return strings.ToLower(a.Project)

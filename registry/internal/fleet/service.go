@@ -45,6 +45,9 @@ func (r *Area) DeployService(ctx context.Context, in model.DeployServiceInput) (
 		if noUpload != nil { // only here, because a repeated requestId needs no upload
 			return nil, noUpload
 		}
+		if err := admitCheckSecrets(ctx, v, core.ValueOrZero(in.InstanceID), in.Checks); err != nil {
+			return nil, err
+		}
 		if in.InstanceID == nil {
 			return r.deployWithInstance(v, w, &in)
 		}
@@ -102,7 +105,7 @@ func (r *Area) createService(
 	request := r.NewRequest(model.PrincipalOf(ctx), requestID, input)
 	var out *model.Service
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
-		v.Scope = state.ScopeOf(ctx)
+		v.Scope = registrationScope(ctx)
 		earlier, err := request.EarlierResult(v)
 		if err != nil {
 			return err
@@ -248,6 +251,9 @@ func (r *Area) StartService(ctx context.Context, id model.ServiceID) (*model.Ser
 	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
 		if s.Status == model.ServiceUnknown {
 			return nil, unadopted(s)
+		}
+		if s.External != nil {
+			return nil, announced(s)
 		}
 		switch s.Status {
 		case model.ServiceStopped, model.ServiceFailed, model.ServiceStopping, model.ServiceLost:
@@ -419,13 +425,9 @@ func (r *Area) changeService(
 	var out *model.Service
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
-		id, err := core.ResolveServiceID(v, id)
+		s, err := findServiceToChange(ctx, v, id)
 		if err != nil {
 			return err
-		}
-		s := v.Service(id)
-		if s == nil || s.Gone() {
-			return core.ServiceNotFound(id)
 		}
 		out, err = change(v, w, s)
 		return err

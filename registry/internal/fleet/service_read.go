@@ -73,6 +73,9 @@ func servicesOn(v View, uid model.NodeUID) (services []*model.Service) {
 	for i := range v.InstancesOn(uid) {
 		services = append(services, v.ServicesOf(i.ID)...)
 	}
+	isListedHere := func(s *model.Service) bool { return s.External != nil && s.External.NodeUID == uid && v.SeesService(s) }
+	services = slices.AppendSeq(services, state.Where(state.ExternalServices(v), isListedHere))
+	services = slices.AppendSeq(services, state.Where(state.RemovedServices(v), isListedHere))
 	slices.SortFunc(services, func(a, b *model.Service) int {
 		return cmp.Compare(state.SequenceNumber(string(a.ID)), state.SequenceNumber(string(b.ID)))
 	})
@@ -91,7 +94,7 @@ func ServiceMatcher(v View, f *model.ServiceFilter) (func(*model.Service) bool, 
 	}
 	return func(o *model.Service) bool {
 		return f.Matches(o) && (!o.Gone() || len(f.Status) > 0) &&
-			(uid == "" || state.NodeOf(v.AnyInstance(o.InstanceID)) == uid) &&
+			(uid == "" || state.NodeOfService(v, o) == uid) &&
 			(f.Project == nil || *f.Project != "" && ProjectOfService(v, o) == model.ProjectName(*f.Project)) &&
 			(len(f.Health) == 0 || slices.Contains(f.Health, HealthOf(v, o).Health))
 	}, nil

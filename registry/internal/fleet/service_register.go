@@ -8,16 +8,25 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// RegisterService adds a process that already runs in an instance as a service. It is checked, exposed and published
-// like a deployed service, but never started or stopped. For a NODE key, checkEntries must accept the service.
+// RegisterService adds a process that already runs in an instance or elsewhere as a service. It is checked and
+// published like a deployed service, but never started or stopped. checkEntries must accept an external service, and
+// that of a NODE key.
 func (r *Area) RegisterService(
 	ctx context.Context, in model.RegisterServiceInput, checkEntries func(View, *model.Service) error,
 ) (*model.Service, int64, error) {
+	if err := requireRoleToRegister(ctx, &in); err != nil {
+		return nil, 0, err
+	}
 	complete, err := r.completeRegistration(&in)
 	if err != nil {
 		return nil, 0, err
 	}
 	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*model.Service, error) {
+		s := r.NewService(v, complete)
+		s.Announced, s.RemoveAfter = true, in.RemoveAfter
+		if in.IsExternal() {
+			return externalChange{r, &in, checkEntries}.register(ctx, v, w, s)
+		}
 		existing, err := existingRegistration(v, &in)
 		if err != nil {
 			return nil, err
@@ -25,10 +34,11 @@ func (r *Area) RegisterService(
 		if existing != nil {
 			return existing, RequireOwnService(ctx, v, existing)
 		}
-		s := r.NewService(v, complete)
-		s.Announced = true
 		i, err := hosting(v, in.InstanceID, s)
 		if err != nil {
+			return nil, err
+		}
+		if err := admitCheckSecrets(ctx, v, i.ID, s.Checks); err != nil {
 			return nil, err
 		}
 		if model.PrincipalOf(ctx).Role != model.NodeAgent {

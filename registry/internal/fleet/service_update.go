@@ -22,6 +22,13 @@ func UpdateService(
 			return nil, err
 		}
 		merged := mergeUpdate(s, in)
+		if s.External != nil {
+			mergeExternalUpdate(merged, s, in)
+			return externalChange{r, merged, checkEntries}.update(ctx, v, w, s)
+		}
+		if in.Address != nil || in.NodeID != nil {
+			return nil, model.InvalidField("address", "service %s is in an instance, and has its address and node", s.ID)
+		}
 		if merged.Port <= 0 && merged.Publish != nil && in.Publish == nil {
 			return nil, model.InvalidField("port",
 				"a node port leads to it; remove that too, with --publish none, or ports: [] in the API")
@@ -32,6 +39,7 @@ func UpdateService(
 		}
 		v.Scope = state.Scope{} // the names and ports of what the caller cannot see count too
 		next := withExposure(s, r.NewService(v, complete))
+		next.RemoveAfter = merged.RemoveAfter
 		i, err := r.admitUpdate(ctx, v, next)
 		if err != nil {
 			return nil, err
@@ -79,6 +87,13 @@ func (r *Area) admitUpdate(ctx context.Context, v View, next *model.Service) (*m
 			return nil, err
 		}
 	}
+	if next.RegisteredByNode() && sendsSecret(next.Checks...) {
+		return nil, model.Errorf(model.Forbidden,
+			"a node has registered service %s, so its checks cannot name secrets: register it with an OPERATOR key", next.ID)
+	}
+	if err := admitCheckSecrets(ctx, v, i.ID, next.Checks); err != nil {
+		return nil, err
+	}
 	return i, r.givePort(v, next, i)
 }
 
@@ -93,6 +108,7 @@ func mergeUpdate(s *model.Service, in model.UpdateServiceInput) *model.RegisterS
 		RegisterWhenStable: s.RegisterWhenStable,
 		StableFor:          *cmp.Or(in.StableFor, &s.StableFor),
 		RequireReachable:   *cmp.Or(in.RequireReachable, &s.RequireReachable),
+		RemoveAfter:        *cmp.Or(in.RemoveAfter, &s.RemoveAfter),
 	}
 	switch {
 	case in.Publish != nil, in.Ports != nil:
@@ -105,7 +121,7 @@ func mergeUpdate(s *model.Service, in model.UpdateServiceInput) *model.RegisterS
 	if in.Checks != nil {
 		merged.Checks = in.Checks
 	}
-	if in.RegisterWhenStable != nil {
+	if in.RegisterWhenStable != nil || in.ResetEntries {
 		merged.RegisterWhenStable = in.RegisterWhenStable
 	}
 	return merged

@@ -98,6 +98,9 @@ func (f *flaps) forget(id model.ServiceID) {
 	delete(f.services, id)
 }
 
+// ForgetFlaps drops the failures of a deleted service, which may have had no node that would notice.
+func ForgetFlaps(r *Area, id model.ServiceID) { r.Flaps.forget(id) }
+
 // flapping adds a condition for each flapping service of a node.
 func (r *Area) flapping(out []model.NodeCondition, v View, n *model.Node) []model.NodeCondition {
 	for _, id := range r.Flaps.ids() {

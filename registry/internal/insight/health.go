@@ -67,7 +67,10 @@ func (h *healthScope) checkObjects() error {
 	if len(services) == 0 {
 		return core.ServiceNotFound(model.ServiceID(h.service.given))
 	}
-	if len(h.namedInstances(0)) == 0 {
+	if h.instance.isSet() && len(h.namedInstances(0)) == 0 {
+		if services[0].External != nil {
+			return model.InvalidField("serviceId", "the service %s is external; omit instanceId", services[0].ID)
+		}
 		return model.InvalidField("serviceId",
 			"the service %s is in instance %s; omit instanceId", services[0].ID, services[0].InstanceID)
 	}
@@ -91,7 +94,7 @@ func (h *healthScope) namedInstances(revision int64) (found []*model.Instance) {
 	}
 	for _, s := range h.service.services(v) {
 		hasEnded := h.service.name != "" && s.Gone() && s.Revision < revision
-		if i := instanceOf(v, s); !hasEnded && h.instance.matchesInstance(i) {
+		if i := instanceOf(v, s); !hasEnded && s.External == nil && h.instance.matchesInstance(i) {
 			found = append(found, i)
 		}
 	}
@@ -136,7 +139,7 @@ func (h *healthScope) presentsInstance(i *model.Instance) bool {
 func (h *healthScope) wantsService(s *model.Service) bool {
 	i := instanceOf(h.registry.View(), s)
 	return h.wants(model.KindService) && h.service.matches(string(s.ID), s.Name, i.AppPath) &&
-		h.instance.matchesInstance(i) && h.on(i.NodeUID) && h.within(i.AppPath)
+		h.service.matchesEndpoint(s) && h.instance.matchesInstance(i) && h.on(i.NodeUID) && h.within(i.AppPath)
 }
 
 // wantsCluster reports whether conditions of the cluster match. A filter by node, instance or project excludes them.
@@ -187,7 +190,8 @@ func (h *healthScope) wantsProblem(p *state.Problem, revision int64) bool {
 		return h.namesInstanceOn(p.NodeUID, revision)
 	case p.Kind == model.KindService && h.service.isSet():
 		isInInstance := !h.instance.isSet() || h.namesInstance(p.InstanceID, revision)
-		return isInInstance && h.service.matches(p.SubjectID, p.Subject, p.Project+"/")
+		return isInInstance && h.service.matches(p.SubjectID, p.Subject, p.Project+"/") &&
+			h.service.matchesEndpoint(h.registry.View().Service(model.ServiceID(p.SubjectID)))
 	}
 	return h.namesInstance(p.InstanceID, revision)
 }
@@ -231,7 +235,9 @@ func (h *healthScope) matchService(c *model.Change) (deliver, left bool) {
 	pauseHasFailed := !newHealth && c.Previous.Paused && !isPaused && c.Service.Health == model.HealthBad
 	newStatus := (c.Status != c.PreviousStatus || isPaused) && (h.all || h.project != "")
 	checkHasFailed := state.HasUnknownCheck(c.Service) && altersSeverity(c)
-	return (left || newHealth || newStatus || pauseHasFailed || checkHasFailed) && h.wantsService(c.Service), left
+	newMaintenance := c.Previous != nil && c.Previous.Maintenance != state.IsInMaintenance(c.Service)
+	isNews := left || newHealth || newStatus || pauseHasFailed || checkHasFailed || newMaintenance
+	return isNews && h.wantsService(c.Service), left
 }
 
 func (h *healthScope) present(v View) []state.Walk {

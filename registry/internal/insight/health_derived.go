@@ -220,7 +220,7 @@ func (d *derivation) followService(s *model.Service) {
 	if i == nil {
 		return
 	}
-	if d.service.name != "" && d.service.matches(d.cause.ObjectID, d.cause.Service.Name, i.AppPath) {
+	if d.service.name != "" && d.service.matchesService(d.v, d.cause.Service) {
 		d.followName(i, d.cause.Service.Gone())
 	}
 	if c := state.PresentInstance(d.v, i); d.wantsPresent(c) && d.mayAlterInstance(i) {

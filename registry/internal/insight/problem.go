@@ -8,8 +8,10 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/alerts"
 	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/external"
 	"github.com/muster-cloud/muster/registry/internal/following"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -51,6 +53,8 @@ func (r *Area) observeSymptoms(v View) *observation {
 			verdicts.Symptoms(v),
 			volumes.KeptSymptoms(r.volumes, v),
 			versions.InPlaceNotices(v),
+			external.Symptoms(v),
+			catalog.CheckSecretSymptoms(v),
 			core.DrillSymptoms(v),
 			core.StepSymptoms(r.Core),
 		)

@@ -116,6 +116,9 @@ func (r *Area) usageHistory(
 		return nil, nil, err
 	}
 	if s := v.Service(model.ServiceID(id)); s != nil {
+		if err := core.RequireInstance(s, "measure its usage"); err != nil {
+			return nil, nil, err
+		}
 		id = string(s.InstanceID)
 	}
 	if v.Instance(model.InstanceID(id)) == nil && v.App(model.AppID(id)) == nil && v.LiveNode(id) == nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 )
@@ -13,16 +14,18 @@ import (
 type watchedName struct {
 	given         string
 	project, name string // of [PROJECT/]NAME; both are empty if an object has that id
+	endpoint      string // of NAME@ADDRESS[:PORT]
 }
 
 func newWatchedName(given string, isID bool) watchedName {
 	if isID {
 		return watchedName{given: given}
 	}
-	if project, name, found := strings.Cut(given, "/"); found {
-		return watchedName{given, strings.ToLower(project), name}
+	path, endpoint, _ := strings.Cut(given, "@")
+	if project, name, found := strings.Cut(path, "/"); found {
+		return watchedName{given, strings.ToLower(project), name, endpoint}
 	}
-	return watchedName{given: given, name: given}
+	return watchedName{given: given, name: path, endpoint: endpoint}
 }
 
 func watchInstance(v View, given *model.InstanceID) watchedName {
@@ -53,6 +56,18 @@ func (w watchedName) matchesInstance(i *model.Instance) bool {
 	return w.matches(string(i.ID), i.Name, i.AppPath)
 }
 
+func (w watchedName) matchesService(v View, s *model.Service) bool {
+	return w.matches(string(s.ID), s.Name, instanceOf(v, s).AppPath) && w.matchesEndpoint(s)
+}
+
+// matchesEndpoint reports whether a service, which may be nil, has the address in the name, if that has one.
+func (w watchedName) matchesEndpoint(s *model.Service) bool {
+	if !strings.Contains(w.given, "@") {
+		return true
+	}
+	return s != nil && s.External != nil && naming.SelectsEndpoint(w.endpoint, s.Address(), s.Port)
+}
+
 // instances returns the matching instances, also terminated ones.
 func (w watchedName) instances(v View) []*model.Instance {
 	if i := v.Instance(model.InstanceID(w.given)); i != nil {
@@ -67,12 +82,16 @@ func (w watchedName) services(v View) []*model.Service {
 	if s := v.Service(model.ServiceID(w.given)); s != nil {
 		return []*model.Service{s}
 	}
-	isOther := func(s *model.Service) bool { return !w.matches(string(s.ID), s.Name, instanceOf(v, s).AppPath) }
+	isOther := func(s *model.Service) bool { return !w.matchesService(v, s) }
 	return slices.DeleteFunc(slices.Collect(v.ServicesNamed(w.name)), isOther)
 }
 
-// instanceOf returns the instance of a service. Of one that was deleted, only the id is known.
+// instanceOf returns the instance of a service. Of one that was deleted, only the id is known. For an external
+// service, it has only the node and the project, and matches no id or name.
 func instanceOf(v View, s *model.Service) *model.Instance {
+	if s.External != nil {
+		return &model.Instance{NodeUID: s.External.NodeUID, AppPath: s.Name}
+	}
 	if i := v.AnyInstance(s.InstanceID); i != nil {
 		return i
 	}

@@ -228,10 +228,22 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 		return nil, err
 	}
 	e := r.explainer(ctx, lookUpTag)
+	if why, err := r.explainName(ctx, e, given); why != nil || err != nil {
+		return why, err
+	}
+	id, err := core.ResolveExternal(e.View, model.ServiceID(given), "")
+	if s := e.View.Service(id); s != nil {
+		return e.Service(s), nil
+	}
+	return nil, err
+}
+
+// explainName explains what an id or a name means apart from the names of external services, which count last.
+func (r *Area) explainName(ctx context.Context, e explain.Explainer, given string) (*model.Why, error) {
 	id := given
 	if !naming.IsInstanceID(id) && !naming.IsServiceID(id) {
 		var err error
-		if id, err = core.ResolveLoggedID(e.View, given); err != nil {
+		if id, err = core.ResolveHostedID(e.View, given); err != nil {
 			return nil, err
 		}
 	}

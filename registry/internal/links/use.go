@@ -51,6 +51,9 @@ func (u *uses) addApp(v View, a *model.App) {
 		for _, s := range release.Spec.Runtime.NamedSecrets {
 			u.secrets = append(u.secrets, state.SecretKey(a.Project, s.Name))
 		}
+		for _, name := range model.SecretsOfChecks(release.Spec.Checks...) {
+			u.secrets = append(u.secrets, state.SecretKey(a.Project, name))
+		}
 		for _, s := range release.Spec.Runtime.SecretEnv {
 			u.secrets = append(u.secrets, state.SecretKey(a.Project, s.Name))
 		}

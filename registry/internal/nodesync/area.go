@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/external"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/network"
@@ -28,6 +29,7 @@ type Area struct {
 	heartbeats *heartbeats.Area
 	agentcalls *agentcalls.Area
 	fleet      *fleet.Area
+	external   *external.Area
 
 	participants []Participant
 	start        *model.ServerStart // the start of this server; nil: the store does not record starts
@@ -43,6 +45,7 @@ type Areas struct {
 	Heartbeats *heartbeats.Area
 	AgentCalls *agentcalls.Area
 	Fleet      *fleet.Area
+	External   *external.Area
 }
 
 // New returns the area. It starts nothing.
@@ -54,6 +57,7 @@ func New(c *core.Core, uses Areas, participants ...Participant) *Area {
 		heartbeats: uses.Heartbeats,
 		agentcalls: uses.AgentCalls,
 		fleet:      uses.Fleet,
+		external:   uses.External,
 	}
 	r.participants = participants
 	return r

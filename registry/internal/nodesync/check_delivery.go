@@ -34,5 +34,6 @@ func (r *Area) isNewlyRegistered(ctx context.Context, id model.ServiceID) bool {
 	if err != nil || s == nil || s.Gone() {
 		return false
 	}
-	return s.Announced && s.Desired == model.WantRunning && r.Opts.Now().Sub(s.CreatedAt) < assignmentTime
+	return s.Announced && s.External == nil &&
+		s.Desired == model.WantRunning && r.Opts.Now().Sub(s.CreatedAt) < assignmentTime
 }

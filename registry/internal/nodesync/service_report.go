@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -106,7 +105,7 @@ func (r *Area) observeService(
 	if next.SHA256 == "" { // the first deployment fixes the checksum
 		next.SHA256 = m.SHA256
 	}
-	next.CheckResults = turned(s.CheckResults, m.Checks, now)
+	next.CheckResults = fleet.DatedResults(s.CheckResults, m.Checks, now)
 	next.Health, next.HealthReason = m.Health, m.HealthReason
 	next.SetReason(reportedReason(r.View(), i, s, m))
 	next.Health = state.HealthOf(next)
@@ -169,11 +168,8 @@ func observed(s, next *model.Service) string {
 	case next.Health != s.Health && next.Health == model.HealthOK && len(next.CheckResults) > 0:
 		return "all of its checks are OK"
 	}
-	for _, c := range next.CheckResults {
-		turned := func(before model.CheckResult) bool { return before.Name == c.Name && before.Status == c.Status }
-		if !slices.ContainsFunc(s.CheckResults, turned) {
-			return fmt.Sprintf("its check %s is %s", c.Name, c.Status)
-		}
+	if change := fleet.DescribeTurnedCheck(s, next); change != "" {
+		return change
 	}
 	switch {
 	case next.Restarts > s.Restarts:
@@ -206,28 +202,10 @@ func observable(s model.ServiceStatus) bool {
 	return false
 }
 
-// turned returns the status of each check and since when it has had that status. It leaves out the output and the time
-// of the last run, which change often.
-func turned(before, reported []model.CheckResult, now time.Time) []model.CheckResult {
-	out := make([]model.CheckResult, 0, len(reported))
-	for _, c := range reported {
-		since := &now
-		for _, old := range before {
-			if old.Name == c.Name && old.Status == c.Status {
-				since = old.Since
-			}
-		}
-		out = append(out, model.CheckResult{Name: c.Name, Status: c.Status, Since: since})
-	}
-	return out
-}
-
 func sameService(a, b *model.Service) bool {
-	same := func(x, y model.CheckResult) bool { return x.Name == y.Name && x.Status == y.Status }
 	return a.SHA256 == b.SHA256 && a.Status == b.Status && a.StatusReason == b.StatusReason &&
-		a.Health == b.Health && a.HealthReason == b.HealthReason && core.EqualPointees(a.Replica, b.Replica) &&
-		a.Restarts == b.Restarts && core.EqualPointees(a.PID, b.PID) && core.EqualPointees(a.ExitCode, b.ExitCode) &&
-		slices.EqualFunc(a.CheckResults, b.CheckResults, same) && state.HasUnknownCheck(a) == state.HasUnknownCheck(b)
+		fleet.HasSameHealth(a, b) && core.EqualPointees(a.Replica, b.Replica) &&
+		a.Restarts == b.Restarts && core.EqualPointees(a.PID, b.PID) && core.EqualPointees(a.ExitCode, b.ExitCode)
 }
 
 // reportable returns the service if the caller may report its TTL checks, otherwise nil. For a REGISTRAR, the key's
@@ -237,7 +215,13 @@ func (r *Area) reportable(ctx context.Context, idOrName string) (*model.Service,
 	if p.Role != model.Registrar {
 		return r.FindService(state.ScopeOf(ctx), idOrName)
 	}
+	if own, err := fleet.FindOwnLease(r.View(), p, model.ServiceID(idOrName)); err == nil {
+		return own, nil
+	}
 	s, err := r.FindService(state.Scope{}, idOrName)
+	if s != nil && state.RegistrarOf(s) != "" { // another key owns it
+		return nil, nil
+	}
 	if s != nil && p.Scope.HasService(s.Name) || s == nil && p.Scope.HasService(idOrName) {
 		return s, err
 	}
@@ -265,6 +249,9 @@ func (r *Area) ReportCheck(ctx context.Context, in model.ReportCheckInput) (*mod
 		return c.Name == in.Check && c.Kind == model.TTLCheck
 	}) {
 		return nil, model.InvalidField("check", "service %s has no TTL check %q", s.ID, in.Check)
+	}
+	if s.External != nil {
+		return r.external.ReportCheck(ctx, s.ID, in)
 	}
 	timed, cancel := context.WithTimeout(ctx, agentcalls.AnswerTime)
 	defer cancel()

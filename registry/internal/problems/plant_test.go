@@ -30,6 +30,7 @@ func plants() map[string]faultSwitch {
 	all := backupPlants()
 	for _, group := range []map[string]faultSwitch{
 		objectPlants(), updatePlants(), serverPlants(), nodePlants(), dataPlants(), hostPlants(), stepPlants(),
+		externalPlants(),
 	} {
 		maps.Copy(all, group)
 	}

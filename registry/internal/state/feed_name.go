@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	byFeedName   = "feed name"  // of releases, and of services that nodes have registered
-	byRegistrant = "registrant" // of those services
+	byFeedName   = "feed name"  // of releases, and of services whose entries give way to those of apps
+	byRegistrant = "registrant" // of services that nodes have registered
 )
 
 // feedName ignores case, as the DNS names of the discovery feed do.
@@ -30,7 +30,7 @@ func releaseFeedNames(r *model.Release) []string {
 }
 
 func nodeServiceFeedNames(s *model.Service) []string {
-	if s.Registrant == nil {
+	if s.Registrant == nil && !HasDefaultEntries(s) {
 		return nil
 	}
 	return feedNames(s.RegisterWhenStable, s.Name)
@@ -48,7 +48,8 @@ func IsFeedNameOfApp(v View, cluster, service string) bool {
 	return tableRelease.get(v, byFeedName, feedName(cluster, service)) != nil
 }
 
-// NodeServicesSharingNames returns the services that nodes have registered with a name of the release's entries.
+// NodeServicesSharingNames returns the services whose entries give way to those of a release: nodes have
+// registered them, or they are defaults.
 func NodeServicesSharingNames(v View, r *model.Release) (found []*model.Service) {
 	for _, name := range releaseFeedNames(r) {
 		found = slices.AppendSeq(found, tableService.all(v, byFeedName, name))

@@ -66,6 +66,9 @@ func InstanceVerdict(i *model.Instance) model.Verdict {
 
 // ServiceVerdict judges the record of a service.
 func ServiceVerdict(s *model.Service) model.Verdict {
+	if IsInMaintenance(s) {
+		return verdict("MAINTENANCE", model.SeverityIdle)
+	}
 	switch s.Status {
 	case model.ServiceRunning:
 		return healthVerdict(s)

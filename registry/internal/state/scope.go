@@ -68,6 +68,14 @@ func (s Scope) SeesInstance(v View, i *model.Instance) bool {
 	return s.SeesNode(v.NodeByUID(on))
 }
 
+// seesExternal reports whether the scope has the project or the node of an external service.
+func (s Scope) seesExternal(v View, service *model.Service) bool {
+	if s.All() || s.Project() != "" {
+		return s.SeesProject(model.DefaultProject)
+	}
+	return s.SeesNode(v.NodeByUID(service.External.NodeUID))
+}
+
 // SeesChange reports whether the changed object is in the scope. Internal changes are in no scope. A key with a
 // scope sees only the kinds that are listed here.
 func (s Scope) SeesChange(v View, c *model.Change) bool {
@@ -76,6 +84,8 @@ func (s Scope) SeesChange(v View, c *model.Change) bool {
 		return false
 	case s.All():
 		return true
+	case c.Service != nil && c.Service.External != nil:
+		return s.seesExternal(v, c.Service)
 	case s.Project() != "":
 		return !s.precedesHandover(v, c) && s.asOfChange(v, c).projectHasChange(v, c)
 	}

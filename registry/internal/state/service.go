@@ -30,12 +30,13 @@ func services() kind[model.ServiceID, model.Service] {
 
 		indexes: func() []*tableIndex {
 			return []*tableIndex{
-				index(byInstance, func(s *model.Service) model.InstanceID { return s.InstanceID }, InstanceNumber),
+				index(byInstance, func(s *model.Service) model.InstanceID { return s.InstanceID }, optionalInstance),
 				index(byName, serviceName, text),
 				index(byApp, appOf, optional),
 				index(byExpiry, expiryOf, optional),
 				index(byRegistrant, registrantOf, optional),
 				index(byAwaitedCheck, awaitedCheckKey, optional),
+				listIndex(byTrait, serviceTraits),
 				listIndex(byFeedName, nodeServiceFeedNames),
 			}
 		},
@@ -48,8 +49,21 @@ func services() kind[model.ServiceID, model.Service] {
 	}
 }
 
+// optionalInstance leaves external services out of the index of instances.
+func optionalInstance(id model.InstanceID) []byte {
+	if id == "" {
+		return nil
+	}
+	return InstanceNumber(id)
+}
+
 func serviceFacets(s *model.Service) *model.Facets {
-	return &model.Facets{Health: s.Health, Paused: IsPaused(s), Severity: ServiceVerdict(s).Severity}
+	return &model.Facets{
+		Health:      s.Health,
+		Paused:      IsPaused(s),
+		Severity:    ServiceVerdict(s).Severity,
+		Maintenance: IsInMaintenance(s),
+	}
 }
 
 // serviceChanged raises the desired revision of the service's node when its agent has to apply the change.
@@ -125,11 +139,17 @@ func OneOffServices(v View) iter.Seq[*model.Service] {
 
 // SeesService reports whether the service is in the scope.
 func (v View) SeesService(s *model.Service) bool {
+	if s.External != nil {
+		return v.Scope.seesExternal(v, s)
+	}
 	return v.Scope.All() || v.Scope.SeesInstance(v, v.AnyInstance(s.InstanceID))
 }
 
 // ServicesOf returns an instance's services in order of their number, including the removed ones.
 func (v View) ServicesOf(id model.InstanceID) []*model.Service {
+	if id == "" {
+		return nil
+	}
 	return slices.Collect(tableService.all(v, byInstance, id))
 }
 

@@ -23,6 +23,7 @@ const (
 	SecretName                            // SecretKey; only for users that get the present value at each start
 	SecretValue                           // the id
 	VariableValue                         // the id of a value of a project's variable
+	CheckSecret                           // the name in the header of a check, without the project of its user
 	keptRelease                           // the id of a release in a version
 	appHostPaths                          // hostPathsKey of an app; only for its instances
 )

@@ -103,6 +103,7 @@ func releaseUses(v View, r *model.Release) *userRow {
 	row.add(ImageDigest, r.ImageDigest)
 	row.add(Upload, model.UploadChecksum(r.Spec.DeployURL))
 	row.add(VariableValue, placeholder.Value.KeysIn(r.Env)...)
+	row.add(CheckSecret, model.SecretsOfChecks(r.Spec.Checks...)...)
 	row.addMounts(User{Release: r, App: v.App(r.AppID)})
 	return row
 }
@@ -129,6 +130,7 @@ func serviceUses(_ View, s *model.Service) *userRow {
 	if !s.Gone() {
 		row.add(Upload, model.UploadChecksum(s.DeployURL))
 		row.add(VariableValue, placeholder.Value.KeysIn(s.Env)...)
+		row.add(CheckSecret, model.SecretsOfChecks(s.Checks...)...)
 		row.addMounts(User{Service: s})
 	}
 	return row

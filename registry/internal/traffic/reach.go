@@ -98,6 +98,9 @@ func findCaller(v View, given string) (*directory.Member, error) {
 			candidates = append(candidates, s.InstanceID)
 		}
 	} else if s := v.Service(model.ServiceID(id)); s != nil {
+		if err := core.RequireInstance(s, "connect from it"); err != nil {
+			return nil, err
+		}
 		candidates = append(candidates, s.InstanceID)
 	} else if i := v.Instance(model.InstanceID(id)); i != nil {
 		candidates = append(candidates, i.ID)

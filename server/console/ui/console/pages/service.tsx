@@ -40,13 +40,13 @@ export function ServicePage({ id }: { id: string }): ReactNode {
       <Facts
         of={{
           Id: s.id,
-          Instance: <Name kind="INSTANCE" id={s.instanceId} />,
+          Instance: !s.address && <Name kind="INSTANCE" id={s.instanceId} />,
           Machine: line?.nodeId && <Name kind="NODE" id={line.nodeId} />,
           App: line?.appId && <AppName id={line.appId} />,
           Command: shownCommand(s.command),
           Address: line?.address,
           'Published ports': [...new Set(s.ports.map((p) => audience(p.address || s.node?.publishAddress)))].join('; '),
-          Restarts: String(s.restarts),
+          Restarts: !s.address && String(s.restarts),
           Variables: s.envNames.join(', '),
           Created: <Ago at={s.createdAt} />,
         }}
@@ -54,12 +54,13 @@ export function ServicePage({ id }: { id: string }): ReactNode {
       <Sections
         label="Parts of the service"
         parts={{
-          Logs: <Logs key={s.desired} source={s.announced ? { id: s.instanceId, name: s.name } : s} />,
+          Logs: !s.address && <Logs key={s.desired} source={s.announced ? { id: s.instanceId, name: s.name } : s} />,
           Checks: <Checks of={s} />,
           Terminal:
+            !s.address &&
             s.status !== 'REMOVED' &&
             (s.announced ? <Terminal instance={s.instanceId} /> : <Terminal services={[s]} />),
-          Charts: <Charts id={s.id} />,
+          Charts: !s.address && <Charts id={s.id} />,
           Changes: <Timeline filter={{ objectId: s.id }} logId={s.id} />,
         }}
       />

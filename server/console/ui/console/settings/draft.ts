@@ -1,6 +1,6 @@
 // Settings as the form holds them, and the edits that the user has made to them.
 import { commandLine } from '../format';
-import type { AppSettingsQuery } from '../operations';
+import type { AppSettingsQuery, CheckHeaderInput } from '../operations';
 import { type Name, names, settings } from './catalog';
 import type { Setting } from './setting';
 
@@ -37,6 +37,9 @@ export const flatten = (input: Values = {}): Values => ({ ...input, ...(input.ru
 const formatPair = ([name, value]: [string, string]): string =>
   `${name}=${/[\r\n]|^".*"$/.test(value) ? JSON.stringify(value) : value}`;
 
+const formatHeader = ({ name, value, secret }: CheckHeaderInput): string =>
+  secret ? `${name} from ${secret}` : formatPair([name, value ?? '']);
+
 export function formatValue(setting: Setting, value: unknown): string {
   if (value === undefined || value === null) return '';
   if (setting.kind === 'map') return Object.entries(value).map(formatPair).join('\n');
@@ -46,6 +49,8 @@ export function formatValue(setting: Setting, value: unknown): string {
       return commandLine(value as string[]);
     case 'lines':
       return (value as string[]).join('\n');
+    case 'headers':
+      return (value as CheckHeaderInput[]).map(formatHeader).join('\n');
     case 'flag':
       return value === Boolean(setting.on) ? '' : text;
     case 'choice':

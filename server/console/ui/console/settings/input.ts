@@ -2,7 +2,7 @@
 import { messageOf } from '../../session';
 import type { Client } from '../client';
 import { splitWords } from '../format';
-import { type DeployAppInput, ParseVariables } from '../operations';
+import { type CheckHeaderInput, type DeployAppInput, ParseVariables } from '../operations';
 import { type Name, names, runtimeSettings, settings } from './catalog';
 import {
   type Draft,
@@ -38,6 +38,13 @@ function parsePair(line: string): [string, string] {
   return [line.slice(0, equals).trim(), /^".*"$/.test(value) ? (JSON.parse(value) as string) : value];
 }
 
+function parseHeader(line: string): CheckHeaderInput {
+  const [, header, secret] = /^([^\s=]+) from (\S+)$/.exec(line.trim()) ?? [];
+  if (header) return { name: header, secret };
+  const [name, value] = parsePair(line);
+  return { name, value };
+}
+
 // parseValue returns undefined for the default.
 function parseValue({ kind, label, required }: Setting, typed: string): unknown {
   const text = typed.trim();
@@ -56,6 +63,8 @@ function parseValue({ kind, label, required }: Setting, typed: string): unknown 
       return splitWords(text);
     case 'lines':
       return linesOf(text).map((line) => line.trim());
+    case 'headers':
+      return linesOf(text).map(parseHeader);
     case 'map':
       return Object.fromEntries(linesOf(typed).map(parsePair));
     default:

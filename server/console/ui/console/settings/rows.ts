@@ -1,6 +1,6 @@
 // The fields of the settings that are lists. Their types make the compiler refuse a field of the schema that is missing.
 import type * as api from '../operations';
-import { choice, command, content, flag, limit, lines, map, number, type Setting, text } from './setting';
+import { choice, command, content, flag, headers, limit, lines, map, number, type Setting, text } from './setting';
 
 type Fields<Input, Without = never, With extends string = never> = Record<
   Exclude<keyof Input, Without> | With,
@@ -102,12 +102,14 @@ export const hook: Fields<api.HookInput, 'envPrefix'> = {
 };
 
 const http = { kinds: ['HTTP'], rare: true };
+const request = { kinds: ['HTTP', 'GRPC'], rare: true };
 
 export const check: Fields<api.CheckInput> = {
   name: text('Name of the check', '', required),
   kind: choice('Kind', {
     HTTP: 'HTTP request',
     TCP: 'TCP connection',
+    GRPC: 'gRPC health check',
     HEALTHCHECK: 'Command',
     EXEC: 'Command, 1 is a warning',
     TTL: 'Reported by the app',
@@ -115,8 +117,10 @@ export const check: Fields<api.CheckInput> = {
   path: text('Path', '/', { kinds: ['HTTP'] }),
   command: command('Check command', '', { kinds: ['EXEC', 'HEALTHCHECK'], required: true }),
   interval: text('Interval', '10s'),
-  port: number('Checked port', 'Same as the app', { kinds: ['HTTP', 'TCP'], rare: true }),
-  host: text('Host header', 'Address of the replica', http),
+  port: number('Checked port', 'Same as the app', { kinds: ['HTTP', 'TCP', 'GRPC'], rare: true }),
+  host: text('Host header', 'Address of the replica', request),
+  headers: headers('Request headers', 'NAME=VALUE, or NAME from SECRET', request),
+  grpcService: text('gRPC service', 'The whole server', { kinds: ['GRPC'] }),
   status: number('Expected status', '200 to 399', http),
   body: text('Expected text', 'Any', http),
   timeout: text('Timeout', '5s', rare),
@@ -126,8 +130,8 @@ export const check: Fields<api.CheckInput> = {
   startPeriod: text('Start period', '0s', rare),
   failAfter: number('Runs until it fails', '1', rare),
   passAfter: number('Runs until it passes', '1', rare),
-  tls: flag('Use HTTPS', http),
-  skipVerify: flag('Accept any certificate', http),
+  tls: flag('Use HTTPS', request),
+  skipVerify: flag('Accept any certificate', request),
 };
 
 export const restart: Fields<api.RestartPolicyInput> = {

@@ -7,6 +7,7 @@ export type Kind =
   | 'command'
   | 'lines'
   | 'map'
+  | 'headers' // of a check, one in each line
   | 'content' // text that is sent with its blanks and line breaks
   | 'file' // as base64
   | 'list'
@@ -44,6 +45,7 @@ export const limit = maker('limit');
 export const command = maker('command');
 export const lines = maker('lines');
 export const map = maker('map');
+export const headers = maker('headers');
 export const content = maker('content');
 
 export const flag = (label: string, more?: Partial<Setting>): Setting => ({ kind: 'flag', label, ...more });

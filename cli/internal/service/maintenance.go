@@ -1,0 +1,101 @@
+package service
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+const maintenanceEffects = `
+
+Entries leave the discovery feed, and with it DNS, templates and Prometheus. Checks
+continue, but raise no alert and remove nothing. Domains of instances and node ports keep
+serving, and an internal name still resolves to its last instance. muster render keeps
+the last entry of a name, unless it has --allow-empty. For the replicas of apps, use
+muster node drain.`
+
+func serviceMaintenanceCommand(cli *kit.CLI) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "maintenance SERVICE",
+		Short:   "Take a service out of the discovery feed without stopping it",
+		Long:    "Take a service out of the discovery feed without stopping it." + maintenanceEffects,
+		Example: "  muster service maintenance db --reason 'new disk' --for 1h\n  muster service maintenance db --end",
+		Args:    kit.ExactArgs(1, kit.ServiceArgument),
+	}
+	return withMaintenance(cli, c, func(in *model.SetMaintenanceInput, name string) { in.ServiceID = model.ServiceID(name) })
+}
+
+// NodeMaintenanceCommand returns `muster node maintenance`.
+func NodeMaintenanceCommand(cli *kit.CLI) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "maintenance NODE",
+		Short: "Take the services of a node out of the discovery feed",
+		Long: "Put the services that a node has now into maintenance. --end ends only what this\ncommand has set." +
+			maintenanceEffects,
+		Example: "  muster node maintenance web-1 --reason 'new kernel' --for 30m\n  muster node maintenance web-1 --end",
+		Args:    kit.ExactArgs(1, "the name of a node"),
+	}
+	return withMaintenance(cli, c, func(in *model.SetMaintenanceInput, name string) { in.NodeID = name })
+}
+
+// withMaintenance gives a command its flags and its action. setTarget puts its argument into the input.
+func withMaintenance(cli *kit.CLI, c *cobra.Command, setTarget func(*model.SetMaintenanceInput, string)) *cobra.Command {
+	var input model.SetMaintenanceInput
+	var duration time.Duration
+	c.Flags().StringVar(&input.Reason, "reason", "", "`TEXT` that says why")
+	c.Flags().DurationVar(&duration, "for", 0, "time after which the maintenance ends by itself; if unset, never")
+	c.Flags().BoolVar(&input.End, "end", false, "end the maintenance")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		setTarget(&input, args[0])
+		if c.Flags().Changed("for") {
+			input.Duration = &duration
+		}
+		return setMaintenance(c.Context(), cli, input)
+	}
+	return c
+}
+
+func setMaintenance(ctx context.Context, cli *kit.CLI, input model.SetMaintenanceInput) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	result, err := api.SetMaintenance(ctx, input)
+	if err != nil {
+		return err
+	}
+	if !input.End {
+		noteWhatStillServes(cli, result, input.NodeID)
+	}
+	return cli.PrintResult(result, func(w io.Writer) {
+		table := serviceTable(cli)
+		for _, s := range result.Services {
+			addService(cli, table, &s, "")
+		}
+		table.Print(w)
+	})
+}
+
+func noteWhatStillServes(cli *kit.CLI, result *client.MaintenanceResult, node string) {
+	if slices.ContainsFunc(result.Services, func(s client.Service) bool { return s.InstanceID != "" }) {
+		cli.Notify("domains and node ports keep serving, and an internal name still resolves to its last instance")
+	}
+	if slices.ContainsFunc(result.Services, func(s client.Service) bool { return len(s.RegisterWhenStable) > 0 }) {
+		cli.Notify("without --allow-empty, muster render keeps the last entry of a name")
+	}
+	var replicas []string
+	for _, s := range result.Skipped {
+		replicas = append(replicas, s.Name)
+	}
+	if len(replicas) > 0 {
+		cli.Notify("these replicas keep serving: %s; move them with muster node drain %s", strings.Join(replicas, ", "), node)
+	}
+}

@@ -1,0 +1,62 @@
+// Package outside simulates the hosts of external services, for tests in virtual time. It opens no socket.
+package outside
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"syscall"
+)
+
+// State is what a host does with a connection.
+type State int
+
+// The states.
+const (
+	Accepts State = iota // and then never answers
+	Refuses
+	Silent
+)
+
+// Hosts accept all connections until Set says otherwise. The zero value is ready to use.
+type Hosts struct {
+	Dials         atomic.Int64 // permitted attempts to connect
+	states, names sync.Map
+}
+
+// Set changes the state of the hosts with some IP addresses.
+func (h *Hosts) Set(state State, addresses ...string) {
+	for _, address := range addresses {
+		h.states.Store(address, state)
+	}
+}
+
+// Resolve lets a name lead to an IP address.
+func (h *Hosts) Resolve(name, address string) { h.names.Store(name, address) }
+
+// Dial is an externalcheck.Network.
+func (h *Hosts) Dial(ctx context.Context, target string, permit func(netip.Addr) error) (net.Conn, error) {
+	host, _, _ := net.SplitHostPort(target)
+	if address, found := h.names.Load(host); found {
+		host = address.(string)
+	}
+	address, err := netip.ParseAddr(host)
+	if err != nil {
+		return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+	}
+	if err := permit(address); err != nil {
+		return nil, err
+	}
+	h.Dials.Add(1)
+	switch state, _ := h.states.Load(host); state {
+	case Refuses:
+		return nil, syscall.ECONNREFUSED
+	case Silent:
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	conn, _ := net.Pipe()
+	return conn, nil
+}

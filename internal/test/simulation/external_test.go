@@ -1,0 +1,96 @@
+package simulation_test
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/test/outside"
+	"github.com/muster-cloud/muster/model"
+)
+
+// Of the hosts that random requests name, only the first accepts connections.
+const workingHost, refusingHost, silentHost = "198.51.100.1", "198.51.100.2", "198.51.100.3"
+
+func (o *operator) anExternalHost() string {
+	o.c.externalHosts.Set(outside.Refuses, refusingHost)
+	o.c.externalHosts.Set(outside.Silent, silentHost)
+	return pick(o.random, []string{workingHost, workingHost, refusingHost, silentHost})
+}
+
+func (o *operator) registerExternal(ctx context.Context) {
+	o.requests++
+	in := model.RegisterServiceInput{
+		Name:        fmt.Sprintf("%s-%d", o.name, o.requests),
+		Address:     o.anExternalHost(),
+		Port:        80,
+		Checks:      []model.Check{{Name: "up", Kind: pick(o.random, []model.CheckKind{model.TCPCheck, model.TCPCheck, model.TTLCheck})}},
+		RemoveAfter: pick(o.random, []time.Duration{0, 20 * time.Second}),
+		IfMissing:   true,
+	}
+	out, ok := retry(ctx, o, "register", nil, func(ctx context.Context, l *serverRun) (*model.Service, int64, error) {
+		return l.RegisterService(ctx, in)
+	})
+	if ok {
+		o.c.note("%s: registered %s at %s", o.name, out.object.ID, in.Address)
+		o.c.changeLog.recordAnswer("register", string(out.object.ID), out.object.Revision, out.object)
+	}
+}
+
+func (o *operator) moveExternal(ctx context.Context) {
+	address := o.anExternalHost()
+	o.service(ctx, "update service", func(ctx context.Context, l *serverRun, id model.ServiceID) (*model.Service, int64, error) {
+		return l.UpdateService(ctx, model.UpdateServiceInput{ID: id, Address: &address})
+	})
+}
+
+func (o *operator) setMaintenance(ctx context.Context) {
+	in := pick(o.random, []model.SetMaintenanceInput{{}, {Duration: new(20 * time.Second)}, {End: true}})
+	o.service(ctx, "set maintenance", func(ctx context.Context, l *serverRun, id model.ServiceID) (*model.Service, int64, error) {
+		request := in
+		request.ServiceID = id
+		result, err := l.SetMaintenance(ctx, request)
+		if err != nil {
+			return nil, 0, err
+		}
+		return result.Services[0], result.Revision, nil
+	})
+}
+
+// verifyExternal compares a settled external service with its host. Nothing reports its TTL checks.
+func (c *cluster) verifyExternal(s *model.Service) {
+	works := s.Address() == workingHost && s.Checks[0].Connects()
+	switch {
+	case s.Gone():
+	case s.Health == model.HealthUnknown, works != isHealthy(s):
+		c.fault("%s at %s is %s: %s", s.ID, s.Address(), s.Health, s.HealthReason)
+	case !works && s.RemoveAfter > 0 && s.Maintenance == nil:
+		c.fault("%s fails, and was not removed", s.ID)
+	}
+}
+
+// useExternal takes an external service through a maintenance, a failure and the end of its lease.
+func (w *world) useExternal(*project, string) {
+	if w.demand == nil {
+		return
+	}
+	name, address := fmt.Sprint("outside", w.requests), "198.51.100.9"
+	is := func(wanted string) goal {
+		return func() error {
+			got := "removed"
+			for s := range w.view().ServicesNamed(name) {
+				if !s.Gone() {
+					got = fmt.Sprint(s.Health, ", published: ", w.view().HasEntries(s.ID))
+				}
+			}
+			return want(got == wanted, "want %s, got %s", wanted, got)
+		}
+	}
+	w.externalHosts.Set(outside.Accepts, address)
+	checks := []fields{{"name": "up", "kind": model.TCPCheck}}
+	w.demandEffect("registerService", fields{"name": name, "address": address, "port": 80, "checks": checks}, is("HEALTHY, published: true"))
+	w.demandEffect("setMaintenance", fields{"serviceId": name}, is("HEALTHY, published: false"))
+	w.demandEffect("setMaintenance", fields{"serviceId": name, "end": true}, is("HEALTHY, published: true"))
+	w.externalHosts.Set(outside.Refuses, address)
+	w.demandEffect("updateService", fields{"id": name, "removeAfter": "5s"}, is("removed"))
+}

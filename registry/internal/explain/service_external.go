@@ -1,0 +1,73 @@
+package explain
+
+import (
+	"fmt"
+
+	"github.com/muster-cloud/muster/internal/text/naming"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/problemcode"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// judgeExternal judges an external service, which may be nil.
+func (e Explainer) judgeExternal(s *model.Service) (found []*Finding, unsettled bool) {
+	if s == nil || s.Gone() {
+		return nil, false
+	}
+	v := e.ServiceVerdict(s)
+	if v.Severity.IsProblem() {
+		return []*Finding{e.serviceFinding(s, nil, v.Severity)}, true
+	}
+	awaitsEntries := len(s.RegisterWhenStable) > 0 && !e.View.HasEntries(s.ID)
+	return e.maintenanceNotices(s, nil), awaitsEntries
+}
+
+// externalFinding returns the part of a finding that other services get from their instance.
+func externalFinding(s *model.Service, severity model.Severity) *Finding {
+	return &Finding{
+		Project:  model.DefaultProject,
+		Node:     s.External.NodeUID,
+		Severity: severity,
+		trace: func(t tracer, f *Finding) {
+			if state.IsInDoubt(s) {
+				t.setCause(f, ConditionSubject(problemcode.ServerCutOff))
+				f.Covered = f.Cause != ""
+			}
+		},
+	}
+}
+
+func (w answer) explainExternal(s *model.Service) {
+	status := string(s.Health)
+	if s.Gone() {
+		status = string(s.Status)
+	}
+	w.Summary = fmt.Sprintf("service %s (%s) is %s at %s%s",
+		s.ID, s.Name, status, naming.Endpoint(s.Address(), s.Port), remark(w.Verdict))
+	if s.Gone() {
+		w.because("%s", s.StatusReason)
+		return
+	}
+	w.runs(s)
+	if state.IsInDoubt(s) {
+		w.because("most checked addresses do not answer, so the server may be cut off; its entries stay as STALE")
+	}
+}
+
+// external adds an external service.
+func (s *surveyor) external(service *model.Service) {
+	summary := &model.Summary{
+		Verdict: s.ServiceVerdict(service),
+		Kind:    model.KindService,
+		ID:      string(service.ID),
+		Name:    service.Name,
+		Address: naming.Endpoint(service.Address(), service.Port),
+	}
+	if n := s.View.NodeByUID(service.External.NodeUID); n != nil && n.Live() {
+		summary.NodeID = n.ID
+	}
+	if summary.Severity != model.SeverityOK {
+		summary.Reason = s.serviceReason(service)
+	}
+	s.Summaries = append(s.Summaries, summary)
+}

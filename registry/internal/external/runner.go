@@ -1,0 +1,144 @@
+package external
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// runner runs the checks of one service, for as long as their settings stay.
+type runner struct {
+	service *model.Service // as it was at the start
+	since   time.Time
+	checker model.ExternalChecker
+	stop    func()     // returns after the checks have ended
+	noting  sync.Mutex // keeps older results from replacing newer ones
+}
+
+// updateRunner returns the runner for the present settings of a service, or nil if it needs none. It needs r.mu.
+func (r *Area) updateRunner(id model.ServiceID) *runner {
+	v := r.core.View()
+	s := v.Service(id)
+	if previous := r.runners[id]; previous != nil {
+		if previous.fits(s) {
+			return previous
+		}
+		previous.stop()
+		delete(r.runners, id)
+	}
+	hasChecks := s != nil && s.External != nil && !s.Gone() && len(s.Checks) > 0
+	if hasChecks && r.core.NewChecker != nil && r.life.Err() == nil && !core.IsDrill(v) {
+		r.runners[id] = r.startRunner(s)
+	}
+	return r.runners[id]
+}
+
+func (r *Area) startRunner(s *model.Service) *runner {
+	one := &runner{service: s, since: r.now()}
+	one.checker = r.core.NewChecker(model.ExternalChecks{
+		Service: s,
+		Permit:  func(ctx context.Context, address netip.Addr) error { return fleet.PermitDial(ctx, r.fleet, s, address) },
+		Secret: func(_ context.Context, name string) (string, error) {
+			return core.CheckSecretOf(r.core.View(), s, name)
+		},
+		Noted: func() { r.noteResults(one) },
+	})
+	ctx, cancel := context.WithCancel(r.life)
+	var running sync.WaitGroup
+	running.Go(func() {
+		if delay.Sleep(ctx, r.firstPause(s)) {
+			_ = one.checker.Run(ctx) // it only ends with ctx
+		}
+	})
+	one.stop = func() {
+		cancel()
+		running.Wait()
+	}
+	return one
+}
+
+// firstPause spreads the checks of the healthy services that a leader inherits, which would otherwise all run at once.
+func (r *Area) firstPause(s *model.Service) time.Duration {
+	if s.Revision > r.inherited || s.Health != model.HealthOK {
+		return 0
+	}
+	const slots = 20
+	span := model.DefaultCheckInterval
+	for _, check := range s.Checks {
+		if !check.Connects() {
+			return 0
+		}
+		span = min(span, check.Interval)
+	}
+	return span / slots * time.Duration(state.SequenceNumber(string(s.ID))%slots)
+}
+
+func (r *Area) stopRunners() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, one := range r.runners {
+		one.stop()
+	}
+}
+
+// noteResults keeps the output of a run, and asks for a commit if the state no longer agrees with the results.
+func (r *Area) noteResults(one *runner) {
+	one.noting.Lock()
+	defer one.noting.Unlock()
+	r.fleet.CheckOutputs.Store(one.service.ID, one.checker.Results())
+	if next, _ := one.observe(r.core.View(), r.now()); next == nil {
+		return
+	}
+	r.queue.Add(one.service.ID)
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// fits reports whether the runner has the settings of a service, which may be nil.
+func (one *runner) fits(s *model.Service) bool {
+	return s != nil && s.External != nil && !s.Gone() && fleet.HasSameChecks(one.service, s)
+}
+
+// observe returns the service with the present results and the reason of that change, or nil if nothing has changed.
+func (one *runner) observe(v state.View, now time.Time) (next *model.Service, reason string) {
+	s := v.Service(one.service.ID)
+	if !one.fits(s) {
+		return nil, ""
+	}
+	results := one.checker.Results()
+	next = fleet.WithResults(s, results, one.since, now)
+	next.External = new(*s.External)
+	if next.Health != model.HealthBad || !one.isSilent(results) {
+		next.External.SilentSince, next.External.InDoubt = time.Time{}, false
+	} else if s.Health == model.HealthOK {
+		next.External.SilentSince = now
+	}
+	switch {
+	case fleet.HasSameHealth(s, next) && *s.External == *next.External:
+		return nil, ""
+	case next.Health == model.HealthOK:
+		return next, "all of its checks are OK"
+	}
+	return next, cmp.Or(fleet.DescribeTurnedCheck(s, next), next.HealthReason)
+}
+
+// isSilent reports whether no check has failed in another way than by getting no answer. A result from before this
+// runner contradicts nothing.
+func (one *runner) isSilent(results []model.CheckResult) bool {
+	for _, result := range results {
+		if result.Status != model.CheckOK && result.At != nil && !one.checker.IsSilent(result.Name) {
+			return false
+		}
+	}
+	return true
+}

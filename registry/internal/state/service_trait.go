@@ -1,0 +1,85 @@
+package state
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// The keys of the index that finds the few services which background work concerns. It has no removed ones.
+const (
+	externalService  = "external"
+	silentService    = "silent"
+	failingLease     = "failing lease"
+	timedMaintenance = "timed maintenance"
+)
+
+func serviceTraits(s *model.Service) (traits []string) {
+	add := func(applies bool, trait string) {
+		if applies && !s.Gone() {
+			traits = append(traits, trait)
+		}
+	}
+	isCritical := func(r model.CheckResult) bool { return r.Status == model.CheckCritical }
+	add(s.External != nil, externalService)
+	add(s.RemoveAfter > 0 && slices.ContainsFunc(s.CheckResults, isCritical), failingLease)
+	add(s.External != nil && !s.External.SilentSince.IsZero(), silentService)
+	add(s.Maintenance != nil && s.Maintenance.Until != nil, timedMaintenance)
+	return traits
+}
+
+// ExternalServices walks the external services of the scope that are not removed, in order of their number.
+func ExternalServices(v View) iter.Seq[*model.Service] {
+	return Where(tableService.all(v, byTrait, externalService), v.SeesService)
+}
+
+// SilentServices walks the external services that were healthy and then stopped answering. It ignores the scope.
+func SilentServices(v View) iter.Seq[*model.Service] {
+	return tableService.all(v, byTrait, silentService)
+}
+
+// FailingLeases walks the services that have RemoveAfter and a CRITICAL check. It ignores the scope.
+func FailingLeases(v View) iter.Seq[*model.Service] {
+	return tableService.all(v, byTrait, failingLease)
+}
+
+// TimedMaintenances walks the services whose maintenance ends by itself. It ignores the scope.
+func TimedMaintenances(v View) iter.Seq[*model.Service] {
+	return tableService.all(v, byTrait, timedMaintenance)
+}
+
+// IsInDoubt reports whether a service may only seem to fail, because the server is cut off.
+func IsInDoubt(s *model.Service) bool { return s.External != nil && s.External.InDoubt }
+
+// IsCutOff reports whether any service is in doubt.
+func IsCutOff(v View) bool {
+	for range Where(SilentServices(v), IsInDoubt) {
+		return true
+	}
+	return false
+}
+
+// IsInMaintenance reports whether a service is in maintenance, and is not being removed.
+func IsInMaintenance(s *model.Service) bool {
+	return s.Maintenance != nil && !s.Gone() && s.Status != model.ServiceRemoving
+}
+
+// HasDefaultEntries reports whether a service is external, and nobody has chosen its entries.
+func HasDefaultEntries(s *model.Service) bool { return s.External != nil && s.External.DefaultEntries }
+
+// RegistrarOf returns the REGISTRAR key that owns a service, or "".
+func RegistrarOf(s *model.Service) model.KeyID {
+	if s.External == nil {
+		return ""
+	}
+	return s.External.Registrar
+}
+
+// NodeOfService returns the node of a service's instance, or the one under which an external service is listed, or "".
+func NodeOfService(v View, s *model.Service) model.NodeUID {
+	if s.External != nil {
+		return s.External.NodeUID
+	}
+	return NodeOf(v.AnyInstance(s.InstanceID))
+}

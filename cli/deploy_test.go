@@ -181,7 +181,7 @@ func TestDeploy_RefusesWhatCannotBe(t *testing.T) {
 		"no protocol":                  {on + "--port|80|--publish|80/icmp|--|x", "", `--publish "80/icmp": the protocol "icmp" is not supported; use tcp or udp`},
 		"no check":                     {on + "--check||--|x", "", "--check is empty; use KEY=VALUE with the keys kind, name, command"},
 		"a check of no kind":           {on + "--check|path=/x|--|x", "", `--check "path=/x": kind is missing; use kind=http, kind=tcp, kind=exec or kind=ttl`},
-		"a check of a kind that isn't": {on + "--check|kind=icmp|--|x", "", `--check "kind=icmp": kind: "icmp" is not supported; use http, tcp, exec, ttl or healthcheck`},
+		"a check of a kind that isn't": {on + "--check|kind=icmp|--|x", "", `--check "kind=icmp": kind: "icmp" is not supported; use http, tcp, exec, ttl, healthcheck or grpc`},
 		"a check with another key":     {on + "--check|kind=tcp port=1 speed=3|--|x", "", `unknown key "speed"; use kind, name,`},
 		"a check with a key twice":     {on + "--check|kind=tcp port=1 port=2|--|x", "", "port is given twice; use one of them"},
 		"a check every 0 s":            {on + "--check|kind=tcp port=1 interval=0|--|x", "", `interval: "0" is not a time above 0s; use for example 5s or 1m30s`},

@@ -36,6 +36,10 @@ const (
 	BecauseNoSpace ReasonCode = "NO_SPACE"
 	// BecauseNoInodes: a disk has too few free inodes. Subject: the directory.
 	BecauseNoInodes ReasonCode = "NO_INODES"
+	// BecauseSpaceExhausted: a disk has no bytes left for the files of instances. Subject: the directory.
+	BecauseSpaceExhausted ReasonCode = "SPACE_EXHAUSTED"
+	// BecauseInodesExhausted: a disk has no inodes left for the files of instances. Subject: the directory.
+	BecauseInodesExhausted ReasonCode = "INODES_EXHAUSTED"
 )
 
 // The codes of the life cycle of instances, and of the services that wait for them.
@@ -80,6 +84,10 @@ const (
 	BecauseMigrationOverdue ReasonCode = "MIGRATION_OVERDUE"
 	// BecauseSlowStart: a new replica may be migrating data, and gets more time than the deadline.
 	BecauseSlowStart ReasonCode = "SLOW_START"
+	// BecauseCrashing: a replica of the first release has crashed, and is started again.
+	BecauseCrashing ReasonCode = "CRASHING"
+	// BecauseUnavailable: a new replica answers its front page with status 503, and without Retry-After.
+	BecauseUnavailable ReasonCode = "PAGE_UNAVAILABLE"
 	// BecauseWatched: a new replica is healthy, and the rollout waits for `stableFor`.
 	BecauseWatched ReasonCode = "WATCHED"
 )

@@ -155,6 +155,7 @@ func (r *Registry) connectProjectAreas(c *core.Core) {
 	r.versions = versions.New(c, versions.Areas{
 		Backups:    r.backups,
 		AgentCalls: r.agentcalls,
+		Hosts:      r.hosts,
 		Jobs:       r.jobs,
 		Volumes:    r.volumes,
 		Catalog:    r.catalog,
@@ -222,6 +223,9 @@ func Open(ctx context.Context, deps Deps, opts Options) (*Registry, error) {
 	r.nodesync.LoadStart()
 	if err := r.backups.LoadKey(ctx); err != nil {
 		return nil, fmt.Errorf("load the key of volume backups: %w", err)
+	}
+	if err := r.core.Commits.CommitNow(ctx, core.SystemActor, volumes.UpgradeOwners); err != nil {
+		return nil, fmt.Errorf("record the owners of volumes: %w", err)
 	}
 	r.heartbeats.LoadNodes()
 	if err := r.disaster.BeginRecovery(ctx); err != nil {

@@ -52,7 +52,9 @@ func (u *up) runSteps(ctx context.Context, view rolloutView) error {
 		return u.announceRollout()
 	}
 	deadline := time.Now().Add(u.flags.wait.Timeout)
-	if err := view.awaitRollout(ctx); err != nil {
+	err := view.awaitRollout(ctx)
+	u.printStartBackup()
+	if err != nil {
 		return err
 	}
 	outage := u.awaitVerdict(ctx, deadline)
@@ -93,11 +95,5 @@ func (u *up) announceRollout() error {
 func (u *up) endPlan() {
 	if u.Format == output.AsTable && !u.isBrief() {
 		printLine(u.Std.Err, "")
-	}
-}
-
-func (u *up) printBypasses() {
-	for _, text := range u.bypasses {
-		printLine(u.Std.Err, "warning: %s", text)
 	}
 }

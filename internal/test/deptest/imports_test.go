@@ -44,12 +44,15 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"registration", []string{"model", "internal/feed/scrapelist", "internal/text/textfile", "internal/feed/natsd"}, "a protocol, usable without the registry"},
 	{"registration/natstest", []string{"model"}, "it tests registration from outside"},
 	{"graph/scalar", []string{"model", "internal/text/units"}, "how the vocabulary is written in GraphQL"},
-	{"graph/generated", []string{"model", "graph/scalar"}, "bound to the vocabulary, nothing between"},
+	{"graph/internal/encodehook", nil, "the executor and the transport meet there, and do not import each other"},
+	{"internal/sys/memlimit", nil, "it only reads files of the kernel"},
+	{"client/internal/olderschema", []string{"model"}, "it edits documents, and sends none"},
+	{"graph/generated", []string{"model", "graph/internal/encodehook", "graph/scalar"}, "bound to the vocabulary, nothing between"},
 	{"internal/sys/heaptrim", nil, "it knows only the Go runtime"},
-	{"graph/transport", []string{"model", "registry", "registry/watch"}, "carries operations and streams, and does not know which there are"},
+	{"graph/transport", []string{"model", "graph/internal/encodehook", "internal/sys/memlimit", "registry", "registry/watch"}, "carries operations and streams, and does not know which there are"},
 	{"graph/transport/audit", nil, "only a test"},
 	{"graph/internal/composeapply", []string{"model", "registry", "internal/compose", "internal/compose/composefile", "internal/volume/volumefill"}, "it does the work of muster up with the registry, which knows no file format"},
-	{"graph", []string{"model", "internal/protocol/packedlog", "internal/text/envfile", "graph/internal/composeapply", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
+	{"graph", []string{"model", "graph/internal/encodehook", "internal/protocol/packedlog", "internal/text/envfile", "graph/internal/composeapply", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
 	{"server/internal/authority", []string{"model", "keyfile", "registry/auth"}, "it issues certificates, and knows the database by an interface"},
@@ -62,7 +65,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server", []string{"internal/externalcheck", "internal/protocol/grant", "internal/backup/drill", "model", "internal/notify/sender", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/backup/placedir", "internal/backup/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/text/textfile", "internal/volume/upload", "internal/image/imageref", "internal/image/scrub", "internal/net/routing", "server/internal/acmeclient", "server/internal/authority", "server/internal/listener", "server/internal/exec", "server/internal/feed", "server/internal/backups", "server/internal/transfer"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
-	{"client", []string{"model", "internal/protocol/packedlog", "client/internal/replay", "client/operations", "registry/auth", "internal/net/keepalive", "internal/text/naming", "internal/protocol/nodelink"}, "it speaks to a registry over the network, never to its code"},
+	{"client", []string{"model", "internal/protocol/packedlog", "client/internal/olderschema", "client/internal/replay", "client/operations", "registry/auth", "internal/net/keepalive", "internal/text/naming", "internal/protocol/nodelink"}, "it speaks to a registry over the network, never to its code"},
 	{"agent/driver", []string{"model"}, "the seam: it knows no way to run an instance"},
 	{"agent/driver/drivertest", []string{"model", "agent/driver"}, "every driver passes it, so it knows none"},
 	{"agent/image", []string{"internal/sys/imageattr", "model", "archive", "agent/driver", "internal/sys/distro"}, "a store of trees, which it unpacks"},
@@ -71,6 +74,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/internal/apporder", []string{"model", "agent/driver", "internal/net/directory"}, "it orders starts and stops, and does neither"},
 	{"agent/internal/hostunit", nil, "it knows units of systemd, and no instance"},
 	{"agent/network/internal/routewatch", nil, "it only listens"},
+	{"internal/sys/inotifylimit", nil, "the agent raises the limit that the doctor checks"},
 	{"internal/sys/dockerfirewall", nil, "the agent and the doctor print the same command"},
 	{"agent/internal/tunnel", nil, "it outlives the agent, and knows only keys and addresses"},
 	{"agent/network/internal/dump", nil, "it only lists"},
@@ -78,7 +82,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/network/internal/paths", []string{"model", "internal/net/mesh", "agent/internal/tunnel", "agent/network/internal/probe"}, "it leaves the routes to its caller"},
 	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/net/directory"}, "it turns the directory into rules"},
-	{"agent/nspawn", []string{"model", "internal/protocol/userdata", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/sys/thread", "internal/sys/distro", "internal/text/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/net/directory", "internal/net/nameserver", "internal/applog", "agent/internal/ingress", "internal/volume/volumedir", "internal/volume/reflink"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/nspawn", []string{"model", "internal/sys/inotifylimit", "internal/protocol/userdata", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/sys/thread", "internal/sys/distro", "internal/text/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/net/directory", "internal/net/nameserver", "internal/applog", "agent/internal/ingress", "internal/volume/volumedir", "internal/volume/reflink"}, "a driver is put together from parts that know neither it nor each other"},
 	{"internal/externalcheck", []string{"model", "agent/check"}, "the server runs the same checks as agents"},
 	{"agent/deploy", []string{"model", "internal/protocol/checkhealth", "internal/protocol/serviceenv", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/text/redact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model"}, "a cache of files, which must survive a power failure"},
@@ -112,12 +116,11 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
 	{"cli/machine", []string{"cli/internal/remote"}, "it offers the installer to programs outside"},
-	{"cli/doctor", []string{"model", "client", "agent/...", "internal/sys/distro", "internal/net/nameserver", "cli/internal/launchcheck"}, "it asks the packages whose needs it checks"},
+	{"cli/doctor", []string{"model", "internal/sys/inotifylimit", "client", "agent/...", "internal/sys/distro", "internal/net/nameserver", "cli/internal/launchcheck"}, "it asks the packages whose needs it checks"},
 	{"cli/internal/launchcheck", []string{"model", "agent/...", "internal/sys/distro", "internal/sys/thread"}, "it tries the real driver, and needs no server"},
 	{"cmd/muster", []string{"cli"}, "main hands over"},
 	{"examples/systemd", nil, "only files"},
 	{"internal/net/pagecheck", []string{"model"}, "server and ingress judge a page alike, and each sends its own requests"},
-	{"internal/net/bypass", []string{"model", "internal/net/pagecheck"}, "server and commands warn of the same bypasses"},
 	{"internal/net/keepalive", nil, "both ends of a connection tell a dead peer in the same way"},
 	{"internal/test/compat/consumer", []string{".", "agent", "agent/driver", "agent/hollow", "cli", "client", "graph/generated", "registration", "server"}, "it is a program of somebody outside"},
 	{"internal/test/compat", []string{"internal/test/compat/goapi", "internal/test/compat/program", "internal/test/compat/promise", "internal/test/compat/schema", "internal/test/program"}, "it runs the checks"},
@@ -185,7 +188,7 @@ func areaLayers() (rows []layer) {
 		"internal/net/dialrule", "internal/protocol/checkhealth",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/text/schedule", "internal/text/phrase", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
-		"registry/internal/problemcode", "registry/internal/comparison", "internal/net/bypass", "internal/text/sshkeys", "internal/text/textfile",
+		"registry/internal/problemcode", "registry/internal/comparison", "internal/text/sshkeys", "internal/text/textfile",
 	}
 	for area := range strings.FieldsSeq(`controller confine core claims network volumes heartbeats access catalog agentcalls
 		hosts fleet external discovery projects traffic swap apps moves backups restores testrestores
@@ -206,7 +209,7 @@ func commandLayers() (rows []layer) {
 		"internal/backup", "internal/text/naming", "internal/text/phrase", "internal/text/textfile", "internal/text/units", "internal/volume/upload",
 		"internal/image/imageref", "internal/sys/distro", "internal/net/mesh", "internal/protocol/agentport", "internal/applog",
 		"internal/text/schedule", "internal/compose", "internal/compose/composefile", "internal/net/routing", "internal/volume/volumefill",
-		"internal/volume/filemeta", "internal/volume/volumetar", "internal/protocol/userdata", "internal/net/bypass",
+		"internal/volume/filemeta", "internal/volume/volumetar", "internal/protocol/userdata",
 		"internal/net/pagecheck",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue failover kit help projectdir localpath spec access
@@ -223,7 +226,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/text/crashlog", "internal/protocol/removal", "internal/protocol/readahead", "internal/compose/placeholder", "internal/sys/fscall", "internal/sys/mounttable", "internal/sys/replace", "internal/sys/diskreserve", "internal/protocol/takeover", "internal/sys/delay", "internal/text/lazy", "internal/net/loopback", "internal/net/cors", "internal/net/tcplimit", "agent/internal/workers"}
+var anywhere = []string{"internal/sys/dirowner", "internal/text/crashlog", "internal/protocol/removal", "internal/protocol/readahead", "internal/compose/placeholder", "internal/sys/fscall", "internal/sys/mounttable", "internal/sys/replace", "internal/sys/diskreserve", "internal/protocol/takeover", "internal/sys/delay", "internal/text/lazy", "internal/net/loopback", "internal/net/cors", "internal/net/tcplimit", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {

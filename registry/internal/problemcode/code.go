@@ -9,7 +9,7 @@ const (
 	// ReleaseFailed: the latest release of an app or project has failed. The next deployment or restart ends this
 	// problem.
 	ReleaseFailed = "RELEASE_FAILED"
-	// VersionBroken: a front page of a project fails since an update. It ends when the page works.
+	// VersionBroken: a front page or a domain of a project fails since an update. It ends when that works.
 	VersionBroken = "VERSION_BROKEN"
 	// RolloutPaused: the rollout of an app is paused.
 	RolloutPaused = "ROLLOUT_PAUSED"
@@ -37,10 +37,15 @@ const (
 	// AuthMissing is the code of the problem that a domain answers 503, because the app of its forward
 	// authentication is missing or stopped.
 	AuthMissing = "AUTH_APP_MISSING"
+	// HostBypassed is the code of the notice that a published port or another domain bypasses the restrictions of a
+	// domain.
+	HostBypassed = "HOST_BYPASSED"
 	// NewerDataKept: a volume was recovered from a backup, and a node that has returned, or a move, has kept newer files.
 	NewerDataKept = "NEWER_DATA_KEPT"
 	// MovedCopiesKept is the code of the notice that moves have left copies of volumes on their previous nodes.
 	MovedCopiesKept = "MOVED_COPIES_KEPT"
+	// ReplacedCopiesKept is the code of the notice that restores, imports or renewals have kept the previous volumes.
+	ReplacedCopiesKept = "REPLACED_COPIES_KEPT"
 	// FollowingFailed: three scheduled checks for automatic updates have failed in a row.
 	FollowingFailed = "FOLLOWING_FAILED"
 	// BackupsInherited is the code of the notice that backups from before a restore of the server take space, and never

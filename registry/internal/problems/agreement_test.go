@@ -170,6 +170,8 @@ func writeEachStatus(w *state.Writes, node model.NodeUID) {
 		for _, status := range pathTo(ofService, model.ServiceStatuses()) {
 			w.Service(&model.Service{
 				ID: model.ServiceIDOf(number), Name: name, InstanceID: id, Status: status, Health: health, Desired: model.WantRunning,
+				Command: []string{}, EnvNames: []string{}, Env: model.Map{}, Checks: []model.Check{},
+				CheckResults: []model.CheckResult{}, RegisterWhenStable: []model.RegistrationSpec{},
 			}, "")
 		}
 	}
@@ -215,5 +217,25 @@ func TestSeverity_FiltersLists(t *testing.T) {
 			_, err := h.WatchServices(t.Context(), &model.ServiceFilter{Severity: only}, watch.Request{})
 			fixture.WantCode(t, err, model.Invalid)
 		}
+	})
+}
+
+func TestSeverity_AnUpdateWithoutAReadyReplicaBecomesCritical(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+		p.Up(fixture.ShopFile("web @data"))
+		board := newBoard(t, p.Server, model.HealthFilter{})
+		p.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
+			for k := range m.Services {
+				m.Services[k].Health, m.Services[k].Checks = model.HealthUnknown, nil
+			}
+		}
+		update := fixture.ShopFile("web=web2 @data")
+		update.Apps[0].App.Deadline = new(time.Hour)
+		p.Apply(update)
+		p.run(10 * time.Minute)
+		board.wantAgreement()
+		fixture.Equal(t, "the app", model.SeverityCritical, p.AppVerdict(fixture.Ctx, p.View().AppAt("shop/web")).Severity)
+		fixture.Equal(t, "the project", model.SeverityWarning, *p.EventSeverity(fixture.Ctx, board.lines["project:shop"]))
 	})
 }

@@ -303,8 +303,9 @@ func keepCopy(leftBy model.OperationKind) faultSwitch {
 
 func dataPlants() map[string]faultSwitch {
 	return map[string]faultSwitch{
-		"NEWER_DATA_KEPT":   keepCopy(model.OperationRecovery),
-		"MOVED_COPIES_KEPT": keepCopy(model.OperationMove),
+		"NEWER_DATA_KEPT":      keepCopy(model.OperationRecovery),
+		"MOVED_COPIES_KEPT":    keepCopy(model.OperationMove),
+		"REPLACED_COPIES_KEPT": keepCopy(""),
 		"VOLUME_BACKUP_LATE": func(p *faultyCluster, on bool) {
 			p.editRecord("data", func(o *model.VolumeRecord) { o.Failure, o.AttemptedAt = fixture.When(on, "no room"), new(time.Now()) })
 		},
@@ -364,6 +365,10 @@ func hostPlants() map[string]faultSwitch {
 		"HOST_IN_MAINTENANCE": plantOutage("maintenance"),
 		"NO_INGRESS":          func(p *faultyCluster, on bool) { p.keepHost(on, model.HostInput{Host: "a.localhost"}) },
 		"CERTIFICATE_FAILING": func(p *faultyCluster, on bool) { p.keepHost(on, model.HostInput{Host: "shop.example"}) },
+		"HOST_BYPASSED": func(p *faultyCluster, on bool) {
+			p.keepHost(true, model.HostInput{Host: "a.localhost", AllowFrom: []string{"192.0.2.1"}})
+			p.keepHost(on, model.HostInput{Host: "b.localhost"})
+		},
 		"AUTH_APP_MISSING": func(p *faultyCluster, on bool) {
 			p.keepHost(on, model.HostInput{Host: "a.localhost", ForwardAuth: new("http://login:9091/verify")})
 		},

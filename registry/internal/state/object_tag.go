@@ -22,6 +22,7 @@ const (
 	OfApp          Tag = "app/"      // hosts and jobs, by the id of their app; freed addresses, by its path
 	AdmittedBy     Tag = "auth/"     // hosts with forward authentication, by the project of that app in lower case
 	WithheldIn     Tag = "withheld/" // withheld hosts, by the wildcard of their name
+	Restricted     Tag = "guarded"   // hosts with logins, allowed networks or forward authentication
 	UsersOwn       Tag = "own"       // certificates that a user has added
 	Held           Tag = "held"      // freed addresses and ports of instances
 	Scheduled      Tag = "next/"     // jobs, by their next time
@@ -46,15 +47,7 @@ func (k Kind[T]) Tagged(v View, tag Tag) iter.Seq2[string, *T] { return k.Tagged
 // TaggedLike walks the objects with a tag that has a prefix, in the order of the tags.
 func (k Kind[T]) TaggedLike(v View, prefix Tag) iter.Seq2[string, *T] {
 	return func(yield func(string, *T) bool) {
-		if !v.Scope.SeesApps() {
-			return
-		}
-		first := string(k) + ":" + string(prefix)
-		for o := range tableObject.ascend(v, tableObject.index(v, byTag), first, first) {
-			if v.Scope.seesObject(v, o) && !yield(o.ID[len(k)+1:], k.decode(o)) {
-				return
-			}
-		}
+		untypedKind(k).ascendTagged(v, prefix, func(key string, o *model.Object) bool { return yield(key, k.decode(o)) })
 	}
 }
 
@@ -70,6 +63,7 @@ func objectTags(o *model.Object) (keys []string) {
 		add(true, OfApp.Is(string(h.AppID)))
 		add(len(h.Withheld) > 0, WithheldIn.Is(routing.Wildcard(h.Name)))
 		add(h.ForwardAuth != "", AdmittedBy.Is(authProject(h)))
+		add(len(h.Users)+len(h.AllowFrom) > 0 || h.ForwardAuth != "", Restricted)
 	case model.KindProblem:
 		if p := Problems.decode(o); !p.Notice {
 			add(true, concerning.Is(p.SubjectID))

@@ -34,7 +34,7 @@ func NodeVerdict(n *model.Node) model.Verdict {
 	case !n.Live():
 		return verdict(n.Status, model.SeverityIdle)
 	case slices.ContainsFunc(n.Conditions, isOwnProblem):
-		return verdict(Degraded, model.SeverityWarning)
+		return verdict(Degraded, SeverityOfConditions(n.Conditions...))
 	case isDrained:
 		return verdict("DRAINED", model.SeverityIdle)
 	case n.Drain != nil:
@@ -45,6 +45,18 @@ func NodeVerdict(n *model.Node) model.Verdict {
 		return verdict(model.Simulated, model.SeverityIdle)
 	}
 	return verdict(n.Status, model.SeverityOK)
+}
+
+// SeverityOfConditions is critical if the instances of a node can no longer write to its disk.
+func SeverityOfConditions(conditions ...model.NodeCondition) model.Severity {
+	stopsWrites := func(c model.NodeCondition) bool {
+		isExhausted := c.ReasonCode == model.BecauseSpaceExhausted || c.ReasonCode == model.BecauseInodesExhausted
+		return isExhausted || c.Code == model.DiskReadOnly
+	}
+	if slices.ContainsFunc(conditions, stopsWrites) {
+		return model.SeverityCritical
+	}
+	return model.SeverityWarning
 }
 
 // IsOfNode reports whether a condition concerns the node, and not one instance or service on it.
@@ -98,10 +110,8 @@ func healthVerdict(s *model.Service) model.Verdict {
 		return c.Status == model.CheckCritical || c.Status == model.CheckWarning
 	}
 	switch {
-	case s.Health == model.HealthBad, FailsFrontPage(s):
+	case s.Health == model.HealthBad, FailsFrontPage(s), HasUnknownCheck(s):
 		return verdict(model.HealthBad, model.SeverityCritical)
-	case HasUnknownCheck(s):
-		return verdict(model.BecauseCheckUnknown, model.SeverityCritical)
 	case s.Health == model.HealthUnknown:
 		return verdict(Starting, model.SeverityBusy)
 	case s.Health != model.HealthOK, slices.ContainsFunc(s.CheckResults, fails):

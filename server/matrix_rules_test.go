@@ -346,6 +346,7 @@ func mutations() map[string]rule {
 		"deployService":     within(`deployService(input: {command: ["x"], name: "NAME"}) { revision }`),
 		"registerService":   alsoForNodes(within(`registerService(input: {name: "NAME"}) { revision }`)),
 		"startService":      services(`startService(input: {id: %q}) { revision }`),
+		"setMaintenance":    services(`setMaintenance(input: {serviceId: %q}) { revision }`),
 		"stopService":       services(`stopService(input: {id: %q}) { revision }`),
 		"restartService":    services(`restartService(input: {id: %q}) { revision }`),
 		"updateService":     alsoForNodes(updatingServices()),

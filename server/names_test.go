@@ -73,6 +73,7 @@ func namedCalls() map[string]namedCall {
 	add("deployService.input.instanceId", "instance", "mutation",
 		`input: {instanceId: %q, name: "x", command: "x"}`, host)
 	add("registerService.input.instanceId", "instance", "mutation", `input: {instanceId: %q, name: "x"}`, host)
+	add("setMaintenance.input.serviceId", "service", "mutation", `input: {serviceId: %q}`, "services { id }")
 	add("reportCheck.input.serviceId", "service", "mutation", `input: {serviceId: %q, check: "x", status: OK}`, host)
 	add("services.filter.instanceId", "instance", "query", inInstance, "edges { node { instanceId } }")
 	add("serviceChanges.filter.instanceId", "instance", "subscription", inInstance, host)

@@ -5851,6 +5851,23 @@ type LookUpRegistrationsResponse struct {
 // GetRegistrations returns LookUpRegistrationsResponse.Registrations, and is useful for accessing the field via an interface.
 func (v *LookUpRegistrationsResponse) GetRegistrations() *Entries { return v.Registrations }
 
+// MaintenanceResult includes the requested fields of the GraphQL type SetMaintenancePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `setMaintenance`.
+type MaintenanceResult struct {
+	// The services whose maintenance was set or ended.
+	Services []Service `json:"services"`
+	// The replicas on the node, which stay in service. `drainNode` moves them.
+	Skipped []Service `json:"skipped"`
+}
+
+// GetServices returns MaintenanceResult.Services, and is useful for accessing the field via an interface.
+func (v *MaintenanceResult) GetServices() []Service { return v.Services }
+
+// GetSkipped returns MaintenanceResult.Skipped, and is useful for accessing the field via an interface.
+func (v *MaintenanceResult) GetSkipped() []Service { return v.Skipped }
+
 // MoveInstanceMoveInstanceMoveInstancePayload includes the requested fields of the GraphQL type MoveInstancePayload.
 // The GraphQL type's documentation follows.
 //
@@ -7229,7 +7246,8 @@ func (v *ReadAppBackupsResponse) GetApp() *AppBackups { return v.App }
 
 // ReadAssignedSecretResponse is returned by ReadAssignedSecret on success.
 type ReadAssignedSecretResponse struct {
-	// For agents: returns the value of a secret that an instance on the node uses. FORBIDDEN for an ADMIN key too.
+	// For agents: returns the value of a secret that an instance on the node uses. That of a check's header has the id
+	// `SERVICE/SECRET`, with the id of the assigned service. FORBIDDEN for an ADMIN key too.
 	AssignedSecret *[]byte `json:"assignedSecret"`
 }
 
@@ -7758,7 +7776,8 @@ func (v *RegisterRegisterRegisterPayload) GetRevision() int64 { return v.Revisio
 
 // RegisterResponse is returned by Register on success.
 type RegisterResponse struct {
-	// Adds an entry to the discovery feed by hand, or updates it.
+	// Adds an entry to the discovery feed by hand, or updates it. Nothing checks it, and the server refreshes it until
+	// `deregister`, whatever its `ttl`. For an entry that ends with its program, use `registerService` with a TTL check.
 	Register *RegisterRegisterRegisterPayload `json:"register"`
 }
 
@@ -7789,6 +7808,11 @@ type RegisterServiceResponse struct {
 	// Adds a process that already runs in an instance as a service. muster checks and publishes it, but never starts or
 	// stops it. A NODE key may do this on its own node. Each of its entries needs the grant `feed=CLUSTER/SERVICE`, a name
 	// that no app publishes, and the address of the instance or the node.
+	//
+	// With `address`, it adds an external service, which the server checks. Name, address and port identify it, and
+	// `NAME@ADDRESS[:PORT]` selects it. That needs an OPERATOR key without a scope, or an ADMIN for checks of loopback, a
+	// server or the instance network. A REGISTRAR may add, change and remove its own ones that have only TTL checks.
+	// LIMIT: there are 2,000 external services, or the equivalent of 2,000 checks every 10s.
 	RegisterService *RegisterServiceRegisterServiceRegisterServicePayload `json:"registerService"`
 }
 
@@ -10149,9 +10173,10 @@ type Service struct {
 	ID model.ServiceID `json:"id"`
 	// The name of the service, unique in its instance.
 	Name string `json:"name"`
-	// The id of its instance.
+	// The id of its instance; empty for an external service.
 	InstanceID model.InstanceID `json:"instanceId"`
-	// The node of its instance; null while the instance is PENDING and after the node was pruned or removed.
+	// The node of its instance, or the one that an external service names. Null while the instance is PENDING and after the
+	// node was pruned or removed.
 	Node *ServiceNode `json:"node"`
 	// Whether the instance was launched for the service and is removed with it.
 	OwnsInstance bool `json:"ownsInstance"`
@@ -10240,6 +10265,12 @@ type Service struct {
 	ReasonCode model.ReasonCode `json:"reasonCode"`
 	// How much attention the service needs. It is the `severity` of `why`.
 	Severity model.Severity `json:"severity"`
+	// The IP address or host name of an external service, which runs outside muster; empty for a service in an instance.
+	Address string `json:"address"`
+	// How long one of its checks may be CRITICAL before the service is removed; 0s for no limit.
+	RemoveAfter time.Duration `json:"-"`
+	// Its maintenance; null if it is in none.
+	Maintenance *model.Maintenance `json:"maintenance"`
 }
 
 // GetID returns Service.ID, and is useful for accessing the field via an interface.
@@ -10380,6 +10411,15 @@ func (v *Service) GetReasonCode() model.ReasonCode { return v.ReasonCode }
 // GetSeverity returns Service.Severity, and is useful for accessing the field via an interface.
 func (v *Service) GetSeverity() model.Severity { return v.Severity }
 
+// GetAddress returns Service.Address, and is useful for accessing the field via an interface.
+func (v *Service) GetAddress() string { return v.Address }
+
+// GetRemoveAfter returns Service.RemoveAfter, and is useful for accessing the field via an interface.
+func (v *Service) GetRemoveAfter() time.Duration { return v.RemoveAfter }
+
+// GetMaintenance returns Service.Maintenance, and is useful for accessing the field via an interface.
+func (v *Service) GetMaintenance() *model.Maintenance { return v.Maintenance }
+
 func (v *Service) UnmarshalJSON(b []byte) error {
 
 	if string(b) == "null" {
@@ -10394,6 +10434,7 @@ func (v *Service) UnmarshalJSON(b []byte) error {
 		RegisterWhenStable []json.RawMessage `json:"registerWhenStable"`
 		StableFor          json.RawMessage   `json:"stableFor"`
 		DrainFor           json.RawMessage   `json:"drainFor"`
+		RemoveAfter        json.RawMessage   `json:"removeAfter"`
 		graphql.NoUnmarshalJSON
 	}
 	firstPass.Service = v
@@ -10492,6 +10533,19 @@ func (v *Service) UnmarshalJSON(b []byte) error {
 			}
 		}
 	}
+
+	{
+		dst := &v.RemoveAfter
+		src := firstPass.RemoveAfter
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal Service.RemoveAfter: %w", err)
+			}
+		}
+	}
 	return nil
 }
 
@@ -10587,6 +10641,12 @@ type __premarshalService struct {
 	ReasonCode model.ReasonCode `json:"reasonCode"`
 
 	Severity model.Severity `json:"severity"`
+
+	Address string `json:"address"`
+
+	RemoveAfter json.RawMessage `json:"removeAfter"`
+
+	Maintenance *model.Maintenance `json:"maintenance"`
 }
 
 func (v *Service) MarshalJSON() ([]byte, error) {
@@ -10724,6 +10784,20 @@ func (v *Service) __premarshalJSON() (*__premarshalService, error) {
 	retval.Revision = v.Revision
 	retval.ReasonCode = v.ReasonCode
 	retval.Severity = v.Severity
+	retval.Address = v.Address
+	{
+
+		dst := &retval.RemoveAfter
+		src := v.RemoveAfter
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal Service.RemoveAfter: %w", err)
+		}
+	}
+	retval.Maintenance = v.Maintenance
 	return &retval, nil
 }
 
@@ -10926,6 +11000,16 @@ type SetForwardingSetForwardingSetForwardingPayload struct {
 func (v *SetForwardingSetForwardingSetForwardingPayload) GetForwarding() *model.Forwarding {
 	return v.Forwarding
 }
+
+// SetMaintenanceResponse is returned by SetMaintenance on success.
+type SetMaintenanceResponse struct {
+	// Takes a service, or the services of a node, out of the discovery feed without stopping them. Their severity is IDLE
+	// meanwhile. Domains of instances and node ports keep serving. CONFLICT: the service is a replica.
+	SetMaintenance *MaintenanceResult `json:"setMaintenance"`
+}
+
+// GetSetMaintenance returns SetMaintenanceResponse.SetMaintenance, and is useful for accessing the field via an interface.
+func (v *SetMaintenanceResponse) GetSetMaintenance() *MaintenanceResult { return v.SetMaintenance }
 
 // SetProjectVariablesResponse is returned by SetProjectVariables on success.
 type SetProjectVariablesResponse struct {
@@ -16533,6 +16617,77 @@ type __SetForwardingInput struct {
 // GetInput returns __SetForwardingInput.Input, and is useful for accessing the field via an interface.
 func (v *__SetForwardingInput) GetInput() model.SetForwardingInput { return v.Input }
 
+// __SetMaintenanceInput is used internally by genqlient
+type __SetMaintenanceInput struct {
+	Input model.SetMaintenanceInput `json:"-"`
+}
+
+// GetInput returns __SetMaintenanceInput.Input, and is useful for accessing the field via an interface.
+func (v *__SetMaintenanceInput) GetInput() model.SetMaintenanceInput { return v.Input }
+
+func (v *__SetMaintenanceInput) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__SetMaintenanceInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__SetMaintenanceInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __SetMaintenanceInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__SetMaintenanceInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__SetMaintenanceInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__SetMaintenanceInput) __premarshalJSON() (*__premarshal__SetMaintenanceInput, error) {
+	var retval __premarshal__SetMaintenanceInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = Marshal(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __SetMaintenanceInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
 // __SetProjectVariablesInput is used internally by genqlient
 type __SetProjectVariablesInput struct {
 	Input model.SetProjectVariablesInput `json:"input"`
@@ -18163,6 +18318,12 @@ fragment Release on Release {
 			startPeriod
 			failAfter
 			passAfter
+			grpcService
+			headers {
+				name
+				value
+				secret
+			}
 		}
 		restart {
 			when
@@ -18404,6 +18565,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -18462,6 +18629,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -20282,6 +20457,12 @@ fragment Release on Release {
 			startPeriod
 			failAfter
 			passAfter
+			grpcService
+			headers {
+				name
+				value
+				secret
+			}
 		}
 		restart {
 			when
@@ -20490,6 +20671,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -20548,6 +20735,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -21921,6 +22116,12 @@ fragment Image on Image {
 				startPeriod
 				failAfter
 				passAfter
+				grpcService
+				headers {
+					name
+					value
+					secret
+				}
 			}
 		}
 		layers {
@@ -23114,6 +23315,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -23172,6 +23379,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -23353,6 +23568,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -23411,6 +23632,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -23588,6 +23817,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -23646,6 +23881,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -24325,6 +24568,12 @@ fragment Image on Image {
 				startPeriod
 				failAfter
 				passAfter
+				grpcService
+				headers {
+					name
+					value
+					secret
+				}
 			}
 		}
 		layers {
@@ -25851,6 +26100,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -25909,6 +26164,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -26103,6 +26366,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -26161,6 +26430,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -28327,6 +28604,12 @@ fragment Image on Image {
 				startPeriod
 				failAfter
 				passAfter
+				grpcService
+				headers {
+					name
+					value
+					secret
+				}
 			}
 		}
 		layers {
@@ -28468,6 +28751,12 @@ fragment Image on Image {
 				startPeriod
 				failAfter
 				passAfter
+				grpcService
+				headers {
+					name
+					value
+					secret
+				}
 			}
 		}
 		layers {
@@ -28856,6 +29145,12 @@ fragment AssignmentsFields on Assignments {
 				startPeriod
 				failAfter
 				passAfter
+				grpcService
+				headers {
+					name
+					value
+					secret
+				}
 			}
 			restart {
 				when
@@ -29136,6 +29431,12 @@ fragment AssignmentsFields on Assignments {
 				startPeriod
 				failAfter
 				passAfter
+				grpcService
+				headers {
+					name
+					value
+					secret
+				}
 			}
 			restart {
 				when
@@ -30644,6 +30945,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -30702,6 +31009,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -31135,6 +31450,12 @@ fragment Image on Image {
 				startPeriod
 				failAfter
 				passAfter
+				grpcService
+				headers {
+					name
+					value
+					secret
+				}
 			}
 		}
 		layers {
@@ -31618,6 +31939,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -31676,6 +32003,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -31994,6 +32329,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -32052,6 +32393,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -32534,6 +32883,12 @@ fragment Release on Release {
 			startPeriod
 			failAfter
 			passAfter
+			grpcService
+			headers {
+				name
+				value
+				secret
+			}
 		}
 		restart {
 			when
@@ -32886,6 +33241,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -32944,6 +33305,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -33720,6 +34089,12 @@ fragment Release on Release {
 			startPeriod
 			failAfter
 			passAfter
+			grpcService
+			headers {
+				name
+				value
+				secret
+			}
 		}
 		restart {
 			when
@@ -34590,6 +34965,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -34648,6 +35029,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -34942,6 +35331,255 @@ func SetForwarding(
 	}
 
 	data_ = &SetForwardingResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by SetMaintenance.
+const SetMaintenance_Operation = `
+mutation SetMaintenance ($input: SetMaintenanceInput!) {
+	setMaintenance(input: $input) {
+		services {
+			... Service
+		}
+		skipped {
+			... Service
+		}
+	}
+}
+fragment Service on Service {
+	id
+	name
+	instanceId
+	node {
+		id
+		uid
+		addr
+		publishAddress
+	}
+	ownsInstance
+	announced
+	registeredByNode
+	deployUrl
+	sha256
+	command
+	envNames
+	user
+	dir
+	stopSignal
+	runtime {
+		... RuntimeFields
+	}
+	port
+	publish {
+		port
+		protocol
+		address
+	}
+	checks {
+		name
+		kind
+		command
+		port
+		path
+		host
+		tls
+		skipVerify
+		status
+		body
+		interval
+		timeout
+		tries
+		pause
+		initialDelay
+		startPeriod
+		failAfter
+		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
+	}
+	checkResults {
+		name
+		status
+		since
+		output
+		at
+	}
+	restart {
+		when
+		backoff
+		longest
+		attempts
+		window
+		onCheck
+	}
+	registerWhenStable {
+		cluster
+		protocol
+		service
+		address
+		port
+		priority
+		annotations
+		ttl
+	}
+	stableFor
+	requireReachable
+	drainFor
+	drainUntil
+	notRegisteredBecause
+	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
+	status
+	statusReason
+	health
+	reportedHealth
+	healthReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	restarts
+	pid
+	exitCode
+	createdAt
+	startedAt
+	endedAt
+	removedAt
+	revision
+	reasonCode
+	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
+	volumeFills {
+		volume
+		ids
+		transient
+		dataId
+		afterFailure
+	}
+	internal
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	userNamespace
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
+	aliases
+	networks
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+func SetMaintenance(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.SetMaintenanceInput,
+) (data_ *SetMaintenanceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "SetMaintenance",
+		Query:  SetMaintenance_Operation,
+		Variables: &__SetMaintenanceInput{
+			Input: input,
+		},
+	}
+
+	data_ = &SetMaintenanceResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -35508,6 +36146,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -35566,6 +36210,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -36025,6 +36677,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -36083,6 +36741,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -36729,6 +37395,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -36787,6 +37459,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -37367,6 +38047,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -37425,6 +38111,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment App on App {
 	id
@@ -37773,6 +38467,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -37831,6 +38531,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -38189,6 +38897,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -38247,6 +38961,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment App on App {
 	id
@@ -39009,6 +39731,12 @@ fragment Service on Service {
 		startPeriod
 		failAfter
 		passAfter
+		grpcService
+		headers {
+			name
+			value
+			secret
+		}
 	}
 	checkResults {
 		name
@@ -39067,6 +39795,14 @@ fragment Service on Service {
 	revision
 	reasonCode
 	severity
+	address
+	removeAfter
+	maintenance {
+		reason
+		since
+		until
+		ofNode
+	}
 }
 fragment RuntimeFields on Runtime {
 	stopGrace

@@ -715,7 +715,10 @@ type Query {
     since: String!
   ): AssignmentChanges @auth(requires: NODE)
 
-  "For agents: returns the value of a secret that an instance on the node uses. FORBIDDEN for an ADMIN key too."
+  """
+  For agents: returns the value of a secret that an instance on the node uses. That of a check's header has the id
+  ` + "`" + `SERVICE/SECRET` + "`" + `, with the id of the assigned service. FORBIDDEN for an ADMIN key too.
+  """
   assignedSecret(
     "The uid of the node."
     uid: ID!
@@ -929,11 +932,16 @@ type Mutation {
   Adds a process that already runs in an instance as a service. muster checks and publishes it, but never starts or
   stops it. A NODE key may do this on its own node. Each of its entries needs the grant ` + "`" + `feed=CLUSTER/SERVICE` + "`" + `, a name
   that no app publishes, and the address of the instance or the node.
+
+  With ` + "`" + `address` + "`" + `, it adds an external service, which the server checks. Name, address and port identify it, and
+  ` + "`" + `NAME@ADDRESS[:PORT]` + "`" + ` selects it. That needs an OPERATOR key without a scope, or an ADMIN for checks of loopback, a
+  server or the instance network. A REGISTRAR may add, change and remove its own ones that have only TTL checks.
+  LIMIT: there are 2,000 external services, or the equivalent of 2,000 checks every 10s.
   """
   registerService(
     "The process and its settings."
     input: RegisterServiceInput!
-  ): RegisterServicePayload @auth(requires: NODE_OR_OPERATOR)
+  ): RegisterServicePayload @auth(requires: NODE_OR_REGISTRAR)
 
   """
   Changes the ports, checks and feed entries of a registered service, by the rules of ` + "`" + `registerService` + "`" + `. The service
@@ -943,7 +951,7 @@ type Mutation {
   updateService(
     "The service, and what to change."
     input: UpdateServiceInput!
-  ): UpdateServicePayload @auth(requires: NODE_OR_OPERATOR)
+  ): UpdateServicePayload @auth(requires: NODE_OR_REGISTRAR)
 
   "Starts a service that was stopped or has ended."
   startService(
@@ -970,7 +978,7 @@ type Mutation {
   removeService(
     "The service."
     input: RemoveServiceInput!
-  ): RemoveServicePayload @auth(requires: NODE_OR_OPERATOR)
+  ): RemoveServicePayload @auth(requires: NODE_OR_REGISTRAR)
 
   """
   For services: reports the result of a TTL check. Fails with UNAVAILABLE while the node is disconnected. A NODE key
@@ -981,9 +989,21 @@ type Mutation {
     input: ReportCheckInput!
   ): ReportCheckPayload @auth(requires: NODE_OR_REGISTRAR)
 
+  """
+  Takes a service, or the services of a node, out of the discovery feed without stopping them. Their severity is IDLE
+  meanwhile. Domains of instances and node ports keep serving. CONFLICT: the service is a replica.
+  """
+  setMaintenance(
+    "The service or the node, and the reason."
+    input: SetMaintenanceInput!
+  ): SetMaintenancePayload @auth(requires: OPERATOR)
+
   # --- services: the discovery feed -------------------------------------------
 
-  "Adds an entry to the discovery feed by hand, or updates it."
+  """
+  Adds an entry to the discovery feed by hand, or updates it. Nothing checks it, and the server refreshes it until
+  ` + "`" + `deregister` + "`" + `, whatever its ` + "`" + `ttl` + "`" + `. For an entry that ends with its program, use ` + "`" + `registerService` + "`" + ` with a TTL check.
+  """
   register(
     "The entry."
     input: RegisterInput!
@@ -3311,11 +3331,14 @@ type Service {
   id: ID!
   "The name of the service, unique in its instance."
   name: String!
-  "The id of its instance."
+  "The id of its instance; empty for an external service."
   instanceId: ID!
-  "Its instance; null some time after the instance was terminated."
+  "Its instance; null for an external service, and some time after the instance was terminated."
   instance: Instance
-  "The node of its instance; null while the instance is PENDING and after the node was pruned or removed."
+  """
+  The node of its instance, or the one that an external service names. Null while the instance is PENDING and after the
+  node was pruned or removed.
+  """
   node: Node
   "Whether the instance was launched for the service and is removed with it."
   ownsInstance: Boolean!
@@ -3425,6 +3448,24 @@ type Service {
   ofApp: App @backLink
   "The code of ` + "`" + `statusReason` + "`" + `, or of ` + "`" + `healthReason` + "`" + ` if that is empty."
   reasonCode: ReasonCode!
+  "The IP address or host name of an external service, which runs outside muster; empty for a service in an instance."
+  address: String!
+  "How long one of its checks may be CRITICAL before the service is removed; 0s for no limit."
+  removeAfter: Duration!
+  "Its maintenance; null if it is in none."
+  maintenance: Maintenance
+}
+
+"A time in which a service is out of the discovery feed and raises no alert. Its checks continue."
+type Maintenance {
+  "The reason that was given; may be empty."
+  reason: String!
+  "The time at which it began."
+  since: Time!
+  "The time at which it ends by itself; null for never."
+  until: Time
+  "Whether it was set for all services of a node."
+  ofNode: Boolean!
 }
 
 "The protocol of a published port."
@@ -3510,6 +3551,8 @@ enum CheckKind {
   CRITICAL.
   """
   HEALTHCHECK
+  "Calls ` + "`" + `grpc.health.v1.Health/Check` + "`" + `. Only SERVING is OK. ` + "`" + `port` + "`" + `, ` + "`" + `host` + "`" + `, ` + "`" + `tls` + "`" + ` and ` + "`" + `skipVerify` + "`" + ` work as for HTTP."
+  GRPC
 }
 
 "The result of a health check."
@@ -3562,6 +3605,20 @@ type Check {
   startPeriod: Duration!
   "HTTP: the header ` + "`" + `Host` + "`" + `, and the name for TLS. Empty: the address of the service."
   host: String!
+  "HTTP and GRPC: further headers of the request."
+  headers: [CheckHeader!]!
+  "GRPC: the service to ask about; empty for the whole server."
+  grpcService: String!
+}
+
+"A header in the request of a health check."
+type CheckHeader {
+  "The name of the header."
+  name: String!
+  "Its value; empty with ` + "`" + `secret` + "`" + `."
+  value: String!
+  "The name of the secret that has its value, or empty."
+  secret: String!
 }
 
 "A health check to add to a service."
@@ -3605,6 +3662,23 @@ input CheckInput {
   startPeriod: Duration = "0s"
   "HTTP: the header ` + "`" + `Host` + "`" + `, and the name for TLS. Default: the address of the service."
   host: String
+  "HTTP and GRPC: further headers of the request, at most 16."
+  headers: [CheckHeaderInput!]
+  "GRPC: the service to ask about. Default: the whole server."
+  grpcService: String
+}
+
+"A header in the request of a health check."
+input CheckHeaderInput {
+  "The name of the header."
+  name: String!
+  "Its value, which every VIEWER can read. ` + "`" + `Authorization` + "`" + `, ` + "`" + `Proxy-Authorization` + "`" + ` and ` + "`" + `Cookie` + "`" + ` need ` + "`" + `secret` + "`" + ` instead."
+  value: String
+  """
+  The name of a secret in the service's project that has the whole value. For an external service, it takes an ADMIN to
+  name one, and then to change the check, the address or the port.
+  """
+  secret: String
 }
 
 "The latest result of a health check."
@@ -4103,8 +4177,8 @@ type DeployServicePayload {
 
 "The settings of a service whose process already runs."
 input RegisterServiceInput {
-  "The instance in which the process runs."
-  instanceId: ID!
+  "The instance in which the process runs. Absent or empty: the service is external."
+  instanceId: ID
   "The name of the service, unique in its instance: 1 to 63 letters, digits, dots, hyphens and underscores."
   name: String!
   "The port of the service in the instance; -1 for none. 0 (the default) is the first target of ` + "`" + `ports` + "`" + `, if any."
@@ -4115,7 +4189,10 @@ input RegisterServiceInput {
   ports: [PortMappingInput!]
   "The health checks, at most 16."
   checks: [CheckInput!]
-  "The entries to publish in the discovery feed while the service is stable, at most 8."
+  """
+  The entries to publish in the discovery feed while the service is stable, at most 8. Absent: an external service with
+  an IP address and a port gets one in the cluster ` + "`" + `main` + "`" + `, unless an app publishes its name there.
+  """
   registerWhenStable: [RegistrationSpecInput!]
   "How long the service must be healthy before it counts as stable, at most 24h."
   stableFor: Duration = "0s"
@@ -4129,8 +4206,17 @@ input RegisterServiceInput {
   same object.
   """
   requestId: String = ""
-  "Return the instance's registered service that already has ` + "`" + `name` + "`" + `, unchanged, in place of ALREADY_EXISTS."
+  """
+  Return the registered service that already has ` + "`" + `name` + "`" + ` in the instance, or at the address and port, unchanged, in
+  place of ALREADY_EXISTS.
+  """
   ifMissing: Boolean = false
+  "The IP address or host name of an external service, instead of ` + "`" + `instanceId` + "`" + `. The server checks it."
+  address: String
+  "The node under which an external service is listed, and whose address is the default. Its health has no effect."
+  nodeId: ID
+  "Remove the service when one of its checks has been CRITICAL for this long, from 1s to 720h. Absent: never."
+  removeAfter: Duration
 }
 
 "The result of ` + "`" + `registerService` + "`" + `."
@@ -4159,12 +4245,44 @@ input UpdateServiceInput {
   stableFor: Duration
   "Whether to withdraw the entries while other machines cannot reach the published port."
   requireReachable: Boolean
+  "The IP address or host name of an external service; empty for the address of its node."
+  address: String
+  "The node of an external service; empty for none."
+  nodeId: ID
+  "Remove the service when one of its checks has been CRITICAL for this long; 0s for never."
+  removeAfter: Duration
+  "Return to the entries that a registration without ` + "`" + `registerWhenStable` + "`" + ` gets."
+  resetEntries: Boolean
 }
 
 "The result of ` + "`" + `updateService` + "`" + `."
 type UpdateServicePayload {
   "The service."
   service: Service
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `setMaintenance` + "`" + `. It has either ` + "`" + `serviceId` + "`" + ` or ` + "`" + `nodeId` + "`" + `."
+input SetMaintenanceInput {
+  "The id or name of a service."
+  serviceId: ID
+  "A node, for the services that it has now. A service that has its own maintenance keeps that."
+  nodeId: ID
+  "The reason, at most 1,024 bytes."
+  reason: String
+  "The time from now after which it ends by itself, from 1s to 8760h. Absent: never."
+  duration: Duration
+  "End the maintenance. For a node, this ends only what was set for the node."
+  end: Boolean
+}
+
+"The result of ` + "`" + `setMaintenance` + "`" + `."
+type SetMaintenancePayload {
+  "The services whose maintenance was set or ended."
+  services: [Service!]
+  "The replicas on the node, which stay in service. ` + "`" + `drainNode` + "`" + ` moves them."
+  skipped: [Service!]
   "The revision at which the change was committed."
   revision: Int64!
 }

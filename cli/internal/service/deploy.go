@@ -23,12 +23,14 @@ server pulls if it lacks it. The image also has the defaults of the command, --u
 --check KEY=VALUE,… adds a health check. Separate the keys with commas or blanks, and
 quote values that contain them:
   kind=http    path=/ port= host= tls status= body= skip-verify
+  kind=grpc    grpc-service= port= host= tls skip-verify
   kind=tcp     port=
   kind=exec    command="/bin/check -w 10", run in the instance; exit codes 0 to 3 as for Nagios plugins
   kind=healthcheck  command=…, as in Docker: with the service's variables; only exit code 0 is OK
   kind=ttl     reported by the service itself, with muster service check
 All kinds have name= interval=10s timeout=5s tries=1 pause= initial-delay= start-period=
-fail-after=1 pass-after=1.
+fail-after=1 pass-after=1. http and grpc also have header.NAME=VALUE and
+secret-header.NAME=SECRET.
 
 --register KEY=VALUE,… publishes an entry in the discovery feed while the service is
 healthy, with the keys cluster= protocol= service= address= port= priority= ttl=

@@ -56,6 +56,7 @@ func scenarioRules() Table {
 		newRule(All, "kills at each step without systemd", e2e+`\.TestKill_AtEachStep`, root),
 		newRule(All, "the long form of the journey's recovery", e2e+`\.TestOCI_PostgreSQLIsRecovered`, root),
 		newRule(All, "real programs in a user namespace", e2e+`\.TestOCI_InAUserNamespace`, root),
+		newRule(All, "the cost of 1,000 checks", e2e+`\.TestExternal_ManyChecks`, root),
 		newRule(All, "the memory of 50 apps", e2e+`\.TestFootprint`, root),
 		newRule(All, "the remedy for Docker's firewall", e2e+`\.TestSystemd_DockerRemedy`, root, "ufw"), // has iptables
 		newRule(All, "from a laptop to HTTPS", e2e+`\.TestLaptop(_.*)?`, root, "mmdebstrap", "ssh", "skopeo", "weed"),
@@ -81,6 +82,7 @@ func realPartRules() Table {
 		newRule(All, "Relay and GraphQL Code Generator", `graph/transport/audit\.TestExample_TypeScript`,
 			"node", "npm", internet),
 		newRule(All, "our check of schema changes beside another", `graph/transport/audit\.TestAudit_SchemaChanges`, "node"),
+		newRule(All, "the health server of grpc-go", `agent/check\.TestGRPC_RealServer`, internet),
 		newRule(CI, "JavaScript clients", `graph/transport/audit\..*`, "node", "openssl"),
 		newRule(CI, "the hosts of the tests", `internal/test/testhost\..*`, root),
 		newRule(All, "the tests of the driver, again with a user namespace",

@@ -38,7 +38,7 @@ func lastingRows(v View) []any {
 	isLastingInstance := func(i *model.Instance) bool { return isLasting(v, i) }
 	isLastingService := func(s *model.Service) bool {
 		isWanted := !s.Gone() && s.Desired != model.WantTerminated && s.Status != model.ServiceUnknown
-		if !isWanted || s.Replica != nil {
+		if !isWanted || s.Replica != nil || isLease(s) {
 			return false
 		}
 		i := v.AnyInstance(s.InstanceID)
@@ -65,6 +65,14 @@ func lastingRows(v View) []any {
 		collectRows(state.Where(v.Entries(), isManualEntry)),
 		collectRows(state.Where(v.Objects(), isDefinition)),
 	)
+}
+
+// isLease reports whether an external service comes and goes with a program, which registers it again after a restore.
+func isLease(s *model.Service) bool {
+	if s.External == nil || !slices.ContainsFunc(s.Checks, func(c model.Check) bool { return c.Kind == model.TTLCheck }) {
+		return false
+	}
+	return s.RemoveAfter > 0 || s.External.Registrar != ""
 }
 
 // isLasting reports whether a person has launched or adopted an instance, and still wants it.

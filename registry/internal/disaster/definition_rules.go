@@ -127,13 +127,19 @@ func fleetRules() Rules {
 		reflect.TypeFor[model.Service](): {
 			Covered: `ID Name InstanceID OwnsInstance Announced DeployURL SHA256 Command User Dir Port Publish
 				Checks Restart RegisterWhenStable StableFor RequireReachable DrainFor Desired Process
-				FixedPort StopSignal Runtime Env Registrant`,
+				FixedPort StopSignal Runtime Env Registrant External RemoveAfter Maintenance`,
 			Excluded: Reasons{
 				isDerived:    "EnvNames",
 				isReported:   "Health HealthReason CheckResults PID ExitCode",
 				isStatus:     "Status StatusReason StoredCode DrainUntil NeverPublished",
 				isShortLived: "Replica",
 				isCounter:    "Generation Restarts CreatedAt StartedAt EndedAt RemovedAt DesiredRevision Revision",
+			},
+		},
+		reflect.TypeFor[model.External](): {
+			Covered: "Address NodeUID ByAdmin Registrar DefaultEntries",
+			Excluded: Reasons{
+				isStatus: "SilentSince InDoubt",
 			},
 		},
 		reflect.TypeFor[model.Entry](): {

@@ -17,11 +17,11 @@ const (
 	InstanceUnhealthy = "INSTANCE_UNHEALTHY"
 	// ServiceUnhealthy: a service outside of an app is unhealthy, or a service is STUCK.
 	ServiceUnhealthy = "SERVICE_UNHEALTHY"
-	// ServiceInMaintenance means that a service was taken out of the discovery feed on request. It is a notice.
+	// ServiceInMaintenance: a service was taken out of the discovery feed on request. It is a notice.
 	ServiceInMaintenance = "SERVICE_IN_MAINTENANCE"
-	// ServerCutOff means that most addresses of external services have just stopped answering the server.
+	// ServerCutOff: most addresses of external services have just stopped answering the server.
 	ServerCutOff = "SERVER_CUT_OFF"
-	// CheckSecretMissing means that checks cannot run, because the secret of a header is missing or unusable.
+	// CheckSecretMissing: checks cannot run, because the secret of a header is missing or unusable.
 	CheckSecretMissing = "CHECK_SECRET_MISSING"
 	// JobFailing: a run of a job has failed or was missed, or a clock that was set back pauses the job.
 	JobFailing = "JOB_FAILING"

@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/internal/backup/drill"
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 	"github.com/muster-cloud/muster/registry/watch"
@@ -249,4 +250,24 @@ func TestMaintenance_InAnInstanceIsNoFlapAndNoProblem(t *testing.T) {
 		time.Sleep(time.Minute) // its node falls silent
 		board.wantAgreement()
 	})
+}
+
+// olderFollower is a cluster of servers that is being upgraded.
+type olderFollower struct{ registry.Servers }
+
+func (olderFollower) List() []*model.Server {
+	return []*model.Server{{Name: "s2", HasOlderFormat: true}}
+}
+
+func (olderFollower) Risks() (string, time.Time) { return "", time.Time{} }
+
+func (olderFollower) Leads() bool { return true }
+
+func TestExternal_WaitsForTheUpgradeOfAllServers(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{Opened: func(r *registry.Registry) {
+		checking(&outside.Hosts{})(r)
+		r.Servers = olderFollower{}
+	}})
+	fixture.WantText(t, fixture.ErrOf3(server.RegisterService(fixture.Ctx, lease(1))), "s2 could not store")
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/externalcheck"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/disaster"
@@ -91,12 +92,19 @@ func TestDefinitions_WhatCausesABackup(t *testing.T) {
 		service.Command = []string{"plain"}
 		s.Must(s.DeployService(ctx, service))
 		after("a new service", true)
+		s.NewChecker = externalcheck.New
+		external := model.RegisterServiceInput{Name: "db", Address: "127.0.0.2"}
+		s.Must(s.RegisterService(ctx, external))
+		after("an external service", true)
 
+		external.Name, external.RemoveAfter = "lease", time.Hour
+		external.Checks = []model.Check{{Name: "alive", Kind: model.TTLCheck}}
+		s.Must(s.RegisterService(ctx, external))
 		s.Acts["plain"] = "crash"
 		s.RunJob()
 		s.JoinTokenWith(t, model.CreateJoinTokenInput{})
 		s.Must(s.RemoveService(ctx, s.First().ID))
-		after("a crash, a run, a token and a new replica", false)
+		after("a lease, a crash, a run, a token and a new replica", false)
 
 		_, _, _, err := s.RotateAccessKey(ctx, key.ID, 0)
 		fixture.WantCode(t, err, "")

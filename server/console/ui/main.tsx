@@ -18,6 +18,7 @@ import launch from './tabs/launch.graphql';
 import register from './tabs/register.graphql';
 import report from './tabs/report.graphql';
 import find from './tabs/find.graphql';
+import external from './tabs/external.graphql';
 import deploy from './tabs/deploy.graphql';
 import deployVariables from './tabs/deploy.json';
 import watch from './tabs/watch.graphql';
@@ -98,6 +99,7 @@ const tabs = [
   { query: register },
   { query: report },
   { query: find },
+  { query: external },
   { query: deploy, variables: JSON.stringify(deployVariables, null, 2) },
   { query: history },
 ];

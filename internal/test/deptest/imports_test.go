@@ -83,6 +83,8 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/net/directory"}, "it turns the directory into rules"},
 	{"agent/nspawn", []string{"model", "internal/sys/inotifylimit", "internal/protocol/userdata", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/sys/thread", "internal/sys/distro", "internal/text/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/net/directory", "internal/net/nameserver", "internal/applog", "agent/internal/ingress", "internal/volume/volumedir", "internal/volume/reflink"}, "a driver is put together from parts that know neither it nor each other"},
+	{"internal/net/dialrule", []string{"model"}, "a rule, which opens no connection"},
+	{"internal/protocol/checkhealth", []string{"model"}, "agents and the server judge results alike"},
 	{"internal/externalcheck", []string{"model", "agent/check"}, "the server runs the same checks as agents"},
 	{"agent/deploy", []string{"model", "internal/protocol/checkhealth", "internal/protocol/serviceenv", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/text/redact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model"}, "a cache of files, which must survive a power failure"},

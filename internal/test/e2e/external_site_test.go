@@ -91,7 +91,7 @@ func (s *bareServer) follow(watch func(context.Context) error) {
 
 func (s *bareServer) followServices(each func(*client.Service)) {
 	s.follow(func(ctx context.Context) error {
-		return s.api.WatchHealth(ctx, &model.HealthFilter{All: true}, client.WatchOptions{}, func(e client.Event) error {
+		return s.api.WatchHealth(ctx, &model.HealthFilter{All: true}, client.WatchOptions{StartOver: true}, func(e client.Event) error {
 			if e.Service != nil {
 				each(e.Service)
 			}

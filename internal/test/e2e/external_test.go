@@ -77,7 +77,7 @@ func (s *outsideShop) watch() {
 		s.watched.Store(service.Address, service.Severity == model.SeverityOK)
 	})
 	s.follow(func(ctx context.Context) error {
-		return s.api.WatchRegistrations(ctx, nil, client.WatchOptions{}, func(e client.Event) error {
+		return s.api.WatchRegistrations(ctx, nil, client.WatchOptions{StartOver: true}, func(e client.Event) error {
 			if e.Left {
 				s.withdrawn.Add(1)
 			}
@@ -147,6 +147,7 @@ func (s *outsideShop) useReleasedCommands() {
 
 // interruptServer stops the server, starts it again, and waits until each check of the working services has run there.
 func (s *outsideShop) interruptServer(meanwhile func()) {
+	before := s.entries()
 	s.stop()
 	meanwhile()
 	started := time.Now()
@@ -162,6 +163,19 @@ func (s *outsideShop) interruptServer(meanwhile func()) {
 		})
 	}
 	s.agreeOn(outsideDatabase, firstWeb)
+	if after := s.entries(); after != before { // a watcher that starts over could miss a short withdrawal
+		s.t.Errorf("the entries were\n%sand are\n%s", before, after)
+	}
+}
+
+// entries lists the feed with the times of registration.
+func (s *outsideShop) entries() (text string) {
+	found, err := s.api.Registrations(s.t.Context(), model.RegistrationFilter{}, false)
+	check(s.t, err)
+	for _, entry := range found.Entries {
+		text += fmt.Sprintln(entry.Address, entry.RegisteredAt)
+	}
+	return text
 }
 
 // agreeOn waits until the watcher, DNS and visitors all have these addresses. database may be empty.

@@ -104,6 +104,9 @@ func (b *board) compare(l *serverRun) string {
 		pass(time.Millisecond)
 	}
 	defer b.mu.Unlock()
+	if id := b.filter.InstanceID; id != nil && l.View().Instance(*id) == nil { // it can resume, but no new board can begin
+		b.chooseFilter(l)
+	}
 	isSynced := b.read(l, 0)
 	if !isSynced { // it has a new filter now
 		isSynced = b.read(l, 0)

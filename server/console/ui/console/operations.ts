@@ -219,6 +219,12 @@ export type RestoreInstanceInput = {
   requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
+export type PlanMountsInput = {
+  volumes: Array<VolumeMountInput>;
+  name?: InputMaybe<Scalars['String']['input']>;
+  rootVolume?: InputMaybe<Scalars['String']['input']>;
+};
+
 export type CloneInstanceInput = {
   id: Scalars['ID']['input'];
   name: Scalars['String']['input'];
@@ -272,7 +278,7 @@ export type PortMappingInput = {
   address?: InputMaybe<Scalars['String']['input']>;
 };
 
-export type CheckKind = 'EXEC' | 'HTTP' | 'TCP' | 'TTL' | 'HEALTHCHECK';
+export type CheckKind = 'EXEC' | 'HTTP' | 'TCP' | 'TTL' | 'HEALTHCHECK' | 'GRPC';
 
 export type CheckStatus = 'OK' | 'WARNING' | 'CRITICAL' | 'UNKNOWN';
 
@@ -295,6 +301,14 @@ export type CheckInput = {
   passAfter?: InputMaybe<Scalars['Int']['input']>;
   startPeriod?: InputMaybe<Scalars['Duration']['input']>;
   host?: InputMaybe<Scalars['String']['input']>;
+  headers?: InputMaybe<Array<CheckHeaderInput>>;
+  grpcService?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type CheckHeaderInput = {
+  name: Scalars['String']['input'];
+  value?: InputMaybe<Scalars['String']['input']>;
+  secret?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RestartWhen = 'ALWAYS' | 'ON_FAILURE' | 'NEVER';
@@ -418,7 +432,7 @@ export type DeployServiceInput = {
 };
 
 export type RegisterServiceInput = {
-  instanceId: Scalars['ID']['input'];
+  instanceId?: InputMaybe<Scalars['ID']['input']>;
   name: Scalars['String']['input'];
   port?: InputMaybe<Scalars['Int']['input']>;
   publish?: InputMaybe<PublishInput>;
@@ -429,6 +443,9 @@ export type RegisterServiceInput = {
   requireReachable?: InputMaybe<Scalars['Boolean']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
   ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
+  address?: InputMaybe<Scalars['String']['input']>;
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+  removeAfter?: InputMaybe<Scalars['Duration']['input']>;
 };
 
 export type UpdateServiceInput = {
@@ -440,6 +457,18 @@ export type UpdateServiceInput = {
   registerWhenStable?: InputMaybe<Array<RegistrationSpecInput>>;
   stableFor?: InputMaybe<Scalars['Duration']['input']>;
   requireReachable?: InputMaybe<Scalars['Boolean']['input']>;
+  address?: InputMaybe<Scalars['String']['input']>;
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+  removeAfter?: InputMaybe<Scalars['Duration']['input']>;
+  resetEntries?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type SetMaintenanceInput = {
+  serviceId?: InputMaybe<Scalars['ID']['input']>;
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+  reason?: InputMaybe<Scalars['String']['input']>;
+  duration?: InputMaybe<Scalars['Duration']['input']>;
+  end?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type StartServiceInput = {
@@ -1732,6 +1761,7 @@ export type VolumeBackupInput = {
   unpaused?: InputMaybe<Scalars['Boolean']['input']>;
   uploadedInPause?: InputMaybe<Scalars['Boolean']['input']>;
   damaged?: InputMaybe<Scalars['Boolean']['input']>;
+  provenance?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type VolumeTaskKind = 'BACKUP' | 'FETCH' | 'RENAME' | 'LIST' | 'SEND' | 'RECEIVE' | 'RECEIVE_REST' | 'IMPORT';
@@ -2310,6 +2340,7 @@ export type ServicePageQuery = {
     desired: DesiredStatus;
     instanceId: string;
     announced: boolean;
+    address: string;
     ownsInstance: boolean;
     command: Array<string>;
     port: number;
@@ -3110,6 +3141,21 @@ export type PlanAppRollbackQueryVariables = Exact<{
 
 export type PlanAppRollbackQuery = {
   planRollback?: {
+    creates: boolean;
+    release: number;
+    changes: Array<{ field: string; from: string; to: string }>;
+    volumes: Array<{ replica: string; path: string; volume: string; use: VolumeUse; sharedWith: Array<string> }>;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+    placements: Array<{ replica: string; action: PlacementAction; node: string; reason: string }>;
+  } | null;
+};
+
+export type PlanAppRemovalQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type PlanAppRemovalQuery = {
+  planAppRemoval?: {
     creates: boolean;
     release: number;
     changes: Array<{ field: string; from: string; to: string }>;
@@ -4384,8 +4430,8 @@ export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariabl
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    ownsInstance\n    command\n    port\n    ports {\n      address\n    }\n    node {\n      publishAddress\n    }\n    restarts\n    envNames\n    createdAt\n    checkResults {\n      name\n      status\n      since\n      output\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      ownsInstance\n      command\n      port\n      ports {\n        address\n      }\n      node {\n        publishAddress\n      }\n      restarts\n      envNames\n      createdAt\n      checkResults {\n        name\n        status\n        since\n        output\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      address\n    }\n    node {\n      publishAddress\n    }\n    restarts\n    envNames\n    createdAt\n    checkResults {\n      name\n      status\n      since\n      output\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        address\n      }\n      node {\n        publishAddress\n      }\n      restarts\n      envNames\n      createdAt\n      checkResults {\n        name\n        status\n        since\n        output\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const Volumes: Operation<VolumesQuery, VolumesQueryVariables> = {
@@ -4581,7 +4627,7 @@ export const RestartService: Operation<RestartServiceMutation, RestartServiceMut
 export const RemoveService: Operation<RemoveServiceMutation, RemoveServiceMutationVariables> = {
   text: 'mutation RemoveService($id: ID!) {\n  removeService(input: {id: $id}) {\n    revision\n  }\n}',
   past: null,
-  role: 'NODE_OR_OPERATOR',
+  role: 'NODE_OR_REGISTRAR',
 };
 export const RestartApp: Operation<RestartAppMutation, RestartAppMutationVariables> = {
   text: 'mutation RestartApp($id: ID!) {\n  restartApp(input: {id: $id}) {\n    revision\n  }\n}',
@@ -4685,6 +4731,11 @@ export const PlanApp: Operation<PlanAppQuery, PlanAppQueryVariables> = {
 };
 export const PlanAppRollback: Operation<PlanAppRollbackQuery, PlanAppRollbackQueryVariables> = {
   text: 'fragment SettingChange on FieldChange {\n  field\n  from\n  to\n}\n\nfragment AppPlanParts on AppPlan {\n  creates\n  release\n  changes {\n    ...SettingChange\n  }\n  volumes {\n    replica\n    path\n    volume\n    use\n    sharedWith\n  }\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  placements {\n    replica\n    action\n    node\n    reason\n  }\n}\n\nquery PlanAppRollback($id: ID!, $release: Int!) {\n  planRollback(input: {id: $id, release: $release}) {\n    ...AppPlanParts\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const PlanAppRemoval: Operation<PlanAppRemovalQuery, PlanAppRemovalQueryVariables> = {
+  text: 'fragment SettingChange on FieldChange {\n  field\n  from\n  to\n}\n\nfragment AppPlanParts on AppPlan {\n  creates\n  release\n  changes {\n    ...SettingChange\n  }\n  volumes {\n    replica\n    path\n    volume\n    use\n    sharedWith\n  }\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  placements {\n    replica\n    action\n    node\n    reason\n  }\n}\n\nquery PlanAppRemoval($id: ID!) {\n  planAppRemoval(input: {id: $id}) {\n    ...AppPlanParts\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };

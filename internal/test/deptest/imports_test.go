@@ -35,7 +35,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"registry/images", []string{"model", "archive", "internal/image/oci", "internal/image/scrub"}, "a leaf like the others, on the format that it keeps"},
 	{"registry/internal/problemcode", []string{"model"}, "a table"},
 	{"registry/scheduler", []string{"registry/internal/problemcode", "model"}, "a leaf like the others"},
-	{"registry/internal/state", []string{"registry/internal/problemcode", "internal/protocol/grant", "internal/image/imageref", "internal/net/routing", "model"}, "the state in memory knows no rules: package registry decides what is written"},
+	{"registry/internal/state", []string{"internal/text/naming", "registry/internal/problemcode", "internal/protocol/grant", "internal/image/imageref", "internal/net/routing", "model"}, "the state in memory knows no rules: package registry decides what is written"},
 	{"registry/internal/explain", []string{"registry/internal/problemcode", "internal/net/routing", "internal/text/schedule", "model", "registry/internal/state", "internal/text/naming", "internal/text/phrase", "internal/image/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
 	{"registry/internal/comparison", []string{"internal/net/pagecheck", "model", "internal/net/routing", "internal/text/phrase"}, "it judges what it is given, and asks nobody"},
 	{"registry/auth", []string{"model"}, "what both ends of a connection spell the same: the client and the agent use it too"},

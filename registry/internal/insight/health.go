@@ -54,16 +54,22 @@ func (r *Area) newHealthScope(scope state.Scope, f *model.HealthFilter) (*health
 	return h, nil
 }
 
-// checkObjects returns NOT_FOUND if the instance or the service of the filter does not exist.
+// checkObjects returns NOT_FOUND if the instance or the service of the filter does not exist, and CONFLICT if its name
+// is ambiguous. External services may share a name.
 func (h *healthScope) checkObjects() error {
 	v := h.registry.ViewOf(h.scope)
 	if h.instance.isSet() && len(h.instance.instances(v)) == 0 {
 		return core.InstanceNotFound(model.InstanceID(h.instance.given))
 	}
-	if !h.service.isSet() {
-		return nil
+	if err := h.instance.checkOneInstance(v); err != nil || !h.service.isSet() {
+		return err
 	}
 	services := h.service.services(v)
+	isInInstance := func(s *model.Service) bool { return s.InstanceID != "" && !s.Gone() }
+	_, err := core.ResolveServiceID(v, model.ServiceID(h.service.given))
+	if err != nil && !h.instance.isSet() && slices.ContainsFunc(services, isInInstance) {
+		return err
+	}
 	if len(services) == 0 {
 		return core.ServiceNotFound(model.ServiceID(h.service.given))
 	}
@@ -140,6 +146,14 @@ func (h *healthScope) wantsService(s *model.Service) bool {
 	i := instanceOf(h.registry.View(), s)
 	return h.wants(model.KindService) && h.service.matches(string(s.ID), s.Name, i.AppPath) &&
 		h.service.matchesEndpoint(s) && h.instance.matchesInstance(i) && h.on(i.NodeUID) && h.within(i.AppPath)
+}
+
+// mayHaveWanted matches the removal of a service whose instance was deleted before the watcher caught up, so that its
+// node and its project are no longer known.
+func (h *healthScope) mayHaveWanted(s *model.Service) bool {
+	isOrphan := s.Gone() && s.InstanceID != "" && h.registry.View().AnyInstance(s.InstanceID) == nil
+	isByInstanceID := h.instance.isSet() && h.instance.name == ""
+	return isOrphan && h.wants(model.KindService) && !h.service.isSet() && !isByInstanceID
 }
 
 // wantsCluster reports whether conditions of the cluster match. A filter by node, instance or project excludes them.
@@ -237,7 +251,7 @@ func (h *healthScope) matchService(c *model.Change) (deliver, left bool) {
 	checkHasFailed := state.HasUnknownCheck(c.Service) && altersSeverity(c)
 	newMaintenance := c.Previous != nil && c.Previous.Maintenance != state.IsInMaintenance(c.Service)
 	isNews := left || newHealth || newStatus || pauseHasFailed || checkHasFailed || newMaintenance
-	return isNews && h.wantsService(c.Service), left
+	return isNews && (h.wantsService(c.Service) || h.mayHaveWanted(c.Service)), left
 }
 
 func (h *healthScope) present(v View) []state.Walk {

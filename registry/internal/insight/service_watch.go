@@ -52,7 +52,8 @@ func (r *Area) WatchServices(
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
 			return []state.Walk{v.WalkServices(w.matcherOn(v, w.node.uidIn(v)))}
 		}),
-		Stale: func() bool { return watchInstance(r.ViewOf(scope), filter.InstanceID) != w.instance },
+		CheckStart: func() error { return w.instance.checkOneInstance(r.ViewOf(scope)) },
+		Stale:      func() bool { return watchInstance(r.ViewOf(scope), filter.InstanceID) != w.instance },
 	}
 	if filter.Derived {
 		spec.Deriver = w

@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 )
 
@@ -66,6 +67,15 @@ func (w watchedName) matchesEndpoint(s *model.Service) bool {
 		return true
 	}
 	return s != nil && s.External != nil && naming.SelectsEndpoint(w.endpoint, s.Address(), s.Port)
+}
+
+// checkOneInstance returns CONFLICT if several instances have the name now.
+func (w watchedName) checkOneInstance(v View) error {
+	if !w.isSet() {
+		return nil
+	}
+	_, err := core.ResolveInstanceID(v, model.InstanceID(w.given))
+	return err
 }
 
 // instances returns the matching instances, also terminated ones.

@@ -95,3 +95,19 @@ func TestWatch_ServicesOfASilentNode(t *testing.T) {
 		fixture.Equal(t, "after the return", []string{"svc-1 left=true"}, failing())
 	})
 }
+
+func TestWatch_TellsARemovalAfterItsInstanceIsDeleted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := fixture.NewHost(t, fixture.Setup{Opts: registry.Options{TerminatedTTL: time.Second}})
+		register(t, h)
+		cursor := h.ServerInfo().Cursor
+		fixture.WantCode(t, fixture.ErrOf3(h.TerminateInstance(fixture.Ctx, "i-1")), "")
+		h.TheInstance = h.Launch(t, fixture.Launch(model.Nano))
+		h.ReportStatus(t, model.Running)
+		time.Sleep(3 * time.Second)
+		fixture.Equal(t, "the instance", nil, h.Instance("i-1"))
+		events := h.Follow(t, fixture.Ctx, &model.HealthFilter{NodeID: new("n1")}, watch.Request{Since: &cursor})()
+		fixture.Equal(t, "the events", []string{"api REMOVED IDLE"}, severities(h.Server, events, model.KindService))
+	})
+}

@@ -3,7 +3,9 @@ package render
 import (
 	"errors"
 	"maps"
+	"net"
 	"slices"
+	"strconv"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -28,7 +30,7 @@ type holder struct {
 	held   map[string]bool // names and lookups, for messages
 
 	guardedNames map[string]bool // names that have left a list of services that trips the guard
-	endpoints    map[string]bool // of all entries of the answer; filled at first use
+	endpoints    map[string]bool // endpoints and sockets of all entries of the answer; filled at first use
 }
 
 func newHolder(target *Target, previous state, answer *Answer) *holder {
@@ -108,7 +110,8 @@ func (h *holder) registrations(query lookup, found []*model.Entry) ([]*model.Ent
 }
 
 // splitPrevious returns the previous entries that a lookup still finds, and those that have left the feed. An entry
-// that exists but no longer matches, such as a demoted primary, is in neither list.
+// that exists but no longer matches, such as a demoted primary, is in neither list. Neither is one whose port another
+// service has now.
 func (h *holder) splitPrevious(previous []model.Entry, found []*model.Entry) (remaining, gone []*model.Entry) {
 	current := map[string]*model.Entry{}
 	for _, entry := range found {
@@ -118,7 +121,7 @@ func (h *holder) splitPrevious(previous []model.Entry, found []*model.Entry) (re
 		endpoint := endpointOf(&entry)
 		if current[endpoint] != nil {
 			remaining = append(remaining, current[endpoint])
-		} else if !h.isRegistered(endpoint) {
+		} else if !h.isRegistered(endpoint) && !h.isRegistered(socketOf(&entry)) {
 			gone = append(gone, &entry)
 		}
 	}
@@ -130,6 +133,7 @@ func (h *holder) isRegistered(endpoint string) bool {
 		h.endpoints = map[string]bool{}
 		for _, entry := range h.answer.Entries {
 			h.endpoints[endpointOf(entry)] = true
+			h.endpoints[socketOf(entry)] = true
 		}
 	}
 	return h.endpoints[endpoint]
@@ -145,3 +149,11 @@ func (h *holder) record(key string, entries []*model.Entry) {
 
 // endpointOf identifies an entry, whoever publishes it.
 func endpointOf(entry *model.Entry) string { return model.OwnEntryKey(&entry.Registration) }
+
+// socketOf identifies the address and port of an entry, whatever its service. Without a port, it is endpointOf.
+func socketOf(entry *model.Entry) string {
+	if entry.Port == nil {
+		return endpointOf(entry)
+	}
+	return net.JoinHostPort(entry.Address, strconv.Itoa(*entry.Port))
+}

@@ -102,6 +102,10 @@ func TestHold_AfterARefusalOfTheGuard(t *testing.T) {
 			current("blog 1 2 3;shop 4;"),
 			{"shop 5;", "blog;shop 5;", render.Refused},
 		}},
+		"another service takes a port": {steps: []renderStep{
+			current("shop 2 3 4;"),
+			{"blog 3;shop 2;", "blog 3;shop 2 4;", render.Refused},
+		}},
 		"new entries join, and do not pile up": {steps: []renderStep{
 			current("blog 2 3 4;"),
 			{"blog 1;", "blog 1 2 3 4;", render.Refused},

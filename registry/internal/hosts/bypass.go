@@ -30,16 +30,13 @@ func (b bypass) warning() model.Warning {
 
 // findBypasses compares settings only: it does not know what a program serves on its other ports. own has the serving
 // hosts of the site among the routes.
-func (s *Site) findBypasses(routes Routes, own []*model.Host) (found []bypass) {
+func (s *Site) findBypasses(v View, routes Routes, own []*model.Host) (found []bypass) {
 	name := s.owner.name
 	if s.owner.instance != nil {
 		name = "instance " + s.owner.instance.Name
 	}
-	for _, h := range own {
-		if admitsEverybody(h) {
-			continue
-		}
-		port := cmp.Or(h.Port, s.defaultPort)
+	for _, guard := range routes.guardsOf(v, own) {
+		h, port := guard.host, cmp.Or(guard.port, s.defaultPort)
 		if s.isPublished(port) {
 			message := fmt.Sprintf("port %d of %s is also published, without the %s of %s",
 				port, name, missingKeys(h, &model.Host{}), keyOf(h))
@@ -57,6 +54,40 @@ func (s *Site) findBypasses(routes Routes, own []*model.Host) (found []bypass) {
 		}
 	}
 	return found
+}
+
+// guard is a restricted host, with the port at which a site has its pages; 0: the default.
+type guard struct {
+	host *model.Host
+	port int
+}
+
+// guardsOf returns the restricted ones of a site's hosts. It adds each restricted path that another app with the same
+// image takes out of one of them, because the site probably has those pages too.
+func (r Routes) guardsOf(v View, own []*model.Host) (all []guard) {
+	for _, h := range own {
+		if !admitsEverybody(h) {
+			all = append(all, guard{h, h.Port})
+		}
+		for _, path := range slices.Sorted(maps.Keys(r[h.Name])) {
+			below := r[h.Name][path]
+			if below.AppID == h.AppID || below.StripPath || admitsEverybody(below) {
+				continue
+			}
+			if r.parentOf(below) == h && shareImage(v, h.AppID, below.AppID) {
+				all = append(all, guard{below, h.Port})
+			}
+		}
+	}
+	return all
+}
+
+// parentOf returns the host that would get the requests of a path without it, or nil.
+func (r Routes) parentOf(h *model.Host) *model.Host {
+	if h.Path == "" {
+		return nil
+	}
+	return r.find(h.Name + h.Path[:strings.LastIndex(h.Path, "/")])
 }
 
 // missingKeys names the keys of --host that restrict a host, and not another. The other may allow its own networks.
@@ -84,7 +115,11 @@ func bypassNotices(v View) (found []state.Symptom) {
 	var keys []string
 	var sites []Site
 	seen := map[model.AppID]bool{}
-	for _, h := range storedHosts.Tagged(v, state.Restricted) {
+	var restricted []string
+	for key := range storedHosts.Tagged(v, state.Restricted) {
+		restricted = append(restricted, key)
+	}
+	for _, h := range RoutesOf(v, restricted).servingHosts() {
 		if o := ownerOf(v, h.AppID); o.isLive && o.isWanted && !seen[o.id] {
 			seen[o.id] = true
 			keys = append(keys, keysOfOwner(v, o.id)...)
@@ -92,7 +127,9 @@ func bypassNotices(v View) (found []state.Symptom) {
 		}
 	}
 	var previous *model.Host
-	for _, b := range Review(v, Change{After: RoutesOf(v, keys), Sites: sites}).bypasses {
+	bypasses := Review(v, Change{After: RoutesOf(v, keys), Sites: sites}).bypasses
+	slices.SortStableFunc(bypasses, func(a, b bypass) int { return strings.Compare(keyOf(a.host), keyOf(b.host)) })
+	for _, b := range bypasses {
 		if b.host != previous {
 			previous = b.host
 			found = append(found, state.Symptom{

@@ -44,7 +44,7 @@ func Review(v View, c Change) Exposure {
 	}
 	for _, site := range c.Sites {
 		e.newPorts = append(e.newPorts, site.warnOfNewPorts(v)...)
-		e.bypasses = append(e.bypasses, site.findBypasses(c.After, hostsByOwner[site.owner.id])...)
+		e.bypasses = append(e.bypasses, site.findBypasses(v, c.After, hostsByOwner[site.owner.id])...)
 	}
 	return e
 }

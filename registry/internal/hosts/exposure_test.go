@@ -293,3 +293,19 @@ func TestExposure_WhatIsABypass(t *testing.T) {
 		}
 	})
 }
+
+func TestExposure_AnAppWithTheSameImageBypassesARestrictedPath(t *testing.T) {
+	t.Parallel()
+	withExposure(t, "plans", func(f exposedCluster) {
+		site := []model.HostInput{openHost("a.localhost")}
+		f.MustDeploy(doors{hosts: site}.app("web"))
+		f.MustDeploy(doors{hosts: []model.HostInput{officeHost(adminPath)}}.app("admin"))
+		isBypass := func(p *model.Problem) bool { return p.Code == "HOST_BYPASSED" }
+		for k, d := range []doors{{hosts: site}, {hosts: append(site, openHost("b.localhost"))}, {site, true}} {
+			planned := appOutcome(f.PlanApp(fixture.Ctx, d.app("web")))
+			fixture.Equal(f.t, "a warning among "+planned, k > 0, strings.Contains(planned, "HOST_BYPASSED"))
+			f.MustDeploy(d.app("web"))
+			fixture.Equal(f.t, "a notice", k > 0, slices.ContainsFunc(f.Problems(fixture.Ctx, 0), isBypass))
+		}
+	})
+}

@@ -44,6 +44,8 @@ type AppliedProject struct {
 	// BrokenVersion is a broken version, until it or a later one gets another result; 0 for none. It is not part of the
 	// API.
 	BrokenVersion int `json:"brokenVersion,omitempty"`
+	// RemovedBaseline has the front pages that had to work when it was last removed. It is not part of the API.
+	RemovedBaseline map[string]WorkingPage `json:"removedBaseline,omitempty"`
 }
 
 // ProjectStatus is the observed status of an applied project.

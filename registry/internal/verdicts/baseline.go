@@ -21,6 +21,9 @@ func Begin(c *core.Core, v View, next *model.ProjectVersion, restarts bool) {
 		return
 	}
 	previous := history.Latest(v, next.Project)
+	if previous.Number == 0 { // a removal deletes the versions
+		previous.Pages.Baseline = projects.AppliedOf(v, next.Project).RemovedBaseline
+	}
 	wasRunning := projects.AppliedOf(v, next.Project).Status == model.ProjectRunning
 	wasSound := wasRunning && previous.Verdict.Is(model.VersionWorked)
 	next.Verdict = &model.VersionVerdict{Result: model.VersionPending}

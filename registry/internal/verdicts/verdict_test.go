@@ -160,3 +160,12 @@ func TestVerdict_AnOutageIsToldWhileTheRolloutOfTheProxyStalls(t *testing.T) {
 		f.wantVerdicts("WORKED WORKED", false)
 	})
 }
+
+func TestVerdict_TheBaselineOutlastsARemoval(t *testing.T) {
+	behindProxy(t, func(_ *testing.T, f *frontPageShop) {
+		f.Must(f.Versions().Remove(fixture.Ctx, model.RemoveProjectInput{Name: "shop"}))
+		f.Reach(model.ProjectRemoved, "")
+		f.Apply(fixture.ProxiedFile("500"))
+		f.Reach(model.ProjectDegraded, "used to work, and now gets a server error (500)")
+	})
+}

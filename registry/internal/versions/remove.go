@@ -99,6 +99,9 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	if err := r.plans.RemoveApps(v, w, members, plan, reason); err != nil {
 		return err
 	}
+	if latest := history.Latest(v, in.Name); latest.Number > 0 {
+		applied.RemovedBaseline = latest.Pages.Baseline
+	}
 	for _, version := range core.VersionsOf(v, in.Name) {
 		history.Forget(v, w, version, reason)
 	}
@@ -113,6 +116,7 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 		}
 		plan.Warnings = append(plan.Warnings, remembered.ForgetAll()...)
 		warnOfKeptVariables(v, in.Name, plan)
+		applied.RemovedBaseline = nil // without its data, the site begins anew
 	}
 	if !applied.DeletesVolumes {
 		plan.Warnings = append(plan.Warnings, undo.WarnOfDroppedPoints(v, in.Name)...)

@@ -22,6 +22,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/internal/volume/volumetar"
 	"github.com/muster-cloud/muster/model"
 )
@@ -117,13 +118,34 @@ func packDirectory(ctx context.Context, to io.Writer, dir string) (summary volum
 	return summary, cmp.Or(archive.Close(), buffered.Flush())
 }
 
+// orderImport waits for a running backup of the volume, such as the one that follows a restore.
+func orderImport(
+	ctx context.Context, cli *kit.CLI, api *client.Client, in model.ImportVolumeInput,
+) (*model.VolumeJob, error) {
+	const longestWait = 30 * time.Minute
+	deadline := time.Now().Add(longestWait)
+	for isFirst := true; ; isFirst = false {
+		job, err := api.ImportVolume(ctx, in)
+		refusal, ok := errors.AsType[*model.Error](err)
+		if !ok || refusal.Details["backupJob"] == nil || time.Now().After(deadline) {
+			return job, err
+		}
+		if isFirst {
+			cli.Notify("waiting for %v, which backs up %s", refusal.Details["backupJob"], in.Name)
+		}
+		if !delay.Sleep(ctx, 2*time.Second) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
 func sendArchive(
 	ctx context.Context, cli *kit.CLI, api *client.Client, in importRequest, from io.Reader,
 ) (*model.VolumeJob, error) {
 	var j *model.VolumeJob
 	err := in.consent.Send(ctx, cli, func(evenIfServing bool) (err error) {
 		in.EvenIfServing = evenIfServing
-		j, err = api.ImportVolume(ctx, in.ImportVolumeInput)
+		j, err = orderImport(ctx, cli, api, in.ImportVolumeInput)
 		return err
 	})
 	if err != nil {

@@ -29,7 +29,7 @@ func rehearseAndUndo(t *testing.T, muster func(...string) string) {
 	said := muster("up", update, "--backup", "--wait")
 	says(t, run("cat /data/rows"), "live new")
 	muster("down", update)
-	restore := regexp.MustCompile(`volume restore ledger\.data --backup \S+`).FindString(said)
+	restore := regexp.MustCompile(`volume restore ledger\.data --backup \S+ --stop-apps`).FindString(said)
 	muster(strings.Fields(restore)...)
 	muster("up", fileWith("true"), "--backup=false", "--wait")
 	says(t, run("cat /data/rows"), "live old")

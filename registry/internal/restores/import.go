@@ -35,8 +35,11 @@ func (r *Area) ImportVolume(ctx context.Context, in model.ImportVolumeInput) (*m
 			return nil, err
 		}
 		if before := backups.BlockedBy(v, j); before != nil {
-			return nil, model.Errorf(model.Conflict, "%s is backing up the volume %s: wait for that, or cancel it",
-				before.ID, in.Name)
+			return nil, &model.Error{
+				Code:    model.Conflict,
+				Message: before.ID + " is backing up the volume " + in.Name + ": wait for that, or cancel it",
+				Details: map[string]any{"backupJob": before.ID},
+			}
 		}
 		return j, r.jobs.EnqueueRestores(v, w, j)
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/restores"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -166,5 +167,18 @@ func TestKeys_KeepACopyFromAnOlderAgent(t *testing.T) {
 		fixture.WantText(t, s.try(s.restoreAs("home", "test-home")), "lacks the feature volume-keys")
 		s.must(s.restoreAs("home", "any"))
 		fixture.WantText(t, s.try(s.update("test", "any:/any")), "lacks the feature volume-keys")
+	})
+}
+
+func TestMachine_IsWarnedOfItsPredecessorsBackup(t *testing.T) {
+	withDev(t, func(_ *testing.T, s devSite) {
+		s.backUp()
+		in := model.RestoreInstanceInput{ID: "dev", Backup: s.View().VolumeRecord("dev.root").Backups[0].ID}
+		s.must(s.TerminateInstance(fixture.Ctx, "dev"))
+		s.must(s.remove("dev.root"))
+		s.launchMachine("dev", "")
+		job, _, err := s.RestoreInstance(fixture.Ctx, in)
+		fixture.WantCode(s.t, err, "")
+		s.Has(fmt.Sprint(restores.RestoreWarnings(s.View(), job)), "the data of an earlier instance dev")
 	})
 }

@@ -101,7 +101,7 @@ man: ## write the manual pages to bin/man1
 	@$(MAKE) --no-print-directory build
 	@$(BIN) man bin/man1
 
-test: ## run the quick tests: about 5 minutes; TIER=ci adds the end-to-end scenarios
+test: ## run the quick tests; TIER=ci adds the end-to-end scenarios
 	@$(MAKE) --no-print-directory setup
 	@go run ./internal/test/runner $(TIER)
 

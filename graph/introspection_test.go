@@ -25,7 +25,7 @@ func TestIntrospection_NamesTheRolesOfOperations(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		for root, want := range map[string]string{
 			"queryType":        "**Roles:** VIEWER, OPERATOR, ADMIN, DEPLOYER for its project nodes ",
-			"mutationType":     "**Roles:** NODE, OPERATOR, ADMIN registerService ",
+			"mutationType":     "**Roles:** NODE, REGISTRAR, OPERATOR, ADMIN registerService ",
 			"subscriptionType": "**Roles:** NODE, ADMIN agentRequests ",
 		} {
 			names := s.read("{ __schema { " + root + " { fields { name } } } }")

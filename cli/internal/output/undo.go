@@ -38,8 +38,8 @@ func DescribeStartBackup(b *model.StartBackup) (lines []string) {
 		return []string{"warning: the changed code has started without a backup: " + b.StatusReason}
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.Backups)) {
-		lines = append(lines, 
-"for the data from before the start: muster volume restore "+name+" --backup "+b.Backups[name]+" --stop-apps")
+		lines = append(lines,
+			"for the data from before the start: muster volume restore "+name+" --backup "+b.Backups[name]+" --stop-apps")
 	}
 	return lines
 }

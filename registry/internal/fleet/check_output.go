@@ -91,7 +91,8 @@ func resultOf(results []model.CheckResult, check string) model.CheckResult {
 func (r *Area) CheckResultsThen(s *model.Service) []model.CheckResult {
 	results := r.CheckResults(s)
 	present := r.View().Service(s.ID)
-	if present == nil || present.Revision == s.Revision {
+	hasNoLaterRuns := s.Status == model.ServiceRemoving
+	if present == nil || present.Revision == s.Revision || hasNoLaterRuns {
 		return results
 	}
 	for k, result := range results {

@@ -299,12 +299,15 @@ func TestExposure_AnAppWithTheSameImageBypassesARestrictedPath(t *testing.T) {
 	withExposure(t, "plans", func(f exposedCluster) {
 		site := []model.HostInput{openHost("a.localhost")}
 		f.MustDeploy(doors{hosts: site}.app("web"))
-		f.MustDeploy(doors{hosts: []model.HostInput{officeHost(adminPath)}}.app("admin"))
+		admin := doors{hosts: []model.HostInput{officeHost(adminPath)}}.app("admin")
+		fixture.WantCode(f.t, fixture.ErrOf(f.DeployApp(fixture.Ctx, admin)), "")
 		isBypass := func(p *model.Problem) bool { return p.Code == "HOST_BYPASSED" }
 		for k, d := range []doors{{hosts: site}, {hosts: append(site, openHost("b.localhost"))}, {site, true}} {
 			planned := appOutcome(f.PlanApp(fixture.Ctx, d.app("web")))
 			fixture.Equal(f.t, "a warning among "+planned, k > 0, strings.Contains(planned, "HOST_BYPASSED"))
-			f.MustDeploy(d.app("web"))
+			running := d.app("web")
+			running.Replicas = new(1)
+			f.MustDeploy(running)
 			fixture.Equal(f.t, "a notice", k > 0, slices.ContainsFunc(f.Problems(fixture.Ctx, 0), isBypass))
 		}
 	})

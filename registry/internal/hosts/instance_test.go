@@ -160,7 +160,7 @@ func TestInstanceHosts_ForgettingTheirNodeOpensNothingUnasked(t *testing.T) {
 	withDev(t, func(t *testing.T, f *fixture.IngressCluster) {
 		const site, admin = "site.localhost", "site.localhost/admin"
 		f.MustDeploy(model.DeployAppInput{
-			Name: "site", AppSettings: fixture.WebApp(1).AppSettings, Hosts: []model.HostInput{{Host: site}},
+			AppSettings: fixture.WebApp(1).AppSettings, Hosts: []model.HostInput{{Host: site}},
 		})
 		fixture.WantCode(t, owners{f, true}.set("dev", model.HostInput{Host: admin, AllowFrom: []string{"192.0.2.1"}}), "")
 		node := string(f.Instance("i-1").NodeUID)

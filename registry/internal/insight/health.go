@@ -138,8 +138,7 @@ func (h *healthScope) wantsInstance(i *model.Instance, revision int64) bool {
 
 func (h *healthScope) presentsInstance(i *model.Instance) bool {
 	isSkipped := h.skipEnded && i.HasEnded()
-	isPredecessor := h.instance.name != "" && i.Status == model.Terminated
-	return !isSkipped && !isPredecessor && h.wantsInstance(i, atPresent)
+	return !isSkipped && h.wantsInstance(i, atPresent) && !h.instance.isPredecessor(h.registry.ViewOf(h.scope), i)
 }
 
 func (h *healthScope) wantsService(s *model.Service) bool {

@@ -50,7 +50,10 @@ func (r *Area) WatchServices(
 	spec := watch.Spec{
 		Match: r.ScopedMatch(scope, w.match),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
-			return []state.Walk{v.WalkServices(w.matcherOn(v, w.node.uidIn(v)))}
+			matches := w.matcherOn(v, w.node.uidIn(v))
+			return []state.Walk{v.WalkServices(func(s *model.Service) bool {
+				return matches(s) && !w.instance.isPredecessor(v, instanceOf(v, s))
+			})}
 		}),
 		CheckStart: func() error { return w.instance.checkOneInstance(r.ViewOf(scope)) },
 		Stale:      func() bool { return watchInstance(r.ViewOf(scope), filter.InstanceID) != w.instance },

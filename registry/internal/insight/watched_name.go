@@ -78,6 +78,15 @@ func (w watchedName) checkOneInstance(v View) error {
 	return err
 }
 
+// isPredecessor reports whether a matching instance has given up the name. The present state leaves it out.
+func (w watchedName) isPredecessor(v View, i *model.Instance) bool {
+	if w.name == "" {
+		return false
+	}
+	holder, err := core.ResolveInstanceID(v, model.InstanceID(w.given))
+	return err == nil && holder != i.ID
+}
+
 // instances returns the matching instances, also terminated ones.
 func (w watchedName) instances(v View) []*model.Instance {
 	if i := v.Instance(model.InstanceID(w.given)); i != nil {

@@ -97,7 +97,8 @@ func TestFrontPage_AReleaseThatBreaksItGetsNoVisitors(t *testing.T) {
 		f.Reach(model.ProjectFailed, "gets a server error (503)")
 		f.Running("404 n1")
 		f.Up(siteFile("400"))
-		f.Up(siteFile("500")) // the former front page has not worked either
+		f.Up(siteFile("500"))       // the former front page has not worked either
+		f.Advance(30 * time.Second) // a problem that has returned ends that late
 		f.requests.Store(0)
 		f.WritesNothing()
 		fixture.Equal(t, "the requests to an idle app", int32(0), f.requests.Load())

@@ -32,7 +32,7 @@ func TestPlayground_ListsEvents(t *testing.T) {
 	do(t, ctx, holds(`[...document.querySelectorAll("`+docs+`-root-type")]
 		.filter(link => link.getBoundingClientRect().bottom < 300).length === 3`))
 	screenshot(t, ctx, "events")
-	do(t, ctx, chromedp.Click(`//a[text()="Mutation"]`), shows(docs, "Roles: NODE, OPERATOR, ADMIN"))
+	do(t, ctx, chromedp.Click(`//a[text()="Mutation"]`), shows(docs, "Roles: NODE, REGISTRAR, OPERATOR, ADMIN"))
 	screenshot(t, ctx, "roles")
 
 	do(t, ctx, chromedp.Click(events+" button"), shows(events, "4 events · ended"))

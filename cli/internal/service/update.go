@@ -47,7 +47,7 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			service, err := update.send(c.Context(), api)
+			service, err := update.send(c.Context(), cli, api)
 			if err != nil {
 				return x.Origin.ExplainError(err)
 			}
@@ -82,11 +82,11 @@ func readUpdate(cli *kit.CLI, c *cobra.Command, x *spec.RegisterFlags, args []st
 	return u, nil
 }
 
-func (u serviceUpdate) send(ctx context.Context, api *client.Client) (*client.Service, error) {
+func (u serviceUpdate) send(ctx context.Context, cli *kit.CLI, api *client.Client) (*client.Service, error) {
 	switch {
 	case u.input.ID != "":
 	case u.file.IsExternal():
-		return u.sendToExternal(ctx, api)
+		return u.sendToExternal(ctx, cli, api)
 	case u.file.InstanceID != "":
 		return u.sendToInstance(ctx, api)
 	default:
@@ -96,18 +96,22 @@ func (u serviceUpdate) send(ctx context.Context, api *client.Client) (*client.Se
 }
 
 // sendToExternal changes the closest match, because the port or the address may be what has changed in the file.
-func (u serviceUpdate) sendToExternal(ctx context.Context, api *client.Client) (s *client.Service, err error) {
+func (u serviceUpdate) sendToExternal(ctx context.Context, cli *kit.CLI, api *client.Client) (*client.Service, error) {
 	for _, endpoint := range []string{naming.Endpoint(u.file.Address, u.file.Port), u.file.Address, ""} {
 		u.input.ID = model.ServiceID(u.file.Name + "@" + endpoint)
-		s, err = api.UpdateService(ctx, u.input)
-		if model.CodeOf(err) != model.NotFound {
-			break
+		before, unread := api.Service(ctx, u.input.ID) // a REGISTRAR cannot read it
+		after, err := api.UpdateService(ctx, u.input)
+		if unread != nil && model.CodeOf(err) == model.NotFound {
+			continue
 		}
-		if _, lookup := api.Service(ctx, u.input.ID); lookup == nil { // something else is missing, such as a secret
-			break
+		if err == nil && unread == nil && before.Address != after.Address {
+			cli.Notify("%s has moved from %s to %s; muster service register adds a second one",
+				after.Name, before.Address, after.Address)
 		}
+		return after, err
 	}
-	return s, err
+	return nil, model.Errorf(model.NotFound,
+		"there is no external service %q: add it with muster service register -f", u.file.Name)
 }
 
 func (u serviceUpdate) sendToInstance(ctx context.Context, api *client.Client) (*client.Service, error) {

@@ -21,10 +21,13 @@ func ResolveName(ctx context.Context, api *client.Client, given string) (string,
 		return given, nil
 	}
 	inProject := strings.Contains(given, "/")
+	mayBeExternal := strings.Contains(given, "@")
 	if !inProject {
-		if id, err := findServiceOrInstance(ctx, api, given); id != "" || err != nil {
+		id, hasExternal, err := findServiceOrInstance(ctx, api, given)
+		if id != "" || err != nil {
 			return id, err
 		}
+		mayBeExternal = mayBeExternal || hasExternal
 	}
 	o, err := api.App(ctx, model.AppID(given))
 	if err == nil {
@@ -45,6 +48,9 @@ func ResolveName(ctx context.Context, api *client.Client, given string) (string,
 	if id := resolveContainer(ctx, api, given); id != "" {
 		return id, nil
 	}
+	if !mayBeExternal {
+		return "", unknownName(ctx, api, given)
+	}
 	s, err := api.Service(ctx, model.ServiceID(given))
 	switch {
 	case err == nil && s.Address != "":
@@ -55,22 +61,26 @@ func ResolveName(ctx context.Context, api *client.Client, given string) (string,
 	return "", unknownName(ctx, api, given)
 }
 
-// findServiceOrInstance returns the id of the service or instance with a name, or "".
-func findServiceOrInstance(ctx context.Context, api *client.Client, given string) (string, error) {
+// findServiceOrInstance returns the id of the service or instance with a name, or "". It only notes external
+// services, which count last.
+func findServiceOrInstance(
+	ctx context.Context, api *client.Client, given string,
+) (id string, hasExternal bool, err error) {
 	if err := model.CheckID("id", given); err != nil {
-		return "", err
+		return "", hasExternal, err
 	}
 	var choice naming.Choice
 	for s, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &given}) {
 		if err != nil {
-			return "", err
+			return "", hasExternal, err
 		}
-		if s.Address != "" { // external services count last
+		if s.Address != "" {
+			hasExternal = true
 			continue
 		}
 		if s.RegisteredByNode { // a node must not attract the commands for an app
 			if o, err := api.App(ctx, model.AppID(given)); err == nil {
-				return string(o.ID), nil
+				return string(o.ID), hasExternal, nil
 			}
 		}
 		candidate := naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)
@@ -81,16 +91,16 @@ func findServiceOrInstance(ctx context.Context, api *client.Client, given string
 	}
 	for i, err := range api.AllInstances(ctx, liveInstancesNamed(given)) {
 		if err != nil {
-			return "", err
+			return "", hasExternal, err
 		}
 		if !choice.Add(naming.Instance(i.ID, i.Status, model.NodeID(output.NodeOf(i)))) {
 			break
 		}
 	}
 	if id, err := choice.ID(given); id != given {
-		return id, err
+		return id, hasExternal, err
 	}
-	return "", nil
+	return "", hasExternal, nil
 }
 
 func liveInstancesNamed(name string) *model.InstanceFilter {

@@ -83,6 +83,7 @@ x-base: &base {image: toolbox, stop_grace_period: 1s, x-muster: {stable_for: 2s,
 services:
   api: {<<: *base, command: sh -c "$API; cat /crash; exit 3", volumes: ["./crash:/crash:ro", "data:/data"]}
   site: {<<: *base, command: sh -c "$SITE; cat /crash; exit 3", volumes: ["./crash:/crash:ro"]}
+  page: {<<: *base, command: httpd -f, expose: [80]}
 volumes: {data: }
 `
 

@@ -28,7 +28,13 @@ test "$(systemctl is-active muster-server)" = inactive
 systemctl enable --now muster-server
 ` + setUp)
 
+	// A test host keeps only /var/tmp, so the files that a real disk would keep pass through there.
+	run(`systemctl stop muster-server; mkdir /var/tmp/disk; cd /
+cp -a --parents /etc/passwd /etc/group /etc/default /etc/systemd/system /var/lib/private /var/lib/muster-server /var/tmp/disk`)
 	n.Reboot(t, true)
+	n.upgrade(t)
+	run(`cp -a /var/tmp/disk/etc /var/tmp/disk/var /; mkdir -p /mnt/backups; mount --bind /var/tmp/backups /mnt/backups
+systemctl daemon-reload; systemctl start multi-user.target; systemctl is-active muster-server`)
 	until(t, "the server runs after a reboot", func() bool {
 		_, err := n.Try(t.Context(), "muster", "key", "list")
 		return err == nil

@@ -81,7 +81,7 @@ type Options struct {
 	IsLastReplica func(machine string) bool
 	// FetchSecret asks the server for an assigned secret. Default: checks that name a secret do not run.
 	FetchSecret func(ctx context.Context, id string) ([]byte, error)
-	// AwaitReports is that of check.Options.
+	// AwaitReports waits until reports for TTL checks can arrive, and returns since when. Default: they always can.
 	AwaitReports func(ctx context.Context) (since time.Time)
 }
 

@@ -87,7 +87,7 @@ func (h *holder) services(filter model.RegistrationFilter, found []*model.Entry)
 // are added.
 func (h *holder) registrations(query lookup, found []*model.Entry) ([]*model.Entry, error) {
 	call, key := callOf(query.filter), query.key()
-	// An optional lookup has no guard of its own, but that of the list of services protects it against an empty feed.
+	// An optional lookup has no guard. It is held only if its service has left a guarded list of services.
 	tripsGuard := h.guardedNames[query.filter.Service]
 	if !query.optional {
 		tripsGuard = h.exemptFromGuard(call, len(found))

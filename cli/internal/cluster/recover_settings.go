@@ -26,8 +26,8 @@ func parseSettings(stored string) settings {
 	return values
 }
 
-// adaptSettings returns the settings of a backup for a recovery on this machine, and a sentence for each one that would
-// not work here.
+// adaptSettings returns the settings of a backup that work on this machine. omitted explains each setting that it
+// has left out.
 func adaptSettings(stored string, drill, hasUnits bool) (file string, omitted []string) {
 	values := parseSettings(stored)
 	delete(values, kit.VariableOf("volume-backup-to")) // a recovery stores its own destination

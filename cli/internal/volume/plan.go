@@ -23,7 +23,7 @@ func PrintWarnings(cli *kit.CLI, warnings []model.Warning) {
 	}
 }
 
-// WithoutRoutineWarnings leaves out those that every new app gets. Plans, -o json and muster why have them.
+// WithoutRoutineWarnings drops the warnings that every new app gets. Plans, -o json and muster why still show them.
 func WithoutRoutineWarnings(all []model.Warning) []model.Warning {
 	return slices.DeleteFunc(slices.Clone(all), func(w model.Warning) bool { return w.Code == model.WarnFeedPrivate })
 }

@@ -72,12 +72,12 @@ func withService(v, service model.Verdict) model.Verdict {
 	return v
 }
 
-// EffectOnInstance returns the severity of a running instance with only one service; empty if the severity of that is.
+// EffectOnInstance returns the severity of a running instance with only this service. An empty severity stays empty.
 func EffectOnInstance(status model.ServiceStatus, severity model.Severity) model.Severity {
 	switch {
 	case severity.IsProblem():
 		return model.SeverityWarning
-	case severity == model.SeverityIdle, isEnding(status):
+	case severity == model.SeverityIdle, isServiceEnding(status):
 		return model.SeverityOK
 	}
 	return severity
@@ -136,10 +136,10 @@ func placedService(s *model.Service, i *model.Instance, n *model.Node) model.Ver
 	}
 	v := state.ServiceVerdict(s)
 	switch {
-	case isEnding(s.Status) && isSilent(n):
+	case isServiceEnding(s.Status) && isSilent(n):
 		v = onSilentNode(v, true)
 	case !waitsForInstance(s, i, n):
-	case isInterrupted(s):
+	case endedWithInstance(s):
 		v.State = string(i.Status)
 	default:
 		v = placedInstance(i, n)
@@ -148,7 +148,7 @@ func placedService(s *model.Service, i *model.Instance, n *model.Node) model.Ver
 	return v
 }
 
-func isEnding(status model.ServiceStatus) bool {
+func isServiceEnding(status model.ServiceStatus) bool {
 	return status == model.ServiceStopping || status == model.ServiceRemoving
 }
 
@@ -161,8 +161,8 @@ func waitsForInstance(s *model.Service, i *model.Instance, n *model.Node) bool {
 	return false
 }
 
-// isInterrupted reports whether a service has run until its instance ended, and nobody has asked for that.
-func isInterrupted(s *model.Service) bool {
+// endedWithInstance reports whether a service has run until its instance ended, and nobody has asked for that.
+func endedWithInstance(s *model.Service) bool {
 	return s.Status == model.ServicePending && state.ServiceVerdict(s).Severity.IsProblem()
 }
 
@@ -172,7 +172,7 @@ func (e Explainer) serviceVerdict(s *model.Service, i *model.Instance, n *model.
 	case state.IsInMaintenance(s):
 	case s.External != nil:
 		return e.runningVerdict(v, s, nil)
-	case i == nil, v.Stale, isInterrupted(s):
+	case i == nil, v.Stale, endedWithInstance(s):
 	case waitsForInstance(s, i, n):
 		return e.machineVerdict(i, n)
 	case s.Status == model.ServiceRunning:

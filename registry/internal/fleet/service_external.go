@@ -32,7 +32,10 @@ func (c externalChange) register(ctx context.Context, v View, w *Writes, s *mode
 	if twin := findTwin(v, s); twin != nil && c.input.IfMissing {
 		return findServiceToChange(ctx, v, twin.ID)
 	}
-	if err := cmp.Or(c.area.requireExternalSupport(), c.admit(p, v, &model.Service{}, s)); err != nil {
+	if err := c.area.requireExternalSupport(); err != nil {
+		return nil, err
+	}
+	if err := c.admit(p, v, &model.Service{}, s); err != nil {
 		return nil, err
 	}
 	s.Status, s.StartedAt, s.DrainFor = model.ServiceRunning, new(s.CreatedAt), 0

@@ -140,6 +140,9 @@ models:
     fields:
       ttl: {resolver: true}
       stale: {resolver: true}
+  RegistrationFilter:
+    fields:
+      annotations: {resolver: true}
   LoginRegistryInput:
     model: github.com/muster-cloud/muster/model.RegistryLogin
   PublishInput:

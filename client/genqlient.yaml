@@ -93,6 +93,8 @@ bindings:
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalUpdateInstanceInput
   RestartWhen:
     type: github.com/muster-cloud/muster/model.RestartWhen
+  UserDataStatus:
+    type: github.com/muster-cloud/muster/model.UserDataStatus
   DrainNodeInput:
     type: github.com/muster-cloud/muster/model.DrainNodeInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalDrainNodeInput
@@ -431,3 +433,5 @@ bindings:
     type: github.com/muster-cloud/muster/model.UnfollowProjectInput
   CheckProjectTagsInput:
     type: github.com/muster-cloud/muster/model.CheckProjectTagsInput
+  ServiceGroupFilter:
+    type: github.com/muster-cloud/muster/model.ServiceGroupFilter

@@ -22,6 +22,23 @@ func (r *hostChangeResolver) Certificate(_ context.Context, e *model.Event) (*mo
 	return r.registry.Hosts().ChangedCertificate(e.Change), nil
 }
 
+type hostCertificateResolver struct{ *Resolver }
+
+// HostCertificate returns the resolvers of a certificate's state and severity.
+func (r *Resolver) HostCertificate() generated.HostCertificateResolver {
+	return &hostCertificateResolver{r}
+}
+
+func (r *hostCertificateResolver) State(ctx context.Context, c *model.HostCertificate) (string, error) {
+	state, _ := r.at(ctx).Hosts().CertificateState(c)
+	return state, nil
+}
+
+func (r *hostCertificateResolver) Severity(ctx context.Context, c *model.HostCertificate) (model.Severity, error) {
+	_, severity := r.at(ctx).Hosts().CertificateState(c)
+	return severity, nil
+}
+
 func (r *appResolver) Hosts(ctx context.Context, a *model.App) ([]*model.Host, error) {
 	return r.at(ctx).Hosts().OfApp(ctx, a.ID), nil
 }

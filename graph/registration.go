@@ -9,9 +9,30 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-func (r *queryResolver) Registrations(_ context.Context, cluster, protocol, service, address *string, preferred *bool) (*model.Registrations, error) {
-	f := model.RegistrationFilter{Cluster: value(cluster), Protocol: value(protocol), Service: value(service), Address: value(address)}
-	return r.registry.Registrations(f, value(preferred))
+func (r *queryResolver) Registrations(
+	_ context.Context, cluster, protocol, service, address *string, preferred *bool,
+	annotations model.Map, labelTargets *bool,
+) (*model.Registrations, error) {
+	filter := model.RegistrationFilter{
+		Cluster:     value(cluster),
+		Protocol:    value(protocol),
+		Service:     value(service),
+		Address:     value(address),
+		Annotations: &annotations,
+	}
+	return r.registry.Registrations(filter, value(preferred))
+}
+
+// RegistrationFilter returns the resolver of the filter's annotations, because gqlgen cannot bind a pointer to a map.
+func (r *Resolver) RegistrationFilter() generated.RegistrationFilterResolver {
+	return registrationFilterResolver{}
+}
+
+type registrationFilterResolver struct{}
+
+func (registrationFilterResolver) Annotations(_ context.Context, filter *model.RegistrationFilter, m model.Map) error {
+	filter.Annotations = &m
+	return nil
 }
 
 func (r *subscriptionResolver) RegistrationChanges(
@@ -77,4 +98,16 @@ func (r *serviceResolver) Withheld(ctx context.Context, s *model.Service) (bool,
 
 func (r *serviceResolver) RegistrationProblems(ctx context.Context, s *model.Service) ([]string, error) {
 	return r.at(ctx).EntryProblems(s), nil
+}
+
+func (r *serviceResolver) HasDefaultEntries(_ context.Context, s *model.Service) (bool, error) {
+	return s.External != nil && s.External.DefaultEntries, nil
+}
+
+func (r *serviceResolver) Entries(ctx context.Context, s *model.Service) ([]*model.Entry, error) {
+	return r.at(ctx).ServiceEntries(s), nil
+}
+
+func (r *serviceResolver) NoEntryBecause(ctx context.Context, s *model.Service) (string, error) {
+	return r.at(ctx).WhyNoEntry(s), nil
 }

@@ -236,6 +236,10 @@ type InstanceReportInput struct {
 	UserNamespace bool `json:"userNamespace,omitempty"`
 	// ReasonCode is the code of Reason.
 	ReasonCode ReasonCode `json:"reasonCode,omitempty"`
+	// UserDataStatus is nil unless the boot of this container runs user data, and the agent can learn the result.
+	UserDataStatus *UserDataStatus `json:"userDataStatus,omitempty"`
+	// UserDataFailedUnit is the systemd unit in which the user data has failed.
+	UserDataFailedUnit string `json:"userDataFailedUnit,omitempty"`
 }
 
 func checkReports(reports []InstanceReportInput) error {
@@ -270,6 +274,7 @@ func checkReports(reports []InstanceReportInput) error {
 		}
 		m.Reason = Printable(m.Reason, MaxReasonBytes)
 		m.ReasonCode = reportedCode(m.ReasonCode, m.Reason)
+		m.UserDataFailedUnit = Printable(m.UserDataFailedUnit, MaxNameBytes)
 		m.Output = Storable(m.Output, MaxOutputBytes)
 	}
 	return nil

@@ -87,6 +87,8 @@ type Facets struct {
 	Type *InstanceType `json:"type,omitempty"`
 	// Health is the health of a service.
 	Health ServiceHealth `json:"health,omitempty"`
+	// Annotations are those of an entry of the discovery feed; nil if the change has left them as they were.
+	Annotations *Map `json:"annotations,omitempty"`
 	// App is the path of the app that had a host.
 	App string `json:"app,omitempty"`
 	// Paused reports that a service waited for an instance that was stopped or restarted on request.

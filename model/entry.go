@@ -53,6 +53,9 @@ func (e *Entry) Clone() *Entry {
 // ObjectID returns the id of the entry in the change log.
 func (e *Entry) ObjectID() string { return "registration/" + e.Key }
 
+// DNSName returns the name under which DNS has the entry, without the final dot.
+func (e *Entry) DNSName() string { return strings.ToLower(e.Service+"."+e.Cluster) + ".feed.internal" }
+
 // OwnEntryKey returns the unique key of an entry of this cluster.
 func OwnEntryKey(r *Registration) string {
 	return strings.Join([]string{r.Cluster, r.Protocol, r.Service, r.Address, portText(r.Port)}, "/")
@@ -95,9 +98,12 @@ type RegistrationFilter struct {
 	Protocol string `json:"protocol,omitempty"`
 	Service  string `json:"service,omitempty"`
 	Address  string `json:"address,omitempty"`
+	// Annotations must all be in the entry, with exactly these values. The pointer keeps filters comparable.
+	Annotations *Map `json:"annotations,omitempty"`
 }
 
 // Normalise validates the filter, replaces * with an empty string and converts the address to its canonical form.
+// Empty annotations become nil.
 func (f *RegistrationFilter) Normalise() error {
 	for field, value := range map[string]*string{"cluster": &f.Cluster, "protocol": &f.Protocol, "service": &f.Service} {
 		if *value == "*" {
@@ -119,11 +125,18 @@ func (f *RegistrationFilter) Normalise() error {
 		}
 		f.Address = addr.String()
 	}
-	return nil
+	if f.Annotations == nil || len(*f.Annotations) == 0 {
+		f.Annotations = nil
+		return nil
+	}
+	return CheckAnnotations("annotations", *f.Annotations)
 }
 
 // Matches reports whether a normalised filter selects an entry.
 func (f *RegistrationFilter) Matches(r *Registration) bool {
+	if f.Annotations != nil && !r.Annotations.Matches(*f.Annotations) {
+		return false
+	}
 	return (f.Cluster == "" || f.Cluster == r.Cluster) && (f.Protocol == "" || f.Protocol == r.Protocol) &&
 		(f.Service == "" || f.Service == r.Service) && (f.Address == "" || f.Address == r.Address)
 }

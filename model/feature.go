@@ -32,6 +32,8 @@ const (
 	FeatureExtendedMounts = "extended-mounts"
 	// FeatureNames covers names, the stable addresses of apps, and probes.
 	FeatureNames = "names"
+	// FeatureFeedNames means that instances on the node resolve the names of external services below feed.internal.
+	FeatureFeedNames = "feed-names"
 	// FeatureFilter is advertised by agents that protect the instances of closed projects.
 	FeatureFilter = "filter"
 	// FeatureFirstBoot is advertised by agents that apply Assignment.FirstBoot.

@@ -123,6 +123,10 @@ type Instance struct {
 	FirstBoot *FirstBoot `gorm:"column:first_boot;serializer:json" json:"firstBoot,omitempty"`
 	// Nesting reports that the instance can run containers. A change applies at its next start.
 	Nesting bool `gorm:"column:nesting" json:"nesting,omitempty"`
+	// UserDataStatus is nil without user data, and if its result is unknown. It is replaced, and never changed in place.
+	UserDataStatus *UserDataStatus `gorm:"column:user_data_status" json:"userDataStatus,omitempty"`
+	// UserDataFailedUnit is the systemd unit in which the user data has failed.
+	UserDataFailedUnit string `gorm:"column:user_data_failed_unit" json:"userDataFailedUnit,omitempty"`
 }
 
 // LeaseExpired is the reason of an instance that was stopped because its lease was not renewed.

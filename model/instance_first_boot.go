@@ -20,6 +20,16 @@ type FirstBoot struct {
 	NewVolumes []string `json:"newVolumes,omitempty"`
 }
 
+// UserDataStatus is the result of the user data of an instance.
+type UserDataStatus string
+
+// The results of user data.
+const (
+	UserDataPending   UserDataStatus = "PENDING"
+	UserDataSucceeded UserDataStatus = "SUCCEEDED"
+	UserDataFailed    UserDataStatus = "FAILED"
+)
+
 // SSHKeys returns the public keys that the instance was launched with.
 func (i *Instance) SSHKeys() []string { return valueOr(i.FirstBoot, FirstBoot{}).SSHKeys }
 

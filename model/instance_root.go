@@ -109,6 +109,8 @@ type RestoreInstanceInput struct {
 	ID        InstanceID `json:"id"`                 // or its name
 	Backup    string     `json:"backup,omitzero"`    // the id of a backup of its root; empty: the newest
 	RequestID string     `json:"requestId,omitzero"` // an idempotency key; empty: none
+	// IfSameInstance refuses to give a persistent instance the backup of an earlier one with the same volume name.
+	IfSameInstance bool `json:"ifSameInstance,omitzero"`
 }
 
 // Validate refuses invalid input.

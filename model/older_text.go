@@ -113,12 +113,18 @@ var (
 	returnedNode = lazy.Regexp(`^node \S+ has returned with its data`)
 )
 
-// LacksDiskSpace reports whether the failure of a volume task says that its files do not fit on the node.
+// LacksDiskSpace reports whether the failure of a volume task says that its files do not fit on the node. It is for
+// agents before 0.8.0, which do not send BecauseDiskFull.
 func LacksDiskSpace(failure string) bool { return fullDisk().MatchString(failure) }
 
-// IsWithdrawn reports whether the job of a recovery has ended because the lost node returned in time.
-func (j *VolumeJob) IsWithdrawn() bool {
-	return j.Status == JobFailed && returnedNode().MatchString(j.StatusReason)
+func parseJobFailure(text string) ReasonCode {
+	switch {
+	case returnedNode().MatchString(text):
+		return BecauseNodeReturned
+	case LacksDiskSpace(text):
+		return BecauseDiskFull
+	}
+	return ""
 }
 
 var unknownName = lazy.Regexp(`(?:Cannot query field|Unknown type|Unknown argument) "(\w+)"|` +

@@ -112,3 +112,14 @@ const (
 	// WarnCopyEnded: a new project has the name of a copy that has ended, and is not isolated.
 	WarnCopyEnded = "COPY_ENDED"
 )
+
+// Severity returns how much attention the status of the copy needs.
+func (c *ProjectCopy) Severity() Severity {
+	switch c.Status {
+	case CopyFailed:
+		return SeverityCritical
+	case CopyStarted:
+		return SeverityIdle
+	}
+	return SeverityBusy
+}

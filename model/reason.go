@@ -92,6 +92,16 @@ const (
 	BecauseWatched ReasonCode = "WATCHED"
 )
 
+// The codes of failed volume jobs.
+const (
+	// BecauseDiskFull: the files of a volume job do not fit on its node.
+	BecauseDiskFull ReasonCode = "DISK_FULL"
+	// BecauseNodeReturned: a recovery was not needed, because the lost node has returned with its data.
+	BecauseNodeReturned ReasonCode = "NODE_RETURNED"
+	// BecauseTaskFailed: a step of a volume job has failed on its node for another reason than disk space.
+	BecauseTaskFailed ReasonCode = "TASK_FAILED"
+)
+
 // LacksRoom reports whether no node accepts a replica.
 func (c ReasonCode) LacksRoom() bool { return c == BecauseNoRoom || c == BecauseImageMissing }
 
@@ -203,6 +213,20 @@ func (s *Service) SetReason(r Reason) {
 	r.Text = cmp.Or(s.StatusReason, s.HealthReason)
 	s.StoredCode = storeCode(r)
 }
+
+// FailureCode returns the code of a failed job, also of one that an older server has ended, and "" for other jobs.
+func (j *VolumeJob) FailureCode() ReasonCode {
+	if j.Status != JobFailed {
+		return ""
+	}
+	if j.ReasonCode != "" {
+		return j.ReasonCode
+	}
+	return parseJobFailure(j.StatusReason)
+}
+
+// IsWithdrawn reports whether the job of a recovery has ended because the lost node returned in time.
+func (j *VolumeJob) IsWithdrawn() bool { return j.FailureCode() == BecauseNodeReturned }
 
 // reportedCode returns the code of an agent's report. It keeps unknown codes, because the agent can be newer, and drops
 // malformed ones, which must not invalidate the whole report.

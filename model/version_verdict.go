@@ -20,7 +20,7 @@ const (
 	VersionPending      VersionResult = "PENDING" // the rollout has not ended, or a failing page still has time
 	VersionWorked       VersionResult = "WORKED"
 	VersionBroken       VersionResult = "BROKEN"       // a front page or a domain that used to work fails
-	VersionInconclusive VersionResult = "INCONCLUSIVE" // the server could not tell, as for a project without a domain
+	VersionInconclusive VersionResult = "INCONCLUSIVE" // the server could not tell, as when no front page has worked
 )
 
 // VersionPages is what the server knows about the front pages of a version.

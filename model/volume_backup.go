@@ -261,6 +261,8 @@ type RestoreVolumeInput struct {
 	StopApps bool `json:"stopApps,omitzero"`
 	// EvenIfServing confirms WarnAppStillServes.
 	EvenIfServing bool `json:"evenIfServing,omitzero"`
+	// IfSameInstance refuses to give a persistent instance the backup of an earlier one with the same volume name.
+	IfSameInstance bool `json:"ifSameInstance,omitzero"`
 }
 
 // Validate refuses invalid input.

@@ -42,6 +42,8 @@ type VolumeJob struct {
 	Revision int64 `gorm:"column:revision" json:"revision"`
 	// ReasonOutput is the part of StatusReason that a program has printed.
 	ReasonOutput string `gorm:"column:reason_output" json:"reasonOutput,omitempty"`
+	// ReasonCode is the code of the StatusReason of a failed job. Servers before 0.8.0 have left it empty.
+	ReasonCode ReasonCode `gorm:"column:reason_code" json:"reasonCode,omitempty"`
 }
 
 // TableName returns the name of the database table.
@@ -97,7 +99,7 @@ type JobVolume struct {
 	LostNode NodeID `json:"lostNode,omitempty"`
 	// Recovery is set in the first volume of a recovery. It is not part of the API.
 	Recovery *JobRecovery `json:"recovery,omitempty"`
-	// Provenance is stored with a backup, as VolumeBackup.Provenance.
+	// Provenance is stored with a backup, as VolumeBackup.Provenance. An import has that of its tar file.
 	Provenance string `json:"provenance,omitempty"`
 }
 
@@ -196,6 +198,10 @@ type VolumeTaskResult struct {
 	Volumes []VolumeResult `json:"volumes,omitempty"`
 	// FailureOutput is the part of Failure that a program has printed.
 	FailureOutput string `json:"failureOutput,omitempty"`
+	// FailureCode is the code of Failure. Validate derives it from the text of an agent that sends none.
+	FailureCode ReasonCode `json:"failureCode,omitempty"`
+	// Provenance is the VolumeTransfer.Provenance that an ImportTask has found in its tar file.
+	Provenance string `json:"provenance,omitempty"`
 }
 
 // VolumeResult is the outcome of a task for one volume.
@@ -208,6 +214,12 @@ type VolumeResult struct {
 func checkTaskResults(results []VolumeTaskResult) error {
 	for k := range results {
 		r := &results[k]
+		if r.FailureCode == "" || CheckName("failureCode", string(r.FailureCode)) != nil {
+			r.FailureCode = parseJobFailure(r.Failure)
+		}
+		if len(r.Provenance) > MaxProvenanceBytes {
+			r.Provenance = "" // a user's file must not invalidate the whole report
+		}
 		r.Failure = Printable(r.Failure, MaxReasonBytes)
 		r.FailureOutput = Printable(r.FailureOutput, MaxReasonBytes)
 		if len(r.Volumes) > MaxJobVolumes {

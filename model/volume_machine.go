@@ -13,6 +13,9 @@ const (
 	WarnVolumeMoments = "VOLUME_MOMENTS"
 )
 
+// IfSameInstanceField is the field of the CONFLICT with which IfSameInstance refuses a restore.
+const IfSameInstanceField = "ifSameInstance"
+
 // MaxProvenanceBytes limits VolumeBackup.Provenance.
 const MaxProvenanceBytes = 4 << 10
 
@@ -31,6 +34,8 @@ type VolumeOrigin struct {
 	Machine MachineIdentity `json:"machine,omitzero"`
 	// TakenOverBy is another instance that has booted on the copy since.
 	TakenOverBy MachineIdentity `json:"takenOverBy,omitzero"`
+	// IsImport reports that the data is from a tar file. At is then the time of the import.
+	IsImport bool `json:"isImport,omitempty"`
 }
 
 // MismatchedMount is a volume that had data of another moment than the root when its instance was launched. It is not

@@ -27,4 +27,6 @@ type VolumeTransfer struct {
 	Job    string `json:"job,omitempty"` // the import that reads the input; empty for an export
 	// Kept exports the files that fills have replaced or removed, instead of the live ones.
 	Kept bool `json:"kept,omitempty"`
+	// Provenance is set by the server. An export stores it in the tar file, so that an import knows the source.
+	Provenance string `json:"provenance,omitempty"`
 }

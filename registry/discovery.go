@@ -25,6 +25,14 @@ func (r *Registry) EntryProblems(s *model.Service) []string { return r.discovery
 // NotRegistered returns why a service's entries are not in the discovery feed.
 func (r *Registry) NotRegistered(s *model.Service) string { return r.discovery.NotRegistered(s) }
 
+// ServiceEntries returns the entries that a service has in the discovery feed.
+func (r *Registry) ServiceEntries(s *model.Service) []*model.Entry {
+	return r.discovery.ServiceEntries(s)
+}
+
+// WhyNoEntry returns why a service has no entry in the discovery feed, or "" if it has one.
+func (r *Registry) WhyNoEntry(s *model.Service) string { return r.discovery.WhyNoEntry(s) }
+
 // IsWithheld reports whether the discovery feed lacks the entries of a healthy service.
 func (r *Registry) IsWithheld(s *model.Service) bool { return r.discovery.IsWithheld(s) }
 

@@ -33,6 +33,7 @@ func (t *leaderTerm) metrics() http.Handler {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		newCollector(t.metricList()),
 		appCollector{t.registry.AppStats},
+		groupCollector{t.registry.AllServiceGroups},
 		newHostCollector(t.registry),
 	)
 	all := promhttp.HandlerFor(own, promhttp.HandlerOpts{Registry: own})

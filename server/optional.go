@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
@@ -26,3 +27,11 @@ var _ interface {
 
 // The registry backs the server up after a change of credentials.
 var _ interface{ CredentialWrites() int64 } = (*store.Store)(nil)
+
+// The registry records the uptime of services.
+var _ interface {
+	ReadUptime(ctx context.Context, each func(model.UptimeRow)) error
+	SaveUptime(ctx context.Context, rows []model.UptimeRow, until time.Time) error
+	MarkObserved(ctx context.Context, until time.Time) error
+	ObservedUntil(ctx context.Context) (time.Time, error)
+} = (*store.Store)(nil)

@@ -230,6 +230,7 @@ func (s *Server) Run(ctx context.Context) error {
 		group.Go(func() error { return s.storage.Scan(s.closingDown, s.filesEvery()) })
 		group.Go(func() error { return s.keepDiskReserve(s.closingDown) })
 		group.Go(func() error { return s.keepDataOwner(s.closingDown) })
+		group.Go(func() error { return s.markObservedTime(s.closingDown) })
 		close(s.serving)
 		s.log.Info("serving", "url", s.URL(), "addr", s.Addr().String(), "data_dir", s.options.DataDir)
 	}

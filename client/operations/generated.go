@@ -2580,6 +2580,16 @@ func (v *Explanation) GetBecause() []string { return v.Because }
 // GetRemedies returns Explanation.Remedies, and is useful for accessing the field via an interface.
 func (v *Explanation) GetRemedies() []model.Remedy { return v.Remedies }
 
+// FindRegistrationsResponse is returned by FindRegistrations on success.
+type FindRegistrationsResponse struct {
+	// Looks up entries of the discovery feed from memory, including entries of other clusters. Sorted by IP address, IPv4
+	// first. If this cluster and another one published the same endpoint, only the entry of this cluster is returned.
+	Registrations *Entries `json:"registrations"`
+}
+
+// GetRegistrations returns FindRegistrationsResponse.Registrations, and is useful for accessing the field via an interface.
+func (v *FindRegistrationsResponse) GetRegistrations() *Entries { return v.Registrations }
+
 // FollowProjectFollowProjectFollowProjectPayload includes the requested fields of the GraphQL type FollowProjectPayload.
 // The GraphQL type's documentation follows.
 //
@@ -3705,6 +3715,11 @@ type Instance struct {
 	SSHKeys []string `json:"sshKeys"`
 	// Whether the instance was launched with user data. No query returns the data.
 	HasUserData bool `json:"hasUserData"`
+	// The result of the user data, which its node reports when the boot ends. A later repair does not change it. Null without
+	// user data, and if the result is unknown: a reboot or a stop has interrupted it, or the agent is older than 0.8.0.
+	UserDataStatus *model.UserDataStatus `json:"userDataStatus"`
+	// The systemd unit in which the user data has failed; empty unless `userDataStatus` is FAILED.
+	UserDataFailedUnit string `json:"userDataFailedUnit"`
 	// Whether it can run containers, such as those of Docker. A change applies at its next start.
 	Nesting bool `json:"nesting"`
 	// How much attention the instance needs. It is the `severity` of `why`.
@@ -3852,6 +3867,12 @@ func (v *Instance) GetSSHKeys() []string { return v.SSHKeys }
 // GetHasUserData returns Instance.HasUserData, and is useful for accessing the field via an interface.
 func (v *Instance) GetHasUserData() bool { return v.HasUserData }
 
+// GetUserDataStatus returns Instance.UserDataStatus, and is useful for accessing the field via an interface.
+func (v *Instance) GetUserDataStatus() *model.UserDataStatus { return v.UserDataStatus }
+
+// GetUserDataFailedUnit returns Instance.UserDataFailedUnit, and is useful for accessing the field via an interface.
+func (v *Instance) GetUserDataFailedUnit() string { return v.UserDataFailedUnit }
+
 // GetNesting returns Instance.Nesting, and is useful for accessing the field via an interface.
 func (v *Instance) GetNesting() bool { return v.Nesting }
 
@@ -3987,6 +4008,10 @@ type __premarshalInstance struct {
 
 	HasUserData bool `json:"hasUserData"`
 
+	UserDataStatus *model.UserDataStatus `json:"userDataStatus"`
+
+	UserDataFailedUnit string `json:"userDataFailedUnit"`
+
 	Nesting bool `json:"nesting"`
 
 	Severity model.Severity `json:"severity"`
@@ -4063,6 +4088,8 @@ func (v *Instance) __premarshalJSON() (*__premarshalInstance, error) {
 	retval.UserNamespace = v.UserNamespace
 	retval.SSHKeys = v.SSHKeys
 	retval.HasUserData = v.HasUserData
+	retval.UserDataStatus = v.UserDataStatus
+	retval.UserDataFailedUnit = v.UserDataFailedUnit
 	retval.Nesting = v.Nesting
 	retval.Severity = v.Severity
 	return &retval, nil
@@ -5549,6 +5576,18 @@ type ListServersResponse struct {
 // GetServers returns ListServersResponse.Servers, and is useful for accessing the field via an interface.
 func (v *ListServersResponse) GetServers() []*model.Server { return v.Servers }
 
+// ListServiceGroupsResponse is returned by ListServiceGroups on success.
+type ListServiceGroupsResponse struct {
+	// Lists each app and each name of other services, with counts and uptime, sorted by project and name. A key with a scope
+	// gets only what it can see.
+	ServiceGroups *ServiceGroupConnection `json:"serviceGroups"`
+}
+
+// GetServiceGroups returns ListServiceGroupsResponse.ServiceGroups, and is useful for accessing the field via an interface.
+func (v *ListServiceGroupsResponse) GetServiceGroups() *ServiceGroupConnection {
+	return v.ServiceGroups
+}
+
 // ListServicesInOrderResponse is returned by ListServicesInOrder on success.
 type ListServicesInOrderResponse struct {
 	// Lists services, sorted by the number in their id. Removed services are included only if the filter selects their
@@ -6372,6 +6411,105 @@ type OpenProjectResponse struct {
 // GetOpenProject returns OpenProjectResponse.OpenProject, and is useful for accessing the field via an interface.
 func (v *OpenProjectResponse) GetOpenProject() *OpenProjectOpenProjectOpenProjectPayload {
 	return v.OpenProject
+}
+
+// Outage includes the requested fields of the GraphQL type Outage.
+// The GraphQL type's documentation follows.
+//
+// A time in which a group was CRITICAL.
+type Outage struct {
+	// When the server saw the failure.
+	BeganAt time.Time `json:"beganAt"`
+	// When the group worked again, or was stopped, removed or put into maintenance; null while the outage lasts.
+	EndedAt *time.Time `json:"endedAt"`
+	// Its length so far, without the time in which no server led.
+	Duration time.Duration `json:"-"`
+	// The cause at its beginning.
+	Reason string `json:"reason"`
+}
+
+// GetBeganAt returns Outage.BeganAt, and is useful for accessing the field via an interface.
+func (v *Outage) GetBeganAt() time.Time { return v.BeganAt }
+
+// GetEndedAt returns Outage.EndedAt, and is useful for accessing the field via an interface.
+func (v *Outage) GetEndedAt() *time.Time { return v.EndedAt }
+
+// GetDuration returns Outage.Duration, and is useful for accessing the field via an interface.
+func (v *Outage) GetDuration() time.Duration { return v.Duration }
+
+// GetReason returns Outage.Reason, and is useful for accessing the field via an interface.
+func (v *Outage) GetReason() string { return v.Reason }
+
+func (v *Outage) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*Outage
+		Duration json.RawMessage `json:"duration"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.Outage = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Duration
+		src := firstPass.Duration
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal Outage.Duration: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalOutage struct {
+	BeganAt time.Time `json:"beganAt"`
+
+	EndedAt *time.Time `json:"endedAt"`
+
+	Duration json.RawMessage `json:"duration"`
+
+	Reason string `json:"reason"`
+}
+
+func (v *Outage) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *Outage) __premarshalJSON() (*__premarshalOutage, error) {
+	var retval __premarshalOutage
+
+	retval.BeganAt = v.BeganAt
+	retval.EndedAt = v.EndedAt
+	{
+
+		dst := &retval.Duration
+		src := v.Duration
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal Outage.Duration: %w", err)
+		}
+	}
+	retval.Reason = v.Reason
+	return &retval, nil
 }
 
 // PackedAppLogsResponse is returned by PackedAppLogs on success.
@@ -10849,6 +10987,76 @@ func (v *ServiceEdge) GetCursor() string { return v.Cursor }
 // GetNode returns ServiceEdge.Node, and is useful for accessing the field via an interface.
 func (v *ServiceEdge) GetNode() *Service { return v.Node }
 
+// ServiceGroup includes the GraphQL fields of ServiceGroup requested by the fragment ServiceGroup.
+// The GraphQL type's documentation follows.
+//
+// The replicas of an app, or the other services of a project that share a name.
+type ServiceGroup struct {
+	// `app/PROJECT/NAME` or `service/PROJECT/NAME`. It stays the same when services are replaced.
+	Id string `json:"id"`
+	// APP or SERVICE.
+	Kind model.ChangeKind `json:"kind"`
+	// The name of its project, in lower case; empty for a key that is limited to some nodes.
+	Project string `json:"project"`
+	// The name of the app or of the services.
+	Name string `json:"name"`
+	// CRITICAL if some services fail and none is known to work, WARNING if some fail. An app's group has that of the app.
+	Severity model.Severity `json:"severity"`
+	// Why the severity is WARNING or CRITICAL; otherwise empty.
+	Reason string `json:"reason"`
+	// Whether only its history is left.
+	Removed bool `json:"removed"`
+	// Its services by severity. Removed services and stopped replicas are not counted.
+	Counts SeverityCounts `json:"counts"`
+	// How the group has been. Null if nothing is recorded, and in a past state. A key with a scope gets it only for the apps
+	// of its project.
+	Uptime *Uptime `json:"uptime"`
+}
+
+// GetId returns ServiceGroup.Id, and is useful for accessing the field via an interface.
+func (v *ServiceGroup) GetId() string { return v.Id }
+
+// GetKind returns ServiceGroup.Kind, and is useful for accessing the field via an interface.
+func (v *ServiceGroup) GetKind() model.ChangeKind { return v.Kind }
+
+// GetProject returns ServiceGroup.Project, and is useful for accessing the field via an interface.
+func (v *ServiceGroup) GetProject() string { return v.Project }
+
+// GetName returns ServiceGroup.Name, and is useful for accessing the field via an interface.
+func (v *ServiceGroup) GetName() string { return v.Name }
+
+// GetSeverity returns ServiceGroup.Severity, and is useful for accessing the field via an interface.
+func (v *ServiceGroup) GetSeverity() model.Severity { return v.Severity }
+
+// GetReason returns ServiceGroup.Reason, and is useful for accessing the field via an interface.
+func (v *ServiceGroup) GetReason() string { return v.Reason }
+
+// GetRemoved returns ServiceGroup.Removed, and is useful for accessing the field via an interface.
+func (v *ServiceGroup) GetRemoved() bool { return v.Removed }
+
+// GetCounts returns ServiceGroup.Counts, and is useful for accessing the field via an interface.
+func (v *ServiceGroup) GetCounts() SeverityCounts { return v.Counts }
+
+// GetUptime returns ServiceGroup.Uptime, and is useful for accessing the field via an interface.
+func (v *ServiceGroup) GetUptime() *Uptime { return v.Uptime }
+
+// ServiceGroupConnection includes the requested fields of the GraphQL type ServiceGroupConnection.
+// The GraphQL type's documentation follows.
+//
+// A page of groups of services.
+type ServiceGroupConnection struct {
+	// The objects of this page, without their cursors.
+	Nodes []ServiceGroup `json:"nodes"`
+	// The position of this page in the list.
+	PageInfo PageInfo `json:"pageInfo"`
+}
+
+// GetNodes returns ServiceGroupConnection.Nodes, and is useful for accessing the field via an interface.
+func (v *ServiceGroupConnection) GetNodes() []ServiceGroup { return v.Nodes }
+
+// GetPageInfo returns ServiceGroupConnection.PageInfo, and is useful for accessing the field via an interface.
+func (v *ServiceGroupConnection) GetPageInfo() PageInfo { return v.PageInfo }
+
 // ServiceLogsResponse is returned by ServiceLogs on success.
 type ServiceLogsResponse struct {
 	// Streams the standard output and standard error of a service until the service is removed. On the error UNAVAILABLE
@@ -11132,6 +11340,48 @@ type SetVolumeBackupTargetSetVolumeBackupTargetSetVolumeBackupTargetPayload stru
 func (v *SetVolumeBackupTargetSetVolumeBackupTargetSetVolumeBackupTargetPayload) GetTarget() *model.VolumeBackupTarget {
 	return v.Target
 }
+
+// SeverityCounts includes the requested fields of the GraphQL type SeverityCounts.
+// The GraphQL type's documentation follows.
+//
+// Numbers of services or groups by severity.
+type SeverityCounts struct {
+	// The sum of the other fields.
+	Total int `json:"total"`
+	// Those that are OK, without `unchecked`.
+	Ok int `json:"ok"`
+	// Those that are IDLE.
+	Idle int `json:"idle"`
+	// Those that are BUSY.
+	Busy int `json:"busy"`
+	// Those that are WARNING.
+	Warning int `json:"warning"`
+	// Those that are CRITICAL.
+	Critical int `json:"critical"`
+	// External services that are OK only because they have no check, or groups that are OK only because of such services.
+	Unchecked int `json:"unchecked"`
+}
+
+// GetTotal returns SeverityCounts.Total, and is useful for accessing the field via an interface.
+func (v *SeverityCounts) GetTotal() int { return v.Total }
+
+// GetOk returns SeverityCounts.Ok, and is useful for accessing the field via an interface.
+func (v *SeverityCounts) GetOk() int { return v.Ok }
+
+// GetIdle returns SeverityCounts.Idle, and is useful for accessing the field via an interface.
+func (v *SeverityCounts) GetIdle() int { return v.Idle }
+
+// GetBusy returns SeverityCounts.Busy, and is useful for accessing the field via an interface.
+func (v *SeverityCounts) GetBusy() int { return v.Busy }
+
+// GetWarning returns SeverityCounts.Warning, and is useful for accessing the field via an interface.
+func (v *SeverityCounts) GetWarning() int { return v.Warning }
+
+// GetCritical returns SeverityCounts.Critical, and is useful for accessing the field via an interface.
+func (v *SeverityCounts) GetCritical() int { return v.Critical }
+
+// GetUnchecked returns SeverityCounts.Unchecked, and is useful for accessing the field via an interface.
+func (v *SeverityCounts) GetUnchecked() int { return v.Unchecked }
 
 // SignIn includes the requested fields of the GraphQL type CreateSignInPayload.
 // The GraphQL type's documentation follows.
@@ -11596,6 +11846,493 @@ type UpdateServiceUpdateServiceUpdateServicePayload struct {
 
 // GetService returns UpdateServiceUpdateServiceUpdateServicePayload.Service, and is useful for accessing the field via an interface.
 func (v *UpdateServiceUpdateServiceUpdateServicePayload) GetService() *Service { return v.Service }
+
+// Uptime includes the requested fields of the GraphQL type Uptime.
+// The GraphQL type's documentation follows.
+//
+// The history of a group from `since` until now, to the second. Its five durations add up to that time. While none of its
+// services works and it is only BUSY or WARNING, its previous state continues.
+type Uptime struct {
+	// The beginning of the first day, or of the group's history if that is later.
+	Since time.Time `json:"since"`
+	// The share of `up` in the sum of `up` and `down`, from 0 to 100; null if both are zero.
+	Percent *float64 `json:"percent"`
+	// The time in which the group was OK or WARNING.
+	Up time.Duration `json:"-"`
+	// The time in which the group was CRITICAL.
+	Down time.Duration `json:"-"`
+	// The time in which the group was stopped, in maintenance, or starting after that or after a removal.
+	Idle time.Duration `json:"-"`
+	// The time in which no server led, the server was cut off, or the group had no checks. Also what a restore has lost.
+	Unobserved time.Duration `json:"-"`
+	// The time after the removal of the group's last service or its app.
+	Unregistered time.Duration `json:"-"`
+	// The number of outages in this time, including one that began earlier.
+	OutageCount int `json:"outageCount"`
+	// Each requested day, oldest first. The durations of a day before `since` are zero.
+	Days []UptimeDay `json:"days"`
+	// The outages, newest first. Beyond 25 of a day or 200 in all, the shortest are only counted.
+	Outages []Outage `json:"outages"`
+}
+
+// GetSince returns Uptime.Since, and is useful for accessing the field via an interface.
+func (v *Uptime) GetSince() time.Time { return v.Since }
+
+// GetPercent returns Uptime.Percent, and is useful for accessing the field via an interface.
+func (v *Uptime) GetPercent() *float64 { return v.Percent }
+
+// GetUp returns Uptime.Up, and is useful for accessing the field via an interface.
+func (v *Uptime) GetUp() time.Duration { return v.Up }
+
+// GetDown returns Uptime.Down, and is useful for accessing the field via an interface.
+func (v *Uptime) GetDown() time.Duration { return v.Down }
+
+// GetIdle returns Uptime.Idle, and is useful for accessing the field via an interface.
+func (v *Uptime) GetIdle() time.Duration { return v.Idle }
+
+// GetUnobserved returns Uptime.Unobserved, and is useful for accessing the field via an interface.
+func (v *Uptime) GetUnobserved() time.Duration { return v.Unobserved }
+
+// GetUnregistered returns Uptime.Unregistered, and is useful for accessing the field via an interface.
+func (v *Uptime) GetUnregistered() time.Duration { return v.Unregistered }
+
+// GetOutageCount returns Uptime.OutageCount, and is useful for accessing the field via an interface.
+func (v *Uptime) GetOutageCount() int { return v.OutageCount }
+
+// GetDays returns Uptime.Days, and is useful for accessing the field via an interface.
+func (v *Uptime) GetDays() []UptimeDay { return v.Days }
+
+// GetOutages returns Uptime.Outages, and is useful for accessing the field via an interface.
+func (v *Uptime) GetOutages() []Outage { return v.Outages }
+
+func (v *Uptime) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*Uptime
+		Up           json.RawMessage `json:"up"`
+		Down         json.RawMessage `json:"down"`
+		Idle         json.RawMessage `json:"idle"`
+		Unobserved   json.RawMessage `json:"unobserved"`
+		Unregistered json.RawMessage `json:"unregistered"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.Uptime = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Up
+		src := firstPass.Up
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal Uptime.Up: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.Down
+		src := firstPass.Down
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal Uptime.Down: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.Idle
+		src := firstPass.Idle
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal Uptime.Idle: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.Unobserved
+		src := firstPass.Unobserved
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal Uptime.Unobserved: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.Unregistered
+		src := firstPass.Unregistered
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal Uptime.Unregistered: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalUptime struct {
+	Since time.Time `json:"since"`
+
+	Percent *float64 `json:"percent"`
+
+	Up json.RawMessage `json:"up"`
+
+	Down json.RawMessage `json:"down"`
+
+	Idle json.RawMessage `json:"idle"`
+
+	Unobserved json.RawMessage `json:"unobserved"`
+
+	Unregistered json.RawMessage `json:"unregistered"`
+
+	OutageCount int `json:"outageCount"`
+
+	Days []UptimeDay `json:"days"`
+
+	Outages []Outage `json:"outages"`
+}
+
+func (v *Uptime) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *Uptime) __premarshalJSON() (*__premarshalUptime, error) {
+	var retval __premarshalUptime
+
+	retval.Since = v.Since
+	retval.Percent = v.Percent
+	{
+
+		dst := &retval.Up
+		src := v.Up
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal Uptime.Up: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.Down
+		src := v.Down
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal Uptime.Down: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.Idle
+		src := v.Idle
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal Uptime.Idle: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.Unobserved
+		src := v.Unobserved
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal Uptime.Unobserved: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.Unregistered
+		src := v.Unregistered
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal Uptime.Unregistered: %w", err)
+		}
+	}
+	retval.OutageCount = v.OutageCount
+	retval.Days = v.Days
+	retval.Outages = v.Outages
+	return &retval, nil
+}
+
+// UptimeDay includes the requested fields of the GraphQL type UptimeDay.
+// The GraphQL type's documentation follows.
+//
+// One day of a group's history.
+type UptimeDay struct {
+	// The day in UTC, such as `2027-01-31`.
+	Date string `json:"date"`
+	// CRITICAL if `percent` is below 99, WARNING after a shorter outage, IDLE if `percent` is null, otherwise OK.
+	Severity model.Severity `json:"severity"`
+	// The share of `up` in the sum of `up` and `down`, from 0 to 100; null if both are zero.
+	Percent *float64 `json:"percent"`
+	// The time in which the group was OK or WARNING.
+	Up time.Duration `json:"-"`
+	// The time in which the group was CRITICAL.
+	Down time.Duration `json:"-"`
+	// The time in which the group was stopped, in maintenance, or starting after that or after a removal.
+	Idle time.Duration `json:"-"`
+	// The time in which no server led, the server was cut off, or the group had no checks. Also what a restore has lost.
+	Unobserved time.Duration `json:"-"`
+	// The time after the removal of the group's last service or its app.
+	Unregistered time.Duration `json:"-"`
+	// The number of outages in this time, including one that began earlier.
+	OutageCount int `json:"outageCount"`
+}
+
+// GetDate returns UptimeDay.Date, and is useful for accessing the field via an interface.
+func (v *UptimeDay) GetDate() string { return v.Date }
+
+// GetSeverity returns UptimeDay.Severity, and is useful for accessing the field via an interface.
+func (v *UptimeDay) GetSeverity() model.Severity { return v.Severity }
+
+// GetPercent returns UptimeDay.Percent, and is useful for accessing the field via an interface.
+func (v *UptimeDay) GetPercent() *float64 { return v.Percent }
+
+// GetUp returns UptimeDay.Up, and is useful for accessing the field via an interface.
+func (v *UptimeDay) GetUp() time.Duration { return v.Up }
+
+// GetDown returns UptimeDay.Down, and is useful for accessing the field via an interface.
+func (v *UptimeDay) GetDown() time.Duration { return v.Down }
+
+// GetIdle returns UptimeDay.Idle, and is useful for accessing the field via an interface.
+func (v *UptimeDay) GetIdle() time.Duration { return v.Idle }
+
+// GetUnobserved returns UptimeDay.Unobserved, and is useful for accessing the field via an interface.
+func (v *UptimeDay) GetUnobserved() time.Duration { return v.Unobserved }
+
+// GetUnregistered returns UptimeDay.Unregistered, and is useful for accessing the field via an interface.
+func (v *UptimeDay) GetUnregistered() time.Duration { return v.Unregistered }
+
+// GetOutageCount returns UptimeDay.OutageCount, and is useful for accessing the field via an interface.
+func (v *UptimeDay) GetOutageCount() int { return v.OutageCount }
+
+func (v *UptimeDay) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*UptimeDay
+		Up           json.RawMessage `json:"up"`
+		Down         json.RawMessage `json:"down"`
+		Idle         json.RawMessage `json:"idle"`
+		Unobserved   json.RawMessage `json:"unobserved"`
+		Unregistered json.RawMessage `json:"unregistered"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.UptimeDay = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Up
+		src := firstPass.Up
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal UptimeDay.Up: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.Down
+		src := firstPass.Down
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal UptimeDay.Down: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.Idle
+		src := firstPass.Idle
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal UptimeDay.Idle: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.Unobserved
+		src := firstPass.Unobserved
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal UptimeDay.Unobserved: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.Unregistered
+		src := firstPass.Unregistered
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal UptimeDay.Unregistered: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalUptimeDay struct {
+	Date string `json:"date"`
+
+	Severity model.Severity `json:"severity"`
+
+	Percent *float64 `json:"percent"`
+
+	Up json.RawMessage `json:"up"`
+
+	Down json.RawMessage `json:"down"`
+
+	Idle json.RawMessage `json:"idle"`
+
+	Unobserved json.RawMessage `json:"unobserved"`
+
+	Unregistered json.RawMessage `json:"unregistered"`
+
+	OutageCount int `json:"outageCount"`
+}
+
+func (v *UptimeDay) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *UptimeDay) __premarshalJSON() (*__premarshalUptimeDay, error) {
+	var retval __premarshalUptimeDay
+
+	retval.Date = v.Date
+	retval.Severity = v.Severity
+	retval.Percent = v.Percent
+	{
+
+		dst := &retval.Up
+		src := v.Up
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal UptimeDay.Up: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.Down
+		src := v.Down
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal UptimeDay.Down: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.Idle
+		src := v.Idle
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal UptimeDay.Idle: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.Unobserved
+		src := v.Unobserved
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal UptimeDay.Unobserved: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.Unregistered
+		src := v.Unregistered
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal UptimeDay.Unregistered: %w", err)
+		}
+	}
+	retval.OutageCount = v.OutageCount
+	return &retval, nil
+}
 
 // VerifyFeedResponse is returned by VerifyFeed on success.
 type VerifyFeedResponse struct {
@@ -14041,6 +14778,38 @@ func (v *__ExplainInput) GetId() *string { return v.Id }
 // GetChanges returns __ExplainInput.Changes, and is useful for accessing the field via an interface.
 func (v *__ExplainInput) GetChanges() int { return v.Changes }
 
+// __FindRegistrationsInput is used internally by genqlient
+type __FindRegistrationsInput struct {
+	Cluster      *string    `json:"cluster"`
+	Protocol     *string    `json:"protocol"`
+	Service      *string    `json:"service"`
+	Address      *string    `json:"address"`
+	Preferred    *bool      `json:"preferred"`
+	Annotations  *model.Map `json:"annotations"`
+	LabelTargets *bool      `json:"labelTargets"`
+}
+
+// GetCluster returns __FindRegistrationsInput.Cluster, and is useful for accessing the field via an interface.
+func (v *__FindRegistrationsInput) GetCluster() *string { return v.Cluster }
+
+// GetProtocol returns __FindRegistrationsInput.Protocol, and is useful for accessing the field via an interface.
+func (v *__FindRegistrationsInput) GetProtocol() *string { return v.Protocol }
+
+// GetService returns __FindRegistrationsInput.Service, and is useful for accessing the field via an interface.
+func (v *__FindRegistrationsInput) GetService() *string { return v.Service }
+
+// GetAddress returns __FindRegistrationsInput.Address, and is useful for accessing the field via an interface.
+func (v *__FindRegistrationsInput) GetAddress() *string { return v.Address }
+
+// GetPreferred returns __FindRegistrationsInput.Preferred, and is useful for accessing the field via an interface.
+func (v *__FindRegistrationsInput) GetPreferred() *bool { return v.Preferred }
+
+// GetAnnotations returns __FindRegistrationsInput.Annotations, and is useful for accessing the field via an interface.
+func (v *__FindRegistrationsInput) GetAnnotations() *model.Map { return v.Annotations }
+
+// GetLabelTargets returns __FindRegistrationsInput.LabelTargets, and is useful for accessing the field via an interface.
+func (v *__FindRegistrationsInput) GetLabelTargets() *bool { return v.LabelTargets }
+
 // __FollowProjectInput is used internally by genqlient
 type __FollowProjectInput struct {
 	Input model.FollowProjectInput `json:"input"`
@@ -14763,6 +15532,30 @@ type __ListSecretsInput struct {
 
 // GetAfter returns __ListSecretsInput.After, and is useful for accessing the field via an interface.
 func (v *__ListSecretsInput) GetAfter() *string { return v.After }
+
+// __ListServiceGroupsInput is used internally by genqlient
+type __ListServiceGroupsInput struct {
+	Filter  *model.ServiceGroupFilter `json:"filter"`
+	Days    int                       `json:"days"`
+	Details bool                      `json:"details"`
+	First   *int                      `json:"first"`
+	After   *string                   `json:"after"`
+}
+
+// GetFilter returns __ListServiceGroupsInput.Filter, and is useful for accessing the field via an interface.
+func (v *__ListServiceGroupsInput) GetFilter() *model.ServiceGroupFilter { return v.Filter }
+
+// GetDays returns __ListServiceGroupsInput.Days, and is useful for accessing the field via an interface.
+func (v *__ListServiceGroupsInput) GetDays() int { return v.Days }
+
+// GetDetails returns __ListServiceGroupsInput.Details, and is useful for accessing the field via an interface.
+func (v *__ListServiceGroupsInput) GetDetails() bool { return v.Details }
+
+// GetFirst returns __ListServiceGroupsInput.First, and is useful for accessing the field via an interface.
+func (v *__ListServiceGroupsInput) GetFirst() *int { return v.First }
+
+// GetAfter returns __ListServiceGroupsInput.After, and is useful for accessing the field via an interface.
+func (v *__ListServiceGroupsInput) GetAfter() *string { return v.After }
 
 // __ListServicesInOrderInput is used internally by genqlient
 type __ListServicesInOrderInput struct {
@@ -17626,6 +18419,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -17717,6 +18512,7 @@ subscription AgentRequests ($uid: ID!, $incarnation: Int64!) {
 				volume
 				job
 				kept
+				provenance
 			}
 		}
 		probe {
@@ -19004,6 +19800,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -19068,6 +19865,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -19126,6 +19924,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -19436,6 +20235,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -19625,6 +20425,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -21205,6 +22007,76 @@ func Explain(
 	return data_, err_
 }
 
+// The query executed by FindRegistrations.
+const FindRegistrations_Operation = `
+query FindRegistrations ($cluster: String, $protocol: String, $service: String, $address: String, $preferred: Boolean, $annotations: Map, $labelTargets: Boolean) {
+	registrations(cluster: $cluster, protocol: $protocol, service: $service, address: $address, preferred: $preferred, annotations: $annotations, labelTargets: $labelTargets) {
+		entries {
+			... Entry
+		}
+		complete
+		asOf
+		revision
+	}
+}
+fragment Entry on Registration {
+	key
+	cluster
+	protocol
+	service
+	address
+	port
+	priority
+	annotations
+	ttl
+	own
+	origin
+	owners
+	status
+	stale
+	registeredAt
+	revision
+}
+`
+
+// Servers before 0.8.0 know only LookUpRegistrations.
+func FindRegistrations(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	cluster *string,
+	protocol *string,
+	service *string,
+	address *string,
+	preferred *bool,
+	annotations *model.Map,
+	labelTargets *bool,
+) (data_ *FindRegistrationsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "FindRegistrations",
+		Query:  FindRegistrations_Operation,
+		Variables: &__FindRegistrationsInput{
+			Cluster:      cluster,
+			Protocol:     protocol,
+			Service:      service,
+			Address:      address,
+			Preferred:    preferred,
+			Annotations:  annotations,
+			LabelTargets: labelTargets,
+		},
+	}
+
+	data_ = &FindRegistrationsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by FollowProject.
 const FollowProject_Operation = `
 mutation FollowProject ($input: FollowProjectInput!) {
@@ -22206,6 +23078,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -22326,6 +23199,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -22996,6 +23871,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -23219,6 +24096,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -24813,6 +25692,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -24949,6 +25830,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -26033,6 +26916,104 @@ func ListServers(
 	return data_, err_
 }
 
+// The query executed by ListServiceGroups.
+const ListServiceGroups_Operation = `
+query ListServiceGroups ($filter: ServiceGroupFilter, $days: Int!, $details: Boolean!, $first: Int, $after: String) {
+	serviceGroups(filter: $filter, first: $first, after: $after) {
+		nodes {
+			... ServiceGroup
+		}
+		pageInfo {
+			... PageInfo
+		}
+	}
+}
+fragment ServiceGroup on ServiceGroup {
+	id
+	kind
+	project
+	name
+	severity
+	reason
+	removed
+	counts {
+		total
+		ok
+		idle
+		busy
+		warning
+		critical
+		unchecked
+	}
+	uptime(days: $days) {
+		since
+		percent
+		up
+		down
+		idle
+		unobserved
+		unregistered
+		outageCount
+		days @include(if: $details) {
+			date
+			severity
+			percent
+			up
+			down
+			idle
+			unobserved
+			unregistered
+			outageCount
+		}
+		outages @include(if: $details) {
+			beganAt
+			endedAt
+			duration
+			reason
+		}
+	}
+}
+fragment PageInfo on PageInfo {
+	hasNextPage
+	hasPreviousPage
+	startCursor
+	endCursor
+}
+`
+
+func ListServiceGroups(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	filter *model.ServiceGroupFilter,
+	days int,
+	details bool,
+	first *int,
+	after *string,
+) (data_ *ListServiceGroupsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListServiceGroups",
+		Query:  ListServiceGroups_Operation,
+		Variables: &__ListServiceGroupsInput{
+			Filter:  filter,
+			Days:    days,
+			Details: details,
+			First:   first,
+			After:   after,
+		},
+	}
+
+	data_ = &ListServiceGroupsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ListServices.
 const ListServices_Operation = `
 query ListServices ($filter: ServiceFilter, $first: Int, $after: String) {
@@ -26586,6 +27567,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -30378,6 +31360,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -30509,6 +31492,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -30517,6 +31502,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -30682,6 +31668,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -32737,6 +33724,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -33111,6 +34100,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -33450,6 +34441,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -33508,6 +34500,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -33572,6 +34565,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -34732,6 +35726,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -34792,6 +35787,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -36016,6 +37012,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -36547,6 +37545,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -36976,6 +37976,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -37300,6 +38302,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -37635,6 +38639,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -37691,6 +38696,7 @@ fragment VolumeJobFields on VolumeJob {
 	kind
 	status
 	statusReason
+	reasonCode
 	node
 	appId
 	paused
@@ -37996,6 +39002,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -38846,6 +39854,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }
@@ -39236,6 +40246,8 @@ fragment Instance on Instance {
 	userNamespace
 	sshKeys
 	hasUserData
+	userDataStatus
+	userDataFailedUnit
 	nesting
 	severity
 }

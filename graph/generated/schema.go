@@ -167,6 +167,21 @@ type Query {
     orderBy: Order
   ): ServiceConnection @auth(requires: VIEWER)
 
+  """
+  Lists each app and each name of other services, with counts and uptime, sorted by project and name. A key with a scope
+  gets only what it can see.
+  """
+  serviceGroups(
+    "Return only groups that match every given field."
+    filter: ServiceGroupFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+    "Sort by severity first. A group whose severity changes between two pages can then be on both, or on neither."
+    worstFirst: Boolean = false
+  ): ServiceGroupConnection @auth(requires: VIEWER)
+
   # --- services: the discovery feed -------------------------------------------
 
   """
@@ -187,6 +202,13 @@ type Query {
     are returned.
     """
     preferred: Boolean = false
+    "Return only entries that have all of these annotations with exactly these values. Applies before ` + "`" + `preferred` + "`" + `."
+    annotations: Map
+    """
+    Also return the scrape targets of healthy replicas with the label ` + "`" + `prometheus.io/scrape` + "`" + `, as entries with the
+    protocol ` + "`" + `prometheus` + "`" + `. They are not in the feed, and cause no events.
+    """
+    labelTargets: Boolean = false
   ): Registrations @auth(requires: REGISTRAR_OR_VIEWER)
 
   # --- health -----------------------------------------------------------------
@@ -2642,6 +2664,16 @@ enum InstanceStatus {
   TERMINATED
 }
 
+"The result of the user data of an instance."
+enum UserDataStatus {
+  "No boot has ended yet, or the node is reading the result."
+  PENDING
+  "The script, or every stage of cloud-init, has succeeded."
+  SUCCEEDED
+  "The script or a stage of cloud-init has failed. The instance keeps running."
+  FAILED
+}
+
 "The status that was requested for an instance or a service."
 enum DesiredStatus {
   "Should run."
@@ -2720,6 +2752,13 @@ type Instance {
   sshKeys: [String!]!
   "Whether the instance was launched with user data. No query returns the data."
   hasUserData: Boolean!
+  """
+  The result of the user data, which its node reports when the boot ends. A later repair does not change it. Null without
+  user data, and if the result is unknown: a reboot or a stop has interrupted it, or the agent is older than 0.8.0.
+  """
+  userDataStatus: UserDataStatus
+  "The systemd unit in which the user data has failed; empty unless ` + "`" + `userDataStatus` + "`" + ` is FAILED."
+  userDataFailedUnit: String!
   """
   The observations behind an unhealthy status, including those about the node; null if healthy. Computed on each
   request, not in the change log.
@@ -3194,6 +3233,11 @@ input RestoreInstanceInput {
   backup: String
   "An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect."
   requestId: String
+  """
+  Whether to refuse, with CONFLICT and this field, if a persistent instance would get the backup of an earlier instance
+  whose volume had the same name. Otherwise that is a warning.
+  """
+  ifSameInstance: Boolean
 }
 
 "The input of ` + "`" + `planMounts` + "`" + `."
@@ -3393,6 +3437,12 @@ type Service {
   it. ` + "`" + `notRegisteredBecause` + "`" + ` has the reason.
   """
   withheld: Boolean!
+  "Whether it is an external service whose ` + "`" + `registerWhenStable` + "`" + ` the server has chosen."
+  hasDefaultEntries: Boolean!
+  "The entries that it has in the discovery feed now."
+  entries: [Registration!]!
+  "Why ` + "`" + `entries` + "`" + ` is empty, also if ` + "`" + `registerWhenStable` + "`" + ` is; otherwise empty."
+  noEntryBecause: String!
   "The errors in entries that cannot be published as configured."
   registrationProblems: [String!]!
   "The observed status."
@@ -3454,6 +3504,8 @@ type Service {
   removeAfter: Duration!
   "Its maintenance; null if it is in none."
   maintenance: Maintenance
+  "Its group; null for a one-off service, and for a replica whose app the key cannot see."
+  group: ServiceGroup @backLink
 }
 
 "A time in which a service is out of the discovery feed and raises no alert. Its checks continue."
@@ -4363,6 +4415,160 @@ type ReportCheckPayload {
   service: Service
 }
 
+# --- services: groups and uptime ----------------------------------------------
+
+"The replicas of an app, or the other services of a project that share a name."
+type ServiceGroup {
+  "` + "`" + `app/PROJECT/NAME` + "`" + ` or ` + "`" + `service/PROJECT/NAME` + "`" + `. It stays the same when services are replaced."
+  id: ID!
+  "APP or SERVICE."
+  kind: ChangeKind!
+  "The name of its project, in lower case; empty for a key that is limited to some nodes."
+  project: String!
+  "The name of the app or of the services."
+  name: String!
+  "CRITICAL if some services fail and none is known to work, WARNING if some fail. An app's group has that of the app."
+  severity: Severity!
+  "Why the severity is WARNING or CRITICAL; otherwise empty."
+  reason: String!
+  "Its services by severity. Removed services and stopped replicas are not counted."
+  counts: SeverityCounts!
+  "Whether only its history is left."
+  removed: Boolean!
+  "The services in ` + "`" + `counts` + "`" + `, sorted by the number in their id."
+  services(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): ServiceConnection!
+  """
+  How the group has been. Null if nothing is recorded, and in a past state. A key with a scope gets it only for the apps
+  of its project.
+  """
+  uptime(
+    "The number of days in UTC, including today, from 1 to 90."
+    days: Int! = 90
+  ): Uptime
+}
+
+"Numbers of services or groups by severity."
+type SeverityCounts {
+  "The sum of the other fields."
+  total: Int!
+  "Those that are OK, without ` + "`" + `unchecked` + "`" + `."
+  ok: Int!
+  "Those that are IDLE."
+  idle: Int!
+  "Those that are BUSY."
+  busy: Int!
+  "Those that are WARNING."
+  warning: Int!
+  "Those that are CRITICAL."
+  critical: Int!
+  "External services that are OK only because they have no check, or groups that are OK only because of such services."
+  unchecked: Int!
+}
+
+"Selects groups of services."
+input ServiceGroupFilter {
+  "Match the group with this id."
+  id: ID
+  "The name or id of the project."
+  project: String
+  "Match exactly this name."
+  name: String
+  "Match groups whose ` + "`" + `PROJECT/NAME` + "`" + ` contains this text, in any case."
+  search: String
+  "Match any of these severities."
+  severity: [Severity!]
+  "Also match groups of which only the history is left."
+  withRemoved: Boolean
+}
+
+"A page of groups of services."
+type ServiceGroupConnection {
+  "The results with their cursors."
+  edges: [ServiceGroupEdge!]!
+  "The objects of this page, without their cursors."
+  nodes: [ServiceGroup!]!
+  "The position of this page in the list."
+  pageInfo: PageInfo!
+  "The number of results on all pages."
+  totalCount: Int!
+  "The groups on all pages by severity."
+  counts: SeverityCounts!
+}
+
+"A group of services with its cursor."
+type ServiceGroupEdge {
+  "The cursor of this result: pass it as ` + "`" + `after` + "`" + ` to continue after it."
+  cursor: String!
+  "The group."
+  node: ServiceGroup!
+}
+
+"""
+The history of a group from ` + "`" + `since` + "`" + ` until now, to the second. Its five durations add up to that time. While none of its
+services works and it is only BUSY or WARNING, its previous state continues.
+"""
+type Uptime {
+  "The beginning of the first day, or of the group's history if that is later."
+  since: Time!
+  "The share of ` + "`" + `up` + "`" + ` in the sum of ` + "`" + `up` + "`" + ` and ` + "`" + `down` + "`" + `, from 0 to 100; null if both are zero."
+  percent: Float
+  "The time in which the group was OK or WARNING."
+  up: Duration!
+  "The time in which the group was CRITICAL."
+  down: Duration!
+  "The time in which the group was stopped, in maintenance, or starting after that or after a removal."
+  idle: Duration!
+  "The time in which no server led, the server was cut off, or the group had no checks. Also what a restore has lost."
+  unobserved: Duration!
+  "The time after the removal of the group's last service or its app."
+  unregistered: Duration!
+  "The number of outages in this time, including one that began earlier."
+  outageCount: Int!
+  "Each requested day, oldest first. The durations of a day before ` + "`" + `since` + "`" + ` are zero."
+  days: [UptimeDay!]!
+  "The outages, newest first. Beyond 25 of a day or 200 in all, the shortest are only counted."
+  outages: [Outage!]!
+}
+
+"One day of a group's history."
+type UptimeDay {
+  "The day in UTC, such as ` + "`" + `2027-01-31` + "`" + `."
+  date: String!
+  "CRITICAL if ` + "`" + `percent` + "`" + ` is below 99, WARNING after a shorter outage, IDLE if ` + "`" + `percent` + "`" + ` is null, otherwise OK."
+  severity: Severity!
+  "The share of ` + "`" + `up` + "`" + ` in the sum of ` + "`" + `up` + "`" + ` and ` + "`" + `down` + "`" + `, from 0 to 100; null if both are zero."
+  percent: Float
+  "The time in which the group was OK or WARNING."
+  up: Duration!
+  "The time in which the group was CRITICAL."
+  down: Duration!
+  "The time in which the group was stopped, in maintenance, or starting after that or after a removal."
+  idle: Duration!
+  "The time in which no server led, the server was cut off, or the group had no checks. Also what a restore has lost."
+  unobserved: Duration!
+  "The time after the removal of the group's last service or its app."
+  unregistered: Duration!
+  "The number of outages in this time, including one that began earlier."
+  outageCount: Int!
+}
+
+"A time in which a group was CRITICAL."
+type Outage {
+  "When the server saw the failure."
+  beganAt: Time!
+  "When the group worked again, or was stopped, removed or put into maintenance; null while the outage lasts."
+  endedAt: Time
+  "Its length so far, without the time in which no server led."
+  duration: Duration!
+  "The cause at its beginning."
+  reason: String!
+}
+
 # --- services: the discovery feed ---------------------------------------------
 
 "The status of an entry in the discovery feed."
@@ -4413,6 +4619,8 @@ type Registration {
   registeredAt: Time!
   "The revision of the last change of this object."
   revision: Int64!
+  "The name under which DNS has the entry, such as ` + "`" + `db.main.feed.internal` + "`" + `."
+  dnsName: String!
 }
 
 "The result of a lookup in the discovery feed."
@@ -4469,6 +4677,8 @@ input RegistrationFilter {
   service: String = ""
   "Match this IP address."
   address: String = ""
+  "Match all of these annotations exactly. An entry that stops matching is delivered with ` + "`" + `left: true` + "`" + `."
+  annotations: Map
 }
 
 "An entry to add to the discovery feed by hand."
@@ -4615,9 +4825,15 @@ input HealthFilter {
   kinds: [ChangeKind!]
   "Match this node and its instances: its id or uid."
   nodeId: ID
-  "Match this instance, its services and its node. A name also matches each later instance with that name."
+  """
+  Match this instance, its services and its node. A name also matches each later instance with that name. A name that
+  is ambiguous at the start gives CONFLICT.
+  """
   instanceId: ID
-  "Match this service, its instance and its node. A name matches all services with that name, also later ones."
+  """
+  Match this service, its instance and its node. A name also matches each later service with that name. A name that is
+  ambiguous at the start gives CONFLICT, unless only external services share it, or ` + "`" + `instanceId` + "`" + ` is given too.
+  """
   serviceId: ID
   "Match this project with its apps, replicas, domains, jobs and volumes, and their problems."
   project: String
@@ -7139,7 +7355,10 @@ enum VersionResult {
   rolled back. The latest version becomes WORKED once that has ended.
   """
   BROKEN
-  "The server could not tell, as for a project without a domain. This fails nothing."
+  """
+  The server could not tell, for example because no front page has worked, a service is stopped or a node is silent.
+  This fails nothing. A project without a domain is judged at its published HTTP ports, if it has any.
+  """
   INCONCLUSIVE
 }
 
@@ -8427,6 +8646,8 @@ type ProjectCopy {
   statusReason: String!
   "Its volumes."
   volumes: [CopiedVolume!]!
+  "How much attention its ` + "`" + `status` + "`" + ` needs. Its project has the severity of its apps."
+  severity: Severity!
 }
 
 "Why a copy was made."
@@ -9452,6 +9673,8 @@ type VolumeJob {
   status: VolumeJobStatus!
   "What it does, or why it has failed."
   statusReason: String!
+  "The code of ` + "`" + `statusReason` + "`" + `, if the job has failed."
+  reasonCode: ReasonCode!
   "The id of its node. A recovery that lacks disk space continues on another, unless the request has chosen this one."
   node: ID!
   "The id of the app whose volumes these are; empty for none."
@@ -9612,6 +9835,11 @@ input RestoreVolumeInput {
   Without it, such a request is refused with CONFLICT and this field.
   """
   evenIfServing: Boolean
+  """
+  Whether to refuse, with CONFLICT and this field, if a persistent instance would get the backup of an earlier instance
+  whose volume had the same name. Otherwise that is a warning.
+  """
+  ifSameInstance: Boolean
 }
 
 "The result of ` + "`" + `restoreVolume` + "`" + `."
@@ -10519,6 +10747,10 @@ type HostCertificate {
   problem: String!
   "The time of the next order after a problem."
   retryAt: Time
+  "ORDERED, FAILING, VALID, NOT_YET_VALID, NOT_RENEWED, EXPIRES_SOON or EXPIRED. More words may be added."
+  state: String!
+  "How much attention its ` + "`" + `state` + "`" + ` needs."
+  severity: Severity!
 }
 
 "A page of certificates."
@@ -11558,6 +11790,10 @@ input InstanceReportInput {
   userNamespace: Boolean = false
   "The code of ` + "`" + `reason` + "`" + `."
   reasonCode: ReasonCode
+  "The result of the user data that this boot runs. If a RUNNING instance has none, a pending result becomes unknown."
+  userDataStatus: UserDataStatus
+  "The systemd unit in which the user data has failed."
+  userDataFailedUnit: String
 }
 
 "A service as its agent observes it."
@@ -12064,6 +12300,10 @@ input VolumeTaskResultInput {
   volumes: [VolumeResultInput!]
   "The part of ` + "`" + `failure` + "`" + ` that a command of an app has printed, after a colon and a space. Alerts leave it out."
   failureOutput: String
+  "The code of ` + "`" + `failure` + "`" + `: ` + "`" + `DISK_FULL` + "`" + ` or ` + "`" + `TASK_FAILED` + "`" + `."
+  failureCode: ReasonCode
+  "For an IMPORT task: the ` + "`" + `VolumeTransfer.provenance` + "`" + ` that its tar file has."
+  provenance: String
 }
 
 "The outcome of a task for one volume."
@@ -12084,6 +12324,8 @@ type VolumeTransfer {
   job: String!
   "Whether to export the files that fills have replaced or removed, instead of the live ones."
   kept: Boolean!
+  "For an export: an opaque description of the volume's persistent instance, to store in the tar file; empty for none."
+  provenance: String!
 }
 `},
 	)

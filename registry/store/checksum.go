@@ -13,7 +13,7 @@ import (
 // stateTables selects the tables that must be equal on all servers. It leaves out those that describe the file, and the
 // logs, which are large and decide nothing.
 const stateTables = `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite%'
-	AND name NOT IN ('counter', 'goose_db_version', 'changes', 'audit')`
+	AND name NOT IN ('counter', 'goose_db_version', 'changes', 'audit', 'uptime', 'uptime_mark')`
 
 // Checksum returns a checksum of the state, and the index of the last entry of the replicated log that it includes.
 // Writes continue meanwhile.

@@ -41,6 +41,10 @@ func (s *Store) snapshot(ctx context.Context, path string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
+	observed, err := s.ObservedUntil(ctx) // before the copy, which then has all history up to that time
+	if err != nil {
+		return err
+	}
 	// The transaction keeps the source at one commit. Without it, each commit would restart the copy.
 	tx, err := from.Conn(ctx)
 	if err != nil {
@@ -51,6 +55,9 @@ func (s *Store) snapshot(ctx context.Context, path string) (err error) {
 		return err
 	}
 	if err := copyDatabase(ctx, to, tx); err != nil {
+		return err
+	}
+	if _, err := to.ExecContext(ctx, "UPDATE uptime_mark SET at = max(at, ?)", observed.Unix()); err != nil {
 		return err
 	}
 	// The copy must be a single file.

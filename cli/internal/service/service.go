@@ -26,7 +26,7 @@ import (
 func Command(cli *kit.CLI) *cobra.Command {
 	c := kit.NewGroup("service", "Services: checked programs, in instances or elsewhere",
 		serviceDeployCommand(cli), serviceRegisterCommand(cli), serviceUpdateCommand(cli),
-		serviceListCommand(cli), serviceShowCommand(cli),
+		serviceListCommand(cli), serviceShowCommand(cli), serviceUptimeCommand(cli),
 		serviceVerbCommand(cli, serviceVerb{
 			use: "start", short: "Start a stopped or failed service", goal: Healthy,
 			call: (*client.Client).StartService,

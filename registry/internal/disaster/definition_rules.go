@@ -118,7 +118,7 @@ func fleetRules() Rules {
 				Protected Rescue NextSize FirstBoot Nesting MismatchedMounts`,
 			Excluded: Reasons{
 				isDerived:    "EnvNames Machine ImageArchitectures",
-				isReported:   "Addr PID ExitCode CapabilityMask Output",
+				isReported:   "Addr PID ExitCode CapabilityMask Output UserDataStatus UserDataFailedUnit",
 				isStatus:     "Status StatusReason StoredCode QueueDeadline DrainUntil Reserved RestartAt",
 				isShortLived: "Lease Isolated AppPath",
 				isCounter:    "Generation Restarts CreatedAt StartedAt EndedAt TerminatedAt DesiredRevision Revision",

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/disaster"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
@@ -17,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/problems"
 	"github.com/muster-cloud/muster/registry/internal/series"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/uptime"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -40,6 +42,7 @@ type Area struct {
 	backups    *backups.Area
 	disaster   *disaster.Area
 	problems   *problems.Area
+	uptime     *uptime.Area
 
 	disk      diskState
 	symptoms  atomic.Pointer[observation] // of the last poll
@@ -81,14 +84,15 @@ func New(c *core.Core, uses Areas) *Area {
 		backups:    uses.Backups,
 		disaster:   uses.Disaster,
 	}
-	r.problems = problems.New(c, r.judge)
+	r.uptime = uptime.New(c, func() explain.Explainer { return r.judge(false) })
+	r.problems = problems.New(c, r.judge, r.uptime)
 	r.Pasts.loading = make(chan struct{}, 1)
 	r.histories.of = map[string]*series.Series{}
 	r.histories.sampled = make(chan struct{})
 	return r
 }
 
-// Run watches the server's disk, samples resource usage, tracks problems and sends alerts until ctx ends.
+// Run watches the server's disk, samples resource usage, tracks problems and uptime, and sends alerts until ctx ends.
 func (r *Area) Run(ctx context.Context) error {
-	return core.RunAll(ctx, r.watchDisk, r.sampleUsage, r.problems.Run, r.sendAlerts)
+	return core.RunAll(ctx, r.watchDisk, r.sampleUsage, r.problems.Run, r.uptime.Run, r.sendAlerts)
 }

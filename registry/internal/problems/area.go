@@ -2,6 +2,7 @@ package problems
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/uptime"
 )
 
 const (
@@ -25,6 +27,7 @@ type Area struct {
 	// explainer returns one for the whole, newest state. With poll, it also observes the symptoms again.
 	explainer func(poll bool) explain.Explainer
 	queue     controller.Queue[explain.Unit]
+	uptime    *uptime.Area
 
 	mu         sync.Mutex
 	units      map[explain.Unit][]*explain.Finding // those that each poll judges
@@ -37,13 +40,20 @@ type Area struct {
 	judgedAt   time.Time // by the wall clock
 	polledAt   time.Time
 	nextPoll   time.Time
+	pass       uptime.Pass // what was judged since the last pass
 
 	unstored []*model.Change // only Run uses it
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, explainer func(poll bool) explain.Explainer) *Area {
-	return &Area{core: c, explainer: explainer, units: map[explain.Unit][]*explain.Finding{}}
+func New(c *core.Core, explainer func(poll bool) explain.Explainer, history *uptime.Area) *Area {
+	return &Area{
+		core:      c,
+		explainer: explainer,
+		uptime:    history,
+		units:     map[explain.Unit][]*explain.Finding{},
+		pass:      uptime.NewPass(),
+	}
 }
 
 // Run judges and stores until ctx ends.
@@ -64,6 +74,11 @@ func (r *Area) runPass(ctx context.Context) []*model.Change {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.judge(ctx, !time.Now().Before(r.nextPoll))
+	r.pass.AwaitsIngresses = slices.ContainsFunc(r.recalled, func(p *state.Problem) bool {
+		return p.Code == model.HostNotServed
+	})
+	r.uptime.Observe(r.pass)
+	r.pass = uptime.NewPass()
 	if len(r.unstored) >= mostUnstored {
 		return nil
 	}
@@ -128,6 +143,9 @@ func (r *Area) judge(ctx context.Context, poll bool) {
 			due[u] = true
 		}
 	}
+	explain.AddGroups(e.View, work.Changes, due, r.pass.Groups)
+	r.pass.All = r.pass.All || work.All
+	r.pass.Polled = r.pass.Polled || poll
 	if r.judgeUnits(e, due) || poll {
 		r.current = e.Trace(r.observe(e))
 	}

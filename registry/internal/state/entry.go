@@ -60,6 +60,11 @@ func (v View) HasEntries(id model.ServiceID) bool {
 	return tableEntry.get(v, byOwner, string(id)) != nil
 }
 
+// EntriesOwnedBy walks the entries that a service has in the feed.
+func EntriesOwnedBy(v View, id model.ServiceID) iter.Seq[*model.Entry] {
+	return tableEntry.all(v, byOwner, string(id))
+}
+
 // EntriesNamed walks the entries with that service name.
 func (v View) EntriesNamed(service string) iter.Seq[*model.Entry] {
 	return tableEntry.all(v, byName, service)

@@ -1,0 +1,253 @@
+package explain
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/text/naming"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Group is a judged model.ServiceGroup.
+type Group struct {
+	model.ServiceGroup
+	Members []*model.Service // in order of their number
+	// InDoubtSince is when the first member went silent that may only seem to fail; zero if there is none.
+	InDoubtSince time.Time
+
+	app           *model.App
+	worst         *model.Service // the first member with the worst problem, or nil
+	worstSeverity model.Severity
+	working       int
+	stillServes   bool // although its nodes are silent
+}
+
+// IsUnchecked reports whether the group is OK only because of external services without checks.
+func (g *Group) IsUnchecked() bool {
+	return g.app == nil && g.Severity == model.SeverityOK && g.Counts.OK == 0
+}
+
+// Works reports whether a member runs and is OK or WARNING, or visitors still get answers from the app. A group that is
+// WARNING may also be stuck in its start, or wait for capacity.
+func (g *Group) Works() bool { return g.working > 0 || g.stillServes }
+
+func groupOfApp(app *model.App) model.GroupKey {
+	project := strings.ToLower(cmp.Or(app.Project, model.DefaultProject))
+	return model.GroupKey{Kind: model.KindApp, Project: project, Name: app.Name}
+}
+
+// appOfGroup returns nil if the app was removed.
+func appOfGroup(v state.View, key model.GroupKey) *model.App {
+	if app := v.AppAt(model.AppPath(key.Project, key.Name)); app != nil {
+		return app
+	}
+	for app := range state.AppsIn(v, key.Project) { // its project may have capital letters
+		if app.Name == key.Name {
+			return app
+		}
+	}
+	return nil
+}
+
+// GroupOf returns the group of a service, also of a removed one. Runs of jobs, one-off commands and test restores have
+// none, and neither has a replica whose app the view lacks.
+func GroupOf(v state.View, service *model.Service) (key model.GroupKey, found bool) {
+	if service.Replica != nil {
+		app := v.App(service.Replica.AppID)
+		if app == nil || state.IsOfTestRestore(v, app.Project) {
+			return key, false
+		}
+		return groupOfApp(app), true
+	}
+	instance := cmp.Or(v.AnyInstance(service.InstanceID), &model.Instance{})
+	isRun := service.OwnsInstance && instance.AppPath != ""
+	if isRun || service.OneOff() || instance.Isolated || state.IsOfTestRestore(v, instance.AppPath) {
+		return key, false
+	}
+	key = model.GroupKey{Kind: model.KindService, Name: service.Name}
+	if v.Scope.SeesApps() {
+		key.Project = cmp.Or(ProjectOfPath(instance.AppPath), model.DefaultProject)
+	}
+	return key, true
+}
+
+// AddGroups adds the groups that some changes, and the units in due, may affect.
+func AddGroups(v state.View, changes []*model.Change, due map[Unit]bool, groups map[model.GroupKey]bool) {
+	addService := func(service *model.Service) {
+		if service == nil || service.Replica != nil { // the app of a replica is due too
+			return
+		}
+		if key, found := GroupOf(v, service); found {
+			groups[key] = true
+		}
+	}
+	for _, change := range changes { // the view lacks what they have deleted
+		addService(change.Service)
+		if change.App != nil {
+			groups[groupOfApp(change.App)] = true
+		}
+	}
+	for unit := range due {
+		switch unit.Kind {
+		case model.KindApp:
+			if app := v.App(model.AppID(unit.ID)); app != nil {
+				groups[groupOfApp(app)] = true
+			}
+		case model.KindService:
+			addService(v.Service(model.ServiceID(unit.ID)))
+		case model.KindInstance:
+			for _, service := range v.ServicesOf(model.InstanceID(unit.ID)) {
+				addService(service)
+			}
+		}
+	}
+}
+
+// AddAppsWithOutages adds the groups of the apps whose visitors are not served.
+func (e Explainer) AddAppsWithOutages(groups map[model.GroupKey]bool) {
+	for _, symptom := range e.Facts.Symptoms() {
+		if app := e.View.App(symptom.App); app != nil && failsVisitors(symptom) {
+			groups[groupOfApp(app)] = true
+		}
+	}
+}
+
+// Groups judges the groups of the view that are wanted and not removed, in one pass over the services.
+func (e Explainer) Groups(isWanted func(model.GroupKey) bool) map[model.GroupKey]*Group {
+	groups := map[model.GroupKey]*Group{}
+	for app := range e.View.Apps() {
+		if key := groupOfApp(app); isWanted(key) && !state.IsOfTestRestore(e.View, app.Project) {
+			groups[key] = e.Group(key)
+		}
+	}
+	for service := range e.View.Services() {
+		if service.Gone() || service.Replica != nil {
+			continue
+		}
+		key, found := GroupOf(e.View, service)
+		if !found || !isWanted(key) {
+			continue
+		}
+		if groups[key] == nil {
+			groups[key] = e.newGroup(key)
+		}
+		e.addMember(groups[key], service)
+	}
+	for _, group := range groups {
+		if group.app == nil {
+			e.judgeGroup(group)
+		}
+	}
+	return groups
+}
+
+// Group judges one group, which need not exist.
+func (e Explainer) Group(key model.GroupKey) *Group {
+	return e.collectGroup(key, func(*Group) bool { return false })
+}
+
+// QuickGroup judges one group, but only up to its first working member. So its counts may be too low, and it may be OK
+// instead of WARNING.
+func (e Explainer) QuickGroup(key model.GroupKey) *Group {
+	return e.collectGroup(key, func(group *Group) bool { return group.working > 0 })
+}
+
+func (e Explainer) newGroup(key model.GroupKey) *Group {
+	group := &Group{ServiceGroup: model.ServiceGroup{GroupKey: key}}
+	if key.Kind == model.KindApp && !state.IsOfTestRestore(e.View, key.Project) {
+		group.app = appOfGroup(e.View, key)
+	}
+	return group
+}
+
+func (e Explainer) collectGroup(key model.GroupKey, isEnough func(*Group) bool) *Group {
+	group := e.newGroup(key)
+	candidates := state.Where(e.View.ServicesNamed(key.Name), func(service *model.Service) bool {
+		if service.Replica != nil {
+			return false
+		}
+		own, _ := GroupOf(e.View, service)
+		return own == key
+	})
+	if group.app != nil {
+		isActive := func(service *model.Service) bool { return !service.Replica.Parked }
+		candidates = state.Where(e.View.ReplicasOf(group.app.ID), isActive)
+	}
+	for service := range candidates {
+		if !service.Gone() {
+			e.addMember(group, service)
+		}
+		if isEnough(group) {
+			break
+		}
+	}
+	e.judgeGroup(group)
+	return group
+}
+
+func (e Explainer) addMember(group *Group, service *model.Service) {
+	group.Members = append(group.Members, service)
+	severity := e.ServiceVerdict(service).Severity
+	if severity == model.SeverityOK && service.External != nil && len(service.Checks) == 0 {
+		group.Counts.Unchecked++
+		return
+	}
+	group.Counts.Add(severity)
+	isUp := severity == model.SeverityOK || severity == model.SeverityWarning
+	if isUp && service.Status == model.ServiceRunning {
+		group.working++
+	}
+	if severity.IsProblem() && severity != group.worstSeverity && group.worstSeverity != model.SeverityCritical {
+		group.worst, group.worstSeverity = service, severity
+	}
+	if severity == model.SeverityCritical && state.IsInDoubt(service) {
+		if since := service.External.SilentSince; group.InDoubtSince.IsZero() || since.Before(group.InDoubtSince) {
+			group.InDoubtSince = since
+		}
+	}
+}
+
+// judgeGroup sets the severity and the reason of a group that has its members.
+func (e Explainer) judgeGroup(group *Group) {
+	if group.app != nil {
+		verdict := e.AppVerdict(group.app)
+		group.Severity = verdict.Severity
+		group.stillServes = verdict.State == unreachable && verdict.Severity == model.SeverityWarning
+		if verdict.Severity.IsProblem() {
+			group.Reason = cmp.Or(e.worstReason(group), verdict.Outage, group.app.StatusReason, "it is "+verdict.State)
+		}
+		return
+	}
+	group.Removed = len(group.Members) == 0
+	group.Reason = e.worstReason(group)
+	switch counts := group.Counts; {
+	case counts.Critical > 0 && group.working == 0:
+		group.Severity = model.SeverityCritical
+	case counts.Critical+counts.Warning > 0:
+		group.Severity = model.SeverityWarning
+	case counts.OK+counts.Unchecked > 0:
+		group.Severity = model.SeverityOK
+	case counts.Busy > 0:
+		group.Severity = model.SeverityBusy
+	default:
+		group.Severity = model.SeverityIdle
+	}
+}
+
+// worstReason returns what is wrong with the worst member, and which one that is if there are several.
+func (e Explainer) worstReason(group *Group) string {
+	service := group.worst
+	if service == nil {
+		return ""
+	}
+	reason := cmp.Or(e.serviceReason(service), "it is "+e.ServiceVerdict(service).State)
+	switch {
+	case len(group.Members) == 1:
+		return reason
+	case service.External != nil:
+		return naming.Endpoint(service.Address(), service.Port) + ": " + reason
+	}
+	return string(service.ID) + ": " + reason
+}

@@ -1,0 +1,152 @@
+package insight
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/muster-cloud/muster/internal/text/naming"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// groupOrder sorts groups by a text that is also their cursor.
+type groupOrder string
+
+const (
+	byGroupName     groupOrder = "group:"
+	byGroupSeverity groupOrder = "worst-group:"
+)
+
+func (order groupOrder) sortKey(group *explain.Group) string {
+	key := group.Project + " " + group.Name + " " + string(group.Kind)
+	if order == byGroupName {
+		return key
+	}
+	worstFirst := []model.Severity{
+		model.SeverityCritical, model.SeverityWarning, model.SeverityBusy, model.SeverityOK, model.SeverityIdle,
+	}
+	return strconv.Itoa(slices.Index(worstFirst, group.Severity)) + key
+}
+
+// ServiceGroups returns a page of the groups that the caller may see. filter may be nil.
+func (r *Area) ServiceGroups(
+	ctx context.Context, filter *model.ServiceGroupFilter, page model.PageInput, worstFirst bool,
+) (*model.ServiceGroupConnection, error) {
+	order := byGroupName
+	if worstFirst {
+		order = byGroupSeverity
+	}
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseLongCursor(page.After, string(order))
+	if err != nil {
+		return nil, err
+	}
+	judge := r.quickExplainer(ctx)
+	groups, err := r.findGroups(ctx, judge, cmp.Or(filter, &model.ServiceGroupFilter{}))
+	if err != nil {
+		return nil, err
+	}
+	found := &model.ServiceGroupConnection{Edges: []*model.ServiceGroupEdge{}}
+	rest := map[string]*explain.Group{}
+	for _, group := range groups {
+		if group.IsUnchecked() {
+			found.Counts.Unchecked++
+		} else {
+			found.Counts.Add(group.Severity)
+		}
+		if key := order.sortKey(group); key > after {
+			rest[string(order)+key] = group
+		}
+	}
+	sorted := slices.Values(slices.Sorted(maps.Keys(rest)))
+	taken, info := core.TakePage(sorted, limit, after, func(key string) string { return key })
+	for _, key := range taken {
+		edge := &model.ServiceGroupEdge{Cursor: core.EdgeCursor(key), Node: r.completeGroup(judge.View, rest[key])}
+		found.Edges = append(found.Edges, edge)
+	}
+	found.PageInfo = info
+	return found, nil
+}
+
+func (r *Area) findGroups(
+	ctx context.Context, judge explain.Explainer, filter *model.ServiceGroupFilter,
+) (map[model.GroupKey]*explain.Group, error) {
+	groups := judge.Groups(filter.MatchesKey)
+	if filter.WithRemoved && !r.IsPast() {
+		recorded, err := r.uptime.Recorded(ctx, judge.View)
+		if err != nil {
+			return nil, err
+		}
+		for _, key := range recorded {
+			if groups[key] == nil && filter.MatchesKey(key) {
+				groups[key] = judge.Group(key)
+			}
+		}
+	}
+	maps.DeleteFunc(groups, func(_ model.GroupKey, group *explain.Group) bool {
+		return !filter.MatchesSeverity(group.Severity)
+	})
+	return groups, nil
+}
+
+// AllServiceGroups returns the groups that the caller may see, in no order.
+func (r *Area) AllServiceGroups(ctx context.Context) (all []*model.ServiceGroup) {
+	judge := r.quickExplainer(ctx)
+	for _, group := range judge.Groups(func(model.GroupKey) bool { return true }) {
+		all = append(all, r.completeGroup(judge.View, group))
+	}
+	return all
+}
+
+// GroupOf returns the group of a service, or nil if it has none.
+func (r *Area) GroupOf(ctx context.Context, service *model.Service) *model.ServiceGroup {
+	judge := r.quickExplainer(ctx)
+	key, found := explain.GroupOf(judge.View, service)
+	if !found {
+		return nil
+	}
+	return r.completeGroup(judge.View, judge.Group(key))
+}
+
+// completeGroup adds the functions for the fields that are computed on demand.
+func (r *Area) completeGroup(v View, group *explain.Group) *model.ServiceGroup {
+	group.ListServices = func(page model.PageInput) (*model.ServiceConnection, error) {
+		return pageOfMembers(group.Members, page)
+	}
+	group.ReadUptime = func(ctx context.Context, days int) (*model.Uptime, error) {
+		if r.IsPast() {
+			return nil, nil
+		}
+		return r.uptime.Report(ctx, v, group.GroupKey, days)
+	}
+	return &group.ServiceGroup
+}
+
+func pageOfMembers(members []*model.Service, page model.PageInput) (*model.ServiceConnection, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseCursor(page.After, naming.IsServiceID)
+	if err != nil {
+		return nil, err
+	}
+	idOf := func(service *model.Service) string { return string(service.ID) }
+	rest := state.Where(slices.Values(members), func(service *model.Service) bool {
+		return state.SequenceNumber(idOf(service)) > state.SequenceNumber(after)
+	})
+	taken, info := core.TakePage(rest, limit, after, idOf)
+	edges := make([]*model.ServiceEdge, len(taken))
+	for k, service := range taken {
+		edges[k] = &model.ServiceEdge{Cursor: core.EdgeCursor(idOf(service)), Node: service}
+	}
+	return &model.ServiceConnection{Edges: edges, PageInfo: info, Count: func() int { return len(members) }}, nil
+}

@@ -1,0 +1,228 @@
+package uptime
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+const (
+	// markEvery limits how much observed time a crash turns into a gap.
+	markEvery second = 60
+	// longestPause is the delay of a pass from which the server counts as suspended.
+	longestPause = 30 * time.Second
+	saveWithin   = 5 * time.Second
+)
+
+// Store is a core.History that also stores the uptime. Without it, none is recorded.
+type Store interface {
+	// ReadUptime passes on all rows, sorted by group and day.
+	ReadUptime(ctx context.Context, each func(model.UptimeRow)) error
+	// SaveUptime writes and deletes rows, after which the history is complete up to a time.
+	SaveUptime(ctx context.Context, rows []model.UptimeRow, until time.Time) error
+	// MarkObserved moves that time without a write to the database.
+	MarkObserved(ctx context.Context, until time.Time) error
+	// ObservedUntil returns that time.
+	ObservedUntil(ctx context.Context) (time.Time, error)
+}
+
+// Area records and reports the uptime of groups. Its methods are safe for concurrent use.
+type Area struct {
+	core      *core.Core
+	store     Store // may be nil
+	explainer func() explain.Explainer
+	wake      chan struct{}
+
+	pendingMu sync.Mutex
+	pending   Pass // merged from those that Run has not taken yet
+
+	mu     sync.Mutex
+	ledger *ledger // nil until it is loaded
+
+	// Only Run uses these.
+	downApps map[model.GroupKey]bool
+	markedAt second
+}
+
+// Pass is the result of a pass of package problems.
+type Pass struct {
+	Groups map[model.GroupKey]bool // those that may have changed
+	All    bool                    // any may have changed
+	Polled bool                    // the symptoms are new
+	// AwaitsIngresses reports that a domain had a problem under the previous leader, which this one cannot check yet.
+	AwaitsIngresses bool
+}
+
+// NewPass returns a pass without groups.
+func NewPass() Pass { return Pass{Groups: map[model.GroupKey]bool{}} }
+
+// New returns the area. It starts nothing. explainer returns one for the whole, newest state.
+func New(c *core.Core, explainer func() explain.Explainer) *Area {
+	store, _ := c.History.(Store)
+	return &Area{
+		core:      c,
+		store:     store,
+		explainer: explainer,
+		wake:      make(chan struct{}, 1),
+		downApps:  map[model.GroupKey]bool{},
+	}
+}
+
+// Observe has Run record a pass. It does not block. Time without calls is not observed.
+func (r *Area) Observe(pass Pass) {
+	if r.store == nil {
+		return
+	}
+	r.pendingMu.Lock()
+	defer r.pendingMu.Unlock()
+	maps.Copy(pass.Groups, r.pending.Groups)
+	pass.All = pass.All || r.pending.All
+	pass.Polled = pass.Polled || r.pending.Polled
+	r.pending = pass
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (r *Area) takePending() Pass {
+	r.pendingMu.Lock()
+	defer r.pendingMu.Unlock()
+	pass := r.pending
+	r.pending = Pass{}
+	return pass
+}
+
+// Run records and saves until ctx ends.
+func (r *Area) Run(ctx context.Context) error {
+	isFailing := false
+	for {
+		select {
+		case <-ctx.Done():
+			r.markLastPass(context.WithoutCancel(ctx))
+			return nil
+		case <-r.wake:
+		}
+		err := r.withLedger(ctx, r.recordPass)
+		if err == nil {
+			err = r.save(ctx)
+		}
+		if err != nil && !isFailing && ctx.Err() == nil {
+			r.core.Logger.Warn("the uptime of services is not saved; trying again", "err", err)
+		}
+		isFailing = err != nil
+	}
+}
+
+// withLedger calls use with the lock held. The first call loads the ledger, so the server's start does not wait for it.
+func (r *Area) withLedger(ctx context.Context, use func(*ledger)) (err error) {
+	if r.store == nil {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ledger == nil {
+		if r.ledger, err = r.load(ctx); err != nil {
+			return err
+		}
+	}
+	use(r.ledger)
+	return nil
+}
+
+func (r *Area) load(ctx context.Context) (*ledger, error) {
+	until, err := r.store.ObservedUntil(ctx)
+	if err != nil {
+		return nil, err
+	}
+	loaded := newLedger()
+	err = r.store.ReadUptime(ctx, func(row model.UptimeRow) {
+		if err := loaded.loadRow(row); err != nil {
+			r.core.Logger.Error("a damaged row of the table uptime is ignored", "group", row.GroupID, "day", row.Day, "err", err)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	loaded.now = second(until.Unix())
+	loaded.advance(r.clock(), 0)
+	return loaded, nil
+}
+
+func (r *Area) clock() second { return second(r.core.Opts.Now().Unix()) }
+
+// save stores what has changed. Only Run changes a loaded ledger, so it reads that without the lock.
+func (r *Area) save(ctx context.Context) error {
+	ledger := r.ledger
+	if len(ledger.unsaved) == 0 {
+		if len(ledger.groups) == 0 || ledger.now-r.markedAt < markEvery {
+			return nil
+		}
+		r.markedAt = ledger.now
+		return r.store.MarkObserved(ctx, ledger.now.time())
+	}
+	lacksTable := func(server *model.Server) bool { return server.HasOlderFormat }
+	if r.core.Servers != nil && slices.ContainsFunc(r.core.Servers.List(), lacksTable) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveWithin)
+	defer cancel()
+	if err := r.store.SaveUptime(ctx, ledger.unsavedRows(), ledger.now.time()); err != nil {
+		return err
+	}
+	ledger.unsaved = map[rowKey]bool{}
+	r.markedAt = ledger.now
+	return nil
+}
+
+// markLastPass dates the gap that follows a shutdown.
+func (r *Area) markLastPass(ctx context.Context) {
+	if r.markedAt != 0 && len(r.ledger.unsaved) == 0 {
+		_ = r.store.MarkObserved(ctx, r.ledger.now.time()) // otherwise the gap begins up to a minute earlier
+	}
+}
+
+// Report returns the uptime of a group for some days, or nil if the view's scope has none.
+func (r *Area) Report(ctx context.Context, v state.View, key model.GroupKey, days int) (*model.Uptime, error) {
+	hiddenUntil, isVisible := visibility(v, key)
+	if !isVisible {
+		return nil, nil
+	}
+	var report *model.Uptime
+	err := r.withLedger(ctx, func(l *ledger) { report = l.report(key, days, hiddenUntil) })
+	return report, err
+}
+
+// Recorded returns the groups that have a history in the view's scope, in no order.
+func (r *Area) Recorded(ctx context.Context, v state.View) (keys []model.GroupKey, err error) {
+	err = r.withLedger(ctx, func(l *ledger) {
+		for key, history := range l.groups {
+			last := history.last()
+			hiddenUntil, isVisible := visibility(v, key)
+			hasExpired := last.Status == unregistered && last.Since < l.firstDay(model.MaxUptimeDays)
+			if isVisible && !hasExpired && history.began() >= hiddenUntil {
+				keys = append(keys, key)
+			}
+		}
+	})
+	return keys, err
+}
+
+// visibility gives a key with a scope only the apps of its project. The history of other services that it sees may
+// include some that it does not.
+func visibility(v state.View, key model.GroupKey) (hiddenUntil second, isVisible bool) {
+	if v.Scope.All() {
+		return 0, true
+	}
+	if key.Kind != model.KindApp || !v.Scope.SeesProject(key.Project) {
+		return 0, false
+	}
+	return second(state.HistoryHiddenUntil(v, key.Project).Unix()), true
+}

@@ -1,0 +1,147 @@
+package uptime
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// MaxGroups limits the number of histories. Those of removed groups give way to new ones.
+const MaxGroups = 5000
+
+// trustClockAfter is the time after a gap in which nothing expires, because a wrong clock may have caused the gap.
+const trustClockAfter second = 60 * 60
+
+// ledger has the histories of all groups. It is not safe for concurrent use.
+type ledger struct {
+	groups    map[model.GroupKey]*history
+	gaps      gaps
+	now       second // of the last observation
+	expiredOn second // a midnight
+	unsaved   map[rowKey]bool
+	// isFull reports that there are MaxGroups histories, and none of a removed group.
+	isFull bool
+}
+
+func newLedger() *ledger {
+	return &ledger{groups: map[model.GroupKey]*history{}, unsaved: map[rowKey]bool{}}
+}
+
+// advance moves to the time of a new observation. A longer step than tolerance is a gap. While the clock is behind, the
+// ledger's time stands still.
+func (l *ledger) advance(clock, tolerance second) {
+	if clock < l.now {
+		l.undoClockJump(clock)
+	}
+	if clock-l.now > tolerance && len(l.groups) > 0 {
+		l.gaps = l.gaps.with(gap{l.now, clock})
+		l.unsaved[rowKey{}] = true
+	}
+	l.now = max(l.now, clock)
+}
+
+// undoClockJump forgets what was recorded after a gap that includes the present and ends on a later day. The clock was
+// ahead then. A clock that is behind, as after a boot without a battery, deletes nothing.
+func (l *ledger) undoClockJump(clock second) {
+	future := l.gaps.after(clock)
+	if len(future) == 0 || future[0].From > clock || future[0].To.midnight() <= clock {
+		return
+	}
+	for key, history := range l.groups {
+		l.deleteDays(key, history.daysBefore(future[0].To.midnight()), len(history.days))
+		if len(history.days) > 0 {
+			history.last().setOutageEnd(0)
+			l.markUnsaved(key, history.last().Since)
+		}
+	}
+	l.now = clock
+	l.gaps = append(l.gaps[:len(l.gaps)-len(future)], gap{future[0].From, clock})
+	l.unsaved[rowKey{}] = true
+}
+
+func (l *ledger) statusOf(key model.GroupKey) status {
+	if history := l.groups[key]; history != nil {
+		return history.last().Status
+	}
+	return unregistered
+}
+
+// set records the present status of a group. A history begins when its group is first up or down.
+func (l *ledger) set(key model.GroupKey, to status, reason string) {
+	if l.statusOf(key) == to {
+		return
+	}
+	if l.groups[key] == nil {
+		isKnown := to == up || to == down
+		if !isKnown || !l.makeRoom() {
+			return
+		}
+		l.groups[key] = &history{days: []day{{Since: l.now, Status: unregistered}}}
+	}
+	l.isFull = l.isFull && to != unregistered
+	l.markUnsaved(key, l.groups[key].change(to, model.Printable(reason, maxReasonBytes), l.now, l.gaps)...)
+}
+
+// setInDoubt records that a group only seems to have failed, since a time.
+func (l *ledger) setInDoubt(key model.GroupKey, since second) {
+	history := l.groups[key]
+	if l.statusOf(key) != down || history.last().Since < since {
+		l.set(key, unobserved, "")
+		return
+	}
+	history.retractOutage()
+	l.markUnsaved(key, history.last().Since)
+}
+
+// makeRoom reports whether another history fits. At the limit, it evicts some of the groups that were removed first.
+func (l *ledger) makeRoom() bool {
+	if len(l.groups) < MaxGroups {
+		return true
+	}
+	if l.isFull {
+		return false
+	}
+	isPresent := func(key model.GroupKey) bool { return l.statusOf(key) != unregistered }
+	removed := slices.DeleteFunc(slices.Collect(maps.Keys(l.groups)), isPresent)
+	slices.SortFunc(removed, func(a, b model.GroupKey) int {
+		return int(l.groups[a].last().Since - l.groups[b].last().Since)
+	})
+	for _, key := range removed[:min(len(removed), MaxGroups/100)] {
+		l.deleteDays(key, 0, len(l.groups[key].days))
+	}
+	l.isFull = len(removed) == 0
+	return !l.isFull
+}
+
+// firstDay returns the beginning of a number of days that include today.
+func (l *ledger) firstDay(days int) second { return l.now.midnight() - second(days-1)*oneDay }
+
+// expire deletes what no query can ask for, at most once a day. A group keeps the record of the status with which its
+// first day begins.
+func (l *ledger) expire() {
+	if l.expiredOn == l.now.midnight() || len(l.gaps.after(l.now-trustClockAfter)) > 0 {
+		return
+	}
+	l.expiredOn = l.now.midnight()
+	first := l.firstDay(model.MaxUptimeDays)
+	for key, history := range l.groups {
+		expired := history.daysBefore(first)
+		isLongGone := expired == len(history.days) && history.last().Status == unregistered
+		if !isLongGone {
+			expired = max(expired-1, 0)
+		}
+		l.deleteDays(key, 0, expired)
+	}
+}
+
+func (l *ledger) deleteDays(key model.GroupKey, from, to int) {
+	history := l.groups[key]
+	for _, day := range history.days[from:to] {
+		l.markUnsaved(key, day.Since)
+	}
+	history.days = slices.Delete(history.days, from, to)
+	if len(history.days) == 0 {
+		delete(l.groups, key)
+	}
+}

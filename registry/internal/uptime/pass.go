@@ -1,0 +1,65 @@
+package uptime
+
+import (
+	"maps"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+)
+
+// recordPass judges the groups that may have changed, and records those that have.
+func (r *Area) recordPass(ledger *ledger) {
+	pass := r.takePending()
+	if pass.Groups == nil {
+		return // it was taken with the previous one
+	}
+	ledger.advance(r.clock(), second((r.core.Opts.SweepInterval+longestPause)/time.Second))
+	if !pass.All && !pass.Polled && len(pass.Groups) == 0 {
+		return
+	}
+	judge := r.explainer()
+	if pass.Polled { // a domain fails and recovers without a commit
+		judge.AddAppsWithOutages(pass.Groups)
+		maps.Copy(pass.Groups, r.downApps)
+	}
+	if pass.All {
+		for key := range ledger.groups {
+			pass.Groups[key] = true
+		}
+	}
+	for key := range pass.Groups {
+		isDownApp := func() bool { return key.Kind == model.KindApp && ledger.statusOf(key) == down }
+		if !pass.AwaitsIngresses || !isDownApp() {
+			recordGroup(ledger, judge.QuickGroup(key))
+		}
+		if isDownApp() {
+			r.downApps[key] = true
+		} else {
+			delete(r.downApps, key)
+		}
+	}
+	if len(ledger.unsaved) > 0 {
+		ledger.expire()
+	}
+}
+
+func recordGroup(ledger *ledger, group *explain.Group) {
+	key := group.GroupKey
+	switch {
+	case group.Removed:
+		ledger.set(key, unregistered, "")
+	case group.IsUnchecked():
+		ledger.set(key, unobserved, "")
+	case group.Severity == model.SeverityCritical && !group.InDoubtSince.IsZero():
+		ledger.setInDoubt(key, second(group.InDoubtSince.Unix()))
+	case group.Severity == model.SeverityCritical:
+		ledger.set(key, down, group.Reason)
+	case group.Severity == model.SeverityIdle:
+		ledger.set(key, idle, "")
+	case group.Severity == model.SeverityOK, group.Works():
+		ledger.set(key, up, "")
+	case ledger.statusOf(key) == unregistered:
+		ledger.set(key, idle, "")
+	}
+}

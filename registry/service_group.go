@@ -1,0 +1,25 @@
+package registry
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// ServiceGroups returns a page of the groups that the caller may see, by project and name. With worstFirst, their
+// severity comes before that. filter may be nil.
+func (r *Registry) ServiceGroups(
+	ctx context.Context, filter *model.ServiceGroupFilter, page model.PageInput, worstFirst bool,
+) (*model.ServiceGroupConnection, error) {
+	return r.insight.ServiceGroups(ctx, filter, page, worstFirst)
+}
+
+// AllServiceGroups returns the groups that the caller may see, in no order.
+func (r *Registry) AllServiceGroups(ctx context.Context) []*model.ServiceGroup {
+	return r.insight.AllServiceGroups(ctx)
+}
+
+// GroupOf returns the group of a service, or nil if it has none.
+func (r *Registry) GroupOf(ctx context.Context, service *model.Service) *model.ServiceGroup {
+	return r.insight.GroupOf(ctx, service)
+}

@@ -88,7 +88,7 @@ func deployerCalls() map[string][]string {
 			`removeApp(input: {id: "$app"})`, `removeProject(input: {name: "$project", volumes: true})`,
 		},
 	}
-	for list := range strings.FieldsSeq("instances services apps hosts secrets jobs images volumes volumeRecords volumeJobs") {
+	for list := range strings.FieldsSeq("instances services serviceGroups apps hosts secrets jobs images volumes volumeRecords volumeJobs") {
 		calls["query"] = append(calls["query"], list, list+`(filter: {project: "$project"})`)
 	}
 	for kind := range strings.FieldsSeq("health instance service app project projectMove job host secret") {

@@ -85,6 +85,7 @@ func queries() map[string]rule {
 		"images":              reading(plain(`images { totalCount }`), nil, ""),
 		"service":             reading(about(`service(id: %q) { id }`, "own service"), about(`service(id: %q) { id }`, "foreign service"), null),
 		"services":            list(`services(first: 100) { edges { node { id } } }`),
+		"serviceGroups":       list(`serviceGroups(first: 100) { edges { node { services { edges { node { id } } } } } }`),
 		"app":                 none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`app(id: "none") { id }`)),
 		"project":             none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`project(name: "none") { name }`)),
 		"projects":            reading(plain(`projects { totalCount }`), nil, ""),

@@ -29,7 +29,7 @@ throughout. Days are in UTC.
 
 Maintenance, stops, and time that muster did not observe count as neither up nor down.`,
 		Example: "  muster service uptime\n  muster service uptime shop/web --days 30",
-		Args:    cobra.MaximumNArgs(1),
+		Args:    kit.MaximumArgs(1, "the name of a service or an app"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if options.Days < 1 || options.Days > model.MaxUptimeDays {
 				return model.InvalidField("--days", "%d is not between 1 and %d", options.Days, model.MaxUptimeDays)

@@ -195,7 +195,7 @@ func areaLayers() (rows []layer) {
 	for area := range strings.FieldsSeq(`controller confine core claims network volumes heartbeats access catalog agentcalls
 		hosts fleet external discovery projects traffic swap apps moves backups restores testrestores
 		disaster jobs links undo copies history checkouts verdicts plans versions
-		rehearsals operations nodesync problems alerts following insight`) {
+		rehearsals operations nodesync uptime problems alerts following insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)
 	}

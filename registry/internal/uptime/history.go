@@ -75,6 +75,8 @@ func (d *day) setOutageEnd(at second) {
 // history has the records of one group, oldest first. It has at least one.
 type history struct {
 	days []day
+	// wasInDoubt reports that the group has only been down since the server was last cut off. It is not stored.
+	wasInDoubt bool
 }
 
 func (h *history) last() *day { return &h.days[len(h.days)-1] }
@@ -105,13 +107,6 @@ func (h *history) change(to status, reason string, at second, gaps gaps) (change
 	return append(changed, at)
 }
 
-// retractOutage turns the outage in progress into time that was not observed.
-func (h *history) retractOutage() {
-	last := h.last()
-	last.Status = unobserved
-	last.Count--
-	last.Outages = last.Outages[:len(last.Outages)-1]
-}
 
 // dropShortestOutage removes one outage if the days have more than the limit, and returns its day.
 func dropShortestOutage(days []day, limit int) *day {

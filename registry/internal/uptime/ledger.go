@@ -13,6 +13,10 @@ const MaxGroups = 5000
 // trustClockAfter is the time after a gap in which nothing expires, because a wrong clock may have caused the gap.
 const trustClockAfter second = 60 * 60
 
+// recheckWithin is the time in which the checks of all services pass again after the server was cut off. The doubt ends
+// earlier, when half of them have.
+const recheckWithin second = 30
+
 // ledger has the histories of all groups. It is not safe for concurrent use.
 type ledger struct {
 	groups    map[model.GroupKey]*history
@@ -80,18 +84,35 @@ func (l *ledger) set(key model.GroupKey, to status, reason string) {
 		l.groups[key] = &history{days: []day{{Since: l.now, Status: unregistered}}}
 	}
 	l.isFull = l.isFull && to != unregistered
-	l.markUnsaved(key, l.groups[key].change(to, model.Printable(reason, maxReasonBytes), l.now, l.gaps)...)
+	history := l.groups[key]
+	awaitedItsCheck := history.wasInDoubt && history.last().Status == down && l.now-history.last().Since <= recheckWithin
+	if to == up && awaitedItsCheck {
+		l.retractOutage(key)
+	}
+	history.wasInDoubt = history.wasInDoubt && to == down
+	l.markUnsaved(key, history.change(to, model.Printable(reason, maxReasonBytes), l.now, l.gaps)...)
 }
 
 // setInDoubt records that a group only seems to have failed, since a time.
 func (l *ledger) setInDoubt(key model.GroupKey, since second) {
 	history := l.groups[key]
-	if l.statusOf(key) != down || history.last().Since < since {
-		l.set(key, unobserved, "")
+	if history == nil {
 		return
 	}
-	history.retractOutage()
-	l.markUnsaved(key, history.last().Since)
+	if history.last().Status == down && history.last().Since >= since {
+		l.retractOutage(key)
+	}
+	l.set(key, unobserved, "")
+	history.wasInDoubt = true
+}
+
+// retractOutage turns the outage in progress into time that was not observed.
+func (l *ledger) retractOutage(key model.GroupKey) {
+	last := l.groups[key].last()
+	last.Status = unobserved
+	last.Count--
+	last.Outages = last.Outages[:len(last.Outages)-1]
+	l.markUnsaved(key, last.Since)
 }
 
 // makeRoom reports whether another history fits. At the limit, it evicts some of the groups that were removed first.

@@ -18,11 +18,11 @@ jobs:
     runs-on: [self-hosted, linux] # see docs/releasing.md
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with:
           go-version: 1.26.12
           cache: false # the machine keeps it

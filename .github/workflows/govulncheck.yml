@@ -19,7 +19,7 @@ jobs:
     env:
       GOFLAGS: -buildvcs=false
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - run: go install golang.org/x/vuln/cmd/govulncheck@latest

@@ -16,14 +16,14 @@ jobs:
     container: golang:1.26.12-bookworm # packages need the C library of their build, or a newer one
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # Go records the tag
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
       - run: internal/build/pid1.sh --verify
       - run: make release VERSION="$GITHUB_REF_NAME"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: bin/release
@@ -34,7 +34,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - run: sha256sum --check SHA256SUMS

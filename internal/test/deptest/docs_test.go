@@ -96,6 +96,17 @@ func TestDocs_MakeTargetsExist(t *testing.T) {
 	})
 }
 
+func TestDocs_ProofsExist(t *testing.T) {
+	proof := regexp.MustCompile(`make\s+proof\s+ONLY=([a-z0-9-]+)`)
+	eachPage(t, func(path, text string) {
+		for _, match := range proof.FindAllStringSubmatch(text, -1) {
+			if _, err := os.Stat(filepath.Join(root, "internal/build/proofs", match[1]+".sh")); err != nil {
+				t.Errorf("%s names the proof %s, which does not exist", path, match[1])
+			}
+		}
+	})
+}
+
 // Every GraphQL text that a reader might copy is valid: the examples, the
 // console's tabs and the fenced blocks of the pages.
 func TestExamples_FitTheSchema(t *testing.T) {

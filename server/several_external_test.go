@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
@@ -35,6 +37,15 @@ func TestSeveral_KeepCheckingAnExternalService(t *testing.T) {
 		return registeredAt
 	}
 	before := awaitEntries(1)
+	readUptime := func() *operations.Uptime {
+		found, err := c.api.ServiceGroups(t.Context(), nil, client.UptimeOptions{}, model.PageInput{})
+		if err != nil || found.Nodes[0].Uptime == nil {
+			return &operations.Uptime{}
+		}
+		return found.Nodes[0].Uptime
+	}
+	eventually(t, "its history begins", func() bool { return readUptime().Up > 0 })
+	since := readUptime().Since
 	c.stop(leader)
 	eventually(t, "the next leader checks it", func() bool {
 		s, err := c.api.Service(t.Context(), "web")
@@ -45,4 +56,8 @@ func TestSeveral_KeepCheckingAnExternalService(t *testing.T) {
 	}
 	web.Close()
 	awaitEntries(0)
+	eventually(t, "the history continues after a gap", func() bool {
+		uptime := readUptime()
+		return uptime.Since.Equal(since) && uptime.Unobserved > 0 && uptime.OutageCount == 1
+	})
 }

@@ -64,6 +64,11 @@ func serviceCheckCommand(cli *kit.CLI) *cobra.Command {
 
 func checkArguments(c *cobra.Command, args []string) error {
 	if !c.Flags().Changed("every") {
+		if c.ArgsLenAtDash() == 2 && len(args) > 2 {
+			if _, err := checkStatus(args[2]); err != nil {
+				return exit.UsageError("a command needs --every; write %s SERVICE CHECK --every 10s -- COMMAND", c.CommandPath())
+			}
+		}
 		return kit.ExactArgs(3, "a service's id, a check's name, and a status")(c, args)
 	}
 	if c.ArgsLenAtDash() != 2 || len(args) < 3 {

@@ -70,6 +70,10 @@ func TestExternal_BehindNginx(t *testing.T) {
 	stopDatabase()
 	s.agreeOn("", firstWeb, secondWeb)
 	until(t, "pg_isready is quoted", func() bool { return strings.Contains(s.muster("service", "show", "db"), "no response") })
+	until(t, "the outage is listed", func() bool { return strings.Contains(s.muster("service", "uptime", "db"), "not yet") })
+	if history := s.muster("service", "uptime", "web"); !strings.Contains(history, "not observed:") {
+		t.Errorf("the history lacks the restart and the restore:\n%s", history)
+	}
 }
 
 func (s *outsideShop) watch() {

@@ -107,6 +107,7 @@ func (c *cluster) verifySettled() {
 		c.verifyInstance(v, i)
 	}
 	c.verifySettledServices(l, v)
+	c.verifyUptime(l)
 	for _, name := range []model.ConditionName{model.Brake, model.ExpiryPostponed} {
 		if v.Holds(name) {
 			c.fault("%s still holds: %s", name, v.Condition(name).Reason)

@@ -137,6 +137,7 @@ func inProcessRules() Table {
 		newRule(CI, "hours and days in virtual time",
 			`registry(/internal/.*)?\.Test(Liveness_RestartsDoNotHideADeadNode|Node_TombstoneAndForget|Audit_IsKeptByAge|Brake|`+
 				`Brake_ARealLoss.*|Gate_HoldsAFlapping.*|Key_(EndedOnes|LastUsed|AHeartbeat).*|(Following|Daily)_.*|`+
+				`Uptime_AHundredDays|`+
 				`SlowStart_.*AnHour.*|UndoPoint_PinsBackup.*|Forget_AlsoANodeThatWasBuried|Alerts_AReceiverThatIsAway.*)`),
 		newRule(CI, "the feed with a NATS server for each test", `registration\.Test(Feed|Keeper|Mirror|Connect)_.*`),
 		newRule(CI, "commands against a whole server, in real time",

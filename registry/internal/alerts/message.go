@@ -80,6 +80,9 @@ func (r *round) allClear(key string, o *record) notify.Message {
 		return m
 	}
 	kind, name, _ := strings.Cut(key, "/")
+	if service := r.view.Service(model.ServiceID(name)); kind == "service" && service != nil {
+		name += " (" + service.Name + ")"
+	}
 	switch verdict, exists := explain.VerdictOf(r.Findings, key); {
 	case key != m.Subject && kind == "node": // its summary has instructions
 		node, condition, _ := strings.Cut(name, " ")

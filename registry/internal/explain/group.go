@@ -38,8 +38,8 @@ func groupOfApp(app *model.App) model.GroupKey {
 	return model.GroupKey{Kind: model.KindApp, Project: project, Name: app.Name}
 }
 
-// appOfGroup returns nil if the app was removed.
-func appOfGroup(v state.View, key model.GroupKey) *model.App {
+// AppOfGroup returns the app with the project and the name of a key, or nil.
+func AppOfGroup(v state.View, key model.GroupKey) *model.App {
 	if app := v.AppAt(model.AppPath(key.Project, key.Name)); app != nil {
 		return app
 	}
@@ -157,7 +157,7 @@ func (e Explainer) QuickGroup(key model.GroupKey) *Group {
 func (e Explainer) newGroup(key model.GroupKey) *Group {
 	group := &Group{ServiceGroup: model.ServiceGroup{GroupKey: key}}
 	if key.Kind == model.KindApp && !state.IsOfTestRestore(e.View, key.Project) {
-		group.app = appOfGroup(e.View, key)
+		group.app = AppOfGroup(e.View, key)
 	}
 	return group
 }

@@ -80,8 +80,8 @@ func (r *Area) findGroups(
 	ctx context.Context, judge explain.Explainer, filter *model.ServiceGroupFilter,
 ) (map[model.GroupKey]*explain.Group, error) {
 	groups := judge.Groups(filter.MatchesKey)
-	if filter.WithRemoved && !r.IsPast() {
-		recorded, err := r.uptime.Recorded(ctx, judge.View)
+	if filter.WithRemoved && judge.View.Scope.All() && !r.IsPast() {
+		recorded, err := r.uptime.Recorded(ctx)
 		if err != nil {
 			return nil, err
 		}

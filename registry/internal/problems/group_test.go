@@ -85,8 +85,23 @@ func TestGroups_AKeyWithAScopeLearnsNothingOfOthers(t *testing.T) {
 		s.Advance(30 * time.Second)
 		s.wantGroups(fixture.Ctx, "app/blog/web OK 1/1 uptime", "service/main/db WARNING 1/2 uptime", "app/shop/web OK 1/1 uptime")
 		keys := &externalSite{Server: s.Server, t: s.t}
-		s.wantGroups(keys.key("shop", model.Deployer, &model.KeyScope{Project: "shop"}), "app/shop/web OK 1/1 uptime")
+		shop := keys.key("shop", model.Deployer, &model.KeyScope{Project: "shop"})
+		s.wantGroups(shop, "app/shop/web OK 1/1 uptime")
 		s.wantGroups(keys.key("n1", model.Viewer, &model.KeyScope{Nodes: []string{"n1"}}), "service//db OK 1/1")
 		s.wantGroups(keys.key("n2", model.Viewer, &model.KeyScope{Nodes: []string{"n2"}}))
+
+		// The next app with the name may have another owner.
+		fixture.WantCode(s.t, fixture.ErrOf3(s.RemoveApp(fixture.Ctx, "Shop/web")), "")
+		s.Advance(30 * time.Second)
+		s.wantGroups(shop)
+		next := fixture.WebApp(1)
+		next.Project = "shop"
+		s.MustDeploy(next)
+		s.Advance(30 * time.Second)
+		s.wantGroups(shop, "app/shop/web OK 1/1")
+		s.follow(oneDay)
+		s.Advance(time.Second)
+		got, _ := groupsOf(s.t, shop, s.Server, model.ServiceGroupFilter{})[0].Uptime(shop, 90)
+		fixture.Equal(s.t, "the beginning of its history", time.Now().UTC().Truncate(oneDay), got.Since)
 	})
 }

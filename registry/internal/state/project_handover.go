@@ -53,11 +53,3 @@ func (s Scope) precedesHandover(v View, c *model.Change) bool {
 	until := s.lastHandover(v).Revision
 	return until > 0 && c.Revision <= until
 }
-
-// HistoryHiddenUntil returns the time until which a project of the view's scope may have been someone else's, or zero.
-func HistoryHiddenUntil(v View, project string) time.Time {
-	if copied := CopyNamed(v, project); copied != nil && project != v.Scope.Project() {
-		return copied.CreatedAt
-	}
-	return v.Scope.lastHandover(v).At
-}

@@ -189,40 +189,31 @@ func (r *Area) markLastPass(ctx context.Context) {
 	}
 }
 
-// Report returns the uptime of a group for some days, or nil if the view's scope has none.
+// Report returns the uptime of a group for some days, or nil. A view with a scope gets only that of its apps, since
+// their creation: an earlier app with the name, and other services with the name of one that it sees, may be foreign.
 func (r *Area) Report(ctx context.Context, v state.View, key model.GroupKey, days int) (*model.Uptime, error) {
-	hiddenUntil, isVisible := visibility(v, key)
-	if !isVisible {
-		return nil, nil
+	var hiddenUntil second
+	if !v.Scope.All() {
+		app := explain.AppOfGroup(v, key)
+		if app == nil || key.Kind != model.KindApp {
+			return nil, nil
+		}
+		hiddenUntil = second(app.CreatedAt.Unix())
 	}
 	var report *model.Uptime
 	err := r.withLedger(ctx, func(l *ledger) { report = l.report(key, days, hiddenUntil) })
 	return report, err
 }
 
-// Recorded returns the groups that have a history in the view's scope, in no order.
-func (r *Area) Recorded(ctx context.Context, v state.View) (keys []model.GroupKey, err error) {
+// Recorded returns all groups that have a history, in no order.
+func (r *Area) Recorded(ctx context.Context) (keys []model.GroupKey, err error) {
 	err = r.withLedger(ctx, func(l *ledger) {
 		for key, history := range l.groups {
 			last := history.last()
-			hiddenUntil, isVisible := visibility(v, key)
-			hasExpired := last.Status == unregistered && last.Since < l.firstDay(model.MaxUptimeDays)
-			if isVisible && !hasExpired && history.began() >= hiddenUntil {
+			if last.Status != unregistered || last.Since >= l.firstDay(model.MaxUptimeDays) {
 				keys = append(keys, key)
 			}
 		}
 	})
 	return keys, err
-}
-
-// visibility gives a key with a scope only the apps of its project. The history of other services that it sees may
-// include some that it does not.
-func visibility(v state.View, key model.GroupKey) (hiddenUntil second, isVisible bool) {
-	if v.Scope.All() {
-		return 0, true
-	}
-	if key.Kind != model.KindApp || !v.Scope.SeesProject(key.Project) {
-		return 0, false
-	}
-	return second(state.HistoryHiddenUntil(v, key.Project).Unix()), true
 }

@@ -107,7 +107,6 @@ func (h *history) change(to status, reason string, at second, gaps gaps) (change
 	return append(changed, at)
 }
 
-
 // dropShortestOutage removes one outage if the days have more than the limit, and returns its day.
 func dropShortestOutage(days []day, limit int) *day {
 	var (

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -243,6 +244,9 @@ func (e Explainer) worstReason(group *Group) string {
 		return ""
 	}
 	reason := cmp.Or(e.serviceReason(service), "it is "+e.ServiceVerdict(service).State)
+	if failure := e.connectionFailure(service); failure != "" {
+		reason += ": " + failure
+	}
 	switch {
 	case len(group.Members) == 1:
 		return reason
@@ -250,4 +254,23 @@ func (e Explainer) worstReason(group *Group) string {
 		return naming.Endpoint(service.Address(), service.Port) + ": " + reason
 	}
 	return string(service.ID) + ": " + reason
+}
+
+// connectionFailure returns the output of the first failed check if the server itself has written that. The output of
+// programs may have secrets, and must stay out of the uptime.
+func (e Explainer) connectionFailure(service *model.Service) string {
+	if service.External == nil {
+		return ""
+	}
+	for _, result := range e.Facts.CheckResults(service) {
+		if result.Status != model.CheckCritical {
+			continue
+		}
+		isRunByServer := func(check model.Check) bool { return check.Name == result.Name && check.Connects() }
+		if slices.ContainsFunc(service.Checks, isRunByServer) {
+			return result.Output
+		}
+		break
+	}
+	return ""
 }

@@ -102,6 +102,9 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (m
 				"launch without them, or use an image of muster image build-debian", cmp.Or(spec.Image, "in its root"))
 	}
 	r.AllAddressFamilies = d.defaults.nspawnHasFlag(ctx, "--restrict-address-families", r.StartTimeout)
+	if r.IsContainer() {
+		r.Init.SoleFilter = machine.CanReplaceNspawnFilter(d.defaults.nspawnVersion(ctx, r.StartTimeout))
+	}
 	r.Standalone = machine.Exists(filepath.Join(r.Disk, machine.StandaloneFile))
 	return r, d.launcher(ctx).place(ctx, &r)
 }

@@ -50,7 +50,8 @@ func TestMain(m *testing.M) {
 		"TestSystemd_SameTests", "TestSystemd_Conforms", "TestDriver_Conforms", "TestSystemd", "TestVolumes_AreSeeded",
 	}
 	tier.Select()
-	os.Exit(isolate.Run(m, isolate.Options{First: longest, Around: isolate.FindLeaks}))
+	downloading := []string{"TestFilter_OnDebian12And13"}
+	os.Exit(isolate.Run(m, isolate.Options{First: longest, HostNetwork: downloading, Around: isolate.FindLeaks}))
 }
 
 // agent launches one machine, says how, and stays until it is killed.

@@ -19,6 +19,7 @@ here=$(realpath "$(dirname "$0")")
 tests=${TESTS:-}
 if [ $# -eq 0 ] && [ -z "$tests" ]; then
 	tests='TestDriver_Conforms|TestLimits_|TestSurvive_(Agent|Supervisor)Killed|TestUserNamespace_Turns'
+	tests+='|TestFilter_(Replaces|Covers)'
 	set -- "$here"/{doctor,instance,nesting,reboot,supervisors,user-namespace}.sh
 fi
 if [ "$(id -u)" -ne 0 ]; then

@@ -24,6 +24,7 @@ type Options struct {
 	Binds          map[string]string // paths of this machine to mount read-only, by their path inside
 	Packages       []string          // more packages of this machine; with apt, the host can install others
 	Release        string            // a Debian release to download, with Packages; default: this machine's packages
+	Unfiltered     bool              // it has no seccomp filter, like a real host; only then can its processes read filters
 	// Weight multiplies the host's share of a busy machine. By default, the kernel gives all of its processes together
 	// as much processor time as one browser or instance of another test.
 	Weight int
@@ -114,6 +115,9 @@ func (h *Host) start() error {
 	h.nspawn = exec.Command("bash", args...)
 	h.nspawn.Env = append(os.Environ(),
 		"NOTIFY_SOCKET="+filepath.Join(h.Dir, "notify"), "WEIGHT="+strconv.Itoa(max(h.o.Weight, 1)))
+	if h.o.Unfiltered {
+		h.nspawn.Env = append(h.nspawn.Env, "SYSTEMD_SECCOMP=0")
+	}
 	h.nspawn.Stdout, h.nspawn.Stderr = console, console
 	return h.nspawn.Start()
 }

@@ -10,3 +10,8 @@ const (
 func archDeniedCalls() []uint32 { return []uint32{unix.SYS_LOOKUP_DCOOKIE} }
 
 func archMknodCalls() []uint32 { return nil }
+
+// CanReplaceNspawnFilter reports false, because no test has compared the filters on this architecture.
+func CanReplaceNspawnFilter(int) bool { return false }
+
+func nspawnRules() []unix.SockFilter { return nil }

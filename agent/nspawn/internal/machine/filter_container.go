@@ -2,21 +2,36 @@ package machine
 
 import (
 	"math"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/model"
 )
 
-// ContainerCalls returns the denied calls that a machine with muster-init may make, as in Docker. Without
+// ContainerFilter returns the seccomp filter that muster-init installs in a container.
+func (r Record) ContainerFilter() []unix.SockFilter {
+	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
+	code := append(containerRules(added), Filter(containerCalls())...)
+	if r.HasSoleFilter() {
+		allow := len(code) - 1 // each call that is not refused reaches this instruction
+		code = slices.Insert(code, allow, nspawnRules()...)
+	}
+	return code
+}
+
+// HasSoleFilter reports whether ContainerFilter replaces the filters of systemd-nspawn.
+func (r Record) HasSoleFilter() bool { return r.IsContainer() && r.Init.SoleFilter }
+
+// containerCalls returns the denied calls that a machine with muster-init may make, as in Docker. Without
 // CAP_SYS_TIME, they can only read the state of the clock.
-func ContainerCalls() []uint32 {
+func containerCalls() []uint32 {
 	return []uint32{unix.SYS_ADJTIMEX, unix.SYS_CLOCK_ADJTIME, unix.SYS_CLOCK_SETTIME, unix.SYS_SETTIMEOFDAY}
 }
 
-// ContainerRules returns the seccomp rules that a machine with muster-init has before filter. They close the ways out
+// containerRules returns the seccomp rules that a machine with muster-init has before filter. They close the ways out
 // that Docker's default capabilities leave. added are the capabilities that its launch requested.
-func ContainerRules(added model.CapabilitySet) []unix.SockFilter {
+func containerRules(added model.CapabilitySet) []unix.SockFilter {
 	has := func(capability int) bool { return added>>capability&1 == 1 }
 	// With CAP_MKNOD and no device cgroup, root could open the disks of the host.
 	code := refuseIf(unix.SYS_MKNODAT, 2, unix.S_IFMT, unix.EPERM, unix.S_IFCHR, unix.S_IFBLK)

@@ -32,6 +32,9 @@ type InitPlan struct {
 	StopSignal string              `json:"stopSignal"`
 	// System marks a system image, which has the defaults of systemd-nspawn instead of Docker's, and no other field.
 	System bool `json:"system,omitempty"`
+	// SoleFilter turns off the seccomp filters of systemd-nspawn, which it compiles at each start. The filter of
+	// muster-init then has their rules. Older supervisors ignore the field, and install both.
+	SoleFilter bool `json:"soleFilter,omitempty"`
 }
 
 // OpenSocket binds or connects a new socket. It goes through a descriptor of the directory, because the path may exceed

@@ -74,9 +74,7 @@ func initPolicy(r machine.Record, root machine.Rootfs) (p pid1.Policy, err error
 		return p, fmt.Errorf("with these settings, SYS_PTRACE would give it %s, which this node allows no instance: "+
 			"leave out that capability", strings.Join(gained.Names(), ", "))
 	}
-	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
-	rules := append(machine.ContainerRules(added), machine.Filter(machine.ContainerCalls())...)
-	p.Filter, err = binary.Append(nil, binary.NativeEndian, rules)
+	p.Filter, err = binary.Append(nil, binary.NativeEndian, r.ContainerFilter())
 	return p, err
 }
 

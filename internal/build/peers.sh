@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
 # Builds etcd and nats-server into bin, and measures bin/muster beside them and podman. Arguments are flags of
-# internal/test/bench/peers, such as -jobs=heartbeat -connections=64.
+# internal/test/bench/peers, such as -jobs=heartbeat -connections=64. With -systems none, it measures only containers.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 bin=$PWD/bin
 internal/build/setup.sh run podman runc iptables docker-registry
 
-go -C internal/test/bench/peers build -o "$bin/etcd" go.etcd.io/etcd/server/v3
-go -C internal/test/bench/peers build -o "$bin/nats-server" github.com/nats-io/nats-server/v2
+if [[ " $* " != *" -systems"[\ =]"none "* ]]; then
+	go -C internal/test/bench/peers build -o "$bin/etcd" go.etcd.io/etcd/server/v3
+	go -C internal/test/bench/peers build -o "$bin/nats-server" github.com/nats-io/nats-server/v2
+fi
 go -C internal/test/bench/peers build -o "$bin/peers" .
 ulimit -n 8192
 exec "$bin/peers" -bin "$bin" "$@"

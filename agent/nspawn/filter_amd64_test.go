@@ -182,7 +182,7 @@ func TestFilter_OnDebian12And13(t *testing.T) {
 			// With curl, it shares the download of TestNesting_Docker.
 			h := bootHost(t, testhost.Options{Release: release, Packages: []string{"curl"}, Unfiltered: true})
 			runInside(t, h, []string{
-				"TestFilter_Replaces", "TestFilter_OfNspawnStays", "TestFilter_Covers", "TestInit_CannotBeReplaced",
+				"TestFilter_Replaces", "TestFilter_OfNspawnStays", "TestFilter_Covers", "TestInit_",
 			})
 		})
 	}

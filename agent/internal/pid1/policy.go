@@ -17,7 +17,7 @@ type Policy struct {
 	Filter         []byte // seccomp instructions, in the byte order of the machine
 }
 
-// Bytes returns the content of PolicyFile.
+// Bytes returns the content of the policy's file.
 func (p Policy) Bytes() []byte {
 	b := make([]byte, policyHeader)
 	binary.NativeEndian.PutUint64(b, p.Own)

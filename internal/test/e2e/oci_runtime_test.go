@@ -228,7 +228,7 @@ func (h *registrySite) confined(t *testing.T) {
 		{"keyring", onNode},
 		{"write /proc/sys/kernel/core_pattern", onNode},
 		{"write /sys/kernel/mm/transparent_hugepage/enabled", nil},
-		{"write /run/muster-init/policy", nil},
+		{"write " + strings.TrimSpace(h.sh(intruder.ID, "ls /run/muster-init/*/*.policy")), nil},
 		{"remount", in(admin)},
 		{"user-namespace", in(admin)},
 		{"packet-socket", in(raw)},

@@ -49,7 +49,7 @@ func (s *server) oldestProgram() (oldest int) {
 		if c.Kind == pid1.Command || c.status != nil || oldest != 0 && c.number > s.children[oldest].number {
 			continue
 		}
-		if program, _ := os.Readlink("/proc/" + strconv.Itoa(pid) + "/exe"); program != pid1.Program {
+		if program, _ := os.Readlink("/proc/" + strconv.Itoa(pid) + "/exe"); program != s.program {
 			oldest = pid
 		}
 	}

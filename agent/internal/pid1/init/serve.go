@@ -20,6 +20,7 @@ const spareThreads = 6
 
 // server is the state of process 1. Its goroutines end with the instance.
 type server struct {
+	program     string // the path of muster-init
 	policy      pid1.Policy
 	console     *output
 	consolePipe int
@@ -43,11 +44,15 @@ type child struct {
 
 // serve returns only if it cannot begin.
 func serve() error {
-	policy, err := readPolicy()
+	program, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	s := &server{policy: policy, children: map[int]*child{}}
+	policy, err := readPolicy(program)
+	if err != nil {
+		return err
+	}
+	s := &server{program: program, policy: policy, children: map[int]*child{}}
 	signals, ended := make(chan os.Signal, 32), make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGCHLD)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT,

@@ -96,14 +96,14 @@ func completeOlderPlan(r *machine.Record) {
 }
 
 // stageInit writes muster-init and its policy, and returns the socket for it to listen on.
-func stageInit(m machine.Machine, r machine.Record) (*os.File, error) {
+func stageInit(m machine.Machine, r machine.Record, initPath string) (*os.File, error) {
 	policy, err := initPolicy(r, machine.Rootfs(m.Path("root")))
 	if err != nil {
 		return nil, err
 	}
-	err = errors.Join(os.MkdirAll(filepath.Join(initDir, filepath.Base(pid1.Staging)), 0o755),
-		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.PolicyFile)), policy.Bytes(), 0o600),
-		placeInit(policy))
+	staged := initDir + strings.TrimPrefix(initPath, pid1.Dir)
+	err = errors.Join(os.MkdirAll(stagedPath(pid1.Staging), 0o755), os.Mkdir(filepath.Dir(staged), 0o755),
+		os.WriteFile(staged+pid1.PolicySuffix, policy.Bytes(), 0o600), placeInit(staged, policy))
 	if err != nil {
 		return nil, fmt.Errorf("write muster-init: %w", err)
 	}
@@ -155,6 +155,9 @@ func (s *supervisor) startEntrypoint() (err error) {
 
 // applyContainerSettings gives a machine Docker's defaults and its own settings.
 func (s *supervisor) applyContainerSettings(leader machine.Process) error {
+	if err := s.checkInitMounts(); err != nil {
+		return err
+	}
 	workDir := func() error { return os.MkdirAll("/"+s.record.Init.Dir, 0o755) } // it may be in a volume
 	err := errors.Join(s.fillRun(), allowUsers(leader, s.record.Shift()), machine.RunInside(leader, workDir))
 	if err != nil {

@@ -211,7 +211,8 @@ func (s *supervisor) start() error {
 		return err
 	}
 	defer console.Close()
-	s.cmd = exec.Command("systemd-nspawn", nspawnArguments(s.record, s.Path("root"))...)
+	initPath := newInitPath(s.record)
+	s.cmd = exec.Command("systemd-nspawn", nspawnArguments(s.record, s.Path("root"), initPath)...)
 	s.cmd.Env = nspawnEnvironment(s.record)
 	s.cmd.Stdout, s.cmd.Stderr = console, console
 	if s.record.Boot {
@@ -219,7 +220,7 @@ func (s *supervisor) start() error {
 			return err
 		}
 	} else {
-		listener, err := stageInit(s.Machine, s.record)
+		listener, err := stageInit(s.Machine, s.record, initPath)
 		if err != nil {
 			return err
 		}

@@ -24,7 +24,7 @@ type Options struct {
 	Binds          map[string]string // paths of this machine to mount read-only, by their path inside
 	Packages       []string          // more packages of this machine; with apt, the host can install others
 	Release        string            // a Debian release to download, with Packages; default: this machine's packages
-	Unfiltered     bool              // it has no seccomp filter, like a real host; only then can its processes read filters
+	Unfiltered     bool              // it has no seccomp filter, so its processes can read those of others
 	// Weight multiplies the host's share of a busy machine. By default, the kernel gives all of its processes together
 	// as much processor time as one browser or instance of another test.
 	Weight int

@@ -20,6 +20,8 @@ func TestInit_CannotBeReplaced(t *testing.T) {
 		{"run", "/run", ""},
 		{"proc", "/proc", ""},
 		{"root", "/", ""},
+		{"dev", "/dev", ""},
+		{"the source of masks", "/dev/null", "muster-init/muster-init"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := volumeHost(t, "true", volume)

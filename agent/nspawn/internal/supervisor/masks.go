@@ -16,6 +16,11 @@ const maskedPaths = "/proc/acpi /proc/asound /proc/interrupts /proc/kcore /proc/
 // maskPaths hides maskedPaths, and makes the cgroups read-only. The thread has to be in a machine in which nothing of
 // the image runs yet.
 func maskPaths() error {
+	var null unix.Stat_t
+	err := unix.Lstat(os.DevNull, &null)
+	if err != nil || null.Mode&unix.S_IFMT != unix.S_IFCHR || null.Rdev != unix.Mkdev(1, 3) {
+		return errors.New("a symbolic link in its image or a volume replaces /dev/null: remove the link")
+	}
 	for path := range strings.FieldsSeq(maskedPaths) {
 		info, err := os.Stat(path)
 		if err != nil { // this kernel lacks it

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"maps"
 	"reflect"
 	"slices"
 )
@@ -17,7 +18,8 @@ func (d *Directory) Difference(u *Update) *Update {
 	}
 	out.Apps, out.GoneApps = difference(d.apps, u.Apps, u.GoneApps, u.Complete)
 	out.Members, out.GoneMembers = difference(d.members, u.Members, u.GoneMembers, u.Complete)
-	out.Hosts, out.GoneHosts = d.hostDifference(u)
+	out.Hosts, out.GoneHosts = mapDifference(d.hosts, u.Hosts, u.GoneHosts, u.Complete)
+	out.Feed, out.GoneFeed = mapDifference(d.feed, u.Feed, u.GoneFeed, u.Complete)
 	return out
 }
 
@@ -44,6 +46,28 @@ func difference[R interface{ key() string }](
 			if !listed[id] {
 				gone = append(gone, id)
 			}
+		}
+	}
+	return changed, gone
+}
+
+// mapDifference is difference for records that an update has by their keys.
+func mapDifference[R comparable](
+	have, records map[string]R, deleted []string, complete bool,
+) (changed map[string]R, gone []string) {
+	changed = maps.Clone(records)
+	maps.DeleteFunc(changed, func(key string, record R) bool {
+		before, known := have[key]
+		return known && before == record
+	})
+	candidates := slices.Values(deleted)
+	if complete {
+		candidates = maps.Keys(have)
+	}
+	for key := range candidates {
+		_, known := have[key]
+		if _, stays := records[key]; known && !stays {
+			gone = append(gone, key)
 		}
 	}
 	return changed, gone

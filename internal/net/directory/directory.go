@@ -15,7 +15,9 @@ type Directory struct {
 	apps    map[string]*App
 	members map[string]*Member
 	hosts   map[string]bool
+	feed    map[string]FeedRecord
 
+	feedByName       map[string]map[string]bool // the keys of the records
 	appsByName       index[fullName, App]
 	appsByAddress    index[netip.Addr, App]
 	appsByProject    index[string, App]
@@ -79,6 +81,7 @@ func (d *Directory) Apply(u *Update) {
 		delete(d.hosts, name)
 	}
 	maps.Copy(d.hosts, u.Hosts)
+	d.applyFeed(u)
 	for _, id := range u.GoneApps {
 		d.indexApp(d.apps[id], false)
 		delete(d.apps, id)
@@ -139,6 +142,7 @@ func (d *Directory) Snapshot() *Update {
 		Apps:     slices.SortedFunc(d.Apps(), func(a, b *App) int { return compareIDs(a.ID, b.ID) }),
 		Members:  sortedMembers(d.Members()),
 		Hosts:    maps.Clone(d.hosts),
+		Feed:     maps.Clone(d.feed),
 	}
 }
 

@@ -1,7 +1,6 @@
 package directory
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -26,24 +25,4 @@ func (d *Directory) Detour(asker *Member, name string) *Detour {
 	gateway := netip.PrefixFrom(asker.Address, subnetBits).Masked().Addr().Next()
 	others := slices.DeleteFunc(slices.Clone(d.cluster.Ingresses), func(at netip.Addr) bool { return at == gateway })
 	return &Detour{name, append([]netip.Addr{gateway}, others...)}
-}
-
-// hostDifference returns the hosts of an update that would change the directory.
-func (d *Directory) hostDifference(u *Update) (changed map[string]bool, gone []string) {
-	changed = maps.Clone(u.Hosts)
-	maps.DeleteFunc(changed, func(name string, allowed bool) bool {
-		before, known := d.hosts[name]
-		return known && before == allowed
-	})
-	candidates := slices.Values(u.GoneHosts)
-	if u.Complete {
-		candidates = maps.Keys(d.hosts)
-	}
-	for name := range candidates {
-		_, known := d.hosts[name]
-		if _, stays := u.Hosts[name]; known && !stays {
-			gone = append(gone, name)
-		}
-	}
-	return changed, gone
 }

@@ -113,6 +113,9 @@ type Update struct {
 	// Hosts has names of hosts, and whether instances may be led to an ingress for them.
 	Hosts     map[string]bool `json:"hosts,omitempty"`
 	GoneHosts []string        `json:"goneHosts,omitempty"`
+	// Feed has the part of the discovery feed that instances resolve, by opaque keys.
+	Feed     map[string]FeedRecord `json:"feed,omitempty"`
+	GoneFeed []string              `json:"goneFeed,omitempty"`
 	// Mark is set if the server waits to reuse addresses. A node reports it once it has stored and applied the update.
 	Mark string `json:"mark,omitempty"`
 }
@@ -120,6 +123,7 @@ type Update struct {
 // Len returns the number of records in the update. Cluster counts as one.
 func (u *Update) Len() int {
 	n := len(u.Apps) + len(u.Members) + len(u.GoneApps) + len(u.GoneMembers) + len(u.Hosts) + len(u.GoneHosts)
+	n += len(u.Feed) + len(u.GoneFeed)
 	if u.Cluster != nil {
 		n++
 	}

@@ -3,8 +3,10 @@ package simulation_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 )
@@ -83,6 +85,10 @@ func (w *world) useExternal(*project, string) {
 					got = fmt.Sprint(s.Health, ", published: ", w.view().HasEntries(s.ID))
 				}
 			}
+			entries, isNamed := w.sentDirectory().FeedEntries(directory.FeedName(model.DefaultProject, name))
+			if isNamed == (got == "removed") || (len(entries) > 0) != strings.HasSuffix(got, "true") {
+				return fmt.Errorf("it is %s, but nodes have the name: %t, with %v", got, isNamed, entries)
+			}
 			return want(got == wanted, "want %s, got %s", wanted, got)
 		}
 	}
@@ -93,4 +99,16 @@ func (w *world) useExternal(*project, string) {
 	w.demandEffect("setMaintenance", fields{"serviceId": name, "end": true}, is("HEALTHY, published: true"))
 	w.externalHosts.Set(outside.Refuses, address)
 	w.demandEffect("updateService", fields{"id": name, "removeAfter": "5s"}, is("removed"))
+}
+
+// sentDirectory returns the directory that a node would get now.
+func (w *world) sentDirectory() *directory.Directory {
+	server, sent := w.server(), &directory.Directory{}
+	ctx, cancel := context.WithCancel(server.ctx)
+	defer cancel()
+	server.Traffic().Follow(ctx, func(update *directory.Update) {
+		sent.Apply(update)
+		cancel()
+	})
+	return sent
 }

@@ -24,6 +24,7 @@ type publisher struct {
 	fallback map[model.AppID]int  // the fallbackRelease with which the replicas of each app were evaluated
 	blocks   map[netip.Prefix]int // the number of apps in each block; at the zero prefix, of those without an address
 	found    foundMembers
+	feed     feedNames
 }
 
 func (p *publisher) publishChanges(ctx context.Context) time.Duration {
@@ -73,6 +74,7 @@ func (p *publisher) evaluateAll(v View) *directory.Update {
 	p.fallback = map[model.AppID]int{}
 	p.blocks = map[netip.Prefix]int{}
 	u := &directory.Update{Complete: true, Hosts: hosts.DetourNames(v, p.core.Opts.InstanceNetwork)}
+	p.feed.evaluateAll(v, u)
 	for a := range v.Apps() {
 		p.addApp(v, u, a)
 	}
@@ -109,6 +111,7 @@ func (p *publisher) evaluateChanges(v View, changes []*model.Change) *directory.
 	}
 	u := &directory.Update{}
 	u.Hosts, u.GoneHosts = hosts.FollowChanges(v, p.core.Opts.InstanceNetwork, changes, apps)
+	p.feed.evaluateChanges(v, u, changes)
 	for id := range apps {
 		if before := p.stream.directory.App(string(id)); before != nil {
 			p.blocks[network.BlockOf(before.Address)]--

@@ -30,6 +30,7 @@ type path struct {
 	receiver  *directory.Member // nil: there is none
 	elsewhere *directory.App    // has the name, but the caller cannot resolve it; may be nil
 	listener  *model.Link       // found together with the route
+	feed      *feedTarget       // nil: the host is no name of the discovery feed
 }
 
 // Reach follows a TCP connection from an app, a service or an instance to HOST[:PORT], up to the first broken link.
@@ -53,9 +54,11 @@ func (r *Area) Reach(ctx context.Context, from, to string) (*model.Reach, error)
 		return nil, model.InvalidField("to", "%s has no port of its own; give one, as in %[1]s:80", p.host)
 	}
 	out := &model.Reach{}
-	for _, examine := range []func(context.Context) *model.Link{
-		p.examineName, p.examineFilter, p.examineRoute, p.examineListener,
-	} {
+	steps := []func(context.Context) *model.Link{p.examineName, p.examineFilter, p.examineRoute, p.examineListener}
+	if p.feed != nil {
+		steps = []func(context.Context) *model.Link{p.examineFeedName, p.examineFeedRoute}
+	}
+	for _, examine := range steps {
 		link := examine(ctx)
 		out.Links = append(out.Links, link)
 		switch link.Status {
@@ -122,6 +125,7 @@ func (p *path) lookUpTarget(d *directory.Directory) {
 	} else {
 		p.answer = d.Lookup(p.from, p.host)
 	}
+	p.feed = p.findFeedTarget(d)
 	if !p.answer.Found {
 		p.elsewhere = appNamed(d, p.host, p.from.Project)
 		return

@@ -25,6 +25,10 @@ func broken(kind model.LinkKind, advice, format string, args ...any) *model.Link
 	return &model.Link{Kind: kind, Status: model.LinkBroken, Text: fmt.Sprintf(format, args...), Advice: advice}
 }
 
+func unknown(kind model.LinkKind, advice, format string, args ...any) *model.Link {
+	return &model.Link{Kind: kind, Status: model.LinkUnknown, Text: fmt.Sprintf(format, args...), Advice: advice}
+}
+
 // nodeOf returns the node of an instance. For a node that was deleted, it has only a name.
 func (p *path) nodeOf(m *directory.Member) *model.Node {
 	return cmp.Or(p.view.NodeByUID(model.NodeUID(m.Node)), &model.Node{ID: model.NodeID(m.Node)})
@@ -63,9 +67,7 @@ func (p *path) askNode(
 		}
 		reason = answer.Message
 	}
-	link := broken(kind, "see muster why "+string(n.ID), "%s cannot be examined: %s", p.describe(in), reason)
-	link.Status = model.LinkUnknown
-	return "", link
+	return "", unknown(kind, "see muster why "+string(n.ID), "%s cannot be examined: %s", p.describe(in), reason)
 }
 
 func (p *path) examineName(ctx context.Context) *model.Link {
@@ -83,6 +85,13 @@ func (p *path) examineName(ctx context.Context) *model.Link {
 	case len(p.answer.Addresses) == 0:
 		return working(kind, "%s is known, and has no address at present", p.host)
 	}
+	return p.probeName(ctx, p.answer.Addresses)
+}
+
+// probeName checks that the caller resolves the host to one of the expected addresses.
+func (p *path) probeName(ctx context.Context, expected []netip.Addr) *model.Link {
+	const kind = model.LinkName
+	n := p.nodeOf(p.from)
 	full := strings.TrimSuffix(p.host, "."+directory.Domain) + "." + directory.Domain
 	got, failed := p.askNode(ctx, kind, p.from, full)
 	isExpected := func(a netip.Addr) bool { return slices.Contains(strings.Fields(got), a.String()) }
@@ -95,9 +104,9 @@ func (p *path) examineName(ctx context.Context) *model.Link {
 			"/etc/resolv.conf of %s does not have muster's name server", p.describe(p.from))
 	case got == model.ProbeNoAnswer:
 		return broken(kind, "see muster why "+string(n.ID), "the name server of %s does not answer", p.describe(p.from))
-	case !slices.ContainsFunc(p.answer.Addresses, isExpected):
+	case !slices.ContainsFunc(expected, isExpected):
 		return broken(kind, "see muster why "+string(n.ID), "%s resolves %s to %s instead of %s",
-			p.describe(p.from), p.host, cmp.Or(got, "nothing"), p.answer.Addresses[0])
+			p.describe(p.from), p.host, cmp.Or(got, "nothing"), expected[0])
 	}
 	return working(kind, "%s resolves %s to %s", p.describe(p.from), p.host, got)
 }
@@ -112,10 +121,8 @@ func (p *path) explainUnknownName() *model.Link {
 	}
 	switch {
 	case a == nil && dot >= 0 && !inDomain:
-		link := broken(model.LinkName, "try it yourself, with muster exec "+p.owner(p.from),
+		return unknown(model.LinkName, "try it yourself, with muster exec "+p.owner(p.from),
 			"%s is not an app or instance; nodes and other machines are not examined", p.host)
-		link.Status = model.LinkUnknown
-		return link
 	case a == nil:
 		return broken(model.LinkName, "see muster project show "+project,
 			"%s is not an app, alias, service or instance of the project %s", p.host, project)

@@ -1,7 +1,7 @@
 package zone
 
 import (
-	"encoding/hex"
+	"cmp"
 	"net/netip"
 	"strings"
 	"sync"
@@ -16,7 +16,7 @@ import (
 
 const (
 	domain     = directory.Domain + "."
-	feedDomain = "feed." + domain
+	feedDomain = directory.FeedDomain + "."
 	// indexLifetime limits how often queries cause a pass over all entries.
 	indexLifetime = time.Second
 )
@@ -26,36 +26,19 @@ type feedNames struct {
 	entries func() []*model.Entry
 
 	mu      sync.Mutex
-	index   map[string][]*model.Entry // the parents of names are present, without entries
+	index   map[string][]*model.Entry // by directory.FeedName; the domains above these have no entries
 	builtAt time.Time
-}
-
-func serviceName(e *model.Entry) string {
-	return strings.ToLower(e.Service+"."+e.Cluster) + "." + feedDomain
-}
-
-// hostName returns a name for the address of an entry, because the target of an SRV record cannot be an address.
-func hostName(e *model.Entry) string {
-	addr, _ := netip.ParseAddr(e.Address)
-	return hex.EncodeToString(addr.AsSlice()) + "." + serviceName(e)
 }
 
 func buildIndex(entries []*model.Entry) map[string][]*model.Entry {
 	index := map[string][]*model.Entry{feedDomain: nil}
 	for _, e := range entries {
-		if _, valid := dns.IsDomainName(hostName(e)); !valid {
+		if _, err := netip.ParseAddr(e.Address); err != nil {
 			continue
 		}
-		service := serviceName(e)
 		index[strings.ToLower(e.Cluster)+"."+feedDomain] = nil
-		names := []string{service, hostName(e)}
-		for _, transport := range []string{"_tcp.", "_udp."} { // an entry does not say which it uses
-			index[transport+service] = nil
-			names = append(names, "_"+strings.ToLower(e.Protocol)+"."+transport+service)
-		}
-		for _, name := range names {
-			index[name] = append(index[name], e)
-		}
+		name := directory.FeedName(e.Cluster, e.Service)
+		index[name] = append(index[name], e)
 	}
 	return index
 }
@@ -71,37 +54,10 @@ func (f *feedNames) lookUp(name string) (entries []*model.Entry, exists bool) {
 	return entries, exists
 }
 
-// answer lists all entries in SRV records. Address records have no priority, so they have only the preferred entries.
 func (f *feedNames) answer(query *dns.Msg, name string) *dns.Msg {
-	q := query.Question[0]
-	entries, exists := f.lookUp(name)
-	var records, addresses []dns.RR
-	for _, e := range model.PreferredEntries(entries) {
-		if record := addressRecord(q.Name, e); record.Header().Rrtype == q.Qtype {
-			records = append(records, record)
-		}
+	entries, exists := f.lookUp(cmp.Or(directory.FeedNameIn(name), name))
+	if len(entries) == 0 {
+		return nameserver.Reply(query, exists, nil)
 	}
-	for _, e := range entries {
-		if q.Qtype == dns.TypeSRV && e.Port != nil {
-			records = append(records, &dns.SRV{
-				Hdr:      nameserver.Header(q.Name, dns.TypeSRV),
-				Priority: uint16(e.Priority),
-				Weight:   1,
-				Port:     uint16(*e.Port),
-				Target:   hostName(e),
-			})
-			addresses = append(addresses, addressRecord(hostName(e), e))
-		}
-	}
-	reply := nameserver.Reply(query, exists, dns.Dedup(records, nil))
-	reply.Extra = dns.Dedup(addresses, nil)
-	return reply
-}
-
-func addressRecord(name string, e *model.Entry) dns.RR {
-	addr, _ := netip.ParseAddr(e.Address) // buildIndex has left out other text
-	if addr.Is4() {
-		return &dns.A{Hdr: nameserver.Header(name, dns.TypeA), A: addr.AsSlice()}
-	}
-	return &dns.AAAA{Hdr: nameserver.Header(name, dns.TypeAAAA), AAAA: addr.AsSlice()}
+	return nameserver.ReplyWithEntries(query, entries)
 }

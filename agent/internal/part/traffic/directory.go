@@ -135,8 +135,9 @@ func (p *Part) updateDirectory(ctx context.Context, node model.NodeUID, u *direc
 		}
 		return !slices.Equal(before.Accepts, m.Accepts) || !slices.Equal(before.Outsiders, m.Outsiders)
 	})
+	changesNames := len(u.Hosts)+len(u.Feed)+len(u.GoneFeed) > 0
 	c.records.Apply(u)
-	p.passOnDirectory(ctx, u, c.storeUpdate(u, changesFilter || u.Cluster != nil || len(u.Hosts) > 0))
+	p.passOnDirectory(ctx, u, c.storeUpdate(u, changesFilter || u.Cluster != nil || changesNames))
 }
 
 // storeUpdate leaves the names of temporary files out of its error: each new text of a condition costs a commit.

@@ -7,6 +7,9 @@ func (p *Part) DirectoryFeatures() (features []string) {
 	if _, ok := p.o.Router.(DirectoryConsumer); ok {
 		features = append(features, model.FeatureForwarding)
 	}
+	if _, ok := p.o.Driver.(DirectoryConsumer); ok {
+		features = append(features, model.FeatureFeedNames)
+	}
 	if _, ok := p.o.Registry.(directoryReporter); ok && len(p.directory.consumers) > 0 {
 		features = append(features, model.FeatureDirectoryReports)
 	}

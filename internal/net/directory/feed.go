@@ -1,0 +1,72 @@
+package directory
+
+import (
+	"net/netip"
+	"strings"
+)
+
+// FeedDomain is the domain of the discovery feed.
+const FeedDomain = "feed." + Domain
+
+// FeedRecord is an entry of the discovery feed. Each name also has a record with only the name, which stays while all
+// of its services fail. It is an alias because Update is reachable from released packages, which gain no named
+// internal types.
+type FeedRecord = struct {
+	Name     string     `json:"name"` // from FeedName
+	Protocol string     `json:"protocol,omitempty"`
+	Address  netip.Addr `json:"address,omitzero"`
+	Port     int        `json:"port,omitempty"`
+	Priority int        `json:"priority,omitempty"`
+	Stale    bool       `json:"stale,omitempty"`
+	Foreign  bool       `json:"foreign,omitempty"`
+}
+
+// FeedName returns SERVICE.CLUSTER in lower case.
+func FeedName(cluster, service string) string { return strings.ToLower(service + "." + cluster) }
+
+// FeedNameIn returns the FeedName of a domain name that is SERVICE.CLUSTER.feed.internal or below it, or else "".
+func FeedNameIn(host string) string {
+	rest, inDomain := strings.CutSuffix(strings.ToLower(strings.TrimSuffix(host, ".")), "."+FeedDomain)
+	if !inDomain || !strings.Contains(rest, ".") {
+		return ""
+	}
+	labels := strings.Split(rest, ".")
+	return strings.Join(labels[len(labels)-2:], ".")
+}
+
+// FeedEntries returns the entries with a FeedName in no order, and whether the directory has that name.
+func (d *Directory) FeedEntries(name string) (entries []FeedRecord, known bool) {
+	for key := range d.feedByName[name] {
+		if record := d.feed[key]; record.Address.IsValid() {
+			entries = append(entries, record)
+		}
+	}
+	return entries, len(d.feedByName[name]) > 0
+}
+
+func (d *Directory) applyFeed(u *Update) {
+	if d.feed == nil {
+		d.feed = map[string]FeedRecord{}
+		d.feedByName = map[string]map[string]bool{}
+	}
+	for _, key := range u.GoneFeed {
+		d.deleteFeedRecord(key)
+	}
+	for key, record := range u.Feed {
+		d.deleteFeedRecord(key)
+		d.feed[key] = record
+		if d.feedByName[record.Name] == nil {
+			d.feedByName[record.Name] = map[string]bool{}
+		}
+		d.feedByName[record.Name][key] = true
+	}
+}
+
+func (d *Directory) deleteFeedRecord(key string) {
+	name := d.feed[key].Name
+	delete(d.feed, key)
+	delete(d.feedByName[name], key)
+	if len(d.feedByName[name]) == 0 {
+		delete(d.feedByName, name)
+	}
+}

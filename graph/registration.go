@@ -9,20 +9,6 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-func (r *queryResolver) Registrations(
-	_ context.Context, cluster, protocol, service, address *string, preferred *bool,
-	annotations model.Map, labelTargets *bool,
-) (*model.Registrations, error) {
-	filter := model.RegistrationFilter{
-		Cluster:     value(cluster),
-		Protocol:    value(protocol),
-		Service:     value(service),
-		Address:     value(address),
-		Annotations: &annotations,
-	}
-	return r.registry.Registrations(filter, value(preferred))
-}
-
 // RegistrationFilter returns the resolver of the filter's annotations, because gqlgen cannot bind a pointer to a map.
 func (r *Resolver) RegistrationFilter() generated.RegistrationFilterResolver {
 	return registrationFilterResolver{}

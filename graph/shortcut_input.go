@@ -4,6 +4,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/vektah/gqlparser/v2/ast"
 
+	"github.com/muster-cloud/muster/graph/scalar"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -24,6 +25,9 @@ func (l *lookUp) set(name string, v any) (ok bool) {
 		l.filter.Service, ok = v.(string)
 	case "address":
 		l.filter.Address, ok = v.(string)
+	case "annotations":
+		annotations, err := scalar.UnmarshalMap(v)
+		l.filter.Annotations, ok = &annotations, err == nil
 	case "preferred":
 		l.preferred, ok = v.(bool)
 	}

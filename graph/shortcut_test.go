@@ -77,12 +77,14 @@ func (d requestGenerator) request() string {
 			"address", d.value(`"192.0.2.1"`, `"192.0.2.2"`, `"2001:DB8::1"`), "?port", d.value(`80`, `81`, `70000`), "?priority", d.value(`1`, `100`, `200`),
 			"?annotations", d.value(`{}`, `{"b":"<\"é\\\u2028>","a":""}`), "?ttl", d.value(`"30s"`, `"never"`, `"1d"`)))
 	default:
-		document = d.pick(operations.LookUpRegistrations_Operation,
+		document = d.pick(operations.LookUpRegistrations_Operation, operations.FindRegistrations_Operation,
+			`{ registrations(annotations: {a: ""}) { entries { key } } }`,
 			`query ($service: String!) { registrations(service: $service, preferred: true) { asOf complete revision entries { `+allOfAnEntry+` } } }`,
 			`query ($service: String = "db") { registrations(service: $service) { entries { key } } }`,
 			`query ($service: String) { registrations(cluster: "prod", protocol: $service) { entries { ...E } } } fragment E on Registration { k: key }`,
 			`{ registrations(service: null) { entries { key } } }`, `{ registrations { revision } again: registrations { revision } }`)
-		variables = d.object("?service", service, "?cluster", d.value(`"prod"`), "?preferred", d.value(`true`, `false`), "?address", d.value(`"192.0.2.1"`))
+		variables = d.object("?service", service, "?cluster", d.value(`"prod"`), "?preferred", d.value(`true`, `false`), "?address", d.value(`"192.0.2.1"`),
+			"?annotations", d.value(`{}`, `{"a":""}`, `{"a":"x"}`, `{"":""}`))
 	}
 	text, _ := json.Marshal(document)
 	return d.object("query", string(text), "variables", d.value(variables), "?operationName", d.pick(`null`, `null`, `""`, `"Heartbeat"`))

@@ -60,6 +60,13 @@ func (r *Registry) Registrations(f model.RegistrationFilter, preferred bool) (*m
 	return r.discovery.Registrations(f, preferred)
 }
 
+// RegistrationsWithLabelTargets is Registrations with the scrape targets that the labels of apps ask for.
+func (r *Registry) RegistrationsWithLabelTargets(
+	f model.RegistrationFilter, preferred bool,
+) (*model.Registrations, error) {
+	return r.discovery.RegistrationsWithLabelTargets(f, preferred)
+}
+
 // WatchRegistrations streams entries that are registered, changed or removed.
 func (r *Registry) WatchRegistrations(
 	ctx context.Context, f model.RegistrationFilter, q watch.Request,

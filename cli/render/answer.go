@@ -40,3 +40,22 @@ func (a *Answer) Select(f model.RegistrationFilter) ([]*model.Entry, error) {
 	}
 	return found, nil
 }
+
+// SelectGuarded is the only lookup of a Content that lists many services. It returns the entries that match the filter
+// and isWanted, and their count for the guard. After a refusal of the guard, it also returns the previous entries of
+// the services that have shrunk too much.
+func (a *Answer) SelectGuarded(
+	filter model.RegistrationFilter, isWanted func(*model.Registration) bool,
+) ([]*model.Entry, Calls, error) {
+	found, err := a.Select(filter)
+	if err != nil {
+		return nil, nil, err
+	}
+	found = slices.DeleteFunc(found, func(entry *model.Entry) bool { return !isWanted(&entry.Registration) })
+	calls := Calls{}
+	calls.Note(filter, len(found))
+	if a.holder != nil {
+		found, err = a.holder.registrationsByService(filter, found)
+	}
+	return found, calls, err
+}

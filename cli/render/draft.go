@@ -68,7 +68,9 @@ func (d draft) problem(err error) error {
 		return err
 	}
 	if err == nil {
-		return d.refusal.withEffect(d.describeHeld())
+		problem := d.refusal.withEffect(d.describeHeld())
+		problem.held = d.describeHeld()
+		return problem
 	}
 	if failed, ok := errors.AsType[*Error](err); ok && failed.Kind == d.refusal.Kind {
 		return err
@@ -78,7 +80,7 @@ func (d draft) problem(err error) error {
 
 func (d draft) describeHeld() string {
 	if len(d.held) == 0 {
-		return "the file is current, because it loses no name"
+		return "the file is current, because there is nothing to keep"
 	}
 	list := strings.Join(d.held[:min(len(d.held), maxHeldInMessage)], ", ")
 	if more := len(d.held) - maxHeldInMessage; more > 0 {

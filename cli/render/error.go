@@ -26,6 +26,7 @@ type Error struct {
 	Cause  error
 
 	reason, advice string // the parts of Text before and after the effect on the file
+	held           string // describes a file that a second attempt has brought up to date; otherwise empty
 }
 
 func (e *Error) Error() string { return e.File + ": " + e.Text }

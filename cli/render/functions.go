@@ -11,6 +11,7 @@ import (
 
 	"github.com/Masterminds/sprig/v3"
 
+	"github.com/muster-cloud/muster/internal/feed/entryfilter"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -105,20 +106,25 @@ func (l *lookups) functions() template.FuncMap {
 	return template.FuncMap{"registrations": l.registrations, "services": l.services}
 }
 
-// registrations returns matching entries. The options preferred and optional can follow the address.
+// registrations returns matching entries. Annotations and the options preferred and optional can follow the address.
 func (l *lookups) registrations(args ...string) ([]Entry, error) {
 	if len(args) < 4 {
 		return nil, fmt.Errorf("it takes a cluster, a protocol, a service and an address, each of which can be \"*\"")
 	}
 	query := lookup{filter: model.RegistrationFilter{Cluster: args[0], Protocol: args[1], Service: args[2], Address: args[3]}}
 	for _, option := range args[4:] {
-		switch option {
-		case "preferred":
+		switch {
+		case option == "preferred":
 			query.preferred = true
-		case "optional":
+		case option == "optional":
 			query.optional = true
+		case strings.Contains(option, "="):
+			if err := entryfilter.AddAnnotations(&query.filter, option); err != nil {
+				return nil, err
+			}
 		default:
-			return nil, fmt.Errorf("the address can be followed by \"preferred\" or \"optional\", not %q", option)
+			return nil, fmt.Errorf(
+				`the address can be followed by "KEY=VALUE", "preferred" or "optional", not %q`, option)
 		}
 	}
 	found, err := l.find(query.filter, query.optional)
@@ -136,12 +142,15 @@ func (l *lookups) registrations(args ...string) ([]Entry, error) {
 	return out, nil
 }
 
-// services returns the names of the services in a cluster with a protocol.
+// services returns the names of the services in a cluster with a protocol. Annotations can follow.
 func (l *lookups) services(args ...string) ([]string, error) {
-	if len(args) != 2 {
+	if len(args) < 2 {
 		return nil, fmt.Errorf("it takes a cluster and a protocol, each of which can be \"*\"")
 	}
 	filter := model.RegistrationFilter{Cluster: args[0], Protocol: args[1]}
+	if err := entryfilter.AddAnnotations(&filter, args[2:]...); err != nil {
+		return nil, err
+	}
 	found, err := l.find(filter, false)
 	if err != nil {
 		return nil, err

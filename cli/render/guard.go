@@ -23,7 +23,14 @@ func callOf(f model.RegistrationFilter) string {
 	for i, part := range parts {
 		parts[i] = cmp.Or(part, "*")
 	}
-	return strings.Join(parts, "/")
+	call := strings.Join(parts, "/")
+	if f.Annotations == nil {
+		return call
+	}
+	for _, key := range slices.Sorted(maps.Keys(*f.Annotations)) {
+		call += fmt.Sprintf(" %q", key+"="+(*f.Annotations)[key])
+	}
+	return call
 }
 
 // total returns the sum. An entry found by two lookups counts twice.
@@ -65,13 +72,15 @@ func (t *Target) guardLookup(call string, before Calls, count int) error {
 			"no entry matches %s, and the number of entries in the current file is unknown", call)
 	case count == 0 && was > 0:
 		return t.refuse("--allow-empty", "no entry matches %s any more; there were %d", call, was)
-	case count > 0 && known && (was-count)*100 > was*t.maxShrink():
+	case count > 0 && known && t.shrinksTooMuch(was, count):
 		return t.refuse("--max-shrink",
 			"only %d of %d entries are left for %s; at most %d %% may disappear at once",
 			count, was, call, t.maxShrink())
 	}
 	return nil
 }
+
+func (t *Target) shrinksTooMuch(before, now int) bool { return (before-now)*100 > before*t.maxShrink() }
 
 func (t *Target) refuse(flag, format string, args ...any) error {
 	refusal := failure(Refused, t.Output, nil, format, args...)

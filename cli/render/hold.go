@@ -105,8 +105,53 @@ func (h *holder) registrations(query lookup, found []*model.Entry) ([]*model.Ent
 	}
 	remaining, gone := h.splitPrevious(previous, found)
 	h.record(key, slices.Concat(remaining, gone)) // without new entries, which would pile up with each restart
-	h.held["the previous entries of "+call] = true
+	if len(gone) > 0 {
+		h.held["the previous entries of "+call] = true
+	}
 	return slices.SortedFunc(slices.Values(slices.Concat(found, gone)), model.CompareEntries), nil
+}
+
+// registrationsByService is registrations for a lookup of many services. If it trips the guard, only the services that
+// have shrunk too much themselves get their previous entries.
+func (h *holder) registrationsByService(filter model.RegistrationFilter, found []*model.Entry) ([]*model.Entry, error) {
+	call := callOf(filter)
+	if !h.exemptFromGuard(call, len(found)) {
+		h.record(call, found)
+		return found, nil
+	}
+	saved, known := h.previous.Results.Registrations[call]
+	if !known {
+		return nil, errNoPreviousResult
+	}
+	previous, next := map[string][]model.Entry{}, map[string][]*model.Entry{}
+	for _, entry := range saved {
+		previous[serviceOf(&entry)] = append(previous[serviceOf(&entry)], entry)
+	}
+	for _, entry := range found {
+		next[serviceOf(entry)] = append(next[serviceOf(entry)], entry)
+	}
+	for service, before := range previous {
+		if count := len(next[service]); count > 0 && !h.target.shrinksTooMuch(len(before), count) {
+			continue
+		}
+		remaining, gone := h.splitPrevious(before, next[service])
+		if len(gone) > 0 {
+			next[service] = slices.Concat(remaining, gone)
+			found = append(found, gone...)
+			h.held["the previous entries of "+service] = true
+		}
+	}
+	var recorded []*model.Entry
+	for _, service := range slices.Sorted(maps.Keys(next)) {
+		recorded = append(recorded, next[service]...)
+	}
+	h.record(call, recorded)
+	slices.SortFunc(found, model.CompareEntries)
+	return found, nil
+}
+
+func serviceOf(entry *model.Entry) string {
+	return entry.Cluster + "/" + entry.Protocol + "/" + entry.Service
 }
 
 // splitPrevious returns the previous entries that a lookup still finds, and those that have left the feed. An entry

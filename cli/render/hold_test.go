@@ -1,6 +1,7 @@
 package render_test
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/render"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // upstreams prints each service with its ports, as in "blog 1 2;shop 3;".
@@ -205,5 +207,47 @@ func TestDryRun_ShowsHeldEntries(t *testing.T) {
 	refused(t, k.renderer().DryRun(t.Context(), &diff), render.Refused)
 	if !strings.Contains(diff.String(), "+blog 1 2;shop 4;") || k.read() != "blog 1 2;shop 3;" {
 		t.Errorf("file = %q, diff:\n%s", k.read(), diff.String())
+	}
+}
+
+func TestHold_OnlyTheShrunkServicesOfOneLookup(t *testing.T) {
+	k := keep(t, "")
+	k.target.Content = func(answer *render.Answer) (text []byte, calls render.Calls, err error) {
+		isWanted := func(entry *model.Registration) bool { return entry.Service != "other" }
+		found, calls, err := answer.SelectGuarded(model.RegistrationFilter{}, isWanted)
+		for _, entry := range found {
+			text = strconv.AppendInt(text, int64(*entry.Port), 10)
+		}
+		return text, calls, err
+	}
+	k.play(renderStep{feed: "blog 1 2 3 4;shop 5;", want: "12345"},
+		renderStep{"shop 6;other 8 9;", "12346", render.Refused},
+		renderStep{"shop 7;wiki 8;", "123478", render.Refused},
+		renderStep{"shop 7;blog 9;other 1;", "234789", render.Refused},
+		renderStep{feed: "blog 1 2;shop 7;", want: "127"})
+}
+
+func TestHold_WarnsOnce(t *testing.T) {
+	k := keep(t, upstreams)
+	k.play(current("blog 1 2 3 4 5 6 7;shop 8;"))
+	var log strings.Builder
+	k.opts.Log = slog.New(slog.NewTextHandler(&log, nil))
+	synctest.Test(t, func(t *testing.T) {
+		k.setFeed("shop 8;")
+		defer k.following()()
+		for _, added := range entries(3) { // the last one satisfies the guard
+			time.Sleep(10 * time.Second)
+			k.source.events <- registered(added)
+		}
+		time.Sleep(time.Second)
+	})
+	for text, want := range map[string]int{
+		`WARN msg="the file is current, but keeps the name blog`: 1,
+		"ERROR":            0,
+		"up to date again": 1,
+	} {
+		if got := strings.Count(log.String(), text); got != want {
+			t.Errorf("the log has %q %d times, want %d:\n%s", text, got, want, &log)
+		}
 	}
 }

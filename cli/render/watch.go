@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -46,7 +47,7 @@ func (r *Renderer) keep(ctx context.Context, f *feed) error {
 	pauses := &backoff.ExponentialBackOff{InitialInterval: firstPause, MaxInterval: longestPause, Multiplier: 2, RandomizationFactor: 0.2}
 	pauses.Reset()
 	var again <-chan time.Time // nil: no retry is due
-	var last string
+	var logged map[string]bool
 	for {
 		select {
 		case <-ctx.Done():
@@ -78,7 +79,7 @@ func (r *Renderer) keep(ctx context.Context, f *feed) error {
 		default:
 			again = time.After(pauses.NextBackOff())
 		}
-		last = r.tell(err, last)
+		logged = r.logProblems(err, logged)
 	}
 }
 
@@ -124,24 +125,33 @@ func (r *Renderer) follow(ctx context.Context, f *feed) error {
 	return r.pass(ctx, a)
 }
 
-// tell logs a failure once until it changes, and logs the recovery.
-func (r *Renderer) tell(err error, last string) string {
-	switch {
-	case err == nil && last != "":
-		r.opts.Log.Info("all files are up to date again")
-	case err != nil && err.Error() != last:
-		for _, problem := range Problems(err) {
-			attrs := []any{"err", problem}
-			if e, ok := errors.AsType[*Error](problem); ok {
-				attrs = append(attrs, "file", e.File, "kind", e.Kind, "output", e.Output)
-			}
-			r.opts.Log.Error("a file was not rendered", attrs...)
+// logProblems logs the problems of a pass that the previous pass did not have, or the recovery. It returns the
+// argument previous for the next call.
+func (r *Renderer) logProblems(err error, previous map[string]bool) map[string]bool {
+	if err == nil {
+		if len(previous) > 0 {
+			r.opts.Log.Info("all files are up to date again")
+		}
+		return nil
+	}
+	current := map[string]bool{}
+	for _, problem := range Problems(err) {
+		log, message, identity := r.opts.Log.Error, "a file was not rendered", problem.Error()
+		attrs := []any{"err", problem}
+		failed, isOfFile := errors.AsType[*Error](problem)
+		if isOfFile && failed.held != "" { // its reason has counts, which change with every other service
+			log, message, identity = r.opts.Log.Warn, failed.held, failed.File+": "+failed.held
+			attrs = []any{"reason", strings.TrimSuffix(failed.reason+"; "+failed.advice, "; ")}
+		}
+		if isOfFile {
+			attrs = append(attrs, "file", failed.File, "kind", failed.Kind, "output", failed.Output)
+		}
+		current[identity] = true
+		if !previous[identity] {
+			log(message, attrs...)
 		}
 	}
-	if err == nil {
-		return ""
-	}
-	return err.Error()
+	return current
 }
 
 // Problems splits a joined error.

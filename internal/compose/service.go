@@ -11,6 +11,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"github.com/muster-cloud/muster/internal/feed/scrapelist"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -34,6 +35,7 @@ func (s *Service) translate() {
 	s.translatePlacement()
 	s.translateNetworks()
 	s.translatePorts()
+	s.noteScrapePort()
 	s.translateMounts()
 	s.translateConfigs()
 }
@@ -104,6 +106,14 @@ func (s *Service) translateLabels() {
 		default:
 			s.App.Labels[name] = value
 		}
+	}
+}
+
+func (s *Service) noteScrapePort() {
+	labels := s.App.Labels
+	if scrapelist.IsRequested(labels) && scrapelist.PortOf(labels, orZero(s.App.Port)) == 0 {
+		s.note(s.labelKey(scrapelist.ScrapeLabel),
+			"Prometheus may not find the service; set the label %s to a port number", scrapelist.PortLabel)
 	}
 }
 

@@ -1,8 +1,6 @@
 package discovery
 
 import (
-	"encoding/json"
-
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
@@ -18,12 +16,14 @@ list.
 
 An entry is included if its service or protocol is prometheus, or if its annotation
 prometheus.io/scrape is true. If that annotation has another value, the entry is left
-out. The file is replaced atomically, with the same guard and exit codes as in muster
-render.`
+out. Replicas with the label prometheus.io/scrape=true are included too.
+
+The file is replaced atomically, with the same guard and exit codes as in muster render.
+The guard keeps the targets of the services that have shrunk; the others stay current.`
 
 func registrationPrometheusCommand(cli *kit.CLI) *cobra.Command {
 	which := newFilterFlags()
-	var keep keeping
+	keep := keeping{newSource: newScrapeSource}
 	var target render.Target
 	c := &cobra.Command{
 		Use:         "prometheus -o FILE",
@@ -55,7 +55,7 @@ func registrationPrometheusCommand(cli *kit.CLI) *cobra.Command {
 // prometheusTargets renders matching entries as a file of scrape targets. The guard counts the targets.
 func prometheusTargets(f model.RegistrationFilter) render.Content {
 	return func(a *render.Answer) ([]byte, render.Calls, error) {
-		found, err := a.Select(f)
+		found, calls, err := a.SelectGuarded(f, scrapelist.IsScraped)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -64,19 +64,6 @@ func prometheusTargets(f model.RegistrationFilter) render.Content {
 			entries[i].Registration = &e.Registration
 		}
 		text, err := scrapelist.Format(entries)
-		if err != nil {
-			return nil, nil, err
-		}
-		var groups []struct{ Targets []string }
-		if err := json.Unmarshal(text, &groups); err != nil {
-			return nil, nil, err
-		}
-		targets := 0
-		for _, g := range groups {
-			targets += len(g.Targets)
-		}
-		calls := render.Calls{}
-		calls.Note(f, targets)
-		return text, calls, nil
+		return text, calls, err
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/feed/entryfilter"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
@@ -29,14 +30,38 @@ func RegistrationCommand(cli *kit.CLI) *cobra.Command {
 	return c
 }
 
-func newFilterFlags() *kit.FilterFlags[model.RegistrationFilter] {
+// filterFlags select entries.
+type filterFlags struct {
+	*kit.FilterFlags[model.RegistrationFilter]
+	annotations []string
+}
+
+func (f *filterFlags) Declare(flags *pflag.FlagSet) {
+	f.FilterFlags.Declare(flags)
+	flags.StringArrayVar(&f.annotations, "annotation", nil,
+		"only entries with the annotation `KEY=VALUE`; may be repeated")
+}
+
+func (f *filterFlags) BuildFilter() (*model.RegistrationFilter, error) {
+	filter, err := f.FilterFlags.BuildFilter()
+	if err != nil {
+		return nil, err
+	}
+	if err := entryfilter.AddAnnotations(filter, f.annotations...); err != nil {
+		return nil, err
+	}
+	return filter, nil
+}
+
+func newFilterFlags() *filterFlags {
 	type filter = model.RegistrationFilter
-	return &kit.FilterFlags[filter]{Criteria: []kit.Criterion[filter]{
+	byField := &kit.FilterFlags[filter]{Criteria: []kit.Criterion[filter]{
 		{Key: "cluster", Flag: "only entries of the cluster `NAME`", Add: func(f *filter, v string) { f.Cluster = v }},
 		{Key: "protocol", Flag: "only entries with this `PROTOCOL`", Add: func(f *filter, v string) { f.Protocol = v }},
 		{Key: "service", Flag: "only entries of the service `NAME`", Add: func(f *filter, v string) { f.Service = v }},
 		{Key: "address", Flag: "only entries with this `ADDRESS`", Add: func(f *filter, v string) { f.Address = v }},
 	}}
+	return &filterFlags{FilterFlags: byField}
 }
 
 const registrationQueryLong = `List entries of the discovery feed, sorted by address. This includes entries of other
@@ -47,7 +72,8 @@ command then prints when they were last updated.`
 
 const registrationQueryExamples = `  muster registration query --cluster prod --service web
   muster registration query --filter protocol=http,address=10.0.0.5 -o json
-  muster registration query --service db --preferred`
+  muster registration query --service db --preferred
+  muster registration query --service db --annotation role=primary`
 
 func registrationQueryCommand(cli *kit.CLI) *cobra.Command {
 	which, preferred := newFilterFlags(), false

@@ -27,6 +27,7 @@ the environment, query DNS or return a different value each time. muster adds th
 functions:
 
     registrations "CLUSTER" "PROTOCOL" "SERVICE" "ADDRESS"   matching entries; "*" matches anything; options:
+        "KEY=VALUE"  only entries with this annotation; also for services
         "preferred"  only entries of the best priority level that has healthy entries
         "optional"   allow this lookup to become empty or to shrink by any amount
     services "CLUSTER" "PROTOCOL"    the names of the services there
@@ -79,6 +80,9 @@ type renderFlags struct {
 
 // keeping has the flags of all commands that keep files up to date.
 type keeping struct {
+	// newSource adds to what the discovery feed has; nil: nothing is added.
+	newSource func(*client.Client, *slog.Logger) render.Source
+
 	watch       bool
 	quiet       time.Duration
 	longest     time.Duration
@@ -217,7 +221,11 @@ func keepFiles(ctx context.Context, cli *kit.CLI, targets []render.Target, o ren
 	if err != nil {
 		return err
 	}
-	r, err := render.New(api, targets, o)
+	var source render.Source = api
+	if k.newSource != nil {
+		source = k.newSource(api, log)
+	}
+	r, err := render.New(source, targets, o)
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ type targetGroup struct {
 func Format(targets []Target) ([]byte, error) {
 	scraped := make([]placed, 0, len(targets))
 	for _, t := range targets {
-		if isScraped(t.Registration) {
+		if IsScraped(t.Registration) {
 			addr, _ := netip.ParseAddr(t.Address)
 			scraped = append(scraped, placed{t, addr})
 		}
@@ -95,12 +95,13 @@ func writeGroups(groups map[string]*targetGroup) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-func isScraped(r *model.Registration) bool {
+// IsScraped reports whether an entry is a target.
+func IsScraped(r *model.Registration) bool {
 	said, is := r.Annotations[annotationScrape]
 	if r.Port == nil {
 		return false
 	}
-	if r.Service == "prometheus" || r.Protocol == "prometheus" {
+	if r.Service == "prometheus" || r.Protocol == Protocol {
 		return !is || said == "true"
 	}
 	return said == "true"

@@ -43,6 +43,7 @@ func (j *journey) bootWithoutServer() {
 		got, _ := p.visitors.request(j.t.Context(), m, http.MethodGet, "/")
 		return got == p.name+" "+p.version
 	})
+	j.resolvePrimaryOffline(m)
 	j.first.Run(j.t, "systemctl", "start", "muster-server")
 	j.awaitAgent(m)
 }

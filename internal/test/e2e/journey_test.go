@@ -27,6 +27,8 @@ func (j *journey) runSteps() {
 	j.step("run, cp and forward", j.workInApps)
 	j.step("alerts", j.receiveAlerts)
 	j.step("a Compose file", j.tryComposeFile)
+	j.step("Prometheus finds a Compose service", j.discoverByLabels)
+	j.step("render follows an external primary", j.followPrimary)
 	j.step("an update breaks the front page", j.breakFrontPage)
 	j.step("a clone without .env", j.deployFromClone)
 	j.step("local paths, import and export", j.protectLocalPath)

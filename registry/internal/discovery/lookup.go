@@ -15,21 +15,39 @@ import (
 // returns only the entries of the best available priority that are not stale, or all entries if all are stale. If other
 // publishers have an entry that is also an own one, only the own one is returned.
 func (r *Area) Registrations(f model.RegistrationFilter, preferred bool) (*model.Registrations, error) {
+	return r.lookUp(r.View(), f, preferred, nil)
+}
+
+// RegistrationsWithLabelTargets is Registrations with the scrape targets that the labels of apps ask for.
+func (r *Area) RegistrationsWithLabelTargets(f model.RegistrationFilter, preferred bool) (*model.Registrations, error) {
+	v := r.View()
+	return r.lookUp(v, f, preferred, r.labelEntries(v))
+}
+
+func (r *Area) lookUp(
+	v View, f model.RegistrationFilter, preferred bool, derived map[string]*model.Entry,
+) (*model.Registrations, error) {
 	if err := f.Normalise(); err != nil {
 		return nil, err
 	}
-	v := r.View()
+	// Annotations are compared last, or a foreign duplicate would stand in for an own entry that does not match.
+	byNames := f
+	byNames.Annotations = nil
 	all := v.Entries()
 	if f.Service != "" {
 		all = v.EntriesNamed(f.Service)
 	}
 	entries := []*model.Entry{}
 	for e := range all {
-		if f.Matches(&e.Registration) {
+		if byNames.Matches(&e.Registration) {
 			entries = append(entries, e)
 		}
 	}
+	for _, e := range derived {
+		entries = append(entries, e)
+	}
 	entries = model.DistinctEntries(sortEntries(entries))
+	entries = slices.DeleteFunc(entries, func(e *model.Entry) bool { return !f.Matches(&e.Registration) })
 	if preferred {
 		entries = model.PreferredEntries(entries)
 	}
@@ -49,13 +67,27 @@ func (r *Area) WatchRegistrations(
 		return nil, err
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
-		Match: func(c *model.Change) (bool, bool) {
-			return c.Kind == model.KindRegistration && f.Matches(&c.Entry.Registration), c.Deleted
-		},
+		Match: func(c *model.Change) (bool, bool) { return matchEntry(&f, c) },
 		Snapshot: r.ScopedSnapshot(state.ScopeOf(ctx), func(v View) []state.Walk {
 			return []state.Walk{v.WalkEntries(f)}
 		}),
 	}, q)
+}
+
+// matchEntry also delivers the change with which an entry stops matching the filter.
+func matchEntry(filter *model.RegistrationFilter, change *model.Change) (deliver, left bool) {
+	if change.Kind != model.KindRegistration {
+		return false, false
+	}
+	if filter.Matches(&change.Entry.Registration) {
+		return true, change.Deleted
+	}
+	if change.Previous == nil || change.Previous.Annotations == nil {
+		return false, false
+	}
+	before := change.Entry.Registration
+	before.Annotations = *change.Previous.Annotations
+	return filter.Matches(&before), true
 }
 
 // Register creates an entry, or changes an entry from an earlier call. FORBIDDEN: the entry is outside of the key's
@@ -171,13 +203,14 @@ type Withheld struct {
 	Health model.ServiceHealth
 }
 
-// Withheld returns the entries of services that should run but are not stable, and therefore not in the feed.
+// Withheld returns the entries of services that should run but are not stable, and therefore not in the feed. It
+// includes their label targets.
 func (r *Area) Withheld(f model.RegistrationFilter) ([]Withheld, error) {
 	if err := f.Normalise(); err != nil {
 		return nil, err
 	}
 	v := r.View()
-	var out []Withheld
+	out := r.withheldLabelTargets(v, f)
 	for s := range v.Services() {
 		if len(s.RegisterWhenStable) == 0 || s.Gone() || s.Desired != model.WantRunning || v.HasEntries(s.ID) {
 			continue

@@ -2,6 +2,7 @@ package state
 
 import (
 	"iter"
+	"maps"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -31,7 +32,19 @@ func entries() kind[string, model.Entry] {
 		},
 		id:     (*model.Entry).ObjectID,
 		status: func(e *model.Entry) (string, string) { return string(e.Status), "" },
+
+		changedFacets: entryFacets,
 	}
+}
+
+// entryFacets returns the previous annotations of an entry, or nil if they stay.
+func entryFacets(before, after *model.Entry) *model.Facets {
+	if maps.Equal(before.Annotations, after.Annotations) {
+		return nil
+	}
+	previous := model.Map{} // a nil map would be stored as null, and read as unchanged
+	maps.Copy(previous, before.Annotations)
+	return &model.Facets{Annotations: &previous}
 }
 
 func owningServices(e *model.Entry) (ids []string) {

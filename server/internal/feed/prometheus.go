@@ -7,14 +7,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/feed/entryfilter"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
-// PrometheusHandler serves the discovery feed as targets for Prometheus' http_sd: GET
-// /discovery/prometheus?cluster=&protocol=&service=&address=. With include=unhealthy it adds services that are not
-// stable and gives every target the label muster_health. While the feed cannot be read, it has the entries that
-// the database has. refuse responds with an error.
+// PrometheusHandler serves the discovery feed and the targets of labels for Prometheus' http_sd: GET
+// /discovery/prometheus?cluster=&protocol=&service=&address=&annotation=KEY=VALUE. With include=unhealthy it adds
+// services that are not stable and gives every target the label muster_health. While the feed cannot be read, it has
+// the entries that the database has. refuse responds with an error.
 func (d *Discovery) PrometheusHandler(refuse func(http.ResponseWriter, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := d.targets(r)
@@ -50,7 +51,7 @@ func isTagged(header http.Header, tag string) bool {
 // discoveryParameters lists the query parameters of /discovery/prometheus. Others are refused, because a typo would
 // otherwise select every target.
 func discoveryParameters() []string {
-	return []string{"cluster", "protocol", "service", "address", "include"}
+	return []string{"cluster", "protocol", "service", "address", "annotation", "include"}
 }
 
 func (d *Discovery) targets(r *http.Request) ([]byte, error) {
@@ -66,7 +67,10 @@ func (d *Discovery) targets(r *http.Request) ([]byte, error) {
 		return nil, model.InvalidField("include", "%q is not supported; use unhealthy, or omit the parameter", include)
 	}
 	f := model.RegistrationFilter{Cluster: q.Get("cluster"), Protocol: q.Get("protocol"), Service: q.Get("service"), Address: q.Get("address")}
-	found, err := d.registry.Registrations(f, false)
+	if err := entryfilter.AddAnnotations(&f, q["annotation"]...); err != nil {
+		return nil, err
+	}
+	found, err := d.registry.RegistrationsWithLabelTargets(f, false)
 	if err != nil {
 		return nil, err
 	}

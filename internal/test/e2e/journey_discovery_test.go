@@ -1,0 +1,75 @@
+package e2e_test
+
+import (
+	"os"
+	"strings"
+	"syscall"
+)
+
+// keepFile runs a command with --watch until the step ends. await waits until its file has one text and lacks another.
+func (j *journey) keepFile(args ...string) (await func(wanted, gone string)) {
+	path := j.t.TempDir() + "/kept"
+	watcher := j.net.command(laptop, append(args, "-o", path, "--watch", "--quiet", "50ms")...)
+	check(j.t, watcher.Start())
+	j.t.Cleanup(func() {
+		_ = watcher.Process.Signal(syscall.SIGINT)
+		_ = watcher.Wait()
+	})
+	return func(wanted, gone string) {
+		until(j.t, "the file has "+wanted+" without "+gone, func() bool {
+			text, _ := os.ReadFile(path)
+			return strings.Contains(string(text), wanted) && !strings.Contains(string(text), gone)
+		})
+	}
+}
+
+// followPrimary registers an external database on both hosts, and lets a template follow its failover. The new primary
+// stays for the later steps.
+func (j *journey) followPrimary() {
+	const entry = "--register=cluster=prod,protocol=tcp,annotation.role="
+	first, second := addressOf(j.first.number), addressOf(j.second.number)
+	j.muster("service", "register", "ledger", "--address", first, "--port", "5432", entry+"primary")
+	j.muster("service", "register", "ledger", "--address", second, "--port", "5432", entry+"standby")
+	template := j.t.TempDir() + "/primary.tmpl"
+	const text = `{{ range registrations "prod" "tcp" "ledger" "*" "role=primary" }}server {{ .HostPort }};{{ end }}`
+	check(j.t, os.WriteFile(template, []byte(text), 0o644))
+	await := j.keepFile("render", "-t", template)
+	await(first, second)
+	j.muster("service", "update", "ledger@"+first, entry+"standby")
+	j.muster("service", "update", "ledger@"+second, entry+"primary")
+	await(second, first)
+	j.muster("service", "remove", "ledger@"+first)
+	until(j.t, "the shop resolves the primary", func() bool {
+		out, _ := j.try("why", j.shop.web, "--to", "ledger.prod.feed.internal:5432")
+		return strings.Contains(out, "resolves ledger.prod.feed.internal to "+second)
+	})
+}
+
+// resolvePrimaryOffline asks the name server of an instance on a machine. It needs no server.
+func (j *journey) resolvePrimaryOffline(m *machine) {
+	const script = `for name in $(ls /run/netns); do
+	ip netns exec $name busybox nslookup ledger.prod.feed.internal 127.0.0.11
+done`
+	until(j.t, "an instance resolves the external service", func() bool {
+		out, _ := m.Try(j.t.Context(), "sh", "-c", script)
+		return strings.Contains(out, addressOf(j.second.number))
+	})
+}
+
+// discoverByLabels follows the scrape target of a Compose service through an update that publishes its port.
+func (j *journey) discoverByLabels() {
+	file := j.t.TempDir() + "/compose.yaml"
+	up := func(ports string) {
+		text := `{name: meter, services: {app: {image: minimal, command: httpd -f -p 9100, stop_grace_period: 1s,
+  labels: {prometheus.io/scrape: true, prometheus.io/port: 9100}, x-muster: {stable_for: 0s, drain_for: 0s},
+  ports: [` + ports + `]}}}`
+		check(j.t, os.WriteFile(file, []byte(text), 0o644))
+		j.muster("up", "--file", file, "--wait")
+	}
+	up("")
+	await := j.keepFile("registration", "prometheus")
+	await(":9100", ":19100")
+	up(`"19100:9100"`)
+	await(":19100", ":9100")
+	j.muster("down", "--file", file, "--volumes")
+}

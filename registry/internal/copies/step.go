@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -49,7 +50,7 @@ func (r *Area) advanceCopy(v View, w *Writes, name string) error {
 	case o.Status == model.CopyRemoving:
 		return r.continueRemoval(v, w, o)
 	case !r.core.Opts.Now().Before(o.ExpiresAt):
-		return r.BeginRemoval(v, w, name, &model.ProjectPlan{}, "the copy has expired")
+		return r.removeUnasked(v, w, name, "the copy has expired")
 	case o.Status == model.CopyFailed:
 		r.deleteData(v, w, o)
 	}
@@ -148,8 +149,20 @@ func (r *Area) RemoveCopy(ctx context.Context, name, owner string) error {
 		if o := state.CopyNamed(v, name); o == nil || o.Owner != owner {
 			return nil
 		}
-		return r.BeginRemoval(v, w, name, &model.ProjectPlan{}, "the copy is no longer needed")
+		return r.removeUnasked(v, w, name, "the copy is no longer needed")
 	})
+}
+
+// removeUnasked begins a removal that no person has reviewed, and that must therefore open no restricted path.
+func (r *Area) removeUnasked(v View, w *Writes, name, reason string) error {
+	var removed []model.AppID
+	for _, app := range projects.AppsOf(v, name) {
+		removed = append(removed, app.ID)
+	}
+	if err := hosts.CloseOpenedPaths(v, w, removed...); err != nil {
+		return err
+	}
+	return r.BeginRemoval(v, w, name, &model.ProjectPlan{}, reason)
 }
 
 // BeginRemoval ends all apps and jobs of a copy, also those that were not applied.

@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -30,7 +31,7 @@ func restoredBackups(v View, o outcome) map[string]model.VolumeBackup {
 	return restored
 }
 
-// cautionsOf has a sentence for each volume that has come back, and that a person has to check.
+// cautionsOf has a sentence for each volume that has come back and needs a check, and for each closed path.
 func cautionsOf(v View, o outcome) []string {
 	sentences := []string{}
 	for _, name := range slices.Sorted(maps.Keys(o.Restored)) {
@@ -39,7 +40,7 @@ func cautionsOf(v View, o outcome) []string {
 		}
 		sentences = append(sentences, momentCautions(v, o, name)...)
 	}
-	return sentences
+	return append(sentences, hosts.DescribeClosedPaths(v)...)
 }
 
 // momentCautions has a sentence for each volume that has come back from another time than a root, or that the root had

@@ -120,16 +120,25 @@ func (r *Area) RemoveNode(ctx context.Context, id string) (*model.Node, int64, e
 // machine joined but has no record as a node, so that only its keys were revoked. CONFLICT: the node still sends
 // heartbeats, or the server has not run long enough to know, or the end of an instance would open a restricted path.
 func (r *Area) ForgetNode(ctx context.Context, id string) (*model.Node, int64, error) {
-	return r.forgetNode(ctx, id, hosts.CheckTermination)
+	return r.forgetNode(ctx, id, func(v View, _ *Writes, terminated []*model.Instance) error {
+		return hosts.CheckTermination(v, terminated...)
+	})
 }
 
-// ForgetRecoveredNode is ForgetNode for a recovery, which no domain may hold up.
+// ForgetRecoveredNode is ForgetNode for a recovery, which no domain may hold up. It closes the restricted paths that
+// would become public.
 func (r *Area) ForgetRecoveredNode(ctx context.Context, id string) (*model.Node, int64, error) {
-	return r.forgetNode(ctx, id, func(View, ...*model.Instance) error { return nil })
+	return r.forgetNode(ctx, id, func(v View, w *Writes, terminated []*model.Instance) error {
+		var owners []model.AppID
+		for _, instance := range terminated {
+			owners = append(owners, model.AppID(instance.ID))
+		}
+		return hosts.CloseOpenedPaths(v, w, owners...)
+	})
 }
 
 func (r *Area) forgetNode(
-	ctx context.Context, id string, checkTermination func(View, ...*model.Instance) error,
+	ctx context.Context, id string, guardDomains func(View, *Writes, []*model.Instance) error,
 ) (*model.Node, int64, error) {
 	if err := model.CheckID("id", id); err != nil {
 		return nil, 0, err
@@ -147,7 +156,7 @@ func (r *Area) forgetNode(
 			return err
 		}
 		terminated := slices.DeleteFunc(slices.Collect(v.InstancesOn(n.UID)), state.IsPersistent)
-		if err := checkTermination(v, terminated...); err != nil {
+		if err := guardDomains(v, w, terminated); err != nil {
 			return err
 		}
 		out = n.Clone()

@@ -174,6 +174,7 @@ func checkFree(v View, h *model.Host, takeFrom model.AppID) error {
 		switch {
 		case other.Name != h.Name, other.AppID == h.AppID:
 		case !isConsole(h) && inSameProject(other, h) && needsNoRoute(v, other): // its file may name it twice
+		case !isConsole(h) && isClosed(other):
 		case isConsole(other):
 			return model.Errorf(model.Conflict, "%s is the domain of the console: choose another name", h.Name)
 		case isConsole(h), other.Path == h.Path && other.AppID != takeFrom:

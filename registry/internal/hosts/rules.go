@@ -100,6 +100,9 @@ func addRules(v View, route *routing.Route, h *model.Host) {
 
 // whyRefused returns why nodes refuse all requests of a live host, and what to do. Both are empty if they don't.
 func (s *survey) whyRefused(h *model.Host) (problem, advice string) {
+	if isClosed(h) {
+		return "it answers 403, because " + whyClosed, adviseReopening(h)
+	}
 	if len(h.Withheld) > 0 {
 		effect := "it answers 403"
 		if needsNoRoute(s.stock.view, h) {

@@ -171,6 +171,7 @@ func WaiverWarnings(v View, app *model.App, in *model.DeployAppInput, before []*
 			waived = without(waived, before[k].Waived)
 		}
 		switch {
+		case isClosed(h): // no label has caused that
 		case len(h.Withheld) > 0:
 			all = append(all, model.Warning{
 				Code:        model.WarnHostWithheld,

@@ -120,6 +120,9 @@ func (v *view) report(p *place, m driver.Status, doing step) model.InstanceRepor
 		Volumes: s.Mounts(), DiskLimitMB: s.DiskLimitMB, AddedCapabilities: s.Capabilities,
 		UserNamespace: s.Runtime.HasUserNamespace(),
 	}
+	if m.UserData != "" {
+		r.UserDataStatus, r.UserDataFailedUnit = &m.UserData, m.UserDataFailedUnit
+	}
 	if slices.Contains(v.former, diskOf(s.Machine)) {
 		r.Epoch = "" // assigned to another node, even if the epoch is the same
 	}

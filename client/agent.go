@@ -23,6 +23,10 @@ func (c *Client) RegisterNode(ctx context.Context, input model.RegisterNodeInput
 		c.links.Delete(*input.UID)
 	}
 	registration, err := c.registerNode(ctx, input)
+	if lacksField(err) && hasUserDataResults(input.Instances) {
+		input.Instances = withoutUserDataResults(input.Instances)
+		registration, err = c.registerNode(ctx, input)
+	}
 	if lacksField(err) && hasReasonOutputs(input.Instances) {
 		input.Instances = withoutReasonOutputs(input.Instances)
 		registration, err = c.registerNode(ctx, input)
@@ -198,6 +202,12 @@ func (c *Client) ReportInstances(ctx context.Context, input model.ReportInstance
 // reportAll leaves out the fields that an older server refuses.
 func (c *Client) reportAll(ctx context.Context, input model.ReportInstancesInput) (remove []string, err error) {
 	remove, err = c.reportInstances(ctx, input)
+	hasResults := hasUserDataResults(input.Instances) || hasFailureCodes(input.VolumeTasks)
+	if lacksField(err) && hasResults {
+		input.Instances = withoutUserDataResults(input.Instances)
+		input.VolumeTasks = withoutFailureCodes(input.VolumeTasks)
+		remove, err = c.reportInstances(ctx, input)
+	}
 	hasOutputs := hasReasonOutputs(input.Instances) || hasFailureOutputs(input.VolumeTasks)
 	if lacksField(err) && hasOutputs {
 		input.Instances = withoutReasonOutputs(input.Instances)

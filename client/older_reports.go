@@ -68,3 +68,29 @@ func withoutFailureOutputs(results []model.VolumeTaskResult) []model.VolumeTaskR
 	}
 	return out
 }
+
+func hasUserDataResults(reports []model.InstanceReportInput) bool {
+	return slices.ContainsFunc(reports, func(i model.InstanceReportInput) bool { return i.UserDataStatus != nil })
+}
+
+// withoutUserDataResults returns reports for a server before 0.8.0, whose clients ask the instance.
+func withoutUserDataResults(reports []model.InstanceReportInput) []model.InstanceReportInput {
+	out := slices.Clone(reports)
+	for k := range out {
+		out[k].UserDataStatus, out[k].UserDataFailedUnit = nil, ""
+	}
+	return out
+}
+
+func hasFailureCodes(results []model.VolumeTaskResult) bool {
+	return slices.ContainsFunc(results, func(r model.VolumeTaskResult) bool { return r.FailureCode != "" })
+}
+
+// withoutFailureCodes returns results for a server before 0.8.0, which reads the sentences.
+func withoutFailureCodes(results []model.VolumeTaskResult) []model.VolumeTaskResult {
+	out := slices.Clone(results)
+	for k := range out {
+		out[k].FailureCode = ""
+	}
+	return out
+}

@@ -62,3 +62,29 @@ func TestClient_OlderServersGetReasonsWithoutTheFieldsOfOutput(t *testing.T) {
 		}
 	})
 }
+
+func TestClient_OlderServersGetNoResultsOfUserDataAndNoCodesOfTasks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &scripted{t: t, answer: func(_ int, r request) (int, string) {
+			text, _ := json.Marshal(r.Variables)
+			if strings.Contains(string(text), "userData") || strings.Contains(string(text), "failureCode") {
+				return 200, `{"errors":[{"message":"unknown field","extensions":{"code":"INVALID"}}]}`
+			}
+			if !strings.Contains(string(text), "KEPT") {
+				t.Errorf("more than the new fields was left out: %s", text)
+			}
+			return 200, `{"data":{"registerNode":{},"reportInstances":{}}}`
+		}}
+		api := serve(t, server, client.Options{})
+		instances := []model.InstanceReportInput{
+			{ReasonCode: "KEPT", UserDataStatus: new(model.UserDataFailed), UserDataFailedUnit: "a.service"},
+		}
+		tasks := []model.VolumeTaskResult{{FailureCode: model.BecauseDiskFull, FailureOutput: "KEPT"}}
+		_, registered := api.RegisterNode(t.Context(), model.RegisterNodeInput{Instances: instances})
+		_, reported := api.ReportInstances(t.Context(), model.ReportInstancesInput{Instances: instances})
+		_, ended := api.ReportInstances(t.Context(), model.ReportInstancesInput{VolumeTasks: tasks})
+		if registered != nil || reported != nil || ended != nil || len(server.asked) != 6 {
+			t.Errorf("%d requests: %v, %v, %v", len(server.asked), registered, reported, ended)
+		}
+	})
+}

@@ -104,6 +104,11 @@ type Status struct {
 	StopGrace time.Duration `json:"stopGrace,omitempty"`
 	// Overdue reports that Stop has killed the machine after its grace period.
 	Overdue bool `json:"overdue,omitempty"`
+	// UserData is the result of the user data that this boot runs; empty: it runs none, or the result is unknown. Watch
+	// sends the end of UserDataPending.
+	UserData model.UserDataStatus `json:"userData,omitempty"`
+	// UserDataFailedUnit is the systemd unit in which the user data has failed.
+	UserDataFailedUnit string `json:"userDataFailedUnit,omitempty"`
 }
 
 // OutputLimit is the maximum size of the Output of a Status or ProcessStatus, in bytes. Of longer output, only the end

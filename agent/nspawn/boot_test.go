@@ -1,6 +1,7 @@
 package nspawn_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -22,11 +23,41 @@ func completeFirstBoot(t *testing.T, d *nspawn.Driver, name string) driver.Statu
 	if m := await(t, d, name, func(m driver.Status) bool { return m.Booting }); m.StopGrace != 90*time.Second {
 		t.Errorf("it gets %s to stop", m.StopGrace)
 	}
-	within(t, d, name, "touch /continue")
+	wantUserDataResult(t, d, name, model.UserDataSucceeded, "")
 	m := await(t, d, name, booted)
 	wantInside(t, d, name, "KEY=two\nlines", "NoNewPrivs:\t0", "/tmp is overlayfs")
 	wantWholeServiceLog(t, d, name)
 	return m
+}
+
+// wantUserDataResult lets blockingUserData continue. Like an agent, it lists the machine only when Watch names it.
+func wantUserDataResult(t *testing.T, d *nspawn.Driver, name string, want model.UserDataStatus, unit string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	changes := d.Watch(ctx)
+	m := await(t, d, name, func(m driver.Status) bool { return m.UserData == model.UserDataPending })
+	within(t, d, name, "touch /continue")
+	for range changes {
+		m = await(t, d, name, func(driver.Status) bool { return true })
+		if m.UserData != model.UserDataPending {
+			cancel()
+		}
+	}
+	if m.UserData != want || m.UserDataFailedUnit != unit {
+		t.Errorf("user data = %q in %q, want %q in %q", m.UserData, m.UserDataFailedUnit, want, unit)
+	}
+}
+
+// wantFailedUserData boots a second machine from the image debian.
+func wantFailedUserData(t *testing.T, h *host, d *nspawn.Driver) {
+	t.Helper()
+	spec := h.spec("f", "")
+	spec.Image, spec.Command, spec.CPUPercent, spec.MemoryMB = "debian", nil, 200, 1024
+	spec.FirstBoot = &model.FirstBoot{UserDataID: "script"}
+	d.SetSecrets(spec.Machine, map[string][]byte{"script": []byte(blockingUserData + "exit 1\n")})
+	run(t, d, spec)
+	wantUserDataResult(t, d, spec.Machine, model.UserDataFailed, "muster-user-data.service")
 }
 
 // wantWholeServiceLog runs a service that opens its output again.
@@ -63,7 +94,9 @@ func rebootAndRescue(t *testing.T, h *host, d *nspawn.Driver, spec driver.Spec) 
 	h.shell(t, "disks/"+spec.Disk, "rm standalone")
 	spec.Machine, spec.Generation = spec.Machine+"b", spec.Generation+1
 	run(t, d, spec)
-	await(t, d, spec.Machine, booted)
+	if m := await(t, d, spec.Machine, booted); m.UserData != "" {
+		t.Errorf("user data = %s at the second boot, want none", m.UserData)
+	}
 	wantInside(t, d, spec.Machine, "NoNewPrivs:\t1", "/tmp is tmpfs", "1 /ran")
 	within(t, d, spec.Machine, "systemd-run --quiet --on-active=1 --timer-property=AccuracySec=1ms systemctl reboot")
 	if m := await(t, d, spec.Machine, exited); m.ReasonCode != model.BecauseRebooted {

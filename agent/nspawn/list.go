@@ -81,6 +81,9 @@ func (d *Driver) statuses() (all []driver.Status, lost []string, err error) {
 			return nil, nil, fmt.Errorf("machine %s: %w", name, err)
 		}
 		all = append(all, status)
+		if awaitsUserData(status) {
+			d.requestUserData(name)
+		}
 		if alone {
 			lost = append(lost, name)
 		}
@@ -105,6 +108,10 @@ func observe(m machine.Machine) (s driver.Status, lost bool, err error) {
 	}
 	p, _ := m.Progress() // missing, or damaged: then it does not count as running
 	s = driver.Status{Spec: r.Spec, State: driver.Preparing, Started: p.Started, Damage: damage}
+	if r.Boot {
+		result := m.UserData()
+		s.UserData, s.UserDataFailedUnit = result.Status, result.FailedUnit
+	}
 	if p.Running {
 		s.State, s.PID = driver.Running, p.Leader.PID
 		leavesData := r.Boot && len(r.Binds) > 0

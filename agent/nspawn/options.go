@@ -64,6 +64,7 @@ type Driver struct {
 	defaults          hostDefaults
 	unrecovered       recoveryFailures
 	hasUserNamespaces atomic.Bool // CheckUserNamespaces has succeeded
+	userDataDue       chan string // machines for which awaitsUserData holds
 
 	mu       sync.Mutex             // held while machines, disks or volumes are added or removed
 	swept    bool                   // leftovers of crashes were removed
@@ -102,6 +103,8 @@ func New(opts Options) *Driver {
 		slots:    make(chan struct{}, opts.Parallel),
 		defaults: hostDefaults{inotify: inotifylimit.Kernel},
 		children: map[string]*os.Process{},
+
+		userDataDue: make(chan string, 64),
 	}
 	d.net = d.newNetClient()
 	if opts.Reached != nil {

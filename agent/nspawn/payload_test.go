@@ -151,6 +151,7 @@ func TestPayload_BootsSystemd(t *testing.T) {
 		t.Errorf("its console ends with %q, want systemd's words", stopped.Output)
 	}
 	rebootAndRescue(t, h, d, spec)
+	wantFailedUserData(t, h, d)
 	remove(t, d)
 }
 

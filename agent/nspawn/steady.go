@@ -74,7 +74,8 @@ func (d *Driver) observeSteady(m machine.Machine) (status driver.Status, lost bo
 	files := [2]fileVersion{versionOf(m.Path("machine.json")), versionOf(m.Path(machine.ProgressFile))}
 	settled := files[0].isSettled() && files[1].isSettled()
 	status, lost, err = observe(m)
-	if err != nil || lost || status.State != driver.Running || status.Damage != "" || status.Booting || !settled {
+	isStarting := status.Booting || awaitsUserData(status)
+	if err != nil || lost || status.State != driver.Running || status.Damage != "" || isStarting || !settled {
 		return status, lost, err
 	}
 	if r, p, err := d.records(m); err == nil {

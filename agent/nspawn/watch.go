@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -17,8 +18,30 @@ import (
 
 // Watch sends the names of machines that may have changed without a call. A supervisor keeps the lock file open while
 // it lives. So the closing of that file reports its end, whatever the cause, and whichever agent started it.
+// Only while Watch runs does the driver read the results of user data.
 func (d *Driver) Watch(ctx context.Context) <-chan string {
-	return d.watchLocks(ctx, filepath.Join(d.opts.StateDir, "locks"), d.names)
+	closedLocks := d.watchLocks(ctx, filepath.Join(d.opts.StateDir, "locks"), d.names)
+	changed := make(chan string)
+	go func() {
+		defer close(changed)
+		var work sync.WaitGroup
+		defer work.Wait()
+		work.Go(func() { d.followUserData(ctx, changed) })
+		for name := range closedLocks {
+			sendName(ctx, changed, name)
+		}
+	}()
+	return changed
+}
+
+// sendName reports false if ctx has ended first.
+func sendName(ctx context.Context, to chan<- string, name string) bool {
+	select {
+	case to <- name:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // watchLocks sends the name of each lock file in a directory that is closed. If events were lost, it sends all names.
@@ -72,9 +95,7 @@ func (d *Driver) relay(ctx context.Context, events *os.File, out chan<- string, 
 			if d.unrecovered.isRecent(name) {
 				continue
 			}
-			select {
-			case out <- name:
-			case <-ctx.Done():
+			if !sendName(ctx, out, name) {
 				return false
 			}
 		}

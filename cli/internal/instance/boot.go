@@ -26,10 +26,49 @@ func noteMissingSystemd(ctx context.Context, cli *kit.CLI, api *client.Client, i
 	}
 }
 
-// checkUserData fails the wait for an instance that has booted, if its user data has failed. It asks the instance
-// itself, because its node looks only once a minute.
-func checkUserData(ctx context.Context, cli *kit.CLI, api *client.Client, id model.InstanceID) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+// userDataPatience limits the wait for the result of user data after the boot.
+const userDataPatience = time.Minute
+
+// userDataStatus returns "" if the server knows no result, and expects none.
+func userDataStatus(instance *client.Instance) model.UserDataStatus {
+	if instance.UserDataStatus == nil {
+		return ""
+	}
+	return *instance.UserDataStatus
+}
+
+// awaitUserData returns a booted instance once its node has reported the result of its user data, or else its last
+// known state.
+func awaitUserData(ctx context.Context, api *client.Client, instance *client.Instance) *client.Instance {
+	ctx, cancel := context.WithTimeout(ctx, userDataPatience)
+	defer cancel()
+	read := func() (*client.Instance, error) { return api.Instance(ctx, instance.ID) }
+	var err error
+	for err == nil && instance.Status == model.Running && userDataStatus(instance) == model.UserDataPending {
+		instance, err = kit.PollAgain(ctx, instance, read)
+	}
+	return instance
+}
+
+// checkUserData fails the wait for an instance whose user data has failed. launched is its state before that wait.
+func checkUserData(ctx context.Context, cli *kit.CLI, api *client.Client, launched, booted *client.Instance) error {
+	mayBeRepaired := userDataStatus(launched) == model.UserDataFailed // the launch was a repetition
+	switch status := userDataStatus(booted); {
+	case status == model.UserDataSucceeded:
+		return nil
+	case status == model.UserDataFailed && !mayBeRepaired:
+		return userDataError(booted.ID, booted.UserDataFailedUnit)
+	}
+	return checkUserDataUnits(ctx, cli, api, booted.ID)
+}
+
+func userDataError(id model.InstanceID, unit string) error {
+	return &exit.WaitError{Text: userdata.DescribeFailure(string(id), output.OneLine(unit))}
+}
+
+// checkUserDataUnits asks the instance itself, as is necessary with a server or an agent before 0.8.0.
+func checkUserDataUnits(ctx context.Context, cli *kit.CLI, api *client.Client, id model.InstanceID) error {
+	ctx, cancel := context.WithTimeout(ctx, userDataPatience)
 	defer cancel()
 	var units strings.Builder
 	list := model.ExecRequest{Command: strings.Fields("systemctl list-units --state=failed --plain --no-legend --full")}
@@ -45,7 +84,7 @@ func checkUserData(ctx context.Context, cli *kit.CLI, api *client.Client, id mod
 	}
 	for line := range strings.Lines(units.String()) {
 		if unit, _, _ := strings.Cut(line, " "); userdata.RunsIn(unit) {
-			return &exit.WaitError{Text: userdata.DescribeFailure(string(id), output.OneLine(unit))}
+			return userDataError(id, unit)
 		}
 	}
 	return nil

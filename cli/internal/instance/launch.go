@@ -92,7 +92,8 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 				volume.PrintInstanceWarnings(c.Context(), cli, api, instance.ID)
 			}
 			noteMissingSystemd(c.Context(), cli, api, input)
-			if err := finishInstance(c.Context(), cli, api, instance, newWait(l.wait, Running)); err != nil {
+			booted, err := awaitAndPrint(c.Context(), cli, api, instance, newWait(l.wait, Running))
+			if err != nil {
 				return err
 			}
 			if l.wait.Wanted && len(input.Hosts) > 0 {
@@ -101,7 +102,7 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 			if !l.wait.Wanted || input.UserData == "" {
 				return nil
 			}
-			return checkUserData(c.Context(), cli, api, instance.ID)
+			return checkUserData(c.Context(), cli, api, instance, booted)
 		},
 	}
 	f := c.Flags()

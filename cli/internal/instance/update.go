@@ -207,7 +207,7 @@ func settingFields(i *client.Instance) (fields []string) {
 		fields = append(fields, "ssh keys", strconv.Itoa(len(i.SSHKeys)))
 	}
 	if i.HasUserData {
-		fields = append(fields, "user data", "yes")
+		fields = append(fields, "user data", cmp.Or(string(userDataStatus(i)), "yes"))
 	}
 	return append(fields, "starts again", output.FormatOptionalTime(i.RestartAt))
 }

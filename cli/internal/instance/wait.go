@@ -74,17 +74,28 @@ type Wait struct {
 
 // finishInstance waits if --wait is set, then prints the instance.
 func finishInstance(ctx context.Context, cli *kit.CLI, api *client.Client, i *client.Instance, w *Wait) error {
+	_, err := awaitAndPrint(ctx, cli, api, i, w)
+	return err
+}
+
+// awaitAndPrint is finishInstance, and also returns the state that it has printed.
+func awaitAndPrint(
+	ctx context.Context, cli *kit.CLI, api *client.Client, i *client.Instance, w *Wait,
+) (*client.Instance, error) {
 	var failure error
 	if w != nil {
 		line := output.StartProgress(ctx, cli.Std.Err, instanceProgress(i))
 		i, failure = Await(ctx, api, i, w, func(i *client.Instance) { line.Show(instanceProgress(i)) })
+		if failure == nil {
+			i = awaitUserData(ctx, api, i)
+		}
 		line.Stop()
 	}
 	if wait := (*exit.WaitError)(nil); failure != nil && !errors.As(failure, &wait) {
-		return failure
+		return i, failure
 	}
 	err := cli.PrintResult(i, func(out io.Writer) { printInstances(cli, out, []*client.Instance{i}) })
-	return errors.Join(failure, err)
+	return i, errors.Join(failure, err)
 }
 
 // Await waits until the instance reaches the goal, can no longer reach it, or the time is up, and calls show after each

@@ -12,9 +12,11 @@ const Unit = "muster-user-data.service"
 
 // RunsIn reports whether a unit runs user data: muster's own, or a stage of cloud-init.
 func RunsIn(unit string) bool {
-	return unit == Unit || unit == "cloud-config.service" || unit == "cloud-final.service" ||
-		strings.HasPrefix(unit, "cloud-init")
+	return EndsIn(unit) || unit == "cloud-config.service" || strings.HasPrefix(unit, "cloud-init")
 }
+
+// EndsIn reports whether a unit is the last one that runs user data. It stays active after a success.
+func EndsIn(unit string) bool { return unit == Unit || unit == "cloud-final.service" }
 
 // DescribeFailure says that the user data of an instance has failed in a unit, and what to do.
 func DescribeFailure(instance, unit string) string {

@@ -29,6 +29,7 @@ echo "restrict,command=\"echo forced\" $(cat limited.pub)" >limited.line`})
 		check(t, os.WriteFile(c.dir+"/data", []byte(data.beforeKey+string(own)), 0o600))
 		c.runCommand(pageCommand{command: "bin/muster instance launch --image debian --name " + name +
 			" --ssh-key plain.pub --ssh-key limited.line --user-data data --wait --wait-timeout 10m"})
+		says(t, c.awaitText("bin/muster instance show "+name, ""), "SUCCEEDED")
 		for _, login := range []struct{ user, key, want string }{
 			{"root", "plain", "root"},
 			{"debian", "plain", "debian"},

@@ -39,6 +39,7 @@ func SealFirstBoot(w *Writes, i *model.Instance, in *model.LaunchInstanceInput) 
 	if err != nil {
 		return model.InvalidField("userData", "%v", err)
 	}
+	i.UserDataStatus = new(model.UserDataPending)
 	i.FirstBoot.UserDataID, err = storeValue(w, "", data, "stored as the user data of "+string(i.ID))
 	return err
 }

@@ -245,9 +245,26 @@ func (r *Area) observe(w *Writes, n *model.Node, i *model.Instance, m *model.Ins
 		next.Reserved = true
 	}
 	fleet.NoteRun(next)
+	noteUserData(next, m)
 	if !sameInstance(i, next) {
 		w.Instance(next, changeReason(next))
 		volumes.NoteRun(w, i, next)
+	}
+}
+
+// noteUserData records the first result of the user data. If a boot has ended without one, none will come. instance
+// must be a copy.
+func noteUserData(instance *model.Instance, report *model.InstanceReportInput) {
+	if core.ValueOrZero(instance.UserDataStatus) != model.UserDataPending {
+		return
+	}
+	switch status := core.ValueOrZero(report.UserDataStatus); {
+	case status == model.UserDataSucceeded:
+		instance.UserDataStatus = &status
+	case status == model.UserDataFailed:
+		instance.UserDataStatus, instance.UserDataFailedUnit = &status, report.UserDataFailedUnit
+	case status == "" && report.Status == model.Running && !instance.Rescue:
+		instance.UserDataStatus = nil
 	}
 }
 
@@ -304,6 +321,6 @@ func changeReason(i *model.Instance) string {
 
 func sameInstance(a, b *model.Instance) bool {
 	return a.Status == b.Status && a.StatusReason == b.StatusReason && a.Reserved == b.Reserved &&
-		a.CapabilityMask == b.CapabilityMask &&
+		a.CapabilityMask == b.CapabilityMask && core.EqualPointees(a.UserDataStatus, b.UserDataStatus) &&
 		core.EqualPointees(a.PID, b.PID) && core.EqualPointees(a.ExitCode, b.ExitCode) && a.Output == b.Output
 }

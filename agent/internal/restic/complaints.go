@@ -37,7 +37,7 @@ func (c *complaints) add(line string) {
 		line, _, _ = strings.Cut(message.Message, "\n")
 	}
 	c.wrongKey = c.wrongKey || strings.Contains(line, "wrong password")
-	c.full = c.full || strings.Contains(line, "no space left on device")
+	c.full = c.full || strings.Contains(line, "no space left on device") || strings.Contains(line, "disk quota exceeded")
 	if line = strings.TrimSpace(strings.TrimPrefix(line, "ignoring error for ")); strings.HasPrefix(line, "Fatal") {
 		c.last = line
 	} else {

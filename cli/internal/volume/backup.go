@@ -71,6 +71,7 @@ together, except with --as or --alone.`
 func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 	var in model.RestoreVolumeInput
 	var consent RecoveryConsent
+	var predecessor predecessorConsent
 	var node string
 	var detach bool
 	c := &cobra.Command{
@@ -82,10 +83,12 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 			restore := func(api *client.Client, ctx context.Context, name string) (*model.VolumeJob, error) {
 				in.Name, in.NodeID = name, flagvalue.NilIfEmpty(node)
 				var begun *client.VolumeRestore
-				err := consent.Send(ctx, cli, func(evenIfServing bool) (err error) {
-					in.EvenIfServing = evenIfServing
-					begun, err = api.RestoreVolumeWithWarnings(ctx, in)
-					return err
+				err := consent.Send(ctx, cli, func(evenIfServing bool) error {
+					return predecessor.send(ctx, cli, func(ifSameInstance bool) (err error) {
+						in.EvenIfServing, in.IfSameInstance = evenIfServing, ifSameInstance
+						begun, err = api.RestoreVolumeWithWarnings(ctx, in)
+						return err
+					})
 				})
 				if err != nil {
 					return nil, err
@@ -111,6 +114,7 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().BoolVar(&in.Alone, "alone", false, "leave out the volumes that were backed up together with it")
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume, by id or uid; if unset, its present one or any")
 	consent.Declare(c)
+	predecessor.declare(c)
 	DeclareDetachFlag(c, &detach)
 	return c
 }

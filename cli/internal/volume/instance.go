@@ -68,9 +68,15 @@ named, if it is shared, is detached, or has no backup of that moment.`
 // InstanceRestoreCommand returns `muster instance restore`.
 func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
 	var in model.RestoreInstanceInput
+	var predecessor predecessorConsent
 	var detach bool
 	restore := func(api *client.Client, ctx context.Context, _ string) (*model.VolumeJob, error) {
-		begun, err := api.RestoreInstance(ctx, in)
+		var begun *client.InstanceRestore
+		err := predecessor.send(ctx, cli, func(ifSameInstance bool) (err error) {
+			in.IfSameInstance = ifSameInstance
+			begun, err = api.RestoreInstance(ctx, in)
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -100,6 +106,7 @@ func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of a backup of its root volume; if unset, the newest")
+	predecessor.declare(c)
 	DeclareDetachFlag(c, &detach)
 	return c
 }

@@ -218,6 +218,11 @@ func (d *debianSite) clone() {
 	if want := command(d.t, "cat", d.home+"/ann.pub"); strings.TrimSpace(keys) != strings.TrimSpace(want) {
 		d.t.Errorf("keys of the refreshed clone = %q, want %q", keys, want)
 	}
+	d.muster("volume", "export", "data", d.home+"/data.tar")
+	d.muster("instance", "stop", "twin", "--wait")
+	d.muster("volume", "import", "twin-data", d.home+"/data.tar")
+	d.muster("instance", "start", "twin", "--wait", "--wait-timeout", "10m")
+	inClone("cd /opt/guest/.ssh && test ! -e authorized_keys && test -s authorized_keys.before-clone")
 	d.update("twin", "--remove-volume", "twin-data")
 	inClone("test ! -e /opt/note")
 	d.muster("instance", "terminate", "twin", "--wait")

@@ -196,7 +196,7 @@ func scheduleDaily(v View, w *Writes, name string) error {
 // backUpDaily backs up the volumes of a project on each node where one of them is due. The volumes on one node are
 // backed up at the same moment. A volume that cannot be backed up does not hold the others back.
 func (r *Area) backUpDaily(v View, w *Writes, names []string) {
-	if slices.ContainsFunc(names, func(name string) bool { return IsBusy(v, name) }) {
+	if slices.ContainsFunc(names, func(name string) bool { return r.mustWait(v, name) }) {
 		return
 	}
 	var batch jointBackups

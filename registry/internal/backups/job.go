@@ -245,6 +245,14 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 			missed := cmp.Or(missedBackup(v, j, &result), skippedBackup(v, j, &result), missedRepository(j, &result))
 			if missed != "" {
 				result.Failure, result.Volumes = missed, nil // the record keeps it, so the next attempt fails too
+				result.FailureCode = model.BecauseTaskFailed
+			}
+			if result.Failure != "" {
+				j.ReasonCode = result.FailureCode
+			}
+			if j.Task == model.ImportTask && result.Failure == "" {
+				j.Volumes[0].Provenance = result.Provenance
+				j.Volumes[0].Caution = volumes.ImportCaution(v, j)
 			}
 			noteResult(v, w, j, &result)
 			if j.Task == model.BackupTask {
@@ -253,7 +261,7 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 			switch {
 			case result.Failure != "" && r.mayRetryApart(v, j):
 				r.retryApart(v, w, j, result.Failure)
-			case j.Kind == model.RestoreJob && model.LacksDiskSpace(result.Failure):
+			case j.Kind == model.RestoreJob && j.ReasonCode == model.BecauseDiskFull:
 				r.parts.Restores.RetryElsewhere(v, w, j, result.Failure)
 			case result.Failure != "":
 				r.jobs.End(v, w, j, result.Failure)

@@ -128,7 +128,7 @@ func (r Jobs) Install(v View, w *Writes, j *model.VolumeJob) {
 			w.Then(func(v View, w *Writes) error { return setUnused(v, w, o.As, true) })
 		}
 		r.setHome(v, w, o, j.NodeUID, j.Kind)
-		volumes.NoteOrigin(w, j.Kind, o)
+		volumes.NoteOrigin(w, j, o, state.Stamp(r.Opts.Now()))
 	}
 }
 

@@ -167,7 +167,7 @@ func (r *Area) reconcileSet(ctx context.Context, set volumes.Set) {
 		return nil
 	})
 	r.CommitStep(ctx, "schedule the backups of "+set.BackedUp[0], func(v View, w *Writes) error {
-		if IsBusy(v, set.BackedUp[0]) || core.IsDrill(v) {
+		if r.mustWait(v, set.BackedUp[0]) || core.IsDrill(v) {
 			return nil
 		}
 		now := state.Stamp(r.Opts.Now())
@@ -182,6 +182,11 @@ func (r *Area) reconcileSet(ctx context.Context, set volumes.Set) {
 		}
 		return nil
 	})
+}
+
+// mustWait reports whether the schedule of a volume has to wait for a job, or for the rest of a series of imports.
+func (r *Area) mustWait(v View, name string) bool {
+	return IsBusy(v, name) || volumes.AwaitsImports(v, name, r.Opts.Now())
 }
 
 // failsSchedule reports whether the refusal of a scheduled backup is a failure. One that waits for a move or a restore

@@ -203,7 +203,7 @@ func (r *Area) beginDeparture(v View, w *Writes, n *model.Node, m *state.Move) e
 // retryOrEnd tries the next node after a move that has lacked disk space. It gives up after any other failure, because
 // each attempt may cost downtime.
 func (r *Area) retryOrEnd(v View, w *Writes, n *model.Node, failed *state.Move) error {
-	lacksSpace := func(j *model.VolumeJob) bool { return model.LacksDiskSpace(j.StatusReason) }
+	lacksSpace := func(j *model.VolumeJob) bool { return j.FailureCode() == model.BecauseDiskFull }
 	mayRetry := failed.Drained == n.UID && failed.SwitchedAt == nil
 	if mayRetry && slices.ContainsFunc(jobsOf(v, failed, model.ReceiveJob), lacksSpace) {
 		owner := dataOwner{failed.Project, failed.Instance}

@@ -35,6 +35,7 @@ func (r *Area) RestoreInstance(ctx context.Context, in model.RestoreInstanceInpu
 				i.Name, i.Root.Volume)
 		}
 		restore := model.RestoreVolumeInput{Name: i.Root.Volume, Backup: in.Backup, StopApps: true}
+		restore.IfSameInstance = in.IfSameInstance
 		return r.enqueueRestore(v, w, restore, volumes.Set{BackedUp: own})
 	})
 }

@@ -39,7 +39,8 @@ func momentWarnings(v View, job *model.VolumeJob) []model.Warning {
 		return nil
 	}
 	r.backup = expectedBackup(v, r.lead)
-	return slices.Concat(r.predecessorWarnings(), r.unrestoredWarnings(v), r.detachedWarnings(v), r.otherTimeWarnings(v))
+	return slices.Concat(predecessorWarnings(v, job), r.unrestoredWarnings(v),
+		r.detachedWarnings(v), r.otherTimeWarnings(v))
 }
 
 // instanceOfRestore returns the persistent instance of a volume, what a root records of its terminated one, or nil.
@@ -90,18 +91,26 @@ func notRestoredWarning(message, advice string) model.Warning {
 	return model.Warning{Code: model.WarnVolumeNotRestored, Message: message, Avoid: advice, Acknowledge: "do nothing"}
 }
 
-// predecessorWarnings warns if the backup is of an earlier instance that had a volume with the same name.
-func (r instanceRestore) predecessorWarnings() []model.Warning {
-	source, own := volumes.ProvenanceOf(r.backup).Machine, r.instance.Root.Identity
-	if r.isRefresh() || r.lead.As != r.instance.Root.Volume || source.ID == "" || own == "" || source.ID == own {
-		return nil
+// predecessorWarnings warns if a job gives a persistent instance the backup of an earlier one, which had a volume with
+// the same name.
+func predecessorWarnings(v View, job *model.VolumeJob) []model.Warning {
+	for _, volume := range job.Volumes {
+		instance := volumes.InstanceOf(v, volume.As)
+		if instance == nil || instance.Root.Identity == "" || volume.Name != volume.As {
+			continue
+		}
+		source := volumes.ProvenanceOf(expectedBackup(v, volume)).Machine
+		if source.ID == "" || source.ID == instance.Root.Identity || source == volumes.OwningMachine(v, volume.As) {
+			continue
+		}
+		return []model.Warning{{
+			Code:        model.WarnVolumeMoments,
+			Message:     instance.Name + " gets the data of an earlier instance " + source.Name + ", whose backup this is",
+			Avoid:       "choose a backup from after its launch: see muster volume list-backups " + volume.Name,
+			Acknowledge: "do nothing",
+		}}
 	}
-	return []model.Warning{{
-		Code:        model.WarnVolumeMoments,
-		Message:     r.instance.Name + " gets the data of an earlier instance " + source.Name + ", whose backup this is",
-		Avoid:       "choose a backup from after its launch: see muster volume list-backups " + r.lead.Name,
-		Acknowledge: "do nothing",
-	}}
+	return nil
 }
 
 // unrestoredWarnings names the mounted volumes that keep their data.

@@ -165,6 +165,8 @@ func TestKeys_KeepACopyFromAnOlderAgent(t *testing.T) {
 		s.wantKeysReplaced("[test-home test-disk] []") // it finds these by their names
 		s.must(s.restoreAs("dev.root", "test.root"))
 		fixture.WantText(t, s.try(s.restoreAs("home", "test-home")), "lacks the feature volume-keys")
+		s.Has(s.importAs("", "test-home"), "too old to replace the ssh keys")
+		s.wantKeysReplaced("[] [test-home]")
 		s.must(s.restoreAs("home", "any"))
 		fixture.WantText(t, s.try(s.update("test", "any:/any")), "lacks the feature volume-keys")
 	})
@@ -176,7 +178,18 @@ func TestMachine_IsWarnedOfItsPredecessorsBackup(t *testing.T) {
 		in := model.RestoreInstanceInput{ID: "dev", Backup: s.View().VolumeRecord("dev.root").Backups[0].ID}
 		s.must(s.TerminateInstance(fixture.Ctx, "dev"))
 		s.must(s.remove("dev.root"))
-		s.launchMachine("dev", "")
+		s.must(s.remove("home"))
+		s.launchMachine("dev", "home:/home")
+		in.IfSameInstance = true
+		fixture.WantText(s.t, s.try(s.RestoreInstance(fixture.Ctx, in)), "an earlier instance dev")
+		home := model.RestoreVolumeInput{Name: "home", StopApps: true, IfSameInstance: true}
+		home.Backup, home.Alone = s.View().VolumeRecord("home").Backups[0].ID, true
+		fixture.WantText(s.t, s.try(s.RestoreVolume(fixture.Ctx, home)), "an earlier instance dev")
+		s.want("dev", "RUNNING dev.root=empty home=empty")
+		own := model.RestoreInstanceInput{ID: "dev", Backup: s.backUp(), IfSameInstance: true}
+		s.must(s.RestoreInstance(fixture.Ctx, own))
+
+		in.IfSameInstance = false
 		job, _, err := s.RestoreInstance(fixture.Ctx, in)
 		fixture.WantCode(s.t, err, "")
 		s.Has(fmt.Sprint(restores.RestoreWarnings(s.View(), job)), "the data of an earlier instance dev")

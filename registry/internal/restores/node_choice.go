@@ -225,6 +225,7 @@ func (r *Area) RetryElsewhere(v View, w *Writes, j *model.VolumeJob, failure str
 	}
 	editRecovery(j).FullNodes = c.full
 	j.NodeUID, j.Node, j.Task = n.UID, n.ID, ""
+	j.ReasonCode = ""
 	r.jobs.Enqueue(v, w, j)
 	reason := fmt.Sprintf("%s continues on %s, because %s lacks disk space", j.ID, n.ID, left.ID)
 	w.AssignNode(left.Clone(), reason)

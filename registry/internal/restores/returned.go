@@ -59,7 +59,8 @@ func (r *Area) withdraw(v View, w *Writes, j *model.VolumeJob, n *model.Node) {
 	if !n.Schedulable {
 		reason += "; to let it take new instances again, run muster node uncordon " + string(n.ID)
 	}
-	r.jobs.End(v, w, j, reason) // clients recognise its beginning with IsWithdrawn
+	j.ReasonCode = model.BecauseNodeReturned
+	r.jobs.End(v, w, j, reason) // clients before 0.8.0 recognise its beginning
 	for _, a := range volumes.AppsOf(v, claims.ReplacedNames(j)...) {
 		for s := range v.ReplicasOf(a.ID) {
 			isBack := state.NodeOf(v.AnyInstance(s.InstanceID)) == n.UID

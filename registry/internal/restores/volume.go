@@ -62,6 +62,9 @@ func (r *Area) enqueueRestore(v View, w *Writes, in model.RestoreVolumeInput, se
 	if err := cmp.Or(checkNotShared(v, j), r.checkInstances(v, j)); err != nil {
 		return nil, err
 	}
+	if warnings := predecessorWarnings(v, j); in.IfSameInstance && len(warnings) > 0 {
+		return nil, &model.Error{Code: model.Conflict, Field: model.IfSameInstanceField, Message: warnings[0].Message}
+	}
 	if in.StopApps {
 		return j, r.restoreInPlace(v, w, j)
 	}

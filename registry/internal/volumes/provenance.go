@@ -46,8 +46,12 @@ func (p Provenance) encode() string {
 
 // ProvenanceOf returns the zero value for nil, and for a backup without a valid provenance.
 func ProvenanceOf(backup *model.VolumeBackup) Provenance {
+	return decodeProvenance(core.ValueOrZero(backup).Provenance)
+}
+
+func decodeProvenance(encoded string) Provenance {
 	var p Provenance
-	text, err := base64.RawURLEncoding.DecodeString(core.ValueOrZero(backup).Provenance)
+	text, err := base64.RawURLEncoding.DecodeString(encoded)
 	if err != nil || json.Unmarshal(text, &p) != nil || !p.isValid() {
 		return Provenance{}
 	}
@@ -118,14 +122,14 @@ func SourceOfRestore(v View, volume model.JobVolume) model.MachineIdentity {
 }
 
 // NoteOrigin records where the data comes from that a job puts in the place of a volume. A move changes nothing.
-func NoteOrigin(w *Writes, kind model.VolumeJobKind, volume model.JobVolume) {
+func NoteOrigin(w *Writes, job *model.VolumeJob, volume model.JobVolume, now time.Time) {
 	w.Then(func(v View, w *Writes) error {
 		ChangeRecord(v, w, volume.As, "its data has another origin", func(record *model.VolumeRecord) {
-			if kind == model.ImportJob {
-				record.Moment = ""
+			if job.Kind == model.ImportJob {
+				noteImport(v, record, job, now)
 			}
 			source, backup := SourceOfRestore(v, volume), BackupOf(v, volume)
-			if kind != model.RestoreJob || source.ID == "" || backup == nil {
+			if job.Kind != model.RestoreJob || source.ID == "" || backup == nil {
 				return
 			}
 			record.Origin = model.VolumeOrigin{Volume: volume.Name, At: backup.At, Machine: source}

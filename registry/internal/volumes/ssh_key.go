@@ -36,7 +36,8 @@ func isPrivate(v View, i *model.Instance, name string) bool {
 func isCopyOfOther(v View, i *model.Instance, name string, source model.MachineIdentity) bool {
 	self, owner := MachineOf(v, i), OwningMachine(v, name)
 	isOriginal := source == owner // another instance's own volume, which that has restored
-	return source.ID != "" && source != self && !isOriginal && isPrivate(v, i, name)
+	isOwn := source == self || source == importedMachine(i.Name)
+	return source.ID != "" && !isOwn && !isOriginal && isPrivate(v, i, name)
 }
 
 // needsKeys reports whether the node has to be told to replace the ssh keys of source in a volume. It recognises the

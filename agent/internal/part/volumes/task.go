@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
@@ -104,11 +105,19 @@ func (p *Part) runVolumeTask(ctx context.Context, t *volumeTask, backups chan st
 	err := p.doVolumeTask(ctx, t)
 	if err != nil {
 		t.result.Failure, t.result.FailureOutput = describeFailure(err)
+		t.result.FailureCode = failureCode(err)
 		p.o.Logger.Warn("a volume task failed", "job", t.Job, "task", t.Kind, "err", withoutOutput(err))
 	} else {
 		p.o.Logger.Info("a volume task is done", "job", t.Job, "task", t.Kind, "took", time.Since(began))
 	}
 	p.noteResult(ctx, t)
+}
+
+func failureCode(err error) model.ReasonCode {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return model.BecauseDiskFull
+	}
+	return model.BecauseTaskFailed
 }
 
 // noteResult has the result of a task reported, unless the task was cancelled.

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
+	"testing/iotest"
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/volume/volumedir"
@@ -173,4 +175,45 @@ func TestImportTask_WithoutAWholeArchiveLeavesNoVolume(t *testing.T) {
 		}
 		n.wantVolumes("data=live")
 	})
+}
+
+func TestImportTask_ReportsTheProvenanceOfItsExportOnlyOnRequest(t *testing.T) {
+	for isWanted, want := range map[bool]string{true: "text", false: ""} {
+		onNode(t, func(n *node) {
+			var archive strings.Builder
+			_, err := n.part.ServeTransfer(n.t.Context(), model.VolumeTransfer{Volume: "data", Provenance: "text"},
+				client.ExecStreams{Stdout: &archive, Stderr: io.Discard})
+			n.must(err)
+			if got := n.importFrom(strings.NewReader(archive.String()), isWanted); got.Provenance != want || got.Failure != "" {
+				n.t.Errorf("result = %+v, want the provenance %q", got, want)
+			}
+		})
+	}
+}
+
+func TestTask_HasTheCodeOfItsErrorAndNotOfItsText(t *testing.T) {
+	for cause, want := range map[error]model.ReasonCode{
+		syscall.ENOSPC:                     model.BecauseDiskFull,
+		syscall.EDQUOT:                     model.BecauseDiskFull,
+		errors.New(syscall.ENOSPC.Error()): model.BecauseTaskFailed,
+	} {
+		onNode(t, func(n *node) {
+			if got := n.importFrom(iotest.ErrReader(cause), true); got.FailureCode != want {
+				n.t.Errorf("result = %+v, want the code %s", got, want)
+			}
+		})
+	}
+}
+
+func (n *node) importFrom(archive io.Reader, wantsProvenance bool) model.VolumeTaskResult {
+	task := newTask(model.ImportTask, model.JobVolume{Name: "data", As: "data", Temporary: "new"})
+	task.WantsProvenance = wantsProvenance
+	var session sync.WaitGroup
+	defer session.Wait()
+	session.Go(func() { // the result of the task has its error too
+		_, _ = n.part.ServeTransfer(n.t.Context(), model.VolumeTransfer{Job: task.Job},
+			client.ExecStreams{Stdin: archive, Stderr: io.Discard})
+	})
+	n.run(task)
+	return n.part.TaskResults()[0]
 }

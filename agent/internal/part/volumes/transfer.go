@@ -82,6 +82,9 @@ func (p *Part) importVolume(ctx context.Context, t *volumeTask) (err error) {
 		return volumefill.Import(dir, filepath.Join(t.dir, o.As), func(dir string) error {
 			summary, err := volumetar.Unpack(ctx, dir, stream.Stdin)
 			printNotes(stream.Stderr, summary)
+			if t.WantsProvenance {
+				t.result.Provenance = model.Printable(summary.Comment, model.MaxProvenanceBytes)
+			}
 			return err
 		})
 	})
@@ -112,7 +115,7 @@ func (p *Part) exportVolume(
 	defer root.Close()
 	buffered := bufio.NewWriterSize(s.Stdout, 256<<10)
 	archive := tar.NewWriter(buffered)
-	summary, err := volumetar.Pack(ctx, archive, root, top)
+	summary, err := volumetar.PackWithComment(ctx, archive, root, top, t.Provenance)
 	if err != nil {
 		return exit, err
 	}

@@ -1,0 +1,55 @@
+package cli_test
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/internal/test/terminaltest"
+)
+
+func TestRestore_AsksBeforeItTakesTheBackupOfAnEarlierInstance(t *testing.T) {
+	const earlier = `{"message":"an earlier dev","extensions":{"code":"CONFLICT","field":"ifSameInstance"}}`
+	const unknown = `{"message":"unknown field","extensions":{"code":"INVALID","field":"input.ifSameInstance"}}`
+	for name, c := range map[string]struct {
+		refusal, flag, typed string
+		want                 int
+	}{
+		"no":              {earlier, "", "n", exit.Conflict},
+		"yes":             {earlier, "", "y", exit.NotFound},
+		"--yes":           {earlier, " --yes", "n", exit.NotFound},
+		"no terminal":     {earlier, "", "", exit.NotFound},
+		"an older server": {unknown, "", "n", exit.NotFound},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			refusal := `{"message":"it was sent","extensions":{"code":"NOT_FOUND"}}`
+			if strings.Contains(string(body), "ifSameInstance") {
+				refusal = c.refusal
+			}
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, `{"errors":[`+refusal+`]}`)
+		}))
+		t.Cleanup(server.Close)
+		env := map[string]string{"MUSTER_SERVER": server.URL, "MUSTER_KEY": someKey}
+		for _, command := range []string{"instance restore dev", "volume restore dev.root"} {
+			screen, keys, read := terminaltest.Open(t, 200)
+			if _, err := keys.WriteString(c.typed + "\n"); err != nil {
+				t.Fatal(err)
+			}
+			std := cli.Std{Program: "muster", In: screen, Out: screen, Err: screen}
+			if c.typed == "" {
+				std.In = strings.NewReader("")
+			}
+			std.LookupEnv = func(name string) (string, bool) { return env[name], env[name] != "" }
+			code := cli.Main(t.Context(), strings.Fields(command+c.flag), std)
+			if shown := read(); code != c.want {
+				t.Errorf("%s with %s ended with %d, want %d: %s", command, name, code, c.want, shown)
+			}
+		}
+	}
+}

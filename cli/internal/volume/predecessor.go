@@ -1,0 +1,40 @@
+package volume
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/access"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/model"
+)
+
+// predecessorConsent says whether an instance may get the backup of an earlier one without a question.
+type predecessorConsent struct{ isGiven bool }
+
+func (p *predecessorConsent) declare(c *cobra.Command) {
+	c.Flags().BoolVarP(&p.isGiven, "yes", "y", false, "do not ask before restoring the backup of an earlier instance")
+}
+
+// send orders a restore. On a terminal, it asks first if the server finds that the backup is of an earlier instance.
+func (p *predecessorConsent) send(ctx context.Context, cli *kit.CLI, order func(ifSameInstance bool) error) error {
+	if p.isGiven || !output.IsTerminal(cli.Std.In) {
+		return order(false)
+	}
+	err := order(true)
+	if model.ServerLacks(err, model.IfSameInstanceField) {
+		return order(false)
+	}
+	refusal, isKnown := errors.AsType[*model.Error](err)
+	if !isKnown || refusal.Code != model.Conflict || refusal.Field != model.IfSameInstanceField {
+		return err
+	}
+	if err := access.AskOnTerminal(ctx, cli, output.OneLine(refusal.Message)+"\nRestore it?"); err != nil {
+		return err
+	}
+	p.isGiven = true
+	return order(false)
+}

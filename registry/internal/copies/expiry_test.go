@@ -22,7 +22,8 @@ func TestCopy_ItsExpiryOpensNoPath(t *testing.T) {
 		wantServed := func(when string, want bool) {
 			t.Helper()
 			routes := hosts.RoutesOf(s.View(), []string{site})
-			fixture.Equal(t, "the served routes "+when, []bool{true, want}, []bool{routes.Serves(site), routes.Serves(path)})
+			fixture.Equal(t, "the served routes "+when, []bool{true, want},
+				[]bool{routes.Serves(site), routes.Serves(path)})
 		}
 		up("1")
 		s.OrderTry(model.CopyProjectInput{})

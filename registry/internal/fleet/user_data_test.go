@@ -15,7 +15,9 @@ func TestUserData_HasTheFirstResultOfItsNode(t *testing.T) {
 	}
 	const pending, succeeded, failed = model.UserDataPending, model.UserDataSucceeded, model.UserDataFailed
 	for name, steps := range map[string][]step{
-		"a success":      {{model.Running, pending, pending}, {model.Running, succeeded, succeeded}, {model.Running, "", succeeded}},
+		"a success": {
+			{model.Running, pending, pending}, {model.Running, succeeded, succeeded}, {model.Running, "", succeeded},
+		},
 		"a failure":      {{model.Running, failed, failed}, {model.Running, succeeded, failed}},
 		"a quick end":    {{model.Stopped, succeeded, succeeded}},
 		"an older agent": {{model.Provisioning, "", pending}, {model.Running, "", ""}},
@@ -30,13 +32,15 @@ func TestUserData_HasTheFirstResultOfItsNode(t *testing.T) {
 					UID: node.UID, Incarnation: node.Incarnation, Sequence: g.Sequence, Epoch: epoch,
 					Instances: []model.InstanceReportInput{{
 						Machine: i.Machine, Epoch: epoch, ID: i.ID, Generation: i.Generation, Status: step.status,
-						UserDataStatus: fixture.When(step.reported != "", &step.reported), UserDataFailedUnit: "a.service",
+						UserDataStatus:     fixture.When(step.reported != "", &step.reported),
+						UserDataFailedUnit: "a.service",
 					}},
 				})
 				fixture.WantCode(t, err, "")
 				i = g.Instance(i.ID)
 				fixture.Equal(t, "the status with "+name, step.want, core.ValueOrZero(i.UserDataStatus))
-				fixture.Equal(t, "the unit with "+name, fixture.When(step.want == failed, "a.service"), i.UserDataFailedUnit)
+				fixture.Equal(t, "the unit with "+name, fixture.When(step.want == failed, "a.service"),
+					i.UserDataFailedUnit)
 			}
 		})
 	}

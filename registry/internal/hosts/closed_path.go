@@ -37,7 +37,8 @@ func CloseOpenedPaths(v View, w *Writes, removed ...model.AppID) error {
 }
 
 func adviseReopening(h *model.Host) string {
-	return "give it to a new one with --host, or open it with " + changeCommand(h) + " --remove-host " + quoteHost(keyOf(h))
+	return "give it to a new one with --host, or open it with " +
+		changeCommand(h) + " --remove-host " + quoteHost(keyOf(h))
 }
 
 // DescribeClosedPaths returns a sentence for each path that CloseOpenedPaths has closed, and that still is.

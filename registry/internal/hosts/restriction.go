@@ -149,7 +149,8 @@ func openedPaths(before, after Routes, inputs []*model.DeployAppInput) (all []Op
 			continue
 		}
 		lost := lostRestrictions(old, now, given[key])
-		isUnwaived := keyOf(now) != key || isClosed(old)
+		isReopenedUnasked := isClosed(old) && given[key].Logins == nil
+		isUnwaived := keyOf(now) != key || isReopenedUnasked
 		fallsThrough := len(old.Withheld) > 0 && isUnwaived && !authenticates(now) && len(now.AllowFrom) == 0
 		if names, _ := DescribeRestrictions(lost); names != nil || fallsThrough {
 			all = append(all, Opening{Key: key, before: old, after: now, lost: lost})

@@ -28,8 +28,9 @@ func TestRecovery_OfTheClusterOpensNoPath(t *testing.T) {
 		admin.NodeID = nil
 		careless := admin
 		careless.Hosts = []model.HostInput{{Host: path, Port: new(80)}}
-		fixture.WantText(t, s.try(s.LaunchInstance(fixture.Ctx, careless)), "becomes public")
-		s.must(s.LaunchInstance(fixture.Ctx, admin))
+		fixture.WantText(t, s.try(s.LaunchInstance(fixture.Ctx, careless)), "logins=none")
+		careless.Hosts[0].Logins = []string{}
+		s.must(s.LaunchInstance(fixture.Ctx, careless))
 		fixture.Equal(t, "whether the path is served after the launch", true, isServed())
 		fixture.Equal(t, "the closed paths", 0, len(hosts.DescribeClosedPaths(s.View())))
 	})

@@ -104,8 +104,9 @@ func predecessorWarnings(v View, job *model.VolumeJob) []model.Warning {
 			continue
 		}
 		return []model.Warning{{
-			Code:        model.WarnVolumeMoments,
-			Message:     instance.Name + " gets the data of an earlier instance " + source.Name + ", whose backup this is",
+			Code: model.WarnVolumeMoments,
+			Message: instance.Name + " gets the data of an earlier instance " + source.Name +
+				", whose backup this is",
 			Avoid:       "choose a backup from after its launch: see muster volume list-backups " + volume.Name,
 			Acknowledge: "do nothing",
 		}}

@@ -184,7 +184,8 @@ func TestImportTask_ReportsTheProvenanceOfItsExportOnlyOnRequest(t *testing.T) {
 			_, err := n.part.ServeTransfer(n.t.Context(), model.VolumeTransfer{Volume: "data", Provenance: "text"},
 				client.ExecStreams{Stdout: &archive, Stderr: io.Discard})
 			n.must(err)
-			if got := n.importFrom(strings.NewReader(archive.String()), isWanted); got.Provenance != want || got.Failure != "" {
+			got := n.importFrom(strings.NewReader(archive.String()), isWanted)
+			if got.Provenance != want || got.Failure != "" {
 				n.t.Errorf("result = %+v, want the provenance %q", got, want)
 			}
 		})

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -108,33 +107,14 @@ type deployBench struct {
 
 func newDeployBench(b *testing.B) *deployBench {
 	b.Helper()
-	net, dir, log := newNetwork(b, 0), b.TempDir(), newLogs(b)
-	b.Cleanup(func() { sweepGroups(net.id) })
-	net.start(hostServer, log, "server", "--data-dir", filepath.Join(dir, "server"))
-	key := firstKey(b, filepath.Join(dir, "server"))
-	api, err := client.New(client.Options{URL: "http://127.0.0.1:9000", Key: key, Transport: net.transport(hostServer)})
-	if err != nil {
-		b.Fatal(err)
+	cluster := newBenchCluster(b)
+	cluster.startAgent(b)
+	d := &deployBench{
+		api:      cluster.api,
+		url:      cluster.net.serve(b, hostServer, &artifactServer{files: artifacts(b)}) + "webapp",
+		instance: cluster.launch(b, model.Small),
+		seen:     make(chan *client.Service, 1000),
 	}
-	b.Cleanup(func() { _ = api.Close() })
-	command(b, "muster", "image", "build-minimal", "--state-dir", filepath.Join(dir, "agent"))
-	net.start(hostServer, log, "agent", "--id", "bench", "--state-dir", filepath.Join(dir, "agent"), "--launcher", "direct", "--cgroup-prefix", net.id, "--cpus", "8")
-	files := artifacts(b)
-	d := &deployBench{api: api, url: net.serve(b, hostServer, &artifactServer{files: files}) + "webapp", seen: make(chan *client.Service, 1000)}
-	until(b, "the node is HEALTHY", func() bool {
-		node, err := api.Node(b.Context(), "bench")
-		return err == nil && node.Status == model.Healthy
-	})
-	i, err := api.LaunchInstance(b.Context(), model.LaunchInstanceInput{Type: model.Small, Image: "minimal"})
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.Cleanup(func() { endInstance(b, api, i.ID) })
-	d.instance = i.ID
-	until(b, "the instance is RUNNING", func() bool {
-		now, err := api.Instance(b.Context(), i.ID)
-		return err == nil && now.Status == model.Running
-	})
 	d.watch(b)
 	return d
 }

@@ -1,0 +1,127 @@
+package e2e_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/model"
+)
+
+const (
+	benchServices  = 200
+	benchInstances = 10
+	// benchSettleTime covers the work after the last answer: fetches, reports, the feed and the release of memory.
+	benchSettleTime = 2 * time.Second
+	// benchIdleTime covers one heartbeat.
+	benchIdleTime = 10 * time.Second
+)
+
+// BenchmarkRegisterAndReport measures the CPU time of a real server and agent while one caller registers services with
+// a TTL check, and reports each twice. TEST_PROGRAM selects another binary. Each case runs once: repeat it with -count.
+func BenchmarkRegisterAndReport(b *testing.B) {
+	const gap = 100 * time.Millisecond
+	b.Run("burst/instances", func(b *testing.B) { measureRegistrations(b, benchInstances, 0) })
+	b.Run("burst/external", func(b *testing.B) { measureRegistrations(b, 0, 0) })
+	b.Run("spaced/instances", func(b *testing.B) { measureRegistrations(b, benchInstances, gap) })
+	b.Run("spaced/external", func(b *testing.B) { measureRegistrations(b, 0, gap) })
+}
+
+// measureRegistrations spreads the services over instances; with none, they are external. gap follows each call.
+func measureRegistrations(b *testing.B, instances int, gap time.Duration) {
+	r := &registerBench{benchCluster: newBenchCluster(b), b: b}
+	r.caller.Transport = r.net.transport(hostServer)
+	defer r.caller.CloseIdleConnections()
+	if instances > 0 {
+		r.startAgent(b)
+	}
+	for range instances {
+		r.instances = append(r.instances, r.launch(b, model.Nano))
+	}
+	delay.Sleep(b.Context(), 2*benchSettleTime)
+	r.measureIdle("CPU-ms/empty-second")
+	r.measureCalls("CPU-ms/register", r.register, gap, benchSettleTime)
+	r.wantEntries(0)
+	r.measureIdle("CPU-ms/waiting-second")
+	r.measureCalls("CPU-ms/first-report", r.report, gap, benchSettleTime)
+	r.wantEntries(benchServices)
+	r.measureCalls("CPU-ms/unchanged-report", r.report, gap, 0)
+	b.ReportMetric(0, "ns/op")
+}
+
+// registerBench sends the operations of the README. The Go client would select all fields of each service.
+type registerBench struct {
+	*benchCluster
+	b         *testing.B
+	caller    http.Client
+	instances []model.InstanceID
+}
+
+func (r *registerBench) measureIdle(unit string) {
+	before := r.cpuTime(r.b)
+	delay.Sleep(r.b.Context(), benchIdleTime)
+	r.b.ReportMetric((r.cpuTime(r.b)-before).Seconds()*1000/benchIdleTime.Seconds(), unit)
+}
+
+func (r *registerBench) measureCalls(unit string, call func(service int), gap, settleTime time.Duration) {
+	before := r.cpuTime(r.b)
+	for service := range benchServices {
+		call(service)
+		delay.Sleep(r.b.Context(), gap)
+	}
+	delay.Sleep(r.b.Context(), settleTime)
+	r.b.ReportMetric((r.cpuTime(r.b)-before).Seconds()*1000/benchServices, unit)
+}
+
+func (r *registerBench) register(service int) {
+	input := map[string]any{
+		"name":               fmt.Sprint("api", service),
+		"port":               8000 + service,
+		"checks":             json.RawMessage(`[{"name": "alive", "kind": "TTL", "interval": "1h"}]`),
+		"registerWhenStable": json.RawMessage(`[{"cluster": "bench", "protocol": "http"}]`),
+	}
+	if len(r.instances) > 0 {
+		input["instanceId"] = r.instances[service%len(r.instances)]
+	} else {
+		input["address"] = "127.0.0.1"
+	}
+	r.post(`mutation($input: RegisterServiceInput!) { registerService(input: $input) { service { id health } } }`,
+		input, nil)
+}
+
+func (r *registerBench) report(service int) {
+	input := map[string]any{"serviceId": fmt.Sprint("api", service), "check": "alive", "status": model.CheckOK}
+	r.post(`mutation($input: ReportCheckInput!) { reportCheck(input: $input) { service { id } } }`, input, nil)
+}
+
+func (r *registerBench) wantEntries(want int) {
+	var data struct{ Registrations struct{ Entries []struct{} } }
+	r.post(`{ registrations(cluster: "bench") { entries { port } } }`, nil, &data)
+	if got := len(data.Registrations.Entries); got != want {
+		r.b.Fatalf("the feed has %d entries at the end of the measurement, want %d", got, want)
+	}
+}
+
+// post runs an operation, and decodes its result into data unless that is nil.
+func (r *registerBench) post(query string, input, data any) {
+	body, err := json.Marshal(map[string]any{"query": query, "variables": map[string]any{"input": input}})
+	must(r.b, err)
+	request, err := http.NewRequestWithContext(r.b.Context(), "POST", benchURL+"/graphql", bytes.NewReader(body))
+	must(r.b, err)
+	request.Header.Set("Authorization", "Bearer "+r.key)
+	request.Header.Set("Content-Type", "application/json")
+	response, err := r.caller.Do(request)
+	must(r.b, err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	must(r.b, err)
+	answer := struct{ Data, Errors any }{Data: data}
+	if err := json.Unmarshal(text, &answer); err != nil || answer.Errors != nil {
+		r.b.Fatalf("%s: %s", query, text)
+	}
+}

@@ -7,7 +7,7 @@ import (
 
 // fetch fetches the assignments whenever they may have changed, and after each heartbeat if they have leases.
 func (a *Agent) fetch(ctx context.Context) error {
-	return a.whenever(ctx, a.fetchDue, "the assignments could not be fetched", a.fetchOnce)
+	return a.whenever(ctx, a.fetchDue, "the assignments could not be fetched", a.paced(a.fetchOnce))
 }
 
 // fetchOnce fetches the assignments. They replace the previous ones even if their revision is lower.

@@ -9,7 +9,7 @@ import (
 // report sends a report to the registry whenever the state of the node may have changed. A report that failed is not
 // sent again: the next one has the newest state.
 func (a *Agent) report(ctx context.Context) error {
-	return a.whenever(ctx, a.reportDue, "a report failed", a.reportOnce)
+	return a.whenever(ctx, a.reportDue, "a report failed", a.paced(a.reportOnce))
 }
 
 // reportOnce sends a report, unless the registry has already accepted the same one.

@@ -23,6 +23,8 @@ type serviceRecord struct {
 	Disk       string `json:"disk"` // of its instance
 	Generation int64  `json:"generation"`
 	Record     string `json:"record"`
+
+	encodedBytes int // the size of Record in a report
 }
 
 // serviceRecords are the records of the services on a node.
@@ -42,7 +44,19 @@ func readRecords(dir string) (serviceRecords, error) {
 	if err != nil {
 		return serviceRecords{}, fmt.Errorf("read the records of services in %s: %w", file, err)
 	}
+	records.measure(nil)
 	return records, nil
+}
+
+// measure sets the size of each record. It takes those of unchanged records from previous.
+func (records serviceRecords) measure(previous serviceRecords) {
+	for id, record := range records {
+		record.encodedBytes = previous[id].encodedBytes
+		if record.Record != previous[id].Record {
+			record.encodedBytes = encoded(record.Record)
+		}
+		records[id] = record
+	}
 }
 
 // recordsIn returns the records that come with assignments.
@@ -63,6 +77,7 @@ func recordsIn(desired *model.Assignments) serviceRecords {
 func (a *Agent) storeRecords(desired *model.Assignments) {
 	records := recordsIn(desired)
 	a.mu.Lock()
+	records.measure(a.state.records)
 	if a.state.fromServer(desired) == nil {
 		records = a.state.records // an offline plan has only some of the services
 	}
@@ -106,7 +121,7 @@ func (a *Agent) withRecords(reports []model.InstanceReportInput) {
 		m := &reports[k]
 		for _, id := range byDisk[diskOf(m.Machine)] {
 			r := records[id]
-			if total+encoded(r.Record) > maxRecords {
+			if total+r.encodedBytes > maxRecords {
 				continue
 			}
 			at := slices.IndexFunc(m.Services, func(s model.ServiceReportInput) bool { return s.ID == id })
@@ -120,7 +135,7 @@ func (a *Agent) withRecords(reports []model.InstanceReportInput) {
 				})
 			}
 			m.Services[at].Record = r.Record
-			total += encoded(r.Record)
+			total += r.encodedBytes
 		}
 	}
 }

@@ -251,12 +251,14 @@ func (m *Manager) isFirstMachine(name string) bool {
 	return known && !restarted
 }
 
-// lookAtAll wakes every unit.
-func (m *Manager) lookAtAll() {
+// wakeUnits wakes the units of some services, if they are still managed.
+func (m *Manager) wakeUnits(ids []model.ServiceID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, u := range m.units {
-		u.nudge()
+	for _, id := range ids {
+		if u := m.units[id]; u != nil {
+			u.nudge()
+		}
 	}
 }
 

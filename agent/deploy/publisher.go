@@ -129,7 +129,7 @@ func (p *publisher) publish(ctx context.Context) bool {
 		return false
 	}
 	p.mu.Lock()
-	turned := false
+	var changed []model.ServiceID
 	for id, own := range wanted {
 		reason := ""
 		if err != nil {
@@ -140,15 +140,15 @@ func (p *publisher) publish(ctx context.Context) bool {
 		if !slices.Equal(p.wanted[id], own) {
 			continue // it has changed meanwhile
 		}
-		turned = turned || p.failed[id] != reason || !slices.Equal(p.tried[id], own)
+		if p.failed[id] != reason || !slices.Equal(p.tried[id], own) {
+			changed = append(changed, id)
+		}
 		p.tried[id] = own
 		if p.failed[id] = reason; reason == "" {
 			delete(p.failed, id)
 		}
 	}
 	p.mu.Unlock()
-	if turned {
-		p.m.lookAtAll()
-	}
+	p.m.wakeUnits(changed)
 	return err == nil && len(refused) == 0
 }

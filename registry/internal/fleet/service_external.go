@@ -150,7 +150,7 @@ func (c externalChange) admit(p model.Principal, v View, before, next *model.Ser
 		c.area.checkTarget(next),
 		core.RequireCheckSecrets(v, model.DefaultProject, next.Checks),
 		c.checkEntries(v, next),
-		checkExternalLimits(v, next),
+		checkExternalLimits(v, before, next),
 	)
 }
 
@@ -195,18 +195,13 @@ func (r *Area) requireExternalSupport() error {
 }
 
 // checkExternalLimits returns LIMIT if the server would have too much to check with a new or changed service.
-func checkExternalLimits(v View, next *model.Service) error {
-	count, load := 1, checkLoad(next)
-	for s := range state.ExternalServices(v) {
-		if s.ID != next.ID {
-			count, load = count+1, load+checkLoad(s)
-		}
-	}
+func checkExternalLimits(v View, before, next *model.Service) error {
+	load := state.ExternalLoadAfter(v, before, next)
 	var err *model.Error
 	switch {
-	case count > model.MaxExternalServices:
+	case load.Services > model.MaxExternalServices:
 		err = model.Errorf(model.Limit, "there are %d external services already: remove some", model.MaxExternalServices)
-	case load > model.MaxExternalChecks:
+	case load.Checks > model.MaxExternalChecks*state.CheckLoadUnit:
 		err = model.Errorf(model.Limit, "the server runs at most %d checks every %s: remove some, or lengthen "+
 			"shorter intervals", model.MaxExternalChecks, model.DefaultCheckInterval)
 	default:
@@ -214,15 +209,6 @@ func checkExternalLimits(v View, next *model.Service) error {
 	}
 	err.Details = map[string]any{"limit": "services"}
 	return err
-}
-
-func checkLoad(s *model.Service) (load float64) {
-	for _, check := range s.Checks {
-		if check.Connects() {
-			load += max(1, float64(model.DefaultCheckInterval)/float64(check.Interval))
-		}
-	}
-	return load
 }
 
 // HasSameChecks reports whether two states of an external service are checked alike.

@@ -42,6 +42,7 @@ func (b *Batch) derive(s *model.State) {
 		}
 	}
 	for _, o := range s.Services {
+		b.countExternalLoad(nil, o)
 		if u := uses[NodeOf(b.View.AnyInstance(o.InstanceID))]; u != nil {
 			u.DesiredRevision = max(u.DesiredRevision, o.DesiredRevision)
 		}

@@ -69,6 +69,7 @@ func serviceFacets(s *model.Service) *model.Facets {
 // serviceChanged raises the desired revision of the service's node when its agent has to apply the change.
 func (b *Batch) serviceChanged(c change[model.Service]) {
 	b.indexResident(cmp.Or(c.after, c.before).InstanceID)
+	b.countExternalLoad(c.before, c.after)
 	if c.before != nil && c.after != nil { // a mutation's second write was copied before its first one was applied
 		c.after.DesiredRevision = max(c.after.DesiredRevision, c.before.DesiredRevision)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// byAwaitedCheck is the index of the services for which AwaitsCheck holds, and also its only key.
+// byAwaitedCheck is the index of ServicesAwaitingChecks, and also its only key.
 const byAwaitedCheck = "awaited-check"
 
 // HasUnknownCheck reports whether the server has recorded that a check of a service says UNKNOWN after its start.
@@ -31,14 +31,27 @@ func MarkCheckUnknown(next *model.Service) {
 	next.SetReasonCode(model.BecauseCheckUnknown)
 }
 
-// ServicesAwaitingChecks walks the services for which AwaitsCheck holds. It ignores the scope.
+// ServicesAwaitingChecks walks the services for which AwaitsCheck holds, if a check of theirs can become overdue.
+// It ignores the scope.
 func ServicesAwaitingChecks(v View) iter.Seq[*model.Service] {
 	return tableService.all(v, byAwaitedCheck, byAwaitedCheck)
 }
 
 func awaitedCheckKey(s *model.Service) string {
-	if AwaitsCheck(s) {
+	if AwaitsCheck(s) && canBecomeOverdue(s) {
 		return byAwaitedCheck
 	}
 	return ""
+}
+
+// canBecomeOverdue reports whether a check may stay UNKNOWN without any event that says so. A TTL check that one report
+// decides cannot: it gets that report, or expires.
+func canBecomeOverdue(s *model.Service) bool {
+	return slices.ContainsFunc(s.Checks, func(check model.Check) bool {
+		if check.Kind == model.TTLCheck && max(check.PassAfter, check.FailAfter) <= 1 {
+			return false
+		}
+		isUnknown := func(r model.CheckResult) bool { return r.Name == check.Name && r.Status == model.CheckUnknown }
+		return slices.ContainsFunc(s.CheckResults, isUnknown)
+	})
 }

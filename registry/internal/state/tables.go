@@ -34,6 +34,7 @@ func schemas() []*tableSchema {
 		userSchema(),
 		residentSchema(),
 		tableBlock.schema(primaryText(func(b *addressBlock) string { return b.prefix })),
+		tableExternalLoad.schema(primaryText(func(*ExternalLoad) string { return externalService })),
 	}
 	for _, k := range kinds() {
 		all = append(all, k.schema())

@@ -33,6 +33,10 @@ func (c *Client) followAssignments(
 			for _, id := range got.Gone {
 				changes.Gone = append(changes.Gone, model.InstanceID(id))
 			}
+			changes.PartialTag = got.PartialTag
+			for _, id := range got.Partial {
+				changes.Partial = append(changes.Partial, model.InstanceID(id))
+			}
 			return changes, nil
 		})
 	})

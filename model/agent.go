@@ -99,6 +99,10 @@ type AssignmentChanges struct {
 	Complete    bool   // otherwise Assignments may omit the instances that have not changed
 	Assignments *Assignments
 	Gone        []InstanceID // no longer assigned
+	// PartialTag identifies this answer too, and allows Partial in the next one. An older server sends none.
+	PartialTag string
+	// Partial lists the instances whose Services has only the changed and the new ones.
+	Partial []InstanceID
 }
 
 // Assignment is the requested state of an instance.
@@ -191,6 +195,8 @@ type ReportInstancesInput struct {
 	// than their Epoch. Gone then names those that no longer exist. The client sets both.
 	Since int64    `json:"since,omitempty"`
 	Gone  []string `json:"gone,omitempty"`
+	// Partial names the machines whose Services has only those that are new or changed since then. The client sets it.
+	Partial []string `json:"partial,omitempty"`
 }
 
 // Validate refuses invalid reports.

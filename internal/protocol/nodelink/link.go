@@ -19,8 +19,10 @@ type Link struct {
 
 // knownAssignments has the instances of a node according to the answer with a tag. It is never modified.
 type knownAssignments struct {
-	tag       string
-	instances map[model.InstanceID]*model.Assignment
+	tag string
+	// allowsPartial reports that the server can send and receive only some services of an instance.
+	allowsPartial bool
+	instances     map[model.InstanceID]*model.Assignment
 }
 
 // Assignments fetches the changes, and returns all assignments. Results share the maps and lists of instances.
@@ -38,9 +40,16 @@ func (l *Link) Assignments(fetch func(since string) (*model.AssignmentChanges, e
 		delete(instances, id)
 	}
 	for _, a := range all.Instances {
+		if previous := instances[a.ID]; previous != nil && slices.Contains(changes.Partial, a.ID) {
+			a = withUnchangedServices(a, previous)
+		}
 		instances[a.ID] = a
 	}
-	l.assigned.Store(&knownAssignments{changes.Tag, instances})
+	l.assigned.Store(&knownAssignments{
+		tag:           cmp.Or(changes.PartialTag, changes.Tag),
+		allowsPartial: changes.PartialTag != "",
+		instances:     instances,
+	})
 	all.Instances = make([]*model.Assignment, 0, len(instances))
 	for _, a := range instances {
 		all.Instances = append(all.Instances, new(*a))
@@ -49,4 +58,19 @@ func (l *Link) Assignments(fetch func(since string) (*model.AssignmentChanges, e
 		return cmp.Or(cmp.Compare(len(a.ID), len(b.ID)), cmp.Compare(a.ID, b.ID))
 	})
 	return all, nil
+}
+
+// withUnchangedServices returns a complete copy of a partial assignment.
+func withUnchangedServices(partial, previous *model.Assignment) *model.Assignment {
+	whole := new(*partial)
+	whole.Services = slices.Clone(previous.Services)
+	for _, service := range partial.Services {
+		isSame := func(other *model.ServiceAssignment) bool { return other.ID == service.ID }
+		if k := slices.IndexFunc(previous.Services, isSame); k >= 0 {
+			whole.Services[k] = service
+		} else {
+			whole.Services = append(whole.Services, service)
+		}
+	}
+	return whole
 }

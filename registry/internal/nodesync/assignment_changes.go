@@ -8,6 +8,7 @@ import (
 	mathrand "math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -23,6 +24,7 @@ type lastAnswer struct {
 	completeAt time.Time   // when the node gets everything again
 	base       *lastAnswer // what the node still has if this answer is lost; may be nil
 	volatile   map[model.InstanceID]*model.Assignment
+	services   assignedServices
 	filters    map[string]filter // of the projects in all answers since the last complete one
 	// Every assignment depends on these.
 	lineage  *state.Lineage // another one after the state was loaded again
@@ -41,6 +43,7 @@ func (r *Area) AssignmentChanges(
 	}
 	stored, _ := r.answers.Load(uid)
 	last, _ := stored.(*lastAnswer)
+	since, allowsPartial := strings.CutSuffix(since, partialSuffix)
 	last = last.withTag(since)
 	base := last
 	instances, known := last.outdated(v, n)
@@ -80,6 +83,11 @@ func (r *Area) AssignmentChanges(
 		if known && !assigned[i.ID] {
 			out.Gone = append(out.Gone, i.ID)
 		}
+	}
+	next.services = last.services.after(out)
+	out.PartialTag = next.tag + partialSuffix
+	if allowsPartial {
+		last.services.omitUnchanged(out)
 	}
 	r.answers.Store(uid, next)
 	return out, nil

@@ -46,6 +46,9 @@ func (r *Area) mergeReport(v View, n *model.Node, in *model.ReportInstancesInput
 	if in.AppliedRevision < u.DesiredRevision {
 		next.compared = max(in.AppliedRevision, 0)
 	}
+	if in.Since == 0 && len(in.Partial) > 0 {
+		return nil, excerpt{}, model.InvalidField("partial", "it needs since")
+	}
 	if in.Since == 0 {
 		next.update(in)
 		return next, wholeNode(v, n, in), nil
@@ -56,6 +59,10 @@ func (r *Area) mergeReport(v View, n *model.Node, in *model.ReportInstancesInput
 		last.mark != (state.ReportMark{UID: n.UID, Incarnation: in.Incarnation, Sequence: in.Since}) {
 		return nil, excerpt{}, model.Errorf(model.Conflict,
 			"the server does not have report %d of node %s: send a complete report", in.Since, n.ID)
+	}
+	in, err := last.withUnchangedServices(in)
+	if err != nil {
+		return nil, excerpt{}, err
 	}
 	next.machines = last.machines.Copy()
 	next.update(in)

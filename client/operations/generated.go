@@ -919,6 +919,11 @@ type AssignmentChanges struct {
 	Complete bool `json:"complete"`
 	// The ids of instances that are no longer assigned.
 	Gone []string `json:"gone"`
+	// Pass this as `since`, in place of `tag`, to allow `partial` in the next answer.
+	PartialTag string `json:"partialTag"`
+	// The ids of instances whose `services` has only the changed and the new ones. The others stay as they were, and the new
+	// ones follow them.
+	Partial []string `json:"partial"`
 	// The assignments. Unless they are complete, `instances` may omit those that have not changed.
 	Assignments model.Assignments `json:"-"`
 }
@@ -931,6 +936,12 @@ func (v *AssignmentChanges) GetComplete() bool { return v.Complete }
 
 // GetGone returns AssignmentChanges.Gone, and is useful for accessing the field via an interface.
 func (v *AssignmentChanges) GetGone() []string { return v.Gone }
+
+// GetPartialTag returns AssignmentChanges.PartialTag, and is useful for accessing the field via an interface.
+func (v *AssignmentChanges) GetPartialTag() string { return v.PartialTag }
+
+// GetPartial returns AssignmentChanges.Partial, and is useful for accessing the field via an interface.
+func (v *AssignmentChanges) GetPartial() []string { return v.Partial }
 
 // GetAssignments returns AssignmentChanges.Assignments, and is useful for accessing the field via an interface.
 func (v *AssignmentChanges) GetAssignments() model.Assignments { return v.Assignments }
@@ -975,6 +986,10 @@ type __premarshalAssignmentChanges struct {
 
 	Gone []string `json:"gone"`
 
+	PartialTag string `json:"partialTag"`
+
+	Partial []string `json:"partial"`
+
 	Assignments json.RawMessage `json:"assignments"`
 }
 
@@ -992,6 +1007,8 @@ func (v *AssignmentChanges) __premarshalJSON() (*__premarshalAssignmentChanges, 
 	retval.Tag = v.Tag
 	retval.Complete = v.Complete
 	retval.Gone = v.Gone
+	retval.PartialTag = v.PartialTag
+	retval.Partial = v.Partial
 	{
 
 		dst := &retval.Assignments
@@ -11009,7 +11026,7 @@ type ServiceGroup struct {
 	// Its services by severity. Removed services and stopped replicas are not counted.
 	Counts SeverityCounts `json:"counts"`
 	// How the group has been. Null if nothing is recorded, and in a past state. A key with a scope gets it only for the apps
-	// of its project.
+	// of its project, and without the days of an earlier app with the same name.
 	Uptime *Uptime `json:"uptime"`
 }
 
@@ -29988,6 +30005,8 @@ query ReadAssignmentChanges ($uid: ID!, $incarnation: Int64!, $since: String!) {
 		tag
 		complete
 		gone
+		partialTag
+		partial
 		assignments {
 			... AssignmentsFields
 		}

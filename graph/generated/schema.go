@@ -733,7 +733,7 @@ type Query {
     uid: ID!
     "The incarnation that the agent registered with."
     incarnation: Int64!
-    "The ` + "`" + `tag` + "`" + ` of the last answer. With any other text, the answer is complete."
+    "The ` + "`" + `tag` + "`" + ` or ` + "`" + `partialTag` + "`" + ` of the last answer. With any other text, the answer is complete."
     since: String!
   ): AssignmentChanges @auth(requires: NODE)
 
@@ -4444,7 +4444,7 @@ type ServiceGroup {
   ): ServiceConnection!
   """
   How the group has been. Null if nothing is recorded, and in a past state. A key with a scope gets it only for the apps
-  of its project.
+  of its project, and without the days of an earlier app with the same name.
   """
   uptime(
     "The number of days in UTC, including today, from 1 to 90."
@@ -4482,7 +4482,7 @@ input ServiceGroupFilter {
   search: String
   "Match any of these severities."
   severity: [Severity!]
-  "Also match groups of which only the history is left."
+  "Also match groups of which only the history is left. A key with a scope gets none."
   withRemoved: Boolean
 }
 
@@ -11549,6 +11549,13 @@ type AssignmentChanges {
   assignments: Assignments!
   "The ids of instances that are no longer assigned."
   gone: [ID!]!
+  "Pass this as ` + "`" + `since` + "`" + `, in place of ` + "`" + `tag` + "`" + `, to allow ` + "`" + `partial` + "`" + ` in the next answer."
+  partialTag: String!
+  """
+  The ids of instances whose ` + "`" + `services` + "`" + ` has only the changed and the new ones. The others stay as they were, and the new
+  ones follow them.
+  """
+  partial: [ID!]!
 }
 
 "The requested state of an instance."
@@ -11742,6 +11749,11 @@ input ReportInstancesInput {
   since: Int64! = 0
   "With ` + "`" + `since` + "`" + `: the names of the containers in that report that no longer exist, at most 1,024."
   gone: [String!]
+  """
+  With ` + "`" + `since` + "`" + `: the names of the containers whose ` + "`" + `services` + "`" + ` has only those that are new or differ from that report, at
+  most 1,024. Their other services stay as they were.
+  """
+  partial: [String!]
 }
 
 "An instance as its agent observes it."

@@ -106,34 +106,3 @@ func TestExternalLoad_FollowsChangesAndRestarts(t *testing.T) {
 		wantLoad(2, 5)
 	})
 }
-
-func TestGrowth_AReportDoesNotParseKnownRecords(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := fixture.NewHost(t, fixture.Setup{})
-		defer h.Stop()
-		var reports []model.ServiceReportInput
-		for number := range 30 {
-			input := model.RegisterServiceInput{InstanceID: h.TheInstance.ID, Name: fmt.Sprint("api", number)}
-			service, _, err := h.RegisterService(fixture.Ctx, input)
-			if err != nil {
-				t.Fatal(err)
-			}
-			reports = append(reports, fixture.ServiceReport(service, model.ServiceRunning, model.HealthOK))
-		}
-		report := func() {
-			h.ReportStatus(t, model.Running, reports...)
-			synctest.Wait()
-		}
-		without := testing.AllocsPerRun(5, report)
-		assigned, err := h.Assignments(fixture.Ctx, h.TheNode.UID, h.TheNode.Incarnation)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for k, service := range assigned.Instances[0].Services {
-			reports[k].Record = service.Record
-		}
-		if each := (testing.AllocsPerRun(5, report) - without) / float64(len(reports)); each > 8 {
-			t.Errorf("each record costs %.0f allocations, want at most 8", each)
-		}
-	})
-}

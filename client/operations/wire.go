@@ -2,12 +2,88 @@ package operations
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 )
+
+// convert applies f to each value of a JSON document that is a time.Duration in the Go type t. On the wire, a duration
+// is text such as "10s".
+func convert(b []byte, t reflect.Type, f func(any) (any, error)) ([]byte, error) {
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.UseNumber()
+	var tree any
+	if err := d.Decode(&tree); err != nil {
+		return nil, err
+	}
+	tree, err := convertValue(tree, t, f)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(tree)
+}
+
+func convertValue(tree any, t reflect.Type, f func(any) (any, error)) (_ any, err error) {
+	switch {
+	case tree == nil || t == nil:
+		return tree, nil
+	case t.Kind() == reflect.Pointer:
+		return convertValue(tree, t.Elem(), f)
+	case t == reflect.TypeFor[time.Duration]():
+		return f(tree)
+	}
+	if list, ok := tree.([]any); ok && t.Kind() == reflect.Slice {
+		for i := range list {
+			if list[i], err = convertValue(list[i], t.Elem(), f); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if object, ok := tree.(map[string]any); ok && t.Kind() == reflect.Struct {
+		fields := fieldTypes(t)
+		for name, value := range object {
+			if object[name], err = convertValue(value, fields[strings.ToLower(name)], f); err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
+		}
+	}
+	return tree, nil
+}
+
+// fieldTypes returns the types of a struct's fields by their JSON names in lower case.
+func fieldTypes(t reflect.Type) map[string]reflect.Type {
+	types := map[string]reflect.Type{}
+	for _, field := range reflect.VisibleFields(t) {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		types[strings.ToLower(cmp.Or(name, field.Name))] = field.Type
+	}
+	return types
+}
+
+// toText writes a number of nanoseconds as text.
+func toText(value any) (any, error) {
+	n, ok := value.(json.Number)
+	if !ok {
+		return value, nil
+	}
+	nanoseconds, err := n.Int64()
+	return time.Duration(nanoseconds).String(), err
+}
+
+// toNanoseconds reads a duration from text.
+func toNanoseconds(value any) (any, error) {
+	text, ok := value.(string)
+	if !ok {
+		return value, nil
+	}
+	d, err := time.ParseDuration(text)
+	return int64(d), err
+}
 
 // marshal writes a value with its durations as text.
 func marshal(in any) ([]byte, error) {
@@ -15,25 +91,12 @@ func marshal(in any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b, err = convertDurations(b, reflect.TypeOf(in), toText); err != nil {
-		return nil, err
-	}
-	return sortKeys(b)
-}
-
-func sortKeys(document []byte) ([]byte, error) {
-	decoder := json.NewDecoder(bytes.NewReader(document))
-	decoder.UseNumber()
-	var tree any
-	if err := decoder.Decode(&tree); err != nil {
-		return nil, err
-	}
-	return json.Marshal(tree)
+	return convert(b, reflect.TypeOf(in), toText)
 }
 
 // unmarshal reads a value whose durations are text.
 func unmarshal(b []byte, out any) error {
-	converted, err := convertDurations(b, reflect.TypeOf(out), toNanoseconds)
+	converted, err := convert(b, reflect.TypeOf(out), toNanoseconds)
 	if err != nil {
 		return fmt.Errorf("read an answer: %w", err)
 	}

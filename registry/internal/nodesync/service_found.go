@@ -49,9 +49,6 @@ func (f *finder) find(i *model.Instance, m *model.InstanceReportInput) {
 	}
 	for k := range m.Services {
 		reported := &m.Services[k]
-		if f.isKnownByEpoch(i, m, reported) {
-			continue
-		}
 		record := f.r.parseRecord(reported.Record, i.ID)
 		if reported.Status == model.ServiceRemoving || !f.isUnknown(i, m, reported, record) {
 			continue
@@ -83,13 +80,6 @@ func (f *finder) freeIDs(m *model.InstanceReportInput) {
 			delete(f.present, id)
 		}
 	}
-}
-
-// isKnownByEpoch reports whether the present history has deployed a service, whether or not the rest of its record is
-// valid. That saves parsing the records of an instance's services in each report.
-func (f *finder) isKnownByEpoch(i *model.Instance, m *model.InstanceReportInput, s *model.ServiceReportInput) bool {
-	epoch, found := leadingEpoch(s.Record)
-	return found && !f.isUnknown(i, m, s, nil) && !f.isUnknown(i, m, s, &serviceRecord{Epoch: epoch})
 }
 
 // isUnknown reports whether a reported service was not deployed by the present history.

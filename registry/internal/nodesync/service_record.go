@@ -88,13 +88,6 @@ func unpackRecord(record string) io.Reader {
 	return io.LimitReader(flate.NewReader(deflated), model.MaxRecordBytes)
 }
 
-// leadingEpoch returns the epoch with which a plain record begins.
-func leadingEpoch(record string) (epoch string, found bool) {
-	rest, isPlain := strings.CutPrefix(record, `{"epoch":"`)
-	epoch, _, found = strings.Cut(rest, `"`)
-	return epoch, isPlain && found && !strings.Contains(epoch, `\`)
-}
-
 // parseRecord parses a record from an agent. It returns nil when there is none or when it is invalid.
 func (r *Area) parseRecord(text string, in model.InstanceID) *serviceRecord {
 	var record serviceRecord

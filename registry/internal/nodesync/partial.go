@@ -79,7 +79,8 @@ func (o *inventory) withUnchangedServices(in *model.ReportInstancesInput) (*mode
 			return nil, model.InvalidField("partial", "%s was not in report %d", machine.Machine, in.Since)
 		}
 		isReplaced := func(old model.ServiceReportInput) bool {
-			return slices.ContainsFunc(machine.Services, func(s model.ServiceReportInput) bool { return s.ID == old.ID })
+			isSame := func(s model.ServiceReportInput) bool { return s.ID == old.ID }
+			return slices.ContainsFunc(machine.Services, isSame)
 		}
 		unchanged := slices.DeleteFunc(slices.Clone(previous.Services), isReplaced)
 		machine.Services = append(unchanged, machine.Services...)

@@ -35,7 +35,8 @@ func withLinkedHost(t *testing.T, test func(*testing.T, *linkedHost)) {
 }
 
 func (h *linkedHost) register(name string) {
-	service, _, err := h.RegisterService(fixture.Ctx, model.RegisterServiceInput{InstanceID: h.TheInstance.ID, Name: name})
+	input := model.RegisterServiceInput{InstanceID: h.TheInstance.ID, Name: name}
+	service, _, err := h.RegisterService(fixture.Ctx, input)
 	fixture.Equal(h.t, "the error", nil, err)
 	h.services = append(h.services, fixture.ServiceReport(service, model.ServiceRunning, model.HealthOK))
 }

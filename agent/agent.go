@@ -3,7 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
-	secret "crypto/rand"
+	cryptorand "crypto/rand"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -29,7 +29,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// DefaultListen is the default address for nudges.
+// DefaultListen is the default address for nudges: the server's notifications that the desired state has changed.
 const DefaultListen = "127.0.0.1:8080"
 
 // Options configures an Agent. Driver, Registry and StateDir are required. All other fields have working defaults.
@@ -102,7 +102,7 @@ type IngressOptions struct {
 
 // Agent is the process on a node. See the package documentation.
 type Agent struct {
-	o Options
+	options Options
 
 	fetchDue, passDue, reportDue, registerDue, storeDue loop.Signal
 
@@ -131,25 +131,25 @@ type state struct {
 	port       int
 	registered bool // the registry knows this incarnation, as far as the agent knows
 	// otherCluster reports that the server does not know the node's key; see refusedByOther.
-	otherCluster bool
-	interval     time.Duration
-	desired      *model.Assignments          // the last assignments; nil: not fetched yet
-	fetched      time.Time                   // when desired was fetched
-	told         *model.Assignments          // the last assignments that services received; nil: none yet
-	busy         map[string]step             // steps in progress, by disk
-	failed       map[string]string           // why a launch could not be attempted, by machine
-	pulls        map[string]pull             // downloads of images, by the machine that waits
-	remove       map[string]bool             // machines that the registry has named as terminated
-	revive       map[string]bool             // machines to start again; see identity.Revive
-	past         map[string]bool             // machines that had ended before this agent started and stay ended
-	preparing    bool                        // a launch by an earlier agent is still in progress
-	looking      bool                        // lookAgain runs
-	disks        map[string]diskFigure       // of running machines
-	accepted     *model.ReportInstancesInput // the last report that the registry accepted; nil: unknown
-	reportedAt   time.Time                   // when a report last had the newest runs of all checks
-	sequence     int64
-	taken        int64             // sequence of accepted; 0: it came with a registration
-	usage        *model.UsageInput // the last measurement; nil: none yet
+	otherCluster     bool
+	interval         time.Duration
+	desired          *model.Assignments          // the last assignments; nil: not fetched yet
+	fetched          time.Time                   // when desired was fetched
+	applied          *model.Assignments          // the last assignments that services received; nil: none yet
+	busy             map[string]step             // steps in progress, by disk
+	failed           map[string]string           // why a launch could not be attempted, by machine
+	pulls            map[string]pull             // downloads of images, by the machine that waits
+	remove           map[string]bool             // machines that the registry has named as terminated
+	revive           map[string]bool             // machines to start again; see identity.Revive
+	past             map[string]bool             // machines that had ended before this agent started and stay ended
+	preparing        bool                        // a launch by an earlier agent is still in progress
+	polling          bool                        // pollEarlierLaunch runs
+	disks            map[string]diskFigure       // of running machines
+	accepted         *model.ReportInstancesInput // the last report that the registry accepted; nil: unknown
+	reportedAt       time.Time                   // when a report last had the newest runs of all checks
+	sequence         int64
+	acceptedSequence int64             // sequence of accepted; 0: it came with a registration
+	usage            *model.UsageInput // the last measurement; nil: none yet
 	// conditions are the node's problems, by the part of the agent that has found them.
 	conditions map[string][]model.NodeConditionInput
 	records    serviceRecords // from the last assignments, or from an earlier agent
@@ -157,84 +157,91 @@ type state struct {
 }
 
 // New returns an agent. Run starts its work. INVALID: a required option is missing.
-func New(o Options) (*Agent, error) {
+func New(options Options) (*Agent, error) {
 	switch {
-	case o.Driver == nil:
+	case options.Driver == nil:
 		return nil, model.InvalidField("driver", "it is missing; the agent runs instances with it")
-	case o.Registry == nil:
+	case options.Registry == nil:
 		return nil, model.InvalidField("registry", "it is missing; the agent registers the node there")
-	case o.StateDir == "":
+	case options.StateDir == "":
 		return nil, model.InvalidField("stateDir",
 			"it is empty; set the directory of the agent's state with --state-dir")
 	}
-	if o.Listen == "" {
-		o.Listen = DefaultListen
+	if options.Listen == "" {
+		options.Listen = DefaultListen
 	}
-	if o.Role == "" {
-		o.Role = model.Compute
+	if options.Role == "" {
+		options.Role = model.Compute
 	}
-	if o.Grace <= 0 {
-		o.Grace = 10 * time.Second
+	if options.Grace <= 0 {
+		options.Grace = 10 * time.Second
 	}
-	if o.Parallel <= 0 {
-		o.Parallel = 4
+	if options.Parallel <= 0 {
+		options.Parallel = 4
 	}
-	if o.Interval <= 0 {
-		o.Interval = 10 * time.Second
+	if options.Interval <= 0 {
+		options.Interval = 10 * time.Second
 	}
-	if o.Random == nil {
-		o.Random = rand.Float64
+	if options.Random == nil {
+		options.Random = rand.Float64
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
+	if options.Logger == nil {
+		options.Logger = slog.New(slog.DiscardHandler)
 	}
-	if err := o.fill(); err != nil {
+	if err := options.fill(); err != nil {
 		return nil, err
 	}
-	a := &Agent{
-		o: o, ports: make(chan port, 1), partFailure: make(chan error),
-		fetchDue: loop.NewSignal(), passDue: loop.NewSignal(), reportDue: loop.NewSignal(),
-		registerDue: loop.NewSignal(), storeDue: loop.NewSignal(),
+	agent := &Agent{
+		options:     options,
+		ports:       make(chan port, 1),
+		partFailure: make(chan error),
+		fetchDue:    loop.NewSignal(),
+		passDue:     loop.NewSignal(),
+		reportDue:   loop.NewSignal(),
+		registerDue: loop.NewSignal(),
+		storeDue:    loop.NewSignal(),
 		state: state{
-			interval: o.Interval,
-			busy:     map[string]step{}, failed: map[string]string{},
-			pulls:  map[string]pull{},
-			remove: map[string]bool{}, revive: map[string]bool{},
+			interval: options.Interval,
+			busy:     map[string]step{},
+			failed:   map[string]string{},
+			pulls:    map[string]pull{},
+			remove:   map[string]bool{},
+			revive:   map[string]bool{},
 		},
 	}
-	a.traffic = a.newTraffic()
-	a.services = deploy.New(a.deployment())
-	a.volumes = a.newVolumes()
-	a.sessions = a.newSessions()
-	host, _ := o.Driver.(apporder.Host)
-	a.order = apporder.NewTracker(apporder.Options{
+	agent.traffic = agent.newTraffic()
+	agent.services = deploy.New(agent.deployOptions())
+	agent.volumes = agent.newVolumes()
+	agent.sessions = agent.newSessions()
+	host, _ := options.Driver.(apporder.Host)
+	agent.order = apporder.NewTracker(apporder.Options{
 		Host:    host,
-		Grace:   cmp.Or(o.Deploy.StopGrace, o.Grace),
-		Reports: a.services.Reports,
-		Logger:  o.Logger,
+		Grace:   cmp.Or(options.Deploy.StopGrace, options.Grace),
+		Reports: agent.services.Reports,
+		Logger:  options.Logger,
 	})
 	if host != nil {
-		a.traffic.AddConsumer(a.order)
+		agent.traffic.AddConsumer(agent.order)
 	}
-	return a, nil
+	return agent, nil
 }
 
 // Run runs the agent. It must be called only once. It returns nil when ctx ends, and an error when the agent cannot
 // start or has to stop: SUPERSEDED, DUPLICATE_IDENTITY or FORBIDDEN from the registry, and at the first registration
 // also errors that only a change of its settings can solve. The instances continue in any case.
 func (a *Agent) Run(ctx context.Context) error {
-	diskreserve.Release(a.o.StateDir, startParts)
-	file, err := openIdentity(ctx, a.o.StateDir)
+	diskreserve.Release(a.options.StateDir, startParts)
+	file, err := openIdentity(ctx, a.options.StateDir)
 	if err != nil {
 		return err
 	}
 	defer file.close()
 	if file.damage != nil {
-		a.o.Logger.Warn("the agent's identity file is damaged; restoring it from its copy",
+		a.options.Logger.Warn("the agent's identity file is damaged; restoring it from its copy",
 			"file", file.path, "err", file.damage)
 	}
-	a.o.Credentials.mend(a.o.Logger)
-	if err := a.begin(ctx, file); err != nil {
+	a.options.Credentials.mend(a.options.Logger)
+	if err := a.startIncarnation(ctx, file); err != nil {
 		return err
 	}
 	if err := a.openPort(ctx); err != nil {
@@ -248,21 +255,21 @@ func (a *Agent) Run(ctx context.Context) error {
 		a.order.NoteBoot()
 		a.ranking.update(a.rankDiskUsers(ctx))
 	}
-	whole := ctx
+	parentCtx := ctx
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return a.awaitPartFailure(ctx) })
-	group.Go(func() error { return a.serve(ctx) })
-	group.Go(func() error { return a.beat(ctx) })
-	group.Go(func() error { return a.fetch(ctx) })
+	group.Go(func() error { return a.serveNudges(ctx) })
+	group.Go(func() error { return a.keepRegistered(ctx) })
+	group.Go(func() error { return a.followAssignments(ctx) })
 	group.Go(func() error { return a.keepOfflinePlan(ctx) })
-	group.Go(func() error { return a.report(ctx) })
-	group.Go(func() error { return a.watch(ctx) })
+	group.Go(func() error { return a.sendReports(ctx) })
+	group.Go(func() error { return a.watchDriver(ctx) })
 	group.Go(func() error { return a.sessions.Run(ctx) })
-	group.Go(func() error { return a.measure(ctx) })
+	group.Go(func() error { return a.measureUsage(ctx) })
 	group.Go(func() error { return a.measureDisks(ctx) })
 	group.Go(func() error { return a.keepDiskReserve(ctx) })
-	group.Go(func() error { return a.examine(ctx) })
-	group.Go(func() error { return a.examineUnits(ctx) })
+	group.Go(func() error { return a.monitorHost(ctx) })
+	group.Go(func() error { return a.monitorUnits(ctx) })
 	group.Go(func() error { return a.renew(ctx) })
 	group.Go(func() error { return a.traffic.Run(ctx) })
 	group.Go(func() error { return a.reconcile(ctx) })
@@ -271,70 +278,72 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.order.Run(ctx) })
 	err = group.Wait()
 	if removal.Is(err) { // otherwise a boot without a server would start apps that run elsewhere now
-		a.deleteOfflinePlan(filepath.Join(a.o.StateDir, offlineName))
+		a.deleteOfflinePlan(filepath.Join(a.options.StateDir, offlineName))
 	}
-	if whole.Err() != nil {
-		a.farewell(context.WithoutCancel(whole))
+	if parentCtx.Err() != nil {
+		a.announceShutdown(context.WithoutCancel(parentCtx))
 	}
 	return err
 }
 
-// begin starts a new incarnation, and records which machines a restart of the host has ended.
-func (a *Agent) begin(ctx context.Context, file *identityFile) error {
-	machines, err := a.o.Driver.List(ctx)
+// startIncarnation starts a new incarnation, and records which machines a restart of the host has ended.
+func (a *Agent) startIncarnation(ctx context.Context, file *identityFile) error {
+	machines, err := a.options.Driver.List(ctx)
 	if err != nil {
 		return fmt.Errorf("list the instances of this node: %w", err)
 	}
 	a.order.SetInstances(nil, machines)
-	err = file.update(func(is *identity) {
-		restarted := is.BootID != "" && is.BootID != a.o.BootID
-		is.Incarnation++
-		if a.o.Credentials != nil {
-			is.become(a.o.Credentials.UID(), machines)
+	err = file.update(func(self *identity) {
+		restarted := self.BootID != "" && self.BootID != a.options.BootID
+		self.Incarnation++
+		if a.options.Credentials != nil {
+			self.become(a.options.Credentials.UID(), machines)
 		}
-		is.Birth = cmp.Or(is.Birth, secret.Text())
-		is.BootID = a.o.BootID
-		is.Revive = toRevive(machines, is.Revive, restarted)
+		self.Birth = cmp.Or(self.Birth, cryptorand.Text())
+		self.BootID = a.options.BootID
+		self.Revive = machinesToRevive(machines, self.Revive, restarted)
 	})
 	if err != nil {
 		return err
 	}
-	is := file.read()
-	records, err := readRecords(a.o.StateDir)
+	self := file.read()
+	records, err := readRecords(a.options.StateDir)
 	if err != nil {
-		a.o.Logger.Warn("the records of services cannot be read; a server restored from a backup may not list them",
-			"node", a.o.ID, "err", err)
+		a.options.Logger.Warn(
+			"the records of services cannot be read; a server restored from a backup may not list them",
+			"node", a.options.ID, "err", err)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.state.file, a.state.records = file, records
-	for _, machine := range is.Revive {
-		a.state.revive[machine] = true
+	for _, name := range self.Revive {
+		a.state.revive[name] = true
 	}
 	a.state.past = map[string]bool{}
-	for _, m := range machines {
-		a.state.past[m.Spec.Machine] = m.State == driver.Exited && !a.state.revive[m.Spec.Machine]
+	for _, machine := range machines {
+		a.state.past[machine.Spec.Machine] = machine.State == driver.Exited && !a.state.revive[machine.Spec.Machine]
 	}
-	a.o.Logger.Info("the agent started", "node", a.o.ID, "incarnation", is.Incarnation,
-		"machines", len(machines), "revive", len(is.Revive))
+	a.options.Logger.Info("the agent started", "node", a.options.ID, "incarnation", self.Incarnation,
+		"machines", len(machines), "revive", len(self.Revive))
 	return nil
 }
 
-// toRevive returns the machines to start again: the ones that the host's last restart has ended, and the ones that are
-// left from earlier restarts. Machines that had ended before the restart stay ended.
-func toRevive(machines []driver.Status, before []string, restarted bool) []string {
+// machinesToRevive returns the machines to start again: the ones that the host's last restart has ended, and the ones
+// that are left from earlier restarts. Machines that had ended before the restart stay ended.
+func machinesToRevive(machines []driver.Status, before []string, restarted bool) []string {
 	var revive []string
-	for _, m := range machines {
-		cut := restarted && endCode(m) == model.BecauseNodeRestarted || slices.Contains(before, m.Spec.Machine)
-		if m.State == driver.Exited && cut {
-			revive = append(revive, m.Spec.Machine)
+	for _, machine := range machines {
+		endedByRestart := restarted && endCode(machine) == model.BecauseNodeRestarted
+		isLeftOver := slices.Contains(before, machine.Spec.Machine)
+		if machine.State == driver.Exited && (endedByRestart || isLeftOver) {
+			revive = append(revive, machine.Spec.Machine)
 		}
 	}
 	return revive
 }
 
 // identity returns the agent's identity; false: Run has not read it yet.
-func (a *Agent) identity() (is identity, ok bool) {
+func (a *Agent) identity() (self identity, ok bool) {
 	a.mu.Lock()
 	file := a.state.file
 	a.mu.Unlock()
@@ -344,9 +353,9 @@ func (a *Agent) identity() (is identity, ok bool) {
 	return file.read(), true
 }
 
-// watch triggers a reconciliation and a report whenever the driver reports a change.
-func (a *Agent) watch(ctx context.Context) error {
-	for range a.o.Driver.Watch(ctx) {
+// watchDriver triggers a reconciliation and a report whenever the driver reports a change.
+func (a *Agent) watchDriver(ctx context.Context) error {
+	for range a.options.Driver.Watch(ctx) {
 		a.passDue.Raise()
 		a.reportDue.Raise()
 	}

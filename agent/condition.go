@@ -24,8 +24,8 @@ func (a *Agent) setConditions(part string, found []model.NodeConditionInput) {
 }
 
 // runsNothing reports whether a condition says that the node starts no programs at all.
-func runsNothing(c model.NodeConditionInput) bool {
-	return c.Code == model.CannotLaunch || c.Code == model.Simulated
+func runsNothing(condition model.NodeConditionInput) bool {
+	return condition.Code == model.CannotLaunch || condition.Code == model.Simulated
 }
 
 // conditionsLocked returns the problems that all parts have found, sorted by code and object, at most
@@ -35,8 +35,8 @@ func (a *Agent) conditionsLocked() *[]model.NodeConditionInput {
 	if len(all) == 0 {
 		return nil
 	}
-	slices.SortFunc(all, func(x, y model.NodeConditionInput) int {
-		return cmp.Or(strings.Compare(x.Code, y.Code), strings.Compare(x.Object, y.Object))
+	slices.SortFunc(all, func(left, right model.NodeConditionInput) int {
+		return cmp.Or(strings.Compare(left.Code, right.Code), strings.Compare(left.Object, right.Object))
 	})
 	all = all[:min(len(all), model.MaxNodeConditions)]
 	return &all

@@ -104,14 +104,14 @@ func OpenCredentials(dir string) (*Credentials, error) {
 }
 
 func (c *Credentials) useJoined(text []byte) error {
-	var is joined
-	if err := json.Unmarshal(text, &is); err != nil {
+	var self joined
+	if err := json.Unmarshal(text, &self); err != nil {
 		return err
 	}
-	if is.UID == "" || is.Server == "" {
+	if self.UID == "" || self.Server == "" {
 		return errors.New("it names no node or no server")
 	}
-	c.joined = is
+	c.joined = self
 	return nil
 }
 

@@ -27,7 +27,7 @@ type diskFigure struct {
 // measureDisks regularly measures the disk usage of running machines, which the heartbeats report. When ctx ends, it
 // waits for measurements in progress.
 func (a *Agent) measureDisks(ctx context.Context) error {
-	disks, ok := a.o.Driver.(driver.Disks)
+	disks, ok := a.options.Driver.(driver.Disks)
 	if !ok {
 		return nil
 	}
@@ -49,7 +49,7 @@ func (a *Agent) measureDisks(ctx context.Context) error {
 // dueDisks returns the machines whose disks are due for a measurement, and marks them as busy. It forgets the figures
 // of machines that no longer run.
 func (a *Agent) dueDisks(ctx context.Context) (due []string) {
-	machines, err := a.o.Driver.List(ctx)
+	machines, err := a.options.Driver.List(ctx)
 	if err != nil {
 		return nil // reported by other parts of the agent
 	}
@@ -76,7 +76,8 @@ func (a *Agent) measureDisk(ctx context.Context, disks driver.Disks, machine str
 	began := time.Now()
 	bytes, err := disks.DiskUsage(ctx, machine)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, driver.ErrNotFound) {
-		a.o.Logger.Warn("an instance's disk usage cannot be measured", "node", a.o.ID, "machine", machine, "err", err)
+		a.options.Logger.Warn("an instance's disk usage cannot be measured",
+			"node", a.options.ID, "machine", machine, "err", err)
 	}
 	a.setDisk(machine, func(f *diskFigure) {
 		f.busy = false

@@ -55,12 +55,12 @@ func diskUserOf(project, app, instance string) string {
 
 // keepDiskReserve holds disk space back, and ranks the users of the disk while that is full, until ctx ends.
 func (a *Agent) keepDiskReserve(ctx context.Context) error {
-	if _, ok := a.o.Driver.(driver.Disks); !ok {
+	if _, ok := a.options.Driver.(driver.Disks); !ok {
 		return nil
 	}
 	var schedule loop.DiskSchedule
 	for pause := time.Second; delay.Sleep(ctx, pause); pause = delay.Aligned(a.interval()) {
-		diskreserve.Fill(a.o.StateDir)
+		diskreserve.Fill(a.options.StateDir)
 		if began := time.Now(); !a.isDiskFull("disks") && !a.isDiskFull("volumes") {
 			schedule = loop.DiskSchedule{}
 			a.ranking.update(nil)
@@ -74,13 +74,13 @@ func (a *Agent) keepDiskReserve(ctx context.Context) error {
 
 // isDiskFull examines a part of the state directory, which may be a disk of its own.
 func (a *Agent) isDiskFull(part string) bool {
-	return model.CodeOf(diskreserve.CheckRoom(filepath.Join(a.o.StateDir, part), 0)) == model.Limit
+	return model.CodeOf(diskreserve.CheckRoom(filepath.Join(a.options.StateDir, part), 0)) == model.Limit
 }
 
 // rankDiskUsers measures what all machines have on full disks. An app that has filled one has often crashed.
 func (a *Agent) rankDiskUsers(ctx context.Context) []diskUser {
-	disks, hasDisks := a.o.Driver.(driver.Disks)
-	volumes, hasVolumes := a.o.Driver.(driver.VolumeSizes)
+	disks, hasDisks := a.options.Driver.(driver.Disks)
+	volumes, hasVolumes := a.options.Driver.(driver.VolumeSizes)
 	hasDisks, hasVolumes = hasDisks && a.isDiskFull("disks"), hasVolumes && a.isDiskFull("volumes")
 	if !hasDisks && !hasVolumes {
 		return nil
@@ -105,7 +105,7 @@ func (a *Agent) rankDiskUsers(ctx context.Context) []diskUser {
 			return nil
 		})
 	}
-	machines, _ := a.o.Driver.List(ctx) // reported by other parts of the agent
+	machines, _ := a.options.Driver.List(ctx) // reported by other parts of the agent
 	for _, m := range machines {
 		user := diskUserOf(m.Spec.Project, m.Spec.App, m.Spec.Instance)
 		if hasDisks && m.Spec.Root == nil {
@@ -189,7 +189,7 @@ func (a *Agent) awaitTurn(ctx context.Context, s step) bool {
 
 // makeRoomForRelaunch frees a part of the reserve if the disk has no space left.
 func (a *Agent) makeRoomForRelaunch() {
-	diskreserve.Release(a.o.StateDir, 1)
+	diskreserve.Release(a.options.StateDir, 1)
 	a.ranking.mu.Lock()
 	defer a.ranking.mu.Unlock()
 	a.ranking.launched = time.Now()

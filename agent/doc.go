@@ -1,6 +1,9 @@
 // Package agent is the process on a node. It registers the node, sends heartbeats, fetches the desired state from the
 // registry, applies it through a driver.Driver, and reports the state of the node.
 //
+// A machine is one start of an instance, which the manual calls a container. Each new start has a higher generation,
+// and all generations share a disk.
+//
 // Guarantees:
 //   - Machines outlive their agent, and the next agent adopts them while they run.
 //   - Two generations of an instance never run at the same time.

@@ -20,7 +20,7 @@ type portReserver interface{ ReservedPorts() []model.ReservedPort }
 func (a *Agent) features() []string {
 	features := slices.Concat(model.Features(), a.traffic.DirectoryFeatures(), a.portFeatures(),
 		a.volumes.Features(), a.traffic.RouteFeatures(), a.sessions.Features(), []string{agentport.SocketNudges})
-	if host, ok := a.o.Driver.(driver.UserNamespaces); ok && host.CheckUserNamespaces() != nil {
+	if host, ok := a.options.Driver.(driver.UserNamespaces); ok && host.CheckUserNamespaces() != nil {
 		features = slices.DeleteFunc(features, func(name string) bool { return name == model.FeatureUserNamespace })
 	}
 	if a.movedPort() != 0 {
@@ -31,10 +31,10 @@ func (a *Agent) features() []string {
 
 // portFeatures returns the features that depend on the node's ports.
 func (a *Agent) portFeatures() (features []string) {
-	if ports, ok := a.o.Deploy.Ports.(limitedPorts); ok && ports.DefaultAddress() != "" {
+	if ports, ok := a.options.Deploy.Ports.(limitedPorts); ok && ports.DefaultAddress() != "" {
 		features = append(features, model.PublishFeature(ports.DefaultAddress()))
 	}
-	if ports, ok := a.o.Deploy.Ports.(portReserver); ok {
+	if ports, ok := a.options.Deploy.Ports.(portReserver); ok {
 		for _, p := range ports.ReservedPorts() {
 			features = append(features, p.Feature())
 		}
@@ -44,7 +44,7 @@ func (a *Agent) portFeatures() (features []string) {
 
 // hostPaths returns the host's paths that instances may mount.
 func (a *Agent) hostPaths() []string {
-	if host, ok := a.o.Driver.(driver.Volumes); ok {
+	if host, ok := a.options.Driver.(driver.Volumes); ok {
 		return host.HostPaths()
 	}
 	return nil
@@ -52,22 +52,22 @@ func (a *Agent) hostPaths() []string {
 
 // diskLimits reports whether the size of disks can be limited.
 func (a *Agent) diskLimits(ctx context.Context) bool {
-	host, ok := a.o.Driver.(driver.Disks)
+	host, ok := a.options.Driver.(driver.Disks)
 	return ok && host.DiskLimits(ctx) == nil
 }
 
 // checkAbilities returns an error if the driver lacks an ability that the assignment needs.
 func (a *Agent) checkAbilities(w *model.Assignment) error {
-	if _, ok := a.o.Driver.(driver.Volumes); !ok && len(w.Volumes) > 0 {
+	if _, ok := a.options.Driver.(driver.Volumes); !ok && len(w.Volumes) > 0 {
 		return errors.New("this node does not support volumes: launch the instance on another node")
 	}
-	if _, ok := a.o.Driver.(driver.Leases); !ok && w.Lease > 0 {
+	if _, ok := a.options.Driver.(driver.Leases); !ok && w.Lease > 0 {
 		return errors.New("this node cannot enforce leases, which exclusive apps need")
 	}
-	if _, ok := a.o.Driver.(driver.UserNamespaces); !ok && w.Runtime.HasUserNamespace() {
+	if _, ok := a.options.Driver.(driver.UserNamespaces); !ok && w.Runtime.HasUserNamespace() {
 		return errors.New("this node cannot give instances a user namespace: launch the instance on another node")
 	}
-	if _, ok := a.o.Driver.(driver.Disks); !ok && w.DiskLimitMB > 0 {
+	if _, ok := a.options.Driver.(driver.Disks); !ok && w.DiskLimitMB > 0 {
 		return errors.New("this node cannot limit disks: launch the instance on another node, or without a limit")
 	}
 	return nil

@@ -5,27 +5,28 @@ import (
 	"time"
 )
 
-// fetch fetches the assignments whenever they may have changed, and after each heartbeat if they have leases.
-func (a *Agent) fetch(ctx context.Context) error {
-	return a.whenever(ctx, a.fetchDue, "the assignments could not be fetched", a.paced(a.fetchOnce))
+// followAssignments fetches the assignments whenever they may have changed, and after each heartbeat if they have
+// leases.
+func (a *Agent) followAssignments(ctx context.Context) error {
+	return a.runWhenDue(ctx, a.fetchDue, "the assignments could not be fetched", a.rateLimited(a.fetchAssignments))
 }
 
-// fetchOnce fetches the assignments. They replace the previous ones even if their revision is lower.
-func (a *Agent) fetchOnce(ctx context.Context) error {
-	is, _ := a.identity()
-	if is.UID == "" || !a.isRegistered() {
+// fetchAssignments fetches the assignments. They replace the previous ones even if their revision is lower.
+func (a *Agent) fetchAssignments(ctx context.Context) error {
+	self, _ := a.identity()
+	if self.UID == "" || !a.isRegistered() {
 		return nil // registering triggers a fetch
 	}
 	asked := a.leaseClock()
-	desired, err := a.o.Registry.Assignments(ctx, is.UID, is.Incarnation)
+	desired, err := a.options.Registry.Assignments(ctx, self.UID, self.Incarnation)
 	if err != nil {
 		return err
 	}
 	a.mu.Lock()
 	before := a.state.desired
 	a.state.desired, a.state.fetched = desired, time.Now()
-	a.pruneLocked()
-	a.giveUpPullsLocked()
+	a.pruneFailedLaunchesLocked()
+	a.cancelUnwantedPullsLocked()
 	// Under mu, so that no machine gets a lease from newer assignments than its services, or is launched without it.
 	if hasLeases(desired) || hasLeases(before) {
 		a.renewLeases(ctx, desired, asked)
@@ -33,8 +34,9 @@ func (a *Agent) fetchOnce(ctx context.Context) error {
 	a.mu.Unlock()
 	a.volumes.NoteAssignments()
 	a.storeDue.Raise()
-	if before == nil || before.Epoch != desired.Epoch || before.DesiredRevision != desired.DesiredRevision {
-		a.o.Logger.Info("the desired state changed", "node", a.o.ID,
+	hasChanged := before == nil || before.Epoch != desired.Epoch || before.DesiredRevision != desired.DesiredRevision
+	if hasChanged {
+		a.options.Logger.Info("the desired state changed", "node", a.options.ID,
 			"revision", desired.DesiredRevision, "instances", len(desired.Instances))
 	}
 	a.passDue.Raise()
@@ -42,11 +44,11 @@ func (a *Agent) fetchOnce(ctx context.Context) error {
 	return nil
 }
 
-// pruneLocked forgets the failed launches of machines that are no longer wanted.
-func (a *Agent) pruneLocked() {
+// pruneFailedLaunchesLocked forgets the failed launches of machines that are no longer wanted.
+func (a *Agent) pruneFailedLaunchesLocked() {
 	wanted := map[string]bool{}
-	for _, w := range a.state.desired.Instances {
-		wanted[w.Machine] = true
+	for _, assignment := range a.state.desired.Instances {
+		wanted[assignment.Machine] = true
 	}
 	for machine := range a.state.failed {
 		if !wanted[machine] {
@@ -55,8 +57,8 @@ func (a *Agent) pruneLocked() {
 	}
 }
 
-// named records the machines that the registry has named as terminated.
-func (a *Agent) named(machines []string) {
+// markForRemoval records the machines that the registry has named as terminated.
+func (a *Agent) markForRemoval(machines []string) {
 	if len(machines) == 0 {
 		return
 	}
@@ -64,7 +66,7 @@ func (a *Agent) named(machines []string) {
 	for _, machine := range machines {
 		a.state.remove[machine] = true
 	}
-	a.giveUpPullsLocked()
+	a.cancelUnwantedPullsLocked()
 	a.mu.Unlock()
 	a.fetchDue.Raise() // the present assignments may still contain them
 	a.passDue.Raise()

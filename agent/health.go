@@ -13,12 +13,12 @@ import (
 // unitsInterval is the interval between two examinations of the units in instances. Each starts a process per instance.
 const unitsInterval = time.Minute
 
-// examine looks for problems of the host until ctx ends. The heartbeats report them.
-func (a *Agent) examine(ctx context.Context) error {
-	if host, ok := a.o.Driver.(driver.Health); ok {
-		a.repeat(ctx, "host", a.interval, func(ctx context.Context) []model.NodeConditionInput {
+// monitorHost looks for problems of the host until ctx ends. The heartbeats report them.
+func (a *Agent) monitorHost(ctx context.Context) error {
+	if host, ok := a.options.Driver.(driver.Health); ok {
+		a.pollConditions(ctx, "host", a.interval, func(ctx context.Context) []model.NodeConditionInput {
 			found := host.Problems(ctx)
-			if slices.ContainsFunc(found, func(c model.NodeConditionInput) bool { return c.Code == model.SlowBoot }) {
+			if slices.ContainsFunc(found, isSlowBoot) {
 				a.passDue.Raise() // no event tells that a boot has begun to hang
 			}
 			return append(a.ranking.addTo(found), a.volumes.FindWithheld()...)
@@ -27,18 +27,24 @@ func (a *Agent) examine(ctx context.Context) error {
 	return nil
 }
 
-// examineUnits looks for failed units inside instances until ctx ends.
-func (a *Agent) examineUnits(ctx context.Context) error {
-	if host, ok := a.o.Driver.(driver.Health); ok {
-		a.repeat(ctx, "units", func() time.Duration { return unitsInterval }, host.FailedUnits)
+func isSlowBoot(condition model.NodeConditionInput) bool { return condition.Code == model.SlowBoot }
+
+// monitorUnits looks for failed units inside instances until ctx ends.
+func (a *Agent) monitorUnits(ctx context.Context) error {
+	if host, ok := a.options.Driver.(driver.Health); ok {
+		a.pollConditions(ctx, "units", func() time.Duration { return unitsInterval }, host.FailedUnits)
 	}
 	return nil
 }
 
-// repeat calls find until ctx ends, with a pause after each call, and replaces the conditions of a part of the agent.
-func (a *Agent) repeat(ctx context.Context, part string, pause func() time.Duration, find func(context.Context) []model.NodeConditionInput) {
+// pollConditions calls find until ctx ends, with a pause after each call, and replaces the conditions of a part of the
+// agent.
+func (a *Agent) pollConditions(
+	ctx context.Context, part string, pause func() time.Duration, find func(context.Context) []model.NodeConditionInput,
+) {
 	for {
-		if found := find(ctx); ctx.Err() == nil {
+		found := find(ctx)
+		if ctx.Err() == nil {
 			a.setConditions(part, found)
 		}
 		if !delay.Sleep(ctx, delay.Aligned(pause())) {

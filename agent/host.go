@@ -120,13 +120,13 @@ func (o *Options) reachedAt(listening net.Addr) (string, int, error) {
 // limitTotalMemory keeps all instances together within the memory that the node offers. Even if it offers more than
 // the host has, some memory is left for the agent and the server.
 func (a *Agent) limitTotalMemory(ctx context.Context) {
-	pool, ok := a.o.Driver.(driver.MemoryPool)
+	pool, ok := a.options.Driver.(driver.MemoryPool)
 	if !ok {
 		return
 	}
-	ceiling := a.o.MemoryMB
+	ceiling := a.options.MemoryMB
 	if total, err := memory("MemTotal"); err == nil {
-		ceiling = max(min(max(a.o.MemoryMB, total-total/reservePart), total-leastReserve), total/2)
+		ceiling = max(min(max(a.options.MemoryMB, total-total/reservePart), total-leastReserve), total/2)
 	}
-	pool.LimitTotalMemory(ctx, a.o.MemoryMB, ceiling)
+	pool.LimitTotalMemory(ctx, a.options.MemoryMB, ceiling)
 }

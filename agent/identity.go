@@ -102,9 +102,9 @@ func openIdentity(ctx context.Context, dir string) (*identityFile, error) {
 	f := &identityFile{path: filepath.Join(dir, identityName), lock: lock}
 	f.now, err = readIdentity(f.path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		is, copyErr := readIdentity(filepath.Join(dir, identityCopy))
+		self, copyErr := readIdentity(filepath.Join(dir, identityCopy))
 		if copyErr == nil {
-			f.now, f.damage = is, err
+			f.now, f.damage = self, err
 			return f, nil
 		}
 		_ = lock.Close()
@@ -115,20 +115,20 @@ func openIdentity(ctx context.Context, dir string) (*identityFile, error) {
 	return f, nil
 }
 
-func readIdentity(path string) (is identity, err error) {
+func readIdentity(path string) (self identity, err error) {
 	text, err := os.ReadFile(path)
 	if err == nil {
-		err = json.Unmarshal(text, &is)
+		err = json.Unmarshal(text, &self)
 	}
-	return is, err
+	return self, err
 }
 
 // clusterOf returns the UID of the cluster in which a node was last registered, according to its state directory;
 // empty: unknown.
 func clusterOf(dir string, uid model.NodeUID) string {
 	for _, name := range []string{identityName, identityCopy} {
-		if is, err := readIdentity(filepath.Join(dir, name)); err == nil && is.UID == uid {
-			return is.ClusterUID
+		if self, err := readIdentity(filepath.Join(dir, name)); err == nil && self.UID == uid {
+			return self.ClusterUID
 		}
 	}
 	return ""
@@ -164,9 +164,9 @@ func (f *identityFile) close() { _ = f.lock.Close() }
 func (f *identityFile) read() identity {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	is := f.now
-	is.Revive, is.Former = slices.Clone(is.Revive), slices.Clone(is.Former)
-	return is
+	self := f.now
+	self.Revive, self.Former = slices.Clone(self.Revive), slices.Clone(self.Former)
+	return self
 }
 
 // update changes the identity. If the change cannot be written, it is still valid in memory, and flush writes it later.
@@ -193,9 +193,9 @@ func (f *identityFile) flush() error {
 
 // writeLocked replaces both files and syncs their directory, because an incarnation must never decrease. The caller
 // holds f.writing.
-func (f *identityFile) writeLocked(is identity) error {
+func (f *identityFile) writeLocked(self identity) error {
 	f.unwritten = true
-	text, err := json.MarshalIndent(is, "", "  ")
+	text, err := json.MarshalIndent(self, "", "  ")
 	if err != nil {
 		return fmt.Errorf("write the agent's identity: %w", err)
 	}

@@ -15,12 +15,12 @@ import (
 )
 
 // endCode returns why a machine has ended, also if an older supervisor has recorded that.
-func endCode(m driver.Status) model.ReasonCode {
-	return model.ProcessReasonCode(m.ReasonCode, m.Reason)
+func endCode(machine driver.Status) model.ReasonCode {
+	return model.ProcessReasonCode(machine.ReasonCode, machine.Reason)
 }
 
-// view is the state that a report is made from, in addition to the machines.
-type view struct {
+// reportSource is the state that a report is made from, in addition to the machines.
+type reportSource struct {
 	desired *model.Assignments
 	fetched time.Time         // when desired was fetched
 	busy    map[string]step   // steps in progress, by disk
@@ -31,75 +31,89 @@ type view struct {
 
 // reports returns a report of each machine on the node, and of each wanted machine that does not exist yet. If a
 // machine is missing, the registry considers it removed.
-func (v *view) reports(machines []driver.Status) []model.InstanceReportInput {
+func (s *reportSource) reports(machines []driver.Status) []model.InstanceReportInput {
 	all := make([]model.InstanceReportInput, 0, len(machines))
-	for disk, p := range places(v.desired, machines) {
-		all = append(all, v.reportPlace(p, v.busy[disk])...)
+	for disk, group := range groupByDisk(s.desired, machines) {
+		all = append(all, s.reportDisk(group, s.busy[disk])...)
 	}
-	slices.SortFunc(all, func(a, b model.InstanceReportInput) int { return cmp.Compare(a.Machine, b.Machine) })
+	slices.SortFunc(all, func(left, right model.InstanceReportInput) int {
+		return cmp.Compare(left.Machine, right.Machine)
+	})
 	return all
 }
 
-func (v *view) reportPlace(p *place, doing step) []model.InstanceReportInput {
-	var out []model.InstanceReportInput
-	coming := v.coming(p, doing)
-	for _, m := range p.machines {
-		if coming != nil && (m.Spec.Machine == coming.Machine || m.State == driver.Exited) {
-			continue // coming replaces it
+func (s *reportSource) reportDisk(group *diskGroup, current step) []model.InstanceReportInput {
+	var reports []model.InstanceReportInput
+	pending := s.reportPending(group, current)
+	for _, machine := range group.machines {
+		if pending != nil && (machine.Spec.Machine == pending.Machine || machine.State == driver.Exited) {
+			continue // the pending generation replaces it
 		}
-		if newest := p.newest(); m.State == driver.Exited && newest.State != driver.Exited {
+		if newest := group.newest(); machine.State == driver.Exited && newest.State != driver.Exited {
 			continue // about to be removed, because its successor runs
 		}
-		out = append(out, v.report(p, m, doing))
+		reports = append(reports, s.reportMachine(group, machine, current))
 	}
-	if coming != nil {
-		out = append(out, *coming)
+	if pending != nil {
+		reports = append(reports, *pending)
 	}
-	return out
+	return reports
 }
 
-// coming returns the report of a wanted generation that has no machine yet; nil: it has one, or needs none.
-func (v *view) coming(p *place, doing step) *model.InstanceReportInput {
-	w := p.wanted
-	if w == nil || w.Ended || w.Desired == model.WantTerminated {
+// reportPending returns the report of a wanted generation that has no machine yet; nil: it has one, or needs none.
+func (s *reportSource) reportPending(group *diskGroup, current step) *model.InstanceReportInput {
+	assignment := group.wanted
+	if assignment == nil || assignment.Ended || assignment.Desired == model.WantTerminated {
 		return nil
 	}
-	starting := doing.verb == launch || doing.verb == relaunch
-	if newest := p.newest(); newest != nil && newest.Spec.Generation >= w.Generation && !(starting && doing.machine == newest.Spec.Machine) {
+	starting := current.startsMachine()
+	newest := group.newest()
+	hasMachine := newest != nil && newest.Spec.Generation >= assignment.Generation
+	isStillStarting := hasMachine && starting && current.machine == newest.Spec.Machine
+	if hasMachine && !isStillStarting {
 		return nil
 	}
-	r := &model.InstanceReportInput{
-		Machine: w.Machine, Epoch: v.desired.Epoch, ID: w.ID, Name: nameOf(w.Name, string(w.ID)),
-		Generation: w.Generation, Status: model.Provisioning,
-		Addr: w.Addr, CPULimit: w.CPULimit, MemLimitMB: w.MemLimitMB,
-		BaseImage: w.BaseImage, ImageDigest: w.ImageDigest,
+	report := &model.InstanceReportInput{
+		Machine:     assignment.Machine,
+		Epoch:       s.desired.Epoch,
+		ID:          assignment.ID,
+		Name:        nameOf(assignment.Name, string(assignment.ID)),
+		Generation:  assignment.Generation,
+		Status:      model.Provisioning,
+		Addr:        assignment.Addr,
+		CPULimit:    assignment.CPULimit,
+		MemLimitMB:  assignment.MemLimitMB,
+		BaseImage:   assignment.BaseImage,
+		ImageDigest: assignment.ImageDigest,
 	}
-	switch reason := v.failed[w.Machine]; {
-	case starting && doing.machine == w.Machine:
-		r.Reason = v.notes[w.Machine]
-	case doing.verb == stop && w.Desired == model.WantRunning && p.stopsSlowly():
-		r.Reason = "waiting until its previous run has shut down"
+	switch reason := s.failed[assignment.Machine]; {
+	case starting && current.machine == assignment.Machine:
+		report.Reason = s.notes[assignment.Machine]
+	case current.verb == stop && assignment.Desired == model.WantRunning && group.stopsSlowly():
+		report.Reason = "waiting until its previous run has shut down"
 	case reason != "":
-		r.Status, r.Reason = model.Failed, reason
-	case w.Desired == model.WantStopped && p.lives():
-		r.Status = model.Stopping // an earlier generation has not ended yet
-	case w.Desired == model.WantStopped:
-		r.Status, r.Reason = model.Stopped, "stopped before it was launched"
+		report.Status, report.Reason = model.Failed, reason
+	case assignment.Desired == model.WantStopped && group.hasLiveMachine():
+		report.Status = model.Stopping // an earlier generation has not ended yet
+	case assignment.Desired == model.WantStopped:
+		report.Status, report.Reason = model.Stopped, "stopped before it was launched"
 	default:
-		if former, _ := p.drained(v.marks, v.fetched); former != nil {
-			r.Reason = "waiting until its previous run has drained"
+		if draining, _ := group.drainingMachine(s.marks, s.fetched); draining != nil {
+			report.Reason = "waiting until its previous run has drained"
 		}
 	}
-	if r.Reason == "" && isKilled(p.newest()) {
-		r.Reason = "its previous run was " + killedReason
+	if report.Reason == "" && isKilled(newest) {
+		report.Reason = "its previous run was " + killedReason
 	}
-	return r
+	return report
 }
 
 const killedReason = "killed, because it did not stop within its stop grace"
 
 // isKilled reports whether a stop has killed a machine, which may be nil. The service of an idle one says that itself.
-func isKilled(m *driver.Status) bool { return m != nil && m.Overdue && !m.Spec.Idle }
+func isKilled(machine *driver.Status) bool {
+	return machine != nil && machine.Overdue && !machine.Spec.Idle
+}
 
 // nameOf returns the name that was given to an instance; empty: it has none, and its ID is used instead.
 func nameOf(name, id string) string {
@@ -109,134 +123,157 @@ func nameOf(name, id string) string {
 	return name
 }
 
-// report returns the report of an existing machine.
-func (v *view) report(p *place, m driver.Status, doing step) model.InstanceReportInput {
-	s := &m.Spec
-	r := model.InstanceReportInput{
-		Machine: s.Machine, Epoch: s.Epoch, ID: model.InstanceID(s.Instance), Name: nameOf(s.Hostname, s.Instance),
-		Generation: s.Generation,
-		Addr:       bare(s.Addr), CPULimit: s.CPUPercent, MemLimitMB: s.MemoryMB,
-		BaseImage: s.Image, ImageDigest: s.ImageDigest,
-		Volumes: s.Mounts(), DiskLimitMB: s.DiskLimitMB, AddedCapabilities: s.Capabilities,
-		UserNamespace: s.Runtime.HasUserNamespace(),
+// reportMachine returns the report of an existing machine.
+func (s *reportSource) reportMachine(group *diskGroup, machine driver.Status, current step) model.InstanceReportInput {
+	spec := &machine.Spec
+	report := model.InstanceReportInput{
+		Machine:           spec.Machine,
+		Epoch:             spec.Epoch,
+		ID:                model.InstanceID(spec.Instance),
+		Name:              nameOf(spec.Hostname, spec.Instance),
+		Generation:        spec.Generation,
+		Addr:              withoutPrefixLength(spec.Addr),
+		CPULimit:          spec.CPUPercent,
+		MemLimitMB:        spec.MemoryMB,
+		BaseImage:         spec.Image,
+		ImageDigest:       spec.ImageDigest,
+		Volumes:           spec.Mounts(),
+		DiskLimitMB:       spec.DiskLimitMB,
+		AddedCapabilities: spec.Capabilities,
+		UserNamespace:     spec.Runtime.HasUserNamespace(),
 	}
-	if m.UserData != "" {
-		r.UserDataStatus, r.UserDataFailedUnit = &m.UserData, m.UserDataFailedUnit
+	if machine.UserData != "" {
+		report.UserDataStatus, report.UserDataFailedUnit = &machine.UserData, machine.UserDataFailedUnit
 	}
-	if slices.Contains(v.former, diskOf(s.Machine)) {
-		r.Epoch = "" // assigned to another node, even if the epoch is the same
+	if slices.Contains(s.former, diskOf(spec.Machine)) {
+		report.Epoch = "" // assigned to another node, even if the epoch is the same
 	}
-	mine := p.wanted != nil && p.wanted.Machine == s.Machine
-	if mine {
-		r.Epoch = v.desired.Epoch // even if the machine was assigned in an earlier epoch
+	isAssigned := group.wanted != nil && group.wanted.Machine == spec.Machine
+	if isAssigned {
+		report.Epoch = s.desired.Epoch // even if the machine was assigned in an earlier epoch
 	}
 	switch {
-	case m.State == driver.Running:
-		r.Status, r.PID, r.CapabilityMask = model.Running, &m.PID, m.Capabilities.Mask()
-		if doing.machine == s.Machine && (doing.verb == stop || doing.verb == remove) {
-			r.Status = model.Stopping
-		} else if m.Booting {
-			r.Status, r.Reason, r.ReasonCode = model.Provisioning, "booting", model.BecauseBooting
+	case machine.State == driver.Running:
+		report.Status = model.Running
+		report.PID = &machine.PID
+		report.CapabilityMask = machine.Capabilities.Mask()
+		if current.machine == spec.Machine && (current.verb == stop || current.verb == remove) {
+			report.Status = model.Stopping
+		} else if machine.Booting {
+			report.Status = model.Provisioning
+			report.Reason, report.ReasonCode = "booting", model.BecauseBooting
 		}
-	case m.State == driver.Preparing, v.revives(p, m):
-		r.Status = model.Provisioning
+	case machine.State == driver.Preparing, s.willRevive(group, machine):
+		report.Status = model.Provisioning
 	default:
-		r.Status, r.Reason, r.ExitCode, r.Output = model.Failed, m.Reason, m.ExitCode, m.Output
-		r.ReasonCode = m.ReasonCode
-		asked := mine && p.wanted.Desired != model.WantRunning
+		report.Status = model.Failed
+		report.Reason, report.ReasonCode = machine.Reason, machine.ReasonCode
+		report.ExitCode, report.Output = machine.ExitCode, machine.Output
+		hasSucceeded := machine.ExitCode != nil && *machine.ExitCode == 0
+		isStopRequested := isAssigned && group.wanted.Desired != model.WantRunning
 		switch {
-		case v.failed[s.Machine] != "":
-			r.Reason, r.ReasonCode = v.failed[s.Machine], ""
-		case isKilled(&m):
-			r.Status, r.Reason, r.ReasonCode = model.Stopped, killedReason, model.BecauseKilledAfterGrace
-		case asked || endCode(m) == model.BecauseStopped || m.ExitCode != nil && *m.ExitCode == 0:
-			r.Status = model.Stopped
+		case s.failed[spec.Machine] != "":
+			report.Reason, report.ReasonCode = s.failed[spec.Machine], ""
+		case isKilled(&machine):
+			report.Status = model.Stopped
+			report.Reason, report.ReasonCode = killedReason, model.BecauseKilledAfterGrace
+		case isStopRequested || endCode(machine) == model.BecauseStopped || hasSucceeded:
+			report.Status = model.Stopped
 		}
 	}
-	return r
+	return report
 }
 
-// revives reports whether a machine that has ended will probably be started again. If it were reported as ended, the
+// willRevive reports whether a machine that has ended will probably be started again. If it were reported as ended, the
 // registry would decide against that.
-func (v *view) revives(p *place, m driver.Status) bool {
-	again := m.Cut || v.revive[m.Spec.Machine] || v.shutDown(m)
-	if !again || v.failed[m.Spec.Machine] != "" {
+func (s *reportSource) willRevive(group *diskGroup, machine driver.Status) bool {
+	again := machine.Cut || s.revive[machine.Spec.Machine] || s.endedByShutdown(machine)
+	if !again || s.failed[machine.Spec.Machine] != "" {
 		return false
 	}
-	return v.desired == nil || p.revives(m)
+	return s.desired == nil || group.shouldRevive(machine)
 }
 
-// bare returns an address without its prefix length.
-func bare(addr string) string {
+// withoutPrefixLength returns an address without its prefix length.
+func withoutPrefixLength(addr string) string {
 	addr, _, _ = strings.Cut(addr, "/")
 	return addr
 }
 
-// inventory returns a report on the whole node, without the fields that identify the node.
-func (a *Agent) inventory(ctx context.Context) (*model.ReportInstancesInput, error) {
-	is, _ := a.identity()
+// buildReport returns a report on the whole node, without the fields that identify the node.
+func (a *Agent) buildReport(ctx context.Context) (*model.ReportInstancesInput, error) {
+	self, _ := a.identity()
 	a.mu.Lock() // before listing: later changes trigger another report
-	told, results := a.state.fromServer(a.state.told), a.volumes.TaskResults()
-	v := view{
-		desired: a.state.fromServer(a.state.desired), fetched: a.state.fetched,
-		busy: maps.Clone(a.state.busy), notes: a.notesLocked(), former: is.Former,
+	applied := a.state.fromServer(a.state.applied)
+	results := a.volumes.TaskResults()
+	source := reportSource{
+		desired: a.state.fromServer(a.state.desired),
+		fetched: a.state.fetched,
+		busy:    maps.Clone(a.state.busy),
+		notes:   a.notesLocked(),
+		former:  self.Former,
 		marks: marks{
-			failed: maps.Clone(a.state.failed), remove: maps.Clone(a.state.remove), revive: maps.Clone(a.state.revive),
-			past: a.state.past,
+			failed: maps.Clone(a.state.failed),
+			remove: maps.Clone(a.state.remove),
+			revive: maps.Clone(a.state.revive),
+			past:   a.state.past,
 		},
 	}
 	a.mu.Unlock()
-	machines, err := a.o.Driver.List(ctx)
+	machines, err := a.options.Driver.List(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the instances: %w", err)
 	}
-	r := &model.ReportInstancesInput{Instances: fit(v.reports(machines)), VolumeTasks: results}
-	r.Features = a.features() // restic may have been installed, or the server upgraded, since the node registered
-	a.withServices(r.Instances)
-	a.withRecords(r.Instances)
+	report := &model.ReportInstancesInput{Instances: truncateOutputs(source.reports(machines)), VolumeTasks: results}
+	// restic may have been installed, or the server upgraded, since the node registered.
+	report.Features = a.features()
+	a.addServiceReports(report.Instances)
+	a.addServiceRecords(report.Instances)
 	// Only the revision that the manager of services knows: if a service is missing in the report, it counts as
 	// removed.
-	if told != nil {
-		r.Epoch, r.AppliedRevision = told.Epoch, told.DesiredRevision
+	if applied != nil {
+		report.Epoch, report.AppliedRevision = applied.Epoch, applied.DesiredRevision
 	}
-	if host, ok := a.o.Driver.(driver.Images); ok {
-		if r.Images, err = host.Images(ctx); err != nil {
+	if host, ok := a.options.Driver.(driver.Images); ok {
+		if report.Images, err = host.Images(ctx); err != nil {
 			return nil, fmt.Errorf("list the images: %w", err)
 		}
-		r.Images = r.Images[:min(len(r.Images), model.MaxImages)] // the registry would reject the whole report
+		// With more, the registry would reject the whole report.
+		report.Images = report.Images[:min(len(report.Images), model.MaxImages)]
 	}
-	return r, a.volumes.AddToReport(ctx, r, machines)
+	return report, a.volumes.AddToReport(ctx, report, machines)
 }
 
 // maxOutputs is the maximum length of all console output in a report, in bytes of JSON. Released servers accept
 // requests of up to 1 MiB.
 const maxOutputs = 512 << 10
 
-// fit shortens the outputs of ended machines to equal shares if they exceed maxOutputs.
-func fit(reports []model.InstanceReportInput) []model.InstanceReportInput {
+// truncateOutputs shortens the outputs of ended machines to equal shares if they exceed maxOutputs.
+func truncateOutputs(reports []model.InstanceReportInput) []model.InstanceReportInput {
 	total, ended := 0, 0
 	for k := range reports {
 		if reports[k].Output != "" {
-			total, ended = total+encoded(reports[k].Output), ended+1
+			total += jsonLength(reports[k].Output)
+			ended++
 		}
 	}
 	if total <= maxOutputs {
 		return reports
 	}
 	for k := range reports {
-		r := &reports[k]
-		for encoded(r.Output) > maxOutputs/ended {
-			r.Output = strings.ToValidUTF8(r.Output[len(r.Output)/4+1:], "")
+		report := &reports[k]
+		for jsonLength(report.Output) > maxOutputs/ended {
+			report.Output = strings.ToValidUTF8(report.Output[len(report.Output)/4+1:], "")
 		}
 	}
 	return reports
 }
 
-// encoded returns the length of a text in JSON, in bytes.
-func encoded(text string) int {
-	b, err := json.Marshal(text)
+// jsonLength returns the length of a text in JSON, in bytes.
+func jsonLength(text string) int {
+	encoded, err := json.Marshal(text)
 	if err != nil {
 		return 0 // impossible for a string
 	}
-	return len(b)
+	return len(encoded)
 }

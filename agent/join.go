@@ -51,31 +51,31 @@ func Join(ctx context.Context, o JoinOptions) (*Credentials, error) {
 		return nil, err
 	}
 	defer file.close()
-	is := joined{Server: "http://" + o.Join.Address(), Token: auth.Hash(o.Join.Token.Secret)}
+	self := joined{Server: "http://" + o.Join.Address(), Token: auth.Hash(o.Join.Token.Secret)}
 	if !o.Join.Token.Pin.IsZero() {
-		is.Server = "https://" + o.Join.Address()
+		self.Server = "https://" + o.Join.Address()
 	}
 	before, err := OpenCredentials(o.StateDir)
 	switch {
-	case err == nil && before.joined.usedBefore(is.Token):
+	case err == nil && before.joined.usedBefore(self.Token):
 		return before, nil
 	case err == nil:
 		o.ID = cmp.Or(o.ID, before.joined.ID)
-		is.Used = before.joined.tokens()
+		self.Used = before.joined.tokens()
 		o.Logger.Info("the node joins again with another token", "node", o.ID)
 	case model.CodeOf(err) == model.Invalid:
 		o.Logger.Warn("the node joins again because its stored credentials cannot be used", "err", err)
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	}
-	if is.ID, err = o.name(); err != nil {
+	if self.ID, err = o.name(); err != nil {
 		return nil, err
 	}
 	key, err := nodeKey(o.StateDir)
 	if err != nil {
 		return nil, err
 	}
-	return o.joinBy(ctx, is, key)
+	return o.joinBy(ctx, self, key)
 }
 
 // name returns the name for the node.
@@ -113,17 +113,17 @@ func nodeKey(dir string) (*ecdsa.PrivateKey, error) {
 }
 
 // joinBy retries until the server answers, and stores the credentials.
-func (o JoinOptions) joinBy(ctx context.Context, is joined, key *ecdsa.PrivateKey) (*Credentials, error) {
+func (o JoinOptions) joinBy(ctx context.Context, self joined, key *ecdsa.PrivateKey) (*Credentials, error) {
 	csr, err := auth.NewRequest(key)
 	if err != nil {
 		return nil, fmt.Errorf("create a certificate request: %w", err)
 	}
 	p := newPauses(nil)
 	for {
-		answer, err := o.ask(ctx, is, csr)
+		answer, err := o.ask(ctx, self, csr)
 		if err == nil {
-			is.UID = answer.NodeUID
-			return o.keep(is, key, answer)
+			self.UID = answer.NodeUID
+			return o.keep(self, key, answer)
 		}
 		if code := model.CodeOf(err); ctx.Err() != nil || code != model.Unavailable && code != model.Limit {
 			return nil, err
@@ -133,7 +133,7 @@ func (o JoinOptions) joinBy(ctx context.Context, is joined, key *ecdsa.PrivateKe
 		default:
 		}
 		pause := p.next(10 * time.Second)
-		o.Logger.Warn("the node has not joined yet", "node", is.ID, "err", err, "again_in", pause)
+		o.Logger.Warn("the node has not joined yet", "node", self.ID, "err", err, "again_in", pause)
 		if !delay.Sleep(ctx, pause) {
 			return nil, err
 		}
@@ -142,9 +142,9 @@ func (o JoinOptions) joinBy(ctx context.Context, is joined, key *ecdsa.PrivateKe
 
 // ask makes one attempt. It sends the token only to the server that issued it, which the pin identifies, and only if
 // the clocks agree. The first request, for the time, contains no token.
-func (o JoinOptions) ask(ctx context.Context, is joined, csr string) (*model.Joined, error) {
+func (o JoinOptions) ask(ctx context.Context, self joined, csr string) (*model.Joined, error) {
 	token := o.Join.Token
-	clock, err := o.client(is.Server, auth.Trust{Pin: token.Pin, AnyTime: true}, "")
+	clock, err := o.client(self.Server, auth.Trust{Pin: token.Pin, AnyTime: true}, "")
 	if err != nil {
 		return nil, err
 	}
@@ -156,12 +156,12 @@ func (o JoinOptions) ask(ctx context.Context, is joined, csr string) (*model.Joi
 	if err := compareClocks(time.Now(), at); err != nil {
 		return nil, err
 	}
-	api, err := o.client(is.Server, auth.Trust{Pin: token.Pin}, token.Text())
+	api, err := o.client(self.Server, auth.Trust{Pin: token.Pin}, token.Text())
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = api.Close() }()
-	return api.JoinNode(ctx, model.JoinNodeInput{NodeID: is.ID, CSR: csr})
+	return api.JoinNode(ctx, model.JoinNodeInput{NodeID: self.ID, CSR: csr})
 }
 
 func (o JoinOptions) client(server string, trust auth.Trust, key string) (*client.Client, error) {
@@ -188,8 +188,8 @@ func compareClocks(here, there time.Time) error {
 }
 
 // keep stores the credentials from the server's answer. The file that marks the node as joined is written last.
-func (o JoinOptions) keep(is joined, key *ecdsa.PrivateKey, answer *model.Joined) (*Credentials, error) {
-	c := &Credentials{dir: o.StateDir, joined: is, key: key}
+func (o JoinOptions) keep(self joined, key *ecdsa.PrivateKey, answer *model.Joined) (*Credentials, error) {
+	c := &Credentials{dir: o.StateDir, joined: self, key: key}
 	access, err := auth.ParseKey(answer.Key)
 	if err != nil {
 		return nil, model.Errorf(model.Internal,
@@ -207,6 +207,6 @@ func (o JoinOptions) keep(is joined, key *ecdsa.PrivateKey, answer *model.Joined
 	if err := c.joined.write(c.dir); err != nil {
 		return nil, err
 	}
-	o.Logger.Info("the node has joined", "node", is.ID, "uid", is.UID, "server", is.Server)
+	o.Logger.Info("the node has joined", "node", self.ID, "uid", self.UID, "server", self.Server)
 	return c, nil
 }

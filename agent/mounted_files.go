@@ -9,45 +9,45 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// fetchMountedFiles is pull for the mounted files of a step.
-func (a *Agent) fetchMountedFiles(ctx context.Context, s step) bool {
-	host, mounts := a.o.Driver.(driver.MountedFiles)
-	server, serves := a.o.Registry.(artifact.Uploads)
-	if !mounts || !serves || s.wanted == nil || len(s.wanted.Runtime.MountFiles) == 0 {
+// fetchMountedFiles downloads the mounted files of a step, and reports whether the step can continue.
+func (a *Agent) fetchMountedFiles(ctx context.Context, step step) bool {
+	host, canMount := a.options.Driver.(driver.MountedFiles)
+	server, canServe := a.options.Registry.(artifact.Uploads)
+	if !canMount || !canServe || step.wanted == nil || len(step.wanted.Runtime.MountFiles) == 0 {
 		return true
 	}
-	return a.downloadFor(ctx, s, "fetching its mounted files", func(ctx context.Context) error {
-		return mountcache.Fetch(ctx, host.MountedFilesDir(), server, s.wanted.Runtime.MountFiles)
+	return a.downloadFor(ctx, step, "fetching its mounted files", func(ctx context.Context) error {
+		return mountcache.Fetch(ctx, host.MountedFilesDir(), server, step.wanted.Runtime.MountFiles)
 	})
 }
 
 // deleteUnusedMountedFiles deletes the files that no machine, assignment or present step has. Only a pass may call it,
 // so that no step begins meanwhile.
 func (a *Agent) deleteUnusedMountedFiles(machines []driver.Status) {
-	host, ok := a.o.Driver.(driver.MountedFiles)
+	host, ok := a.options.Driver.(driver.MountedFiles)
 	if !ok {
 		return
 	}
 	var used []string
 	a.mu.Lock()
 	desired := a.state.desired
-	for _, s := range a.state.busy {
-		if s.wanted != nil {
-			used = append(used, s.wanted.Runtime.MountedFileIDs()...)
+	for _, step := range a.state.busy {
+		if step.wanted != nil {
+			used = append(used, step.wanted.Runtime.MountedFileIDs()...)
 		}
 	}
 	a.mu.Unlock()
 	if desired == nil {
 		return
 	}
-	for _, w := range desired.Instances {
-		used = append(used, retainedFiles(w.Runtime)...)
+	for _, assignment := range desired.Instances {
+		used = append(used, retainedFiles(assignment.Runtime)...)
 	}
-	for _, m := range machines {
-		used = append(used, retainedFiles(m.Spec.Runtime)...)
+	for _, machine := range machines {
+		used = append(used, retainedFiles(machine.Spec.Runtime)...)
 	}
 	if err := mountcache.DeleteExcept(host.MountedFilesDir(), used); err != nil {
-		a.o.Logger.Warn("an unused mounted file could not be deleted", "node", a.o.ID, "err", err)
+		a.options.Logger.Warn("an unused mounted file could not be deleted", "node", a.options.ID, "err", err)
 	}
 }
 

@@ -27,44 +27,44 @@ func (a *Agent) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /instances/{id}/provision", a.provision)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, map[string]string{"status": "ok"})
+		writeJSON(w, http.StatusOK, map[string]string{"status": "ok"})
 	})
-	mux.HandleFunc("GET /identity", a.identify)
+	mux.HandleFunc("GET /identity", a.serveIdentity)
 	return mux
 }
 
 // provision handles a nudge. It only triggers a fetch from the agent's own registry, so the sender need not be trusted.
 func (a *Agent) provision(w http.ResponseWriter, r *http.Request) {
-	var n nudge
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxNudge)).Decode(&n); err != nil {
+	var notification nudge
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxNudge)).Decode(&notification); err != nil {
 		if _, large := errors.AsType[*http.MaxBytesError](err); large {
-			refuse(w, http.StatusRequestEntityTooLarge, model.Limit, "a notification has at most 4 KiB")
+			writeError(w, http.StatusRequestEntityTooLarge, model.Limit, "a notification has at most 4 KiB")
 			return
 		}
-		refuse(w, http.StatusBadRequest, model.Invalid,
+		writeError(w, http.StatusBadRequest, model.Invalid,
 			`a notification is JSON such as {"instance": "i-1", "desiredRevision": 7, "incarnation": 2}`)
 		return
 	}
-	if string(n.Instance) != r.PathValue("id") {
-		refuse(w, http.StatusBadRequest, model.Invalid, "the path and the body name different instances")
+	if string(notification.Instance) != r.PathValue("id") {
+		writeError(w, http.StatusBadRequest, model.Invalid, "the path and the body name different instances")
 		return
 	}
-	is, ok := a.identity()
-	if !ok || n.Incarnation != is.Incarnation {
-		refuse(w, http.StatusConflict, model.Conflict, "this agent has another incarnation: read its registration")
+	self, ok := a.identity()
+	if !ok || notification.Incarnation != self.Incarnation {
+		writeError(w, http.StatusConflict, model.Conflict, "this agent has another incarnation: read its registration")
 		return
 	}
 	a.mu.Lock()
-	stale := a.state.desired != nil && a.state.desired.DesiredRevision == n.DesiredRevision
+	hasRevision := a.state.desired != nil && a.state.desired.DesiredRevision == notification.DesiredRevision
 	a.mu.Unlock()
-	if !stale {
+	if !hasRevision {
 		a.fetchDue.Raise()
 	}
 	w.WriteHeader(http.StatusAccepted)
 }
 
-// TakeNudge reports whether a request of the server is a nudge, and then has the assignments fetched. It is for programs
-// that receive the agent's requests themselves.
+// TakeNudge reports whether a request of the server is a nudge, and then has the assignments fetched. It is for
+// programs that receive the agent's requests themselves.
 func (a *Agent) TakeNudge(request model.AgentRequest) bool {
 	if request.ID != agentport.NudgeID {
 		return false
@@ -73,28 +73,28 @@ func (a *Agent) TakeNudge(request model.AgentRequest) bool {
 	return true
 }
 
-// identify returns the IDs and the incarnation of the node.
-func (a *Agent) identify(w http.ResponseWriter, _ *http.Request) {
-	is, ok := a.identity()
+// serveIdentity returns the IDs and the incarnation of the node.
+func (a *Agent) serveIdentity(w http.ResponseWriter, _ *http.Request) {
+	self, ok := a.identity()
 	if !ok {
-		refuse(w, http.StatusServiceUnavailable, model.Unavailable, "the agent is still starting: try again")
+		writeError(w, http.StatusServiceUnavailable, model.Unavailable, "the agent is still starting: try again")
 		return
 	}
-	answer(w, http.StatusOK, struct {
+	writeJSON(w, http.StatusOK, struct {
 		UID         model.NodeUID `json:"uid"`
 		ID          model.NodeID  `json:"id"`
 		Incarnation int64         `json:"incarnation"`
-	}{is.UID, a.o.ID, is.Incarnation})
+	}{self.UID, a.options.ID, self.Incarnation})
 }
 
-func answer(w http.ResponseWriter, status int, body any) {
+func writeJSON(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(body) // the caller may be gone
 }
 
-func refuse(w http.ResponseWriter, status int, code model.Code, message string) {
-	answer(w, status, struct {
+func writeError(w http.ResponseWriter, status int, code model.Code, message string) {
+	writeJSON(w, status, struct {
 		Code    model.Code `json:"code"`
 		Message string     `json:"message"`
 	}{code, message})

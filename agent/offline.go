@@ -39,18 +39,18 @@ func (s *state) fromServer(assignments *model.Assignments) *model.Assignments {
 
 // keepOfflinePlan applies the stored plan if no assignments arrive in time, and stores each new one.
 func (a *Agent) keepOfflinePlan(ctx context.Context) error {
-	path := filepath.Join(a.o.StateDir, offlineName)
-	if a.o.StartOfflineAfter <= 0 {
+	path := filepath.Join(a.options.StateDir, offlineName)
+	if a.options.StartOfflineAfter <= 0 {
 		a.deleteOfflinePlan(path)
 		return nil
 	}
 	a.restoreRoutes(path)
-	late := time.After(a.o.StartOfflineAfter)
+	late := time.After(a.options.StartOfflineAfter)
 	for ctx.Err() == nil {
 		select {
 		case <-late:
 			if err := a.startOffline(ctx, path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				a.o.Logger.Error("nothing can be started without the server", "file", path, "err", err)
+				a.options.Logger.Error("nothing can be started without the server", "file", path, "err", err)
 			}
 		case <-a.storeDue:
 		case <-ctx.Done():
@@ -62,24 +62,24 @@ func (a *Agent) keepOfflinePlan(ctx context.Context) error {
 
 // storeOfflinePlan writes the plan if it has changed. If that fails, it deletes the outdated one.
 func (a *Agent) storeOfflinePlan(path string) {
-	is, _ := a.identity()
+	self, _ := a.identity()
 	a.mu.Lock()
 	desired, peers := a.state.fromServer(a.state.desired), a.traffic.Peers()
 	a.mu.Unlock()
 	if desired == nil {
 		return
 	}
-	plan := offlinePlan{Node: is.UID, BootID: a.o.BootID, Assignments: offlinePart(desired), Peers: peers}
+	plan := offlinePlan{Node: self.UID, BootID: a.options.BootID, Assignments: offlinePart(desired), Peers: peers}
 	if len(plan.Assignments.Instances) == 0 && !a.traffic.HasHosts() {
 		a.deleteOfflinePlan(path)
 		return
 	}
 	text, err := json.Marshal(plan)
 	if stored, _ := os.ReadFile(path); err == nil && !bytes.Equal(stored, text) {
-		err = errors.Join(replace.File(path, text), replace.SyncDir(a.o.StateDir))
+		err = errors.Join(replace.File(path, text), replace.SyncDir(a.options.StateDir))
 	}
 	if err != nil {
-		a.o.Logger.Warn("after a boot, instances will wait for the server", "file", path, "err", err)
+		a.options.Logger.Warn("after a boot, instances will wait for the server", "file", path, "err", err)
 		a.deleteOfflinePlan(path)
 	}
 }
@@ -87,10 +87,10 @@ func (a *Agent) storeOfflinePlan(path string) {
 func (a *Agent) deleteOfflinePlan(path string) {
 	err := os.Remove(path)
 	if err == nil {
-		err = replace.SyncDir(a.o.StateDir)
+		err = replace.SyncDir(a.options.StateDir)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		a.o.Logger.Warn("outdated assignments cannot be deleted", "file", path, "err", err)
+		a.options.Logger.Warn("outdated assignments cannot be deleted", "file", path, "err", err)
 	}
 }
 
@@ -136,7 +136,7 @@ func (a *Agent) readOfflinePlan(path string) (*offlinePlan, error) {
 	if err := json.Unmarshal(text, &plan); err != nil {
 		return nil, err
 	}
-	if is, _ := a.identity(); plan.Node != is.UID || plan.BootID == a.o.BootID {
+	if self, _ := a.identity(); plan.Node != self.UID || plan.BootID == a.options.BootID {
 		return nil, nil
 	}
 	return &plan, nil
@@ -161,7 +161,7 @@ func (a *Agent) startOffline(ctx context.Context, path string) error {
 	if plan == nil {
 		return err
 	}
-	machines, err := a.o.Driver.List(ctx)
+	machines, err := a.options.Driver.List(ctx)
 	if err != nil {
 		return err
 	}
@@ -178,8 +178,8 @@ func (a *Agent) startOffline(ctx context.Context, path string) error {
 	desired.Instances = slices.DeleteFunc(desired.Instances, func(w *model.Assignment) bool { return !ran[w.Machine] })
 	a.state.offline = plan
 	a.state.desired, a.state.fetched = desired, time.Now()
-	a.o.Logger.Warn("no server has answered since the boot; starting what the node ran",
-		"node", a.o.ID, "instances", len(desired.Instances))
+	a.options.Logger.Warn("no server has answered since the boot; starting what the node ran",
+		"node", a.options.ID, "instances", len(desired.Instances))
 	a.traffic.TriggerRoutes()
 	a.passDue.Raise()
 	return nil

@@ -19,7 +19,7 @@ const otherClusterWarning = "the server does not know this node: its database ma
 // from before the node joined. The node then counts as unregistered, and the agent only tries to register. The first
 // refusal is logged.
 func (a *Agent) refusedByOther(err error) bool {
-	if a.o.Credentials == nil || !auth.IsOtherCluster(err) {
+	if a.options.Credentials == nil || !auth.IsOtherCluster(err) {
 		return false
 	}
 	a.mu.Lock()
@@ -27,7 +27,7 @@ func (a *Agent) refusedByOther(err error) bool {
 	a.state.otherCluster, a.state.registered = true, false
 	a.mu.Unlock()
 	if first {
-		a.o.Logger.Warn(otherClusterWarning, "node", a.o.ID, "err", err)
+		a.options.Logger.Warn(otherClusterWarning, "node", a.options.ID, "err", err)
 		a.registerDue.Raise()
 	}
 	return true

@@ -16,8 +16,9 @@ const (
 	burstAllowance = 3 * longestGap
 )
 
-// paced returns call with a limit on its rate, for use by one goroutine. A node without registered services has none.
-func (a *Agent) paced(call func(context.Context) error) func(context.Context) error {
+// rateLimited returns call with a limit on its rate, for use by one goroutine. A node without registered services has
+// none.
+func (a *Agent) rateLimited(call func(context.Context) error) func(context.Context) error {
 	var busyUntil time.Time
 	return func(ctx context.Context) error {
 		if now := time.Now(); busyUntil.Before(now) {

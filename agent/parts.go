@@ -16,41 +16,41 @@ type partNode struct{ a *Agent }
 
 func (a *Agent) newVolumes() *volumes.Part {
 	return volumes.New(partNode{a}, volumes.Options{
-		ID:       a.o.ID,
-		StateDir: a.o.StateDir,
-		Driver:   a.o.Driver,
-		Registry: a.o.Registry,
+		ID:       a.options.ID,
+		StateDir: a.options.StateDir,
+		Driver:   a.options.Driver,
+		Registry: a.options.Registry,
 		Services: a.services,
-		Images:   a.o.Images,
-		Logger:   a.o.Logger,
+		Images:   a.options.Images,
+		Logger:   a.options.Logger,
 	})
 }
 
 func (a *Agent) newTraffic() *traffic.Part {
 	return traffic.New(partNode{a}, traffic.Options{
-		ID:       a.o.ID,
-		StateDir: a.o.StateDir,
-		Driver:   a.o.Driver,
-		Registry: a.o.Registry,
-		Router:   a.o.Router,
-		Ingress:  (*traffic.IngressOptions)(a.o.Ingress),
-		Random:   a.o.Random,
-		Logger:   a.o.Logger,
+		ID:       a.options.ID,
+		StateDir: a.options.StateDir,
+		Driver:   a.options.Driver,
+		Registry: a.options.Registry,
+		Router:   a.options.Router,
+		Ingress:  (*traffic.IngressOptions)(a.options.Ingress),
+		Random:   a.options.Random,
+		Logger:   a.options.Logger,
 	})
 }
 
 func (a *Agent) newSessions() *sessions.Part {
-	requests, _ := a.o.Registry.(Requests)
-	streams, _ := a.o.Registry.(Sessions)
+	requests, _ := a.options.Registry.(Requests)
+	streams, _ := a.options.Registry.(Sessions)
 	return sessions.New(partNode{a}, sessions.Options{
-		ID:       a.o.ID,
-		Driver:   a.o.Driver,
+		ID:       a.options.ID,
+		Driver:   a.options.Driver,
 		Requests: requests,
 		Streams:  streams,
 		Services: a.services,
 		Volumes:  a.volumes,
 		Traffic:  a.traffic,
-		Logger:   a.o.Logger,
+		Logger:   a.options.Logger,
 	})
 }
 
@@ -66,7 +66,7 @@ func (a *Agent) awaitPartFailure(ctx context.Context) error {
 }
 
 func (n partNode) RunWhenDue(ctx context.Context, due loop.Signal, failure string, ask func(context.Context) error) {
-	if err := n.a.whenever(ctx, due, failure, ask); err != nil {
+	if err := n.a.runWhenDue(ctx, due, failure, ask); err != nil {
 		select {
 		case n.a.partFailure <- err:
 		case <-ctx.Done():
@@ -106,8 +106,8 @@ func (n partNode) Launches() (all []*model.Assignment) {
 }
 
 func (n partNode) Identity() (model.NodeUID, int64) {
-	is, _ := n.a.identity()
-	return is.UID, is.Incarnation
+	self, _ := n.a.identity()
+	return self.UID, self.Incarnation
 }
 
 func (n partNode) Address() string {
@@ -126,7 +126,7 @@ func (n partNode) OfflinePeers() *model.Peers {
 }
 
 func (n partNode) ServerRoots() (der []byte) {
-	if c := n.a.o.Credentials; c.Secure() {
+	if c := n.a.options.Credentials; c.Secure() {
 		for _, root := range c.Trust().Roots {
 			der = append(der, root.Raw...)
 		}
@@ -139,5 +139,5 @@ func (n partNode) SetConditions(subject string, found []model.NodeConditionInput
 }
 
 func (n partNode) ExplainRefusal(ctx context.Context, refusal error) error {
-	return n.a.dismissed(ctx, refusal)
+	return n.a.explainRefusal(ctx, refusal)
 }

@@ -21,9 +21,9 @@ type port struct {
 
 // openPort opens the port at the node's present address.
 func (a *Agent) openPort(ctx context.Context) error {
-	p := port{address: a.o.Listen, listener: a.o.Listener}
-	if a.o.Locate != nil {
-		p.address = a.o.Locate(ctx)
+	p := port{address: a.options.Listen, listener: a.options.Listener}
+	if a.options.Locate != nil {
+		p.address = a.options.Locate(ctx)
 	}
 	p.address = withPort(p.address, a.movedPort())
 	if p.listener == nil {
@@ -32,7 +32,7 @@ func (a *Agent) openPort(ctx context.Context) error {
 			return err
 		}
 	}
-	p.secure = a.o.Credentials.Secure()
+	p.secure = a.options.Credentials.Secure()
 	return a.movePort(ctx, p)
 }
 
@@ -50,7 +50,7 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 
 // movePort serves nudges on another listener, and prepares the registration with its address.
 func (a *Agent) movePort(ctx context.Context, p port) error {
-	addr, number, err := a.o.reachedAt(p.listener.Addr())
+	addr, number, err := a.options.reachedAt(p.listener.Addr())
 	if err != nil {
 		_ = p.listener.Close()
 		return err
@@ -67,8 +67,8 @@ func (a *Agent) movePort(ctx context.Context, p port) error {
 	a.mu.Lock()
 	a.state.addr, a.state.port, a.state.registered = addr, number, false
 	a.mu.Unlock()
-	if a.o.Ready != nil {
-		a.o.Ready(p.listener.Addr())
+	if a.options.Ready != nil {
+		a.options.Ready(p.listener.Addr())
 	}
 	return nil
 }
@@ -76,15 +76,15 @@ func (a *Agent) movePort(ctx context.Context, p port) error {
 // relocate checks whether the node's address or its server's use of TLS has changed, and reports whether the node has
 // to register again. Only the goroutine that sends heartbeats calls it.
 func (a *Agent) relocate(ctx context.Context) bool {
-	if a.o.Locate == nil {
+	if a.options.Locate == nil {
 		return false
 	}
-	located := a.o.Locate(ctx)
+	located := a.options.Locate(ctx)
 	a.portMu.Lock()
 	defer a.portMu.Unlock()
 	before := a.port
 	next := port{address: withPort(located, a.movedPort())}
-	next.secure = a.o.Credentials.Secure() // Locate may have changed it
+	next.secure = a.options.Credentials.Secure() // Locate may have changed it
 	if next.address == before.address && next.secure == before.secure {
 		return false
 	}
@@ -96,18 +96,18 @@ func (a *Agent) relocate(ctx context.Context) bool {
 		err = a.movePort(ctx, next)
 	}
 	if err != nil {
-		a.o.Logger.Warn("the agent cannot listen on this machine's new address; retrying",
-			"node", a.o.ID, "address", next.address, "err", err)
+		a.options.Logger.Warn("the agent cannot listen on this machine's new address; retrying",
+			"node", a.options.ID, "address", next.address, "err", err)
 		return false
 	}
-	a.o.Logger.Info("the node's address changed", "node", a.o.ID,
+	a.options.Logger.Info("the node's address changed", "node", a.options.ID,
 		"from", before.address, "to", next.address, "tls", next.secure)
 	a.sessions.HangUp() // the local address of its connection may no longer exist
 	return true
 }
 
-// serve serves the agent's port, wherever it moves, until ctx ends.
-func (a *Agent) serve(ctx context.Context) error {
+// serveNudges serves the agent's port, wherever it moves, until ctx ends.
+func (a *Agent) serveNudges(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -125,7 +125,7 @@ func (a *Agent) serve(ctx context.Context) error {
 func (a *Agent) serveOn(ctx context.Context, p port) error {
 	listener := p.listener
 	if p.secure {
-		listener = tls.NewListener(listener, a.o.Credentials.party().TakeServer())
+		listener = tls.NewListener(listener, a.options.Credentials.party().TakeServer())
 	}
 	server := &http.Server{
 		Handler:           a.Handler(),
@@ -134,7 +134,7 @@ func (a *Agent) serveOn(ctx context.Context, p port) error {
 		WriteTimeout:      nudgeTimeout,
 		IdleTimeout:       time.Minute,
 		MaxHeaderBytes:    8 << 10,
-		ErrorLog:          slog.NewLogLogger(a.o.Logger.Handler(), slog.LevelDebug),
+		ErrorLog:          slog.NewLogLogger(a.options.Logger.Handler(), slog.LevelDebug),
 	}
 	closed := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {

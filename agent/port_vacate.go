@@ -45,44 +45,44 @@ func (a *Agent) listeningPort() int {
 
 // vacatePort moves the agent from its port to Options.AlternatePort for good. The error says why the agent stays.
 func (a *Agent) vacatePort(ctx context.Context, own int) error {
-	if a.o.AlternatePort == 0 || a.o.AlternatePort == own {
+	if a.options.AlternatePort == 0 || a.options.AlternatePort == own {
 		return model.Errorf(model.Conflict, "muster's agent on this node listens on port %d: publish another port, "+
 			"or give the agent another one with --listen", own)
 	}
 	a.portMu.Lock()
 	defer a.portMu.Unlock()
-	next := port{address: withPort(a.port.address, a.o.AlternatePort), secure: a.port.secure}
+	next := port{address: withPort(a.port.address, a.options.AlternatePort), secure: a.port.secure}
 	var err error
 	if next.listener, err = listen(ctx, next.address); err != nil {
 		return model.Errorf(model.Conflict,
 			"muster's agent on this node listens on port %d and cannot move: %w", own, err)
 	}
-	if err := a.state.file.update(func(is *identity) { is.Port = a.o.AlternatePort }); err != nil {
-		a.o.Logger.Warn("the agent's new port is not stored yet", "node", a.o.ID, "err", err)
+	if err := a.state.file.update(func(self *identity) { self.Port = a.options.AlternatePort }); err != nil {
+		a.options.Logger.Warn("the agent's new port is not stored yet", "node", a.options.ID, "err", err)
 	}
 	if err := a.movePort(ctx, next); err != nil {
 		return err
 	}
-	a.o.Logger.Info("a service needs the agent's port; the agent moved",
-		"node", a.o.ID, "from", own, "to", next.address)
+	a.options.Logger.Info("a service needs the agent's port; the agent moved",
+		"node", a.options.ID, "from", own, "to", next.address)
 	a.registerDue.Raise()
 	return nil
 }
 
 // movedPort returns the port to which the agent has moved, now or at an earlier start; 0: it has not.
 func (a *Agent) movedPort() int {
-	if a.o.AlternatePort == 0 {
+	if a.options.AlternatePort == 0 {
 		return 0
 	}
-	is, _ := a.identity()
-	return is.Port
+	self, _ := a.identity()
+	return self.Port
 }
 
 // ListenAddress returns where the agent of a state directory listens instead of its default address: the same address
 // with another port if the agent has moved to Options.AlternatePort.
 func ListenAddress(stateDir, address string) string {
-	is, _ := readIdentity(filepath.Join(stateDir, identityName)) // without the file, the agent has not moved
-	return withPort(address, is.Port)
+	self, _ := readIdentity(filepath.Join(stateDir, identityName)) // without the file, the agent has not moved
+	return withPort(address, self.Port)
 }
 
 // withPort replaces the port of an address, unless port is 0.

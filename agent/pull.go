@@ -18,38 +18,39 @@ type Images interface {
 	Retire(used map[string]bool) (remove func() error, err error)
 }
 
-// pull downloads the image for a step, and reports whether the step can continue. It stops when the machine is no
-// longer wanted. If the image cannot be downloaded, the launch has failed.
-func (a *Agent) pull(ctx context.Context, s step) bool {
-	if s.verb != launch && s.verb != relaunch || s.wanted.ImageDigest == "" || a.o.Images == nil || a.o.Images.Has(s.wanted.ImageDigest) {
+// pullImage downloads the image for a step, and reports whether the step can continue.
+func (a *Agent) pullImage(ctx context.Context, step step) bool {
+	needsImage := step.startsMachine() && step.wanted.ImageDigest != ""
+	if !needsImage || a.options.Images == nil || a.options.Images.Has(step.wanted.ImageDigest) {
 		return true
 	}
-	return a.downloadFor(ctx, s, "pulling image "+s.wanted.BaseImage, func(ctx context.Context) error {
-		return a.o.Images.Pull(ctx, s.wanted.BaseImage, s.wanted.ImageDigest)
+	return a.downloadFor(ctx, step, "pulling image "+step.wanted.BaseImage, func(ctx context.Context) error {
+		return a.options.Images.Pull(ctx, step.wanted.BaseImage, step.wanted.ImageDigest)
 	})
 }
 
-// downloadFor runs a download as pull describes it. Meanwhile, reports have the note.
-func (a *Agent) downloadFor(ctx context.Context, s step, note string, download func(context.Context) error) bool {
-	pulling, cancel := context.WithCancel(ctx)
+// downloadFor runs a download for a step, and reports whether the step can continue. Meanwhile, reports have the note.
+// The download is cancelled when the machine is no longer wanted; if it fails, the launch has failed.
+func (a *Agent) downloadFor(ctx context.Context, step step, note string, download func(context.Context) error) bool {
+	downloadCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	a.mu.Lock()
-	wanted := a.wantedLocked(s.machine)
+	wanted := a.wantedLocked(step.machine)
 	if wanted {
-		a.state.pulls[s.machine] = pull{cancel: cancel, note: note}
+		a.state.pulls[step.machine] = pull{cancel: cancel, note: note}
 	}
 	a.mu.Unlock()
 	if !wanted {
 		return false
 	}
 	a.reportDue.Raise()
-	err := download(pulling)
+	err := download(downloadCtx)
 	a.mu.Lock()
-	delete(a.state.pulls, s.machine)
-	wanted = a.wantedLocked(s.machine)
+	delete(a.state.pulls, step.machine)
+	wanted = a.wantedLocked(step.machine)
 	a.mu.Unlock()
-	if err != nil && pulling.Err() == nil {
-		_ = a.launched(ctx, s.machine, err) // records err, and returns an error only if ctx has ended
+	if err != nil && downloadCtx.Err() == nil {
+		_ = a.recordLaunch(ctx, step.machine, err) // records err, and returns an error only if ctx has ended
 	}
 	return err == nil && wanted
 }
@@ -71,19 +72,19 @@ func (a *Agent) wantedLocked(machine string) bool {
 	if a.state.remove[machine] || a.state.desired == nil {
 		return false
 	}
-	for _, w := range a.state.desired.Instances {
-		if w.Machine == machine {
-			return w.Desired == model.WantRunning && !w.Ended
+	for _, assignment := range a.state.desired.Instances {
+		if assignment.Machine == machine {
+			return assignment.Desired == model.WantRunning && !assignment.Ended
 		}
 	}
 	return false
 }
 
-// giveUpPullsLocked cancels the downloads for machines that are no longer wanted.
-func (a *Agent) giveUpPullsLocked() {
-	for machine, p := range a.state.pulls {
+// cancelUnwantedPullsLocked cancels the downloads for machines that are no longer wanted.
+func (a *Agent) cancelUnwantedPullsLocked() {
+	for machine, download := range a.state.pulls {
 		if !a.wantedLocked(machine) {
-			p.cancel()
+			download.cancel()
 		}
 	}
 }
@@ -91,51 +92,51 @@ func (a *Agent) giveUpPullsLocked() {
 // notesLocked returns what each machine waits for.
 func (a *Agent) notesLocked() map[string]string {
 	notes := map[string]string{}
-	for machine, p := range a.state.pulls {
-		notes[machine] = p.note
+	for machine, download := range a.state.pulls {
+		notes[machine] = download.note
 	}
 	return notes
 }
 
-// retire removes the images that no machine, assignment or present step uses. The returned function deletes their
-// files. Before the first assignments have arrived, nothing is removed.
-func (a *Agent) retire(machines []driver.Status) (remove func() error) {
+// retireUnusedImages removes the images that no machine, assignment or present step uses. The returned function deletes
+// their files. Before the first assignments have arrived, nothing is removed.
+func (a *Agent) retireUnusedImages(machines []driver.Status) (remove func() error) {
 	nothing := func() error { return nil }
-	if a.o.Images == nil {
+	if a.options.Images == nil {
 		return nothing
 	}
 	used := map[string]bool{}
-	for _, m := range machines {
-		used[m.Spec.ImageDigest] = true
+	for _, machine := range machines {
+		used[machine.Spec.ImageDigest] = true
 	}
 	a.mu.Lock()
 	known := a.state.fromServer(a.state.desired) != nil
 	if known {
-		for _, w := range a.state.desired.Instances {
-			if w.Desired != model.WantTerminated {
-				used[w.ImageDigest] = true
+		for _, assignment := range a.state.desired.Instances {
+			if assignment.Desired != model.WantTerminated {
+				used[assignment.ImageDigest] = true
 			}
 		}
 	}
-	for _, s := range a.state.busy {
-		if s.wanted != nil {
-			used[s.wanted.ImageDigest] = true
+	for _, step := range a.state.busy {
+		if step.wanted != nil {
+			used[step.wanted.ImageDigest] = true
 		}
 	}
 	a.mu.Unlock()
 	if !known {
 		return nothing
 	}
-	if counter, ok := a.o.Images.(interface{ Removed() int64 }); ok {
+	if counter, ok := a.options.Images.(interface{ Removed() int64 }); ok {
 		defer func(before int64) {
 			if counter.Removed() != before {
 				a.reportDue.Raise()
 			}
 		}(counter.Removed())
 	}
-	remove, err := a.o.Images.Retire(used)
+	remove, err := a.options.Images.Retire(used)
 	if err != nil {
-		a.o.Logger.Warn("an unused image could not be removed", "node", a.o.ID, "err", err)
+		a.options.Logger.Warn("an unused image could not be removed", "node", a.options.ID, "err", err)
 	}
 	return remove
 }

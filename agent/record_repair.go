@@ -35,7 +35,7 @@ func (a *Agent) repairRecords(ctx context.Context, machines []driver.Status) []d
 	if !repaired {
 		return machines
 	}
-	whole, err := a.o.Driver.List(ctx)
+	whole, err := a.options.Driver.List(ctx)
 	if err != nil {
 		return machines // the next pass lists them again
 	}
@@ -43,7 +43,7 @@ func (a *Agent) repairRecords(ctx context.Context, machines []driver.Status) []d
 }
 
 func (a *Agent) repairRecord(ctx context.Context, machine string) error {
-	mender, ok := a.o.Driver.(driver.Mender)
+	mender, ok := a.options.Driver.(driver.Mender)
 	if !ok {
 		return errors.New("this agent cannot repair records")
 	}

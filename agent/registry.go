@@ -33,9 +33,9 @@ type Sessions interface {
 	ServeExec(ctx context.Context, session string, run func(context.Context, client.ExecStreams) model.ExecExited) error
 }
 
-// final reports whether an error ends the agent, because it must not register again by itself or will never be
+// isFatal reports whether an error ends the agent, because it must not register again by itself or will never be
 // accepted.
-func final(err error) bool {
+func isFatal(err error) bool {
 	switch model.CodeOf(err) {
 	case model.Superseded, model.DuplicateIdentity, model.Forbidden:
 		return true
@@ -43,48 +43,53 @@ func final(err error) bool {
 	return false
 }
 
-// hopeless reports whether a first registration failed for a reason that only a change of the agent's settings can
-// solve.
-func (a *Agent) hopeless(err error) bool {
+// isMisconfigured reports whether a first registration failed for a reason that only a change of the agent's settings
+// can solve.
+func (a *Agent) isMisconfigured(err error) bool {
 	switch model.CodeOf(err) {
 	case model.Invalid, model.AlreadyExists:
 		return true
 	case model.Unauthenticated:
-		return a.o.Credentials == nil || a.o.OtherServer || !auth.IsOtherCluster(err)
+		return a.options.Credentials == nil || a.options.OtherServer || !auth.IsOtherCluster(err)
 	}
-	return final(err)
+	return isFatal(err)
 }
 
 func (a *Agent) newFailureLog(text string) *loop.FailureLog {
-	return loop.NewFailureLog(a.o.Logger.With("node", a.o.ID), text)
+	return loop.NewFailureLog(a.options.Logger.With("node", a.options.ID), text)
 }
 
-// whenever calls ask each time that due is raised, and retries until it succeeds. It returns an error when the agent
+// runWhenDue runs call each time that due is raised, and retries until it succeeds. It returns an error when the agent
 // must stop.
-func (a *Agent) whenever(ctx context.Context, due loop.Signal, failure string, ask func(context.Context) error) error {
-	p, unknown, away := a.newPauses(), 0, a.newFailureLog(failure)
+func (a *Agent) runWhenDue(
+	ctx context.Context, due loop.Signal, failure string, call func(context.Context) error,
+) error {
+	retry := a.newPauses()
+	unknownNodeErrors := 0
+	failures := a.newFailureLog(failure)
 	for due.Wait(ctx) {
-		err := ask(ctx)
+		err := call(ctx)
 		switch {
 		case err == nil:
-			p.reset()
-			unknown = 0
-			away.LogRecovery()
+			retry.reset()
+			unknownNodeErrors = 0
+			failures.LogRecovery()
 			continue
 		case ctx.Err() != nil:
 			return nil
-		case final(err):
+		case isFatal(err):
 			return err
 		case a.refusedByOther(err):
 			continue // registering raises due again
 		case model.CodeOf(err) == model.UnknownNode:
-			a.unknown() // registering raises due again
-			if unknown++; unknown == 1 {
+			a.triggerRegistration() // registering raises due again
+			unknownNodeErrors++
+			if unknownNodeErrors == 1 {
 				continue
 			}
 		}
-		pause := p.next(a.interval())
-		away.LogFailure(ctx, err, pause)
+		pause := retry.next(a.interval())
+		failures.LogFailure(ctx, err, pause)
 		if !delay.Sleep(ctx, pause) {
 			return nil
 		}

@@ -26,8 +26,8 @@ const (
 // renew renews the node's certificate after two thirds of its lifetime. The agent presents the new one in all later
 // calls from the server.
 func (a *Agent) renew(ctx context.Context) error {
-	registry, ok := a.o.Registry.(Renewer)
-	if !ok || a.o.Credentials == nil {
+	registry, ok := a.options.Registry.(Renewer)
+	if !ok || a.options.Credentials == nil {
 		return nil
 	}
 	p := a.newPauses()
@@ -45,7 +45,8 @@ func (a *Agent) renew(ctx context.Context) error {
 			return nil
 		}
 		wait = p.next(renewPause)
-		a.o.Logger.Warn("the node's certificate was not renewed", "node", a.o.ID, "err", err, "again_in", wait)
+		a.options.Logger.Warn("the node's certificate was not renewed",
+			"node", a.options.ID, "err", err, "again_in", wait)
 	}
 	return nil
 }
@@ -53,10 +54,10 @@ func (a *Agent) renew(ctx context.Context) error {
 // untilRenewal returns how long to wait before the next check. A certificate that is not valid yet was issued with a
 // wrong clock, and is renewed now. Without TLS, the check is repeated, because the server may change to TLS later.
 func (a *Agent) untilRenewal() time.Duration {
-	if !a.o.Credentials.Secure() {
+	if !a.options.Credentials.Secure() {
 		return renewLook
 	}
-	own, err := a.o.Credentials.own()
+	own, err := a.options.Credentials.own()
 	if err != nil || time.Now().Before(own.Leaf.NotBefore) {
 		return 0
 	}
@@ -64,7 +65,7 @@ func (a *Agent) untilRenewal() time.Duration {
 }
 
 func (a *Agent) renewOnce(ctx context.Context, registry Renewer) error {
-	csr, err := auth.NewRequest(a.o.Credentials.key)
+	csr, err := auth.NewRequest(a.options.Credentials.key)
 	if err != nil {
 		return err
 	}
@@ -72,10 +73,10 @@ func (a *Agent) renewOnce(ctx context.Context, registry Renewer) error {
 	if err != nil {
 		return err
 	}
-	if err := a.o.Credentials.keep(*issued); err != nil {
+	if err := a.options.Credentials.keep(*issued); err != nil {
 		return err
 	}
-	a.o.Credentials.updateCopy()
-	a.o.Logger.Info("the node has a new certificate", "node", a.o.ID)
+	a.options.Credentials.updateCopy()
+	a.options.Logger.Info("the node has a new certificate", "node", a.options.ID)
 	return nil
 }

@@ -16,33 +16,34 @@ type secretSource interface {
 	AssignedSecret(ctx context.Context, uid model.NodeUID, incarnation int64, id string) ([]byte, error)
 }
 
-// fetchSecrets is pull for the secrets of a step. The driver has them until discardSecrets.
-func (a *Agent) fetchSecrets(ctx context.Context, s step) bool {
-	host, mounts := a.o.Driver.(driver.Secrets)
-	server, serves := a.o.Registry.(secretSource)
-	needed := secretsOf(s)
-	if !mounts || !serves || len(needed) == 0 {
+// fetchSecrets downloads the secrets of a step, and reports whether the step can continue. The driver has them until
+// discardSecrets.
+func (a *Agent) fetchSecrets(ctx context.Context, step step) bool {
+	host, canMount := a.options.Driver.(driver.Secrets)
+	server, canServe := a.options.Registry.(secretSource)
+	needed := secretsOf(step)
+	if !canMount || !canServe || len(needed) == 0 {
 		return true
 	}
-	return a.downloadFor(ctx, s, "fetching its secrets", func(ctx context.Context) (err error) {
+	return a.downloadFor(ctx, step, "fetching its secrets", func(ctx context.Context) (err error) {
 		values := map[string][]byte{}
-		for _, m := range needed {
-			if values[m.ID], err = a.fetchSecret(ctx, server, m.ID); err != nil {
-				return fmt.Errorf("fetch the secret %s: %w", m.Path, err)
+		for _, mount := range needed {
+			if values[mount.ID], err = a.fetchSecret(ctx, server, mount.ID); err != nil {
+				return fmt.Errorf("fetch the secret %s: %w", mount.Path, err)
 			}
 		}
-		host.SetSecrets(s.machine, values)
+		host.SetSecrets(step.machine, values)
 		return nil
 	})
 }
 
 // secretsOf returns the secrets that a step needs. Only a new disk needs the user data.
-func secretsOf(s step) []model.SecretMount {
-	if s.wanted == nil {
+func secretsOf(step step) []model.SecretMount {
+	if step.wanted == nil {
 		return nil
 	}
-	secrets := slices.Clone(s.wanted.Runtime.SecretMounts())
-	if first := s.wanted.FirstBoot; s.newDisk && first != nil && first.UserDataID != "" {
+	secrets := slices.Clone(step.wanted.Runtime.SecretMounts())
+	if first := step.wanted.FirstBoot; step.newDisk && first != nil && first.UserDataID != "" {
 		secrets = append(secrets, model.SecretMount{Path: "user-data", ID: first.UserDataID})
 	}
 	return secrets
@@ -52,17 +53,18 @@ func secretsOf(s step) []model.SecretMount {
 func (a *Agent) fetchSecret(ctx context.Context, server secretSource, id string) ([]byte, error) {
 	retry := delay.Backoff{First: 250 * time.Millisecond, Max: 5 * time.Second}
 	for {
-		is, _ := a.identity()
-		value, err := server.AssignedSecret(ctx, is.UID, is.Incarnation, id)
+		self, _ := a.identity()
+		value, err := server.AssignedSecret(ctx, self.UID, self.Incarnation, id)
 		code := model.CodeOf(err)
-		if err == nil || code == model.NotFound || code == model.Forbidden || !delay.Sleep(ctx, retry.Next()) {
+		isAnswered := err == nil || code == model.NotFound || code == model.Forbidden
+		if isAnswered || !delay.Sleep(ctx, retry.Next()) {
 			return value, err
 		}
 	}
 }
 
-func (a *Agent) discardSecrets(s step) {
-	if host, ok := a.o.Driver.(driver.Secrets); ok {
-		host.SetSecrets(s.machine, nil)
+func (a *Agent) discardSecrets(step step) {
+	if host, ok := a.options.Driver.(driver.Secrets); ok {
+		host.SetSecrets(step.machine, nil)
 	}
 }

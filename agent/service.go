@@ -11,63 +11,70 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// deployment returns the options for the manager of services.
-func (a *Agent) deployment() deploy.Options {
-	o := a.o.Deploy
-	o.Driver, o.Logger, o.Changed = a.o.Driver, a.o.Logger, a.reportDue.Raise
-	o.StopGrace = cmp.Or(o.StopGrace, a.o.Grace)
-	o.HasRequests = a.traffic.HasIngressConnections
-	o.IsLastReplica = a.traffic.IsLastReplica
-	o.AwaitReports = a.awaitConnection
-	if server, ok := a.o.Registry.(secretSource); ok {
-		o.FetchSecret = func(ctx context.Context, id string) ([]byte, error) {
-			is, _ := a.identity()
-			return server.AssignedSecret(ctx, is.UID, is.Incarnation, id)
+// deployOptions returns the options for the manager of services.
+func (a *Agent) deployOptions() deploy.Options {
+	options := a.options.Deploy
+	options.Driver = a.options.Driver
+	options.Logger = a.options.Logger
+	options.Changed = a.reportDue.Raise
+	options.StopGrace = cmp.Or(options.StopGrace, a.options.Grace)
+	options.HasRequests = a.traffic.HasIngressConnections
+	options.IsLastReplica = a.traffic.IsLastReplica
+	options.AwaitReports = a.awaitConnection
+	if server, ok := a.options.Registry.(secretSource); ok {
+		options.FetchSecret = func(ctx context.Context, id string) ([]byte, error) {
+			self, _ := a.identity()
+			return server.AssignedSecret(ctx, self.UID, self.Incarnation, id)
 		}
 	}
-	if o.Uploads == nil {
-		o.Uploads, _ = a.o.Registry.(artifact.Uploads)
+	if options.Uploads == nil {
+		options.Uploads, _ = a.options.Registry.(artifact.Uploads)
 	}
-	if o.Ports != nil {
-		o.Ports = vacatingPorts{o.Ports, a}
+	if options.Ports != nil {
+		options.Ports = vacatingPorts{options.Ports, a}
 	}
-	return o
+	return options
 }
 
-// wantServices passes the desired services and the state of their machines to the manager of services.
-func (a *Agent) wantServices(machines []driver.Status) {
+// applyServices passes the desired services and the state of their machines to the manager of services.
+func (a *Agent) applyServices(machines []driver.Status) {
 	a.mu.Lock()
-	desired, fetched, k := a.state.desired, a.state.fetched, a.marksLocked()
-	k.remove = maps.Clone(k.remove)
+	desired, fetched := a.state.desired, a.state.fetched
+	marks := a.marksLocked()
+	marks.remove = maps.Clone(marks.remove)
 	a.mu.Unlock()
 	a.order.SetInstances(desired, machines)
 	if desired == nil {
 		return
 	}
 	running, hangs := map[string]bool{}, map[string]bool{}
-	for _, m := range machines {
-		running[m.Spec.Machine] = m.State == driver.Running && !m.Booting && !m.Spec.Rescue
-		hangs[m.Spec.Machine] = m.BootHangs
+	for _, machine := range machines {
+		running[machine.Spec.Machine] = machine.State == driver.Running && !machine.Booting && !machine.Spec.Rescue
+		hangs[machine.Spec.Machine] = machine.BootHangs
 	}
-	all := places(desired, machines)
+	groups := groupByDisk(desired, machines)
 	wanted := make([]deploy.Machine, 0, len(desired.Instances))
-	for _, w := range desired.Instances {
-		in := deploy.Machine{
-			Name: w.Machine, Addr: w.Addr, Running: running[w.Machine] && w.Desired == model.WantRunning,
-			Services: w.Services, Told: fetched, Restarted: w.Generation > 1,
-			BootHangs: hangs[w.Machine] && w.Desired == model.WantRunning,
+	for _, assignment := range desired.Instances {
+		target := deploy.Machine{
+			Name:      assignment.Machine,
+			Addr:      assignment.Addr,
+			Running:   running[assignment.Machine] && assignment.Desired == model.WantRunning,
+			Services:  assignment.Services,
+			Told:      fetched,
+			Restarted: assignment.Generation > 1,
+			BootHangs: hangs[assignment.Machine] && assignment.Desired == model.WantRunning,
 		}
-		if m, _ := all[diskOf(w.Machine)].drained(k, fetched); m != nil {
-			in.Name, in.Running = m.Spec.Machine, true
+		if machine, _ := groups[diskOf(assignment.Machine)].drainingMachine(marks, fetched); machine != nil {
+			target.Name, target.Running = machine.Spec.Machine, true
 		}
-		wanted = append(wanted, in)
+		wanted = append(wanted, target)
 	}
 	a.services.Want(wanted)
 	a.mu.Lock()
-	news := a.state.told != desired
-	a.state.told = desired
+	isNew := a.state.applied != desired
+	a.state.applied = desired
 	a.mu.Unlock()
-	if news {
+	if isNew {
 		a.storeRecords(desired)
 		a.linkAppLogs(wanted)
 		a.reportDue.Raise()
@@ -76,34 +83,35 @@ func (a *Agent) wantServices(machines []driver.Status) {
 
 // linkAppLogs gives the logs of replicas and jobs their stable paths.
 func (a *Agent) linkAppLogs(machines []deploy.Machine) {
-	links, ok := a.o.Driver.(driver.LogLinks)
+	links, ok := a.options.Driver.(driver.LogLinks)
 	if !ok {
 		return
 	}
 	keys := map[string]string{}
-	for _, m := range machines {
-		for _, s := range m.Services {
-			if s.LogPath != "" {
-				keys[s.LogPath] = s.AppLog
+	for _, machine := range machines {
+		for _, service := range machine.Services {
+			if service.LogPath != "" {
+				keys[service.LogPath] = service.AppLog
 			}
 		}
 	}
 	if err := links.LinkAppLogs(keys); err != nil {
-		a.o.Logger.Warn("a log has no path for log shippers; retrying at the next change", "err", err)
+		a.options.Logger.Warn("a log has no path for log shippers; retrying at the next change", "err", err)
 	}
 }
 
 // maxCheckOutputs is the maximum length of all output of checks in a report, in bytes of JSON.
 const maxCheckOutputs = 256 << 10
 
-// withServices adds the status of services to the reports of their machines, and shortens long output of checks.
-func (a *Agent) withServices(reports []model.InstanceReportInput) {
+// addServiceReports adds the status of services to the reports of their machines, and shortens long output of checks.
+func (a *Agent) addServiceReports(reports []model.InstanceReportInput) {
 	total, outputs := 0, 0
 	for i := range reports {
 		reports[i].Services = a.services.Reports(reports[i].Machine)
-		for _, s := range reports[i].Services {
-			for _, c := range s.Checks {
-				total, outputs = total+encoded(c.Output), outputs+1
+		for _, service := range reports[i].Services {
+			for _, result := range service.Checks {
+				total += jsonLength(result.Output)
+				outputs++
 			}
 		}
 	}
@@ -111,11 +119,11 @@ func (a *Agent) withServices(reports []model.InstanceReportInput) {
 		return
 	}
 	for i := range reports {
-		for _, s := range reports[i].Services {
-			for k := range s.Checks {
-				c := &s.Checks[k]
-				for encoded(c.Output) > maxCheckOutputs/outputs && c.Output != "" {
-					c.Output = model.Storable(c.Output, len(c.Output)/2)
+		for _, service := range reports[i].Services {
+			for k := range service.Checks {
+				result := &service.Checks[k]
+				for jsonLength(result.Output) > maxCheckOutputs/outputs && result.Output != "" {
+					result.Output = model.Storable(result.Output, len(result.Output)/2)
 				}
 			}
 		}

@@ -53,7 +53,7 @@ func (records serviceRecords) measure(previous serviceRecords) {
 	for id, record := range records {
 		record.encodedBytes = previous[id].encodedBytes
 		if record.Record != previous[id].Record {
-			record.encodedBytes = encoded(record.Record)
+			record.encodedBytes = jsonLength(record.Record)
 		}
 		records[id] = record
 	}
@@ -62,10 +62,14 @@ func (records serviceRecords) measure(previous serviceRecords) {
 // recordsIn returns the records that come with assignments.
 func recordsIn(desired *model.Assignments) serviceRecords {
 	records := serviceRecords{}
-	for _, i := range desired.Instances {
-		for _, s := range i.Services {
-			if s.Record != "" && s.Desired != model.WantTerminated {
-				records[s.ID] = serviceRecord{Disk: diskOf(i.Machine), Generation: s.Generation, Record: s.Record}
+	for _, instance := range desired.Instances {
+		for _, service := range instance.Services {
+			if service.Record != "" && service.Desired != model.WantTerminated {
+				records[service.ID] = serviceRecord{
+					Disk:       diskOf(instance.Machine),
+					Generation: service.Generation,
+					Record:     service.Record,
+				}
 			}
 		}
 	}
@@ -89,53 +93,61 @@ func (a *Agent) storeRecords(desired *model.Assignments) {
 	}
 	text, err := json.Marshal(records)
 	if len(text) > maxRecords {
-		a.o.Logger.Warn("the settings of this node's services do not fit into one report; "+
-			"a server that is restored from an older backup cannot restart some of them", "node", a.o.ID)
+		a.options.Logger.Warn("the settings of this node's services do not fit into one report; "+
+			"a server that is restored from an older backup cannot restart some of them", "node", a.options.ID)
 	}
 	if err == nil {
-		err = replace.File(filepath.Join(a.o.StateDir, recordsName), text)
+		err = replace.File(filepath.Join(a.options.StateDir, recordsName), text)
 	}
 	if err != nil {
-		a.o.Logger.Warn("the records of services were not stored; a server restored from a backup may not list these services", "node", a.o.ID, "err", err)
+		a.options.Logger.Warn(
+			"the records of services were not stored; a server restored from a backup may not list these services",
+			"node", a.options.ID, "err", err)
 	}
 }
 
 // maxRecords limits the records in one report, together with the output of ended machines, in bytes of JSON.
 const maxRecords = maxOutputs + 192<<10
 
-// withRecords adds the records to the reported services. Before the agent has assignments, it also reports services
-// that it knows only from records, as PENDING. This says nothing about their processes.
-func (a *Agent) withRecords(reports []model.InstanceReportInput) {
+// addServiceRecords adds the records to the reported services. Before the agent has assignments, it also reports
+// services that it knows only from records, as PENDING. This says nothing about their processes.
+func (a *Agent) addServiceRecords(reports []model.InstanceReportInput) {
 	a.mu.Lock()
-	records, started := a.state.records, a.state.fromServer(a.state.told) == nil
+	records := a.state.records
+	hasAssignments := a.state.fromServer(a.state.applied) != nil
 	a.mu.Unlock()
 	total := 0
 	for k := range reports {
-		total += encoded(reports[k].Output)
+		total += jsonLength(reports[k].Output)
 	}
 	byDisk := map[string][]model.ServiceID{}
 	for _, id := range slices.Sorted(maps.Keys(records)) {
 		byDisk[records[id].Disk] = append(byDisk[records[id].Disk], id)
 	}
 	for k := range reports {
-		m := &reports[k]
-		for _, id := range byDisk[diskOf(m.Machine)] {
-			r := records[id]
-			if total+r.encodedBytes > maxRecords {
+		report := &reports[k]
+		for _, id := range byDisk[diskOf(report.Machine)] {
+			record := records[id]
+			if total+record.encodedBytes > maxRecords {
 				continue
 			}
-			at := slices.IndexFunc(m.Services, func(s model.ServiceReportInput) bool { return s.ID == id })
-			if at < 0 && !started {
+			at := slices.IndexFunc(report.Services, func(service model.ServiceReportInput) bool {
+				return service.ID == id
+			})
+			if at < 0 && hasAssignments {
 				continue
 			}
 			if at < 0 {
-				at = len(m.Services)
-				m.Services = append(m.Services, model.ServiceReportInput{
-					ID: id, Generation: r.Generation, Status: model.ServicePending, Health: model.HealthUnknown,
+				at = len(report.Services)
+				report.Services = append(report.Services, model.ServiceReportInput{
+					ID:         id,
+					Generation: record.Generation,
+					Status:     model.ServicePending,
+					Health:     model.HealthUnknown,
 				})
 			}
-			m.Services[at].Record = r.Record
-			total += r.encodedBytes
+			report.Services[at].Record = record.Record
+			total += record.encodedBytes
 		}
 	}
 }

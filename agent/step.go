@@ -44,24 +44,26 @@ type step struct {
 	volumes  []string          // to which the machine can write
 }
 
-// place has everything that shares a disk: the assignment of an instance, and its machines by rising generation.
-type place struct {
+func (s step) startsMachine() bool { return s.verb == launch || s.verb == relaunch }
+
+// diskGroup has everything that shares a disk: the assignment of an instance, and its machines by rising generation.
+type diskGroup struct {
 	wanted   *model.Assignment // nil: the assignments do not contain it
 	machines []driver.Status
 }
 
 // stopGrace returns the time that the instance gets to stop, which covers that of each of its services.
-func (p *place) stopGrace(fallback time.Duration) time.Duration {
-	if p.wanted == nil {
+func (g *diskGroup) stopGrace(fallback time.Duration) time.Duration {
+	if g.wanted == nil {
 		return fallback
 	}
 	grace := fallback
-	for _, m := range p.machines {
-		grace = max(grace, m.StopGrace)
+	for _, machine := range g.machines {
+		grace = max(grace, machine.StopGrace)
 	}
-	grace = p.wanted.Runtime.StopGraceOr(grace)
-	for _, s := range p.wanted.Services {
-		grace = max(grace, s.Runtime.StopGraceOr(fallback))
+	grace = g.wanted.Runtime.StopGraceOr(grace)
+	for _, service := range g.wanted.Services {
+		grace = max(grace, service.Runtime.StopGraceOr(fallback))
 	}
 	return grace
 }
@@ -75,29 +77,29 @@ func diskOf(machine string) string {
 	return machine[:i]
 }
 
-// places groups assignments and machines by disk.
-func places(desired *model.Assignments, machines []driver.Status) map[string]*place {
-	all := map[string]*place{}
-	at := func(disk string) *place {
-		if all[disk] == nil {
-			all[disk] = &place{}
+// groupByDisk groups assignments and machines by disk.
+func groupByDisk(desired *model.Assignments, machines []driver.Status) map[string]*diskGroup {
+	groups := map[string]*diskGroup{}
+	groupOf := func(disk string) *diskGroup {
+		if groups[disk] == nil {
+			groups[disk] = &diskGroup{}
 		}
-		return all[disk]
+		return groups[disk]
 	}
-	for _, m := range machines {
-		p := at(m.Spec.Disk)
-		p.machines = append(p.machines, m)
+	for _, machine := range machines {
+		group := groupOf(machine.Spec.Disk)
+		group.machines = append(group.machines, machine)
 	}
 	if desired != nil {
-		for _, w := range desired.Instances {
-			at(diskOf(w.Machine)).wanted = w
+		for _, assignment := range desired.Instances {
+			groupOf(diskOf(assignment.Machine)).wanted = assignment
 		}
 	}
-	for _, p := range all {
-		slices.SortFunc(p.machines,
-			func(m, n driver.Status) int { return cmp.Compare(m.Spec.Generation, n.Spec.Generation) })
+	for _, group := range groups {
+		slices.SortFunc(group.machines,
+			func(left, right driver.Status) int { return cmp.Compare(left.Spec.Generation, right.Spec.Generation) })
 	}
-	return all
+	return groups
 }
 
 // marks has the agent's own knowledge of machines, which drivers do not report.
@@ -108,21 +110,29 @@ type marks struct {
 	past   map[string]bool   // had ended before this agent started, and stay ended
 }
 
-// shutDown reports whether the host's shutdown has ended a machine. The agent may see that when systemd stops it later
-// than the machine. The next agent starts the machine again.
-func (k marks) shutDown(m driver.Status) bool {
-	return m.State == driver.Exited && endCode(m) == model.BecauseNodeRestarted && !k.past[m.Spec.Machine]
+// endedByShutdown reports whether the host's shutdown has ended a machine. The agent may see that when systemd stops it
+// later than the machine. The next agent starts the machine again.
+func (m marks) endedByShutdown(machine driver.Status) bool {
+	endedWithHost := machine.State == driver.Exited && endCode(machine) == model.BecauseNodeRestarted
+	return endedWithHost && !m.past[machine.Spec.Machine]
 }
 
-// abortedShutdown reports whether a machine has to be started again because the host did not shut down after all.
-func (k marks) abortedShutdown(m driver.Status) bool {
-	return k.shutDown(m) && time.Since(m.Ended) > shutdownTime
+// endedByAbortedShutdown reports whether a machine has to be started again because the host did not shut down after
+// all.
+func (m marks) endedByAbortedShutdown(machine driver.Status) bool {
+	return m.endedByShutdown(machine) && time.Since(machine.Ended) > shutdownTime
 }
 
-// over reports whether the registry has named a machine of a disk as terminated. Assignments that still contain it are
-// older.
-func (k marks) over(disk string) bool {
-	for machine := range k.remove {
+// wasInterrupted reports whether a machine's launch was cut short, or a restart or an aborted shutdown of the host has
+// ended it.
+func (m marks) wasInterrupted(machine driver.Status) bool {
+	return machine.Cut || m.revive[machine.Spec.Machine] || m.endedByAbortedShutdown(machine)
+}
+
+// isTerminated reports whether the registry has named a machine of a disk as terminated. Assignments that still contain
+// it are older.
+func (m marks) isTerminated(disk string) bool {
+	for machine := range m.remove {
 		if diskOf(machine) == disk {
 			return true
 		}
@@ -130,118 +140,120 @@ func (k marks) over(disk string) bool {
 	return false
 }
 
-// next returns the next step at a place. Machines that are missing in the assignments, or are of a newer generation,
-// are left alone.
-func (p *place) next(k marks) (verb, string) {
-	for _, m := range p.machines {
-		if k.remove[m.Spec.Machine] {
-			return remove, m.Spec.Machine
+// nextAction returns the next action on a disk, and the name of its machine. Machines that are missing in the
+// assignments, or are of a newer generation, are left alone.
+func (g *diskGroup) nextAction(marks marks) (verb, string) {
+	for _, machine := range g.machines {
+		if marks.remove[machine.Spec.Machine] {
+			return remove, machine.Spec.Machine
 		}
 	}
-	if p.wanted == nil || k.over(diskOf(p.wanted.Machine)) {
+	if g.wanted == nil || marks.isTerminated(diskOf(g.wanted.Machine)) {
 		return nothing, ""
 	}
-	switch p.wanted.Desired {
+	switch g.wanted.Desired {
 	case model.WantTerminated:
-		if len(p.machines) > 0 {
-			return remove, p.machines[0].Spec.Machine
+		if len(g.machines) > 0 {
+			return remove, g.machines[0].Spec.Machine
 		}
 	case model.WantStopped:
-		for _, m := range p.machines {
-			if m.State != driver.Exited && m.Spec.Generation <= p.wanted.Generation {
-				return stop, m.Spec.Machine
+		for _, machine := range g.machines {
+			if machine.State != driver.Exited && machine.Spec.Generation <= g.wanted.Generation {
+				return stop, machine.Spec.Machine
 			}
 		}
 	case model.WantRunning:
-		if !p.wanted.Ended {
-			return p.run(k)
+		if !g.wanted.Ended {
+			return g.nextActionToRun(marks)
 		}
 	}
 	return nothing, ""
 }
 
-// run returns the next step towards running the wanted generation.
-func (p *place) run(k marks) (verb, string) {
-	for _, m := range p.machines {
-		if m.Spec.Generation < p.wanted.Generation && m.State != driver.Exited {
-			return stop, m.Spec.Machine
+// nextActionToRun returns the next action towards running the wanted generation.
+func (g *diskGroup) nextActionToRun(marks marks) (verb, string) {
+	for _, machine := range g.machines {
+		if machine.Spec.Generation < g.wanted.Generation && machine.State != driver.Exited {
+			return stop, machine.Spec.Machine
 		}
 	}
-	switch newest := p.newest(); {
-	case k.failed[p.wanted.Machine] != "":
+	switch newest := g.newest(); {
+	case marks.failed[g.wanted.Machine] != "":
 		return nothing, ""
-	case newest == nil || newest.Spec.Generation < p.wanted.Generation:
-		return launch, p.wanted.Machine
-	case newest.State == driver.Running && p.machines[0].State == driver.Exited:
-		return remove, p.machines[0].Spec.Machine // its successor was interrupted before it could do that
-	case newest.State == driver.Exited &&
-		(newest.Cut || k.revive[newest.Spec.Machine] || k.abortedShutdown(*newest)) && p.revives(*newest):
-		return relaunch, p.wanted.Machine
+	case newest == nil || newest.Spec.Generation < g.wanted.Generation:
+		return launch, g.wanted.Machine
+	case newest.State == driver.Running && g.machines[0].State == driver.Exited:
+		return remove, g.machines[0].Spec.Machine // its successor was interrupted before it could do that
+	case newest.State == driver.Exited && marks.wasInterrupted(*newest) && g.shouldRevive(*newest):
+		return relaunch, g.wanted.Machine
 	}
 	return nothing, ""
 }
 
-// drained returns the running machine that drains before it is stopped or replaced, and the time left; nil: there is
-// none. fetched is when the assignments were fetched.
-func (p *place) drained(k marks, fetched time.Time) (machine *driver.Status, left time.Duration) {
-	if p.wanted == nil || p.wanted.Ended || k.over(diskOf(p.wanted.Machine)) {
+// drainingMachine returns the running machine that drains before it is stopped or replaced, and the time left; nil:
+// there is none. fetched is when the assignments were fetched.
+func (g *diskGroup) drainingMachine(marks marks, fetched time.Time) (draining *driver.Status, left time.Duration) {
+	if g.wanted == nil || g.wanted.Ended || marks.isTerminated(diskOf(g.wanted.Machine)) {
 		return nil, 0
 	}
-	if left = p.wanted.Drain - time.Since(fetched); left <= 0 {
+	left = g.wanted.Drain - time.Since(fetched)
+	if left <= 0 {
 		return nil, 0
 	}
-	for i := range p.machines {
-		m := &p.machines[i]
-		ends := p.wanted.Desired != model.WantRunning || m.Spec.Generation < p.wanted.Generation
-		if ends && m.State == driver.Running && m.Spec.Generation <= p.wanted.Generation {
-			return m, left
+	for i := range g.machines {
+		machine := &g.machines[i]
+		ends := g.wanted.Desired != model.WantRunning || machine.Spec.Generation < g.wanted.Generation
+		if ends && machine.State == driver.Running && machine.Spec.Generation <= g.wanted.Generation {
+			return machine, left
 		}
 	}
 	return nil, 0
 }
 
-// revives reports whether a machine should run again if a restart of the host has ended it, or its launch was
+// shouldRevive reports whether a machine should run again if a restart of the host has ended it, or its launch was
 // interrupted.
-func (p *place) revives(m driver.Status) bool {
-	w := p.wanted
-	return w != nil && w.Machine == m.Spec.Machine && w.Desired == model.WantRunning && !w.Ended
+func (g *diskGroup) shouldRevive(machine driver.Status) bool {
+	isAssigned := g.wanted != nil && g.wanted.Machine == machine.Spec.Machine
+	return isAssigned && g.wanted.Desired == model.WantRunning && !g.wanted.Ended
 }
 
-// stopsFirst reports whether a machine has to be stopped before it is removed.
-func (p *place) stopsFirst(machine string) bool {
-	return slices.ContainsFunc(p.machines, func(m driver.Status) bool {
-		return m.Spec.Machine == machine && m.State == driver.Running && m.Graceful
+// needsGracefulStop reports whether a machine has to be stopped before it is removed.
+func (g *diskGroup) needsGracefulStop(name string) bool {
+	return slices.ContainsFunc(g.machines, func(machine driver.Status) bool {
+		return machine.Spec.Machine == name && machine.State == driver.Running && machine.Graceful
 	})
 }
 
 // stopsSlowly reports whether the newest machine needs more than the usual time to stop.
-func (p *place) stopsSlowly() bool { return len(p.machines) > 0 && p.newest().StopGrace > 0 }
+func (g *diskGroup) stopsSlowly() bool { return len(g.machines) > 0 && g.newest().StopGrace > 0 }
 
-// lives reports whether at least one generation has not ended.
-func (p *place) lives() bool {
-	return slices.ContainsFunc(p.machines, func(m driver.Status) bool { return m.State != driver.Exited })
+// hasLiveMachine reports whether at least one generation has not ended.
+func (g *diskGroup) hasLiveMachine() bool {
+	return slices.ContainsFunc(g.machines, func(machine driver.Status) bool { return machine.State != driver.Exited })
 }
 
-// prepares reports whether a generation is being launched.
-func (p *place) prepares() bool {
-	return slices.ContainsFunc(p.machines, func(m driver.Status) bool { return m.State == driver.Preparing })
+// isPreparing reports whether a generation is being launched.
+func (g *diskGroup) isPreparing() bool {
+	return slices.ContainsFunc(g.machines, func(machine driver.Status) bool {
+		return machine.State == driver.Preparing
+	})
 }
 
 // newest returns the machine of the highest generation; nil: there is none.
-func (p *place) newest() *driver.Status {
-	if len(p.machines) == 0 {
+func (g *diskGroup) newest() *driver.Status {
+	if len(g.machines) == 0 {
 		return nil
 	}
-	return &p.machines[len(p.machines)-1]
+	return &g.machines[len(g.machines)-1]
 }
 
-// writableVolumes returns the volumes to which the instance of a place can write.
-func (p *place) writableVolumes() []string {
-	names := slices.Collect(maps.Keys(volumes.WrittenBy(p.machines)))
-	if p.wanted != nil {
-		for _, m := range p.wanted.Volumes {
-			if m.Name != "" && !m.ReadOnly {
-				names = append(names, m.Name)
+// writableVolumes returns the volumes to which the instance of a disk can write.
+func (g *diskGroup) writableVolumes() []string {
+	names := slices.Collect(maps.Keys(volumes.WrittenBy(g.machines)))
+	if g.wanted != nil {
+		for _, mount := range g.wanted.Volumes {
+			if mount.Name != "" && !mount.ReadOnly {
+				names = append(names, mount.Name)
 			}
 		}
 	}

@@ -12,43 +12,45 @@ import (
 // awaitVolumes prepares the volumes of a step that starts a machine, and reports whether the step can continue. It
 // waits until the server has stored their ids, so that no data is written to a volume that could be created again. If a
 // volume is missing, the launch has failed.
-func (a *Agent) awaitVolumes(ctx context.Context, s step) bool {
+func (a *Agent) awaitVolumes(ctx context.Context, step step) bool {
 	for pause := 5 * time.Millisecond; ; pause = min(pause*3/2, time.Second) {
-		confirmed, err := a.volumes.PrepareLaunch(ctx, s.wanted, s.verb == relaunch)
+		confirmed, err := a.volumes.PrepareLaunch(ctx, step.wanted, step.verb == relaunch)
 		if err != nil {
-			_ = a.launched(ctx, s.machine, err) // records err, and returns an error only if ctx has ended
+			_ = a.recordLaunch(ctx, step.machine, err) // records err, and returns an error only if ctx has ended
 			return false
 		}
 		if confirmed {
 			return true
 		}
 		a.reportDue.Raise()
-		if !a.wants(s.machine) || !delay.Sleep(ctx, pause) {
+		if !a.wants(step.machine) || !delay.Sleep(ctx, pause) {
 			return false
 		}
 	}
 }
 
-// fillVolumes is pull for the fills of a new machine, whose volumes exist.
-func (a *Agent) fillVolumes(ctx context.Context, s step) bool {
-	if s.verb != launch {
+// fillVolumes writes the initial data to the existing volumes of a new machine, and reports whether the step can
+// continue.
+func (a *Agent) fillVolumes(ctx context.Context, step step) bool {
+	if step.verb != launch {
 		return true
 	}
-	fill := a.volumes.PlanFill(s.wanted)
-	return fill == nil || a.downloadFor(ctx, s, "filling its volumes", fill)
+	fill := a.volumes.PlanFill(step.wanted)
+	return fill == nil || a.downloadFor(ctx, step, "filling its volumes", fill)
 }
 
-// fillRoot is pull for the root volume of a persistent instance that has never run.
-func (a *Agent) fillRoot(ctx context.Context, s step) bool {
-	if s.verb != launch || s.wanted.Root == nil || !s.wanted.Root.New {
+// fillRoot prepares the root volume of a persistent instance that has never run, and reports whether the step can
+// continue.
+func (a *Agent) fillRoot(ctx context.Context, step step) bool {
+	if step.verb != launch || step.wanted.Root == nil || !step.wanted.Root.New {
 		return true
 	}
-	return a.downloadFor(ctx, s, "preparing its root volume", func(ctx context.Context) error {
-		host, ok := a.o.Driver.(driver.Roots)
+	return a.downloadFor(ctx, step, "preparing its root volume", func(ctx context.Context) error {
+		host, ok := a.options.Driver.(driver.Roots)
 		if !ok {
 			return errors.New("this node cannot run persistent instances: launch it on another node")
 		}
-		spec, err := specOf(s)
+		spec, err := specOf(step)
 		if err != nil {
 			return err
 		}

@@ -14,10 +14,10 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// measure regularly measures what the machines and the host use, for the heartbeats to report. Errors are logged once
-// and do not stop it.
-func (a *Agent) measure(ctx context.Context) error {
-	stats, ok := a.o.Driver.(driver.Stats)
+// measureUsage regularly measures what the machines and the host use, for the heartbeats to report. Errors are logged
+// once and do not stop it.
+func (a *Agent) measureUsage(ctx context.Context) error {
+	stats, ok := a.options.Driver.(driver.Stats)
 	if !ok {
 		return nil
 	}
@@ -27,10 +27,10 @@ func (a *Agent) measure(ctx context.Context) error {
 		usage, err := m.read(ctx, stats)
 		if err != nil && ctx.Err() == nil && !complained {
 			complained = true
-			a.o.Logger.Warn("the usage of CPU and memory cannot be measured", "node", a.o.ID, "err", err)
+			a.options.Logger.Warn("the usage of CPU and memory cannot be measured", "node", a.options.ID, "err", err)
 		}
 		if usage != nil {
-			usage.Hardware = measureHardware(a.o.StateDir)
+			usage.Hardware = measureHardware(a.options.StateDir)
 		}
 		a.mu.Lock()
 		a.addDisksLocked(usage)

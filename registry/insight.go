@@ -152,7 +152,7 @@ func (r *Registry) AppVerdict(ctx context.Context, a *model.App) model.Verdict {
 
 // EventSeverity returns how well the object of an event of WatchHealth is, or nil if the event has no object.
 func (r *Registry) EventSeverity(ctx context.Context, e *model.Event) *model.Severity {
-	return insight.EventSeverity(ctx, r.insight, e)
+	return r.insight.EventSeverity(ctx, e)
 }
 
 // AppStats returns the figures of the apps that the caller may see.

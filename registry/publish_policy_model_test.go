@@ -101,7 +101,7 @@ func (p *publishers) compareFeed() int {
 			wanted[e.Key] = e.Registration
 		}
 	}
-	for _, e := range now(p.setup.Feed) {
+	for _, e := range p.setup.Feed.Entries() {
 		kept[model.OwnEntryKey(e.Registration)] = *e.Registration
 	}
 	if diff := cmp.Diff(wanted, kept, equalEntries); diff != "" {

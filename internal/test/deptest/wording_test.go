@@ -54,9 +54,9 @@ var readsWording = map[string]string{
 	"registry/internal/nodesync/service_memory.go":          rewording,
 	"registry/internal/volumes/advice.go:WithComposeAdvice": rewording,
 
-	"cli/internal/app/address.go:printAddresses":           ownConstant,
-	"registry/internal/discovery/publish_policy.go:stable": ownConstant,
-	"registry/internal/hosts/survey.go:newSurvey":          ownConstant,
+	"cli/internal/app/address.go:printAddresses":              ownConstant,
+	"registry/internal/discovery/stability.go:trackStability": ownConstant,
+	"registry/internal/hosts/survey.go:newSurvey":             ownConstant,
 
 	"model/error_values.go":                "it finds quotation marks and numbers, and no words",
 	"agent/check/listeners.go":             "it admits only known words, because other output can have secrets",

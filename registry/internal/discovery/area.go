@@ -28,9 +28,14 @@ type Area struct {
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, h *heartbeats.Area, f *fleet.Area) *Area {
-	r := &Area{Core: c, heartbeats: h, fleet: f, noAnnotations: model.Map{}}
-	r.FeedState.asOf = c.Opts.Now()
-	r.policy = newPublishPolicy()
-	return r
+func New(shared *core.Core, heartbeatArea *heartbeats.Area, fleetArea *fleet.Area) *Area {
+	area := &Area{
+		Core:          shared,
+		heartbeats:    heartbeatArea,
+		fleet:         fleetArea,
+		noAnnotations: model.Map{},
+	}
+	area.FeedState.asOf = shared.Opts.Now()
+	area.policy = newPublishPolicy()
+	return area
 }

@@ -40,7 +40,9 @@ type feedState struct {
 func (r *Area) FeedSynced() {
 	r.FeedState.mu.Lock()
 	defer r.FeedState.mu.Unlock()
-	r.FeedState.complete, r.FeedState.asOf, r.FeedState.reason = true, r.Opts.Now(), ""
+	r.FeedState.complete = true
+	r.FeedState.asOf = r.Opts.Now()
+	r.FeedState.reason = ""
 }
 
 // FeedLost records that the feed cannot be reached, and why.
@@ -62,66 +64,74 @@ func (f *feedState) status(now time.Time) (complete bool, asOf time.Time) {
 	return false, f.asOf
 }
 
-// feedPatience is the minimum time without the feed that becomes a condition. Short interruptions are normal at a start
-// and while a NATS server restarts.
-const feedPatience = 5 * time.Second
+// feedGracePeriod is the minimum time without the feed that becomes a condition. Short interruptions are normal at a
+// start and while a NATS server restarts.
+const feedGracePeriod = 5 * time.Second
 
-// WhyLost returns why the feed has been unreachable for at least feedPatience, and since when. The reason is empty
+// WhyLost returns why the feed has been unreachable for at least feedGracePeriod, and since when. The reason is empty
 // otherwise.
 func (f *feedState) WhyLost(now time.Time) (reason string, since time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if now.Sub(f.since) < feedPatience {
+	if now.Sub(f.since) < feedGracePeriod {
 		return "", f.since
 	}
 	return f.reason, f.since
 }
 
 // TakeForeign stores entries of other publishers in one commit. A refresh that changes nothing causes no change.
-func (r *Area) TakeForeign(ctx context.Context, news []Foreign) error {
+func (r *Area) TakeForeign(ctx context.Context, changes []Foreign) error {
 	return r.MutateAsSystem(ctx, func(v View, w *Writes) error {
-		for _, n := range news {
-			r.takeForeign(v, w, n)
+		for _, change := range changes {
+			r.storeForeignEntry(v, w, change)
 		}
 		return nil
 	})
 }
 
-func (r *Area) takeForeign(v View, w *Writes, n Foreign) {
-	key := model.ForeignEntryKey(n.Subject)
+func (r *Area) storeForeignEntry(v View, w *Writes, change Foreign) {
+	key := model.ForeignEntryKey(change.Subject)
 	before := v.Entry(key)
-	if n.Entry == nil {
+	if change.Entry == nil {
 		if before != nil {
-			w.ForgetEntry(before.Clone(), n.Reason)
+			w.ForgetEntry(before.Clone(), change.Reason)
 		}
 		return
 	}
-	if before != nil && sameRegistration(&before.Registration, n.Entry) && before.Origin == n.Origin {
+	if before != nil && sameRegistration(&before.Registration, change.Entry) && before.Origin == change.Origin {
 		return
 	}
 	w.Entry(&model.Entry{
-		Key: key, Registration: *n.Entry, Origin: n.Origin, Subject: n.Subject, Owners: []string{},
-		Status: model.EntryRegistered, RegisteredAt: state.Stamp(r.Opts.Now()),
+		Key:          key,
+		Registration: *change.Entry,
+		Origin:       change.Origin,
+		Subject:      change.Subject,
+		Owners:       []string{},
+		Status:       model.EntryRegistered,
+		RegisteredAt: state.Stamp(r.Opts.Now()),
 	}, "registered by others")
 }
 
 // ForeignSubjects returns the sorted subjects of all entries of other publishers. A resync compares them with the feed.
 func (r *Area) ForeignSubjects() []string {
 	var subjects []string
-	for e := range r.View().Entries() {
-		if !e.Own {
-			subjects = append(subjects, e.Subject)
+	for entry := range r.View().Entries() {
+		if !entry.Own {
+			subjects = append(subjects, entry.Subject)
 		}
 	}
 	slices.Sort(subjects)
 	return subjects
 }
 
-func sameRegistration(a, b *model.Registration) bool {
-	return a.Cluster == b.Cluster && a.Protocol == b.Protocol && a.Service == b.Service && a.Address == b.Address &&
-		core.EqualPointees(a.Port, b.Port) && a.Priority == b.Priority &&
-		len(a.Annotations) == len(b.Annotations) && a.Annotations.Matches(b.Annotations) &&
-		(a.TTL == b.TTL || a.TTL != nil && b.TTL != nil && *a.TTL == *b.TTL)
+func sameRegistration(left, right *model.Registration) bool {
+	sameName := left.Cluster == right.Cluster && left.Protocol == right.Protocol && left.Service == right.Service
+	sameEndpoint := left.Address == right.Address && core.EqualPointees(left.Port, right.Port)
+	if !sameName || !sameEndpoint {
+		return false
+	}
+	sameAnnotations := len(left.Annotations) == len(right.Annotations) && left.Annotations.Matches(right.Annotations)
+	return sameAnnotations && left.Priority == right.Priority && core.EqualPointees(left.TTL, right.TTL)
 }
 
 // VerifyFeed compares the discovery feed with the entries that this cluster should have there. With repair, it corrects

@@ -103,7 +103,7 @@ func (r *Area) labelEntries(v View) map[string]*model.Entry {
 	entries := map[string]*model.Entry{}
 	for replica, target := range r.labelTargets(v) {
 		if status := labelTargetStatus(v, replica); status != "" {
-			owned{v, replica.CreatedAt, entries}.add(*target, replica.ID, status)
+			entrySet{v, replica.CreatedAt, entries}.add(*target, replica.ID, status)
 		}
 	}
 	for _, entry := range entries {

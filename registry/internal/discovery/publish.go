@@ -12,37 +12,41 @@ import (
 
 // publishedEntries records what the feed has received. It is used by a single goroutine.
 type publishedEntries struct {
-	changes controller.Changes
-	full    time.Time       // when the feed last received all entries
-	unheard map[string]bool // keys of the entries that the feed may not refresh yet
+	changes           controller.Changes
+	lastFullPass      time.Time       // when the feed last received all entries
+	awaitingHeartbeat map[string]bool // keys of the entries that the feed may not refresh yet
 }
 
 // publish passes changed own entries to the feed. The feed receives all of them at the start, after the state was
 // loaded again, and whenever controller.FullPassEvery has passed.
-func (r *Area) publish(ctx context.Context, p *publishedEntries) {
+func (r *Area) publish(ctx context.Context, published *publishedEntries) {
 	if r.Feed == nil {
 		return
 	}
-	changes, known := p.changes.Next(ctx, r.Hub)
+	changes, hasAllChanges := published.changes.Next(ctx, r.Hub)
 	v := r.View()
-	feed, able := r.Feed.(FeedUpdater)
-	if !able || !known || time.Since(p.full) >= controller.FullPassEvery {
-		p.full, p.unheard = time.Now(), map[string]bool{}
-		r.Feed.Keep(r.feedEntries(v, p))
+	feed, acceptsDifferences := r.Feed.(FeedUpdater)
+	isFullPassDue := time.Since(published.lastFullPass) >= controller.FullPassEvery
+	if !acceptsDifferences || !hasAllChanges || isFullPassDue {
+		published.lastFullPass = time.Now()
+		published.awaitingHeartbeat = map[string]bool{}
+		r.Feed.Keep(r.feedEntries(v, published))
 		return
 	}
 	var changed []core.FeedEntry
 	var removed []*model.Registration
-	for key, last := range p.touched(changes) {
-		e := v.Entry(key)
+	for key, last := range published.entriesToUpdate(changes) {
+		stored := v.Entry(key)
 		switch {
-		case e != nil:
-			if entry := r.feedEntry(v, e, p); last != nil || entry.Refresh {
+		case stored != nil:
+			entry := r.feedEntry(v, stored, published)
+			hasChanged := last != nil
+			if hasChanged || entry.Refresh {
 				changed = append(changed, entry)
 			}
 		case last != nil:
 			removed = append(removed, last)
-			delete(p.unheard, key)
+			delete(published.awaitingHeartbeat, key)
 		}
 	}
 	if len(changed)+len(removed) > 0 {
@@ -50,47 +54,49 @@ func (r *Area) publish(ctx context.Context, p *publishedEntries) {
 	}
 }
 
-// touched returns the own entries that have changed, by key, and with nil those that the feed may not refresh yet.
-func (p *publishedEntries) touched(changes []*model.Change) map[string]*model.Registration {
+// entriesToUpdate returns the own entries that have changed, by key. Unchanged entries that await a heartbeat have the
+// value nil.
+func (p *publishedEntries) entriesToUpdate(changes []*model.Change) map[string]*model.Registration {
 	touched := map[string]*model.Registration{}
-	for key := range p.unheard {
+	for key := range p.awaitingHeartbeat {
 		touched[key] = nil
 	}
-	for _, c := range changes {
-		if c.Entry != nil && c.Entry.Own {
-			touched[c.Entry.Key] = &c.Entry.Registration
+	for _, change := range changes {
+		if change.Entry != nil && change.Entry.Own {
+			touched[change.Entry.Key] = &change.Entry.Registration
 		}
 	}
 	return touched
 }
 
-func (r *Area) feedEntries(v View, p *publishedEntries) (entries []core.FeedEntry) {
-	for e := range v.Entries() {
-		if e.Own {
-			entries = append(entries, r.feedEntry(v, e, p))
+func (r *Area) feedEntries(v View, published *publishedEntries) (entries []core.FeedEntry) {
+	for entry := range v.Entries() {
+		if entry.Own {
+			entries = append(entries, r.feedEntry(v, entry, published))
 		}
 	}
 	return entries
 }
 
-func (r *Area) feedEntry(v View, e *model.Entry, p *publishedEntries) core.FeedEntry {
-	entry := core.FeedEntry{Registration: &e.Registration, Refresh: r.refreshes(v, e)}
+// feedEntry converts an entry for the feed, and records whether it awaits a heartbeat.
+func (r *Area) feedEntry(v View, stored *model.Entry, published *publishedEntries) core.FeedEntry {
+	entry := core.FeedEntry{Registration: &stored.Registration, Refresh: r.mayRefresh(v, stored)}
 	if entry.Refresh {
-		delete(p.unheard, e.Key)
+		delete(published.awaitingHeartbeat, stored.Key)
 	} else {
-		p.unheard[e.Key] = true
+		published.awaitingHeartbeat[stored.Key] = true
 	}
 	return entry
 }
 
-// refreshes reports whether an entry may be refreshed. The entry of a service whose node has not sent a heartbeat since
-// the server started expires.
-func (r *Area) refreshes(v View, e *model.Entry) bool {
-	if e.Status == model.EntryStale || slices.Contains(e.Owners, model.ManualOwner) {
+// mayRefresh reports whether an entry may be refreshed. The entry of a service whose node has not sent a heartbeat
+// since the server started expires.
+func (r *Area) mayRefresh(v View, entry *model.Entry) bool {
+	if entry.Status == model.EntryStale || slices.Contains(entry.Owners, model.ManualOwner) {
 		return true
 	}
-	return slices.ContainsFunc(e.Owners, func(owner string) bool {
-		s := v.Service(model.ServiceID(owner))
-		return s != nil && r.heardOf(v, s)
+	return slices.ContainsFunc(entry.Owners, func(owner string) bool {
+		service := v.Service(model.ServiceID(owner))
+		return service != nil && r.hasRecentHeartbeat(v, service)
 	})
 }

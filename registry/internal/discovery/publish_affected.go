@@ -15,75 +15,77 @@ import (
 // dueServices are the services that a pass of the publish policy evaluates.
 type dueServices = controller.Work[model.ServiceID]
 
-// due adds the services that the changes of a pass affect. It also updates the index of their entries.
-func (g *publishPolicy) due(v View, work dueServices) dueServices {
-	if work.All || slices.ContainsFunc(work.Changes, isBrake) {
-		clear(g.keys)
-		for e := range v.Entries() {
-			g.index(e)
+// affectedServices returns the services that a pass has to evaluate. It also updates the index of their entries.
+func (p *publishPolicy) affectedServices(v View, work dueServices) dueServices {
+	if work.All || slices.ContainsFunc(work.Changes, changesPartitionProtection) {
+		clear(p.entryKeys)
+		for entry := range v.Entries() {
+			p.indexEntry(entry)
 		}
 		return dueServices{All: true}
 	}
 	ids := work.Keys
-	maps.Copy(ids, g.waiting)
-	for _, c := range work.Changes {
+	maps.Copy(ids, p.waiting)
+	for _, change := range work.Changes {
 		switch {
-		case c.Entry != nil:
-			g.index(c.Entry)
-			for _, id := range OwningServices(c.Entry) {
+		case change.Entry != nil:
+			p.indexEntry(change.Entry)
+			for _, id := range OwningServices(change.Entry) {
 				ids[id] = true
 			}
-		case c.Service != nil:
-			ids[c.Service.ID] = true
-		case c.Instance != nil:
-			addServices(v, ids, c.Instance.ID)
-		case c.Key != nil:
-			for s := range state.ServicesRegisteredBy(v, c.Key.ID) {
-				ids[s.ID] = true
+		case change.Service != nil:
+			ids[change.Service.ID] = true
+		case change.Instance != nil:
+			addServices(v, ids, change.Instance.ID)
+		case change.Key != nil:
+			for service := range state.ServicesRegisteredBy(v, change.Key.ID) {
+				ids[service.ID] = true
 			}
-		case c.Release != nil:
-			for _, s := range state.NodeServicesSharingNames(v, c.Release) {
-				ids[s.ID] = true
+		case change.Release != nil:
+			for _, service := range state.NodeServicesSharingNames(v, change.Release) {
+				ids[service.ID] = true
 			}
-		case c.Node != nil:
-			for i := range v.InstancesOn(c.Node.UID) {
-				addServices(v, ids, i.ID)
+		case change.Node != nil:
+			for instance := range v.InstancesOn(change.Node.UID) {
+				addServices(v, ids, instance.ID)
 			}
 		}
 	}
-	if slices.ContainsFunc(work.Changes, func(c *model.Change) bool { return c.Node != nil }) {
-		for s := range state.ExternalServices(v) {
-			if s.External.NodeUID != "" { // its templates may read that node
-				ids[s.ID] = true
+	if slices.ContainsFunc(work.Changes, func(change *model.Change) bool { return change.Node != nil }) {
+		for service := range state.ExternalServices(v) {
+			if service.External.NodeUID != "" { // its templates may read that node
+				ids[service.ID] = true
 			}
 		}
 	}
 	for id := range ids {
-		g.prune(v, id)
+		p.pruneIndex(v, id)
 	}
 	return dueServices{Keys: ids}
 }
 
-func isBrake(c *model.Change) bool { return c.Condition != nil && c.Condition.Name == model.Brake }
+func changesPartitionProtection(change *model.Change) bool {
+	return change.Condition != nil && change.Condition.Name == model.Brake
+}
 
-func addServices(v View, to map[model.ServiceID]bool, id model.InstanceID) {
-	for _, s := range v.ServicesOf(id) {
-		to[s.ID] = true
+func addServices(v View, ids map[model.ServiceID]bool, id model.InstanceID) {
+	for _, service := range v.ServicesOf(id) {
+		ids[service.ID] = true
 	}
 }
 
-// index adds an entry to the keys of its services.
-func (g *publishPolicy) index(e *model.Entry) {
-	for _, id := range OwningServices(e) {
-		if !slices.Contains(g.keys[id], e.Key) {
-			g.keys[id] = append(g.keys[id], e.Key)
+// indexEntry adds an entry to the keys of its services.
+func (p *publishPolicy) indexEntry(entry *model.Entry) {
+	for _, id := range OwningServices(entry) {
+		if !slices.Contains(p.entryKeys[id], entry.Key) {
+			p.entryKeys[id] = append(p.entryKeys[id], entry.Key)
 		}
 	}
 }
 
 // OwningServices returns the services among the owners of an entry.
-func OwningServices(e *model.Entry) (ids []model.ServiceID) {
-	for _, owner := range e.Owners {
+func OwningServices(entry *model.Entry) (ids []model.ServiceID) {
+	for _, owner := range entry.Owners {
 		if owner != model.ManualOwner {
 			ids = append(ids, model.ServiceID(owner))
 		}
@@ -91,49 +93,50 @@ func OwningServices(e *model.Entry) (ids []model.ServiceID) {
 	return ids
 }
 
-// prune removes the keys of entries that a service no longer has.
-func (g *publishPolicy) prune(v View, id model.ServiceID) {
-	keys := slices.DeleteFunc(g.keys[id], func(key string) bool {
-		e := v.Entry(key)
-		return e == nil || !slices.Contains(e.Owners, string(id))
+// pruneIndex removes the keys of entries that a service no longer has.
+func (p *publishPolicy) pruneIndex(v View, id model.ServiceID) {
+	keys := slices.DeleteFunc(p.entryKeys[id], func(key string) bool {
+		entry := v.Entry(key)
+		return entry == nil || !slices.Contains(entry.Owners, string(id))
 	})
-	if g.keys[id] = keys; len(keys) == 0 {
-		delete(g.keys, id)
+	p.entryKeys[id] = keys
+	if len(keys) == 0 {
+		delete(p.entryKeys, id)
 	}
 }
 
 // entriesOfServices returns the entries that some services have or should have, by key and with all of their owners.
-// Those that should not exist are nil. For these entries, the result is that of allEntries.
+// Those that should not exist are nil.
 func (r *Area) entriesOfServices(
-	v View, g *publishPolicy, services map[model.ServiceID]bool,
+	v View, policy *publishPolicy, services map[model.ServiceID]bool,
 ) map[string]*model.Entry {
-	offers := map[model.ServiceID]offer{}
+	evaluations := map[model.ServiceID]evaluation{}
 	owners := map[string][]model.ServiceID{}
 	for id := range services {
-		offers[id] = r.offerOfID(v, g, id)
-		for k := range offers[id].entries {
-			key := model.OwnEntryKey(&offers[id].entries[k])
+		evaluations[id] = r.evaluateServiceByID(v, policy, id)
+		for k := range evaluations[id].entries {
+			key := model.OwnEntryKey(&evaluations[id].entries[k])
 			owners[key] = append(owners[key], id)
 		}
-		for _, key := range g.keys[id] {
+		for _, key := range policy.entryKeys[id] {
 			owners[key] = append(owners[key], id)
 		}
 	}
 	wanted := make(map[string]*model.Entry, len(owners))
 	for key, ids := range owners {
 		wanted[key] = nil
-		if e := v.Entry(key); e != nil {
-			wanted[key] = manualEntry(e)
-			ids = append(ids, OwningServices(e)...)
+		if stored := v.Entry(key); stored != nil {
+			wanted[key] = manualEntry(stored)
+			ids = append(ids, OwningServices(stored)...)
 		}
 		slices.SortFunc(ids, compareServiceIDs)
 		for _, id := range slices.Compact(ids) {
-			if _, known := offers[id]; !known {
-				offers[id] = r.offerOfID(v, g, id)
+			if _, known := evaluations[id]; !known {
+				evaluations[id] = r.evaluateServiceByID(v, policy, id)
 			}
-			for _, entry := range offers[id].entries {
+			for _, entry := range evaluations[id].entries {
 				if model.OwnEntryKey(&entry) == key {
-					owned{v, state.Stamp(r.Opts.Now()), wanted}.add(entry, id, offers[id].status)
+					entrySet{v, state.Stamp(r.Opts.Now()), wanted}.add(entry, id, evaluations[id].status)
 				}
 			}
 		}
@@ -141,39 +144,39 @@ func (r *Area) entriesOfServices(
 	return wanted
 }
 
-// offerOfID is offerOf for a service that may be gone.
-func (r *Area) offerOfID(v View, g *publishPolicy, id model.ServiceID) offer {
-	if s := v.Service(id); s != nil && registers(s) {
-		return r.offerOf(v, g, s)
+// evaluateServiceByID returns the entries that a service should have now. The policy forgets a service that is gone.
+func (r *Area) evaluateServiceByID(v View, policy *publishPolicy, id model.ServiceID) evaluation {
+	if service := v.Service(id); service != nil && wantsEntries(service) {
+		return r.evaluateService(v, policy, service)
 	}
-	delete(g.well, id)
-	delete(g.waiting, id)
-	return offer{}
+	delete(policy.healthySince, id)
+	delete(policy.waiting, id)
+	return evaluation{}
 }
 
 // compareServiceIDs orders services as a view does: by number.
-func compareServiceIDs(a, b model.ServiceID) int {
-	x, y := string(a), string(b)
-	return cmp.Or(cmp.Compare(state.SequenceNumber(x), state.SequenceNumber(y)), strings.Compare(x, y))
+func compareServiceIDs(left, right model.ServiceID) int {
+	byNumber := cmp.Compare(state.SequenceNumber(string(left)), state.SequenceNumber(string(right)))
+	return cmp.Or(byNumber, strings.Compare(string(left), string(right)))
 }
 
 // CompareEvaluations returns the entries that the publish policy would write now, after evaluating only the affected
 // services and after evaluating all. Tests require them to be equal. The policy must not run meanwhile.
 func (r *Area) CompareEvaluations(ctx context.Context) (affected, all map[string]*model.Entry) {
-	g := r.policy.clone()
-	work := g.queue.Take(ctx, r.Hub)
+	policy := r.policy.clone()
+	work := policy.queue.Take(ctx, r.Hub)
 	v := r.View()
-	affected = r.outdatedEntries(v, g, g.due(v, work))
+	affected = r.outdatedEntries(v, policy, policy.affectedServices(v, work))
 	return affected, r.outdatedEntries(v, r.policy.clone(), dueServices{All: true})
 }
 
-func (g *publishPolicy) clone() *publishPolicy {
-	c := newPublishPolicy()
-	maps.Copy(c.well, g.well)
-	maps.Copy(c.waiting, g.waiting)
-	c.queue = g.queue.Clone()
-	for id, keys := range g.keys {
-		c.keys[id] = slices.Clone(keys)
+func (p *publishPolicy) clone() *publishPolicy {
+	copied := newPublishPolicy()
+	maps.Copy(copied.healthySince, p.healthySince)
+	maps.Copy(copied.waiting, p.waiting)
+	copied.queue = p.queue.Clone()
+	for id, keys := range p.entryKeys {
+		copied.entryKeys[id] = slices.Clone(keys)
 	}
-	return c
+	return copied
 }

@@ -8,19 +8,19 @@ import (
 )
 
 // AppVerdict returns the state of an app in one word.
-func (r *Area) AppVerdict(ctx context.Context, a *model.App) model.Verdict {
-	return r.quickExplainer(ctx).AppVerdict(a)
+func (r *Area) AppVerdict(ctx context.Context, app *model.App) model.Verdict {
+	return r.quickExplainer(ctx).AppVerdict(app)
 }
 
 // AppStats returns the figures of the apps that the caller may see.
 func (r *Area) AppStats(ctx context.Context) (all []model.AppStats) {
-	e := r.quickExplainer(ctx)
-	for a := range e.View.Apps() {
-		stats := model.AppStats{App: a, Verdict: e.AppVerdict(a)}
-		for s := range e.View.ReplicasOf(a.ID) {
-			if i := e.View.AnyInstance(s.InstanceID); i != nil && !s.Gone() {
-				stats.Restarts += s.Restarts
-				r.addUsage(&stats, i)
+	explainer := r.quickExplainer(ctx)
+	for app := range explainer.View.Apps() {
+		stats := model.AppStats{App: app, Verdict: explainer.AppVerdict(app)}
+		for service := range explainer.View.ReplicasOf(app.ID) {
+			if instance := explainer.View.AnyInstance(service.InstanceID); instance != nil && !service.Gone() {
+				stats.Restarts += service.Restarts
+				r.addUsage(&stats, instance)
 			}
 		}
 		all = append(all, stats)
@@ -28,15 +28,15 @@ func (r *Area) AppStats(ctx context.Context) (all []model.AppStats) {
 	return all
 }
 
-func (r *Area) addUsage(to *model.AppStats, i *model.Instance) {
-	u := r.heartbeats.UsageOf(i.NodeUID)
+func (r *Area) addUsage(to *model.AppStats, instance *model.Instance) {
+	u := r.heartbeats.UsageOf(instance.NodeUID)
 	if u == nil {
 		return
 	}
-	if memory, measured := u.Memory[i.Machine]; measured {
+	if memory, measured := u.Memory[instance.Machine]; measured {
 		to.Usage = cmp.Or(to.Usage, &model.Usage{})
-		to.Usage.CPUPercent += u.Machines[i.Machine].CPUPercent
+		to.Usage.CPUPercent += u.Machines[instance.Machine].CPUPercent
 		to.Usage.MemoryMB += memory.NowMB
-		to.MemoryShare = max(to.MemoryShare, min(float64(memory.NowMB)/float64(max(i.MemLimitMB, 1)), 1))
+		to.MemoryShare = max(to.MemoryShare, min(float64(memory.NowMB)/float64(max(instance.MemLimitMB, 1)), 1))
 	}
 }

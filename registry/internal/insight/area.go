@@ -22,10 +22,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// Short names for the parameters of mutations.
-type (
-	View = state.View
-)
+// View is an immutable snapshot of the state.
+type View = state.View
 
 // Area answers the queries and subscriptions about the health and the history of the cluster. Its methods are safe for
 // concurrent use.
@@ -70,9 +68,9 @@ type Areas struct {
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, uses Areas) *Area {
-	r := &Area{
-		Core:       c,
+func New(shared *core.Core, uses Areas) *Area {
+	area := &Area{
+		Core:       shared,
 		network:    uses.Network,
 		volumes:    uses.Volumes,
 		heartbeats: uses.Heartbeats,
@@ -84,12 +82,12 @@ func New(c *core.Core, uses Areas) *Area {
 		backups:    uses.Backups,
 		disaster:   uses.Disaster,
 	}
-	r.uptime = uptime.New(c, func() explain.Explainer { return r.judge(false) })
-	r.problems = problems.New(c, r.judge, r.uptime)
-	r.Pasts.loading = make(chan struct{}, 1)
-	r.histories.of = map[string]*series.Series{}
-	r.histories.sampled = make(chan struct{})
-	return r
+	area.uptime = uptime.New(shared, func() explain.Explainer { return area.clusterExplainer(false) })
+	area.problems = problems.New(shared, area.clusterExplainer, area.uptime)
+	area.Pasts.loading = make(chan struct{}, 1)
+	area.histories.of = map[string]*series.Series{}
+	area.histories.sampled = make(chan struct{})
+	return area
 }
 
 // Run watches the server's disk, samples resource usage, tracks problems and uptime, and sends alerts until ctx ends.

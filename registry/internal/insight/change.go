@@ -40,37 +40,39 @@ func (r *Area) Changes(
 		}
 		objectID = &id
 	}
-	changes, err := r.seenChanges(ctx, objectID, after, limit+1)
+	changes, err := r.visibleChanges(ctx, objectID, after, limit+1)
 	if err != nil {
 		return nil, err
 	}
 	return r.changePage(changes, limit, since != nil), nil
 }
 
-// seenBlock is the number of changes read at once for a caller with a limited scope, who may see only a few of them.
-const seenBlock = 500
+// scopedBatchSize is the number of changes read at once for a caller with a limited scope, who may see only a few of
+// them.
+const scopedBatchSize = 500
 
-// seenChanges reads the log until it has the wanted number of changes that the caller may see, or until the log ends.
-func (r *Area) seenChanges(ctx context.Context, objectID *string, after int64, want int) ([]*model.Change, error) {
-	v, s := r.View(), state.ScopeOf(ctx)
-	block := want
-	if !s.All() {
-		block = max(want, seenBlock)
+// visibleChanges reads the log until it has the wanted number of changes that the caller may see, or until the log
+// ends.
+func (r *Area) visibleChanges(ctx context.Context, objectID *string, after int64, want int) ([]*model.Change, error) {
+	v, scope := r.View(), state.ScopeOf(ctx)
+	batchSize := want
+	if !scope.All() {
+		batchSize = max(want, scopedBatchSize)
 	}
-	var seen []*model.Change
+	var visible []*model.Change
 	for {
-		changes, err := r.changesAfter(ctx, objectID, after, block)
+		changes, err := r.changesAfter(ctx, objectID, after, batchSize)
 		if err != nil {
 			return nil, err
 		}
-		for _, c := range changes {
-			after = c.Revision
-			if s.SeesChange(v, c) {
-				seen = append(seen, c)
+		for _, change := range changes {
+			after = change.Revision
+			if scope.SeesChange(v, change) {
+				visible = append(visible, change)
 			}
 		}
-		if len(changes) < block || len(seen) >= want {
-			return seen[:min(len(seen), want)], nil
+		if len(changes) < batchSize || len(visible) >= want {
+			return visible[:min(len(visible), want)], nil
 		}
 	}
 }
@@ -84,118 +86,122 @@ func (r *Area) changesAfter(
 	return r.History.ChangesOfAfter(ctx, *objectID, after, limit)
 }
 
-func (r *Area) changePage(changes []*model.Change, limit int, later bool) *model.ChangeConnection {
-	info := &model.PageInfo{HasNextPage: len(changes) > limit, HasPreviousPage: later}
+func (r *Area) changePage(changes []*model.Change, limit int, hasPrevious bool) *model.ChangeConnection {
+	info := &model.PageInfo{HasNextPage: len(changes) > limit, HasPreviousPage: hasPrevious}
 	changes = changes[:min(len(changes), limit)]
 	page := &model.ChangeConnection{
 		Edges:    make([]*model.ChangeEdge, 0, len(changes)),
 		PageInfo: info,
 		Oldest:   r.Hub.Oldest(),
 	}
-	for _, c := range changes {
-		page.Edges = append(page.Edges, &model.ChangeEdge{Cursor: c.Cursor(), Node: c})
+	for _, change := range changes {
+		page.Edges = append(page.Edges, &model.ChangeEdge{Cursor: change.Cursor(), Node: change})
 	}
-	if n := len(changes); n > 0 {
-		start, end := changes[0].Cursor().String(), changes[n-1].Cursor().String()
+	if count := len(changes); count > 0 {
+		start, end := changes[0].Cursor().String(), changes[count-1].Cursor().String()
 		info.StartCursor, info.EndCursor = &start, &end
 	}
 	return page
 }
 
-// LastChanges returns the n newest changes of each object, newest first. It reads the log once.
-func (r *Area) LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*model.Change, error) {
-	found, err := r.History.LastChanges(ctx, objectIDs, n)
+// LastChanges returns up to limit changes of each object, newest first. It reads the log once.
+func (r *Area) LastChanges(ctx context.Context, objectIDs []string, limit int) (map[string][]*model.Change, error) {
+	found, err := r.History.LastChanges(ctx, objectIDs, limit)
 	for id, changes := range found {
 		found[id] = r.keepOwnChanges(ctx, changes)
 	}
 	return found, err
 }
 
-// keepOwnChanges drops what a DEPLOYER may not read of an object that it sees, such as a host's former app.
+// keepOwnChanges drops what a DEPLOYER may not read of an object that it sees, such as a domain's previous app.
 func (r *Area) keepOwnChanges(ctx context.Context, changes []*model.Change) []*model.Change {
 	v, scope := r.View(), state.ScopeOf(ctx)
 	if scope.Project() == "" {
 		return changes
 	}
-	return slices.DeleteFunc(changes, func(c *model.Change) bool { return !scope.SeesChange(v, c) })
+	return slices.DeleteFunc(changes, func(change *model.Change) bool { return !scope.SeesChange(v, change) })
 }
 
 // WatchNodes streams the changes of the nodes that match the filter.
-func (r *Area) WatchNodes(ctx context.Context, f *model.NodeFilter, q watch.Request) (<-chan *model.Event, error) {
-	if f != nil && len(f.Severity) > 0 {
+func (r *Area) WatchNodes(
+	ctx context.Context, filter *model.NodeFilter, request watch.Request,
+) (<-chan *model.Event, error) {
+	if filter != nil && len(filter.Severity) > 0 {
 		return nil, severityNotWatchable()
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
-		Match: r.ScopedMatch(state.ScopeOf(ctx), func(c *model.Change) (bool, bool) { return matchNode(c, f) }),
-		Snapshot: r.ScopedSnapshot(state.ScopeOf(ctx), func(v View) []state.Walk {
-			return []state.Walk{v.WalkNodes(f.Matches)}
+		Match: r.ScopedMatch(state.ScopeOf(ctx), func(change *model.Change) (bool, bool) {
+			return matchNode(change, filter)
 		}),
-	}, q)
+		Snapshot: r.ScopedSnapshot(state.ScopeOf(ctx), func(v View) []state.Walk {
+			return []state.Walk{v.WalkNodes(filter.Matches)}
+		}),
+	}, request)
 }
 
 // WatchInstances streams the changes of the instances that match the filter.
 func (r *Area) WatchInstances(
-	ctx context.Context, f *model.InstanceFilter, q watch.Request,
+	ctx context.Context, filter *model.InstanceFilter, request watch.Request,
 ) (<-chan *model.Event, error) {
-	if f != nil && len(f.Severity) > 0 {
+	if filter != nil && len(filter.Severity) > 0 {
 		return nil, severityNotWatchable()
 	}
-	if _, err := fleet.ResolveInstanceFilter(r.ViewFor(ctx), f); err != nil {
+	if _, err := fleet.ResolveInstanceFilter(r.ViewFor(ctx), filter); err != nil {
 		return nil, err
 	}
 	scope := state.ScopeOf(ctx)
-	anywhere := *cmp.Or(f, &model.InstanceFilter{})
+	anywhere := *cmp.Or(filter, &model.InstanceFilter{})
 	node := &watchedNode{area: r, scope: scope, id: anywhere.NodeID}
 	anywhere.NodeID = nil
 	filterOn := func(v View, uid model.NodeUID) model.InstanceFilter {
 		resolved, _ := fleet.ResolveInstanceFilter(v, &anywhere) // cannot fail without a node
-		filter := *resolved
-		filter.NodeUID = cmp.Or(uid, filter.NodeUID)
-		return filter
+		onNode := *resolved
+		onNode.NodeUID = cmp.Or(uid, onNode.NodeUID)
+		return onNode
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
-		Match: r.ScopedMatch(scope, func(c *model.Change) (bool, bool) {
-			filter := filterOn(r.ViewOf(scope), node.advanceTo(c))
-			return matchInstance(c, &filter)
+		Match: r.ScopedMatch(scope, func(change *model.Change) (bool, bool) {
+			onNode := filterOn(r.ViewOf(scope), node.advanceTo(change))
+			return matchInstance(change, &onNode)
 		}),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
-			filter := filterOn(v, node.uidIn(v))
-			return []state.Walk{v.WalkInstances(filter.Matches)}
+			onNode := filterOn(v, node.uidIn(v))
+			return []state.Walk{v.WalkInstances(onNode.Matches)}
 		}),
-	}, q)
+	}, request)
 }
 
 // WatchHealth streams changes of health: the status of nodes, instances and services, and the conditions of the
 // cluster. With a filter by instance, it includes the changes of the instance's node.
 func (r *Area) WatchHealth(
-	ctx context.Context, f *model.HealthFilter, q watch.Request,
+	ctx context.Context, filter *model.HealthFilter, request watch.Request,
 ) (<-chan *model.Event, error) {
 	scope := state.ScopeOf(ctx)
-	h, err := r.newHealthScope(scope, f)
+	watcher, err := r.newHealthWatch(scope, filter)
 	if err != nil {
 		return nil, err
 	}
 	var deriver watch.Deriver
-	if h.all {
-		deriver = healthDeriver{h, func() explain.Explainer { return r.quickExplainer(ctx) }}
+	if watcher.all {
+		deriver = healthDeriver{watcher, func() explain.Explainer { return r.quickExplainer(ctx) }}
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
 		Deriver:    deriver,
-		CheckStart: h.checkObjects,
-		Match: r.ScopedMatch(scope, func(c *model.Change) (bool, bool) {
-			h.node.advanceTo(c)
-			return h.match(c)
+		CheckStart: watcher.checkObjects,
+		Match: r.ScopedMatch(scope, func(change *model.Change) (bool, bool) {
+			watcher.node.advanceTo(change)
+			return watcher.match(change)
 		}),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
-			h.node.refresh()
-			if h.all {
-				return r.withSeverities(r.quickExplainerOf(ctx, v), h.present(v))
+			watcher.node.refresh()
+			if watcher.all {
+				return r.withSeverities(r.quickExplainerOf(ctx, v), watcher.snapshot(v))
 			}
-			return h.present(v)
+			return watcher.snapshot(v)
 		}),
 		Stale: func() bool {
-			now, err := r.newHealthScope(scope, f)
-			return err != nil || now.instance != h.instance || now.service != h.service
+			current, err := r.newHealthWatch(scope, filter)
+			return err != nil || current.instance != watcher.instance || current.service != watcher.service
 		},
-	}, q)
+	}, request)
 }

@@ -32,9 +32,9 @@ const (
 // add adds an object to the reason with this kind and code.
 func (d *degradedReasons) add(kind, code string, objects ...string) {
 	var reason *degradedReason
-	for _, r := range d.found {
-		if r.kind == kind && r.Code == code {
-			reason = r
+	for _, known := range d.found {
+		if known.kind == kind && known.Code == code {
+			reason = known
 		}
 	}
 	if reason == nil {
@@ -47,58 +47,58 @@ func (d *degradedReasons) add(kind, code string, objects ...string) {
 	}
 }
 
-// conditions adds the conditions of the cluster that degrade it.
-func (d *degradedReasons) conditions(all []*model.Condition) {
-	for _, c := range all {
-		if !problemcode.Has(c.Name, problemcode.KeepsHealthy) {
-			d.add(ofCluster, string(c.Name))
+// addConditions adds the conditions of the cluster that degrade it.
+func (d *degradedReasons) addConditions(all []*model.Condition) {
+	for _, condition := range all {
+		if !problemcode.Has(condition.Name, problemcode.KeepsHealthy) {
+			d.add(ofCluster, string(condition.Name))
 		}
 	}
 }
 
-// node adds a node that is UNHEALTHY, and its conditions except notices and those of copies.
-func (d *degradedReasons) node(v state.View, n *model.Node) {
-	if n.Status == model.Unhealthy {
-		d.add(ofNodes, string(n.Status), string(n.ID))
+// addNode adds a node that is UNHEALTHY, and its conditions except notices and those of copies.
+func (d *degradedReasons) addNode(v state.View, node *model.Node) {
+	if node.Status == model.Unhealthy {
+		d.add(ofNodes, string(node.Status), string(node.ID))
 	}
-	for _, c := range n.Conditions {
+	for _, condition := range node.Conditions {
 		switch {
-		case c.Notice, concernsCopy(v, c):
-		case c.Object != "" && c.Code != model.MissingVolume: // muster why does not explain volumes
-			d.add(ofCondition, c.Code, c.Object)
+		case condition.Notice, concernsCopy(v, condition):
+		case condition.Object != "" && condition.Code != model.MissingVolume: // muster why does not explain volumes
+			d.add(ofCondition, condition.Code, condition.Object)
 		default:
-			d.add(ofCondition, c.Code, string(n.ID))
+			d.add(ofCondition, condition.Code, string(node.ID))
 		}
 	}
 }
 
-func concernsCopy(v state.View, c model.NodeCondition) bool {
-	if c.Code == model.MissingVolume {
-		return state.CopyWithVolume(v, c.Object) != nil
+func concernsCopy(v state.View, condition model.NodeCondition) bool {
+	if condition.Code == model.MissingVolume {
+		return state.CopyWithVolume(v, condition.Object) != nil
 	}
-	i := v.AnyInstance(model.InstanceID(c.Object))
-	if s := v.Service(model.ServiceID(c.Object)); s != nil {
-		i = v.AnyInstance(s.InstanceID)
+	instance := v.AnyInstance(model.InstanceID(condition.Object))
+	if service := v.Service(model.ServiceID(condition.Object)); service != nil {
+		instance = v.AnyInstance(service.InstanceID)
 	}
-	return i != nil && state.CopyAt(v, i.AppPath) != nil
+	return instance != nil && state.CopyAt(v, instance.AppPath) != nil
 }
 
-// instance adds an instance that failed, is lost or is not in the registry.
-func (d *degradedReasons) instance(i *model.Instance) {
-	switch i.Status {
+// addInstance adds an instance that failed, is lost or is not in the registry.
+func (d *degradedReasons) addInstance(instance *model.Instance) {
+	switch instance.Status {
 	case model.Failed, model.Lost, model.Unknown:
-		d.add(ofInstances, string(i.Status), string(i.ID))
+		d.add(ofInstances, string(instance.Status), string(instance.ID))
 	}
 }
 
 // list returns the reasons with their messages.
 func (d *degradedReasons) list() []model.DegradedReason {
-	out := make([]model.DegradedReason, len(d.found))
-	for k, r := range d.found {
-		out[k] = r.DegradedReason
-		out[k].Message = r.message()
+	reasons := make([]model.DegradedReason, len(d.found))
+	for k, reason := range d.found {
+		reasons[k] = reason.DegradedReason
+		reasons[k].Message = reason.message()
 	}
-	return out
+	return reasons
 }
 
 func (r *degradedReason) message() string {

@@ -28,72 +28,75 @@ func (r *Area) Difference(
 	if err != nil {
 		return nil, err
 	}
-	a, err := r.pastAt(ctx, "from.", from)
+	older, err := r.pastAt(ctx, "from.", from)
 	if err != nil {
 		return nil, err
 	}
 	present := model.Moment{Cursor: &model.Cursor{Epoch: r.View().Meta().Epoch, Position: r.Hub.Head()}}
-	b, err := r.pastAt(ctx, "to.", *cmp.Or(to, &present))
+	newer, err := r.pastAt(ctx, "to.", *cmp.Or(to, &present))
 	if err != nil {
 		return nil, err
 	}
-	ids := slices.AppendSeq(slices.Collect(maps.Keys(a.newest)), maps.Keys(b.newest))
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(older.newest)), maps.Keys(newer.newest))
 	slices.Sort(ids)
 	scope := state.ScopeOf(ctx)
-	c := &model.DifferenceConnection{Edges: []*model.DifferenceEdge{}}
-	c.PageInfo = &model.PageInfo{HasPreviousPage: after != ""}
+	connection := &model.DifferenceConnection{Edges: []*model.DifferenceEdge{}}
+	connection.PageInfo = &model.PageInfo{HasPreviousPage: after != ""}
 	for _, id := range slices.Compact(ids) {
-		switch d := differ(a.seen(scope, id), b.seen(scope, id)); {
-		case d == nil:
+		switch difference := differ(older.seen(scope, id), newer.seen(scope, id)); {
+		case difference == nil:
 			continue
 		case id <= after:
-		case len(c.Edges) < limit:
-			c.Edges = append(c.Edges, &model.DifferenceEdge{Cursor: core.EdgeCursor(differenceEdge + id), Node: d})
+		case len(connection.Edges) < limit:
+			edge := &model.DifferenceEdge{Cursor: core.EdgeCursor(differenceEdge + id), Node: difference}
+			connection.Edges = append(connection.Edges, edge)
 		default:
-			c.PageInfo.HasNextPage = true
+			connection.PageInfo.HasNextPage = true
 		}
-		c.TotalCount++
+		connection.TotalCount++
 	}
-	if n := len(c.Edges); n > 0 {
-		c.PageInfo.StartCursor, c.PageInfo.EndCursor = &c.Edges[0].Cursor, &c.Edges[n-1].Cursor
+	if n := len(connection.Edges); n > 0 {
+		connection.PageInfo.StartCursor = &connection.Edges[0].Cursor
+		connection.PageInfo.EndCursor = &connection.Edges[n-1].Cursor
 	}
-	return c, nil
+	return connection, nil
 }
 
 // seen returns the newest change of an object, or nil when the object did not exist or is outside of the scope.
 func (p *past) seen(scope state.Scope, id string) *model.Change {
 	v := p.commits.Snapshot()
-	if c := p.newest[id]; c != nil && (scope.All() || scope.InView(v).SeesChange(v, c)) {
-		return c
+	if change := p.newest[id]; change != nil && (scope.All() || scope.InView(v).SeesChange(v, change)) {
+		return change
 	}
 	return nil
 }
 
 // differ compares two versions of an object. It returns nil when they are equal.
 func differ(before, after *model.Change) *model.Difference {
-	d := &model.Difference{Kind: model.DifferenceChanged, Before: before, After: after}
+	difference := &model.Difference{Kind: model.DifferenceChanged, Before: before, After: after}
 	switch {
 	case before == nil && after == nil, before != nil && after != nil && before.Revision == after.Revision:
 		return nil
 	case before == nil:
-		d.Kind = model.DifferenceAdded
-		return d
+		difference.Kind = model.DifferenceAdded
+		return difference
 	case after == nil:
-		d.Kind = model.DifferenceDeleted
-		return d
+		difference.Kind = model.DifferenceDeleted
+		return difference
 	}
 	old, now := flatten(before.Object), flatten(after.Object)
 	names := slices.AppendSeq(slices.Collect(maps.Keys(old)), maps.Keys(now))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if old[name] != now[name] && name != "revision" && name != "desiredRevision" {
-			d.Fields = append(d.Fields, model.FieldChange{Field: name, From: old[name], To: now[name]})
+			difference.Fields = append(difference.Fields,
+				model.FieldChange{Field: name, From: old[name], To: now[name]})
 		}
 	}
-	if len(d.Fields) == 0 {
+	if len(difference.Fields) == 0 {
 		return nil
 	}
-	return d
+	return difference
 }
 
 // flatten returns the fields of a JSON object by their paths. Strings are bare, null is empty, and the rest is JSON.

@@ -36,14 +36,14 @@ func (r *Area) watchDisk(ctx context.Context) error {
 	}
 	failing := false
 	for {
-		d, err := store.CheckDisk(ctx)
+		disk, err := store.CheckDisk(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil && !failing:
 			r.Logger.Warn("cannot check the disk of the data directory; retrying", "err", err)
 		case err == nil:
-			r.logDisk(r.disk.update(d, state.Stamp(r.Opts.Now())))
+			r.logDisk(r.disk.update(disk, state.Stamp(r.Opts.Now())))
 		}
 		failing = err != nil
 		select {
@@ -55,15 +55,15 @@ func (r *Area) watchDisk(ctx context.Context) error {
 }
 
 // update stores a check. It returns the condition that begins with it, or whether a condition ended.
-func (s *diskState) update(d model.Disk, now time.Time) (begun *model.Condition, ended bool) {
+func (s *diskState) update(disk model.Disk, now time.Time) (begun *model.Condition, ended bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.problem
-	s.disk, s.problem = d, ""
+	s.disk, s.problem = disk, ""
 	switch {
-	case d.Failure != "":
+	case disk.Failure != "":
 		s.problem = model.DiskFailed
-	case d.Low():
+	case disk.Low():
 		s.problem = model.DiskLow
 	}
 	if s.problem == before {
@@ -74,13 +74,13 @@ func (s *diskState) update(d model.Disk, now time.Time) (begun *model.Condition,
 }
 
 func (r *Area) logDisk(begun *model.Condition, ended bool) {
-	d := r.Disk()
+	disk := r.Disk()
 	switch {
 	case begun != nil:
 		r.Logger.Warn("the disk of the data directory has a problem", "condition", begun.Name,
-			"path", d.Path, "free", size(d.Free), "reason", begun.Reason)
+			"path", disk.Path, "free", size(disk.Free), "reason", begun.Reason)
 	case ended:
-		r.Logger.Info("the disk of the data directory has recovered", "path", d.Path, "free", size(d.Free))
+		r.Logger.Info("the disk of the data directory has recovered", "path", disk.Path, "free", size(disk.Free))
 	}
 }
 
@@ -95,15 +95,15 @@ func (s *diskState) conditionLocked() *model.Condition {
 		return nil
 	}
 	room := fmt.Sprintf("%s of %s left", size(s.disk.Free), size(s.disk.Size))
-	c := &model.Condition{Name: s.problem, Status: model.Holds, Since: s.since}
+	condition := &model.Condition{Name: s.problem, Status: model.Holds, Since: s.since}
 	if s.problem == model.DiskFailed {
-		c.Reason = fmt.Sprintf("%s (%s); mutations are refused until then, and instances and services continue",
+		condition.Reason = fmt.Sprintf("%s (%s); mutations are refused until then, and instances and services continue",
 			s.disk.Failure, room)
-		return c
+		return condition
 	}
-	c.Reason = fmt.Sprintf("the disk of %s has %s; free some space there, or enlarge it: "+
+	condition.Reason = fmt.Sprintf("the disk of %s has %s; free some space there, or enlarge it: "+
 		"mutations are refused once it is full and the reserve is spent", s.disk.Path, room)
-	return c
+	return condition
 }
 
 // size formats a number of bytes in KiB, MiB or GiB.

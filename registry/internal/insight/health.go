@@ -11,9 +11,9 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// healthScope is a resolved model.HealthFilter.
-type healthScope struct {
-	registry *Area
+// healthWatch selects the events of one subscription to health, by its resolved model.HealthFilter.
+type healthWatch struct {
+	area     *Area
 	kinds    []model.ChangeKind
 	nodeID   *string
 	node     *watchedNode
@@ -26,46 +26,52 @@ type healthScope struct {
 	skipEnded bool // in the present state
 }
 
-func (r *Area) newHealthScope(scope state.Scope, f *model.HealthFilter) (*healthScope, error) {
-	h := &healthScope{registry: r, scope: scope, node: &watchedNode{area: r}}
-	if f == nil {
-		return h, nil
+func (r *Area) newHealthWatch(scope state.Scope, filter *model.HealthFilter) (*healthWatch, error) {
+	watcher := &healthWatch{area: r, scope: scope, node: &watchedNode{area: r}}
+	if filter == nil {
+		return watcher, nil
 	}
-	h.kinds, h.nodeID, h.all = f.Kinds, f.NodeID, f.All
-	h.node.id = f.NodeID
-	h.skipEnded = f.SkipEnded
-	if f.Project != nil {
-		h.project = strings.ToLower(model.ProjectName(*f.Project))
-		if err := model.CheckName("project", h.project); err != nil {
+	watcher.kinds = filter.Kinds
+	watcher.nodeID = filter.NodeID
+	watcher.all = filter.All
+	watcher.node.id = filter.NodeID
+	watcher.skipEnded = filter.SkipEnded
+	if filter.Project != nil {
+		watcher.project = strings.ToLower(model.ProjectName(*filter.Project))
+		if err := model.CheckName("project", watcher.project); err != nil {
 			return nil, err
 		}
 	}
 	v := r.ViewOf(scope)
-	if _, err := core.ResolveNodeUID(v, f.NodeID); err != nil {
+	if _, err := core.ResolveNodeUID(v, filter.NodeID); err != nil {
 		return nil, err
 	}
-	h.instance, h.service = watchInstance(v, f.InstanceID), watchService(v, f.ServiceID)
-	if f.InstanceID != nil && !h.instance.isSet() {
+	watcher.instance = watchInstance(v, filter.InstanceID)
+	watcher.service = watchService(v, filter.ServiceID)
+	if filter.InstanceID != nil && !watcher.instance.isSet() {
 		return nil, core.InstanceNotFound("")
 	}
-	if f.ServiceID != nil && !h.service.isSet() {
+	if filter.ServiceID != nil && !watcher.service.isSet() {
 		return nil, core.ServiceNotFound("")
 	}
-	return h, nil
+	return watcher, nil
 }
 
 // checkObjects returns NOT_FOUND if the instance or the service of the filter does not exist, and CONFLICT if its name
 // is ambiguous. External services may share a name.
-func (h *healthScope) checkObjects() error {
-	v := h.registry.ViewOf(h.scope)
+func (h *healthWatch) checkObjects() error {
+	v := h.area.ViewOf(h.scope)
 	if h.instance.isSet() && len(h.instance.instances(v)) == 0 {
 		return core.InstanceNotFound(model.InstanceID(h.instance.given))
 	}
-	if err := h.instance.checkOneInstance(v); err != nil || !h.service.isSet() {
+	if err := h.instance.checkOneInstance(v); err != nil {
 		return err
 	}
+	if !h.service.isSet() {
+		return nil
+	}
 	services := h.service.services(v)
-	isInInstance := func(s *model.Service) bool { return s.InstanceID != "" && !s.Gone() }
+	isInInstance := func(service *model.Service) bool { return service.InstanceID != "" && !service.Gone() }
 	_, err := core.ResolveServiceID(v, model.ServiceID(h.service.given))
 	if err != nil && !h.instance.isSet() && slices.ContainsFunc(services, isInInstance) {
 		return err
@@ -84,195 +90,228 @@ func (h *healthScope) checkObjects() error {
 }
 
 // namesObject reports whether the filter has an instance or a service.
-func (h *healthScope) namesObject() bool { return h.instance.isSet() || h.service.isSet() }
+func (h *healthWatch) namesObject() bool { return h.instance.isSet() || h.service.isSet() }
 
 // atPresent stands for the revision of the present state.
 const atPresent = math.MaxInt64
 
 // namedInstances returns the instances that the filter names, directly or by a service. Of a name, it leaves out what
 // has ended before a revision.
-func (h *healthScope) namedInstances(revision int64) (found []*model.Instance) {
-	v := h.registry.ViewOf(h.scope)
+func (h *healthWatch) namedInstances(revision int64) (found []*model.Instance) {
+	v := h.area.ViewOf(h.scope)
 	if !h.service.isSet() {
-		return slices.DeleteFunc(h.instance.instances(v), func(i *model.Instance) bool {
-			return h.instance.name != "" && i.Status == model.Terminated && i.Revision < revision
+		return slices.DeleteFunc(h.instance.instances(v), func(instance *model.Instance) bool {
+			return h.instance.name != "" && instance.Status == model.Terminated && instance.Revision < revision
 		})
 	}
-	for _, s := range h.service.services(v) {
-		hasEnded := h.service.name != "" && s.Gone() && s.Revision < revision
-		if i := instanceOf(v, s); !hasEnded && s.External == nil && h.instance.matchesInstance(i) {
-			found = append(found, i)
+	for _, service := range h.service.services(v) {
+		hasEnded := h.service.name != "" && service.Gone() && service.Revision < revision
+		instance := instanceOf(v, service)
+		if !hasEnded && service.External == nil && h.instance.matchesInstance(instance) {
+			found = append(found, instance)
 		}
 	}
 	return found
 }
 
-func (h *healthScope) namesInstance(id model.InstanceID, revision int64) bool {
-	return slices.ContainsFunc(h.namedInstances(revision), func(i *model.Instance) bool { return i.ID == id })
+func (h *healthWatch) namesInstance(id model.InstanceID, revision int64) bool {
+	return slices.ContainsFunc(h.namedInstances(revision), func(instance *model.Instance) bool {
+		return instance.ID == id
+	})
 }
 
-func (h *healthScope) namesInstanceOn(uid model.NodeUID, revision int64) bool {
-	return slices.ContainsFunc(h.namedInstances(revision), func(i *model.Instance) bool { return i.NodeUID == uid })
+func (h *healthWatch) namesInstanceOn(uid model.NodeUID, revision int64) bool {
+	return slices.ContainsFunc(h.namedInstances(revision), func(instance *model.Instance) bool {
+		return instance.NodeUID == uid
+	})
 }
 
-func (h *healthScope) on(uid model.NodeUID) bool {
+func (h *healthWatch) matchesNode(uid model.NodeUID) bool {
 	asked := h.node.lastUID()
 	return asked == "" || asked == uid
 }
 
-func (h *healthScope) wants(k model.ChangeKind) bool {
-	return len(h.kinds) == 0 || slices.Contains(h.kinds, k)
+func (h *healthWatch) wantsKind(kind model.ChangeKind) bool {
+	return len(h.kinds) == 0 || slices.Contains(h.kinds, kind)
 }
 
-func (h *healthScope) wantsNode(n *model.Node, revision int64) bool {
-	return h.wants(model.KindNode) && h.project == "" && h.on(n.UID) &&
-		(!h.namesObject() || h.namesInstanceOn(n.UID, revision))
+func (h *healthWatch) wantsNode(node *model.Node, revision int64) bool {
+	if !h.wantsKind(model.KindNode) || h.project != "" || !h.matchesNode(node.UID) {
+		return false
+	}
+	return !h.namesObject() || h.namesInstanceOn(node.UID, revision)
 }
 
-func (h *healthScope) presentsNode(n *model.Node) bool { return h.wantsNode(n, atPresent) }
+func (h *healthWatch) snapshotHasNode(node *model.Node) bool { return h.wantsNode(node, atPresent) }
 
-func (h *healthScope) wantsInstance(i *model.Instance, revision int64) bool {
-	return h.wants(model.KindInstance) && h.on(i.NodeUID) && h.within(i.AppPath) && h.instance.matchesInstance(i) &&
-		(!h.service.isSet() || h.namesInstance(i.ID, revision))
+func (h *healthWatch) wantsInstance(instance *model.Instance, revision int64) bool {
+	if !h.wantsKind(model.KindInstance) || !h.matchesLocation(instance) {
+		return false
+	}
+	return !h.service.isSet() || h.namesInstance(instance.ID, revision)
 }
 
-func (h *healthScope) presentsInstance(i *model.Instance) bool {
-	isSkipped := h.skipEnded && i.HasEnded()
-	return !isSkipped && h.wantsInstance(i, atPresent) && !h.instance.isPredecessor(h.registry.ViewOf(h.scope), i)
+// matchesLocation reports whether an instance matches the node, the project and the instance of the filter.
+func (h *healthWatch) matchesLocation(instance *model.Instance) bool {
+	return h.instance.matchesInstance(instance) && h.matchesNode(instance.NodeUID) && h.matchesProject(instance.AppPath)
 }
 
-func (h *healthScope) wantsService(s *model.Service) bool {
-	i := instanceOf(h.registry.View(), s)
-	return h.wants(model.KindService) && h.service.matches(string(s.ID), s.Name, i.AppPath) &&
-		h.service.matchesEndpoint(s) && h.instance.matchesInstance(i) && h.on(i.NodeUID) && h.within(i.AppPath)
+func (h *healthWatch) snapshotHasInstance(instance *model.Instance) bool {
+	if h.skipEnded && instance.HasEnded() {
+		return false
+	}
+	return h.wantsInstance(instance, atPresent) && !h.instance.isPredecessor(h.area.ViewOf(h.scope), instance)
 }
 
-// mayHaveWanted matches the removal of a service whose instance was deleted before the watcher caught up, so that its
-// node and its project are no longer known.
-func (h *healthScope) mayHaveWanted(s *model.Service) bool {
-	isOrphan := s.Gone() && s.InstanceID != "" && h.registry.View().AnyInstance(s.InstanceID) == nil
+func (h *healthWatch) wantsService(service *model.Service) bool {
+	instance := instanceOf(h.area.View(), service)
+	if !h.wantsKind(model.KindService) {
+		return false
+	}
+	matchesName := h.service.matches(string(service.ID), service.Name, instance.AppPath)
+	return matchesName && h.service.matchesEndpoint(service) && h.matchesLocation(instance)
+}
+
+// wantsOrphanRemoval matches the removal of a service whose instance was deleted before the watcher caught up, so that
+// its node and its project are no longer known.
+func (h *healthWatch) wantsOrphanRemoval(service *model.Service) bool {
+	isOrphan := service.Gone() && service.InstanceID != "" && h.area.View().AnyInstance(service.InstanceID) == nil
 	isByInstanceID := h.instance.isSet() && h.instance.name == ""
-	return isOrphan && h.wants(model.KindService) && !h.service.isSet() && !isByInstanceID
+	return isOrphan && h.wantsKind(model.KindService) && !h.service.isSet() && !isByInstanceID
 }
 
 // wantsCluster reports whether conditions of the cluster match. A filter by node, instance or project excludes them.
-func (h *healthScope) wantsCluster() bool {
-	return h.wants(model.KindCluster) && h.nodeID == nil && !h.namesObject() && h.project == ""
+func (h *healthWatch) wantsCluster() bool {
+	return h.wantsKind(model.KindCluster) && h.nodeID == nil && !h.namesObject() && h.project == ""
 }
 
-// within reports whether [PROJECT/]NAME matches the filter's project.
-func (h *healthScope) within(path string) bool {
+// matchesProject reports whether [PROJECT/]NAME matches the filter's project.
+func (h *healthWatch) matchesProject(path string) bool {
 	return h.project == "" || h.project == explain.ProjectOfPath(path)
 }
 
-// wantsNewer matches an object of a kind that must be requested, because earlier clients do not know it.
-func (h *healthScope) wantsNewer(k model.ChangeKind, path string) bool {
-	requested := slices.Contains(h.kinds, k) || len(h.kinds) == 0 && (h.all || h.project != "")
-	return requested && h.nodeID == nil && !h.namesObject() && h.within(path)
+// hasOptedIn reports whether the filter has a field that earlier clients lack, and so accepts newer kinds of events.
+func (h *healthWatch) hasOptedIn() bool { return h.all || h.project != "" }
+
+// wantsOptInKind matches an object of a kind that must be requested, because earlier clients do not know it.
+func (h *healthWatch) wantsOptInKind(kind model.ChangeKind, path string) bool {
+	isImplied := len(h.kinds) == 0 && h.hasOptedIn()
+	requested := isImplied || slices.Contains(h.kinds, kind)
+	return requested && h.nodeID == nil && !h.namesObject() && h.matchesProject(path)
 }
 
-func (h *healthScope) wantsApp(a *model.App) bool {
-	return h.wantsNewer(model.KindApp, core.AppPath(a))
+func (h *healthWatch) wantsApp(app *model.App) bool {
+	return h.wantsOptInKind(model.KindApp, core.AppPath(app))
 }
 
-// wantsObject matches the status of a project or a host.
-func (h *healthScope) wantsObject(c *model.Change) bool {
-	if p := state.Projects.Changed(c); p != nil {
-		return c.Status+c.PreviousStatus != "" && h.wantsNewer(c.Kind, p.Name+"/")
+// wantsProjectOrDomain matches the status of a project or a domain.
+func (h *healthWatch) wantsProjectOrDomain(change *model.Change) bool {
+	if project := state.Projects.Changed(change); project != nil {
+		hasStatus := change.Status != "" || change.PreviousStatus != ""
+		return hasStatus && h.wantsOptInKind(change.Kind, project.Name+"/")
 	}
-	host := storedHosts.Changed(c)
-	return host != nil && h.wantsNewer(c.Kind, host.AppName)
+	host := storedHosts.Changed(change)
+	return host != nil && h.wantsOptInKind(change.Kind, host.AppName)
 }
 
 const storedHosts = state.Kind[model.Host](model.KindHost)
 
-// wantsProblem keeps problems from subscriptions that earlier clients make, whose events have always had their object.
-func (h *healthScope) wantsProblem(p *state.Problem, revision int64) bool {
-	requested := slices.Contains(h.kinds, model.KindProblem) || (h.all || h.project != "") && h.wants(p.Kind)
-	switch p.Kind {
+// wantsProblem reports whether a problem matches the filter. Problems must be requested, because earlier clients expect
+// an object in each event.
+func (h *healthWatch) wantsProblem(problem *state.Problem, revision int64) bool {
+	isImplied := h.hasOptedIn() && h.wantsKind(problem.Kind)
+	requested := isImplied || slices.Contains(h.kinds, model.KindProblem)
+	switch problem.Kind {
 	case model.KindNode, model.KindInstance, model.KindService, model.KindCluster, model.KindApp:
 	default:
-		requested = requested || slices.Contains(h.kinds, p.Kind)
+		requested = requested || slices.Contains(h.kinds, problem.Kind)
 	}
 	switch {
-	case !requested, !h.on(p.NodeUID), h.project != "" && h.project != p.Project:
+	case !requested, !h.matchesNode(problem.NodeUID), h.project != "" && h.project != problem.Project:
 		return false
 	case !h.namesObject():
 		return true
-	case p.Kind == model.KindNode:
-		return h.namesInstanceOn(p.NodeUID, revision)
-	case p.Kind == model.KindService && h.service.isSet():
-		isInInstance := !h.instance.isSet() || h.namesInstance(p.InstanceID, revision)
-		return isInInstance && h.service.matches(p.SubjectID, p.Subject, p.Project+"/") &&
-			h.service.matchesEndpoint(h.registry.View().Service(model.ServiceID(p.SubjectID)))
+	case problem.Kind == model.KindNode:
+		return h.namesInstanceOn(problem.NodeUID, revision)
+	case problem.Kind == model.KindService && h.service.isSet():
+		isInInstance := !h.instance.isSet() || h.namesInstance(problem.InstanceID, revision)
+		return isInInstance && h.service.matches(problem.SubjectID, problem.Subject, problem.Project+"/") &&
+			h.service.matchesEndpoint(h.area.View().Service(model.ServiceID(problem.SubjectID)))
 	}
-	return h.namesInstance(p.InstanceID, revision)
+	return h.namesInstance(problem.InstanceID, revision)
 }
 
-func (h *healthScope) match(c *model.Change) (deliver, left bool) {
-	if c.Kind == model.KindService {
-		return h.matchService(c)
+// match reports whether the subscription gets a change, and whether its object leaves the subscription with it.
+func (h *healthWatch) match(change *model.Change) (deliver, left bool) {
+	if change.Kind == model.KindService {
+		return h.matchService(change)
 	}
-	hasNewVerdict := c.Kind == model.KindProject && c.Previous != nil && altersSeverity(c)
-	if c.Status == c.PreviousStatus && !c.Deleted && !hasNewVerdict {
+	hasNewVerdict := change.Kind == model.KindProject && change.Previous != nil && altersSeverity(change)
+	if change.Status == change.PreviousStatus && !change.Deleted && !hasNewVerdict {
 		return false, false
 	}
-	switch c.Kind {
+	switch change.Kind {
 	case model.KindNode:
-		return h.wantsNode(c.Node, c.Revision), !c.Node.Live()
+		return h.wantsNode(change.Node, change.Revision), !change.Node.Live()
 	case model.KindInstance:
-		return h.wantsInstance(c.Instance, c.Revision), c.Deleted
+		return h.wantsInstance(change.Instance, change.Revision), change.Deleted
 	case model.KindCluster:
 		return h.wantsCluster(), false
 	case model.KindApp:
-		return h.wantsApp(c.App), c.Deleted
+		return h.wantsApp(change.App), change.Deleted
 	case model.KindProject: // one that is no longer applied keeps its other settings, and has no status
-		return h.wantsObject(c), c.Deleted || c.Status == ""
+		return h.wantsProjectOrDomain(change), change.Deleted || change.Status == ""
 	case model.KindHost:
-		return h.wantsObject(c), c.Deleted
+		return h.wantsProjectOrDomain(change), change.Deleted
 	case model.KindProblem: // a problem can end after its subject
-		return h.wantsProblem(state.Problems.Changed(c), 0), false
+		return h.wantsProblem(state.Problems.Changed(change), 0), false
 	}
 	return false, false
 }
 
-// matchService keeps a mere change of status from subscriptions that earlier clients make, which count on one event for
-// each change of health.
-func (h *healthScope) matchService(c *model.Change) (deliver, left bool) {
-	if c.PreviousStatus == string(model.ServiceRemoved) { // it has left already
+// matchService reports whether the subscription gets the change of a service, and whether the service leaves it. A mere
+// change of status must be requested, because earlier clients count on one event for each change of health.
+func (h *healthWatch) matchService(change *model.Change) (deliver, left bool) {
+	if change.PreviousStatus == string(model.ServiceRemoved) { // it has left already
 		return false, false
 	}
-	left = c.Deleted || c.Service.Gone()
-	newHealth := c.Previous == nil || c.Previous.Health != c.Service.Health
-	isPaused := state.IsPaused(c.Service)
-	pauseHasFailed := !newHealth && c.Previous.Paused && !isPaused && c.Service.Health == model.HealthBad
-	newStatus := (c.Status != c.PreviousStatus || isPaused) && (h.all || h.project != "")
-	checkHasFailed := state.HasUnknownCheck(c.Service) && altersSeverity(c)
-	newMaintenance := c.Previous != nil && c.Previous.Maintenance != state.IsInMaintenance(c.Service)
+	left = change.Deleted || change.Service.Gone()
+	newHealth := change.Previous == nil || change.Previous.Health != change.Service.Health
+	isPaused := state.IsPaused(change.Service)
+	pauseHasFailed := !newHealth && change.Previous.Paused && !isPaused && change.Service.Health == model.HealthBad
+	newStatus := (change.Status != change.PreviousStatus || isPaused) && h.hasOptedIn()
+	checkHasFailed := state.HasUnknownCheck(change.Service) && altersSeverity(change)
+	newMaintenance := change.Previous != nil && change.Previous.Maintenance != state.IsInMaintenance(change.Service)
 	isNews := left || newHealth || newStatus || pauseHasFailed || checkHasFailed || newMaintenance
-	return isNews && (h.wantsService(c.Service) || h.mayHaveWanted(c.Service)), left
+	return isNews && (h.wantsService(change.Service) || h.wantsOrphanRemoval(change.Service)), left
 }
 
-func (h *healthScope) present(v View) []state.Walk {
+// snapshot returns the objects with which the subscription begins.
+func (h *healthWatch) snapshot(v View) []state.Walk {
 	return []state.Walk{
-		v.WalkConditions(h.wantsCluster()), v.WalkNodes(h.presentsNode), v.WalkInstances(h.presentsInstance),
-		v.WalkServices(func(s *model.Service) bool { return !s.Gone() && h.wantsService(s) }),
-		v.WalkApps(h.wantsApp), h.walkObjects(state.Projects.Walk(v)), h.walkObjects(storedHosts.Walk(v)),
-		state.WalkProblems(v, func(p *state.Problem) bool { return h.wantsProblem(p, atPresent) }),
+		v.WalkConditions(h.wantsCluster()),
+		v.WalkNodes(h.snapshotHasNode),
+		v.WalkInstances(h.snapshotHasInstance),
+		v.WalkServices(func(service *model.Service) bool { return !service.Gone() && h.wantsService(service) }),
+		v.WalkApps(h.wantsApp),
+		h.filterProjectsOrDomains(state.Projects.Walk(v)),
+		h.filterProjectsOrDomains(storedHosts.Walk(v)),
+		state.WalkProblems(v, func(problem *state.Problem) bool { return h.wantsProblem(problem, atPresent) }),
 	}
 }
 
-func (h *healthScope) walkObjects(all state.Walk) state.Walk {
+func (h *healthWatch) filterProjectsOrDomains(all state.Walk) state.Walk {
 	return func() (*model.Change, bool) {
 		for {
-			if c, more := all(); !more || h.wantsObject(c) {
-				return c, more
+			change, more := all()
+			if !more || h.wantsProjectOrDomain(change) {
+				return change, more
 			}
 		}
 	}
 }
 
 // altersSeverity reports whether a change gives its record another severity. If the previous one is not known, it may.
-func altersSeverity(c *model.Change) bool {
-	return c.Previous == nil || c.Previous.Severity != explain.ChangeSeverity(c)
+func altersSeverity(change *model.Change) bool {
+	return change.Previous == nil || change.Previous.Severity != explain.ChangeSeverity(change)
 }

@@ -13,309 +13,319 @@ import (
 // healthDeriver keeps a watcher's last event of each object at the severity that a new watcher would get. It remembers
 // nothing, so it adds an event after every change that can alter a severity without delivering it.
 type healthDeriver struct {
-	*healthScope
-	explainer func() explain.Explainer
+	*healthWatch
+	newExplainer func() explain.Explainer
 }
 
 var _ watch.Deriver = healthDeriver{}
 
 // withSeverities gives the objects of a snapshot the severities that derived events keep current.
-func (r *Area) withSeverities(e explain.Explainer, walks []state.Walk) []state.Walk {
+func (r *Area) withSeverities(explainer explain.Explainer, walks []state.Walk) []state.Walk {
 	for k, walk := range walks {
 		walks[k] = func() (*model.Change, bool) {
-			c, more := walk()
+			object, more := walk()
 			if more {
-				c.PresentSeverity = r.watchedSeverity(e, c)
+				object.PresentSeverity = r.watchedSeverity(explainer, object)
 			}
-			return c, more
+			return object, more
 		}
 	}
 	return walks
 }
 
-func (h healthDeriver) HasConsequences(c *model.Change) bool {
-	switch c.Kind {
+// HasConsequences reports whether a change may cause derived events.
+func (h healthDeriver) HasConsequences(change *model.Change) bool {
+	switch change.Kind {
 	case model.KindProblem:
-		return !state.Problems.Changed(c).Notice
+		return !state.Problems.Changed(change).Notice
 	case model.KindNode:
-		return !c.Deleted && (altersSilence(c) || altersSeverity(c))
+		return !change.Deleted && (altersSilence(change) || altersSeverity(change))
 	case model.KindInstance, model.KindService, model.KindApp, model.KindProject, model.KindHost:
-		hasMoved := c.Instance != nil && c.Previous != nil && c.Previous.NodeUID != c.Instance.NodeUID
-		isNews := hasMoved || c.Status != c.PreviousStatus || altersSeverity(c)
-		isDelivered, _ := h.match(c)
-		return !c.Deleted && (isNews || isDelivered || state.HasProblem(h.registry.View(), c.ObjectID))
+		isInstanceUpdate := change.Instance != nil && change.Previous != nil
+		hasMoved := isInstanceUpdate && change.Previous.NodeUID != change.Instance.NodeUID
+		isNews := hasMoved || change.Status != change.PreviousStatus || altersSeverity(change)
+		isDelivered, _ := h.match(change)
+		return !change.Deleted && (isNews || isDelivered || state.HasProblem(h.area.View(), change.ObjectID))
 	}
 	return false
 }
 
-func isSilent(n *model.Node) bool { return n != nil && n.Status == model.Unhealthy }
+func isSilent(node *model.Node) bool { return node != nil && node.Status == model.Unhealthy }
 
 // altersSilence reports whether a node becomes UNHEALTHY by a change, or ceases to be.
-func altersSilence(c *model.Change) bool {
-	return c.Kind == model.KindNode && isSilent(c.Node) != (c.PreviousStatus == string(model.Unhealthy))
+func altersSilence(change *model.Change) bool {
+	return change.Kind == model.KindNode && isSilent(change.Node) != (change.PreviousStatus == string(model.Unhealthy))
 }
 
-// Consequences reads the present state. If that has changed since c, further changes follow.
-func (h healthDeriver) Consequences(c *model.Change) []watch.Consequence {
+// Consequences returns the derived events of a change. It reads the present state: if that is newer,
+// further changes follow.
+func (h healthDeriver) Consequences(change *model.Change) []watch.Consequence {
 	h.node.refresh()
-	d := &derivation{healthDeriver: h, judge: h.explainer(), cause: c}
-	d.v = d.judge.View
-	d.v.Scope = state.Scope{} // add applies it
+	derived := &derivation{healthDeriver: h, explainer: h.newExplainer(), cause: change}
+	derived.v = derived.explainer.View
+	derived.v.Scope = state.Scope{} // add applies it
 	switch {
-	case c == nil:
-		d.addEverything()
-	case c.Kind == model.KindNode:
-		d.followNode(c.Node)
-	case c.Kind == model.KindInstance:
-		d.followInstance(d.v.AnyInstance(c.Instance.ID))
-	case c.Kind == model.KindService:
-		d.followService(d.v.Service(c.Service.ID))
-	case c.Kind == model.KindApp:
-		d.followApp(d.v.App(c.App.ID))
-	case c.Kind == model.KindProblem:
-		d.followProblem(state.Problems.Changed(c))
+	case change == nil:
+		derived.addEverything()
+	case change.Kind == model.KindNode:
+		derived.followNode(change.Node)
+	case change.Kind == model.KindInstance:
+		derived.followInstance(derived.v.AnyInstance(change.Instance.ID))
+	case change.Kind == model.KindService:
+		derived.followService(derived.v.Service(change.Service.ID))
+	case change.Kind == model.KindApp:
+		derived.followApp(derived.v.App(change.App.ID))
+	case change.Kind == model.KindProblem:
+		derived.followProblem(state.Problems.Changed(change))
 	default:
-		d.correct(d.presentObject(c.Kind, c.ObjectID))
+		derived.correctSeverity(derived.presentObject(change.Kind, change.ObjectID))
 	}
-	return d.found
+	return derived.found
 }
 
 // derivation collects the consequences of one change.
 type derivation struct {
 	healthDeriver
-	judge explain.Explainer
-	v     View
-	cause *model.Change // nil: unknown
-	found []watch.Consequence
+	explainer explain.Explainer
+	v         View
+	cause     *model.Change // nil: unknown
+	found     []watch.Consequence
 }
 
 func (d *derivation) addEverything() {
-	for _, walk := range d.present(d.v) {
-		for c, more := walk(); more; c, more = walk() {
-			d.addPresent(c)
+	for _, walk := range d.snapshot(d.v) {
+		for object, more := walk(); more; object, more = walk() {
+			d.addPresent(object)
 		}
 	}
 }
 
-// followNode judges by the node as it was at the change, so that a watcher that catches up learns of a past outage.
-func (d *derivation) followNode(n *model.Node) {
+// followNode adds the instances and services of a node that has fallen silent or returned. It judges by the node as it
+// was at the change, so that a watcher that catches up learns of a past outage.
+func (d *derivation) followNode(node *model.Node) {
 	if d.cause.Status == d.cause.PreviousStatus {
-		d.addNode(n)
+		d.addNode(node)
 	}
 	if !altersSilence(d.cause) {
 		return
 	}
 	silent := &model.Node{Status: model.Unhealthy}
-	for i := range d.v.InstancesOn(n.UID) {
-		for _, c := range d.contents(i) {
-			if !d.wantsPresent(c) || d.isNewer(c) {
+	for instance := range d.v.InstancesOn(node.UID) {
+		for _, object := range d.instanceAndServices(instance) {
+			if !d.wantsPresent(object) || d.isNewerThanCause(object) {
 				continue
 			}
-			severity := explain.SeverityOn(d.v, c, silent)
-			if severity == explain.SeverityOn(d.v, c, nil) {
+			severity := explain.SeverityOn(d.v, object, silent)
+			if severity == explain.SeverityOn(d.v, object, nil) {
 				continue
 			}
-			if !isSilent(n) {
-				severity = d.severityAfterReturn(c, n)
+			if !isSilent(node) {
+				severity = d.severityAfterReturn(object, node)
 			}
-			c.Reason = nodeReason(n)
-			d.add(watch.Consequence{Change: c, Severity: severity})
+			object.Reason = nodeReason(node)
+			d.add(watch.Consequence{Change: object, Severity: severity})
 		}
 	}
 }
 
-func (d *derivation) severityAfterReturn(c *model.Change, n *model.Node) model.Severity {
-	if isSilentAgain := isSilent(d.v.NodeByUID(n.UID)); isSilentAgain {
-		return explain.SeverityOn(d.v, c, n)
+func (d *derivation) severityAfterReturn(object *model.Change, node *model.Node) model.Severity {
+	isSilentAgain := isSilent(d.v.NodeByUID(node.UID))
+	if isSilentAgain {
+		return explain.SeverityOn(d.v, object, node)
 	}
-	return d.registry.watchedSeverity(d.judge, c)
+	return d.area.watchedSeverity(d.explainer, object)
 }
 
-func (d *derivation) followInstance(i *model.Instance) {
-	if i == nil {
+func (d *derivation) followInstance(instance *model.Instance) {
+	if instance == nil {
 		return
 	}
-	contents := d.contents(i)
+	contents := d.instanceAndServices(instance)
 	if d.hasNewNode() {
-		d.followMove(i)
+		d.followMove(instance)
 		d.addPresent(contents...)
 		return
 	}
-	if d.instance.name != "" && d.instance.matchesInstance(i) {
-		d.followName(i, d.cause.Instance.Status == model.Terminated)
+	if d.instance.name != "" && d.instance.matchesInstance(instance) {
+		d.followName(instance, d.cause.Instance.Status == model.Terminated)
 	}
-	d.correct(contents[0])
+	d.correctSeverity(contents[0])
 	if d.cause.Status == d.cause.PreviousStatus && !altersSeverity(d.cause) {
 		return
 	}
-	d.addDomains(string(i.ID))
-	for _, c := range contents[1:] {
-		hasNeverRun := c.Service.Status == model.ServicePending && c.Service.StartedAt == nil
-		sharesSeverity := hasNeverRun || isSilent(d.v.NodeByUID(i.NodeUID))
+	d.addDomains(string(instance.ID))
+	for _, object := range contents[1:] {
+		hasNeverRun := object.Service.Status == model.ServicePending && object.Service.StartedAt == nil
+		sharesSeverity := hasNeverRun || isSilent(d.v.NodeByUID(instance.NodeUID))
 		if sharesSeverity && d.cause.Previous != nil {
-			d.addPresent(c)
+			d.addPresent(object)
 		}
 	}
 }
 
 // hasNewNode reports whether an instance has moved. Its first placement matters only to a filter that depends on nodes.
 func (d *derivation) hasNewNode() bool {
-	c := d.cause
-	if c.Previous == nil || c.Previous.NodeUID == c.Instance.NodeUID {
+	cause := d.cause
+	if cause.Previous == nil || cause.Previous.NodeUID == cause.Instance.NodeUID {
 		return false
 	}
-	return c.Previous.NodeUID != "" || d.nodeID != nil || d.namesObject() || !d.scope.All()
+	dependsOnNodes := d.nodeID != nil || d.namesObject() || !d.scope.All()
+	return cause.Previous.NodeUID != "" || dependsOnNodes
 }
 
 // followMove takes an instance out of a filter by its previous node, and exchanges the node in a filter by instance.
-func (d *derivation) followMove(i *model.Instance) {
-	if d.namesObject() && d.namesInstance(i.ID, d.cause.Revision) {
-		d.dropNode(d.cause.Previous.NodeUID, "instance "+string(i.ID)+" has moved to another node")
-		d.addNode(d.v.NodeByUID(i.NodeUID))
+func (d *derivation) followMove(instance *model.Instance) {
+	if d.namesObject() && d.namesInstance(instance.ID, d.cause.Revision) {
+		d.dropNode(d.cause.Previous.NodeUID, "instance "+string(instance.ID)+" has moved to another node")
+		d.addNode(d.v.NodeByUID(instance.NodeUID))
 	}
-	if d.on(i.NodeUID) || !d.on(d.cause.Previous.NodeUID) {
+	if d.matchesNode(instance.NodeUID) || !d.matchesNode(d.cause.Previous.NodeUID) {
 		return
 	}
-	anywhere := *d.healthScope
+	anywhere := *d.healthWatch
 	anywhere.node = &watchedNode{}
-	for _, c := range d.contents(i) {
-		if anywhere.wantsPresent(c) {
-			d.addLeft(c, "it has moved to another node")
+	for _, object := range d.instanceAndServices(instance) {
+		if anywhere.wantsPresent(object) {
+			d.addLeft(object, "it has moved to another node")
 		}
 	}
 }
 
 // followName brings the instance and the node of a new object with the watched name into the subscription, and takes
 // them out after its end.
-func (d *derivation) followName(i *model.Instance, hasEnded bool) {
+func (d *derivation) followName(instance *model.Instance, hasEnded bool) {
 	const reason = "nothing in it has the watched name any longer"
 	switch {
 	case d.cause.Previous == nil:
-		d.addNode(d.v.NodeByUID(i.NodeUID))
+		d.addNode(d.v.NodeByUID(instance.NodeUID))
 		if d.cause.Kind == model.KindService {
-			d.addPresent(state.PresentInstance(d.v, i))
+			d.addPresent(state.PresentInstance(d.v, instance))
 		}
-	case hasEnded && !d.namesInstance(i.ID, atPresent):
-		if d.wants(model.KindInstance) && d.cause.Kind == model.KindService {
-			d.addLeft(state.PresentInstance(d.v, i), reason)
+	case hasEnded && !d.namesInstance(instance.ID, atPresent):
+		if d.wantsKind(model.KindInstance) && d.cause.Kind == model.KindService {
+			d.addLeft(state.PresentInstance(d.v, instance), reason)
 		}
-		d.dropNode(i.NodeUID, reason)
+		d.dropNode(instance.NodeUID, reason)
 	}
 }
 
 // dropNode takes a node out of a filter by instance or service, unless that still leads to it.
 func (d *derivation) dropNode(uid model.NodeUID, reason string) {
-	n := d.v.NodeByUID(uid)
-	if n != nil && d.wants(model.KindNode) && d.project == "" && !d.presentsNode(n) {
-		d.addLeft(state.PresentNode(d.v, n), reason)
+	node := d.v.NodeByUID(uid)
+	if node != nil && d.wantsKind(model.KindNode) && d.project == "" && !d.snapshotHasNode(node) {
+		d.addLeft(state.PresentNode(d.v, node), reason)
 	}
 }
 
-func (d *derivation) followService(s *model.Service) {
-	i := d.v.AnyInstance(d.cause.Service.InstanceID)
-	if s != nil && !s.Gone() {
-		d.correct(state.PresentService(d.v, s))
+func (d *derivation) followService(service *model.Service) {
+	instance := d.v.AnyInstance(d.cause.Service.InstanceID)
+	if service != nil && !service.Gone() {
+		d.correctSeverity(state.PresentService(d.v, service))
 	}
-	if i == nil {
+	if instance == nil {
 		return
 	}
 	if d.service.name != "" && d.service.matchesService(d.v, d.cause.Service) {
-		d.followName(i, d.cause.Service.Gone())
+		d.followName(instance, d.cause.Service.Gone())
 	}
-	if c := state.PresentInstance(d.v, i); d.wantsPresent(c) && d.mayAlterInstance(i) {
-		c.Reason = serviceReason(d.cause.Service)
-		d.addPresent(c)
+	object := state.PresentInstance(d.v, instance)
+	if d.wantsPresent(object) && d.mayAlterInstance(instance) {
+		object.Reason = serviceReason(d.cause.Service)
+		d.addPresent(object)
 	}
 }
 
 // mayAlterInstance reports whether the change of a service can give its instance another severity. It cannot while
 // another service has had a problem since before.
-func (d *derivation) mayAlterInstance(i *model.Instance) bool {
+func (d *derivation) mayAlterInstance(instance *model.Instance) bool {
 	before := model.SeverityOK
 	if previous := d.cause.Previous; previous != nil {
 		before = explain.EffectOnInstance(model.ServiceStatus(d.cause.PreviousStatus), previous.Severity)
 	}
 	after := explain.EffectOnInstance(d.cause.Service.Status, explain.ChangeSeverity(d.cause))
-	if before == after || state.InstanceSeverity(i) != model.SeverityOK {
+	if before == after || state.InstanceSeverity(instance) != model.SeverityOK {
 		return false
 	}
-	return !slices.ContainsFunc(d.v.ServicesOf(i.ID), func(other *model.Service) bool {
+	return !slices.ContainsFunc(d.v.ServicesOf(instance.ID), func(other *model.Service) bool {
 		return other.Revision < d.cause.Revision && state.ServiceVerdict(other).Severity.IsProblem()
 	})
 }
 
-func (d *derivation) followApp(a *model.App) {
-	if a == nil {
+func (d *derivation) followApp(app *model.App) {
+	if app == nil {
 		return
 	}
-	c := state.PresentApp(d.v, a)
+	object := state.PresentApp(d.v, app)
 	switch {
-	case explain.ChangeSeverity(c).IsProblem(), d.hasProblemWithDomains(a):
-		d.correct(c)
-	case d.cause.Status == d.cause.PreviousStatus && altersSeverity(d.cause) && d.wantsApp(a):
-		d.add(watch.Consequence{Change: c, Severity: explain.ChangeSeverity(c)})
+	case explain.ChangeSeverity(object).IsProblem(), d.hasProblemWithDomains(app):
+		d.correctSeverity(object)
+	case d.cause.Status == d.cause.PreviousStatus && altersSeverity(d.cause) && d.wantsApp(app):
+		d.add(watch.Consequence{Change: object, Severity: explain.ChangeSeverity(object)})
 	}
 	if altersSeverity(d.cause) {
-		d.addDomains(c.ObjectID)
+		d.addDomains(object.ObjectID)
 	}
 }
 
 // hasProblemWithDomains reports whether an app or one of its domains has a stored problem.
-func (d *derivation) hasProblemWithDomains(a *model.App) bool {
-	for key := range storedHosts.Tagged(d.v, state.OfApp.Is(string(a.ID))) {
+func (d *derivation) hasProblemWithDomains(app *model.App) bool {
+	for key := range storedHosts.Tagged(d.v, state.OfApp.Is(string(app.ID))) {
 		if state.HasProblem(d.v, storedHosts.ID(key)) {
 			return true
 		}
 	}
-	return state.HasProblem(d.v, string(a.ID))
+	return state.HasProblem(d.v, string(app.ID))
 }
 
 // followProblem adds the objects whose severity includes a problem.
-func (d *derivation) followProblem(p *state.Problem) {
-	owner := p.SubjectID
-	if p.Kind == model.KindHost {
-		owner = string(core.ValueOrZero(storedHosts.Get(d.v, p.Subject)).AppID)
+func (d *derivation) followProblem(problem *state.Problem) {
+	owner := problem.SubjectID
+	if problem.Kind == model.KindHost {
+		owner = string(core.ValueOrZero(storedHosts.Get(d.v, problem.Subject)).AppID)
 	}
-	if a := d.v.App(model.AppID(owner)); a != nil {
-		d.addPresent(state.PresentApp(d.v, a))
+	if app := d.v.App(model.AppID(owner)); app != nil {
+		d.addPresent(state.PresentApp(d.v, app))
 	}
 	d.addDomains(owner)
-	d.addPresent(d.presentObject(model.KindProject, state.Projects.ID(p.Project)))
-	i := d.v.AnyInstance(p.InstanceID)
-	if i == nil {
+	d.addPresent(d.presentObject(model.KindProject, state.Projects.ID(problem.Project)))
+	instance := d.v.AnyInstance(problem.InstanceID)
+	if instance == nil {
 		return
 	}
-	for _, c := range d.contents(i) {
-		if c.Service != nil && c.ObjectID != p.SubjectID {
+	for _, object := range d.instanceAndServices(instance) {
+		if object.Service != nil && object.ObjectID != problem.SubjectID {
 			continue
 		}
-		ofRecords := explain.SeverityOn(d.v, c, d.v.NodeByUID(i.NodeUID))
-		if d.cause.PreviousStatus != "" || d.registry.watchedSeverity(d.judge, c) != ofRecords {
-			d.addPresent(c)
+		ofRecords := explain.SeverityOn(d.v, object, d.v.NodeByUID(instance.NodeUID))
+		if d.cause.PreviousStatus != "" || d.area.watchedSeverity(d.explainer, object) != ofRecords {
+			d.addPresent(object)
 		}
 	}
 }
 
-// correct adds the object of the cause, if the watcher would otherwise be left with another severity. c may be nil.
-func (d *derivation) correct(c *model.Change) {
-	if c == nil || !d.wantsPresent(c) {
+// correctSeverity adds the object of the cause, if the watcher would otherwise be left with another severity. It
+// ignores nil.
+func (d *derivation) correctSeverity(object *model.Change) {
+	if object == nil || !d.wantsPresent(object) {
 		return
 	}
 	if isDelivered, _ := d.match(d.cause); !isDelivered {
-		if altersSeverity(d.cause) || d.dependsOnTime(c) {
-			d.addPresent(c)
+		if altersSeverity(d.cause) || d.dependsOnTime(object) {
+			d.addPresent(object)
 		}
 		return
 	}
-	if d.registry.watchedSeverity(d.judge, c) != explain.ChangeSeverity(c) {
-		d.addPresent(c)
+	if d.area.watchedSeverity(d.explainer, object) != explain.ChangeSeverity(object) {
+		d.addPresent(object)
 	}
 }
 
-// dependsOnTime reports whether any change of an instance or a service may alter its severity, as for one that is stuck.
-func (d *derivation) dependsOnTime(c *model.Change) bool {
-	isOnNode := c.Instance != nil || c.Service != nil
-	return isOnNode && explain.ChangeSeverity(c) != model.SeverityCritical && state.HasProblem(d.v, c.ObjectID)
+// dependsOnTime reports whether any change of an instance or a service may alter its severity, as for one that is
+// stuck.
+func (d *derivation) dependsOnTime(object *model.Change) bool {
+	isOnNode := object.Instance != nil || object.Service != nil
+	canWorsen := isOnNode && explain.ChangeSeverity(object) != model.SeverityCritical
+	return canWorsen && state.HasProblem(d.v, object.ObjectID)
 }
 
 // presentObject returns a project or a domain by its id in the change log, or nil.
@@ -328,39 +338,39 @@ func (d *derivation) presentObject(kind model.ChangeKind, id string) *model.Chan
 }
 
 // wantsPresent matches an object of the present state that can get derived events.
-func (h *healthScope) wantsPresent(c *model.Change) bool {
-	switch c.Kind {
+func (h *healthWatch) wantsPresent(object *model.Change) bool {
+	switch object.Kind {
 	case model.KindNode:
-		return c.Node.Live() && h.presentsNode(c.Node)
+		return object.Node.Live() && h.snapshotHasNode(object.Node)
 	case model.KindInstance:
-		return h.wantsInstance(c.Instance, atPresent)
+		return h.wantsInstance(object.Instance, atPresent)
 	case model.KindService:
-		return h.wantsService(c.Service)
+		return h.wantsService(object.Service)
 	case model.KindApp:
-		return h.wantsApp(c.App)
+		return h.wantsApp(object.App)
 	}
-	return h.wantsObject(c)
+	return h.wantsProjectOrDomain(object)
 }
 
 // addPresent adds objects with the severities that they have now. It ignores nil.
 func (d *derivation) addPresent(objects ...*model.Change) {
-	for _, c := range objects {
-		if c == nil || !d.wantsPresent(c) || !d.scope.SeesChange(d.v, c) {
+	for _, object := range objects {
+		if object == nil || !d.wantsPresent(object) || !d.scope.SeesChange(d.v, object) {
 			continue
 		}
-		severity := d.registry.watchedSeverity(d.judge, c)
-		if severity != explain.ChangeSeverity(c) {
-			c.Reason = adjustedReason(d.judge.View, c, severity)
-		} else if c.Reason == "" && d.cause != nil {
-			c.Reason = d.describeCause(c)
+		severity := d.area.watchedSeverity(d.explainer, object)
+		if severity != explain.ChangeSeverity(object) {
+			object.Reason = adjustedReason(d.explainer.View, object, severity)
+		} else if object.Reason == "" && d.cause != nil {
+			object.Reason = d.describeCause(object)
 		}
-		d.add(watch.Consequence{Change: c, Severity: severity})
+		d.add(watch.Consequence{Change: object, Severity: severity})
 	}
 }
 
-func (d *derivation) addNode(n *model.Node) {
-	if n != nil {
-		d.addPresent(state.PresentNode(d.v, n))
+func (d *derivation) addNode(node *model.Node) {
+	if node != nil {
+		d.addPresent(state.PresentNode(d.v, node))
 	}
 }
 
@@ -371,29 +381,29 @@ func (d *derivation) addDomains(owner string) {
 	}
 }
 
-// isNewer reports whether an instance or service was created after the cause.
-func (d *derivation) isNewer(c *model.Change) bool {
-	if c.Revision < d.cause.Revision {
+// isNewerThanCause reports whether an instance or service was created after the cause.
+func (d *derivation) isNewerThanCause(object *model.Change) bool {
+	if object.Revision < d.cause.Revision {
 		return false
 	}
-	if c.Service != nil {
-		return c.Service.CreatedAt.After(d.cause.At)
+	if object.Service != nil {
+		return object.Service.CreatedAt.After(d.cause.At)
 	}
-	return c.Instance.CreatedAt.After(d.cause.At)
+	return object.Instance.CreatedAt.After(d.cause.At)
 }
 
-// contents returns an instance, and then its services.
-func (d *derivation) contents(i *model.Instance) []*model.Change {
-	all := []*model.Change{state.PresentInstance(d.v, i)}
-	for _, s := range state.LiveServicesOf(d.v, i.ID) {
-		all = append(all, state.PresentService(d.v, s))
+// instanceAndServices returns an instance, and then its services.
+func (d *derivation) instanceAndServices(instance *model.Instance) []*model.Change {
+	all := []*model.Change{state.PresentInstance(d.v, instance)}
+	for _, service := range state.LiveServicesOf(d.v, instance.ID) {
+		all = append(all, state.PresentService(d.v, service))
 	}
 	return all
 }
 
-func (d *derivation) addLeft(c *model.Change, reason string) {
-	c.Reason = reason
-	d.add(watch.Consequence{Change: c, Severity: explain.ChangeSeverity(c), Left: true})
+func (d *derivation) addLeft(object *model.Change, reason string) {
+	object.Reason = reason
+	d.add(watch.Consequence{Change: object, Severity: explain.ChangeSeverity(object), Left: true})
 }
 
 func (d *derivation) add(event watch.Consequence) {

@@ -9,33 +9,35 @@ import (
 )
 
 // adjustedReason says why an object has another severity than its record.
-func adjustedReason(v View, c *model.Change, severity model.Severity) string {
-	if n := v.NodeByUID(state.NodeOf(explain.InstanceOf(v, c))); isSilent(n) {
-		return nodeReason(n)
+func adjustedReason(v View, object *model.Change, severity model.Severity) string {
+	if node := v.NodeByUID(state.NodeOf(explain.InstanceOf(v, object))); isSilent(node) {
+		return nodeReason(node)
 	}
-	if c.Instance != nil {
-		for _, s := range state.LiveServicesOf(v, c.Instance.ID) {
-			if explain.EffectOnInstance(s.Status, state.ServiceVerdict(s).Severity) == severity {
-				return serviceReason(s)
+	if object.Instance != nil {
+		for _, service := range state.LiveServicesOf(v, object.Instance.ID) {
+			if explain.EffectOnInstance(service.Status, state.ServiceVerdict(service).Severity) == severity {
+				return serviceReason(service)
 			}
 		}
 	}
-	if problems := state.ProblemsOf(v, c.ObjectID); len(problems) > 0 && severity.IsProblem() {
+	if problems := state.ProblemsOf(v, object.ObjectID); len(problems) > 0 && severity.IsProblem() {
 		return problems[0].Summary
 	}
-	return c.Reason
+	return object.Reason
 }
 
-func nodeReason(n *model.Node) string { return fmt.Sprintf("its node %s is %s", n.ID, n.Status) }
+func nodeReason(node *model.Node) string {
+	return fmt.Sprintf("its node %s is %s", node.ID, node.Status)
+}
 
-func serviceReason(s *model.Service) string {
-	return fmt.Sprintf("its service %s is %s", s.Name, state.ServiceVerdict(s).State)
+func serviceReason(service *model.Service) string {
+	return fmt.Sprintf("its service %s is %s", service.Name, state.ServiceVerdict(service).State)
 }
 
 // describeCause returns the reason for the derived event of an object whose record has none.
-func (d *derivation) describeCause(c *model.Change) string {
+func (d *derivation) describeCause(object *model.Change) string {
 	switch {
-	case d.cause.ObjectID == c.ObjectID:
+	case d.cause.ObjectID == object.ObjectID:
 		return d.cause.Reason
 	case d.cause.Kind == model.KindProblem && d.cause.Deleted:
 		return "a problem has ended"

@@ -6,59 +6,62 @@ import (
 
 // matchNode reports whether a change is delivered to a subscription with this filter, and whether the node no longer
 // matches the filter after it.
-func matchNode(c *model.Change, f *model.NodeFilter) (deliver, left bool) {
-	if c.Kind != model.KindNode {
+func matchNode(change *model.Change, filter *model.NodeFilter) (deliver, left bool) {
+	if change.Kind != model.KindNode {
 		return false, false
 	}
-	now := f.Matches(c.Node) && c.Node.Live() && !c.Deleted
-	if now || c.PreviousRevision == 0 {
-		return now, false
+	matchesNow := filter.Matches(change.Node) && change.Node.Live() && !change.Deleted
+	if matchesNow || change.PreviousRevision == 0 {
+		return matchesNow, false
 	}
-	before := *c.Node
-	before.Status = model.NodeStatus(c.PreviousStatus)
-	if c.Previous != nil {
-		before.Labels, before.Role, before.Schedulable = c.Previous.Labels, c.Previous.Role, c.Previous.Schedulable
+	before := *change.Node
+	before.Status = model.NodeStatus(change.PreviousStatus)
+	if change.Previous != nil {
+		before.Labels = change.Previous.Labels
+		before.Role = change.Previous.Role
+		before.Schedulable = change.Previous.Schedulable
 	}
-	was := before.Live() && f.Matches(&before)
-	return was, was
+	matchedBefore := before.Live() && filter.Matches(&before)
+	return matchedBefore, matchedBefore
 }
 
-// matchInstance does the same as matchNode for instances. Only the status, labels, node and type of an instance can
-// change what a filter selects.
-func matchInstance(c *model.Change, f *model.InstanceFilter) (deliver, left bool) {
-	if c.Kind != model.KindInstance {
+// matchInstance reports whether a subscription gets a change, and whether the instance stops matching its filter. Only
+// the status, labels, node and type of an instance can change what a filter selects.
+func matchInstance(change *model.Change, filter *model.InstanceFilter) (deliver, left bool) {
+	if change.Kind != model.KindInstance {
 		return false, false
 	}
-	now := f.Matches(c.Instance) && !c.Deleted
-	if now || c.PreviousRevision == 0 {
-		return now, false
+	matchesNow := filter.Matches(change.Instance) && !change.Deleted
+	if matchesNow || change.PreviousRevision == 0 {
+		return matchesNow, false
 	}
-	before := *c.Instance
-	before.Status = model.InstanceStatus(c.PreviousStatus)
-	if c.Previous != nil {
-		before.Labels, before.NodeUID = c.Previous.Labels, c.Previous.NodeUID
-		if c.Previous.Type != nil {
-			before.Type = *c.Previous.Type
+	before := *change.Instance
+	before.Status = model.InstanceStatus(change.PreviousStatus)
+	if change.Previous != nil {
+		before.Labels, before.NodeUID = change.Previous.Labels, change.Previous.NodeUID
+		if change.Previous.Type != nil {
+			before.Type = *change.Previous.Type
 		}
 	}
-	was := f.Matches(&before)
-	return was, was
+	matchedBefore := filter.Matches(&before)
+	return matchedBefore, matchedBefore
 }
 
-// matchService does the same as matchNode for services. The node and the health of a service are evaluated at delivery.
-func matchService(c *model.Change, matches func(*model.Service) bool) (deliver, left bool) {
-	if c.Kind != model.KindService {
+// matchService reports whether a subscription gets a change, and whether the service stops matching its filter. The
+// node and the health of a service are evaluated at delivery.
+func matchService(change *model.Change, matches func(*model.Service) bool) (deliver, left bool) {
+	if change.Kind != model.KindService {
 		return false, false
 	}
-	now := matches(c.Service) && !c.Deleted
-	if now || c.PreviousRevision == 0 {
-		return now, false
+	matchesNow := matches(change.Service) && !change.Deleted
+	if matchesNow || change.PreviousRevision == 0 {
+		return matchesNow, false
 	}
-	before := *c.Service
-	before.Status = model.ServiceStatus(c.PreviousStatus)
-	if c.Previous != nil {
-		before.Health = c.Previous.Health
+	before := *change.Service
+	before.Status = model.ServiceStatus(change.PreviousStatus)
+	if change.Previous != nil {
+		before.Health = change.Previous.Health
 	}
-	was := matches(&before)
-	return was, was
+	matchedBefore := matches(&before)
+	return matchedBefore, matchedBefore
 }

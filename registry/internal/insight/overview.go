@@ -15,7 +15,8 @@ import (
 
 const (
 	overviewPart = 500 // summaries or changes in one event
-	// Without a change, the problems are read again after surveyEvery, and the summaries made again after summariesLast.
+	// Without a change, the problems are read again after surveyEvery, and the summaries made again after
+	// summariesLast.
 	surveyEvery   = time.Second
 	summariesLast = 15 * time.Second
 	// After a survey, the next one waits for surveyRest times as long as it took, within these limits.
@@ -39,23 +40,23 @@ type surveys struct {
 	newest *sharedSurvey
 }
 
-// recentSurvey judges the objects that the caller may see. With patient, it may return a survey that lacks the changes
-// of its rest.
-func (r *Area) recentSurvey(ctx context.Context, patient bool) *sharedSurvey {
+// recentSurvey judges the objects that the caller may see. With acceptsStale, it may return a survey that lacks the
+// changes of its rest.
+func (r *Area) recentSurvey(ctx context.Context, acceptsStale bool) *sharedSurvey {
 	if !state.ScopeOf(ctx).All() {
 		return r.newSurvey(ctx, nil)
 	}
 	r.surveys.mu.Lock()
 	defer r.surveys.mu.Unlock()
 	var unchanged *sharedSurvey
-	if s := r.surveys.newest; s != nil {
-		age := time.Since(s.at)
-		current := s.cursor.Position == r.View().Head()
-		if patient && (age < s.rest || current && age < surveyEvery/2) {
-			return s
+	if survey := r.surveys.newest; survey != nil {
+		age := time.Since(survey.at)
+		current := survey.cursor.Position == r.View().Head()
+		if acceptsStale && (age < survey.rest || current && age < surveyEvery/2) {
+			return survey
 		}
-		if patient && current && time.Since(s.summedAt) < summariesLast {
-			unchanged = s
+		if acceptsStale && current && time.Since(survey.summedAt) < summariesLast {
+			unchanged = survey
 		}
 	}
 	r.surveys.newest = r.newSurvey(context.WithoutCancel(ctx), unchanged)
@@ -64,16 +65,16 @@ func (r *Area) recentSurvey(ctx context.Context, patient bool) *sharedSurvey {
 
 // newSurvey keeps the summaries of a survey of the same state, if there is one.
 func (r *Area) newSurvey(ctx context.Context, unchanged *sharedSurvey) *sharedSurvey {
-	began, e := time.Now(), r.explainer(ctx, false)
-	s := new(core.ValueOrZero(unchanged))
+	began, explainer := time.Now(), r.explainer(ctx, false)
+	survey := new(core.ValueOrZero(unchanged))
 	if unchanged == nil {
-		s.Summaries, s.summedAt = e.Summaries(r.Opts.Scheduler.Total), began
-		s.cursor = model.Cursor{Epoch: e.View.Meta().Epoch, Position: e.View.Head()}
+		survey.Summaries, survey.summedAt = explainer.Summaries(r.Opts.Scheduler.Total), began
+		survey.cursor = model.Cursor{Epoch: explainer.View.Meta().Epoch, Position: explainer.View.Head()}
 	}
-	s.Why = e.Cluster(r.findings(ctx, e, unchanged != nil), s.Summaries)
-	s.at = time.Now()
-	s.rest = min(max(surveyRest*s.at.Sub(began), shortestRest), longestRest)
-	return s
+	survey.Why = explainer.Cluster(r.findings(ctx, explainer, unchanged != nil), survey.Summaries)
+	survey.at = time.Now()
+	survey.rest = min(max(surveyRest*survey.at.Sub(began), shortestRest), longestRest)
+	return survey
 }
 
 type summaryKey struct {
@@ -93,27 +94,27 @@ type overviewer struct {
 // Overview calls yield with the summaries of all objects, and then with the changed ones, until ctx ends or yield
 // fails. It also passes every change after a cursor, or from now on. For a past state it returns after the first list.
 func (r *Area) Overview(ctx context.Context, after *model.Cursor, yield func(*model.Overview) error) error {
-	o := &overviewer{r: r, yield: yield}
-	s := r.recentSurvey(ctx, false)
+	sender := &overviewer{r: r, yield: yield}
+	survey := r.recentSurvey(ctx, false)
 	first := &model.Overview{Reset: true}
-	if o.cursor = s.cursor; after != nil && r.past == nil {
+	if sender.cursor = survey.cursor; after != nil && r.past == nil {
 		switch _, err := r.Hub.Check(ctx, *after); {
 		case err == nil:
-			o.cursor = *after
+			sender.cursor = *after
 		case model.CodeOf(err) == model.Compacted:
 			first.Gap = true
 		default:
 			return err
 		}
 	}
-	if err := o.send(ctx, s, first); err != nil || r.past != nil {
+	if err := sender.send(ctx, survey, first); err != nil || r.past != nil {
 		return err
 	}
 	for {
-		if !delay.Sleep(ctx, time.Until(s.at.Add(s.rest))) {
+		if !delay.Sleep(ctx, time.Until(survey.at.Add(survey.rest))) {
 			return nil
 		}
-		if changed := r.Hub.Changed(); r.Hub.Head() == o.cursor.Position {
+		if changed := r.Hub.Changed(); r.Hub.Head() == sender.cursor.Position {
 			select {
 			case <-ctx.Done():
 				return nil
@@ -121,60 +122,61 @@ func (r *Area) Overview(ctx context.Context, after *model.Cursor, yield func(*mo
 			case <-time.After(surveyEvery):
 			}
 		}
-		s = r.recentSurvey(ctx, true)
-		if err := o.send(ctx, s, &model.Overview{}); err != nil {
+		survey = r.recentSurvey(ctx, true)
+		if err := sender.send(ctx, survey, &model.Overview{}); err != nil {
 			return err
 		}
 	}
 }
 
 // send yields what differs in a survey, and the changes up to it. It yields nothing when there is neither.
-func (o *overviewer) send(ctx context.Context, s *sharedSurvey, e *model.Overview) error {
-	updated, removed := o.compare(s)
+func (o *overviewer) send(ctx context.Context, survey *sharedSurvey, event *model.Overview) error {
+	updated, removed := o.compare(survey)
 	for len(updated)+len(removed) > overviewPart {
-		e.Updated, updated = cut(updated, overviewPart)
-		e.Removed, removed = cut(removed, overviewPart-len(e.Updated))
-		if err := o.emit(e); err != nil {
+		event.Updated, updated = cut(updated, overviewPart)
+		event.Removed, removed = cut(removed, overviewPart-len(event.Updated))
+		if err := o.emit(event); err != nil {
 			return err
 		}
-		e = &model.Overview{}
+		event = &model.Overview{}
 	}
-	e.Updated, e.Removed = updated, removed
-	if !reflect.DeepEqual(o.why, s.Why) {
-		o.why, e.Why = s.Why, s.Why
+	event.Updated, event.Removed = updated, removed
+	if !reflect.DeepEqual(o.why, survey.Why) {
+		o.why, event.Why = survey.Why, survey.Why
 	}
 	for {
-		more, err := o.changes(ctx, s, e)
+		more, err := o.changes(ctx, survey, event)
 		if err != nil {
 			return err
 		}
-		e.Cursor = new(o.cursor)
-		if len(e.Updated)+len(e.Removed)+len(e.Changes) > 0 || e.Why != nil || e.Gap || e.AccessChanged {
-			if err := o.emit(e); err != nil {
+		event.Cursor = new(o.cursor)
+		hasRows := len(event.Updated)+len(event.Removed)+len(event.Changes) > 0
+		if hasRows || event.Why != nil || event.Gap || event.AccessChanged {
+			if err := o.emit(event); err != nil {
 				return err
 			}
 		}
-		if e = (&model.Overview{}); !more {
+		if event = (&model.Overview{}); !more {
 			return nil
 		}
 	}
 }
 
-func cut[T any](list []T, n int) (head, rest []T) {
-	n = min(n, len(list))
-	return list[:n], list[n:]
+func cut[T any](list []T, length int) (head, rest []T) {
+	length = min(length, len(list))
+	return list[:length], list[length:]
 }
 
-func (o *overviewer) emit(e *model.Overview) error {
-	e.At = state.Stamp(o.r.Opts.Now())
-	return o.yield(e)
+func (o *overviewer) emit(event *model.Overview) error {
+	event.At = state.Stamp(o.r.Opts.Now())
+	return o.yield(event)
 }
 
 // compare returns the summaries that have changed since they were sent, and the ones whose objects are gone.
-func (o *overviewer) compare(s *sharedSurvey) (updated, removed []*model.Summary) {
-	next := make(map[summaryKey]*model.Summary, len(s.Summaries))
+func (o *overviewer) compare(survey *sharedSurvey) (updated, removed []*model.Summary) {
+	next := make(map[summaryKey]*model.Summary, len(survey.Summaries))
 	kept := 0
-	for _, now := range s.Summaries {
+	for _, now := range survey.Summaries {
 		key := summaryKey{now.Kind, now.ID}
 		before := o.sent[key]
 		if before != nil {
@@ -196,17 +198,17 @@ func (o *overviewer) compare(s *sharedSurvey) (updated, removed []*model.Summary
 }
 
 // changes adds the next changes up to a survey to an event, and reports whether more follow.
-func (o *overviewer) changes(ctx context.Context, s *sharedSurvey, e *model.Overview) (more bool, err error) {
-	behind := s.cursor.Revision - o.cursor.Revision
-	if s.cursor.Epoch == o.cursor.Epoch && behind <= 0 {
+func (o *overviewer) changes(ctx context.Context, survey *sharedSurvey, event *model.Overview) (more bool, err error) {
+	behind := survey.cursor.Revision - o.cursor.Revision
+	if survey.cursor.Epoch == o.cursor.Epoch && behind <= 0 {
 		return false, nil
 	}
 	var changes []*model.Change
-	if s.cursor.Epoch == o.cursor.Epoch {
+	if survey.cursor.Epoch == o.cursor.Epoch {
 		changes, _, err = o.r.Hub.After(ctx, o.cursor.Revision, int(min(behind, overviewPart)))
 	}
-	if s.cursor.Epoch != o.cursor.Epoch || model.CodeOf(err) == model.Compacted {
-		o.cursor, e.Gap = s.cursor, true
+	if survey.cursor.Epoch != o.cursor.Epoch || model.CodeOf(err) == model.Compacted {
+		o.cursor, event.Gap = survey.cursor, true
 		return false, nil
 	}
 	if err != nil || len(changes) == 0 { // none: they are about to be published
@@ -214,12 +216,12 @@ func (o *overviewer) changes(ctx context.Context, s *sharedSurvey, e *model.Over
 	}
 	o.cursor = changes[len(changes)-1].Cursor()
 	scope, v := state.ScopeOf(ctx), o.r.View()
-	e.AccessChanged = model.PrincipalOf(ctx).Role == model.Admin &&
+	event.AccessChanged = model.PrincipalOf(ctx).Role == model.Admin &&
 		slices.ContainsFunc(changes, (*model.Change).Internal)
-	for _, c := range changes {
-		if scope.SeesChange(v, c) && !state.ChangesTestRestore(v, c) {
-			e.Changes = append(e.Changes, c)
+	for _, change := range changes {
+		if scope.SeesChange(v, change) && !state.ChangesTestRestore(v, change) {
+			event.Changes = append(event.Changes, change)
 		}
 	}
-	return o.cursor.Revision < s.cursor.Revision, nil
+	return o.cursor.Revision < survey.cursor.Revision, nil
 }

@@ -53,20 +53,20 @@ type pasts struct {
 	recent  []*past
 }
 
-func (p *pasts) find(c model.Cursor) *past {
+func (p *pasts) find(cursor model.Cursor) *past {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if k := slices.IndexFunc(p.recent, func(o *past) bool { return o.cursor == c }); k >= 0 {
+	if k := slices.IndexFunc(p.recent, func(o *past) bool { return o.cursor == cursor }); k >= 0 {
 		return p.recent[k]
 	}
 	return nil
 }
 
-func (p *pasts) add(o *past) {
+func (p *pasts) add(loaded *past) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	o.loaded = time.Now()
-	p.recent = append([]*past{o}, p.recent[:min(len(p.recent), 1)]...)
+	loaded.loaded = time.Now()
+	p.recent = append([]*past{loaded}, p.recent[:min(len(p.recent), 1)]...)
 }
 
 // Expire frees the past states that were loaded long ago.
@@ -83,48 +83,48 @@ type PastState struct {
 	present *Area
 }
 
-// ShowPast prepares an area that was created with p.Core.
-func (r *Area) ShowPast(p *PastState) {
-	r.past = p.past
-	r.present = p.present
+// ShowPast prepares an area that was created with the Core of a past state.
+func (r *Area) ShowPast(loaded *PastState) {
+	r.past = loaded.past
+	r.present = loaded.present
 }
 
 // LoadPast reads the state at a moment from the change log. COMPACTED: the log no longer has that moment.
-func (r *Area) LoadPast(ctx context.Context, m model.Moment) (*PastState, error) {
-	p, err := r.pastAt(ctx, "", m)
+func (r *Area) LoadPast(ctx context.Context, moment model.Moment) (*PastState, error) {
+	loaded, err := r.pastAt(ctx, "", moment)
 	if err != nil {
 		return nil, err
 	}
-	at := p.at
-	if m.Time != nil {
-		at = state.Stamp(earlier(*m.Time, r.Opts.Now()))
+	at := loaded.at
+	if moment.Time != nil {
+		at = state.Stamp(earlier(*moment.Time, r.Opts.Now()))
 	}
-	then := &core.Core{Deps: &core.Deps{History: r.History, Logger: r.Logger}, Opts: r.Opts, Commits: p.commits}
+	then := &core.Core{Deps: &core.Deps{History: r.History, Logger: r.Logger}, Opts: r.Opts, Commits: loaded.commits}
 	then.Opts.Now = func() time.Time { return at }
-	return &PastState{Core: then, past: p, present: r}, nil
+	return &PastState{Core: then, past: loaded, present: r}, nil
 }
 
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
+func earlier(left, right time.Time) time.Time {
+	if left.Before(right) {
+		return left
 	}
-	return b
+	return right
 }
 
 // pastAt loads the state at a moment. field names the moment in errors.
-func (r *Area) pastAt(ctx context.Context, field string, m model.Moment) (*past, error) {
+func (r *Area) pastAt(ctx context.Context, field string, moment model.Moment) (*past, error) {
 	archive, err := r.archive()
 	if err != nil {
 		return nil, err
 	}
 	cursor := model.Cursor{Epoch: r.View().Meta().Epoch}
 	switch {
-	case (m.Cursor == nil) == (m.Time == nil):
+	case (moment.Cursor == nil) == (moment.Time == nil):
 		return nil, model.InvalidField(field+"time", "give either a time or a cursor")
-	case m.Cursor != nil:
-		cursor.Position, err = r.Hub.Check(ctx, *m.Cursor)
+	case moment.Cursor != nil:
+		cursor.Position, err = r.Hub.Check(ctx, *moment.Cursor)
 	default:
-		cursor.Position, err = archive.PositionAtTime(ctx, *m.Time)
+		cursor.Position, err = archive.PositionAtTime(ctx, *moment.Time)
 	}
 	if err != nil {
 		return nil, err
@@ -133,8 +133,8 @@ func (r *Area) pastAt(ctx context.Context, field string, m model.Moment) (*past,
 		return nil, model.Errorf(model.Compacted, "an earlier project had this name, so past states begin with the "+
 			"first key of the present one: choose a later time")
 	}
-	if p := r.Pasts.find(cursor); p != nil {
-		return p, nil
+	if loaded := r.Pasts.find(cursor); loaded != nil {
+		return loaded, nil
 	}
 	select {
 	case r.Pasts.loading <- struct{}{}:
@@ -142,47 +142,50 @@ func (r *Area) pastAt(ctx context.Context, field string, m model.Moment) (*past,
 	case <-ctx.Done():
 		return nil, model.Errorf(model.Unavailable, "the server is busy with other past states: %w", ctx.Err())
 	}
-	if p := r.Pasts.find(cursor); p != nil {
-		return p, nil
+	if loaded := r.Pasts.find(cursor); loaded != nil {
+		return loaded, nil
 	}
 	changes, err := archive.NewestChanges(ctx, cursor.Revision)
 	if err != nil {
 		return nil, err
 	}
-	p, err := r.rebuild(cursor, changes)
+	loaded, err := r.rebuild(cursor, changes)
 	if err == nil {
-		r.Pasts.add(p)
+		r.Pasts.add(loaded)
 	}
-	return p, err
+	return loaded, err
 }
 
 // rebuild makes a state from the newest changes of its objects.
 func (r *Area) rebuild(cursor model.Cursor, changes []*model.Change) (*past, error) {
-	p := &past{cursor: cursor, newest: make(map[string]*model.Change, len(changes))}
+	rebuilt := &past{cursor: cursor, newest: make(map[string]*model.Change, len(changes))}
 	s := &model.State{ClusterUID: r.View().Meta().ClusterUID, Epoch: cursor.Epoch, Head: cursor.Position}
-	for _, c := range changes {
-		p.newest[c.ObjectID], p.at = c, core.Later(p.at, c.At)
-		state.Add(s, c)
+	for _, change := range changes {
+		rebuilt.newest[change.ObjectID], rebuilt.at = change, core.Later(rebuilt.at, change.At)
+		state.Add(s, change)
 	}
-	p.commits = state.NewCommitter(state.CommitterOptions{Ports: r.PortRange(), FreeShare: r.Opts.Scheduler.FreeShare})
-	return p, p.commits.Load(s, p.at)
+	rebuilt.commits = state.NewCommitter(state.CommitterOptions{
+		Ports:     r.PortRange(),
+		FreeShare: r.Opts.Scheduler.FreeShare,
+	})
+	return rebuilt, rebuilt.commits.Load(s, rebuilt.at)
 }
 
 // Moment returns the position and the time of the registry's state.
 func (r *Area) Moment() (model.Cursor, time.Time) {
-	m := r.View().Meta()
-	return model.Cursor{Epoch: m.Epoch, Position: m.Head}, r.Opts.Now()
+	meta := r.View().Meta()
+	return model.Cursor{Epoch: meta.Epoch, Position: meta.Head}, r.Opts.Now()
 }
 
 // IsPast reports whether the registry is a result of StateAt.
 func (r *Area) IsPast() bool { return r.past != nil }
 
-// ChangesOf returns the n newest changes of an object up to a revision, newest first.
-func (r *Area) ChangesOf(ctx context.Context, objectID string, until int64, n int) ([]*model.Change, error) {
+// ChangesOf returns at most limit changes of an object up to a revision, newest first.
+func (r *Area) ChangesOf(ctx context.Context, objectID string, until int64, limit int) ([]*model.Change, error) {
 	archive, err := r.archive()
 	if err != nil {
 		return nil, err
 	}
-	changes, err := archive.ChangesBefore(ctx, model.TimelineFilter{ObjectID: &objectID}, until+1, n)
+	changes, err := archive.ChangesBefore(ctx, model.TimelineFilter{ObjectID: &objectID}, until+1, limit)
 	return r.keepOwnChanges(ctx, changes), err
 }

@@ -29,18 +29,19 @@ type observation struct {
 	hasIngressReports bool
 }
 
-// observeSymptoms asks all areas. A key for some nodes sees no symptoms, and the past has only the stored conditions.
+// observeSymptoms collects the symptoms of all areas. A key for some nodes sees no symptoms, and the past has only the
+// stored conditions.
 func (r *Area) observeSymptoms(v View) *observation {
 	if !v.Scope.SeesApps() {
 		return &observation{}
 	}
-	seen := v
+	scoped := v
 	v.Scope = state.Scope{}
-	o := &observation{}
-	o.all = volumes.BackupSymptoms(v, r.Opts.Now(), r.past != nil || backups.HasKey(r.backups))
+	observed := &observation{}
+	observed.all = volumes.BackupSymptoms(v, r.Opts.Now(), r.past != nil || backups.HasKey(r.backups))
 	if r.past == nil {
-		o.hasIngressReports = hosts.HasAllReports(r.hosts, v) // first, because a report may arrive meanwhile
-		o.all = slices.Concat(o.all,
+		observed.hasIngressReports = hosts.HasAllReports(r.hosts, v) // first, because a report may arrive meanwhile
+		observed.all = slices.Concat(observed.all,
 			r.catalog.FileSymptoms(v),
 			hosts.SettingSymptoms(r.hosts, v),
 			alerts.Symptoms(r.alerts, v),
@@ -59,23 +60,24 @@ func (r *Area) observeSymptoms(v View) *observation {
 			core.StepSymptoms(r.Core),
 		)
 	}
-	return o.within(seen)
+	return observed.visibleIn(scoped)
 }
 
-// within returns the symptoms that are in a view's scope.
-func (o *observation) within(v View) *observation {
-	seen := &observation{byApp: map[model.AppID][]state.Symptom{}, hasIngressReports: o.hasIngressReports}
-	for _, s := range o.all {
-		if v.Scope.All() || v.App(s.App) != nil || s.Kind == model.KindProject && v.Scope.SeesProject(s.Name) {
-			seen.all = append(seen.all, s)
-			seen.byApp[s.App] = append(seen.byApp[s.App], s)
+// visibleIn returns the symptoms that are in a view's scope.
+func (o *observation) visibleIn(v View) *observation {
+	visible := &observation{byApp: map[model.AppID][]state.Symptom{}, hasIngressReports: o.hasIngressReports}
+	for _, symptom := range o.all {
+		isOfVisibleProject := symptom.Kind == model.KindProject && v.Scope.SeesProject(symptom.Name)
+		if v.Scope.All() || v.App(symptom.App) != nil || isOfVisibleProject {
+			visible.all = append(visible.all, symptom)
+			visible.byApp[symptom.App] = append(visible.byApp[symptom.App], symptom)
 		}
 	}
-	return seen
+	return visible
 }
 
-// judge returns an explainer of the whole cluster. Unless it is to poll, it has the symptoms of the last poll.
-func (r *Area) judge(poll bool) explain.Explainer {
+// clusterExplainer returns an explainer of the whole cluster. With poll, it collects the symptoms first.
+func (r *Area) clusterExplainer(poll bool) explain.Explainer {
 	if poll {
 		r.symptoms.Store(r.observeSymptoms(r.View()))
 	}
@@ -83,21 +85,24 @@ func (r *Area) judge(poll bool) explain.Explainer {
 }
 
 // findings returns the problems for the caller of an explainer. Those of the past and of a scope are judged anew, so
-// that their texts name nothing else. With patient, they may be a few seconds old.
-func (r *Area) findings(ctx context.Context, e explain.Explainer, patient bool) map[string]*explain.Finding {
+// that their texts name nothing else. With acceptsStale, they may be a few seconds old.
+func (r *Area) findings(
+	ctx context.Context, explainer explain.Explainer, acceptsStale bool,
+) map[string]*explain.Finding {
 	switch {
-	case r.past == nil && e.View.Scope.All() && patient:
+	case r.past == nil && explainer.View.Scope.All() && acceptsStale:
 		return r.problems.Recent()
-	case r.past == nil && e.View.Scope.All():
+	case r.past == nil && explainer.View.Scope.All():
 		return r.problems.Current(ctx)
 	}
-	found := e.JudgeAll()
-	maps.DeleteFunc(found, func(_ string, f *explain.Finding) bool { // as in the stream
-		return f.Kind == model.KindCluster && !state.SeesCondition(e.View.Scope, model.ConditionName(f.Code))
+	found := explainer.JudgeAll()
+	maps.DeleteFunc(found, func(_ string, finding *explain.Finding) bool { // as in the stream
+		isCondition := finding.Kind == model.KindCluster
+		return isCondition && !state.SeesCondition(explainer.View.Scope, model.ConditionName(finding.Code))
 	})
-	for _, p := range state.Problems.From(e.View, "") {
-		if found[p.Key] == nil && p.Kind == model.KindHost && !explain.IsCondition(p.Code) {
-			found[p.Key] = e.Recall(p)
+	for _, problem := range state.Problems.From(explainer.View, "") {
+		if found[problem.Key] == nil && problem.Kind == model.KindHost && !explain.IsCondition(problem.Code) {
+			found[problem.Key] = explainer.Recall(problem)
 		}
 	}
 	return found
@@ -110,8 +115,8 @@ func (r *Area) Problems(ctx context.Context, explained int) []*model.Problem {
 		return r.problems.List(ctx, explained)
 	}
 	all := []*model.Problem{}
-	for _, p := range state.Problems.From(r.ViewFor(ctx), "") {
-		all = append(all, &p.Problem)
+	for _, problem := range state.Problems.From(r.ViewFor(ctx), "") {
+		all = append(all, &problem.Problem)
 	}
 	return all
 }
@@ -123,7 +128,7 @@ func (r *Area) sendAlerts(ctx context.Context) error {
 			found = r.problems.Current(ctx)
 		}
 		found = maps.Clone(found)
-		maps.DeleteFunc(found, func(_ string, f *explain.Finding) bool { return f.Notice })
-		return r.judge(false).Findings(found)
+		maps.DeleteFunc(found, func(_ string, finding *explain.Finding) bool { return finding.Notice })
+		return r.clusterExplainer(false).Findings(found)
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// serviceWatch is a resolved model.ServiceFilter.
+// serviceWatch selects the events of one subscription to services, by its resolved model.ServiceFilter.
 type serviceWatch struct {
 	area     *Area
 	scope    state.Scope
@@ -36,56 +36,56 @@ func (r *Area) WatchServices(
 	if _, err := fleet.ServiceMatcher(r.ViewOf(scope), filter); err != nil {
 		return nil, err
 	}
-	w := serviceWatch{
+	watcher := serviceWatch{
 		area:     r,
 		scope:    scope,
 		node:     &watchedNode{area: r, scope: scope, id: filter.NodeID},
 		instance: watchInstance(r.ViewOf(scope), filter.InstanceID),
 		others:   *filter,
 	}
-	w.others.NodeID = nil
-	if w.instance.isSet() {
-		w.others.InstanceID = nil
+	watcher.others.NodeID = nil
+	if watcher.instance.isSet() {
+		watcher.others.InstanceID = nil
 	}
 	spec := watch.Spec{
-		Match: r.ScopedMatch(scope, w.match),
+		Match: r.ScopedMatch(scope, watcher.match),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
-			matches := w.matcherOn(v, w.node.uidIn(v))
-			return []state.Walk{v.WalkServices(func(s *model.Service) bool {
-				return matches(s) && !w.instance.isPredecessor(v, instanceOf(v, s))
+			matches := watcher.matcherOn(v, watcher.node.uidIn(v))
+			return []state.Walk{v.WalkServices(func(service *model.Service) bool {
+				return matches(service) && !watcher.instance.isPredecessor(v, instanceOf(v, service))
 			})}
 		}),
-		CheckStart: func() error { return w.instance.checkOneInstance(r.ViewOf(scope)) },
-		Stale:      func() bool { return watchInstance(r.ViewOf(scope), filter.InstanceID) != w.instance },
+		CheckStart: func() error { return watcher.instance.checkOneInstance(r.ViewOf(scope)) },
+		Stale:      func() bool { return watchInstance(r.ViewOf(scope), filter.InstanceID) != watcher.instance },
 	}
 	if filter.Derived {
-		spec.Deriver = w
+		spec.Deriver = watcher
 	}
 	return r.Hub.Serve(ctx, spec, request)
 }
 
-func (w serviceWatch) match(c *model.Change) (deliver, left bool) {
-	uid := w.node.advanceTo(c)
-	if c.Kind != model.KindService {
+func (w serviceWatch) match(change *model.Change) (deliver, left bool) {
+	uid := w.node.advanceTo(change)
+	if change.Kind != model.KindService {
 		return false, false
 	}
-	return matchService(c, w.matcherOn(w.area.ViewOf(w.scope), uid))
+	return matchService(change, w.matcherOn(w.area.ViewOf(w.scope), uid))
 }
 
-// matcherOn evaluates the filter, whose node has a uid; "": any node.
+// matcherOn returns the filter as a function, for the node with this uid; "": any node.
 func (w serviceWatch) matcherOn(v View, uid model.NodeUID) func(*model.Service) bool {
 	matches, _ := fleet.ServiceMatcher(v, &w.others) // cannot fail without a node
 	if uid == "" && !w.instance.isSet() {
 		return matches
 	}
-	return func(s *model.Service) bool {
-		i := instanceOf(v, s)
-		isOnNode := uid == "" || i.NodeUID == uid
-		return isOnNode && w.instance.matchesInstance(i) && matches(s)
+	return func(service *model.Service) bool {
+		instance := instanceOf(v, service)
+		isOnNode := uid == "" || instance.NodeUID == uid
+		return isOnNode && w.instance.matchesInstance(instance) && matches(service)
 	}
 }
 
-func (w serviceWatch) HasConsequences(c *model.Change) bool { return altersSilence(c) }
+func (w serviceWatch) HasConsequences(change *model.Change) bool { return altersSilence(change) }
 
 // Consequences returns the services of a node that has fallen silent or returned.
 func (w serviceWatch) Consequences(cause *model.Change) (found []watch.Consequence) {
@@ -95,19 +95,23 @@ func (w serviceWatch) Consequences(cause *model.Change) (found []watch.Consequen
 		instances = v.InstancesOn(cause.Node.UID)
 	}
 	healths := w.others.Health
-	wantsHealth := func(health model.ServiceHealth) bool { return len(healths) == 0 || slices.Contains(healths, health) }
+	wantsHealth := func(health model.ServiceHealth) bool {
+		return len(healths) == 0 || slices.Contains(healths, health)
+	}
 	w.others.Health = nil
 	matches := w.matcherOn(v, w.node.uidIn(v))
-	for i := range instances {
-		for _, s := range state.LiveServicesOf(v, i.ID) {
-			mayHaveMatched := wantsHealth(s.Health) || wantsHealth(model.HealthBad)
-			if !mayHaveMatched || !v.SeesService(s) || !matches(s) {
+	for instance := range instances {
+		for _, service := range state.LiveServicesOf(v, instance.ID) {
+			mayHaveMatched := wantsHealth(service.Health) || wantsHealth(model.HealthBad)
+			if !mayHaveMatched || !v.SeesService(service) || !matches(service) {
 				continue
 			}
-			c, health := state.PresentService(v, s), fleet.HealthOf(v, s)
-			c.Reason = health.Reason
-			severity := explain.SeverityOn(v, c, v.NodeByUID(i.NodeUID))
-			found = append(found, watch.Consequence{Change: c, Severity: severity, Left: !wantsHealth(health.Health)})
+			change := state.PresentService(v, service)
+			health := fleet.HealthOf(v, service)
+			change.Reason = health.Reason
+			severity := explain.SeverityOn(v, change, v.NodeByUID(instance.NodeUID))
+			hasLeft := !wantsHealth(health.Health)
+			found = append(found, watch.Consequence{Change: change, Severity: severity, Left: hasLeft})
 		}
 	}
 	return found

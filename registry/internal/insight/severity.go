@@ -11,69 +11,71 @@ import (
 
 // EventSeverity returns how well the object of an event of WatchHealth is, or nil if the event has no object. A change
 // of an object is judged by itself, so that it reads the same when it is delivered late.
-func EventSeverity(ctx context.Context, r *Area, e *model.Event) *model.Severity {
-	if e.Kind == "" {
+func (r *Area) EventSeverity(ctx context.Context, event *model.Event) *model.Severity {
+	if event.Kind == "" {
 		return nil
 	}
-	if e.Derived() {
-		return &e.DerivedSeverity
+	if event.Derived() {
+		return &event.DerivedSeverity
 	}
-	if p := e.Problem(); p != nil {
-		return new(explain.SubjectSeverity(r.ViewFor(ctx), p))
+	if problem := event.Problem(); problem != nil {
+		return new(explain.SubjectSeverity(r.ViewFor(ctx), problem))
 	}
-	if e.PresentSeverity != "" {
-		return &e.PresentSeverity
+	if event.PresentSeverity != "" {
+		return &event.PresentSeverity
 	}
-	if e.Type == model.EventPresent {
-		return new(explain.PresentSeverity(r.quickExplainer(ctx), e.Change))
+	if event.Type == model.EventPresent {
+		return new(explain.PresentSeverity(r.quickExplainer(ctx), event.Change))
 	}
-	return new(explain.ChangeSeverity(e.Change))
+	return new(explain.ChangeSeverity(event.Change))
 }
 
 // InstanceVerdict returns the state of an instance in one word.
-func (r *Area) InstanceVerdict(ctx context.Context, i *model.Instance) model.Verdict {
-	return r.quickExplainer(ctx).InstanceVerdict(i)
+func (r *Area) InstanceVerdict(ctx context.Context, instance *model.Instance) model.Verdict {
+	return r.quickExplainer(ctx).InstanceVerdict(instance)
 }
 
 // ServiceVerdict returns the state of a service in one word.
-func (r *Area) ServiceVerdict(ctx context.Context, s *model.Service) model.Verdict {
-	return r.quickExplainer(ctx).ServiceVerdict(s)
+func (r *Area) ServiceVerdict(ctx context.Context, service *model.Service) model.Verdict {
+	return r.quickExplainer(ctx).ServiceVerdict(service)
 }
 
 // ProjectVerdict returns the state of a project in one word, and the main reason.
-func (r *Area) ProjectVerdict(ctx context.Context, p *model.Project) (v model.Verdict, reason string) {
-	return r.judgeProject(r.quickExplainer(ctx), p)
+func (r *Area) ProjectVerdict(ctx context.Context, project *model.Project) (verdict model.Verdict, reason string) {
+	return r.judgeProject(r.quickExplainer(ctx), project)
 }
 
-func (r *Area) judgeProject(e explain.Explainer, p *model.Project) (v model.Verdict, reason string) {
+func (r *Area) judgeProject(
+	explainer explain.Explainer, project *model.Project,
+) (verdict model.Verdict, reason string) {
 	problems := r.problems.Recent()
 	if problems == nil { // in a past state, or before the first pass
 		problems = map[string]*explain.Finding{}
-		for _, stored := range state.ProblemsOf(e.View, state.Projects.ID(p.Name)) {
-			problems[stored.Key] = e.Recall(stored)
+		for _, stored := range state.ProblemsOf(explainer.View, state.Projects.ID(project.Name)) {
+			problems[stored.Key] = explainer.Recall(stored)
 		}
 	}
-	return e.ProjectVerdict(p, projects.AppsOf(e.View, p.Name), problems)
+	return explainer.ProjectVerdict(project, projects.AppsOf(explainer.View, project.Name), problems)
 }
 
 // watchedSeverity judges an object of the present state for a watcher of all health. Time and symptoms count only
 // while the object has a stored problem, because the end of that is a change, from which the next event is derived.
-func (r *Area) watchedSeverity(e explain.Explainer, c *model.Change) model.Severity {
-	if c.Kind == model.KindHost {
-		return r.hosts.ChangedHost(c).Severity
+func (r *Area) watchedSeverity(explainer explain.Explainer, object *model.Change) model.Severity {
+	if object.Kind == model.KindHost {
+		return r.hosts.ChangedHost(object).Severity
 	}
-	if c.Kind == model.KindProject && state.HasProblem(e.View, c.ObjectID) {
-		verdict, _ := r.judgeProject(e, state.Projects.Changed(c))
+	if object.Kind == model.KindProject && state.HasProblem(explainer.View, object.ObjectID) {
+		verdict, _ := r.judgeProject(explainer, state.Projects.Changed(object))
 		return verdict.Severity
 	}
-	instance := explain.InstanceOf(e.View, c)
+	instance := explain.InstanceOf(explainer.View, object)
 	switch {
 	case instance == nil:
-		return explain.PresentSeverity(e, c)
-	case !state.HasProblem(e.View, c.ObjectID):
-		return explain.SeverityOn(e.View, c, e.View.NodeByUID(instance.NodeUID))
-	case c.Service != nil:
-		return e.ServiceVerdict(c.Service).Severity
+		return explain.PresentSeverity(explainer, object)
+	case !state.HasProblem(explainer.View, object.ObjectID):
+		return explain.SeverityOn(explainer.View, object, explainer.View.NodeByUID(instance.NodeUID))
+	case object.Service != nil:
+		return explainer.ServiceVerdict(object.Service).Severity
 	}
-	return e.InstanceVerdict(instance).Severity
+	return explainer.InstanceVerdict(instance).Severity
 }

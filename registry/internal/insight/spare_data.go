@@ -14,9 +14,9 @@ func (f facts) UnusedImages() explain.SpareData {
 	return explain.SpareData{Bytes: catalog.UnusedImageBytes(f.catalog, f.v)}
 }
 
-func (f facts) KeptVolumesOn(n *model.Node) explain.SpareData {
+func (f facts) KeptVolumesOn(node *model.Node) explain.SpareData {
 	if f.past != nil || !f.v.Scope.All() {
 		return explain.SpareData{}
 	}
-	return volumes.SpareCopiesOn(f.volumes, f.v, n)
+	return volumes.SpareCopiesOn(f.volumes, f.v, node)
 }

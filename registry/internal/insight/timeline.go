@@ -16,21 +16,21 @@ const timelineEdge = "timeline:"
 type place struct{ revision, audit int64 }
 
 func parsePlace(after *string) (place, error) {
-	p := place{math.MaxInt64, math.MaxInt64}
+	position := place{math.MaxInt64, math.MaxInt64}
 	_, err := core.ParseCursor(after, func(key string) bool {
-		_, err := fmt.Sscanf(key, timelineEdge+"%d:%d", &p.revision, &p.audit)
+		_, err := fmt.Sscanf(key, timelineEdge+"%d:%d", &position.revision, &position.audit)
 		return err == nil
 	})
-	return p, err
+	return position, err
 }
 
 // Timeline returns a page of changes and audit entries together, newest first. Only an ADMIN gets audit entries.
 func (r *Area) Timeline(
 	ctx context.Context, filter *model.TimelineFilter, page model.PageInput,
 ) (*model.TimelineConnection, error) {
-	var f model.TimelineFilter
+	var resolved model.TimelineFilter
 	if filter != nil {
-		f = *filter
+		resolved = *filter
 	}
 	limit, err := page.Limit()
 	if err != nil {
@@ -40,85 +40,95 @@ func (r *Area) Timeline(
 	if err != nil {
 		return nil, err
 	}
-	changes, audit, err := r.timelineParts(ctx, f, at, limit+1)
+	changes, audit, err := r.timelineParts(ctx, resolved, at, limit+1)
 	if err != nil {
 		return nil, err
 	}
-	c := &model.TimelineConnection{Edges: []*model.TimelineEdge{}}
-	c.PageInfo = &model.PageInfo{HasPreviousPage: page.After != nil, HasNextPage: len(changes)+len(audit) > limit}
-	for len(c.Edges) < limit && len(changes)+len(audit) > 0 {
-		var e model.TimelineEntry
+	connection := &model.TimelineConnection{Edges: []*model.TimelineEdge{}}
+	connection.PageInfo = &model.PageInfo{
+		HasPreviousPage: page.After != nil,
+		HasNextPage:     len(changes)+len(audit) > limit,
+	}
+	for len(connection.Edges) < limit && len(changes)+len(audit) > 0 {
+		var entry model.TimelineEntry
 		if len(audit) == 0 || len(changes) > 0 && !changes[0].At.Before(audit[0].At) {
-			e.At, e.Change, at.revision, changes = changes[0].At, changes[0], changes[0].Revision, changes[1:]
+			entry.At, entry.Change = changes[0].At, changes[0]
+			at.revision = changes[0].Revision
+			changes = changes[1:]
 		} else {
-			e.At, e.Audit, at.audit, audit = audit[0].At, audit[0], audit[0].ID, audit[1:]
+			entry.At, entry.Audit = audit[0].At, audit[0]
+			at.audit = audit[0].ID
+			audit = audit[1:]
 		}
 		key := fmt.Sprintf("%s%d:%d", timelineEdge, at.revision, at.audit)
-		c.Edges = append(c.Edges, &model.TimelineEdge{Cursor: core.EdgeCursor(key), Node: &e})
+		connection.Edges = append(connection.Edges, &model.TimelineEdge{Cursor: core.EdgeCursor(key), Node: &entry})
 	}
-	if n := len(c.Edges); n > 0 {
-		c.PageInfo.StartCursor, c.PageInfo.EndCursor = &c.Edges[0].Cursor, &c.Edges[n-1].Cursor
+	if n := len(connection.Edges); n > 0 {
+		connection.PageInfo.StartCursor = &connection.Edges[0].Cursor
+		connection.PageInfo.EndCursor = &connection.Edges[n-1].Cursor
 	}
-	return c, nil
+	return connection, nil
 }
 
 // timelineParts reads up to want changes and as many audit entries.
 func (r *Area) timelineParts(
-	ctx context.Context, f model.TimelineFilter, at place, want int,
+	ctx context.Context, filter model.TimelineFilter, at place, want int,
 ) (changes []*model.Change, audit []*model.AuditEntry, err error) {
 	archive, err := r.archive()
-	if err == nil && f.Text != nil {
-		err = model.CheckText("filter.text", *f.Text, model.MaxReasonBytes)
+	if err == nil && filter.Text != nil {
+		err = model.CheckText("filter.text", *filter.Text, model.MaxReasonBytes)
 	}
 	var targets []string
-	if err == nil && f.ObjectID != nil {
-		targets, err = r.resolveObject(ctx, &f)
+	if err == nil && filter.ObjectID != nil {
+		targets, err = r.resolveObject(ctx, &filter)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	if f.Changes == nil || *f.Changes {
-		if changes, err = r.seenBefore(ctx, archive, f, at.revision, want); err != nil {
+	if filter.Changes == nil || *filter.Changes {
+		if changes, err = r.seenBefore(ctx, archive, filter, at.revision, want); err != nil {
 			return nil, nil, err
 		}
 	}
-	if (f.Audit == nil || *f.Audit) && len(f.Kinds) == 0 && model.PrincipalOf(ctx).Check(model.ForAdmin) == nil {
+	wantsAudit := filter.Audit == nil || *filter.Audit
+	if wantsAudit && len(filter.Kinds) == 0 && model.PrincipalOf(ctx).Check(model.ForAdmin) == nil {
 		r.FlushRefusals(ctx)
-		audit, err = archive.AuditMatching(ctx, f, targets, at.audit, want)
+		audit, err = archive.AuditMatching(ctx, filter, targets, at.audit, want)
 	}
 	return changes, audit, err
 }
 
 // resolveObject replaces the name in a filter by the id in the change log. It returns the names in the audit.
-func (r *Area) resolveObject(ctx context.Context, f *model.TimelineFilter) (targets []string, err error) {
-	given, v := *f.ObjectID, r.ViewFor(ctx)
+func (r *Area) resolveObject(ctx context.Context, filter *model.TimelineFilter) (targets []string, err error) {
+	given, v := *filter.ObjectID, r.ViewFor(ctx)
 	if err := model.CheckID("filter.objectId", given); err != nil {
 		return nil, err
 	}
 	id, err := core.ResolveLoggedID(v, given)
-	f.ObjectID, targets = &id, []string{given, id}
-	if a := v.App(model.AppID(id)); a != nil {
-		targets = append(targets, core.AppPath(a))
+	filter.ObjectID, targets = &id, []string{given, id}
+	if app := v.App(model.AppID(id)); app != nil {
+		targets = append(targets, core.AppPath(app))
 	}
 	return targets, err
 }
 
 // seenBefore reads the log backwards until it has the wanted number of changes that the caller may see.
 func (r *Area) seenBefore(
-	ctx context.Context, archive Archive, f model.TimelineFilter, before int64, want int,
+	ctx context.Context, archive Archive, filter model.TimelineFilter, before int64, want int,
 ) (seen []*model.Change, err error) {
 	v, scope, block := r.View(), state.ScopeOf(ctx), want
 	if !scope.All() {
-		block = max(want, seenBlock)
+		block = max(want, scopedBatchSize)
 	}
 	for {
-		changes, err := archive.ChangesBefore(ctx, f, before, block)
+		changes, err := archive.ChangesBefore(ctx, filter, before, block)
 		if err != nil {
 			return nil, err
 		}
-		for _, c := range changes {
-			if before = c.Revision; scope.SeesChange(v, c) {
-				seen = append(seen, c)
+		for _, change := range changes {
+			before = change.Revision
+			if scope.SeesChange(v, change) {
+				seen = append(seen, change)
 			}
 		}
 		if len(changes) < block || len(seen) >= want {

@@ -28,44 +28,44 @@ func (r *Area) sampleUsage(ctx context.Context) error {
 
 func (r *Area) sample() {
 	v, now, samples := r.View(), r.Opts.Now(), map[string]model.Usage{}
-	for n := range v.LiveNodes() {
-		u := r.heartbeats.UsageOf(n.UID)
+	for node := range v.LiveNodes() {
+		u := r.heartbeats.UsageOf(node.UID)
 		if u == nil {
 			continue
 		}
-		samples[string(n.UID)] = u.Node
+		samples[string(node.UID)] = u.Node
 		if len(u.Machines) == 0 {
 			continue
 		}
-		for i := range v.InstancesOn(n.UID) {
-			used, ok := u.Machines[i.Machine]
-			if !ok || !i.Reserved {
+		for instance := range v.InstancesOn(node.UID) {
+			used, ok := u.Machines[instance.Machine]
+			if !ok || !instance.Reserved {
 				continue
 			}
-			samples[string(i.ID)] = used
-			if s := core.ReplicaIn(v, i); s != nil {
-				sum := samples[string(s.Replica.AppID)]
+			samples[string(instance.ID)] = used
+			if service := core.ReplicaIn(v, instance); service != nil {
+				sum := samples[string(service.Replica.AppID)]
 				sum.CPUPercent, sum.MemoryMB = sum.CPUPercent+used.CPUPercent, sum.MemoryMB+used.MemoryMB
-				samples[string(s.Replica.AppID)] = sum
+				samples[string(service.Replica.AppID)] = sum
 			}
 		}
 	}
-	h := &r.histories
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for id := range h.of {
+	histories := &r.histories
+	histories.mu.Lock()
+	defer histories.mu.Unlock()
+	for id := range histories.of {
 		if _, sampled := samples[id]; !sampled && !hasUsage(v, id) {
-			delete(h.of, id)
+			delete(histories.of, id)
 		}
 	}
 	for id, u := range samples {
-		if h.of[id] == nil {
-			h.of[id] = &series.Series{}
+		if histories.of[id] == nil {
+			histories.of[id] = &series.Series{}
 		}
-		h.of[id].Add(now, u.CPUPercent, u.MemoryMB)
+		histories.of[id].Add(now, u.CPUPercent, u.MemoryMB)
 	}
-	close(h.sampled)
-	h.sampled = make(chan struct{})
+	close(histories.sampled)
+	histories.sampled = make(chan struct{})
 }
 
 // hasUsage reports whether the object of a history still exists.
@@ -77,8 +77,8 @@ func hasUsage(v View, id string) bool {
 // UsageHistory returns the usage of a node, an instance or an app in the span before now. For a service it returns
 // that of its instance. NOT_FOUND: there is no such object.
 func (r *Area) UsageHistory(ctx context.Context, given string, span time.Duration) (*model.UsageHistory, error) {
-	h, _, err := r.usageHistory(ctx, given, span)
-	return h, err
+	history, _, err := r.usageHistory(ctx, given, span)
+	return history, err
 }
 
 // FollowUsage calls yield with the result of UsageHistory now and after each sample.
@@ -86,9 +86,9 @@ func (r *Area) FollowUsage(
 	ctx context.Context, given string, span time.Duration, yield func(*model.UsageHistory) error,
 ) error {
 	for {
-		h, sampled, err := r.usageHistory(ctx, given, span)
+		history, sampled, err := r.usageHistory(ctx, given, span)
 		if err == nil {
-			err = yield(h)
+			err = yield(history)
 		}
 		if err != nil {
 			return err
@@ -115,11 +115,11 @@ func (r *Area) usageHistory(
 	if err != nil {
 		return nil, nil, err
 	}
-	if s := v.Service(model.ServiceID(id)); s != nil {
-		if err := core.RequireInstance(s, "measure its usage"); err != nil {
+	if service := v.Service(model.ServiceID(id)); service != nil {
+		if err := core.RequireInstance(service, "measure its usage"); err != nil {
 			return nil, nil, err
 		}
-		id = string(s.InstanceID)
+		id = string(service.InstanceID)
 	}
 	if v.Instance(model.InstanceID(id)) == nil && v.App(model.AppID(id)) == nil && v.LiveNode(id) == nil {
 		return nil, nil, model.Errorf(model.NotFound, "there is no node, instance, service or app %q", given)

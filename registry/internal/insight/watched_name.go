@@ -53,20 +53,21 @@ func (w watchedName) matches(id, name, appPath string) bool {
 	return w.name != "" && w.name == name && isInProject
 }
 
-func (w watchedName) matchesInstance(i *model.Instance) bool {
-	return w.matches(string(i.ID), i.Name, i.AppPath)
+func (w watchedName) matchesInstance(instance *model.Instance) bool {
+	return w.matches(string(instance.ID), instance.Name, instance.AppPath)
 }
 
-func (w watchedName) matchesService(v View, s *model.Service) bool {
-	return w.matches(string(s.ID), s.Name, instanceOf(v, s).AppPath) && w.matchesEndpoint(s)
+func (w watchedName) matchesService(v View, service *model.Service) bool {
+	return w.matches(string(service.ID), service.Name, instanceOf(v, service).AppPath) && w.matchesEndpoint(service)
 }
 
 // matchesEndpoint reports whether a service, which may be nil, has the address in the name, if that has one.
-func (w watchedName) matchesEndpoint(s *model.Service) bool {
+func (w watchedName) matchesEndpoint(service *model.Service) bool {
 	if !strings.Contains(w.given, "@") {
 		return true
 	}
-	return s != nil && s.External != nil && naming.SelectsEndpoint(w.endpoint, s.Address(), s.Port)
+	isExternal := service != nil && service.External != nil
+	return isExternal && naming.SelectsEndpoint(w.endpoint, service.Address(), service.Port)
 }
 
 // checkOneInstance returns CONFLICT if several instances have the name now.
@@ -79,40 +80,40 @@ func (w watchedName) checkOneInstance(v View) error {
 }
 
 // isPredecessor reports whether a matching instance has given up the name. The present state leaves it out.
-func (w watchedName) isPredecessor(v View, i *model.Instance) bool {
+func (w watchedName) isPredecessor(v View, instance *model.Instance) bool {
 	if w.name == "" {
 		return false
 	}
 	holder, err := core.ResolveInstanceID(v, model.InstanceID(w.given))
-	return err == nil && holder != i.ID
+	return err == nil && holder != instance.ID
 }
 
 // instances returns the matching instances, also terminated ones.
 func (w watchedName) instances(v View) []*model.Instance {
-	if i := v.Instance(model.InstanceID(w.given)); i != nil {
-		return []*model.Instance{i}
+	if instance := v.Instance(model.InstanceID(w.given)); instance != nil {
+		return []*model.Instance{instance}
 	}
-	isOther := func(i *model.Instance) bool { return !w.matchesInstance(i) }
+	isOther := func(instance *model.Instance) bool { return !w.matchesInstance(instance) }
 	return slices.DeleteFunc(slices.Collect(v.InstancesNamed(w.name)), isOther)
 }
 
 // services returns the matching services, also removed ones.
 func (w watchedName) services(v View) []*model.Service {
-	if s := v.Service(model.ServiceID(w.given)); s != nil {
-		return []*model.Service{s}
+	if service := v.Service(model.ServiceID(w.given)); service != nil {
+		return []*model.Service{service}
 	}
-	isOther := func(s *model.Service) bool { return !w.matchesService(v, s) }
+	isOther := func(service *model.Service) bool { return !w.matchesService(v, service) }
 	return slices.DeleteFunc(slices.Collect(v.ServicesNamed(w.name)), isOther)
 }
 
 // instanceOf returns the instance of a service. Of one that was deleted, only the id is known. For an external
 // service, it has only the node and the project, and matches no id or name.
-func instanceOf(v View, s *model.Service) *model.Instance {
-	if s.External != nil {
-		return &model.Instance{NodeUID: s.External.NodeUID, AppPath: s.Name}
+func instanceOf(v View, service *model.Service) *model.Instance {
+	if service.External != nil {
+		return &model.Instance{NodeUID: service.External.NodeUID, AppPath: service.Name}
 	}
-	if i := v.AnyInstance(s.InstanceID); i != nil {
-		return i
+	if instance := v.AnyInstance(service.InstanceID); instance != nil {
+		return instance
 	}
-	return &model.Instance{ID: s.InstanceID}
+	return &model.Instance{ID: service.InstanceID}
 }

@@ -33,16 +33,16 @@ func (w *watchedNode) uidIn(v View) model.NodeUID {
 }
 
 // advanceTo returns the uid that applies to a change. Call it for changes of all kinds.
-func (w *watchedNode) advanceTo(c *model.Change) model.NodeUID {
+func (w *watchedNode) advanceTo(change *model.Change) model.NodeUID {
 	if w.id == nil {
 		return ""
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.uid != "" && c.Revision == w.through+1 && c.Kind != model.KindNode {
+	if w.uid != "" && change.Revision == w.through+1 && change.Kind != model.KindNode {
 		w.through++
 	}
-	if w.uid == "" || c.Revision > w.through {
+	if w.uid == "" || change.Revision > w.through {
 		w.refreshLocked()
 	}
 	return w.uid

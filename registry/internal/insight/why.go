@@ -33,14 +33,14 @@ type facts struct {
 	observed  func() *observation
 }
 
-// explainer returns one that observes the symptoms when it first needs them.
+// explainer returns an explainer that observes the symptoms when it first needs them.
 func (r *Area) explainer(ctx context.Context, lookUpTag bool) explain.Explainer {
 	v := r.ViewFor(ctx)
 	observed := sync.OnceValue(func() *observation { return r.observeSymptoms(v) })
 	return r.explainerOf(facts{r, ctx, v, lookUpTag, observed})
 }
 
-// quickExplainer returns one with the symptoms of the last poll, for the rows of lists.
+// quickExplainer returns an explainer with the symptoms of the last poll, for the rows of lists.
 func (r *Area) quickExplainer(ctx context.Context) explain.Explainer {
 	return r.quickExplainerOf(ctx, r.ViewFor(ctx))
 }
@@ -49,49 +49,54 @@ func (r *Area) quickExplainerOf(ctx context.Context, v View) explain.Explainer {
 	polled := cmp.Or(r.symptoms.Load(), &observation{})
 	observed := func() *observation { return polled }
 	if !v.Scope.All() {
-		observed = sync.OnceValue(func() *observation { return polled.within(v) })
+		observed = sync.OnceValue(func() *observation { return polled.visibleIn(v) })
 	}
 	return r.explainerOf(facts{r, ctx, v, false, observed})
 }
 
-func (r *Area) explainerOf(f facts) explain.Explainer {
-	e := explain.Explainer{View: f.v, Facts: f, Now: r.Opts.Now()}
+func (r *Area) explainerOf(source facts) explain.Explainer {
+	explainer := explain.Explainer{View: source.v, Facts: source, Now: r.Opts.Now()}
 	if r.past != nil {
-		e.Until = r.past.cursor.Revision
+		explainer.Until = r.past.cursor.Revision
 	}
-	return e
+	return explainer
 }
 
-func (f facts) Health(s *model.Service) (model.ServiceHealth, string) {
-	w := fleet.HealthOf(f.v, s)
-	return w.Health, w.Reason
+func (f facts) Health(service *model.Service) (model.ServiceHealth, string) {
+	health := fleet.HealthOf(f.v, service)
+	return health.Health, health.Reason
 }
 
-func (f facts) NodeEvidence(n *model.Node) *model.Evidence { return f.heartbeats.NodeEvidence(n) }
+func (f facts) NodeEvidence(node *model.Node) *model.Evidence { return f.heartbeats.NodeEvidence(node) }
 
-func (f facts) InstanceEvidence(i *model.Instance) *model.Evidence {
-	return f.heartbeats.InstanceEvidence(i)
+func (f facts) InstanceEvidence(instance *model.Instance) *model.Evidence {
+	return f.heartbeats.InstanceEvidence(instance)
 }
 
-func (f facts) ServiceEvidence(s *model.Service) *model.Evidence { return f.fleet.ServiceEvidence(s) }
-
-func (f facts) LastSeen(n *model.Node) time.Time { return f.heartbeats.LastSeen(n) }
-
-func (f facts) CheckResults(s *model.Service) []model.CheckResult { return f.fleet.CheckResults(s) }
-
-func (f facts) VolumeRecordsOf(a *model.App) []*model.VolumeRecord {
-	return f.volumes.VolumeRecordsOf(a)
+func (f facts) ServiceEvidence(service *model.Service) *model.Evidence {
+	return f.fleet.ServiceEvidence(service)
 }
 
-func (f facts) Withheld(s *model.Service) string {
-	if f.v.HasEntries(s.ID) || !f.discovery.IsWithheld(s) {
+func (f facts) LastSeen(node *model.Node) time.Time { return f.heartbeats.LastSeen(node) }
+
+func (f facts) CheckResults(service *model.Service) []model.CheckResult {
+	return f.fleet.CheckResults(service)
+}
+
+func (f facts) VolumeRecordsOf(app *model.App) []*model.VolumeRecord {
+	return f.volumes.VolumeRecordsOf(app)
+}
+
+func (f facts) Withheld(service *model.Service) string {
+	if f.v.HasEntries(service.ID) || !f.discovery.IsWithheld(service) {
 		return ""
 	}
-	return f.discovery.NotRegistered(s)
+	return f.discovery.NotRegistered(service)
 }
 
-func (f facts) Refusals(i *model.Instance) []*model.Refusal {
-	refusals, _ := f.fleet.PendingBecause(state.ScopeOf(f.ctx), i, new(model.MaxPage)) // only a length can be invalid
+func (f facts) Refusals(instance *model.Instance) []*model.Refusal {
+	// Only a length can be invalid.
+	refusals, _ := f.fleet.PendingBecause(state.ScopeOf(f.ctx), instance, new(model.MaxPage))
 	return refusals
 }
 
@@ -101,10 +106,10 @@ func (f facts) SymptomsOf(owner model.AppID) []state.Symptom { return f.observed
 
 func (f facts) HasIngressReports() bool { return f.observed().hasIngressReports }
 
-func (f facts) ProjectOf(a *model.App) *model.Project { return projects.SettingsOf(f.v, a.Project) }
+func (f facts) ProjectOf(app *model.App) *model.Project { return projects.SettingsOf(f.v, app.Project) }
 
-func (f facts) OperationsOn(a *model.App) (all []*model.Operation) {
-	for _, o := range claims.On(f.v, a) {
+func (f facts) OperationsOn(app *model.App) (all []*model.Operation) {
+	for _, o := range claims.On(f.v, app) {
 		if operations.IsVisible(f.v, o) {
 			all = append(all, &o.Operation)
 		}
@@ -112,15 +117,15 @@ func (f facts) OperationsOn(a *model.App) (all []*model.Operation) {
 	return all
 }
 
-func (f facts) HasHosts(a *model.App) bool { return len(hosts.Of(f.v, a.ID)) > 0 }
+func (f facts) HasHosts(app *model.App) bool { return len(hosts.Of(f.v, app.ID)) > 0 }
 
-func (f facts) MissedSecrets(a *model.App) []string { return catalog.MissedSecrets(f.v, a) }
+func (f facts) MissedSecrets(app *model.App) []string { return catalog.MissedSecrets(f.v, app) }
 
-func (f facts) ServedAt(a *model.App) time.Time {
+func (f facts) ServedAt(app *model.App) time.Time {
 	if f.past != nil {
 		return time.Time{}
 	}
-	return hosts.ServedAt(f.hosts, a.ID)
+	return hosts.ServedAt(f.hosts, app.ID)
 }
 
 func (f facts) ProjectOfVolume(name string) string {
@@ -136,24 +141,26 @@ func (f facts) ProjectOfVolume(name string) string {
 	return explain.ProjectOfPath(volumes.OwnerOf(f.v, name))
 }
 
-func (f facts) UnsavedOn(n *model.Node) (turnedOff, others []string) {
-	return volumes.UnsavedOn(f.v, n)
+func (f facts) UnsavedOn(node *model.Node) (turnedOff, others []string) {
+	return volumes.UnsavedOn(f.v, node)
 }
 
-func (f facts) DataLostWith(n *model.Node) []string {
+func (f facts) DataLostWith(node *model.Node) []string {
 	if !f.v.Scope.All() {
 		return nil
 	}
-	lost := volumes.LostWith(f.v, n)
+	lost := volumes.LostWith(f.v, node)
 	isCopy := func(project string) bool { return state.CopyNamed(f.v, project) != nil }
 	names := slices.DeleteFunc(volumes.ProjectsWith(f.v, lost), isCopy)
-	for _, i := range state.PersistentUsers(f.v, lost...) {
-		names = append(names, i.Name)
+	for _, instance := range state.PersistentUsers(f.v, lost...) {
+		names = append(names, instance.Name)
 	}
 	return names
 }
 
-func (f facts) RecoverCommand(a *model.App) (string, []string) { return volumes.RecoverCommand(f.v, a) }
+func (f facts) RecoverCommand(app *model.App) (string, []string) {
+	return volumes.RecoverCommand(f.v, app)
+}
 
 // Conditions leaves out those for which Symptoms has the details. The two are read at different moments, so a fault
 // that begins in between would be a problem twice.
@@ -162,8 +169,8 @@ func (f facts) Conditions() []*model.Condition {
 	if f.past != nil || !f.v.Scope.All() {
 		return all
 	}
-	return slices.DeleteFunc(all, func(c *model.Condition) bool {
-		return problemcode.Has(c.Name, problemcode.HasSymptoms)
+	return slices.DeleteFunc(all, func(condition *model.Condition) bool {
+		return problemcode.Has(condition.Name, problemcode.HasSymptoms)
 	})
 }
 
@@ -183,8 +190,8 @@ func (f facts) Tag(image string) *model.ImageTag {
 
 func (f facts) ChangedAt(id string, revision int64) time.Time {
 	if f.past != nil {
-		if c := f.past.newest[id]; c != nil {
-			return c.At
+		if change := f.past.newest[id]; change != nil {
+			return change.At
 		}
 		return time.Time{}
 	}
@@ -199,23 +206,23 @@ func (f facts) ChangedAt(id string, revision int64) time.Time {
 }
 
 // WhyNode explains the state of a node.
-func (r *Area) WhyNode(ctx context.Context, n *model.Node) *model.Why {
-	return r.withPaths(ctx, n, r.explainer(ctx, false).Node(n))
+func (r *Area) WhyNode(ctx context.Context, node *model.Node) *model.Why {
+	return r.withPaths(ctx, node, r.explainer(ctx, false).Node(node))
 }
 
 // WhyInstance explains the state of an instance.
-func (r *Area) WhyInstance(ctx context.Context, i *model.Instance) *model.Why {
-	return r.explainer(ctx, false).Instance(i)
+func (r *Area) WhyInstance(ctx context.Context, instance *model.Instance) *model.Why {
+	return r.explainer(ctx, false).Instance(instance)
 }
 
 // WhyService explains the state of a service.
-func (r *Area) WhyService(ctx context.Context, s *model.Service) *model.Why {
-	return r.explainer(ctx, false).Service(s)
+func (r *Area) WhyService(ctx context.Context, service *model.Service) *model.Why {
+	return r.explainer(ctx, false).Service(service)
 }
 
 // WhyApp explains the state of an app.
-func (r *Area) WhyApp(ctx context.Context, a *model.App) *model.Why {
-	return r.explainer(ctx, false).App(a)
+func (r *Area) WhyApp(ctx context.Context, app *model.App) *model.Why {
+	return r.explainer(ctx, false).App(app)
 }
 
 // WhyCluster lists the problems of the cluster.
@@ -227,51 +234,53 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 	if err := model.CheckID("id", given); err != nil {
 		return nil, err
 	}
-	e := r.explainer(ctx, lookUpTag)
-	if why, err := r.explainName(ctx, e, given); why != nil || err != nil {
+	explainer := r.explainer(ctx, lookUpTag)
+	if why, err := r.explainName(ctx, explainer, given); why != nil || err != nil {
 		return why, err
 	}
-	id, err := core.ResolveExternal(e.View, model.ServiceID(given), "")
-	if s := e.View.Service(id); s != nil {
-		return e.Service(s), nil
+	id, err := core.ResolveExternal(explainer.View, model.ServiceID(given), "")
+	if service := explainer.View.Service(id); service != nil {
+		return explainer.Service(service), nil
 	}
 	return nil, err
 }
 
 // explainName explains what an id or a name means apart from the names of external services, which count last.
-func (r *Area) explainName(ctx context.Context, e explain.Explainer, given string) (*model.Why, error) {
+func (r *Area) explainName(ctx context.Context, explainer explain.Explainer, given string) (*model.Why, error) {
 	id := given
 	if !naming.IsInstanceID(id) && !naming.IsServiceID(id) {
 		var err error
-		if id, err = core.ResolveHostedID(e.View, given); err != nil {
+		if id, err = core.ResolveHostedID(explainer.View, given); err != nil {
 			return nil, err
 		}
 	}
-	if s := e.View.Service(model.ServiceID(id)); s != nil {
-		return e.Service(s), nil
+	if service := explainer.View.Service(model.ServiceID(id)); service != nil {
+		return explainer.Service(service), nil
 	}
-	if i := e.View.Instance(model.InstanceID(id)); i != nil {
-		return e.Instance(i), nil
+	if instance := explainer.View.Instance(model.InstanceID(id)); instance != nil {
+		return explainer.Instance(instance), nil
 	}
-	if a := e.View.App(model.AppID(id)); a != nil {
-		return e.App(a), nil
+	if app := explainer.View.App(model.AppID(id)); app != nil {
+		return explainer.App(app), nil
 	}
-	if n := e.View.LiveNode(given); n != nil {
-		return r.withPaths(ctx, n, e.Node(n)), nil
+	if node := explainer.View.LiveNode(given); node != nil {
+		return r.withPaths(ctx, node, explainer.Node(node)), nil
 	}
-	if n := e.LostNode(model.NodeID(given)); n != nil {
-		return e.Node(n), nil
+	if node := explainer.LostNode(model.NodeID(given)); node != nil {
+		return explainer.Node(node), nil
 	}
-	p, apps := projects.SettingsOf(e.View, given), projects.AppsOf(e.View, given)
-	if p.Applied != nil || len(apps) > 0 {
-		return e.Project(p, core.Projects.ID(p.Name), projects.InOrder(apps), r.findings(ctx, e, false)), nil
+	project, apps := projects.SettingsOf(explainer.View, given), projects.AppsOf(explainer.View, given)
+	if project.Applied != nil || len(apps) > 0 {
+		return explainer.Project(project, core.Projects.ID(project.Name), projects.InOrder(apps),
+			r.findings(ctx, explainer, false)), nil
 	}
-	if j, _ := jobs.Find(e.View, strings.TrimPrefix(given, state.Jobs.ID(""))); j != nil {
-		return e.Job(j), nil
+	if j, _ := jobs.Find(explainer.View, strings.TrimPrefix(given, state.Jobs.ID(""))); j != nil {
+		return explainer.Job(j), nil
 	}
-	if name := strings.TrimPrefix(given, "volume/"); e.View.Scope.SeesApps() && e.View.Scope.SeesVolume(e.View, name) {
-		if lost := volumes.WhereLost(e.View, name); lost != "" || volumes.Exists(e.View, name) {
-			return e.Volume(name, lost, r.findings(ctx, e, false)), nil
+	if name := strings.TrimPrefix(given, "volume/"); explainer.View.Scope.SeesApps() &&
+		explainer.View.Scope.SeesVolume(explainer.View, name) {
+		if lost := volumes.WhereLost(explainer.View, name); lost != "" || volumes.Exists(explainer.View, name) {
+			return explainer.Volume(name, lost, r.findings(ctx, explainer, false)), nil
 		}
 	}
 	return nil, nil
@@ -283,13 +292,14 @@ const CauseDepth = 8
 // Cause returns the newest of an object's changes that changed its status or health, or else the newest. changes has
 // the newest first.
 func Cause(changes []*model.Change) *model.Change {
-	for k, c := range changes {
+	for k, change := range changes {
 		switch {
-		case c.Status != c.PreviousStatus,
-			c.Service != nil && c.Previous != nil && c.Previous.Health != c.Service.Health,
-			c.Node != nil && c.Previous != nil && c.Previous.Schedulable != c.Node.Schedulable,
-			c.Node != nil && k+1 < len(changes) && len(changes[k+1].Node.Conditions) != len(c.Node.Conditions):
-			return c
+		case change.Status != change.PreviousStatus,
+			change.Service != nil && change.Previous != nil && change.Previous.Health != change.Service.Health,
+			change.Node != nil && change.Previous != nil && change.Previous.Schedulable != change.Node.Schedulable,
+			change.Node != nil && k+1 < len(changes) &&
+				len(changes[k+1].Node.Conditions) != len(change.Node.Conditions):
+			return change
 		}
 	}
 	if len(changes) == 0 {
@@ -299,18 +309,18 @@ func Cause(changes []*model.Change) *model.Change {
 }
 
 // WarningsOf returns the warnings that hold for an app as it is.
-func (f facts) WarningsOf(a *model.App) []model.Warning {
+func (f facts) WarningsOf(app *model.App) []model.Warning {
 	v := f.v
 	// The change log, from which the past is read, does not have the acknowledgements.
-	if release := v.Release(a.ID, a.TargetRelease); release != nil && f.past == nil {
-		warnings := append(volumes.ReviewChange(v, a, a, release).Warnings, release.PortWarnings()...)
-		if a.Address == "" && f.network.AppAddresses(v).Take(a) == "" {
-			warnings = append(warnings, a.AddressWarnings()...)
+	if release := v.Release(app.ID, app.TargetRelease); release != nil && f.past == nil {
+		warnings := append(volumes.ReviewChange(v, app, app, release).Warnings, release.PortWarnings()...)
+		if app.Address == "" && f.network.AppAddresses(v).Take(app) == "" {
+			warnings = append(warnings, app.AddressWarnings()...)
 		}
 		if projects.RegistersInstances(release) {
-			warnings = append(warnings, projects.FeedWarnings(v, projects.SettingsOf(v, a.Project), a.Name)...)
+			warnings = append(warnings, projects.FeedWarnings(v, projects.SettingsOf(v, app.Project), app.Name)...)
 		}
-		if a.Member != nil {
+		if app.Member != nil {
 			return volumes.WithComposeAdvice(warnings)
 		}
 		return warnings

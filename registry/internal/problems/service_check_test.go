@@ -63,7 +63,7 @@ func TestCheck_ThatSaysUnknownIsAProblem(t *testing.T) {
 				reportRun(t, h, s, c.first, "", 30)
 				fixture.Equal(t, "an early problem", c.passAfter == 1, hasProblem())
 				reportRun(t, h, s, model.CheckUnknown, "exited with status 7", 10)
-				fixture.Equal(t, "the events", c.want, severities(h.Server, events(), model.KindService))
+				fixture.Equal(t, "the events", c.want, h.EventSeverities(events(), model.KindService))
 				fixture.Equal(t, "a problem", true, hasProblem())
 				fixture.Equal(t, "the output in why", true, strings.Contains(explanation(h, s), "status 7"))
 				fixture.WantService(t, h, s.ID, model.ServiceRunning, model.HealthUnknown)

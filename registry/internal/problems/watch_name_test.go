@@ -35,9 +35,9 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 		h.ReportStatus(t, model.Running)
 		h.ReportStatus(t, model.Running, fixture.ServiceReport(register(t, h), model.ServiceRunning, model.HealthBad))
 		byName.wantLines("i-2 WARNING", "n1 OK", "svc-2 CRITICAL")
-		fixture.Equal(t, "events for the id", nil, severities(h.Server, byID.events(), model.KindService))
+		fixture.Equal(t, "events for the id", nil, h.EventSeverities(byID.events(), model.KindService))
 		fixture.Equal(t, "after the resume", []string{"api REMOVED IDLE", "api DEPLOYING BUSY", "api RUNNING CRITICAL"},
-			severities(h.Server, resumed(), model.KindService))
+			h.EventSeverities(resumed(), model.KindService))
 	})
 }
 
@@ -108,6 +108,6 @@ func TestWatch_TellsARemovalAfterItsInstanceIsDeleted(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		fixture.Equal(t, "the instance", nil, h.Instance("i-1"))
 		events := h.Follow(t, fixture.Ctx, &model.HealthFilter{NodeID: new("n1")}, watch.Request{Since: &cursor})()
-		fixture.Equal(t, "the events", []string{"api REMOVED IDLE"}, severities(h.Server, events, model.KindService))
+		fixture.Equal(t, "the events", []string{"api REMOVED IDLE"}, h.EventSeverities(events, model.KindService))
 	})
 }

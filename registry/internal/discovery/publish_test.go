@@ -1,4 +1,4 @@
-package registry_test
+package discovery_test
 
 import (
 	"sync/atomic"
@@ -29,8 +29,8 @@ func TestPublishPolicy_RepeatsAFailedCommit(t *testing.T) {
 		h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthBad))
 		fails.Store(true)
 		fixture.WantEntries(t, h.Server, "web", 0)
-		if fails.Load() || len(now(f)) != 0 {
-			t.Errorf("the commit did not fail, or the feed still has %+v", now(f))
+		if fails.Load() || len(f.Entries()) != 0 {
+			t.Errorf("the commit did not fail, or the feed still has %+v", f.Entries())
 		}
 	})
 }
@@ -48,13 +48,13 @@ func TestPublishPolicy_PassesDifferencesToTheFeed(t *testing.T) {
 			for range 3 {
 				h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK))
 				fixture.WantEntries(t, h.Server, "web", 1)
-				if len(now(f)) != 1 {
-					t.Errorf("the feed has %+v", now(f))
+				if len(f.Entries()) != 1 {
+					t.Errorf("the feed has %+v", f.Entries())
 				}
 				h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthBad))
 				fixture.WantEntries(t, h.Server, "web", 0)
-				if len(now(f)) != 0 {
-					t.Errorf("the feed still has %+v", now(f))
+				if len(f.Entries()) != 0 {
+					t.Errorf("the feed still has %+v", f.Entries())
 				}
 			}
 			keeps, updates := f.Keeps.Load(), f.Updates.Load()

@@ -1,4 +1,4 @@
-package registry_test
+package insight_test
 
 import (
 	"context"
@@ -28,8 +28,8 @@ func TestWatch_FollowsANewNodeOfTheSameName(t *testing.T) {
 	}
 	expect := func(want string) {
 		t.Helper()
-		fixture.Equal(t, "instanceChanges", want, fmt.Sprint(told(t, instances, 1)))
-		fixture.Equal(t, "healthChanges", want, fmt.Sprint(told(t, health, 1)))
+		fixture.Equal(t, "instanceChanges", want, fmt.Sprint(receiveEvents(t, instances, 1)))
+		fixture.Equal(t, "healthChanges", want, fmt.Sprint(receiveEvents(t, health, 1)))
 	}
 	w.Launch(t, fixture.Launch(model.Nano))
 	expect("[INSTANCE >PROVISIONING]")

@@ -1,7 +1,6 @@
-package problems_test
+package insight_test
 
 import (
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -12,16 +11,6 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 	"github.com/muster-cloud/muster/registry/watch"
 )
-
-// severities describes the events of a kind.
-func severities(w *fixture.Server, events []*model.Event, kind model.ChangeKind) (all []string) {
-	for _, e := range events {
-		if e.Kind == kind {
-			all = append(all, fmt.Sprint(*e.SubjectName(), " ", e.Status, " ", *w.EventSeverity(fixture.Ctx, e)))
-		}
-	}
-	return all
-}
 
 func TestSeverity_OfAService(t *testing.T) {
 	t.Parallel()
@@ -36,16 +25,16 @@ func TestSeverity_OfAService(t *testing.T) {
 			time.Sleep(20 * time.Second)
 		}
 		fixture.Equal(t, "late events", []string{"web DEPLOYING BUSY", "web RUNNING WARNING", "web RUNNING CRITICAL", "web RUNNING OK"},
-			severities(h.Server, changes(), model.KindService))
+			h.EventSeverities(changes(), model.KindService))
 		seen := problems()
 		fixture.Equal(t, "its problem", []string{"web WARNING WARNING", "web CRITICAL CRITICAL", "web RESOLVED OK"},
-			severities(h.Server, seen, model.KindService))
+			h.EventSeverities(seen, model.KindService))
 
 		time.Sleep(time.Minute)
-		fixture.Equal(t, "the node", []string{"n1 UNHEALTHY CRITICAL"}, severities(h.Server, changes(), model.KindNode))
+		fixture.Equal(t, "the node", []string{"n1 UNHEALTHY CRITICAL"}, h.EventSeverities(changes(), model.KindNode))
 		present := h.Follow(t, fixture.Ctx, nil, watch.Request{Initial: true})()
-		fixture.Equal(t, "on a silent node", []string{"web RUNNING CRITICAL"}, severities(h.Server, present, model.KindService))
-		fixture.Equal(t, "the end of one problem", "web RESOLVED CRITICAL", severities(h.Server, seen, model.KindService)[2])
+		fixture.Equal(t, "on a silent node", []string{"web RUNNING CRITICAL"}, h.EventSeverities(present, model.KindService))
+		fixture.Equal(t, "the end of one problem", "web RESOLVED CRITICAL", h.EventSeverities(seen, model.KindService)[2])
 	})
 }
 

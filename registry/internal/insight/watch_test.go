@@ -1,4 +1,4 @@
-package registry_test
+package insight_test
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// told is what a subscription delivers of the changes of a script, a line each.
-func told(t *testing.T, events <-chan *model.Event, n int) []string {
+// receiveEvents is what a subscription delivers of the changes of a script, a line each.
+func receiveEvents(t *testing.T, events <-chan *model.Event, n int) []string {
 	t.Helper()
 	var lines []string
 	for e := range events {
@@ -81,7 +81,7 @@ func TestWatch_Filters(t *testing.T) {
 			if _, _, err := w.RemoveNode(ctx, "n1"); err != nil {
 				t.Fatal(err)
 			}
-			got := told(t, events, len(c.want))
+			got := receiveEvents(t, events, len(c.want))
 			if fmt.Sprint(got) != fmt.Sprint(c.want) {
 				t.Errorf("told\n%q, want\n%q", got, c.want)
 			}

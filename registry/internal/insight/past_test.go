@@ -1,4 +1,4 @@
-package registry_test
+package insight_test
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package registry_test
+package discovery_test
 
 import (
 	"testing"
@@ -56,7 +56,7 @@ func TestGate_NeedsEachCondition(t *testing.T) {
 				fixture.WantEntries(t, h.Server, "web", 1)
 				c.spoil(t, h, s, well)
 				fixture.WantEntries(t, h.Server, "web", 0)
-				if kept := now(f); len(kept) != 0 {
+				if kept := f.Entries(); len(kept) != 0 {
 					t.Errorf("the feed still keeps %+v", kept)
 				}
 				if now := h.Service(s.ID); now.Desired == model.WantRunning && h.Instance(h.TheInstance.ID).Status == model.Running {

@@ -1,4 +1,4 @@
-package registry_test
+package discovery_test
 
 import (
 	"slices"
@@ -13,16 +13,10 @@ import (
 	"github.com/muster-cloud/muster/registry/liveness"
 )
 
-func turn(f *fixture.Feed, flaw string) {
+func setFlaw(f *fixture.Feed, flaw string) {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
 	f.FoundFlaw = flaw
-}
-
-func now(f *fixture.Feed) []registry.FeedEntry {
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
-	return f.Kept
 }
 
 func TestGate_OpensWhenStableAndClosesAtOnce(t *testing.T) {
@@ -48,14 +42,14 @@ func TestGate_OpensWhenStableAndClosesAtOnce(t *testing.T) {
 		if got.Address != h.Instance(h.TheInstance.ID).Addr || got.Port == nil || *got.Port != 80 || got.Annotations["node"] != "n1" || !got.Own {
 			t.Errorf("the entry is %+v", got)
 		}
-		if kept := now(f); len(kept) != 1 || !kept[0].Refresh {
+		if kept := f.Entries(); len(kept) != 1 || !kept[0].Refresh {
 			t.Errorf("the feed keeps %+v", kept)
 		}
 		bad := fixture.ServiceReport(s, model.ServiceRunning, model.HealthBad)
 		bad.Checks = []model.CheckResult{{Name: "up", Status: model.CheckCritical}}
 		h.ReportStatus(t, model.Running, bad)
 		fixture.WantEntries(t, h.Server, "web", 0)
-		if kept := now(f); len(kept) != 0 {
+		if kept := f.Entries(); len(kept) != 0 {
 			t.Errorf("the feed still keeps %+v", kept)
 		}
 		fixture.CheckLog(t, h.Server)
@@ -113,14 +107,14 @@ func TestGate_RefreshesOnceANodeIsHeardOf(t *testing.T) {
 		h.Stop()
 		w := fixture.Open(t, again)
 		fixture.WantEntries(t, w, "web", 1)
-		if kept := now(again.Feed); len(kept) != 1 || kept[0].Refresh {
+		if kept := again.Feed.Entries(); len(kept) != 1 || kept[0].Refresh {
 			t.Fatalf("before a beat the feed keeps %+v", kept)
 		}
 		if _, err := w.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: 1}); err != nil {
 			t.Fatal(err)
 		}
 		fixture.WantEntries(t, w, "web", 1)
-		if kept := now(again.Feed); len(kept) != 1 || !kept[0].Refresh {
+		if kept := again.Feed.Entries(); len(kept) != 1 || !kept[0].Refresh {
 			t.Errorf("after a beat the feed keeps %+v", kept)
 		}
 	})
@@ -188,7 +182,7 @@ func TestClusterHealth_FeedFlawed(t *testing.T) {
 	f := &fixture.Feed{}
 	w := fixture.Open(t, fixture.Setup{Feed: f})
 	for _, flaw := range []string{"", "one of the entries is not taken", ""} {
-		turn(f, flaw)
+		setFlaw(f, flaw)
 		h := w.ClusterHealth()
 		at := slices.IndexFunc(h.Conditions, func(c *model.Condition) bool { return c.Name == model.FeedFlawed })
 		switch {

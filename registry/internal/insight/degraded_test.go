@@ -1,4 +1,4 @@
-package problems_test
+package insight_test
 
 import (
 	"slices"

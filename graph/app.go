@@ -34,7 +34,7 @@ func (r *queryResolver) Apps(
 func (r *queryResolver) PlanApp(
 	ctx context.Context, input model.DeployAppInput, image model.PlanImage,
 ) (*model.AppPlan, error) {
-	if err := asked(input.Checks); err != nil {
+	if err := checkIntervals(input.Checks); err != nil {
 		return nil, err
 	}
 	return r.registry.PreviewApp(ctx, input, image)
@@ -57,7 +57,7 @@ func pointers[T any](list []T) []*T {
 func (r *mutationResolver) DeployApp(
 	ctx context.Context, input model.DeployAppInput,
 ) (*generated.DeployAppPayload, error) {
-	if err := asked(input.Checks); err != nil {
+	if err := checkIntervals(input.Checks); err != nil {
 		return nil, err
 	}
 	d, err := r.registry.DeployApp(ctx, input)

@@ -25,13 +25,13 @@ func (g gate) auth(ctx context.Context, _ any, next graphql.Resolver, requires m
 	p := model.PrincipalOf(ctx)
 	field := graphql.GetFieldContext(ctx)
 	if err := g.admit(ctx, field, requires); err != nil {
-		g.registry.AuditRefused(doing(ctx, transport.Caller(ctx), field), err)
+		g.registry.AuditRefused(withAction(ctx, transport.Caller(ctx), field), err)
 		return nil, err
 	}
-	if !changes(field, requires) {
+	if !isAudited(field, requires) {
 		return next(ctx)
 	}
-	p = doing(ctx, p, field)
+	p = withAction(ctx, p, field)
 	out, err := g.resolveOnce(model.WithPrincipal(ctx, p), field, next)
 	if err != nil {
 		g.registry.AuditRefused(p, err)
@@ -66,13 +66,13 @@ func (g gate) authorize(ctx context.Context, fields []*ast.Field) (refusals []er
 	return refusals
 }
 
-// changes reports whether a field belongs in the audit log: all mutations except the frequent ones of agents.
-func changes(field *graphql.FieldContext, requires model.Access) bool {
+// isAudited reports whether a field belongs in the audit log: all mutations except the frequent ones of agents.
+func isAudited(field *graphql.FieldContext, requires model.Access) bool {
 	return field.Object == "Mutation" && requires != model.ForNode
 }
 
-// doing returns the principal with the action and target that it is about to perform.
-func doing(ctx context.Context, p model.Principal, field *graphql.FieldContext) model.Principal {
+// withAction returns the principal with the action and target that it is about to perform.
+func withAction(ctx context.Context, p model.Principal, field *graphql.FieldContext) model.Principal {
 	p.Action, p.Target = field.Field.Name, targetOf(ctx, field)
 	return p
 }

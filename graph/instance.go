@@ -114,7 +114,7 @@ func (r *instanceResolver) Usage(ctx context.Context, i *model.Instance) (*model
 	return r.at(ctx).InstanceUsage(i), nil
 }
 
-// Node returns null while the instance is PENDING, and after its node was pruned or removed.
+// NodeID returns null while the instance is PENDING, and after its node was pruned or removed.
 func (r *instanceResolver) NodeID(ctx context.Context, i *model.Instance) (*string, error) {
 	n, err := r.Node(ctx, i)
 	if n == nil {

@@ -46,8 +46,11 @@ func (g gate) resolveOnce(ctx context.Context, field *graphql.FieldContext, next
 // field changes nothing. It hides secrets, which could be guessed from the stored hash: replays compare those.
 func comparedInput(input any) (fields map[string]any, err error) {
 	text, err := json.Marshal(input)
-	if err == nil {
-		err = json.Unmarshal(text, &fields)
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(text, &fields); err != nil {
+		return nil, err
 	}
 	for name, value := range fields {
 		if value == nil || reflect.ValueOf(value).IsZero() {
@@ -56,7 +59,7 @@ func comparedInput(input any) (fields map[string]any, err error) {
 			fields[name] = true
 		}
 	}
-	return fields, err
+	return fields, nil
 }
 
 // replayOf returns the replay for the input of a mutation. It is nil if the mutation has no requestId, or if its area
@@ -69,15 +72,18 @@ func (g gate) replayOf(ctx context.Context, input any) replay {
 		return func(*model.RequestResult) (any, error) { return g.replayBackupKey(ctx, in) }
 	case generated.RestartInstanceInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(e.Instance, &generated.RestartInstancePayload{Instance: e.Instance, Revision: e.Revision})
+			payload := &generated.RestartInstancePayload{Instance: e.Instance, Revision: e.Revision}
+			return ifRetained(e.Instance, payload)
 		}
 	case model.CloneInstanceInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(e.Instance, &generated.CloneInstancePayload{Instance: e.Instance, Revision: e.Revision})
+			payload := &generated.CloneInstancePayload{Instance: e.Instance, Revision: e.Revision}
+			return ifRetained(e.Instance, payload)
 		}
 	case generated.RestartServiceInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(e.Service, &generated.RestartServicePayload{Service: e.Service, Revision: e.Revision})
+			payload := &generated.RestartServicePayload{Service: e.Service, Revision: e.Revision}
+			return ifRetained(e.Service, payload)
 		}
 	case generated.LaunchOneOffInput:
 		return func(e *model.RequestResult) (any, error) {
@@ -92,16 +98,18 @@ func (g gate) replayOf(ctx context.Context, input any) replay {
 		}
 	case generated.RenewHostCertificateInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(e.Certificate,
-				&generated.RenewHostCertificatePayload{Certificate: e.Certificate, Revision: e.Revision})
+			payload := &generated.RenewHostCertificatePayload{Certificate: e.Certificate, Revision: e.Revision}
+			return ifRetained(e.Certificate, payload)
 		}
 	case generated.RotateAccessKeyInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(e.Key, &generated.RotateAccessKeyPayload{AccessKey: e.Key, Revision: e.Revision})
+			payload := &generated.RotateAccessKeyPayload{AccessKey: e.Key, Revision: e.Revision}
+			return ifRetained(e.Key, payload)
 		}
 	case model.CreateJoinTokenInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(e.Token, &generated.CreateJoinTokenPayload{JoinToken: e.Token, Revision: e.Revision})
+			payload := &generated.CreateJoinTokenPayload{JoinToken: e.Token, Revision: e.Revision}
+			return ifRetained(e.Token, payload)
 		}
 	}
 	if answer := g.recoveryReplayOf(ctx, input); answer != nil {
@@ -115,7 +123,8 @@ func (g gate) recoveryReplayOf(ctx context.Context, input any) replay {
 	case model.RecoverAppInput:
 		return func(e *model.RequestResult) (any, error) {
 			a := g.registry.Seen(ctx).App(in.ID)
-			return ifRetained(a, &generated.RecoverAppPayload{App: a, Jobs: requestedJobs(e), Revision: e.Revision})
+			payload := &generated.RecoverAppPayload{App: a, Jobs: requestedJobs(e), Revision: e.Revision}
+			return ifRetained(a, payload)
 		}
 	case model.RecoverProjectInput:
 		return func(e *model.RequestResult) (any, error) {
@@ -134,35 +143,43 @@ func volumeReplayOf(input any) replay {
 	switch input.(type) {
 	case generated.BackUpProjectInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(firstJob(e), &generated.BackUpProjectPayload{Jobs: e.VolumeJobs, Revision: e.Revision})
+			payload := &generated.BackUpProjectPayload{Jobs: e.VolumeJobs, Revision: e.Revision}
+			return ifRetained(firstJob(e), payload)
 		}
 	case generated.BackUpVolumeInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(firstJob(e), &generated.BackUpVolumePayload{Job: firstJob(e), Revision: e.Revision})
+			payload := &generated.BackUpVolumePayload{Job: firstJob(e), Revision: e.Revision}
+			return ifRetained(firstJob(e), payload)
 		}
 	case generated.VerifyVolumeBackupInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(firstJob(e), &generated.VerifyVolumeBackupPayload{Job: firstJob(e), Revision: e.Revision})
+			payload := &generated.VerifyVolumeBackupPayload{Job: firstJob(e), Revision: e.Revision}
+			return ifRetained(firstJob(e), payload)
 		}
 	case generated.ScanVolumeBackupsInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(firstJob(e), &generated.ScanVolumeBackupsPayload{Job: firstJob(e), Revision: e.Revision})
+			payload := &generated.ScanVolumeBackupsPayload{Job: firstJob(e), Revision: e.Revision}
+			return ifRetained(firstJob(e), payload)
 		}
 	case model.RestoreVolumeInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(firstJob(e), &generated.RestoreVolumePayload{Job: firstJob(e), Revision: e.Revision})
+			payload := &generated.RestoreVolumePayload{Job: firstJob(e), Revision: e.Revision}
+			return ifRetained(firstJob(e), payload)
 		}
 	case model.BackUpInstanceInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(firstJob(e), &generated.BackUpInstancePayload{Job: firstJob(e), Revision: e.Revision})
+			payload := &generated.BackUpInstancePayload{Job: firstJob(e), Revision: e.Revision}
+			return ifRetained(firstJob(e), payload)
 		}
 	case model.RestoreInstanceInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(firstJob(e), &generated.RestoreInstancePayload{Job: firstJob(e), Revision: e.Revision})
+			payload := &generated.RestoreInstancePayload{Job: firstJob(e), Revision: e.Revision}
+			return ifRetained(firstJob(e), payload)
 		}
 	case model.ImportVolumeInput:
 		return func(e *model.RequestResult) (any, error) {
-			return ifRetained(firstJob(e), &generated.ImportVolumePayload{Job: firstJob(e), Revision: e.Revision})
+			payload := &generated.ImportVolumePayload{Job: firstJob(e), Revision: e.Revision}
+			return ifRetained(firstJob(e), payload)
 		}
 	}
 	return nil
@@ -170,11 +187,13 @@ func volumeReplayOf(input any) replay {
 
 // requestedJobs leaves out the jobs that a restore adds to set previous volumes aside.
 func requestedJobs(e *model.RequestResult) []*model.VolumeJob {
-	return slices.DeleteFunc(slices.Clone(e.VolumeJobs), func(j *model.VolumeJob) bool { return j.Kind == model.SetAsideJob })
+	setsAside := func(j *model.VolumeJob) bool { return j.Kind == model.SetAsideJob }
+	return slices.DeleteFunc(slices.Clone(e.VolumeJobs), setsAside)
 }
 
 func firstJob(e *model.RequestResult) *model.VolumeJob { return cmp.Or(requestedJobs(e)...) }
 
+// ifRetained returns the payload, or NOT_FOUND if the object that it is about has been deleted.
 func ifRetained[T any](object *T, payload any) (any, error) {
 	if object == nil {
 		return nil, model.Errorf(model.NotFound,
@@ -186,7 +205,7 @@ func ifRetained[T any](object *T, payload any) (any, error) {
 func (g gate) replaySecret(ctx context.Context, in model.SetSecretInput, e *model.RequestResult) (any, error) {
 	seen := g.registry.Seen(ctx)
 	if !in.Generate && !in.IfMissing && !seen.SecretHasValue(in.Name, in.Value) {
-		return nil, otherValue("secret")
+		return nil, otherValueError("secret")
 	}
 	out := &model.SetSecretPayload{Secret: seen.Secret(in.Name), Changed: e.Secret != nil, Revision: e.Revision}
 	for _, a := range e.Apps {
@@ -201,12 +220,12 @@ func (g gate) replayBackupKey(ctx context.Context, in generated.SetVolumeBackupK
 		return nil, err
 	}
 	if given := value(in.Key); given != "" && given != key {
-		return nil, otherValue("key")
+		return nil, otherValueError("key")
 	}
 	return &generated.SetVolumeBackupKeyPayload{Key: &key, Revision: revision}, nil
 }
 
-func otherValue(what string) error {
+func otherValueError(what string) error {
 	return model.Errorf(model.Conflict,
 		"this requestId was already used, and the %s has another value: use a new requestId to replace it", what)
 }

@@ -33,8 +33,8 @@ func (r *subscriptionResolver) ServiceChanges(
 	return r.registry.WatchServices(ctx, filter, watch.Request{})
 }
 
-// asked refuses an explicit interval of 0s. An absent interval already has the default of the schema here.
-func asked(checks []model.Check) error {
+// checkIntervals refuses an explicit interval of 0s. An absent interval already has the default of the schema here.
+func checkIntervals(checks []model.Check) error {
 	for _, c := range checks {
 		if c.Interval == 0 {
 			return model.InvalidField("checks.interval", "0s is not between %s and %s; leave it out for %s",
@@ -45,7 +45,7 @@ func asked(checks []model.Check) error {
 }
 
 func (r *mutationResolver) DeployService(ctx context.Context, input model.DeployServiceInput) (*generated.DeployServicePayload, error) {
-	if err := asked(input.Checks); err != nil {
+	if err := checkIntervals(input.Checks); err != nil {
 		return nil, err
 	}
 	s, revision, err := r.registry.DeployService(ctx, input)
@@ -57,7 +57,7 @@ func (r *mutationResolver) DeployService(ctx context.Context, input model.Deploy
 }
 
 func (r *mutationResolver) RegisterService(ctx context.Context, input model.RegisterServiceInput) (*generated.RegisterServicePayload, error) {
-	if err := asked(input.Checks); err != nil {
+	if err := checkIntervals(input.Checks); err != nil {
 		return nil, err
 	}
 	s, revision, err := r.registry.RegisterService(ctx, input)
@@ -70,7 +70,7 @@ func (r *mutationResolver) RegisterService(ctx context.Context, input model.Regi
 func (r *mutationResolver) UpdateService(
 	ctx context.Context, input model.UpdateServiceInput,
 ) (*generated.UpdateServicePayload, error) {
-	if err := asked(input.Checks); err != nil {
+	if err := checkIntervals(input.Checks); err != nil {
 		return nil, err
 	}
 	s, revision, err := r.registry.UpdateService(ctx, input)
@@ -146,8 +146,8 @@ func (r *serviceResolver) Node(ctx context.Context, s *model.Service) (*model.No
 func (r *serviceResolver) CheckResults(ctx context.Context, s *model.Service) ([]*model.CheckResult, error) {
 	found := r.at(ctx).CheckResults(s)
 	out := make([]*model.CheckResult, len(found))
-	for i := range found {
-		out[i] = &found[i]
+	for k := range found {
+		out[k] = &found[k]
 	}
 	return out, nil
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
 )
 
 // This file forwards to package fleet, which documents details and errors.
@@ -63,12 +62,12 @@ func (r *Registry) LabelNode(ctx context.Context, in model.LabelInput) (*model.N
 // UpdateInstance changes settings of an instance. A new size applies at its next start. NO_CAPACITY: that size does not
 // fit on its node; CONFLICT: the instance belongs to an app or a job.
 func (r *Registry) UpdateInstance(ctx context.Context, in model.UpdateInstanceInput) (*model.Instance, int64, error) {
-	return fleet.UpdateInstance(ctx, r.fleet, in)
+	return r.fleet.UpdateInstance(ctx, in)
 }
 
 // RescueInstance restarts an instance once without its init, command and services.
 func (r *Registry) RescueInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
-	return fleet.RescueInstance(ctx, r.fleet, id)
+	return r.fleet.RescueInstance(ctx, id)
 }
 
 // LabelInstance edits an instance's labels.
@@ -139,13 +138,13 @@ func (r *Registry) RegisterService(ctx context.Context, in model.RegisterService
 // SetMaintenance begins, changes or ends the maintenance of a service, or of the services of a node. CONFLICT: the
 // service is a replica.
 func (r *Registry) SetMaintenance(ctx context.Context, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
-	return fleet.SetMaintenance(ctx, r.fleet, in)
+	return r.fleet.SetMaintenance(ctx, in)
 }
 
 // UpdateService changes the ports, checks and feed entries of a registered service. CONFLICT: the service was deployed,
 // or is a replica.
 func (r *Registry) UpdateService(ctx context.Context, in model.UpdateServiceInput) (*model.Service, int64, error) {
-	return fleet.UpdateService(ctx, r.fleet, in, discovery.CheckEntries)
+	return r.fleet.UpdateService(ctx, in, discovery.CheckEntries)
 }
 
 // StartService starts a service that has ended or was stopped.

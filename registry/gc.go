@@ -7,7 +7,6 @@ import (
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -25,10 +24,10 @@ func (r *Registry) collectGarbage(ctx context.Context) error {
 		case <-sweep:
 			sweep = delay.Tick(r.core.Opts.SweepInterval)
 			r.expireObjects(ctx)
-			fleet.RestartDueInstances(ctx, r.fleet)
-			fleet.EndOverduePauses(ctx, r.fleet)
-			fleet.EndDueMaintenance(ctx, r.fleet)
-			fleet.RemoveExpiredLeases(ctx, r.fleet)
+			r.fleet.RestartDueInstances(ctx)
+			r.fleet.EndOverduePauses(ctx)
+			r.fleet.EndDueMaintenance(ctx)
+			r.fleet.RemoveExpiredLeases(ctx)
 			r.fleet.MarkOverdueChecks(ctx)
 			r.fleet.PlaceOnFreedMemory(ctx)
 		case <-flush.C:

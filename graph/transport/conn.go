@@ -64,7 +64,7 @@ func newConn(h *Handler, ws *websocket.Conn, raw *steadyConn, r *http.Request) (
 		wake:       make(chan struct{}, 1),
 		operations: map[string]*operation{},
 	}
-	c.writer = &writer{c: c, caught: make(chan error, 1)}
+	c.writer = &writer{conn: c, catchUpDone: make(chan error, 1)}
 	return c, ctx
 }
 

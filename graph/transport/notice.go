@@ -15,8 +15,8 @@ func (h *Handler) Announce(payload json.RawMessage) {
 
 // announce writes the newest announcement, unless the connection has it.
 func (w *writer) announce() error {
-	notice := w.c.h.notice.Load()
-	if notice == w.announced || !w.c.informed.Load() || len(w.c.control) > 0 { // the acknowledgement is first
+	notice := w.conn.h.notice.Load()
+	if notice == w.announced || !w.conn.informed.Load() || len(w.conn.control) > 0 { // the acknowledgement is first
 		return nil
 	}
 	w.announced = notice

@@ -62,7 +62,7 @@ func (h *Handler) upgrade(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	hijacker := &steadyHijacker{ResponseWriter: w, stall: h.options.WriteStall}
-	header := http.Header{} // the upgrade ignores that of w
+	header := http.Header{} // Upgrade ignores w.Header()
 	takeover.SetReplaced(header, takeover.Replaced(w.Header()))
 	ws, err := h.upgrader.Upgrade(hijacker, r, header)
 	if err != nil {

@@ -13,32 +13,33 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// keptFrame is the size of the largest buffer that the writer reuses.
-const keptFrame = 16 << 10
+// maxReusedFrame is the size of the largest buffer that the writer reuses.
+const maxReusedFrame = 16 << 10
 
 // writer writes to a connection. When the socket accepts data, its goroutine writes queued messages and, in turn, the
 // next event of each subscription. It waits on a single channel, conn.wake, and then looks at what is due.
 type writer struct {
-	c      *conn
-	queued atomic.Int64 // messages that were told and not yet handled
+	conn   *conn
+	queued atomic.Int64 // messages that were queued and not yet handled
 
 	pingDue, progressDue atomic.Bool
 
-	mu        sync.Mutex // held for each step, by the goroutine or by an operation that writes its own result
-	members   []*member
-	turn      int // index of the next subscription to deliver to
-	frame     []byte
-	announced *[]byte    // the last announcement that it wrote
-	behind    *member    // the member that is reading the change log
-	caught    chan error // result of that read
+	mu          sync.Mutex // held for each step, by the goroutine or by an operation that writes its own result
+	members     []*member  // the subscriptions of the connection
+	turn        int        // index of the next subscription to deliver to
+	frame       []byte
+	announced   *[]byte    // the last announcement that it wrote
+	behind      *member    // the member that is reading the change log
+	catchUpDone chan error // result of that read
 }
 
 // tryLock locks the writer, unless it is busy or has messages that must be written first.
 func (w *writer) tryLock() bool { return w.queued.Load() == 0 && w.mu.TryLock() }
 
+// run writes until the context ends or a write fails.
 func (w *writer) run(ctx context.Context) {
-	defer context.AfterFunc(ctx, w.c.poke)()
-	pings, progress := w.alarm(&w.pingDue, w.c.h.options.Ping), w.alarm(&w.progressDue, time.Hour)
+	defer context.AfterFunc(ctx, w.conn.poke)()
+	pings, progress := w.startTimer(&w.pingDue, w.conn.h.options.Ping), w.startTimer(&w.progressDue, time.Hour)
 	defer pings.Stop()
 	defer progress.Stop()
 	for {
@@ -47,7 +48,7 @@ func (w *writer) run(ctx context.Context) {
 		// Events only postpone PROGRESS, so the timer may be early, and is not set after each one.
 		if !busy && w.progressDue.Load() {
 			w.progressDue.Store(false)
-			progress.Reset(w.idle(time.Now()))
+			progress.Reset(w.timeUntilProgress(time.Now()))
 		}
 		w.mu.Unlock()
 		if err != nil {
@@ -55,48 +56,59 @@ func (w *writer) run(ctx context.Context) {
 			return
 		}
 		if !busy {
-			<-w.c.wake
+			<-w.conn.wake
 		}
 	}
 }
 
-// alarm returns a timer that sets a flag and wakes the writer.
-func (w *writer) alarm(due *atomic.Bool, after time.Duration) *time.Timer {
+// startTimer returns a timer that sets a flag and wakes the writer.
+func (w *writer) startTimer(due *atomic.Bool, after time.Duration) *time.Timer {
 	return time.AfterFunc(after, func() {
 		due.Store(true)
-		w.c.poke()
+		w.conn.poke()
 	})
 }
 
-// step does one of each thing that is due. It returns false if there was none.
+// step writes what is due, at most one of each kind: a ping, a queued message, an announcement and an event. busy is false if there was neither a message nor an event.
 func (w *writer) step(ctx context.Context, pings *time.Timer) (busy bool, err error) {
-	if w.c.leaving.Load() {
-		w.c.close(closeGoingAway, "Going away: the server shuts down")
+	if w.conn.leaving.Load() {
+		w.conn.close(closeGoingAway, "Going away: the server shuts down")
 	}
-	if err = ctx.Err(); err == nil && w.pingDue.Load() {
+	if err := ctx.Err(); err != nil {
+		return false, err
+	}
+	if w.pingDue.Load() {
 		w.pingDue.Store(false)
-		pings.Reset(w.c.h.options.Ping)
-		err = w.ping()
+		pings.Reset(w.conn.h.options.Ping)
+		if err := w.ping(); err != nil {
+			return false, err
+		}
 	}
-	if err == nil && len(w.caught) > 0 {
-		err = w.caughtUp(ctx, <-w.caught)
+	if len(w.catchUpDone) > 0 {
+		if err := w.finishCatchUp(ctx, <-w.catchUpDone); err != nil {
+			return false, err
+		}
 	}
-	if err == nil && len(w.c.control) > 0 {
-		busy, err = true, w.handle(<-w.c.control)
+	if len(w.conn.control) > 0 {
+		busy = true
+		err := w.handleMessage(<-w.conn.control)
 		w.queued.Add(-1)
+		if err != nil {
+			return busy, err
+		}
 	}
-	if err == nil {
-		err = w.announce()
-	}
-	if err != nil || len(w.members) == 0 {
+	if err := w.announce(); err != nil {
 		return busy, err
+	}
+	if len(w.members) == 0 {
+		return busy, nil
 	}
 	delivered, err := w.deliver(ctx, time.Now())
 	return busy || delivered, err
 }
 
-// idle returns the time until a member has to send PROGRESS.
-func (w *writer) idle(now time.Time) time.Duration {
+// timeUntilProgress returns the time until a member has to send PROGRESS.
+func (w *writer) timeUntilProgress(now time.Time) time.Duration {
 	idle := time.Hour
 	for _, m := range w.members {
 		if m != w.behind && !m.isWaiting.Load() {
@@ -109,15 +121,15 @@ func (w *writer) idle(now time.Time) time.Duration {
 // abort closes the connection after a failed write.
 func (w *writer) abort(err error) {
 	if timedOut(err) {
-		w.c.h.count.stalled.Add(1)
-		w.c.close(closeTryAgain, "Too slow: nothing was read for a while")
+		w.conn.h.count.stalled.Add(1)
+		w.conn.close(closeTryAgain, "Too slow: nothing was read for a while")
 	}
-	w.c.cancel()
-	_ = w.c.raw.SetReadDeadline(time.Now().Add(farewellTime))
+	w.conn.cancel()
+	_ = w.conn.raw.SetReadDeadline(time.Now().Add(farewellTime))
 }
 
-// handle processes a message.
-func (w *writer) handle(m message) error {
+// handleMessage writes a queued message, or adds the subscription that it carries.
+func (w *writer) handleMessage(m message) error {
 	defer m.charge.release()
 	switch m.kind {
 	case plain:
@@ -130,7 +142,7 @@ func (w *writer) handle(m message) error {
 		w.members = append(w.members, m.member)
 		w.progressDue.Store(true)
 	case result:
-		if !w.c.end(m.op) {
+		if !w.conn.end(m.op) {
 			return nil
 		}
 		if len(m.body) > trivialAnswer {
@@ -142,17 +154,17 @@ func (w *writer) handle(m message) error {
 		next := appendMessage(nil, m.op.quoted, "next", m.body)
 		return w.writeBoth(next, appendMessage(nil, m.op.quoted, "complete", nil))
 	case failure:
-		if w.c.end(m.op) {
+		if w.conn.end(m.op) {
 			return w.send(m.op, "error", m.body)
 		}
 	case event:
 		defer func() { m.written <- struct{}{} }()
 		if !m.op.ended.Load() {
-			w.c.h.count.deliveries.Add(1)
+			w.conn.h.count.deliveries.Add(1)
 			return w.sendNext(m.op, m.body)
 		}
 	case finished:
-		if w.c.end(m.op) {
+		if w.conn.end(m.op) {
 			return w.send(m.op, "complete", nil)
 		}
 	}
@@ -170,10 +182,11 @@ func (w *writer) deliver(ctx context.Context, now time.Time) (bool, error) {
 		switch {
 		case m == w.behind, m.isWaiting.Load():
 		case m.op.ended.Load():
-			w.drop(m)
+			w.removeMember(m)
 			return true, nil
 		default:
-			if delivered, err := w.deliverTo(ctx, m, now); delivered || err != nil {
+			delivered, err := w.deliverTo(ctx, m, now)
+			if delivered || err != nil {
 				w.turn++
 				return delivered, err
 			}
@@ -183,6 +196,7 @@ func (w *writer) deliver(ctx context.Context, now time.Time) (bool, error) {
 	return false, nil
 }
 
+// deliverTo writes the next event of one subscription. It returns false if none is ready.
 func (w *writer) deliverTo(ctx context.Context, m *member, now time.Time) (bool, error) {
 	item, err := m.follower.Next(now)
 	switch {
@@ -202,26 +216,25 @@ func (w *writer) deliverTo(ctx context.Context, m *member, now time.Time) (bool,
 	if err != nil {
 		return true, w.failMember(ctx, m, err)
 	}
-	w.c.h.count.deliveries.Add(1)
+	w.conn.h.count.deliveries.Add(1)
 	defer payload.charge.release()
-	w.c.h.limitReading(w.c, payload.charge)
+	w.conn.h.limitReading(w.conn, payload.charge)
 	return true, w.sendNext(m.op, payload.text)
 }
 
-// deliverLater pauses a member until the budget has room for its event. The writer itself must not wait: it sends the
+// deliverLater pauses a member until the budget has memory for its event. The writer itself must not wait: it sends the
 // pings, and the answers in its queue may hold that memory.
 func (w *writer) deliverLater(ctx context.Context, m *member, item watch.Item, now time.Time) {
 	m.isWaiting.Store(true)
-	c := w.c
-	c.tasks.Go(func() {
+	w.conn.tasks.Go(func() {
 		if payload, err := m.group.awaitPayload(ctx, item, now); err == nil {
-			c.sendEvent(ctx, m.op, payload, make(chan struct{}, 1))
-		} else if c.end(m.op) { // before the member continues, which would skip the event
-			c.tell(ctx, failed(m.op.quoted, c.h.failure(ctx, err)))
+			w.conn.sendEvent(ctx, m.op, payload, make(chan struct{}, 1))
+		} else if w.conn.end(m.op) { // before the member continues, which would skip the event
+			w.conn.tell(ctx, failed(m.op.quoted, w.conn.h.failure(ctx, err)))
 		}
 		m.isWaiting.Store(false)
 		w.progressDue.Store(true)
-		c.poke()
+		w.conn.poke()
 	})
 }
 
@@ -232,13 +245,14 @@ func (w *writer) catchUp(ctx context.Context, m *member) {
 		return
 	}
 	w.behind = m
-	w.c.tasks.Go(func() {
-		w.caught <- m.follower.Load(ctx)
-		w.c.poke()
+	w.conn.tasks.Go(func() {
+		w.catchUpDone <- m.follower.Load(ctx)
+		w.conn.poke()
 	})
 }
 
-func (w *writer) caughtUp(ctx context.Context, err error) error {
+// finishCatchUp resumes the member that has read the change log, or ends it with the error of that read.
+func (w *writer) finishCatchUp(ctx context.Context, err error) error {
 	m := w.behind
 	w.behind = nil
 	w.progressDue.Store(true)
@@ -250,14 +264,14 @@ func (w *writer) caughtUp(ctx context.Context, err error) error {
 
 // failMember ends a subscription with an error.
 func (w *writer) failMember(ctx context.Context, m *member, err error) error {
-	w.drop(m)
-	if !w.c.end(m.op) {
+	w.removeMember(m)
+	if !w.conn.end(m.op) {
 		return nil
 	}
-	return w.send(m.op, "error", encodeJSON(w.c.h.failure(ctx, err)))
+	return w.send(m.op, "error", encodeJSON(w.conn.h.failure(ctx, err)))
 }
 
-func (w *writer) drop(m *member) {
+func (w *writer) removeMember(m *member) {
 	if i := slices.Index(w.members, m); i >= 0 {
 		w.members = slices.Delete(w.members, i, i+1)
 	}
@@ -267,7 +281,7 @@ func (w *writer) drop(m *member) {
 func (w *writer) send(op *operation, name string, payload []byte) error {
 	w.frame = appendMessage(w.frame[:0], op.quoted, name, payload)
 	err := w.write(w.frame)
-	if cap(w.frame) > keptFrame {
+	if cap(w.frame) > maxReusedFrame {
 		w.frame = nil
 	}
 	return err
@@ -278,7 +292,7 @@ func (w *writer) sendNext(op *operation, payload []byte) error {
 	if len(payload) <= trivialAnswer {
 		return w.send(op, "next", payload)
 	}
-	frames, err := w.c.ws.NextWriter(websocket.TextMessage)
+	frames, err := w.conn.ws.NextWriter(websocket.TextMessage)
 	if err != nil {
 		return err
 	}
@@ -290,11 +304,11 @@ func (w *writer) sendNext(op *operation, payload []byte) error {
 	return frames.Close()
 }
 
-func (w *writer) write(b []byte) error { return w.c.ws.WriteMessage(websocket.TextMessage, b) }
+func (w *writer) write(b []byte) error { return w.conn.ws.WriteMessage(websocket.TextMessage, b) }
 
 // writeBoth writes two messages, with one system call if they are small.
 func (w *writer) writeBoth(first, second []byte) error {
-	w.c.raw.holdText.Store(len(first) < writeBuffer)
+	w.conn.raw.holdText.Store(len(first) < writeBuffer)
 	if err := w.write(first); err != nil {
 		return err
 	}
@@ -302,7 +316,7 @@ func (w *writer) writeBoth(first, second []byte) error {
 }
 
 func (w *writer) ping() error {
-	return w.c.ws.WriteControl(websocket.PingMessage, nil, time.Now().Add(w.c.h.options.WriteStall))
+	return w.conn.ws.WriteControl(websocket.PingMessage, nil, time.Now().Add(w.conn.h.options.WriteStall))
 }
 
 // release removes all members, including queued ones. It is called after the goroutines of the connection have ended.
@@ -312,7 +326,7 @@ func (w *writer) release() {
 	}
 	for {
 		select {
-		case m := <-w.c.control:
+		case m := <-w.conn.control:
 			m.charge.release()
 			if m.member != nil {
 				m.member.leave()

@@ -103,7 +103,7 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 	if reason, known := p.refused[need.Pinned]; known && cacheable && p.app.Rollout.Unavailable == 0 {
 		return nil, reason
 	}
-	verdict := fleet.PlaceBy(p.r.fleet, v, i, need, func(need scheduler.Ask) scheduler.Verdict {
+	verdict := p.r.fleet.PlaceBy(v, i, need, func(need scheduler.Ask) scheduler.Verdict {
 		return p.chooseOrReturn(v, release, need, s)
 	})
 	if verdict.Node == nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -260,7 +259,7 @@ func (r *Area) detachUsers(v View, w *Writes, name string, home model.NodeUID) {
 			if i.Root.Volume == name {
 				uid = cmp.Or(home, uid)
 			}
-			fleet.Detach(r.fleet, v, w, i, uid)
+			r.fleet.Detach(v, w, i, uid)
 			return nil
 		})
 	}

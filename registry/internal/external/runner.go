@@ -45,7 +45,7 @@ func (r *Area) startRunner(s *model.Service) *runner {
 	one := &runner{service: s, since: r.now()}
 	one.checker = r.core.NewChecker(model.ExternalChecks{
 		Service: s,
-		Permit:  func(ctx context.Context, address netip.Addr) error { return fleet.PermitDial(ctx, r.fleet, s, address) },
+		Permit:  func(ctx context.Context, address netip.Addr) error { return r.fleet.PermitDial(ctx, s, address) },
 		Secret: func(_ context.Context, name string) (string, error) {
 			return core.CheckSecretOf(r.core.View(), s, name)
 		},

@@ -7,8 +7,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// taken returns the capacity of a node that placement counts as taken.
-func (r *Area) taken(v View, n *model.Node, u *state.Allocation) model.Capacity {
+// usedCapacity returns the capacity of a node that placement counts as taken.
+func (r *Area) usedCapacity(v View, n *model.Node, u *state.Allocation) model.Capacity {
 	taken := u.Held
 	if u.UnreservedMB == 0 {
 		return taken
@@ -20,8 +20,7 @@ func (r *Area) taken(v View, n *model.Node, u *state.Allocation) model.Capacity 
 	return taken
 }
 
-// overuse is the memory that the instances of a node use beyond their reservations. Each change of one of them replaces
-// the allocation, and each measurement the usage.
+// overuse is the memory that the instances of a node use beyond their reservations. It is cached until a change of an instance replaces the allocation, or a measurement replaces the usage.
 type overuse struct {
 	allocation *state.Allocation
 	usage      any
@@ -69,7 +68,7 @@ func limitToNode(i *model.Instance, n *model.Node) {
 }
 
 // PlaceOnFreedMemory places the waiting instances that fit because others use less memory now, or because a replica
-// no longer needs its room. No commit marks that moment, so it has to be called regularly.
+// no longer needs its capacity. No commit marks that moment, so it has to be called regularly.
 func (r *Area) PlaceOnFreedMemory(ctx context.Context) {
 	if !r.retriesWaiting.Swap(false) {
 		return
@@ -83,10 +82,14 @@ func (r *Area) PlaceOnFreedMemory(ctx context.Context) {
 		}
 		r.retriesWaiting.Store(true) // the commit may fail
 		r.CommitStep(ctx, "place "+string(waiting.ID), func(v View, w *Writes) error {
-			if i := v.AnyInstance(waiting.ID); i != nil && i.Status == model.Pending {
-				if placed := i.Clone(); r.PlaceInstance(v, placed).Node != nil {
-					w.Assign(placed, "placed on a node")
-				}
+			i := v.AnyInstance(waiting.ID)
+			if i == nil || i.Status != model.Pending {
+				return nil
+			}
+			placed := i.Clone()
+			verdict := r.PlaceInstance(v, placed)
+			if verdict.Node != nil {
+				w.Assign(placed, "placed on a node")
 			}
 			return nil
 		})

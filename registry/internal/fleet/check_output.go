@@ -8,12 +8,12 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// checkOutputs holds the last output of each check. It is not part of the state, so an update is no change.
+// checkOutputs holds the last output of each check. It is not part of the state, so new output causes no commit and no event.
 type checkOutputs struct {
-	mu sync.RWMutex
-	of map[model.ServiceID][]model.CheckResult
-	// bad has the last results that were not OK, which explain a flap after the check has recovered.
-	bad map[model.ServiceID][]model.CheckResult
+	mu   sync.RWMutex
+	last map[model.ServiceID][]model.CheckResult
+	// failed has the last results that were not OK, which explain a flap after the check has recovered.
+	failed map[model.ServiceID][]model.CheckResult
 }
 
 // Store stores the results of a service's checks, whose output has passed core.HideOutput.
@@ -24,10 +24,10 @@ func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.of == nil {
-		o.of, o.bad = map[model.ServiceID][]model.CheckResult{}, map[model.ServiceID][]model.CheckResult{}
+	if o.last == nil {
+		o.last, o.failed = map[model.ServiceID][]model.CheckResult{}, map[model.ServiceID][]model.CheckResult{}
 	}
-	o.of[id] = results
+	o.last[id] = results
 	var bad []model.CheckResult
 	for _, c := range results {
 		if c.Status != model.CheckOK && c.Output != "" {
@@ -35,7 +35,7 @@ func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
 		}
 	}
 	if bad != nil {
-		o.bad[id] = bad
+		o.failed[id] = bad
 	}
 }
 
@@ -43,24 +43,24 @@ func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
 func (o *checkOutputs) FailedChecks(id model.ServiceID) []model.CheckResult {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	return o.bad[id]
+	return o.failed[id]
 }
 
 // Forget deletes the results of a service.
 func (o *checkOutputs) Forget(id model.ServiceID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	delete(o.of, id)
-	delete(o.bad, id)
+	delete(o.last, id)
+	delete(o.failed, id)
 }
 
-// onto returns the service's check results with the output and time of the last run.
-func (o *checkOutputs) onto(s *model.Service) []model.CheckResult {
+// resultsWithOutput returns the service's check results with the output and time of the last run.
+func (o *checkOutputs) resultsWithOutput(s *model.Service) []model.CheckResult {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
 	out := slices.Clone(s.CheckResults)
 	for i := range out {
-		for _, c := range o.of[s.ID] {
+		for _, c := range o.last[s.ID] {
 			if c.Name == out[i].Name {
 				out[i].Output, out[i].At = c.Output, c.At
 			}
@@ -73,7 +73,7 @@ func (o *checkOutputs) onto(s *model.Service) []model.CheckResult {
 func (o *checkOutputs) latest(id model.ServiceID, check string) model.CheckResult {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	return resultOf(o.of[id], check)
+	return resultOf(o.last[id], check)
 }
 
 // resultOf returns the result of a check, or the zero value.
@@ -86,8 +86,7 @@ func resultOf(results []model.CheckResult, check string) model.CheckResult {
 	return model.CheckResult{}
 }
 
-// CheckResultsThen is CheckResults for a service that may come from a past change. That gets the output of a run only
-// if the same run has caused its status.
+// CheckResultsThen returns the check results of a service that may come from a past change. A past result gets the output of the last run only if that run has caused its status.
 func (r *Area) CheckResultsThen(s *model.Service) []model.CheckResult {
 	results := r.CheckResults(s)
 	present := r.View().Service(s.ID)

@@ -31,7 +31,8 @@ func isSameResult(a, b model.CheckResult) bool { return a.Name == b.Name && a.St
 // HasSameHealth reports whether two states of a service agree in their health and in the status of each check.
 func HasSameHealth(a, b *model.Service) bool {
 	return a.Health == b.Health && a.HealthReason == b.HealthReason &&
-		slices.EqualFunc(a.CheckResults, b.CheckResults, isSameResult) && state.HasUnknownCheck(a) == state.HasUnknownCheck(b)
+		slices.EqualFunc(a.CheckResults, b.CheckResults, isSameResult) &&
+		state.HasUnknownCheck(a) == state.HasUnknownCheck(b)
 }
 
 // DescribeTurnedCheck names the first check that has a new status in next, or returns "".
@@ -45,13 +46,14 @@ func DescribeTurnedCheck(s, next *model.Service) string {
 }
 
 // WithResults returns a copy of an external service with the results of checks that have run since a time. A check that
-// was added to a healthy service counts only once it has a status, or has had its time.
+// was added to a healthy service counts only once it has a status, or its first result is overdue.
 func WithResults(s *model.Service, results []model.CheckResult, since, now time.Time) *model.Service {
 	var counted []model.CheckResult
 	for _, check := range s.Checks {
 		result := resultOf(results, check.Name)
 		isAdded := s.Health == model.HealthOK && resultOf(s.CheckResults, check.Name).Name == ""
-		if !isAdded || result.Status != model.CheckUnknown || now.Sub(since) >= timeToDecide(check) {
+		awaitsFirstResult := isAdded && result.Status == model.CheckUnknown && now.Sub(since) < timeToDecide(check)
+		if !awaitsFirstResult {
 			counted = append(counted, result)
 		}
 	}
@@ -60,8 +62,7 @@ func WithResults(s *model.Service, results []model.CheckResult, since, now time.
 	return next
 }
 
-// keepResults gives an external service with new settings those of its previous results that still hold. No connection
-// has tested a new address or port.
+// keepResults gives an external service with new settings those of its previous results that still hold. After a change of its address or port, the checks that connect to it start again as UNKNOWN.
 func keepResults(before, next *model.Service, now time.Time) {
 	var results []model.CheckResult
 	for _, check := range next.Checks {
@@ -69,7 +70,8 @@ func keepResults(before, next *model.Service, now time.Time) {
 		isAlike := func(old model.Check) bool { return old.Name == check.Name && old.Connects() == check.Connects() }
 		hasMoved := check.Connects() && !hasSameEndpoint(before, next)
 		isAddedQuietly := check.Connects() && !hasMoved && before.Health == model.HealthOK
-		if !hasMoved && result.Name != "" && slices.ContainsFunc(before.Checks, isAlike) {
+		isStillValid := !hasMoved && result.Name != "" && slices.ContainsFunc(before.Checks, isAlike)
+		if isStillValid {
 			results = append(results, result)
 		} else if !isAddedQuietly {
 			results = append(results, model.CheckResult{Name: check.Name, Status: model.CheckUnknown})
@@ -84,7 +86,7 @@ func keepResults(before, next *model.Service, now time.Time) {
 	}
 }
 
-// setResults stores results in next, which is a copy of s, with the health that follows from them.
+// setResults stores results in next, which is a copy of service, with the health that follows from them.
 func setResults(s, next *model.Service, results []model.CheckResult, now time.Time) {
 	next.CheckResults = DatedResults(s.CheckResults, results, now)
 	next.Health, next.HealthReason, _ = checkhealth.Worst(results)

@@ -13,9 +13,10 @@ import (
 // A check is UNKNOWN both before its first result and when its command is broken. Only the second is a problem, so the
 // server records it in the service.
 
-// SaysUnknown reports whether an UNKNOWN check in a report is past its start. next is s with that report applied.
+// SaysUnknown reports whether a check in a report is UNKNOWN because it is broken, and not because it has just started. next is the service with that report applied.
 func SaysUnknown(s, next *model.Service, reported []model.CheckResult) bool {
-	isSameRun := s.Status == model.ServiceRunning && s.Restarts == next.Restarts && core.EqualPointees(s.PID, next.PID)
+	isSameRun := s.Status == model.ServiceRunning && s.Restarts == next.Restarts &&
+		core.EqualPointees(s.PID, next.PID)
 	for _, c := range next.Checks {
 		now, before := resultOf(reported, c.Name), resultOf(s.CheckResults, c.Name)
 		if now.Status != model.CheckUnknown {
@@ -25,14 +26,15 @@ func SaysUnknown(s, next *model.Service, reported []model.CheckResult) bool {
 		if isSameRun && (hasFallenBack || state.HasUnknownCheck(s)) {
 			return true
 		}
-		if now.At != nil && max(c.PassAfter, c.FailAfter) <= 1 { // otherwise it may only lack further runs
+		decidesInOneRun := max(c.PassAfter, c.FailAfter) <= 1
+		if now.At != nil && decidesInOneRun {
 			return true
 		}
 	}
 	return false
 }
 
-// MarkOverdueChecks records the checks that are still UNKNOWN after all their time. It has to be called regularly.
+// MarkOverdueChecks records the checks that are still UNKNOWN although their first result is overdue. It has to be called regularly.
 func (r *Area) MarkOverdueChecks(ctx context.Context) {
 	r.CommitStep(ctx, "note checks without a result", func(v View, w *Writes) error {
 		for s := range state.ServicesAwaitingChecks(v) {

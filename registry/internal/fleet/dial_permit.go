@@ -30,7 +30,7 @@ type protectedNetworks struct {
 }
 
 // PermitDial returns an error unless the checks of an external service may connect to a resolved address.
-func PermitDial(ctx context.Context, r *Area, s *model.Service, address netip.Addr) error {
+func (r *Area) PermitDial(ctx context.Context, s *model.Service, address netip.Addr) error {
 	if s.External.ByAdmin {
 		return dialrule.Check(address, true, nil)
 	}

@@ -174,9 +174,9 @@ func (r *Area) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 			continue // it is ending already
 		}
 		if awaitsMove(v, i) {
-			Suspend(r, v, w, i, "its node is drained; it starts again after its move")
+			r.Suspend(v, w, i, "its node is drained; it starts again after its move")
 		} else {
-			r.stop(v, w, i, "its node is drained")
+			r.beginStop(v, w, i, "its node is drained")
 		}
 	}
 }
@@ -231,8 +231,8 @@ func ahead(t *time.Time, now time.Time) *time.Time {
 	return t
 }
 
-// draining appends the duration of the drain to the reason of a status.
-func (r *Area) draining(reason string, until *time.Time) string {
+// withDrainTime appends the duration of the drain to the reason of a status.
+func (r *Area) withDrainTime(reason string, until *time.Time) string {
 	if until == nil {
 		return reason
 	}

@@ -10,7 +10,7 @@ import (
 
 // EndOverduePauses records that the restart of an instance has become an outage of its services, because its boot
 // hangs. It has to be called regularly.
-func EndOverduePauses(ctx context.Context, r *Area) {
+func (r *Area) EndOverduePauses(ctx context.Context) {
 	v := r.View()
 	for i := range v.InstancesIn(model.Provisioning) {
 		if len(overdueServices(v, i)) == 0 {

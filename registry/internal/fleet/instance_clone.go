@@ -16,7 +16,7 @@ import (
 
 // NewClone returns the PENDING clone of a persistent instance, without a node. It is to stay stopped if it lacks a mount
 // of the original. CONFLICT: its name, or that of a volume, is taken.
-func NewClone(r *Area, v View, w *Writes, original *model.Instance, in model.CloneInstanceInput) (*model.Instance, error) {
+func (r *Area) NewClone(v View, w *Writes, original *model.Instance, in model.CloneInstanceInput) (*model.Instance, error) {
 	launch := settingsOfClone(original)
 	launch.Name, launch.SSHKeys = in.Name, in.SSHKeys
 	root := in.Name + rootSuffix
@@ -108,7 +108,7 @@ func CheckCloneVolumes(v View, i *model.Instance) error {
 
 // LaunchClone places a clone on the node that now has its volumes. If it is not to run, or no longer fits, it becomes
 // STOPPED there.
-func LaunchClone(r *Area, v View, w *Writes, pending *model.Instance, n *model.Node) error {
+func (r *Area) LaunchClone(v View, w *Writes, pending *model.Instance, n *model.Node) error {
 	i := pending.Clone()
 	editRoot(i).Cloning = nil
 	i.PinnedNode = ""

@@ -73,7 +73,7 @@ func isRestartDue(i *model.Instance, now time.Time) bool {
 }
 
 // RestartDueInstances starts the instances whose pause or operation has ended. It has to be called regularly.
-func RestartDueInstances(ctx context.Context, r *Area) {
+func (r *Area) RestartDueInstances(ctx context.Context) {
 	v := r.View()
 	now := r.Opts.Now()
 	for _, status := range []model.InstanceStatus{model.Stopped, model.Failed} {
@@ -89,7 +89,7 @@ func RestartDueInstances(ctx context.Context, r *Area) {
 }
 
 func (r *Area) restartIfDue(v View, w *Writes, i *model.Instance) error {
-	Resume(r, v, w, i)
+	r.Resume(v, w, i)
 	if !isRestartDue(i, r.Opts.Now()) || checkRootStart(v, i) != nil {
 		return nil
 	}
@@ -107,12 +107,12 @@ func (r *Area) restartIfDue(v View, w *Writes, i *model.Instance) error {
 }
 
 // RescueInstance restarts an instance once without its init, command and services.
-func RescueInstance(ctx context.Context, r *Area, id model.InstanceID) (*model.Instance, int64, error) {
+func (r *Area) RescueInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
 	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		switch i.Status {
 		case model.Running, model.Provisioning, model.Stopped, model.Failed:
 		default:
-			return nil, refused(i, "rescued")
+			return nil, wrongStatusError(i, "rescued")
 		}
 		if err := cmp.Or(checkStandalone(v, i), core.RequireFeatures(v, i, model.FeatureRescue)); err != nil {
 			return nil, err
@@ -122,7 +122,7 @@ func RescueInstance(ctx context.Context, r *Area, id model.InstanceID) (*model.I
 			return nil, err
 		}
 		next.Rescue = true
-		w.Assign(next, r.draining("a start in rescue mode was requested", next.DrainUntil))
+		w.Assign(next, r.withDrainTime("a start in rescue mode was requested", next.DrainUntil))
 		return next, nil
 	})
 }

@@ -121,7 +121,7 @@ func FindPersistent(v View, id model.InstanceID, verb string) (*model.Instance, 
 		return nil, model.Errorf(model.Conflict, "instance %s cannot be %s, because it was launched without "+
 			"--persistent", i.ID, verb)
 	case !state.IsPersistent(i):
-		return nil, refused(i, verb)
+		return nil, wrongStatusError(i, verb)
 	default:
 		return i, nil
 	}

@@ -18,15 +18,15 @@ import (
 // resumes as soon as no claim holds its volumes, however the operation has ended.
 
 // Suspend stops a persistent instance, which keeps its capacity.
-func Suspend(r *Area, v View, w *Writes, i *model.Instance, reason string) {
-	next := r.stop(v, w, i, reason) // the write is applied later
+func (r *Area) Suspend(v View, w *Writes, i *model.Instance, reason string) {
+	next := r.beginStop(v, w, i, reason) // the write is applied later
 	editRoot(next).Resume = true
 	next.Reserved = i.Reserved
 }
 
 // Detach gives up the present run of a persistent instance, because a volume of it was replaced. Its node removes that
 // run whenever it is heard. The next one is on the node with a uid.
-func Detach(r *Area, v View, w *Writes, i *model.Instance, uid model.NodeUID) {
+func (r *Area) Detach(v View, w *Writes, i *model.Instance, uid model.NodeUID) {
 	if state.IsDetached(i) && i.NodeUID == uid {
 		return
 	}
@@ -99,9 +99,9 @@ func needOnArrival(v View, i *model.Instance, arriving []string) scheduler.Ask {
 
 // CheckArrival refuses an operation that brings volumes to arrival.Node, if their persistent instance could not start
 // there afterwards.
-func CheckArrival(r *Area, v View, i *model.Instance, arrival Arrival) error {
+func (r *Area) CheckArrival(v View, i *model.Instance, arrival Arrival) error {
 	if i.NodeUID != arrival.Node {
-		_, err := ChooseNewNode(r, v, i, arrival)
+		_, err := r.ChooseNewNode(v, i, arrival)
 		return err
 	}
 	if i.Status != model.Running {
@@ -122,7 +122,7 @@ func whyNoReturn(v View, i *model.Instance, n *model.Node) string {
 
 // ChooseNewNode returns a node on which a persistent instance fits when some of its volumes have arrived.
 // NO_CAPACITY: there is none.
-func ChooseNewNode(r *Area, v View, i *model.Instance, arrival Arrival) (*model.Node, error) {
+func (r *Area) ChooseNewNode(v View, i *model.Instance, arrival Arrival) (*model.Node, error) {
 	need := needOnArrival(v, i, arrival.Volumes)
 	need.Pinned = arrival.Node
 	architecture := cmp.Or(v.NodeByUID(i.NodeUID), &model.Node{}).Architecture()
@@ -157,7 +157,7 @@ type Arrival struct {
 
 // Resume starts an instance that an operation has stopped, unless one still holds its volumes. If it cannot start, its
 // status says why, and a later call tries again.
-func Resume(r *Area, v View, w *Writes, i *model.Instance) {
+func (r *Area) Resume(v View, w *Writes, i *model.Instance) {
 	if !state.IsAtRest(i) || !i.Resumes() {
 		return
 	}
@@ -166,11 +166,11 @@ func Resume(r *Area, v View, w *Writes, i *model.Instance) {
 	}
 	if !TakesReplicasBack(v.NodeByUID(i.NodeUID)) {
 		if !awaitsMove(v, i) {
-			r.stop(v, w, i, "its node is drained")
+			r.beginStop(v, w, i, "its node is drained")
 		}
 		return
 	}
-	_, err := r.begin(v, w, i, "it starts again on its volumes")
+	_, err := r.startGeneration(v, w, i, "it starts again on its volumes")
 	if err == nil {
 		return
 	}

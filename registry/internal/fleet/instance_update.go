@@ -13,7 +13,7 @@ import (
 )
 
 // UpdateInstance changes settings of an instance, and restarts nothing.
-func UpdateInstance(ctx context.Context, r *Area, in model.UpdateInstanceInput) (*model.Instance, int64, error) {
+func (r *Area) UpdateInstance(ctx context.Context, in model.UpdateInstanceInput) (*model.Instance, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
@@ -59,7 +59,7 @@ func UpdateInstance(ctx context.Context, r *Area, in model.UpdateInstanceInput) 
 
 func checkUpdatable(v View, i *model.Instance, in model.UpdateInstanceInput) error {
 	if i.Status == model.Unknown {
-		return refused(i, "updated")
+		return wrongStatusError(i, "updated")
 	}
 	if i.Status == model.Terminated || i.Status == model.Terminating || core.EndsWithService(v, i.ID) {
 		return model.Errorf(model.Conflict, "instance %s is terminated, or about to be: launch a new one", i.ID)
@@ -140,7 +140,7 @@ func (r *Area) checkRoom(v View, i *model.Instance, size model.InstanceTypeInfo)
 	if n == nil {
 		return nil
 	}
-	total, taken, kept := r.Opts.Scheduler.Total(n), r.taken(v, n, v.Allocation(n.UID)), claims.ReservedRoom(v, i)[n.UID]
+	total, taken, kept := r.Opts.Scheduler.Total(n), r.usedCapacity(v, n, v.Allocation(n.UID)), claims.ReservedRoom(v, i)[n.UID]
 	cpu := total.CPUPercent - taken.CPUPercent - kept.CPUPercent
 	memory := total.MemoryMB - taken.MemoryMB - kept.MemoryMB
 	own := i.Reservation()

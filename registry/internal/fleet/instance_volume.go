@@ -97,7 +97,7 @@ func (r *Area) checkMountChange(v View, i, next *model.Instance) error {
 		return o.Refusal()
 	}
 	if i.NodeUID == "" || i.Status == model.Lost {
-		return refused(i, "given other volumes")
+		return wrongStatusError(i, "given other volumes")
 	}
 	if !i.HasEnded() || i.RestartAt != nil || i.Resumes() {
 		return model.Errorf(model.Conflict, "the volumes of instance %s can change only while it is stopped: run muster "+

@@ -62,7 +62,7 @@ func (r *Area) Free(n *model.Node) *model.Capacity {
 	u, total := r.View().Allocation(n.UID), r.Opts.Scheduler.Total(n)
 	return &model.Capacity{
 		CPUPercent: max(total.CPUPercent-u.Held.CPUPercent, 0),
-		MemoryMB:   max(total.MemoryMB-r.taken(r.View(), n, u).MemoryMB, 0),
+		MemoryMB:   max(total.MemoryMB-r.usedCapacity(r.View(), n, u).MemoryMB, 0),
 		Instances:  max(network.AddressesPerNode-u.Addresses, 0),
 	}
 }

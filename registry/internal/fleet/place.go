@@ -74,7 +74,8 @@ func needWith(v View, i *model.Instance, services []*model.Service) scheduler.As
 	features, portTaken := core.PlacementFeatures(v, i, services...), v.PortTaken(services)
 	digest, architectures := catalog.PinnedImage(v, i)
 	moving := noteHeldVolumes(v, i, &a.Mounts)
-	a.NeedsContainer = slices.ContainsFunc(services, func(s *model.Service) bool { return core.ContainerNeed(s) != "" })
+	needsContainer := func(s *model.Service) bool { return core.ContainerNeed(s) != "" }
+	a.NeedsContainer = slices.ContainsFunc(services, needsContainer)
 	a.Refuse = func(n *model.Node) string {
 		reason := cmp.Or(moving, core.MissingFeature(n, features), catalog.WhyUnfit(n, architectures),
 			volumes.PendingRename(v, n, a.Mounts.Volumes), volumes.MissingOnNode(v, n, a.Mounts.Volumes),
@@ -89,10 +90,11 @@ func needWith(v View, i *model.Instance, services []*model.Service) scheduler.As
 	return a
 }
 
-// noteHeldVolumes lists the volumes that are being restored. It returns why the instance cannot have another, or "".
+// noteHeldVolumes adds the volumes that are being restored to mounts.Restoring. It returns any other reason why the instance cannot mount its volumes now, or "".
 func noteHeldVolumes(v View, i *model.Instance, mounts *scheduler.Mounts) (moving string) {
 	for _, name := range mounts.Volumes {
-		switch o := claims.MountHolder(v, i, name); {
+		o := claims.MountHolder(v, i, name)
+		switch {
 		case o == nil:
 		case o.Kind == model.OperationMove:
 			moving = fmt.Sprintf("the volume %s is being moved", name)
@@ -132,21 +134,19 @@ func (r *Area) EmptiestNodes(v View, pinned model.NodeUID) iter.Seq[scheduler.Ca
 }
 
 func (r *Area) candidate(v View, n *model.Node, u *state.Allocation) scheduler.Candidate {
-	return scheduler.Candidate{Node: n, Used: r.taken(v, n, u), FreeAddresses: network.AddressesPerNode - u.Addresses}
+	return scheduler.Candidate{Node: n, Used: r.usedCapacity(v, n, u), FreeAddresses: network.AddressesPerNode - u.Addresses}
 }
 
-// PlaceInstance assigns a node, an address and the first machine name to i, which must be a clone. If no node fits, it
-// leaves i as it is and returns the reasons.
+// PlaceInstance assigns a node, an address and the first container name to an instance, which must be a copy. If no node fits, it leaves the instance as it is and returns the reasons.
 func (r *Area) PlaceInstance(v View, i *model.Instance, services ...*model.Service) scheduler.Verdict {
 	if state.IsPendingClone(i) {
 		return scheduler.Verdict{}
 	}
 	choose := func(need scheduler.Ask) scheduler.Verdict { return r.ChooseNode(v, need) }
-	return PlaceBy(r, v, i, r.needBesideReplicas(v, i, services...), choose)
+	return r.PlaceBy(v, i, r.needBesideReplicas(v, i, services...), choose)
 }
 
-// needBesideReplicas keeps an instance out of the room of a replica that has crashed or is being replaced. It looks
-// only at the nodes that the scheduler would choose.
+// needBesideReplicas returns what an instance requires of its node, and reserves the capacity of replicas that have crashed or are being replaced. It looks only at the nodes that the scheduler would choose.
 func (r *Area) needBesideReplicas(v View, i *model.Instance, services ...*model.Service) scheduler.Ask {
 	need := NeedOf(v, i, services...)
 	if core.ReplicaIn(v, i) != nil {
@@ -176,10 +176,9 @@ func (r *Area) needBesideReplicas(v View, i *model.Instance, services ...*model.
 	}
 }
 
-// PlaceBy applies the verdict of choose. The scheduler does not count resting addresses, so choose is asked again
-// without each node that turns out to have none.
-func PlaceBy(
-	r *Area, v View, i *model.Instance, need scheduler.Ask, choose func(scheduler.Ask) scheduler.Verdict,
+// PlaceBy places an instance on the node that choose returns. A released address cannot be reused at once, which the scheduler does not know. So choose is asked again without each node that turns out to have no free address.
+func (r *Area) PlaceBy(
+	v View, i *model.Instance, need scheduler.Ask, choose func(scheduler.Ask) scheduler.Verdict,
 ) scheduler.Verdict {
 	chosen := choose(need)
 	verdict := r.ApplyVerdict(v, i, chosen)
@@ -202,7 +201,7 @@ func PlaceBy(
 	return verdict
 }
 
-// ApplyVerdict does the same as place for a verdict of the scheduler.
+// ApplyVerdict puts an instance, which must be a copy, on the node that the scheduler has chosen. If that node has no free address, it changes nothing and returns a refusal.
 func (r *Area) ApplyVerdict(v View, i *model.Instance, verdict scheduler.Verdict) scheduler.Verdict {
 	if verdict.Node == nil {
 		return verdict
@@ -226,7 +225,9 @@ func NoCapacityError(i *model.Instance, v scheduler.Verdict) *model.Error {
 	limits := fmt.Sprintf("%d %% of a core, %d MiB", size.CPUPercent, size.MemoryMB)
 	kind, smaller := "a "+string(i.Type)+" instance", "choose a smaller type"
 	sized := kind + " (" + limits + ")"
-	if preset, _ := i.Type.Info(); preset.CPULimit != size.CPUPercent || preset.MemLimitMB != size.MemoryMB {
+	preset, _ := i.Type.Info()
+	hasCustomSize := preset.CPULimit != size.CPUPercent || preset.MemLimitMB != size.MemoryMB
+	if hasCustomSize {
 		sized = "an instance (" + limits + ")"
 		kind, smaller = sized, "request less CPU or memory"
 	}

@@ -11,7 +11,7 @@ func (r *Area) adoptServices(v View, w *Writes, i *model.Instance) (any bool, er
 			continue
 		}
 		next := s.Clone()
-		if err := r.givePort(v, next, i); err != nil {
+		if err := r.assignNodePorts(v, next, i); err != nil {
 			return false, err
 		}
 		next.Status, next.StatusReason = model.ServiceDeploying, ""
@@ -27,8 +27,8 @@ func (r *Area) adoptServices(v View, w *Writes, i *model.Instance) (any bool, er
 	return any, nil
 }
 
-// unadopted returns the error for starting or stopping an UNKNOWN service.
-func unadopted(s *model.Service) error {
+// notAdoptedError returns the error for starting or stopping an UNKNOWN service.
+func notAdoptedError(s *model.Service) error {
 	return model.Errorf(model.Conflict,
 		"service %s is UNKNOWN: adopt it with its instance first, with muster instance adopt %s, or remove it", s.ID,
 		s.InstanceID)

@@ -6,8 +6,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// completed returns the specs with the default priority where none is set.
-func completed(specs []model.RegistrationSpec) []model.RegistrationSpec {
+// withDefaultPriority returns the specs with the default priority where none is set.
+func withDefaultPriority(specs []model.RegistrationSpec) []model.RegistrationSpec {
 	all := slices.Clone(specs)
 	for k := range all {
 		if all[k].Priority == nil {

@@ -22,14 +22,14 @@ type externalChange struct {
 	checkEntries func(View, *model.Service) error
 }
 
-// register stores s, which is a new service with the settings of the input.
+// register stores a new external service, which already has the settings of the input.
 func (c externalChange) register(ctx context.Context, v View, w *Writes, s *model.Service) (*model.Service, error) {
 	p := model.PrincipalOf(ctx)
 	s.External = &model.External{}
 	if err := c.locate(p, v, s); err != nil {
 		return nil, err
 	}
-	if twin := findTwin(v, s); twin != nil && c.input.IfMissing {
+	if twin := findDuplicate(v, s); twin != nil && c.input.IfMissing {
 		return findServiceToChange(ctx, v, twin.ID)
 	}
 	if err := c.area.requireExternalSupport(); err != nil {
@@ -44,7 +44,7 @@ func (c externalChange) register(ctx context.Context, v View, w *Writes, s *mode
 	return s, nil
 }
 
-// mergeExternalUpdate completes the result of mergeUpdate for an external service.
+// mergeExternalUpdate sets the address and node in merged: those of the update, or else the present ones. Default entries are left out, so that they are derived again.
 func mergeExternalUpdate(merged *model.RegisterServiceInput, s *model.Service, in model.UpdateServiceInput) {
 	merged.Address = *cmp.Or(in.Address, &s.External.Address)
 	merged.NodeID = *cmp.Or(in.NodeID, new(string(s.External.NodeUID)))
@@ -53,6 +53,7 @@ func mergeExternalUpdate(merged *model.RegisterServiceInput, s *model.Service, i
 	}
 }
 
+// update replaces the settings of an external service. It writes nothing if they are unchanged.
 func (c externalChange) update(ctx context.Context, v View, w *Writes, s *model.Service) (*model.Service, error) {
 	if !c.input.IsExternal() {
 		return nil, model.InvalidField("address", "it is empty; an external service needs an address or a node")
@@ -85,7 +86,7 @@ func (c externalChange) locate(p model.Principal, v View, s *model.Service) erro
 		return refuseRegistrar(p, "not name a node: give an address")
 	}
 	address := c.input.Address
-	keepsNode := c.input.NodeID == string(s.External.NodeUID) && address != "" // which may be gone by now
+	keepsNode := c.input.NodeID == string(s.External.NodeUID) && address != "" // it may be gone by now
 	if c.input.NodeID == "" {
 		s.External.NodeUID = ""
 	} else if !keepsNode {
@@ -103,7 +104,7 @@ func (c externalChange) locate(p model.Principal, v View, s *model.Service) erro
 	s.External.ByAdmin = p.Role == model.Admin
 	if p.Role == model.Registrar {
 		s.External.Registrar = p.Key
-		return checkLease(p, s)
+		return checkRegistrarRights(p, s)
 	}
 	if slices.ContainsFunc(s.Checks, model.Check.Connects) { // no REGISTRAR could have asked for this
 		s.External.Registrar = ""
@@ -118,14 +119,15 @@ func defaultEntries(v View, s *model.Service) []model.RegistrationSpec {
 		entry.Protocol = "http"
 	}
 	_, err := netip.ParseAddr(s.Address())
-	if err != nil || s.Port == 0 || entry.Validate("") != nil || state.IsFeedNameOfApp(v, entry.Cluster, entry.Service) {
+	hasIPAndPort := err == nil && s.Port != 0
+	if !hasIPAndPort || entry.Validate("") != nil || state.IsFeedNameOfApp(v, entry.Cluster, entry.Service) {
 		return []model.RegistrationSpec{}
 	}
-	return completed([]model.RegistrationSpec{entry})
+	return withDefaultPriority([]model.RegistrationSpec{entry})
 }
 
-// findTwin returns another external service with the same name, address and port, or nil.
-func findTwin(v View, s *model.Service) *model.Service {
+// findDuplicate returns another external service with the same name, address and port, or nil.
+func findDuplicate(v View, s *model.Service) *model.Service {
 	for other := range v.ServicesNamed(s.Name) {
 		if other.ID != s.ID && !other.Gone() && hasSameEndpoint(other, s) {
 			return other
@@ -138,7 +140,7 @@ func hasSameEndpoint(a, b *model.Service) bool { return a.Address() == b.Address
 
 // admit checks the new settings of a service. before is empty for a new one.
 func (c externalChange) admit(p model.Principal, v View, before, next *model.Service) error {
-	if twin := findTwin(v, next); twin != nil {
+	if twin := findDuplicate(v, next); twin != nil {
 		return model.Errorf(model.AlreadyExists, "%s is already registered at %s: change it with muster service update %s",
 			twin.Name, naming.Endpoint(twin.Address(), twin.Port), twin.ID)
 	}
@@ -146,12 +148,16 @@ func (c externalChange) admit(p model.Principal, v View, before, next *model.Ser
 		return model.Errorf(model.Forbidden, "the server would send a secret to %s: only an ADMIN key may add or change "+
 			"such a check, or the address and port of its service", next.Address())
 	}
-	return cmp.Or(
-		c.area.checkTarget(next),
-		core.RequireCheckSecrets(v, model.DefaultProject, next.Checks),
-		c.checkEntries(v, next),
-		checkExternalLimits(v, before, next),
-	)
+	if err := c.area.checkTarget(next); err != nil {
+		return err
+	}
+	if err := core.RequireCheckSecrets(v, model.DefaultProject, next.Checks); err != nil {
+		return err
+	}
+	if err := c.checkEntries(v, next); err != nil {
+		return err
+	}
+	return checkExternalLimits(v, before, next)
 }
 
 // redirectsSecret reports whether a check would send a secret in a request that it has not sent before.
@@ -163,7 +169,7 @@ func redirectsSecret(before, next *model.Service) bool {
 	})
 }
 
-// checkTarget refuses early what PermitDial would refuse at each check. It resolves no names.
+// checkTarget refuses an address to which the server's checks may not connect. It resolves no names: PermitDial tests their addresses at each run.
 func (r *Area) checkTarget(s *model.Service) error {
 	address, _ := netip.ParseAddr(s.Address())
 	if s.Address() == "localhost" {

@@ -11,11 +11,11 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// leaseClock has since when this leader has seen each check fail with nothing to excuse it. It is not stored, so a new
+// leaseClock holds when this leader first saw each failure that counts towards a removal. It is not stored, so a new
 // leader counts from its own start. Only RemoveExpiredLeases uses it.
 type leaseClock map[failure]time.Time
 
-// failure is one time in which a check is CRITICAL.
+// failure is one period in which a check is CRITICAL.
 type failure struct {
 	service model.ServiceID
 	check   string
@@ -24,9 +24,9 @@ type failure struct {
 
 // RemoveExpiredLeases removes the services of which a check has been CRITICAL for their RemoveAfter. One goroutine has
 // to call it regularly.
-func RemoveExpiredLeases(ctx context.Context, r *Area) {
+func (r *Area) RemoveExpiredLeases(ctx context.Context) {
 	now, clock := time.Now(), leaseClock{}
-	for _, f := range r.unexcusedFailures(r.View()) {
+	for _, f := range r.failuresTowardsRemoval(r.View()) {
 		clock[f] = now
 		if since, known := r.leases[f]; known {
 			clock[f] = since
@@ -35,20 +35,23 @@ func RemoveExpiredLeases(ctx context.Context, r *Area) {
 	r.leases = clock
 	r.CommitStep(ctx, "remove services whose checks have failed for too long", func(v View, w *Writes) error {
 		var removed model.ServiceID
-		for _, f := range r.unexcusedFailures(v) {
+		for _, f := range r.failuresTowardsRemoval(v) {
 			s := v.Service(f.service)
-			if since, known := clock[f]; known && now.Sub(since) >= s.RemoveAfter && s.ID != removed {
+			since, known := clock[f]
+			hasExpired := known && now.Sub(since) >= s.RemoveAfter
+			if hasExpired && s.ID != removed {
 				removed = s.ID
-				r.BeginRemoval(v, w, s,
-					fmt.Sprintf("removed because its check %s was CRITICAL for %s", f.check, phrase.Span(s.RemoveAfter)))
+				reason := fmt.Sprintf("removed because its check %s was CRITICAL for %s",
+					f.check, phrase.Span(s.RemoveAfter))
+				r.BeginRemoval(v, w, s, reason)
 			}
 		}
 		return nil
 	})
 }
 
-// unexcusedFailures returns the failures that count towards a removal, in order of their services.
-func (r *Area) unexcusedFailures(v View) (failures []failure) {
+// failuresTowardsRemoval returns the failures that count towards a removal, in order of their services.
+func (r *Area) failuresTowardsRemoval(v View) (failures []failure) {
 	if v.Holds(model.Brake) || state.IsCutOff(v) {
 		return nil
 	}
@@ -61,7 +64,8 @@ func (r *Area) unexcusedFailures(v View) (failures []failure) {
 		for _, result := range s.CheckResults {
 			latest := r.CheckOutputs.latest(s.ID, result.Name) // empty until this leader has a result
 			if result.Status == model.CheckCritical && latest.Status == result.Status {
-				failures = append(failures, failure{s.ID, result.Name, core.ValueOrZero(result.Since).UnixMicro()})
+				since := core.ValueOrZero(result.Since).UnixMicro()
+				failures = append(failures, failure{service: s.ID, check: result.Name, since: since})
 			}
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // SetMaintenance begins, changes or ends the maintenance of a service, or of the present services of a node.
 // CONFLICT: the service is a replica, or is being removed.
-func SetMaintenance(ctx context.Context, r *Area, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
+func (r *Area) SetMaintenance(ctx context.Context, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
 	if err := in.Validate(); err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func selectForMaintenance(ctx context.Context, v View, in model.SetMaintenanceIn
 	case err != nil:
 		return nil, err
 	case s.Status == model.ServiceUnknown:
-		return nil, unadopted(s)
+		return nil, notAdoptedError(s)
 	case s.Status == model.ServiceRemoving:
 		return nil, model.Errorf(model.Conflict, "service %s is being removed: it needs no maintenance", s.ID)
 	}
@@ -110,7 +110,7 @@ func endMaintenance(w *Writes, s *model.Service, reason string) *model.Service {
 }
 
 // EndDueMaintenance ends each maintenance whose time is over. It has to be called regularly.
-func EndDueMaintenance(ctx context.Context, r *Area) {
+func (r *Area) EndDueMaintenance(ctx context.Context) {
 	r.CommitStep(ctx, "end the maintenance of services", func(v View, w *Writes) error {
 		for s := range state.TimedMaintenances(v) {
 			if !r.Opts.Now().Before(*s.Maintenance.Until) {

@@ -11,14 +11,14 @@ func (r *Area) StopParkedService(v View, w *Writes, s *model.Service, drain bool
 	if drain {
 		next.DrainUntil = drainService(v, s, v.AnyInstance(s.InstanceID), state.Stamp(r.Opts.Now()))
 	}
-	reason := r.draining("a stop was requested", next.DrainUntil)
+	reason := r.withDrainTime("a stop was requested", next.DrainUntil)
 	MarkStopping(next, reason)
 	w.AssignService(next, reason)
 }
 
 // StopParkedInstance stops the instance of a parked replica whose program has ended.
 func (r *Area) StopParkedInstance(v View, w *Writes, s *model.Service) {
-	r.stop(v, w, v.AnyInstance(s.InstanceID), "its service was stopped")
+	r.beginStop(v, w, v.AnyInstance(s.InstanceID), "its service was stopped")
 }
 
 // ResumeParked starts a parked replica in its instance. next is a new service with the settings that it gets. After an
@@ -31,10 +31,10 @@ func (r *Area) ResumeParked(v View, w *Writes, parked, next *model.Service) erro
 	if ports := parked.Ports(); len(ports) > 0 { // a restart keeps the ports that were assigned
 		next.SetPorts(ports)
 	}
-	if err := r.givePort(v, next, i); err != nil {
+	if err := r.assignNodePorts(v, next, i); err != nil {
 		return err
 	}
-	if _, err := r.begin(v, w, i, "a start was requested"); err != nil {
+	if _, err := r.startGeneration(v, w, i, "a start was requested"); err != nil {
 		return err
 	}
 	w.AssignService(next, "a start was requested")

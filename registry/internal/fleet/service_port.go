@@ -9,8 +9,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// givePort assigns the requested node ports to a service, and free ones where it requests any.
-func (r *Area) givePort(v View, s *model.Service, i *model.Instance) error {
+// assignNodePorts assigns the requested node ports to a service, and free ones where it requests any.
+func (r *Area) assignNodePorts(v View, s *model.Service, i *model.Instance) error {
 	if i.NodeUID == "" {
 		return nil
 	}
@@ -33,8 +33,8 @@ func (r *Area) givePort(v View, s *model.Service, i *model.Instance) error {
 	return nil
 }
 
-// portTaken returns the error for a second service with the port of another in the same instance.
-func portTaken(other *model.Service) error {
+// portTakenError returns the error for a second service with the port of another in the same instance.
+func portTakenError(other *model.Service) error {
 	advice := "choose another port"
 	if other.Status == model.ServiceRemoving {
 		advice = "wait until its removal has finished"
@@ -43,7 +43,7 @@ func portTaken(other *model.Service) error {
 	return &model.Error{Code: model.Conflict, Field: "port", Message: message}
 }
 
-// portRefusal returns why a node cannot take services, which may be nil, because muster needs their port; or "".
+// portRefusal returns the reason if muster itself needs a port that services request on a node, or "". It skips nil services.
 func portRefusal(v View, n *model.Node, services ...*model.Service) string {
 	for _, p := range n.ReservedPorts() {
 		for _, s := range services {
@@ -62,7 +62,8 @@ func portRefusal(v View, n *model.Node, services ...*model.Service) string {
 
 func hasPort(mappings []model.PortMapping, p model.NodePort) bool {
 	return slices.ContainsFunc(mappings, func(m model.PortMapping) bool {
-		return m.Port != 0 && m.NodePort().Protocol == p.Protocol && m.Port <= p.Port && p.Port < m.Port+m.Size()
+		isInRange := m.Port <= p.Port && p.Port < m.Port+m.Size()
+		return m.Port != 0 && m.NodePort().Protocol == p.Protocol && isInRange
 	})
 }
 

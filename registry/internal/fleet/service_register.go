@@ -9,8 +9,7 @@ import (
 )
 
 // RegisterService adds a process that already runs in an instance or elsewhere as a service. It is checked and
-// published like a deployed service, but never started or stopped. checkEntries must accept an external service, and
-// that of a NODE key.
+// published like a deployed service, but never started or stopped. checkEntries validates the discovery entries of an external service, and of one that a NODE key registers.
 func (r *Area) RegisterService(
 	ctx context.Context, in model.RegisterServiceInput, checkEntries func(View, *model.Service) error,
 ) (*model.Service, int64, error) {
@@ -25,7 +24,8 @@ func (r *Area) RegisterService(
 		s := r.NewService(v, complete)
 		s.Announced, s.RemoveAfter = true, in.RemoveAfter
 		if in.IsExternal() {
-			return externalChange{r, &in, checkEntries}.register(ctx, v, w, s)
+			change := externalChange{area: r, input: &in, checkEntries: checkEntries}
+			return change.register(ctx, v, w, s)
 		}
 		existing, err := existingRegistration(v, &in)
 		if err != nil {
@@ -34,7 +34,7 @@ func (r *Area) RegisterService(
 		if existing != nil {
 			return existing, RequireOwnService(ctx, v, existing)
 		}
-		i, err := hosting(v, in.InstanceID, s)
+		i, err := findHostInstance(v, in.InstanceID, s)
 		if err != nil {
 			return nil, err
 		}
@@ -42,7 +42,7 @@ func (r *Area) RegisterService(
 			return nil, err
 		}
 		if model.PrincipalOf(ctx).Role != model.NodeAgent {
-			return s, r.put(v, w, s, i)
+			return s, r.storeNewService(v, w, s, i)
 		}
 		v.Scope = state.Scope{} // the key sees no apps, but must respect their names and ports
 		if err := setRegistrant(ctx, v, s, i); err != nil {
@@ -83,8 +83,8 @@ func setRegistrant(ctx context.Context, v View, s *model.Service, i *model.Insta
 	return nil
 }
 
-// nameTaken returns the error for a second service with the name of another in the same instance.
-func nameTaken(other *model.Service) error {
+// nameTakenError returns the error for a second service with the name of another in the same instance.
+func nameTakenError(other *model.Service) error {
 	advice := "remove that service"
 	if other.Announced {
 		advice = "change that service with muster service update " + string(other.ID)
@@ -109,7 +109,7 @@ func RequireOwnService(ctx context.Context, v View, s *model.Service) error {
 	if p.Role != model.NodeAgent {
 		return nil
 	}
-	// What was found on a node is described only by that node, and may own its instance.
+	// A service that was found on a node can claim any registrant, and its removal may terminate its instance.
 	if !s.RegisteredByNode() || s.OwnsInstance {
 		return model.Errorf(model.Forbidden,
 			"the key %s (%s) may change only services that its node has registered: use an OPERATOR key for %s",

@@ -87,8 +87,8 @@ func FindOwnLease(v View, p model.Principal, given model.ServiceID) (*model.Serv
 	return nil, refuseRegistrar(p, "change only the services that it has registered")
 }
 
-// checkLease refuses what a REGISTRAR may not ask for.
-func checkLease(p model.Principal, s *model.Service) error {
+// checkRegistrarRights refuses what a REGISTRAR may not ask for.
+func checkRegistrarRights(p model.Principal, s *model.Service) error {
 	switch {
 	case !p.Scope.HasService(s.Name):
 		return refuseRegistrar(p, "not register the service "+s.Name+": its scope excludes it")

@@ -14,8 +14,8 @@ import (
 
 // UpdateService changes a registered service, with the checks of RegisterService. Its generation stays, so that its
 // node interrupts only what has changed.
-func UpdateService(
-	ctx context.Context, r *Area, in model.UpdateServiceInput, checkEntries func(View, *model.Service) error,
+func (r *Area) UpdateService(
+	ctx context.Context, in model.UpdateServiceInput, checkEntries func(View, *model.Service) error,
 ) (*model.Service, int64, error) {
 	return r.changeService(ctx, in.ID, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
 		if err := cmp.Or(RequireOwnService(ctx, v, s), checkRegistered(s)); err != nil {
@@ -63,7 +63,7 @@ func checkRegistered(s *model.Service) error {
 	case s.Replica != nil:
 		return model.Errorf(model.Conflict, "service %s is a replica: change its app with muster deploy or muster up", s.ID)
 	case s.Status == model.ServiceUnknown:
-		return unadopted(s)
+		return notAdoptedError(s)
 	case !s.Announced:
 		return model.Errorf(model.Conflict,
 			"service %s was deployed, and only registered services can be updated: remove it, and deploy it again", s.ID)
@@ -75,7 +75,7 @@ func checkRegistered(s *model.Service) error {
 
 // admitUpdate checks an updated service against its instance and node, and assigns its new node ports.
 func (r *Area) admitUpdate(ctx context.Context, v View, next *model.Service) (*model.Instance, error) {
-	i, err := hosting(v, next.InstanceID, next)
+	i, err := findHostInstance(v, next.InstanceID, next)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (r *Area) admitUpdate(ctx context.Context, v View, next *model.Service) (*m
 	if err := admitCheckSecrets(ctx, v, i.ID, next.Checks); err != nil {
 		return nil, err
 	}
-	return i, r.givePort(v, next, i)
+	return i, r.assignNodePorts(v, next, i)
 }
 
 // mergeUpdate returns the input that would register a service with its updated settings.

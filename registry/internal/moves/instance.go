@@ -79,13 +79,13 @@ func checkNoHostData(i *model.Instance) error {
 
 func (r *Area) checkInstanceFits(v View, m *state.Move, arriving []string) error {
 	arrival := fleet.Arrival{Volumes: arriving, Node: m.Target, Refuse: whyNoTransfer}
-	return fleet.CheckArrival(r.uses.Fleet, v, v.AnyInstance(m.Instance), arrival)
+	return r.uses.Fleet.CheckArrival(v, v.AnyInstance(m.Instance), arrival)
 }
 
 // awaitInstance starts the instance of a move on the new node, or on its own after a failure, and ends the move.
 func (r *Area) awaitInstance(v View, w *Writes, m *state.Move) error {
 	i := v.AnyInstance(m.Instance)
-	fleet.Resume(r.uses.Fleet, v, w, i)
+	r.uses.Fleet.Resume(v, w, i)
 	if m.Status == model.MoveReturning {
 		return r.setStep(w, m, model.MoveFailed, m.StatusReason)
 	}

@@ -19,7 +19,7 @@ func (r *Area) Assignments(ctx context.Context, uid model.NodeUID, incarnation i
 	if err != nil {
 		return nil, err
 	}
-	return r.assign(v, n, slices.Collect(v.InstancesOn(uid))), nil
+	return r.nodeAssignments(v, n, slices.Collect(v.InstancesOn(uid))), nil
 }
 
 // beginFetch renews the leases of a node, and returns the state from which its assignments are made.
@@ -40,9 +40,9 @@ func (r *Area) beginFetch(ctx context.Context, uid model.NodeUID, incarnation in
 	return v, n, err
 }
 
-// assign returns the assignments of a node with some of its instances, among which must be all that mount volumes.
+// nodeAssignments returns the assignments of a node for the given instances, which must include all that mount volumes.
 // If an assignment can change without a change of its instance or its services, isVolatile must know it.
-func (r *Area) assign(v View, n *model.Node, instances []*model.Instance) *model.Assignments {
+func (r *Area) nodeAssignments(v View, n *model.Node, instances []*model.Instance) *model.Assignments {
 	desired := v.Allocation(n.UID).DesiredRevision
 	a := &model.Assignments{
 		Epoch:           v.Meta().Lineage.Label(desired),
@@ -53,10 +53,15 @@ func (r *Area) assign(v View, n *model.Node, instances []*model.Instance) *model
 	now := r.Opts.Now()
 	for _, i := range instances {
 		// The services of an UNKNOWN instance continue until an operator adopts or terminates the instance.
-		if i.Status != model.Terminated && (i.Status != model.Unknown || len(v.ServicesOf(i.ID)) > 0) {
-			assigned := withJobRun(v, i, assignment(v, i, now))
-			a.Instances = append(a.Instances, withUserNamespace(n, withIsolation(v, n, assigned)))
+		isUnknownAndEmpty := i.Status == model.Unknown && len(v.ServicesOf(i.ID)) == 0
+		if i.Status == model.Terminated || isUnknownAndEmpty {
+			continue
 		}
+		assigned := instanceAssignment(v, i, now)
+		assigned = withJobRun(v, i, assigned)
+		assigned = withIsolation(v, n, assigned)
+		assigned = withUserNamespace(n, assigned)
+		a.Instances = append(a.Instances, assigned)
 	}
 	for _, p := range r.participants {
 		p.Assign(v, n, a)
@@ -64,7 +69,8 @@ func (r *Area) assign(v View, n *model.Node, instances []*model.Instance) *model
 	return a
 }
 
-func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
+// instanceAssignment returns what a node needs to know to run an instance and its services.
+func instanceAssignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 	longest := time.Duration(0)
 	services := v.ServicesOf(i.ID)
 	var runtime model.Runtime
@@ -86,14 +92,15 @@ func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 	if s := core.ReplicaIn(v, i); s == nil || s.Replica.Number == 0 {
 		app = ""
 	}
+	mustNotStart := i.Status == model.Stopped || i.Status == model.Failed || i.Status == model.Unknown
+	ownsInstance := func(s *model.Service) bool { return s.OwnsInstance }
 	return &model.Assignment{
 		ID: i.ID, Generation: i.Generation, Machine: i.Machine, Desired: i.Desired,
-		Ended: i.Desired == model.WantRunning &&
-			(i.Status == model.Stopped || i.Status == model.Failed || i.Status == model.Unknown),
-		Name: i.Name, BaseImage: i.BaseImage, ImageDigest: i.ImageDigest, Command: i.Command, Env: i.Env,
+		Ended: i.Desired == model.WantRunning && mustNotStart,
+		Name:  i.Name, BaseImage: i.BaseImage, ImageDigest: i.ImageDigest, Command: i.Command, Env: i.Env,
 		CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB, Addr: addr, Volumes: i.Volumes, DiskLimitMB: i.DiskLimitMB,
 		Entrypoint: i.Entrypoint, Capabilities: i.AddedCapabilities, Lease: i.Lease,
-		Idle:  slices.ContainsFunc(services, func(s *model.Service) bool { return s.OwnsInstance }),
+		Idle:  slices.ContainsFunc(services, ownsInstance),
 		Drain: fleet.DrainTimeLeft(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
 		Runtime: runtime, StartsOffline: startsOffline(v, i, services), Project: project, App: app,
 		FirstBoot: i.FirstBoot, Rescue: i.Rescue, Nesting: i.Nesting,
@@ -107,7 +114,8 @@ func withIsolation(v View, n *model.Node, a *model.Assignment) *model.Assignment
 		return a
 	}
 	a.Runtime.Internal = new(true)
-	a.StartsOffline = a.StartsOffline && state.CopyNamed(v, a.Project) == nil // the agent after a boot may be older
+	// The agent after a boot may be older.
+	a.StartsOffline = a.StartsOffline && state.CopyNamed(v, a.Project) == nil
 	if a.Desired == model.WantRunning && !slices.Contains(n.Features, model.FeatureIsolation) {
 		a.Desired = model.WantStopped
 	}
@@ -139,13 +147,13 @@ func serviceAssignments(v View, services []*model.Service, now time.Time) []*mod
 		if s.Gone() {
 			continue
 		}
-		standby := s.Replica != nil && !state.GetsRequests(s.Replica) || v.AnyInstance(s.InstanceID).Isolated
+		getsNoRequests := s.Replica != nil && !state.GetsRequests(s.Replica)
+		standby := getsNoRequests || v.AnyInstance(s.InstanceID).Isolated
 		env := core.ProcessEnv(v, s)
 		assigned := &model.ServiceAssignment{
-			ID: s.ProcessID(), Generation: s.Generation, Name: s.Name, Desired: s.Desired, Announced: onlyWatched(s),
-			Drain: fleet.DrainTimeLeft(s.DrainUntil, s.DrainFor, now),
-			Ended: s.Desired == model.WantRunning &&
-				(s.Status == model.ServiceStopped || s.Status == model.ServiceFailed),
+			ID: s.ProcessID(), Generation: s.Generation, Name: s.Name, Desired: s.Desired, Announced: isOnlyWatched(s),
+			Drain:     fleet.DrainTimeLeft(s.DrainUntil, s.DrainFor, now),
+			Ended:     s.Desired == model.WantRunning && hasExited(s.Status),
 			DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, Env: env, User: s.User, Dir: s.Dir,
 			Port: s.Port, Publish: s.Publish, Checks: s.Checks, Restart: s.Restart, StopSignal: s.StopSignal,
 			Record: recordOf(v, s), MissingEnv: missingEnv(s, env),
@@ -164,8 +172,8 @@ func serviceAssignments(v View, services []*model.Service, now time.Time) []*mod
 	return out
 }
 
-// onlyWatched reports whether a node should check and expose a service without managing its process.
-func onlyWatched(s *model.Service) bool {
+// isOnlyWatched reports whether a node should check and expose a service without managing its process.
+func isOnlyWatched(s *model.Service) bool {
 	if s.Process != "" && s.Desired == model.WantTerminated {
 		return false // its node has a process to end, even if the service was announced
 	}

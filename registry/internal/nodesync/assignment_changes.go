@@ -33,7 +33,7 @@ type lastAnswer struct {
 }
 
 // AssignmentChanges returns how the assignments of a node differ from the answer with the tag since. Unless that was
-// the last one that the node has received, it returns all. Its errors are those of Assignments.
+// the last one that the node has received, it returns all. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it must stop.
 func (r *Area) AssignmentChanges(
 	ctx context.Context, uid model.NodeUID, incarnation int64, since string,
 ) (*model.AssignmentChanges, error) {
@@ -67,7 +67,7 @@ func (r *Area) AssignmentChanges(
 		next.base.base, next.base.completeAt = nil, next.completeAt
 	}
 	maps.Copy(next.filters, last.filters)
-	a, assigned := r.assign(v, n, instances), map[model.InstanceID]bool{}
+	a, assigned := r.nodeAssignments(v, n, instances), map[model.InstanceID]bool{}
 	for _, wanted := range a.Instances {
 		assigned[wanted.ID] = true
 		next.filters[wanted.Project] = filterOf(v, wanted.Project)
@@ -103,8 +103,12 @@ func (last *lastAnswer) withTag(tag string) *lastAnswer {
 
 // outdated returns the instances whose assignments may differ by now, if that is known. last may be nil.
 func (last *lastAnswer) outdated(v View, n *model.Node) (_ []*model.Instance, known bool) {
-	if last == nil || time.Now().After(last.completeAt) ||
-		last.lineage != v.Meta().Lineage || last.drill != core.IsDrill(v) || !slices.Equal(last.features, n.Features) {
+	if last == nil || time.Now().After(last.completeAt) {
+		return nil, false
+	}
+	affectsAll := last.lineage != v.Meta().Lineage || last.drill != core.IsDrill(v) ||
+		!slices.Equal(last.features, n.Features)
+	if affectsAll {
 		return nil, false
 	}
 	for project, was := range last.filters {
@@ -123,7 +127,7 @@ func isVolatile(v View, a *model.Assignment) bool {
 		v.RunIn(v.AnyInstance(a.ID)) != nil
 }
 
-// instancesWithIDs returns those that exist, each once and in order of their number.
+// instancesWithIDs returns the instances that still exist, each once and in order of their number.
 func instancesWithIDs(v View, ids []model.InstanceID) (all []*model.Instance) {
 	slices.SortFunc(ids, func(a, b model.InstanceID) int {
 		return cmp.Compare(state.SequenceNumber(string(a)), state.SequenceNumber(string(b)))

@@ -15,9 +15,9 @@ func reportedName(m *model.InstanceReportInput) string {
 	return cmp.Or(m.Name, m.Machine)
 }
 
-// renamed returns an instance with the name that its agent reports, if it was found before its agent was upgraded to a
+// applyReportedName returns an instance with the name that its agent reports, if it was found before its agent was upgraded to a
 // version that reports names.
-func renamed(w *Writes, i *model.Instance, m *model.InstanceReportInput) *model.Instance {
+func applyReportedName(w *Writes, i *model.Instance, m *model.InstanceReportInput) *model.Instance {
 	name := reportedName(m)
 	if i.Name != i.Machine || m.Machine != i.Machine || name == i.Name {
 		return i

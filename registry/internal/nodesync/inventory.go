@@ -55,8 +55,9 @@ func (r *Area) mergeReport(v View, n *model.Node, in *model.ReportInstancesInput
 	}
 	stored, _ := r.inventories.Load(n.UID)
 	last, _ := stored.(*inventory)
-	if last == nil || last.lineage != next.lineage || hasLostHistory(v, in) || u.ReportSequence != in.Since ||
-		last.mark != (state.ReportMark{UID: n.UID, Incarnation: in.Incarnation, Sequence: in.Since}) {
+	predecessor := state.ReportMark{UID: n.UID, Incarnation: in.Incarnation, Sequence: in.Since}
+	hasPredecessor := last != nil && last.lineage == next.lineage && last.mark == predecessor
+	if !hasPredecessor || u.ReportSequence != in.Since || hasLostHistory(v, in) {
 		return nil, excerpt{}, model.Errorf(model.Conflict,
 			"the server does not have report %d of node %s: send a complete report", in.Since, n.ID)
 	}
@@ -133,7 +134,10 @@ func (o *inventory) changesSince(v View, last *inventory, in *model.ReportInstan
 // isAsAssigned reports whether a machine and its services have the ids and the places that the server gave them.
 func isAsAssigned(v View, uid model.NodeUID, m *model.InstanceReportInput) bool {
 	i := v.AnyInstance(m.ID)
-	if i == nil || i.NodeUID != uid || i.Status == model.Terminated || diskPrefix(i.Machine) != diskPrefix(m.Machine) {
+	if i == nil || i.NodeUID != uid || i.Status == model.Terminated {
+		return false
+	}
+	if diskPrefix(i.Machine) != diskPrefix(m.Machine) {
 		return false
 	}
 	return !slices.ContainsFunc(m.Services, func(reported model.ServiceReportInput) bool {
@@ -142,7 +146,7 @@ func isAsAssigned(v View, uid model.NodeUID, m *model.InstanceReportInput) bool 
 	})
 }
 
-// hasLostHistory reports whether the epochs in a report matter. A report of changes does not keep them up to date.
+// hasLostHistory reports whether a report refers to changes that the server has lost by a restore from a backup. Then its epochs matter, which only a complete report keeps up to date.
 func hasLostHistory(v View, in *model.ReportInstancesInput) bool {
 	return slices.ContainsFunc(labelsOf(in), func(l state.Label) bool {
 		return v.Meta().Lineage.Fork(l, v.Head().Revision) != nil

@@ -5,8 +5,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// miss updates an instance that is absent from its node's report, although the node must have it.
-func (r *Area) miss(v View, w *Writes, i *model.Instance) {
+// markMissing updates an instance that is absent from its node's report, although the node must have it.
+func (r *Area) markMissing(v View, w *Writes, i *model.Instance) {
 	next := i.Clone()
 	switch i.Status {
 	case model.Terminating:
@@ -41,7 +41,9 @@ func missingReason(v View, i *model.Instance) string {
 	if i.StartedAt != nil || i.Status == model.Running || i.Status == model.Lost {
 		return "its node no longer has it"
 	}
-	if former := v.Meta().Lineage.Former; len(former) > 0 && i.DesiredRevision <= former[len(former)-1].Revision {
+	former := v.Meta().Lineage.Former
+	predatesRestore := len(former) > 0 && i.DesiredRevision <= former[len(former)-1].Revision
+	if predatesRestore {
 		return "its node does not have it: it was never launched there, " +
 			"or was terminated after the restored backup was created; " +
 			"start it or terminate it"

@@ -8,7 +8,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// recognition is the result of matching a reported machine with the registry's instances.
+// recognition is the result of matching a reported machine with the server's instances. A lost history
+// consists of the changes that the server had made after the backup from which it was restored.
 type recognition int
 
 const (
@@ -18,9 +19,9 @@ const (
 	isRejoined                     // of a persistent instance whose node was forgotten
 )
 
-// recognised returns the instance of a reported machine. Its id alone is not sufficient after a restore from a backup,
+// recogniseMachine returns the instance of a reported machine. Its id alone is not sufficient after a restore from a backup,
 // because the lost history may have issued the same id for another instance.
-func (r *Area) recognised(
+func (r *Area) recogniseMachine(
 	v View, n *model.Node, here map[string]*model.Instance, m *model.InstanceReportInput,
 ) (*model.Instance, recognition) {
 	switch i := persistentInstanceOf(v, m); {
@@ -34,16 +35,17 @@ func (r *Area) recognised(
 	fork := v.Meta().Lineage.Fork(state.ParseLabel(m.Epoch), v.Head().Revision)
 	if i := here[core.DiskName(m.Machine)]; i != nil {
 		if i.ID == m.ID && number > r.issued(v, n, fork, model.InstanceSequence) {
-			return nil, isFound // i was created after the backup and has not been launched yet
+			return nil, isFound // the instance was created after the backup and has not been launched yet
 		}
 		return i, isOurs
 	}
-	if !named || fork != nil && fork.Sequences == nil || number > r.issued(v, n, fork, model.InstanceSequence) {
+	hasUnknownHistory := fork != nil && fork.Sequences == nil
+	if !named || hasUnknownHistory || number > r.issued(v, n, fork, model.InstanceSequence) {
 		return nil, isFound
 	}
 	i := v.Instance(m.ID)
 	switch {
-	case writtenOff(i):
+	case isPresumedTerminated(i):
 		return nil, isFound // it is unknown whether it was to be terminated
 	case fork != nil:
 		return nil, isFound // the instance with this id is deleted, has another disk, or is on another node
@@ -67,9 +69,9 @@ func (r *Area) issued(v View, n *model.Node, fork *model.ServerStart, sequence s
 	return highest
 }
 
-// applied returns a function that reports whether the node's agent has applied the assignments of a revision of the
+// appliedRevisions returns a function that reports whether the node's agent has applied the assignments of a revision of the
 // present history.
-func (r *Area) applied(v View, n *model.Node, in *model.ReportInstancesInput) func(revision int64) bool {
+func (r *Area) appliedRevisions(v View, n *model.Node, in *model.ReportInstancesInput) func(revision int64) bool {
 	l := v.Meta().Lineage
 	fork := l.Fork(state.ParseLabel(in.Epoch), v.Head().Revision)
 	if in.Epoch == "" && len(l.Former) > 0 && r.heartbeats.Beats.OwesReport(n.UID) {
@@ -79,15 +81,21 @@ func (r *Area) applied(v View, n *model.Node, in *model.ReportInstancesInput) fu
 		return func(revision int64) bool { return revision > 0 && revision <= last.Revision }
 	}
 	return func(revision int64) bool {
-		return in.AppliedRevision >= revision && (fork == nil || fork.Revision > 0 && revision <= fork.Revision)
+		if in.AppliedRevision < revision {
+			return false
+		}
+		if fork == nil {
+			return true
+		}
+		return fork.Revision > 0 && revision <= fork.Revision
 	}
 }
 
-// caughtUp updates an instance that the lost history started again after the backup to the generation that its node
-// has.
-func (r *Area) caughtUp(v View, w *Writes, i *model.Instance, m *model.InstanceReportInput) *model.Instance {
+// adoptGeneration gives an instance the generation that its node has, if it was restarted after the backup from which the server was restored.
+func (r *Area) adoptGeneration(v View, w *Writes, i *model.Instance, m *model.InstanceReportInput) *model.Instance {
 	fork := v.Meta().Lineage.Fork(state.ParseLabel(m.Epoch), v.Head().Revision)
-	if fork == nil || m.Generation <= i.Generation || i.Status == model.Terminating || i.Status == model.Unknown {
+	wasRestarted := fork != nil && m.Generation > i.Generation
+	if !wasRestarted || i.Status == model.Terminating || i.Status == model.Unknown {
 		return i
 	}
 	next := i.Clone()
@@ -101,9 +109,9 @@ func (r *Area) caughtUp(v View, w *Writes, i *model.Instance, m *model.InstanceR
 	return next
 }
 
-// makeRoom gives instances that are not on their node yet another machine name or address if a found machine has
+// resolveConflicts gives instances that are not on their node yet another machine name or address if a found machine has
 // theirs. It marks them as reported, because they cannot be in the report yet.
-func (r *Area) makeRoom(
+func (r *Area) resolveConflicts(
 	v View, w *Writes, n *model.Node, found []*model.Instance, reported map[model.InstanceID]bool,
 ) {
 	disks, addresses := map[string]bool{}, map[string]bool{}
@@ -115,7 +123,8 @@ func (r *Area) makeRoom(
 		younger := r.start != nil && r.heartbeats.Beats.OwesReport(n.UID) &&
 			number > r.start.Sequences[model.InstanceSequence]
 		named := disks[core.DiskName(i.Machine)]
-		if i.Status == model.Terminated || !named && !(younger && addresses[i.Addr]) {
+		hasConflict := named || (younger && addresses[i.Addr])
+		if i.Status == model.Terminated || !hasConflict {
 			continue
 		}
 		reported[i.ID] = true

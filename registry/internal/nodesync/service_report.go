@@ -2,14 +2,11 @@ package nodesync
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/text/redact"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
@@ -17,10 +14,11 @@ import (
 )
 
 // observe updates an instance's services from a report about a running machine. In all other cases their status follows
-// from that of the instance. An instance that restarts may have two machines while the former one drains. applied says
+// from that of the instance. An instance that restarts may have two machines while the previous one drains. hasApplied says
 // whether the agent knew the assignments of a revision.
 func (f *finder) observe(i *model.Instance, m *model.InstanceReportInput, applied func(revision int64) bool) {
-	runs := m.Status == model.Running && reportedStatus(i, m) == model.Running && i.Desired == model.WantRunning
+	runs := m.Status == model.Running && reportedStatus(i, m) == model.Running &&
+		i.Desired == model.WantRunning
 	for k := range m.Services {
 		s := f.present[m.Services[k].ID]
 		if s == nil || s.InstanceID != i.ID || s.Status == model.ServiceUnknown {
@@ -32,7 +30,7 @@ func (f *finder) observe(i *model.Instance, m *model.InstanceReportInput, applie
 		}
 		s = f.caughtUp(s, m, &m.Services[k])
 		if runs && !i.Rescue {
-			f.r.observeService(f.w, i, s, &m.Services[k], applied(s.DesiredRevision))
+			f.r.applyServiceReport(f.w, i, s, &m.Services[k], applied(s.DesiredRevision))
 		}
 	}
 }
@@ -58,9 +56,9 @@ func servicesIn(in *model.ReportInstancesInput) map[model.ServiceID]bool {
 	return there
 }
 
-// endServices completes the removal of services that are gone from the node. It reports whether that begins the
+// completeRemovals completes the removal of services that are gone from the node. It reports whether that begins the
 // termination of the instance.
-func (r *Area) endServices(v View, w *Writes, i *model.Instance, gone func(*model.Service) bool) (ends bool) {
+func (r *Area) completeRemovals(v View, w *Writes, i *model.Instance, gone func(*model.Service) bool) (ends bool) {
 	for _, s := range v.ServicesOf(i.ID) {
 		if s.Status != model.ServiceRemoving || !gone(s) {
 			continue
@@ -80,12 +78,12 @@ func (r *Area) endServices(v View, w *Writes, i *model.Instance, gone func(*mode
 	return ends
 }
 
-// observeService updates a service from the report about its present generation. isFresh: the agent made the report
+// applyServiceReport updates a service from the report about its present generation. isFresh: the agent made the report
 // after it had received the service's latest assignment.
-func (r *Area) observeService(
+func (r *Area) applyServiceReport(
 	w *Writes, i *model.Instance, s *model.Service, m *model.ServiceReportInput, isFresh bool,
 ) {
-	if m.Generation != s.Generation || !observable(m.Status) {
+	if m.Generation != s.Generation || !isAgentStatus(m.Status) {
 		return // the agent has not applied the desired state yet, or has not noticed that the instance runs
 	}
 	checks := slices.Clone(m.Checks)
@@ -95,12 +93,7 @@ func (r *Area) observeService(
 	r.fleet.CheckOutputs.Store(s.ID, checks)
 	next := s.Clone()
 	now := state.Stamp(r.Opts.Now())
-	next.Status = m.Status
-	if s.Desired == model.WantStopped && m.Status != model.ServiceStopped && m.Status != model.ServiceFailed {
-		next.Status = model.ServiceStopping
-	} else if s.Desired == model.WantStopped {
-		next.Status = model.ServiceStopped
-	}
+	next.Status = reportedServiceStatus(s, m.Status)
 	next.Restarts, next.PID, next.ExitCode = m.Restarts, m.PID, m.ExitCode
 	if next.SHA256 == "" { // the first deployment fixes the checksum
 		next.SHA256 = m.SHA256
@@ -109,14 +102,14 @@ func (r *Area) observeService(
 	next.Health, next.HealthReason = m.Health, m.HealthReason
 	next.SetReason(reportedReason(r.View(), i, s, m))
 	next.Health = state.HealthOf(next)
-	if next.Status == model.ServiceRunning || next.Status == model.ServiceStopped ||
-		next.Status == model.ServiceFailed {
+	if next.Status == model.ServiceRunning || hasExited(next.Status) {
 		next.DrainUntil = nil
 	}
+	isNewProcess := s.Status != model.ServiceRunning || !core.EqualPointees(s.PID, m.PID)
 	switch {
-	case next.Status == model.ServiceRunning && (s.Status != model.ServiceRunning || !core.EqualPointees(s.PID, m.PID)):
+	case next.Status == model.ServiceRunning && isNewProcess:
 		next.StartedAt, next.EndedAt = &now, nil
-	case (next.Status == model.ServiceStopped || next.Status == model.ServiceFailed) && s.Status != next.Status:
+	case hasExited(next.Status) && s.Status != next.Status:
 		next.EndedAt = &now
 	}
 	next.Replica = observedReplica(s, next, m, now)
@@ -132,7 +125,23 @@ func (r *Area) observeService(
 	if sameService(s, next) {
 		return
 	}
-	w.Service(next, observed(s, next))
+	w.Service(next, describeServiceChange(s, next))
+}
+
+// reportedServiceStatus returns the status that follows from a reported one. A service that should stop is STOPPING
+// until its process has exited, and is then STOPPED, no matter how it exited.
+func reportedServiceStatus(s *model.Service, reported model.ServiceStatus) model.ServiceStatus {
+	switch {
+	case s.Desired != model.WantStopped:
+		return reported
+	case hasExited(reported):
+		return model.ServiceStopped
+	}
+	return model.ServiceStopping
+}
+
+func hasExited(status model.ServiceStatus) bool {
+	return status == model.ServiceStopped || status == model.ServiceFailed
 }
 
 // reportedReason returns the status reason of a service after a report, without the values of variables and secrets.
@@ -148,8 +157,8 @@ func reportedReason(v View, i *model.Instance, s *model.Service, m *model.Servic
 	return model.Reason{Code: m.ReasonCode, Text: withMemoryAdvice(v, i, m.ReasonCode, own+output), Output: output}
 }
 
-// observed returns a short description of the change that a report caused.
-func observed(s, next *model.Service) string {
+// describeServiceChange returns a short description of the change that a report caused.
+func describeServiceChange(s, next *model.Service) string {
 	switch {
 	case next.StatusReason != "":
 		return next.StatusReason
@@ -191,9 +200,9 @@ func describeRegistered(s *model.Service) string {
 	return "it waits for the first result of its checks"
 }
 
-// observable reports whether an agent can report that status while the instance runs. Only the registry sets the
+// isAgentStatus reports whether an agent can report that status while the instance runs. Only the server sets the
 // others.
-func observable(s model.ServiceStatus) bool {
+func isAgentStatus(s model.ServiceStatus) bool {
 	switch s {
 	case model.ServiceDeploying, model.ServiceRunning, model.ServiceRestarting,
 		model.ServiceStopping, model.ServiceStopped, model.ServiceFailed:
@@ -208,72 +217,7 @@ func sameService(a, b *model.Service) bool {
 		a.Restarts == b.Restarts && core.EqualPointees(a.PID, b.PID) && core.EqualPointees(a.ExitCode, b.ExitCode)
 }
 
-// reportable returns the service if the caller may report its TTL checks, otherwise nil. For a REGISTRAR, the key's
-// scope must contain the service.
-func (r *Area) reportable(ctx context.Context, idOrName string) (*model.Service, error) {
-	p := model.PrincipalOf(ctx)
-	if p.Role != model.Registrar {
-		return r.FindService(state.ScopeOf(ctx), idOrName)
-	}
-	if own, err := fleet.FindOwnLease(r.View(), p, model.ServiceID(idOrName)); err == nil {
-		return own, nil
-	}
-	s, err := r.FindService(state.Scope{}, idOrName)
-	if s != nil && state.RegistrarOf(s) != "" { // another key owns it
-		return nil, nil
-	}
-	if s != nil && p.Scope.HasService(s.Name) || s == nil && p.Scope.HasService(idOrName) {
-		return s, err
-	}
-	return nil, nil
-}
-
-// ReportCheck forwards the result of a service's own TTL check to its agent. UNAVAILABLE: the agent is not connected;
-// retry.
-func (r *Area) ReportCheck(ctx context.Context, in model.ReportCheckInput) (*model.Service, error) {
-	if err := in.Validate(); err != nil {
-		return nil, err
-	}
-	s, err := r.reportable(ctx, string(in.ServiceID))
-	if err != nil {
-		return nil, err
-	}
-	v := r.View()
-	if s == nil || s.Gone() {
-		return nil, core.ServiceNotFound(in.ServiceID)
-	}
-	if err := fleet.RequireOwnService(ctx, v, s); err != nil {
-		return nil, err
-	}
-	if !slices.ContainsFunc(s.Checks, func(c model.Check) bool {
-		return c.Name == in.Check && c.Kind == model.TTLCheck
-	}) {
-		return nil, model.InvalidField("check", "service %s has no TTL check %q", s.ID, in.Check)
-	}
-	if s.External != nil {
-		return r.external.ReportCheck(ctx, s.ID, in)
-	}
-	timed, cancel := context.WithTimeout(ctx, agentcalls.AnswerTime)
-	defer cancel()
-	request := model.AgentRequest{
-		Check: &model.CheckRequest{Service: s.ProcessID(), Check: in.Check, Status: in.Status, Output: in.Output},
-	}
-	answer, err := r.agentcalls.Requests.Ask(timed, state.NodeOf(v.AnyInstance(s.InstanceID)), request)
-	switch {
-	case ctx.Err() != nil:
-		return nil, ctx.Err()
-	case errors.Is(err, context.DeadlineExceeded), err == nil && answer == nil:
-		return nil, model.Errorf(model.Unavailable,
-			"the agent of service %s is not connected: report the result again in a moment", s.ID)
-	case err != nil:
-		return nil, err
-	case answer.Code != nil:
-		return nil, model.Errorf(*answer.Code, "the agent of %s did not accept the result: %s", s.ID, answer.Message)
-	}
-	return s, nil
-}
-
-// observedReplica returns the place of a service in its app after a report. next has the report applied.
+// observedReplica returns the replica state of a service, or nil, after a report. next has the report applied.
 func observedReplica(s, next *model.Service, m *model.ServiceReportInput, now time.Time) *model.Replica {
 	if s.Replica == nil {
 		return nil
@@ -285,8 +229,9 @@ func observedReplica(s, next *model.Service, m *model.ServiceReportInput, now ti
 	if slices.ContainsFunc(s.CheckResults, isOK) && !slices.ContainsFunc(next.CheckResults, isOK) {
 		replica.Passed = true
 	}
-	fell := s.Health == model.HealthOK && (next.Health == model.HealthBad || next.Health == model.HealthWarning)
-	if fell && !replica.Serving && replica.Number > 0 && replica.Flapped == "" {
+	isUnhealthy := next.Health == model.HealthBad || next.Health == model.HealthWarning
+	turnedUnhealthy := s.Health == model.HealthOK && isUnhealthy
+	if turnedUnhealthy && !replica.Serving && replica.Number > 0 && replica.Flapped == "" {
 		replica.Flapped = cmp.Or(next.HealthReason, next.StatusReason, "it was "+string(next.Health))
 	}
 	return &replica

@@ -29,7 +29,7 @@ func (r *Area) CloneInstance(ctx context.Context, in model.CloneInstanceInput) (
 		if original.Root.New { // its root does not have its own logins yet
 			return nil, model.Errorf(model.Conflict, "instance %s has not run yet: start it first", original.Name)
 		}
-		if clone, err = fleet.NewClone(r.fleet, v, w, original, in); err != nil {
+		if clone, err = r.fleet.NewClone(v, w, original, in); err != nil {
 			return nil, err
 		}
 		j, err := r.jobs.EnqueueInstanceBackup(v, w, original)
@@ -63,12 +63,12 @@ func (r *Area) chooseCloneNode(v View, original, clone *model.Instance, chosen *
 		}
 		arrival.Node = n.UID
 	}
-	n, err := fleet.ChooseNewNode(r.fleet, v, trial, arrival)
+	n, err := r.fleet.ChooseNewNode(v, trial, arrival)
 	if err == nil || chosen != nil {
 		return n, err
 	}
 	arrival.Node = ""
-	return fleet.ChooseNewNode(r.fleet, v, trial, arrival)
+	return r.fleet.ChooseNewNode(v, trial, arrival)
 }
 
 // CancelClone terminates a clone that waits for its volumes. Its backup continues, because other requests may have
@@ -131,7 +131,7 @@ func (r *Area) advanceClone(v View, w *Writes, i *model.Instance) error {
 			return model.Errorf(model.Conflict, "the restored volume %s is gone", o.As)
 		}
 	}
-	return fleet.LaunchClone(r.fleet, v, w, i, n)
+	return r.fleet.LaunchClone(v, w, i, n)
 }
 
 // restoreClone enqueues the restore of a completed backup under the names of the clone's volumes.

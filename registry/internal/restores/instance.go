@@ -108,7 +108,7 @@ func (r *Area) checkInstances(v View, j *model.VolumeJob) error {
 		}
 	}
 	for _, i := range state.PersistentUsers(v, arrival.Volumes...) {
-		if err := fleet.CheckArrival(r.fleet, v, i, arrival); err != nil {
+		if err := r.fleet.CheckArrival(v, i, arrival); err != nil {
 			return err
 		}
 	}

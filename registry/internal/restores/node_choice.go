@@ -111,7 +111,7 @@ func (c *nodeChoice) schedule(l loss, only *model.Node) (*model.Node, error) {
 			return only, nil
 		}
 		arrival := fleet.Arrival{Volumes: l.names, Node: uid, Refuse: refuse}
-		return fleet.ChooseNewNode(c.area.fleet, c.view, l.instance, arrival)
+		return c.area.fleet.ChooseNewNode(c.view, l.instance, arrival)
 	case l.spreads:
 		set := l.users[0]
 		set.BackedUp = l.names

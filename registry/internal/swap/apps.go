@@ -106,7 +106,7 @@ func noteDependencies(v View, needed map[model.AppID]bool, a *model.App) {
 func StopInstances(f *fleet.Area, v View, w *Writes, action Action, reason string) {
 	for _, i := range action.due {
 		if state.IsPersistent(i) {
-			fleet.Suspend(f, v, w, i, reason)
+			f.Suspend(v, w, i, reason)
 			continue
 		}
 		s := core.ReplicaIn(v, i)

@@ -15,7 +15,8 @@ func existingInstance(v View, in *model.LaunchInstanceInput) (*model.Instance, e
 	var found *model.Instance
 	var choice naming.Choice
 	for i := range v.InstancesNamed(in.Name) {
-		isEnding := i.Desired == model.WantTerminated || i.Status == model.Terminated || core.EndsWithService(v, i.ID)
+		isEnding := i.Desired == model.WantTerminated || i.Status == model.Terminated ||
+			core.EndsWithService(v, i.ID)
 		if isEnding || core.ReplicaIn(v, i) != nil {
 			continue
 		}
@@ -30,7 +31,7 @@ func existingInstance(v View, in *model.LaunchInstanceInput) (*model.Instance, e
 	return found, nil
 }
 
-// existingDeployment is existingInstance for a deployed service.
+// existingDeployment returns the service that a deployment with ifMissing returns in place of a new one, or nil.
 func existingDeployment(v View, in *model.DeployServiceInput) (*model.Service, error) {
 	if !in.IfMissing {
 		return nil, nil
@@ -45,7 +46,7 @@ func existingDeployment(v View, in *model.DeployServiceInput) (*model.Service, e
 	return existingService(v, in.Name, func(s *model.Service) bool { return s.InstanceID == id && !s.Announced })
 }
 
-// existingRegistration is existingInstance for a registered service.
+// existingRegistration returns the service that a registration with ifMissing returns in place of a new one, or nil.
 func existingRegistration(v View, in *model.RegisterServiceInput) (*model.Service, error) {
 	if !in.IfMissing {
 		return nil, nil
@@ -57,6 +58,7 @@ func existingRegistration(v View, in *model.RegisterServiceInput) (*model.Servic
 	return existingService(v, in.Name, func(s *model.Service) bool { return s.InstanceID == id && s.Announced })
 }
 
+// existingService returns the matching service with a name, or nil. It skips replicas and services that are being removed. CONFLICT: several match.
 func existingService(v View, name string, matches func(*model.Service) bool) (*model.Service, error) {
 	var found *model.Service
 	var choice naming.Choice

@@ -93,64 +93,25 @@ func ServiceMatcher(v View, f *model.ServiceFilter) (func(*model.Service) bool, 
 		return nil, err
 	}
 	return func(o *model.Service) bool {
-		return f.Matches(o) && (!o.Gone() || len(f.Status) > 0) &&
-			(uid == "" || state.NodeOfService(v, o) == uid) &&
-			(f.Project == nil || *f.Project != "" && ProjectOfService(v, o) == model.ProjectName(*f.Project)) &&
-			(len(f.Health) == 0 || slices.Contains(f.Health, HealthOf(v, o).Health))
+		switch {
+		case !f.Matches(o):
+			return false
+		case o.Gone() && len(f.Status) == 0:
+			return false
+		case uid != "" && state.NodeOfService(v, o) != uid:
+			return false
+		case f.Project != nil && !isInProject(v, o, model.ProjectName(*f.Project)):
+			return false
+		}
+		return len(f.Health) == 0 || slices.Contains(f.Health, HealthOf(v, o).Health)
 	}, nil
+}
+
+func isInProject(v View, s *model.Service, project model.ProjectName) bool {
+	return project != "" && ProjectOfService(v, s) == project
 }
 
 // ServicesOf returns the services of an instance that are not removed.
 func (r *Area) ServicesOf(i *model.Instance) []*model.Service {
 	return slices.DeleteFunc(append([]*model.Service{}, r.View().ServicesOf(i.ID)...), (*model.Service).Gone)
-}
-
-// wellness is the health of a service, including its instance and node, with the reason.
-type wellness struct {
-	Health model.ServiceHealth
-	Reason string
-}
-
-// HealthOf returns the health of a service. A service that should run is unhealthy if its instance or its node is.
-func HealthOf(v View, s *model.Service) wellness {
-	i := v.AnyInstance(s.InstanceID)
-	meant := s.Desired == model.WantRunning && s.StartedAt != nil && !s.Gone()
-	if i != nil && meant && i.Status != model.Running {
-		return wellness{model.HealthBad, "its instance " + string(i.ID) + " is " + string(i.Status)}
-	}
-	if n := v.NodeByUID(state.NodeOf(i)); n != nil && meant && n.Status != model.Healthy {
-		return wellness{model.HealthBad, "its node " + string(n.ID) +
-			" is " + string(n.Status) + ": " + n.StatusReason}
-	}
-	reason := s.HealthReason
-	if s.Health != model.HealthOK && reason == "" {
-		reason = s.StatusReason
-	}
-	return wellness{s.Health, reason}
-}
-
-// ServiceHealth returns the health of a service, including that of its instance and node.
-func (r *Area) ServiceHealth(s *model.Service) model.ServiceHealth {
-	return HealthOf(r.View(), s).Health
-}
-
-// ServiceEvidence returns why a service is not healthy, or nil when it is.
-func (r *Area) ServiceEvidence(s *model.Service) *model.Evidence {
-	v := r.View()
-	w := HealthOf(v, s)
-	if w.Health == model.HealthOK {
-		return nil
-	}
-	e := &model.Evidence{Reason: w.Reason, ExitCode: s.ExitCode}
-	if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil && n.Status != model.Healthy {
-		if of := r.heartbeats.NodeEvidence(n); of != nil {
-			e.LastBeat, e.Silence, e.MissedBeats, e.ClockSkew = of.LastBeat, of.Silence, of.MissedBeats, of.ClockSkew
-		}
-	}
-	return e
-}
-
-// CheckResults returns the results of a service's checks, with their last output if it is known.
-func (r *Area) CheckResults(s *model.Service) []model.CheckResult {
-	return r.CheckOutputs.onto(s)
 }

@@ -22,7 +22,7 @@ type gate struct {
 // auth implements @auth. It returns UNAUTHENTICATED without an access key, and FORBIDDEN if the key's role is not
 // sufficient.
 func (g gate) auth(ctx context.Context, _ any, next graphql.Resolver, requires model.Access) (any, error) {
-	p := model.PrincipalOf(ctx)
+	principal := model.PrincipalOf(ctx)
 	field := graphql.GetFieldContext(ctx)
 	if err := g.admit(ctx, field, requires); err != nil {
 		g.registry.AuditRefused(withAction(ctx, transport.Caller(ctx), field), err)
@@ -31,12 +31,12 @@ func (g gate) auth(ctx context.Context, _ any, next graphql.Resolver, requires m
 	if !isAudited(field, requires) {
 		return next(ctx)
 	}
-	p = withAction(ctx, p, field)
-	out, err := g.resolveOnce(model.WithPrincipal(ctx, p), field, next)
+	principal = withAction(ctx, principal, field)
+	result, err := g.resolveOnce(model.WithPrincipal(ctx, principal), field, next)
 	if err != nil {
-		g.registry.AuditRefused(p, err)
+		g.registry.AuditRefused(principal, err)
 	}
-	return out, err
+	return result, err
 }
 
 // Authorize returns the value for transport.Options.Authorize. It applies @auth as far as that needs no arguments, so
@@ -58,10 +58,10 @@ func (g gate) authorize(ctx context.Context, fields []*ast.Field) (refusals []er
 		}
 		refusals = append(refusals, err)
 	}
-	p := model.PrincipalOf(ctx)
+	principal := model.PrincipalOf(ctx)
 	for k, field := range fields {
-		p.Action = field.Name
-		g.registry.AuditRefused(p, refusals[k])
+		principal.Action = field.Name
+		g.registry.AuditRefused(principal, refusals[k])
 	}
 	return refusals
 }
@@ -72,9 +72,10 @@ func isAudited(field *graphql.FieldContext, requires model.Access) bool {
 }
 
 // withAction returns the principal with the action and target that it is about to perform.
-func withAction(ctx context.Context, p model.Principal, field *graphql.FieldContext) model.Principal {
-	p.Action, p.Target = field.Field.Name, targetOf(ctx, field)
-	return p
+func withAction(ctx context.Context, principal model.Principal, field *graphql.FieldContext) model.Principal {
+	principal.Action = field.Field.Name
+	principal.Target = targetOf(ctx, field)
+	return principal
 }
 
 // targetOf returns the id or name of the object that a call is about, from its arguments or its input.

@@ -9,7 +9,9 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-func (r *queryResolver) Changes(ctx context.Context, since *model.Cursor, objectID *string, first *int) (*model.ChangeConnection, error) {
+func (r *queryResolver) Changes(
+	ctx context.Context, since *model.Cursor, objectID *string, first *int,
+) (*model.ChangeConnection, error) {
 	return r.registry.Changes(ctx, since, objectID, first)
 }
 
@@ -41,6 +43,6 @@ type healthChangeResolver struct{ *Resolver }
 // HealthChange returns the resolvers of the computed fields of an event of healthChanges.
 func (r *Resolver) HealthChange() generated.HealthChangeResolver { return &healthChangeResolver{r} }
 
-func (r *healthChangeResolver) Severity(ctx context.Context, e *model.Event) (*model.Severity, error) {
-	return r.registry.EventSeverity(ctx, e), nil
+func (r *healthChangeResolver) Severity(ctx context.Context, event *model.Event) (*model.Severity, error) {
+	return r.registry.EventSeverity(ctx, event), nil
 }

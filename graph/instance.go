@@ -24,7 +24,9 @@ func (r *queryResolver) InstanceTypes(context.Context) ([]*model.InstanceTypeInf
 	return model.InstanceTypes(), nil
 }
 
-func (r *mutationResolver) ReportInstances(ctx context.Context, input model.ReportInstancesInput) (*generated.ReportInstancesPayload, error) {
+func (r *mutationResolver) ReportInstances(
+	ctx context.Context, input model.ReportInstancesInput,
+) (*generated.ReportInstancesPayload, error) {
 	remove, revision, err := r.registry.ReportInstances(ctx, input)
 	if err != nil {
 		return nil, err
@@ -32,104 +34,120 @@ func (r *mutationResolver) ReportInstances(ctx context.Context, input model.Repo
 	return &generated.ReportInstancesPayload{Remove: remove, Revision: revision}, nil
 }
 
-func (r *mutationResolver) LaunchInstance(ctx context.Context, input model.LaunchInstanceInput) (*generated.LaunchInstancePayload, error) {
-	i, revision, err := r.registry.LaunchInstance(ctx, input)
+func (r *mutationResolver) LaunchInstance(
+	ctx context.Context, input model.LaunchInstanceInput,
+) (*generated.LaunchInstancePayload, error) {
+	instance, revision, err := r.registry.LaunchInstance(ctx, input)
 	if err != nil {
 		return nil, err
 	}
-	return &generated.LaunchInstancePayload{Instance: i, Revision: revision}, nil
+	return &generated.LaunchInstancePayload{Instance: instance, Revision: revision}, nil
 }
 
-func (r *mutationResolver) StartInstance(ctx context.Context, input generated.StartInstanceInput) (*generated.StartInstancePayload, error) {
-	i, revision, err := r.registry.StartInstance(ctx, model.InstanceID(input.ID))
+func (r *mutationResolver) StartInstance(
+	ctx context.Context, input generated.StartInstanceInput,
+) (*generated.StartInstancePayload, error) {
+	instance, revision, err := r.registry.StartInstance(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
-	return &generated.StartInstancePayload{Instance: i, Revision: revision}, nil
+	return &generated.StartInstancePayload{Instance: instance, Revision: revision}, nil
 }
 
-func (r *mutationResolver) StopInstance(ctx context.Context, input generated.StopInstanceInput) (*generated.StopInstancePayload, error) {
-	i, revision, err := r.registry.StopInstance(ctx, model.InstanceID(input.ID))
+func (r *mutationResolver) StopInstance(
+	ctx context.Context, input generated.StopInstanceInput,
+) (*generated.StopInstancePayload, error) {
+	instance, revision, err := r.registry.StopInstance(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
-	return &generated.StopInstancePayload{Instance: i, Revision: revision}, nil
+	return &generated.StopInstancePayload{Instance: instance, Revision: revision}, nil
 }
 
-func (r *mutationResolver) RestartInstance(ctx context.Context, input generated.RestartInstanceInput) (*generated.RestartInstancePayload, error) {
+func (r *mutationResolver) RestartInstance(
+	ctx context.Context, input generated.RestartInstanceInput,
+) (*generated.RestartInstancePayload, error) {
 	restart := r.registry.RestartInstance
 	if value(input.Rescue) {
 		restart = r.registry.RescueInstance
 	}
-	i, revision, err := restart(ctx, model.InstanceID(input.ID))
+	instance, revision, err := restart(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
-	return &generated.RestartInstancePayload{Instance: i, Revision: revision}, nil
+	return &generated.RestartInstancePayload{Instance: instance, Revision: revision}, nil
 }
 
-func (r *mutationResolver) AdoptInstance(ctx context.Context, input generated.AdoptInstanceInput) (*generated.AdoptInstancePayload, error) {
-	i, revision, err := r.registry.AdoptInstance(ctx, model.InstanceID(input.ID))
+func (r *mutationResolver) AdoptInstance(
+	ctx context.Context, input generated.AdoptInstanceInput,
+) (*generated.AdoptInstancePayload, error) {
+	instance, revision, err := r.registry.AdoptInstance(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
-	return &generated.AdoptInstancePayload{Instance: i, Revision: revision}, nil
+	return &generated.AdoptInstancePayload{Instance: instance, Revision: revision}, nil
 }
 
-func (r *mutationResolver) LabelInstance(ctx context.Context, input model.LabelInput) (*generated.LabelInstancePayload, error) {
-	i, revision, err := r.registry.LabelInstance(ctx, input)
+func (r *mutationResolver) LabelInstance(
+	ctx context.Context, input model.LabelInput,
+) (*generated.LabelInstancePayload, error) {
+	instance, revision, err := r.registry.LabelInstance(ctx, input)
 	if err != nil {
 		return nil, err
 	}
-	return &generated.LabelInstancePayload{Instance: i, Revision: revision}, nil
+	return &generated.LabelInstancePayload{Instance: instance, Revision: revision}, nil
 }
 
 func (r *mutationResolver) UpdateInstance(
 	ctx context.Context, input model.UpdateInstanceInput,
 ) (*generated.UpdateInstancePayload, error) {
-	i, revision, err := r.registry.UpdateInstance(ctx, input)
+	instance, revision, err := r.registry.UpdateInstance(ctx, input)
 	if err != nil {
 		return nil, err
 	}
-	return &generated.UpdateInstancePayload{Instance: i, Revision: revision}, nil
+	return &generated.UpdateInstancePayload{Instance: instance, Revision: revision}, nil
 }
 
-func (r *mutationResolver) TerminateInstance(ctx context.Context, input generated.TerminateInstanceInput) (*generated.TerminateInstancePayload, error) {
-	i, revision, err := r.registry.TerminateInstance(ctx, model.InstanceID(input.ID))
+func (r *mutationResolver) TerminateInstance(
+	ctx context.Context, input generated.TerminateInstanceInput,
+) (*generated.TerminateInstancePayload, error) {
+	instance, revision, err := r.registry.TerminateInstance(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
-	return &generated.TerminateInstancePayload{Instance: i, Revision: revision}, nil
+	return &generated.TerminateInstancePayload{Instance: instance, Revision: revision}, nil
 }
 
-func (r *instanceResolver) UnhealthyBecause(ctx context.Context, i *model.Instance) (*model.Evidence, error) {
-	return r.at(ctx).InstanceEvidence(i), nil
+func (r *instanceResolver) UnhealthyBecause(ctx context.Context, instance *model.Instance) (*model.Evidence, error) {
+	return r.at(ctx).InstanceEvidence(instance), nil
 }
 
-func (r *instanceResolver) PendingBecause(ctx context.Context, i *model.Instance, first *int) ([]*model.Refusal, error) {
-	return r.at(ctx).Seen(ctx).PendingBecause(i, first)
+func (r *instanceResolver) PendingBecause(
+	ctx context.Context, instance *model.Instance, first *int,
+) ([]*model.Refusal, error) {
+	return r.at(ctx).Seen(ctx).PendingBecause(instance, first)
 }
 
-func (r *instanceResolver) Usage(ctx context.Context, i *model.Instance) (*model.Usage, error) {
-	return r.at(ctx).InstanceUsage(i), nil
+func (r *instanceResolver) Usage(ctx context.Context, instance *model.Instance) (*model.Usage, error) {
+	return r.at(ctx).InstanceUsage(instance), nil
 }
 
 // NodeID returns null while the instance is PENDING, and after its node was pruned or removed.
-func (r *instanceResolver) NodeID(ctx context.Context, i *model.Instance) (*string, error) {
-	n, err := r.Node(ctx, i)
-	if n == nil {
+func (r *instanceResolver) NodeID(ctx context.Context, instance *model.Instance) (*string, error) {
+	node, err := r.Node(ctx, instance)
+	if node == nil {
 		return nil, err
 	}
-	return new(string(n.ID)), nil
+	return new(string(node.ID)), nil
 }
 
-func (r *instanceResolver) Node(ctx context.Context, i *model.Instance) (*model.Node, error) {
-	if i.NodeUID == "" {
+func (r *instanceResolver) Node(ctx context.Context, instance *model.Instance) (*model.Node, error) {
+	if instance.NodeUID == "" {
 		return nil, nil
 	}
-	return r.at(ctx).Seen(ctx).Node(string(i.NodeUID)), nil
+	return r.at(ctx).Seen(ctx).Node(string(instance.NodeUID)), nil
 }
 
-func (r *instanceResolver) Changes(ctx context.Context, i *model.Instance, first *int) ([]*model.Change, error) {
-	return r.lastChanges(ctx, string(i.ID), first)
+func (r *instanceResolver) Changes(ctx context.Context, instance *model.Instance, first *int) ([]*model.Change, error) {
+	return r.lastChanges(ctx, string(instance.ID), first)
 }

@@ -65,51 +65,54 @@ func comparedInput(input any) (fields map[string]any, err error) {
 // replayOf returns the replay for the input of a mutation. It is nil if the mutation has no requestId, or if its area
 // of the registry handles that.
 func (g gate) replayOf(ctx context.Context, input any) replay {
-	switch in := input.(type) {
+	switch input := input.(type) {
 	case model.SetSecretInput:
-		return func(e *model.RequestResult) (any, error) { return g.replaySecret(ctx, in, e) }
+		return func(earlier *model.RequestResult) (any, error) { return g.replaySecret(ctx, input, earlier) }
 	case generated.SetVolumeBackupKeyInput:
-		return func(*model.RequestResult) (any, error) { return g.replayBackupKey(ctx, in) }
+		return func(*model.RequestResult) (any, error) { return g.replayBackupKey(ctx, input) }
 	case generated.RestartInstanceInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.RestartInstancePayload{Instance: e.Instance, Revision: e.Revision}
-			return ifRetained(e.Instance, payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.RestartInstancePayload{Instance: earlier.Instance, Revision: earlier.Revision}
+			return ifRetained(earlier.Instance, payload)
 		}
 	case model.CloneInstanceInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.CloneInstancePayload{Instance: e.Instance, Revision: e.Revision}
-			return ifRetained(e.Instance, payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.CloneInstancePayload{Instance: earlier.Instance, Revision: earlier.Revision}
+			return ifRetained(earlier.Instance, payload)
 		}
 	case generated.RestartServiceInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.RestartServicePayload{Service: e.Service, Revision: e.Revision}
-			return ifRetained(e.Service, payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.RestartServicePayload{Service: earlier.Service, Revision: earlier.Revision}
+			return ifRetained(earlier.Service, payload)
 		}
 	case generated.LaunchOneOffInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.LaunchOneOffPayload{Service: e.Service, Revision: e.Revision}
-			for _, j := range e.VolumeJobs {
-				payload.BackupJobs = append(payload.BackupJobs, j.ID)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.LaunchOneOffPayload{Service: earlier.Service, Revision: earlier.Revision}
+			for _, job := range earlier.VolumeJobs {
+				payload.BackupJobs = append(payload.BackupJobs, job.ID)
 			}
 			if len(payload.BackupJobs) > 0 {
 				return payload, nil
 			}
-			return ifRetained(e.Service, payload)
+			return ifRetained(earlier.Service, payload)
 		}
 	case generated.RenewHostCertificateInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.RenewHostCertificatePayload{Certificate: e.Certificate, Revision: e.Revision}
-			return ifRetained(e.Certificate, payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.RenewHostCertificatePayload{
+				Certificate: earlier.Certificate,
+				Revision:    earlier.Revision,
+			}
+			return ifRetained(earlier.Certificate, payload)
 		}
 	case generated.RotateAccessKeyInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.RotateAccessKeyPayload{AccessKey: e.Key, Revision: e.Revision}
-			return ifRetained(e.Key, payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.RotateAccessKeyPayload{AccessKey: earlier.Key, Revision: earlier.Revision}
+			return ifRetained(earlier.Key, payload)
 		}
 	case model.CreateJoinTokenInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.CreateJoinTokenPayload{JoinToken: e.Token, Revision: e.Revision}
-			return ifRetained(e.Token, payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.CreateJoinTokenPayload{JoinToken: earlier.Token, Revision: earlier.Revision}
+			return ifRetained(earlier.Token, payload)
 		}
 	}
 	if answer := g.recoveryReplayOf(ctx, input); answer != nil {
@@ -119,21 +122,29 @@ func (g gate) replayOf(ctx context.Context, input any) replay {
 }
 
 func (g gate) recoveryReplayOf(ctx context.Context, input any) replay {
-	switch in := input.(type) {
+	switch input := input.(type) {
 	case model.RecoverAppInput:
-		return func(e *model.RequestResult) (any, error) {
-			a := g.registry.Seen(ctx).App(in.ID)
-			payload := &generated.RecoverAppPayload{App: a, Jobs: requestedJobs(e), Revision: e.Revision}
-			return ifRetained(a, payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			app := g.registry.Seen(ctx).App(input.ID)
+			payload := &generated.RecoverAppPayload{App: app, Jobs: requestedJobs(earlier), Revision: earlier.Revision}
+			return ifRetained(app, payload)
 		}
 	case model.RecoverProjectInput:
-		return func(e *model.RequestResult) (any, error) {
-			return &generated.RecoverProjectPayload{Apps: e.Apps, Jobs: requestedJobs(e), Revision: e.Revision}, nil
+		return func(earlier *model.RequestResult) (any, error) {
+			return &generated.RecoverProjectPayload{
+				Apps:     earlier.Apps,
+				Jobs:     requestedJobs(earlier),
+				Revision: earlier.Revision,
+			}, nil
 		}
 	case model.RecoverInstanceInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.RecoverInstancePayload{Instance: e.Instance, Job: firstJob(e), Revision: e.Revision}
-			return ifRetained(e.Instance, payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.RecoverInstancePayload{
+				Instance: earlier.Instance,
+				Job:      firstJob(earlier),
+				Revision: earlier.Revision,
+			}
+			return ifRetained(earlier.Instance, payload)
 		}
 	}
 	return nil
@@ -142,56 +153,58 @@ func (g gate) recoveryReplayOf(ctx context.Context, input any) replay {
 func volumeReplayOf(input any) replay {
 	switch input.(type) {
 	case generated.BackUpProjectInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.BackUpProjectPayload{Jobs: e.VolumeJobs, Revision: e.Revision}
-			return ifRetained(firstJob(e), payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.BackUpProjectPayload{Jobs: earlier.VolumeJobs, Revision: earlier.Revision}
+			return ifRetained(firstJob(earlier), payload)
 		}
 	case generated.BackUpVolumeInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.BackUpVolumePayload{Job: firstJob(e), Revision: e.Revision}
-			return ifRetained(firstJob(e), payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.BackUpVolumePayload{Job: firstJob(earlier), Revision: earlier.Revision}
+			return ifRetained(firstJob(earlier), payload)
 		}
 	case generated.VerifyVolumeBackupInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.VerifyVolumeBackupPayload{Job: firstJob(e), Revision: e.Revision}
-			return ifRetained(firstJob(e), payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.VerifyVolumeBackupPayload{Job: firstJob(earlier), Revision: earlier.Revision}
+			return ifRetained(firstJob(earlier), payload)
 		}
 	case generated.ScanVolumeBackupsInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.ScanVolumeBackupsPayload{Job: firstJob(e), Revision: e.Revision}
-			return ifRetained(firstJob(e), payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.ScanVolumeBackupsPayload{Job: firstJob(earlier), Revision: earlier.Revision}
+			return ifRetained(firstJob(earlier), payload)
 		}
 	case model.RestoreVolumeInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.RestoreVolumePayload{Job: firstJob(e), Revision: e.Revision}
-			return ifRetained(firstJob(e), payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.RestoreVolumePayload{Job: firstJob(earlier), Revision: earlier.Revision}
+			return ifRetained(firstJob(earlier), payload)
 		}
 	case model.BackUpInstanceInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.BackUpInstancePayload{Job: firstJob(e), Revision: e.Revision}
-			return ifRetained(firstJob(e), payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.BackUpInstancePayload{Job: firstJob(earlier), Revision: earlier.Revision}
+			return ifRetained(firstJob(earlier), payload)
 		}
 	case model.RestoreInstanceInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.RestoreInstancePayload{Job: firstJob(e), Revision: e.Revision}
-			return ifRetained(firstJob(e), payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.RestoreInstancePayload{Job: firstJob(earlier), Revision: earlier.Revision}
+			return ifRetained(firstJob(earlier), payload)
 		}
 	case model.ImportVolumeInput:
-		return func(e *model.RequestResult) (any, error) {
-			payload := &generated.ImportVolumePayload{Job: firstJob(e), Revision: e.Revision}
-			return ifRetained(firstJob(e), payload)
+		return func(earlier *model.RequestResult) (any, error) {
+			payload := &generated.ImportVolumePayload{Job: firstJob(earlier), Revision: earlier.Revision}
+			return ifRetained(firstJob(earlier), payload)
 		}
 	}
 	return nil
 }
 
 // requestedJobs leaves out the jobs that a restore adds to set previous volumes aside.
-func requestedJobs(e *model.RequestResult) []*model.VolumeJob {
-	setsAside := func(j *model.VolumeJob) bool { return j.Kind == model.SetAsideJob }
-	return slices.DeleteFunc(slices.Clone(e.VolumeJobs), setsAside)
+func requestedJobs(earlier *model.RequestResult) []*model.VolumeJob {
+	setsAside := func(job *model.VolumeJob) bool { return job.Kind == model.SetAsideJob }
+	return slices.DeleteFunc(slices.Clone(earlier.VolumeJobs), setsAside)
 }
 
-func firstJob(e *model.RequestResult) *model.VolumeJob { return cmp.Or(requestedJobs(e)...) }
+func firstJob(earlier *model.RequestResult) *model.VolumeJob {
+	return cmp.Or(requestedJobs(earlier)...)
+}
 
 // ifRetained returns the payload, or NOT_FOUND if the object that it is about has been deleted.
 func ifRetained[T any](object *T, payload any) (any, error) {
@@ -202,24 +215,28 @@ func ifRetained[T any](object *T, payload any) (any, error) {
 	return payload, nil
 }
 
-func (g gate) replaySecret(ctx context.Context, in model.SetSecretInput, e *model.RequestResult) (any, error) {
+func (g gate) replaySecret(ctx context.Context, input model.SetSecretInput, earlier *model.RequestResult) (any, error) {
 	seen := g.registry.Seen(ctx)
-	if !in.Generate && !in.IfMissing && !seen.SecretHasValue(in.Name, in.Value) {
+	if !input.Generate && !input.IfMissing && !seen.SecretHasValue(input.Name, input.Value) {
 		return nil, otherValueError("secret")
 	}
-	out := &model.SetSecretPayload{Secret: seen.Secret(in.Name), Changed: e.Secret != nil, Revision: e.Revision}
-	for _, a := range e.Apps {
-		out.Apps = append(out.Apps, model.AppPath(a.Project, a.Name))
+	payload := &model.SetSecretPayload{
+		Secret:   seen.Secret(input.Name),
+		Changed:  earlier.Secret != nil,
+		Revision: earlier.Revision,
 	}
-	return ifRetained(out.Secret, out)
+	for _, app := range earlier.Apps {
+		payload.Apps = append(payload.Apps, model.AppPath(app.Project, app.Name))
+	}
+	return ifRetained(payload.Secret, payload)
 }
 
-func (g gate) replayBackupKey(ctx context.Context, in generated.SetVolumeBackupKeyInput) (any, error) {
+func (g gate) replayBackupKey(ctx context.Context, input generated.SetVolumeBackupKeyInput) (any, error) {
 	key, revision, err := g.registry.RevealVolumeBackupKey(ctx, "a repeated request")
 	if err != nil {
 		return nil, err
 	}
-	if given := value(in.Key); given != "" && given != key {
+	if given := value(input.Key); given != "" && given != key {
 		return nil, otherValueError("key")
 	}
 	return &generated.SetVolumeBackupKeyPayload{Key: &key, Revision: revision}, nil

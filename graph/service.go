@@ -35,8 +35,8 @@ func (r *subscriptionResolver) ServiceChanges(
 
 // checkIntervals refuses an explicit interval of 0s. An absent interval already has the default of the schema here.
 func checkIntervals(checks []model.Check) error {
-	for _, c := range checks {
-		if c.Interval == 0 {
+	for _, check := range checks {
+		if check.Interval == 0 {
 			return model.InvalidField("checks.interval", "0s is not between %s and %s; leave it out for %s",
 				model.MinCheckInterval, model.MaxCheckInterval, model.DefaultCheckInterval)
 		}
@@ -44,27 +44,31 @@ func checkIntervals(checks []model.Check) error {
 	return nil
 }
 
-func (r *mutationResolver) DeployService(ctx context.Context, input model.DeployServiceInput) (*generated.DeployServicePayload, error) {
+func (r *mutationResolver) DeployService(
+	ctx context.Context, input model.DeployServiceInput,
+) (*generated.DeployServicePayload, error) {
 	if err := checkIntervals(input.Checks); err != nil {
 		return nil, err
 	}
-	s, revision, err := r.registry.DeployService(ctx, input)
+	service, revision, err := r.registry.DeployService(ctx, input)
 	if err != nil {
 		return nil, err
 	}
 	warnings := pointers(r.registry.PortWarnings(input))
-	return &generated.DeployServicePayload{Service: s, Revision: revision, Warnings: warnings}, nil
+	return &generated.DeployServicePayload{Service: service, Revision: revision, Warnings: warnings}, nil
 }
 
-func (r *mutationResolver) RegisterService(ctx context.Context, input model.RegisterServiceInput) (*generated.RegisterServicePayload, error) {
+func (r *mutationResolver) RegisterService(
+	ctx context.Context, input model.RegisterServiceInput,
+) (*generated.RegisterServicePayload, error) {
 	if err := checkIntervals(input.Checks); err != nil {
 		return nil, err
 	}
-	s, revision, err := r.registry.RegisterService(ctx, input)
+	service, revision, err := r.registry.RegisterService(ctx, input)
 	if err != nil {
 		return nil, err
 	}
-	return &generated.RegisterServicePayload{Service: s, Revision: revision}, nil
+	return &generated.RegisterServicePayload{Service: service, Revision: revision}, nil
 }
 
 func (r *mutationResolver) UpdateService(
@@ -73,11 +77,11 @@ func (r *mutationResolver) UpdateService(
 	if err := checkIntervals(input.Checks); err != nil {
 		return nil, err
 	}
-	s, revision, err := r.registry.UpdateService(ctx, input)
+	service, revision, err := r.registry.UpdateService(ctx, input)
 	if err != nil {
 		return nil, err
 	}
-	return &generated.UpdateServicePayload{Service: s, Revision: revision}, nil
+	return &generated.UpdateServicePayload{Service: service, Revision: revision}, nil
 }
 
 func (r *mutationResolver) SetMaintenance(
@@ -86,92 +90,102 @@ func (r *mutationResolver) SetMaintenance(
 	return r.registry.SetMaintenance(ctx, input)
 }
 
-func (r *mutationResolver) StartService(ctx context.Context, input generated.StartServiceInput) (*generated.StartServicePayload, error) {
-	s, revision, err := r.registry.StartService(ctx, model.ServiceID(input.ID))
+func (r *mutationResolver) StartService(
+	ctx context.Context, input generated.StartServiceInput,
+) (*generated.StartServicePayload, error) {
+	service, revision, err := r.registry.StartService(ctx, model.ServiceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
-	return &generated.StartServicePayload{Service: s, Revision: revision}, nil
+	return &generated.StartServicePayload{Service: service, Revision: revision}, nil
 }
 
-func (r *mutationResolver) StopService(ctx context.Context, input generated.StopServiceInput) (*generated.StopServicePayload, error) {
-	s, revision, err := r.registry.StopService(ctx, model.ServiceID(input.ID))
+func (r *mutationResolver) StopService(
+	ctx context.Context, input generated.StopServiceInput,
+) (*generated.StopServicePayload, error) {
+	service, revision, err := r.registry.StopService(ctx, model.ServiceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
-	return &generated.StopServicePayload{Service: s, Revision: revision}, nil
+	return &generated.StopServicePayload{Service: service, Revision: revision}, nil
 }
 
-func (r *mutationResolver) RestartService(ctx context.Context, input generated.RestartServiceInput) (*generated.RestartServicePayload, error) {
-	s, revision, err := r.registry.RestartService(ctx, model.ServiceID(input.ID))
+func (r *mutationResolver) RestartService(
+	ctx context.Context, input generated.RestartServiceInput,
+) (*generated.RestartServicePayload, error) {
+	service, revision, err := r.registry.RestartService(ctx, model.ServiceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
-	return &generated.RestartServicePayload{Service: s, Revision: revision}, nil
+	return &generated.RestartServicePayload{Service: service, Revision: revision}, nil
 }
 
-func (r *mutationResolver) RemoveService(ctx context.Context, input generated.RemoveServiceInput) (*generated.RemoveServicePayload, error) {
-	s, revision, err := r.registry.RemoveService(ctx, model.ServiceID(input.ID))
+func (r *mutationResolver) RemoveService(
+	ctx context.Context, input generated.RemoveServiceInput,
+) (*generated.RemoveServicePayload, error) {
+	service, revision, err := r.registry.RemoveService(ctx, model.ServiceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
-	return &generated.RemoveServicePayload{Service: s, Revision: revision}, nil
+	return &generated.RemoveServicePayload{Service: service, Revision: revision}, nil
 }
 
-func (r *mutationResolver) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*generated.ReportCheckPayload, error) {
-	s, err := r.registry.ReportCheck(ctx, input)
+func (r *mutationResolver) ReportCheck(
+	ctx context.Context, input model.ReportCheckInput,
+) (*generated.ReportCheckPayload, error) {
+	service, err := r.registry.ReportCheck(ctx, input)
 	if err != nil {
 		return nil, err
 	}
-	return &generated.ReportCheckPayload{Service: s}, nil
+	return &generated.ReportCheckPayload{Service: service}, nil
 }
 
 // Instance returns null some time after the instance was terminated.
-func (r *serviceResolver) Instance(ctx context.Context, s *model.Service) (*model.Instance, error) {
-	return r.at(ctx).Seen(ctx).Instance(s.InstanceID), nil
+func (r *serviceResolver) Instance(ctx context.Context, service *model.Service) (*model.Instance, error) {
+	return r.at(ctx).Seen(ctx).Instance(service.InstanceID), nil
 }
 
 // Node returns null while the instance is PENDING, and after its node was pruned or removed.
-func (r *serviceResolver) Node(ctx context.Context, s *model.Service) (*model.Node, error) {
-	if s.External != nil && s.External.NodeUID != "" {
-		return r.at(ctx).Seen(ctx).Node(string(s.External.NodeUID)), nil
+func (r *serviceResolver) Node(ctx context.Context, service *model.Service) (*model.Node, error) {
+	if service.External != nil && service.External.NodeUID != "" {
+		return r.at(ctx).Seen(ctx).Node(string(service.External.NodeUID)), nil
 	}
-	i := r.at(ctx).Seen(ctx).Instance(s.InstanceID)
-	if i == nil || i.NodeUID == "" {
+	instance := r.at(ctx).Seen(ctx).Instance(service.InstanceID)
+	if instance == nil || instance.NodeUID == "" {
 		return nil, nil
 	}
-	return r.at(ctx).Seen(ctx).Node(string(i.NodeUID)), nil
+	return r.at(ctx).Seen(ctx).Node(string(instance.NodeUID)), nil
 }
 
-func (r *serviceResolver) CheckResults(ctx context.Context, s *model.Service) ([]*model.CheckResult, error) {
-	found := r.at(ctx).CheckResults(s)
-	out := make([]*model.CheckResult, len(found))
+func (r *serviceResolver) CheckResults(ctx context.Context, service *model.Service) ([]*model.CheckResult, error) {
+	found := r.at(ctx).CheckResults(service)
+	results := make([]*model.CheckResult, len(found))
 	for k := range found {
-		out[k] = &found[k]
+		results[k] = &found[k]
 	}
-	return out, nil
+	return results, nil
 }
 
-func (r *serviceResolver) Health(ctx context.Context, s *model.Service) (model.ServiceHealth, error) {
+func (r *serviceResolver) Health(ctx context.Context, service *model.Service) (model.ServiceHealth, error) {
 	isWatched := graphql.GetOperationContext(ctx).Operation.Operation == ast.Subscription
-	if isWatched && isRemovedAfterSuccess(r.seen(ctx).Service(s.ID)) {
-		return s.Health, nil // the event is late, and the end of the instance since then is no fault
+	if isWatched && isRemovedAfterSuccess(r.seen(ctx).Service(service.ID)) {
+		return service.Health, nil // the event is late, and the end of the instance since then is no fault
 	}
-	return r.at(ctx).ServiceHealth(s), nil
+	return r.at(ctx).ServiceHealth(service), nil
 }
 
 // isRemovedAfterSuccess reports whether a service, which may be nil, ran once, succeeded, and is no longer wanted.
-func isRemovedAfterSuccess(s *model.Service) bool {
-	if s == nil || s.Restart.When != model.RestartNever || s.Desired == model.WantRunning {
+func isRemovedAfterSuccess(service *model.Service) bool {
+	if service == nil || service.Restart.When != model.RestartNever || service.Desired == model.WantRunning {
 		return false
 	}
-	return s.ExitCode != nil && *s.ExitCode == 0
+	return service.ExitCode != nil && *service.ExitCode == 0
 }
 
-func (r *serviceResolver) UnhealthyBecause(ctx context.Context, s *model.Service) (*model.Evidence, error) {
-	return r.at(ctx).ServiceEvidence(s), nil
+func (r *serviceResolver) UnhealthyBecause(ctx context.Context, service *model.Service) (*model.Evidence, error) {
+	return r.at(ctx).ServiceEvidence(service), nil
 }
 
-func (r *serviceResolver) Changes(ctx context.Context, s *model.Service, first *int) ([]*model.Change, error) {
-	return r.lastChanges(ctx, string(s.ID), first)
+func (r *serviceResolver) Changes(ctx context.Context, service *model.Service, first *int) ([]*model.Change, error) {
+	return r.lastChanges(ctx, string(service.ID), first)
 }

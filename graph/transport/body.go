@@ -20,7 +20,7 @@ type body struct {
 
 // release ends the use of the bytes.
 func (b *body) release() {
-	if b.buffer != nil && b.buffer.Cap() <= keptFrame {
+	if b.buffer != nil && b.buffer.Cap() <= maxReusedBuffer {
 		b.buffer.Reset()
 		b.pool.Put(b.buffer)
 	}

@@ -90,7 +90,7 @@ func (c *conn) writeOrTell(ctx context.Context, m message) {
 		return
 	}
 	defer c.writer.mu.Unlock()
-	if err := c.writer.handle(m); err != nil {
+	if err := c.writer.handleMessage(m); err != nil {
 		c.writer.abort(err)
 	}
 }

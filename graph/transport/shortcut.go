@@ -133,7 +133,7 @@ type scratch struct{ response []byte }
 
 // keep reuses the buffer of a response, unless it is large.
 func (s *scratch) keep(response []byte) {
-	if cap(response) <= keptFrame {
+	if cap(response) <= maxReusedBuffer {
 		s.response = response[:0]
 	}
 }

@@ -31,13 +31,13 @@ func (h *Handler) newUpgrader() *websocket.Upgrader {
 		Subprotocols:    []string{subprotocol},
 		CheckOrigin:     h.SameOrigin,
 		Error: func(w http.ResponseWriter, r *http.Request, status int, reason error) {
-			e := model.Errorf(model.Invalid, "%w", reason)
+			refusal := model.Errorf(model.Invalid, "%w", reason)
 			if status == http.StatusForbidden {
-				e = model.Errorf(model.Forbidden,
+				refusal = model.Errorf(model.Forbidden,
 					"this page's origin may not connect to the server; allow it in the server's settings, "+
 						"or configure a proxy to forward the header Host with its port")
 			}
-			refuseUpgrade(w, r, status, e)
+			refuseUpgrade(w, r, status, refusal)
 		},
 	}
 }
@@ -49,35 +49,35 @@ func (h *Handler) SameOrigin(r *http.Request) bool {
 	if origin == "" || slices.Contains(h.options.Origins, origin) || fromOwnOrigin(r) || h.hasOriginToken(r) {
 		return true
 	}
-	u, err := url.Parse(origin)
-	return err == nil && strings.EqualFold(u.Host, r.Host)
+	parsed, err := url.Parse(origin)
+	return err == nil && strings.EqualFold(parsed.Host, r.Host)
 }
 
 // upgrade accepts a WebSocket and serves it in a new goroutine.
 func (h *Handler) upgrade(w http.ResponseWriter, r *http.Request) {
-	reserved, e := h.admit(h.poolOfUpgrade(r))
-	if e != nil {
+	reserved, refusal := h.admit(h.poolOfUpgrade(r))
+	if refusal != nil {
 		w.Header().Set("Retry-After", "5")
-		refuseUpgrade(w, r, http.StatusServiceUnavailable, e)
+		refuseUpgrade(w, r, http.StatusServiceUnavailable, refusal)
 		return
 	}
 	hijacker := &steadyHijacker{ResponseWriter: w, stall: h.options.WriteStall}
 	header := http.Header{} // Upgrade ignores w.Header()
 	takeover.SetReplaced(header, takeover.Replaced(w.Header()))
-	ws, err := h.upgrader.Upgrade(hijacker, r, header)
+	socket, err := h.upgrader.Upgrade(hijacker, r, header)
 	if err != nil {
 		h.dismiss(nil, reserved)
 		return
 	}
-	c, ctx := newConn(h, ws, hijacker.conn, r)
-	h.enlist(c, reserved)
+	connection, ctx := newConn(h, socket, hijacker.conn, r)
+	h.enlist(connection, reserved)
 	go func() {
-		defer h.dismiss(c, reserved)
-		c.serve(ctx)
+		defer h.dismiss(connection, reserved)
+		connection.serve(ctx)
 	}()
 }
 
-func refuseUpgrade(w http.ResponseWriter, r *http.Request, status int, e *model.Error) {
+func refuseUpgrade(w http.ResponseWriter, r *http.Request, status int, refusal *model.Error) {
 	x := &exchange{w: w, r: r, mediaType: typeJSON}
-	x.write(status, encodeErrors(gqlerror.List{fill(&gqlerror.Error{}, e)}))
+	x.write(status, encodeErrors(gqlerror.List{fill(&gqlerror.Error{}, refusal)}))
 }

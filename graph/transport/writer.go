@@ -13,8 +13,8 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// maxReusedFrame is the size of the largest buffer that the writer reuses.
-const maxReusedFrame = 16 << 10
+// maxReusedBuffer is the size of the largest buffer that the writer reuses.
+const maxReusedBuffer = 16 << 10
 
 // writer writes to a connection. When the socket accepts data, its goroutine writes queued messages and, in turn, the
 // next event of each subscription. It waits on a single channel, conn.wake, and then looks at what is due.
@@ -39,7 +39,8 @@ func (w *writer) tryLock() bool { return w.queued.Load() == 0 && w.mu.TryLock() 
 // run writes until the context ends or a write fails.
 func (w *writer) run(ctx context.Context) {
 	defer context.AfterFunc(ctx, w.conn.poke)()
-	pings, progress := w.startTimer(&w.pingDue, w.conn.h.options.Ping), w.startTimer(&w.progressDue, time.Hour)
+	pings := w.startTimer(&w.pingDue, w.conn.h.options.Ping)
+	progress := w.startTimer(&w.progressDue, time.Hour)
 	defer pings.Stop()
 	defer progress.Stop()
 	for {
@@ -69,7 +70,8 @@ func (w *writer) startTimer(due *atomic.Bool, after time.Duration) *time.Timer {
 	})
 }
 
-// step writes what is due, at most one of each kind: a ping, a queued message, an announcement and an event. busy is false if there was neither a message nor an event.
+// step writes what is due, at most one of each kind: a ping, a queued message, an announcement and an event. busy is
+// false if there was neither a message nor an event.
 func (w *writer) step(ctx context.Context, pings *time.Timer) (busy bool, err error) {
 	if w.conn.leaving.Load() {
 		w.conn.close(closeGoingAway, "Going away: the server shuts down")
@@ -110,9 +112,9 @@ func (w *writer) step(ctx context.Context, pings *time.Timer) (busy bool, err er
 // timeUntilProgress returns the time until a member has to send PROGRESS.
 func (w *writer) timeUntilProgress(now time.Time) time.Duration {
 	idle := time.Hour
-	for _, m := range w.members {
-		if m != w.behind && !m.isWaiting.Load() {
-			idle = min(idle, max(0, m.follower.Due().Sub(now)))
+	for _, subscriber := range w.members {
+		if subscriber != w.behind && !subscriber.isWaiting.Load() {
+			idle = min(idle, max(0, subscriber.follower.Due().Sub(now)))
 		}
 	}
 	return idle
@@ -129,43 +131,43 @@ func (w *writer) abort(err error) {
 }
 
 // handleMessage writes a queued message, or adds the subscription that it carries.
-func (w *writer) handleMessage(m message) error {
-	defer m.charge.release()
-	switch m.kind {
+func (w *writer) handleMessage(queued message) error {
+	defer queued.charge.release()
+	switch queued.kind {
 	case plain:
-		return w.write(m.body)
+		return w.write(queued.body)
 	case joined:
-		if m.op.ended.Load() {
-			m.member.leave()
+		if queued.op.ended.Load() {
+			queued.member.leave()
 			return nil
 		}
-		w.members = append(w.members, m.member)
+		w.members = append(w.members, queued.member)
 		w.progressDue.Store(true)
 	case result:
-		if !w.conn.end(m.op) {
+		if !w.conn.end(queued.op) {
 			return nil
 		}
-		if len(m.body) > trivialAnswer {
-			if err := w.sendNext(m.op, m.body); err != nil {
+		if len(queued.body) > trivialAnswer {
+			if err := w.sendNext(queued.op, queued.body); err != nil {
 				return err
 			}
-			return w.send(m.op, "complete", nil)
+			return w.send(queued.op, "complete", nil)
 		}
-		next := appendMessage(nil, m.op.quoted, "next", m.body)
-		return w.writeBoth(next, appendMessage(nil, m.op.quoted, "complete", nil))
+		next := appendMessage(nil, queued.op.quoted, "next", queued.body)
+		return w.writeBoth(next, appendMessage(nil, queued.op.quoted, "complete", nil))
 	case failure:
-		if w.conn.end(m.op) {
-			return w.send(m.op, "error", m.body)
+		if w.conn.end(queued.op) {
+			return w.send(queued.op, "error", queued.body)
 		}
 	case event:
-		defer func() { m.written <- struct{}{} }()
-		if !m.op.ended.Load() {
+		defer func() { queued.written <- struct{}{} }()
+		if !queued.op.ended.Load() {
 			w.conn.h.count.deliveries.Add(1)
-			return w.sendNext(m.op, m.body)
+			return w.sendNext(queued.op, queued.body)
 		}
 	case finished:
-		if w.conn.end(m.op) {
-			return w.send(m.op, "complete", nil)
+		if w.conn.end(queued.op) {
+			return w.send(queued.op, "complete", nil)
 		}
 	}
 	return nil
@@ -178,14 +180,14 @@ func (w *writer) deliver(ctx context.Context, now time.Time) (bool, error) {
 		if w.turn >= len(w.members) {
 			w.turn = 0
 		}
-		m := w.members[w.turn]
+		subscriber := w.members[w.turn]
 		switch {
-		case m == w.behind, m.isWaiting.Load():
-		case m.op.ended.Load():
-			w.removeMember(m)
+		case subscriber == w.behind, subscriber.isWaiting.Load():
+		case subscriber.op.ended.Load():
+			w.removeMember(subscriber)
 			return true, nil
 		default:
-			delivered, err := w.deliverTo(ctx, m, now)
+			delivered, err := w.deliverTo(ctx, subscriber, now)
 			if delivered || err != nil {
 				w.turn++
 				return delivered, err
@@ -197,42 +199,42 @@ func (w *writer) deliver(ctx context.Context, now time.Time) (bool, error) {
 }
 
 // deliverTo writes the next event of one subscription. It returns false if none is ready.
-func (w *writer) deliverTo(ctx context.Context, m *member, now time.Time) (bool, error) {
-	item, err := m.follower.Next(now)
+func (w *writer) deliverTo(ctx context.Context, subscriber *member, now time.Time) (bool, error) {
+	item, err := subscriber.follower.Next(now)
 	switch {
 	case errors.Is(err, watch.ErrBehind):
-		w.catchUp(ctx, m)
+		w.catchUp(ctx, subscriber)
 		return false, nil
 	case err != nil:
-		return true, w.failMember(ctx, m, err)
+		return true, w.failMember(ctx, subscriber, err)
 	case item.Type == "":
 		return false, nil
 	}
-	payload, err := m.group.payload(item, now)
+	payload, err := subscriber.group.payload(item, now)
 	if errors.Is(err, errNoMemory) {
-		w.deliverLater(ctx, m, item, now)
+		w.deliverLater(ctx, subscriber, item, now)
 		return true, nil
 	}
 	if err != nil {
-		return true, w.failMember(ctx, m, err)
+		return true, w.failMember(ctx, subscriber, err)
 	}
 	w.conn.h.count.deliveries.Add(1)
 	defer payload.charge.release()
 	w.conn.h.limitReading(w.conn, payload.charge)
-	return true, w.sendNext(m.op, payload.text)
+	return true, w.sendNext(subscriber.op, payload.text)
 }
 
 // deliverLater pauses a member until the budget has memory for its event. The writer itself must not wait: it sends the
 // pings, and the answers in its queue may hold that memory.
-func (w *writer) deliverLater(ctx context.Context, m *member, item watch.Item, now time.Time) {
-	m.isWaiting.Store(true)
+func (w *writer) deliverLater(ctx context.Context, subscriber *member, item watch.Item, now time.Time) {
+	subscriber.isWaiting.Store(true)
 	w.conn.tasks.Go(func() {
-		if payload, err := m.group.awaitPayload(ctx, item, now); err == nil {
-			w.conn.sendEvent(ctx, m.op, payload, make(chan struct{}, 1))
-		} else if w.conn.end(m.op) { // before the member continues, which would skip the event
-			w.conn.tell(ctx, failed(m.op.quoted, w.conn.h.failure(ctx, err)))
+		if payload, err := subscriber.group.awaitPayload(ctx, item, now); err == nil {
+			w.conn.sendEvent(ctx, subscriber.op, payload, make(chan struct{}, 1))
+		} else if w.conn.end(subscriber.op) { // before the member continues, which would skip the event
+			w.conn.tell(ctx, failed(subscriber.op.quoted, w.conn.h.failure(ctx, err)))
 		}
-		m.isWaiting.Store(false)
+		subscriber.isWaiting.Store(false)
 		w.progressDue.Store(true)
 		w.conn.poke()
 	})
@@ -240,48 +242,48 @@ func (w *writer) deliverLater(ctx context.Context, m *member, item watch.Item, n
 
 // catchUp reads changes from the log for a member that is behind, one member at a time. The follower must not be used
 // meanwhile.
-func (w *writer) catchUp(ctx context.Context, m *member) {
+func (w *writer) catchUp(ctx context.Context, subscriber *member) {
 	if w.behind != nil {
 		return
 	}
-	w.behind = m
+	w.behind = subscriber
 	w.conn.tasks.Go(func() {
-		w.catchUpDone <- m.follower.Load(ctx)
+		w.catchUpDone <- subscriber.follower.Load(ctx)
 		w.conn.poke()
 	})
 }
 
 // finishCatchUp resumes the member that has read the change log, or ends it with the error of that read.
 func (w *writer) finishCatchUp(ctx context.Context, err error) error {
-	m := w.behind
+	subscriber := w.behind
 	w.behind = nil
 	w.progressDue.Store(true)
 	if err != nil && ctx.Err() == nil {
-		return w.failMember(ctx, m, err)
+		return w.failMember(ctx, subscriber, err)
 	}
 	return ctx.Err()
 }
 
 // failMember ends a subscription with an error.
-func (w *writer) failMember(ctx context.Context, m *member, err error) error {
-	w.removeMember(m)
-	if !w.conn.end(m.op) {
+func (w *writer) failMember(ctx context.Context, subscriber *member, err error) error {
+	w.removeMember(subscriber)
+	if !w.conn.end(subscriber.op) {
 		return nil
 	}
-	return w.send(m.op, "error", encodeJSON(w.conn.h.failure(ctx, err)))
+	return w.send(subscriber.op, "error", encodeJSON(w.conn.h.failure(ctx, err)))
 }
 
-func (w *writer) removeMember(m *member) {
-	if i := slices.Index(w.members, m); i >= 0 {
+func (w *writer) removeMember(subscriber *member) {
+	if i := slices.Index(w.members, subscriber); i >= 0 {
 		w.members = slices.Delete(w.members, i, i+1)
 	}
-	m.leave()
+	subscriber.leave()
 }
 
 func (w *writer) send(op *operation, name string, payload []byte) error {
 	w.frame = appendMessage(w.frame[:0], op.quoted, name, payload)
 	err := w.write(w.frame)
-	if cap(w.frame) > maxReusedFrame {
+	if cap(w.frame) > maxReusedBuffer {
 		w.frame = nil
 	}
 	return err
@@ -304,7 +306,7 @@ func (w *writer) sendNext(op *operation, payload []byte) error {
 	return frames.Close()
 }
 
-func (w *writer) write(b []byte) error { return w.conn.ws.WriteMessage(websocket.TextMessage, b) }
+func (w *writer) write(text []byte) error { return w.conn.ws.WriteMessage(websocket.TextMessage, text) }
 
 // writeBoth writes two messages, with one system call if they are small.
 func (w *writer) writeBoth(first, second []byte) error {

@@ -8,63 +8,64 @@ import (
 )
 
 // usedCapacity returns the capacity of a node that placement counts as taken.
-func (r *Area) usedCapacity(v View, n *model.Node, u *state.Allocation) model.Capacity {
-	taken := u.Held
-	if u.UnreservedMB == 0 {
+func (r *Area) usedCapacity(v View, node *model.Node, allocation *state.Allocation) model.Capacity {
+	taken := allocation.Held
+	if allocation.UnreservedMB == 0 {
 		return taken
 	}
-	taken.MemoryMB += r.overuseOn(v, n, u)
-	if taken != u.Held {
+	taken.MemoryMB += r.overuseOn(v, node, allocation)
+	if taken != allocation.Held {
 		r.retriesWaiting.Store(true)
 	}
 	return taken
 }
 
-// overuse is the memory that the instances of a node use beyond their reservations. It is cached until a change of an instance replaces the allocation, or a measurement replaces the usage.
+// overuse is the memory that the instances of a node use beyond their reservations. It is cached until a change of an
+// instance replaces the allocation, or a measurement replaces the usage.
 type overuse struct {
 	allocation *state.Allocation
 	usage      any
 	mb         int
 }
 
-func (r *Area) overuseOn(v View, n *model.Node, u *state.Allocation) int {
-	now := overuse{allocation: u, usage: r.heartbeats.UsageOf(n.UID)}
-	stored, _ := r.overuses.Load(n.ID)
-	if last, _ := stored.(overuse); last.allocation == u && last.usage == now.usage {
+func (r *Area) overuseOn(v View, node *model.Node, allocation *state.Allocation) int {
+	current := overuse{allocation: allocation, usage: r.heartbeats.UsageOf(node.UID)}
+	stored, _ := r.overuses.Load(node.ID)
+	if last, _ := stored.(overuse); last.allocation == allocation && last.usage == current.usage {
 		return last.mb
 	}
 	v.Scope = state.Scope{}
-	for i := range v.InstancesOn(n.UID) {
-		if i.Reserved {
-			now.mb += r.CountedMemory(i) - i.Reservation().MemoryMB
+	for instance := range v.InstancesOn(node.UID) {
+		if instance.Reserved {
+			current.mb += r.CountedMemory(instance) - instance.Reservation().MemoryMB
 		}
 	}
-	r.overuses.Store(n.ID, now)
-	return now.mb
+	r.overuses.Store(node.ID, current)
+	return current.mb
 }
 
 // CountedMemory returns the larger of the memory that an instance has reserved and has recently used, in MiB.
-func (r *Area) CountedMemory(i *model.Instance) int {
-	return max(i.Reservation().MemoryMB, r.RecentMemory(i))
+func (r *Area) CountedMemory(instance *model.Instance) int {
+	return max(instance.Reservation().MemoryMB, r.RecentMemory(instance))
 }
 
 // RecentMemory returns the memory that an instance has recently used, in MiB; 0 if that is not known.
-func (r *Area) RecentMemory(i *model.Instance) int {
-	if u := r.heartbeats.UsageOf(i.NodeUID); u != nil {
-		return min(u.Memory[i.Machine].RecentMB, i.MemLimitMB)
+func (r *Area) RecentMemory(instance *model.Instance) int {
+	if usage := r.heartbeats.UsageOf(instance.NodeUID); usage != nil {
+		return min(usage.Memory[instance.Machine].RecentMB, instance.MemLimitMB)
 	}
 	return 0
 }
 
 // limitToNode replaces model.NoLimit by what the node offers, which agents of every version can apply.
-func limitToNode(i *model.Instance, n *model.Node) {
-	if i.CPULimit == model.NoLimit {
-		i.CPULimit = 100 * n.CPUCount
+func limitToNode(instance *model.Instance, node *model.Node) {
+	if instance.CPULimit == model.NoLimit {
+		instance.CPULimit = 100 * node.CPUCount
 	}
-	if i.MemLimitMB == model.NoLimit {
-		i.MemLimitMB = n.MemoryMB
+	if instance.MemLimitMB == model.NoLimit {
+		instance.MemLimitMB = node.MemoryMB
 	}
-	i.Type = model.TypeFor(i.CPULimit, i.MemLimitMB)
+	instance.Type = model.TypeFor(instance.CPULimit, instance.MemLimitMB)
 }
 
 // PlaceOnFreedMemory places the waiting instances that fit because others use less memory now, or because a replica
@@ -73,7 +74,8 @@ func (r *Area) PlaceOnFreedMemory(ctx context.Context) {
 	if !r.retriesWaiting.Swap(false) {
 		return
 	}
-	full, before := map[string]bool{}, r.View()
+	full := map[string]bool{}
+	before := r.View()
 	for waiting := range before.InstancesIn(model.Pending) {
 		need := needKey(before, waiting)
 		if full[need] || r.PlaceInstance(r.View(), waiting.Clone()).Node == nil {
@@ -82,11 +84,11 @@ func (r *Area) PlaceOnFreedMemory(ctx context.Context) {
 		}
 		r.retriesWaiting.Store(true) // the commit may fail
 		r.CommitStep(ctx, "place "+string(waiting.ID), func(v View, w *Writes) error {
-			i := v.AnyInstance(waiting.ID)
-			if i == nil || i.Status != model.Pending {
+			instance := v.AnyInstance(waiting.ID)
+			if instance == nil || instance.Status != model.Pending {
 				return nil
 			}
-			placed := i.Clone()
+			placed := instance.Clone()
 			verdict := r.PlaceInstance(v, placed)
 			if verdict.Node != nil {
 				w.Assign(placed, "placed on a node")

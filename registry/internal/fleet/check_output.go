@@ -8,7 +8,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// checkOutputs holds the last output of each check. It is not part of the state, so new output causes no commit and no event.
+// checkOutputs holds the last output of each check. It is not part of the state, so new output causes no commit and no
+// event.
 type checkOutputs struct {
 	mu   sync.RWMutex
 	last map[model.ServiceID][]model.CheckResult
@@ -28,14 +29,14 @@ func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
 		o.last, o.failed = map[model.ServiceID][]model.CheckResult{}, map[model.ServiceID][]model.CheckResult{}
 	}
 	o.last[id] = results
-	var bad []model.CheckResult
-	for _, c := range results {
-		if c.Status != model.CheckOK && c.Output != "" {
-			bad = append(bad, c)
+	var failed []model.CheckResult
+	for _, result := range results {
+		if result.Status != model.CheckOK && result.Output != "" {
+			failed = append(failed, result)
 		}
 	}
-	if bad != nil {
-		o.failed[id] = bad
+	if failed != nil {
+		o.failed[id] = failed
 	}
 }
 
@@ -55,18 +56,18 @@ func (o *checkOutputs) Forget(id model.ServiceID) {
 }
 
 // resultsWithOutput returns the service's check results with the output and time of the last run.
-func (o *checkOutputs) resultsWithOutput(s *model.Service) []model.CheckResult {
+func (o *checkOutputs) resultsWithOutput(service *model.Service) []model.CheckResult {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	out := slices.Clone(s.CheckResults)
-	for i := range out {
-		for _, c := range o.last[s.ID] {
-			if c.Name == out[i].Name {
-				out[i].Output, out[i].At = c.Output, c.At
+	results := slices.Clone(service.CheckResults)
+	for k := range results {
+		for _, result := range o.last[service.ID] {
+			if result.Name == results[k].Name {
+				results[k].Output, results[k].At = result.Output, result.At
 			}
 		}
 	}
-	return out
+	return results
 }
 
 // latest returns the last reported result of a check, or the zero value.
@@ -86,19 +87,20 @@ func resultOf(results []model.CheckResult, check string) model.CheckResult {
 	return model.CheckResult{}
 }
 
-// CheckResultsThen returns the check results of a service that may come from a past change. A past result gets the output of the last run only if that run has caused its status.
-func (r *Area) CheckResultsThen(s *model.Service) []model.CheckResult {
-	results := r.CheckResults(s)
-	present := r.View().Service(s.ID)
-	hasNoLaterRuns := s.Status == model.ServiceRemoving
-	if present == nil || present.Revision == s.Revision || hasNoLaterRuns {
+// CheckResultsThen returns the check results of a service that may come from a past change. A past result gets the
+// output of the last run only if that run has caused its status.
+func (r *Area) CheckResultsThen(service *model.Service) []model.CheckResult {
+	results := r.CheckResults(service)
+	present := r.View().Service(service.ID)
+	hasNoLaterRuns := service.Status == model.ServiceRemoving
+	if present == nil || present.Revision == service.Revision || hasNoLaterRuns {
 		return results
 	}
 	for k, result := range results {
-		isSameStatus := r.CheckOutputs.latest(s.ID, result.Name).Status == result.Status
+		isSameStatus := r.CheckOutputs.latest(service.ID, result.Name).Status == result.Status
 		isLaterRun := result.At == nil || result.Since == nil || state.Stamp(*result.At).After(*result.Since)
 		if !isSameStatus || isLaterRun {
-			results[k] = s.CheckResults[k]
+			results[k] = service.CheckResults[k]
 		}
 	}
 	return results

@@ -13,17 +13,17 @@ import (
 // DatedResults returns the status of each check and since when it has had that status. It leaves out the output and
 // the time of the last run, which change often.
 func DatedResults(before, reported []model.CheckResult, now time.Time) []model.CheckResult {
-	out := make([]model.CheckResult, 0, len(reported))
-	for _, c := range reported {
+	dated := make([]model.CheckResult, 0, len(reported))
+	for _, result := range reported {
 		since := &now
 		for _, old := range before {
-			if old.Name == c.Name && old.Status == c.Status {
+			if old.Name == result.Name && old.Status == result.Status {
 				since = old.Since
 			}
 		}
-		out = append(out, model.CheckResult{Name: c.Name, Status: c.Status, Since: since})
+		dated = append(dated, model.CheckResult{Name: result.Name, Status: result.Status, Since: since})
 	}
-	return out
+	return dated
 }
 
 func isSameResult(a, b model.CheckResult) bool { return a.Name == b.Name && a.Status == b.Status }
@@ -36,9 +36,9 @@ func HasSameHealth(a, b *model.Service) bool {
 }
 
 // DescribeTurnedCheck names the first check that has a new status in next, or returns "".
-func DescribeTurnedCheck(s, next *model.Service) string {
+func DescribeTurnedCheck(service, next *model.Service) string {
 	for _, result := range next.CheckResults {
-		if !isSameResult(resultOf(s.CheckResults, result.Name), result) {
+		if !isSameResult(resultOf(service.CheckResults, result.Name), result) {
 			return fmt.Sprintf("its check %s is %s", result.Name, result.Status)
 		}
 	}
@@ -47,22 +47,23 @@ func DescribeTurnedCheck(s, next *model.Service) string {
 
 // WithResults returns a copy of an external service with the results of checks that have run since a time. A check that
 // was added to a healthy service counts only once it has a status, or its first result is overdue.
-func WithResults(s *model.Service, results []model.CheckResult, since, now time.Time) *model.Service {
+func WithResults(service *model.Service, results []model.CheckResult, since, now time.Time) *model.Service {
 	var counted []model.CheckResult
-	for _, check := range s.Checks {
+	for _, check := range service.Checks {
 		result := resultOf(results, check.Name)
-		isAdded := s.Health == model.HealthOK && resultOf(s.CheckResults, check.Name).Name == ""
+		isAdded := service.Health == model.HealthOK && resultOf(service.CheckResults, check.Name).Name == ""
 		awaitsFirstResult := isAdded && result.Status == model.CheckUnknown && now.Sub(since) < timeToDecide(check)
 		if !awaitsFirstResult {
 			counted = append(counted, result)
 		}
 	}
-	next := s.Clone()
-	setResults(s, next, counted, now)
+	next := service.Clone()
+	setResults(service, next, counted, now)
 	return next
 }
 
-// keepResults gives an external service with new settings those of its previous results that still hold. After a change of its address or port, the checks that connect to it start again as UNKNOWN.
+// keepResults gives an external service with new settings those of its previous results that still hold. After a change
+// of its address or port, the checks that connect to it start again as UNKNOWN.
 func keepResults(before, next *model.Service, now time.Time) {
 	var results []model.CheckResult
 	for _, check := range next.Checks {
@@ -87,11 +88,11 @@ func keepResults(before, next *model.Service, now time.Time) {
 }
 
 // setResults stores results in next, which is a copy of service, with the health that follows from them.
-func setResults(s, next *model.Service, results []model.CheckResult, now time.Time) {
-	next.CheckResults = DatedResults(s.CheckResults, results, now)
+func setResults(service, next *model.Service, results []model.CheckResult, now time.Time) {
+	next.CheckResults = DatedResults(service.CheckResults, results, now)
 	next.Health, next.HealthReason, _ = checkhealth.Worst(results)
 	next.StoredCode = nil
-	if state.AwaitsCheck(next) && SaysUnknown(s, next, results) {
+	if state.AwaitsCheck(next) && SaysUnknown(service, next, results) {
 		state.MarkCheckUnknown(next)
 	}
 }

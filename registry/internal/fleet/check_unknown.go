@@ -13,33 +13,36 @@ import (
 // A check is UNKNOWN both before its first result and when its command is broken. Only the second is a problem, so the
 // server records it in the service.
 
-// SaysUnknown reports whether a check in a report is UNKNOWN because it is broken, and not because it has just started. next is the service with that report applied.
-func SaysUnknown(s, next *model.Service, reported []model.CheckResult) bool {
-	isSameRun := s.Status == model.ServiceRunning && s.Restarts == next.Restarts &&
-		core.EqualPointees(s.PID, next.PID)
-	for _, c := range next.Checks {
-		now, before := resultOf(reported, c.Name), resultOf(s.CheckResults, c.Name)
-		if now.Status != model.CheckUnknown {
+// SaysUnknown reports whether a check in a report is UNKNOWN because it is broken, and not because it has just started.
+// next is the service with that report applied.
+func SaysUnknown(service, next *model.Service, reported []model.CheckResult) bool {
+	isSameRun := service.Status == model.ServiceRunning && service.Restarts == next.Restarts &&
+		core.EqualPointees(service.PID, next.PID)
+	for _, check := range next.Checks {
+		result := resultOf(reported, check.Name)
+		before := resultOf(service.CheckResults, check.Name)
+		if result.Status != model.CheckUnknown {
 			continue
 		}
 		hasFallenBack := before.Status != "" && before.Status != model.CheckUnknown
-		if isSameRun && (hasFallenBack || state.HasUnknownCheck(s)) {
+		if isSameRun && (hasFallenBack || state.HasUnknownCheck(service)) {
 			return true
 		}
-		decidesInOneRun := max(c.PassAfter, c.FailAfter) <= 1
-		if now.At != nil && decidesInOneRun {
+		decidesInOneRun := max(check.PassAfter, check.FailAfter) <= 1
+		if result.At != nil && decidesInOneRun {
 			return true
 		}
 	}
 	return false
 }
 
-// MarkOverdueChecks records the checks that are still UNKNOWN although their first result is overdue. It has to be called regularly.
+// MarkOverdueChecks records the checks that are still UNKNOWN although their first result is overdue. It has to be
+// called regularly.
 func (r *Area) MarkOverdueChecks(ctx context.Context) {
 	r.CommitStep(ctx, "note checks without a result", func(v View, w *Writes) error {
-		for s := range state.ServicesAwaitingChecks(v) {
-			if r.hasOverdueCheck(v, s) {
-				next := s.Clone()
+		for service := range state.ServicesAwaitingChecks(v) {
+			if r.hasOverdueCheck(v, service) {
+				next := service.Clone()
 				state.MarkCheckUnknown(next)
 				w.Service(next, next.HealthReason)
 			}
@@ -48,26 +51,27 @@ func (r *Area) MarkOverdueChecks(ctx context.Context) {
 	})
 }
 
-func (r *Area) hasOverdueCheck(v View, s *model.Service) bool {
+func (r *Area) hasOverdueCheck(v View, service *model.Service) bool {
 	now := r.Opts.Now()
-	isOverdue := func(c model.Check) bool {
-		result := resultOf(s.CheckResults, c.Name)
+	isOverdue := func(check model.Check) bool {
+		result := resultOf(service.CheckResults, check.Name)
 		if result.Status != model.CheckUnknown || result.Since == nil {
 			return false
 		}
-		if min(now.Sub(*result.Since), now.Sub(core.ValueOrZero(s.StartedAt))) < timeToDecide(c) {
+		if min(now.Sub(*result.Since), now.Sub(core.ValueOrZero(service.StartedAt))) < timeToDecide(check) {
 			return false
 		}
-		latest := r.CheckOutputs.latest(s.ID, c.Name) // empty until the node has reported to this server
-		expiresByItself := c.Kind == model.TTLCheck && latest.At == nil
+		latest := r.CheckOutputs.latest(service.ID, check.Name) // empty until the node has reported to this server
+		expiresByItself := check.Kind == model.TTLCheck && latest.At == nil
 		return latest.Status == model.CheckUnknown && !expiresByItself
 	}
-	return slices.ContainsFunc(s.Checks, isOverdue) && HealthOf(v, s).Health == model.HealthUnknown
+	return slices.ContainsFunc(service.Checks, isOverdue) && HealthOf(v, service).Health == model.HealthUnknown
 }
 
 // timeToDecide returns how long a check may need for its first status.
-func timeToDecide(c model.Check) time.Duration {
-	c = c.WithDefaults()
-	run := time.Duration(c.Tries) * (c.Timeout + c.Pause)
-	return c.InitialDelay + c.StartPeriod + time.Duration(max(c.PassAfter, c.FailAfter))*max(c.Interval, run) + run
+func timeToDecide(check model.Check) time.Duration {
+	check = check.WithDefaults()
+	run := time.Duration(check.Tries) * (check.Timeout + check.Pause)
+	runs := time.Duration(max(check.PassAfter, check.FailAfter))
+	return check.InitialDelay + check.StartPeriod + runs*max(check.Interval, run) + run
 }

@@ -8,66 +8,71 @@ import (
 
 // existingInstance returns the instance that a launch with ifMissing returns in place of a new one, or nil. CONFLICT:
 // several have the name.
-func existingInstance(v View, in *model.LaunchInstanceInput) (*model.Instance, error) {
-	if !in.IfMissing {
+func existingInstance(v View, input *model.LaunchInstanceInput) (*model.Instance, error) {
+	if !input.IfMissing {
 		return nil, nil
 	}
 	var found *model.Instance
 	var choice naming.Choice
-	for i := range v.InstancesNamed(in.Name) {
-		isEnding := i.Desired == model.WantTerminated || i.Status == model.Terminated ||
-			core.EndsWithService(v, i.ID)
-		if isEnding || core.ReplicaIn(v, i) != nil {
+	for instance := range v.InstancesNamed(input.Name) {
+		isEnding := instance.Desired == model.WantTerminated || instance.Status == model.Terminated ||
+			core.EndsWithService(v, instance.ID)
+		if isEnding || core.ReplicaIn(v, instance) != nil {
 			continue
 		}
-		found = i
-		if !choice.Add(naming.Instance(i.ID, i.Status, "")) {
+		found = instance
+		if !choice.Add(naming.Instance(instance.ID, instance.Status, "")) {
 			break
 		}
 	}
-	if _, err := choice.ID(in.Name); err != nil {
+	if _, err := choice.ID(input.Name); err != nil {
 		return nil, err
 	}
 	return found, nil
 }
 
 // existingDeployment returns the service that a deployment with ifMissing returns in place of a new one, or nil.
-func existingDeployment(v View, in *model.DeployServiceInput) (*model.Service, error) {
-	if !in.IfMissing {
+func existingDeployment(v View, input *model.DeployServiceInput) (*model.Service, error) {
+	if !input.IfMissing {
 		return nil, nil
 	}
-	if in.InstanceID == nil {
-		return existingService(v, in.Name, func(s *model.Service) bool { return s.OwnsInstance })
+	if input.InstanceID == nil {
+		return existingService(v, input.Name, func(service *model.Service) bool { return service.OwnsInstance })
 	}
-	id, err := core.ResolveInstanceID(v, *in.InstanceID)
+	id, err := core.ResolveInstanceID(v, *input.InstanceID)
 	if err != nil {
 		return nil, err
 	}
-	return existingService(v, in.Name, func(s *model.Service) bool { return s.InstanceID == id && !s.Announced })
+	return existingService(v, input.Name, func(service *model.Service) bool {
+		return service.InstanceID == id && !service.Announced
+	})
 }
 
 // existingRegistration returns the service that a registration with ifMissing returns in place of a new one, or nil.
-func existingRegistration(v View, in *model.RegisterServiceInput) (*model.Service, error) {
-	if !in.IfMissing {
+func existingRegistration(v View, input *model.RegisterServiceInput) (*model.Service, error) {
+	if !input.IfMissing {
 		return nil, nil
 	}
-	id, err := core.ResolveInstanceID(v, in.InstanceID)
+	id, err := core.ResolveInstanceID(v, input.InstanceID)
 	if err != nil {
 		return nil, err
 	}
-	return existingService(v, in.Name, func(s *model.Service) bool { return s.InstanceID == id && s.Announced })
+	return existingService(v, input.Name, func(service *model.Service) bool {
+		return service.InstanceID == id && service.Announced
+	})
 }
 
-// existingService returns the matching service with a name, or nil. It skips replicas and services that are being removed. CONFLICT: several match.
+// existingService returns the matching service with a name, or nil. It skips replicas and services that are being
+// removed. CONFLICT: several match.
 func existingService(v View, name string, matches func(*model.Service) bool) (*model.Service, error) {
 	var found *model.Service
 	var choice naming.Choice
-	for s := range v.ServicesNamed(name) {
-		if s.Replica != nil || !matches(s) || core.IsEnding(s, v.Instance(s.InstanceID)) {
+	for service := range v.ServicesNamed(name) {
+		if service.Replica != nil || !matches(service) || core.IsEnding(service, v.Instance(service.InstanceID)) {
 			continue
 		}
-		found = s
-		if !choice.Add(naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)) {
+		found = service
+		if !choice.Add(naming.Service(service.ID, service.Status, service.InstanceID, service.OwnsInstance)) {
 			break
 		}
 	}

@@ -16,7 +16,9 @@ import (
 
 // NewClone returns the PENDING clone of a persistent instance, without a node. It is to stay stopped if it lacks a mount
 // of the original. CONFLICT: its name, or that of a volume, is taken.
-func (r *Area) NewClone(v View, w *Writes, original *model.Instance, in model.CloneInstanceInput) (*model.Instance, error) {
+func (r *Area) NewClone(
+	v View, w *Writes, original *model.Instance, in model.CloneInstanceInput,
+) (*model.Instance, error) {
 	launch := settingsOfClone(original)
 	launch.Name, launch.SSHKeys = in.Name, in.SSHKeys
 	root := in.Name + rootSuffix

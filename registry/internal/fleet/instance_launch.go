@@ -16,27 +16,27 @@ import (
 // LaunchInstance creates an instance and places it on a node. If no node fits and Queue is set, the instance waits for
 // one. It returns after the commit; the node provisions the instance afterwards. A repeated requestId returns the
 // instance that it created, in its present state.
-func (r *Area) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput) (*model.Instance, int64, error) {
-	if err := in.Validate(); err != nil {
+func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInput) (*model.Instance, int64, error) {
+	if err := input.Validate(); err != nil {
 		return nil, 0, err
 	}
-	request := r.NewRequest(model.PrincipalOf(ctx), in.RequestID, in)
-	if err := checkQueueScope(ctx, in.Queue, in.NodeID); err != nil {
+	request := r.NewRequest(model.PrincipalOf(ctx), input.RequestID, input)
+	if err := checkQueueScope(ctx, input.Queue, input.NodeID); err != nil {
 		return nil, 0, err
 	}
-	domains, err := hosts.PrepareForInstance(ctx, r.View(), in.Hosts, nil)
+	domains, err := hosts.PrepareForInstance(ctx, r.View(), input.Hosts, nil)
 	if err != nil {
 		return nil, 0, err
 	}
-	existing, _ := existingInstance(r.ViewFor(ctx), &in) // the mutation looks again, and returns the error
+	existing, _ := existingInstance(r.ViewFor(ctx), &input) // the mutation looks again, and returns the error
 	earlier, err := request.EarlierResult(r.View())
 	needsImage := err == nil && earlier == "" && existing == nil
 	if needsImage {
-		if err := r.catalog.ProvideImage(ctx, &in); err != nil {
+		if err := r.catalog.ProvideImage(ctx, &input); err != nil {
 			return nil, 0, err
 		}
 	}
-	var out *model.Instance
+	var launched *model.Instance
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
 		earlier, err := request.EarlierResult(v)
@@ -44,39 +44,42 @@ func (r *Area) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput)
 			return err
 		}
 		if earlier != "" {
-			if out = v.Instance(model.InstanceID(earlier)); out == nil {
+			launched = v.Instance(model.InstanceID(earlier))
+			if launched == nil {
 				return model.Errorf(model.NotFound,
 					"the instance %s that this requestId launched was terminated a while ago: use a new requestId",
 					earlier)
 			}
 			return nil
 		}
-		if out, err = existingInstance(v, &in); err != nil {
+		launched, err = existingInstance(v, &input)
+		if err != nil {
 			return err
 		}
-		if out != nil {
-			request.Record(w, string(out.ID))
+		if launched != nil {
+			request.Record(w, string(launched.ID))
 			return nil
 		}
-		if out, err = r.prepareInstance(v, &in, nil); err != nil {
+		launched, err = r.prepareInstance(v, &input, nil)
+		if err != nil {
 			return err
 		}
-		if err := catalog.SealFirstBoot(w, out, &in); err != nil {
+		if err := catalog.SealFirstBoot(w, launched, &input); err != nil {
 			return err
 		}
-		if out.Status == model.Pending {
-			w.Instance(out, out.StatusReason)
+		if launched.Status == model.Pending {
+			w.Instance(launched, launched.StatusReason)
 		} else {
-			w.Assign(out, "launched")
+			w.Assign(launched, "launched")
 		}
-		r.noteVolumes(w, out)
-		request.Record(w, string(out.ID))
-		return domains.Apply(v, w, out)
+		r.noteVolumes(w, launched)
+		request.Record(w, string(launched.ID))
+		return domains.Apply(v, w, launched)
 	})
 	if err != nil {
 		return nil, 0, err
 	}
-	return out, revision, nil
+	return launched, revision, nil
 }
 
 // checkQueueScope refuses to queue an instance that could be placed on a node outside the caller's scope.
@@ -88,38 +91,41 @@ func checkQueueScope(ctx context.Context, queue bool, nodeID *string) error {
 	return nil
 }
 
-// prepareInstance returns a new instance that is placed on a node or queued, and stores nothing. service is the service to deploy into it, or nil.
-func (r *Area) prepareInstance(v View, in *model.LaunchInstanceInput, service *model.Service) (*model.Instance, error) {
-	i := r.NewInstance(v, in)
-	if in.NodeID != nil {
-		n := v.LiveNode(*in.NodeID)
-		if n == nil {
+// prepareInstance returns a new instance that is placed on a node or queued, and stores nothing. service is the service
+// to deploy into it, or nil.
+func (r *Area) prepareInstance(
+	v View, input *model.LaunchInstanceInput, service *model.Service,
+) (*model.Instance, error) {
+	instance := r.NewInstance(v, input)
+	if input.NodeID != nil {
+		node := v.LiveNode(*input.NodeID)
+		if node == nil {
 			return nil, &model.Error{
 				Code:    model.NotFound,
 				Field:   "nodeId",
-				Message: core.NodeNotFound(*in.NodeID).Message,
+				Message: core.NodeNotFound(*input.NodeID).Message,
 			}
 		}
-		i.PinnedNode = n.UID
+		instance.PinnedNode = node.UID
 	}
-	if err := addRoot(v, i, in); err != nil {
+	if err := addRoot(v, instance, input); err != nil {
 		return nil, err
 	}
-	if err := checkNesting(v, i); err != nil {
+	if err := checkNesting(v, instance); err != nil {
 		return nil, err
 	}
-	if err := volumes.CheckExclusiveRoots(v, i); err != nil {
+	if err := volumes.CheckExclusiveRoots(v, instance); err != nil {
 		return nil, err
 	}
-	if err := r.catalog.ApplyImage(v, i, in, service); err != nil {
+	if err := r.catalog.ApplyImage(v, instance, input, service); err != nil {
 		return nil, err
 	}
-	verdict := r.PlaceInstance(v, i, service)
+	verdict := r.PlaceInstance(v, instance, service)
 	switch {
 	case verdict.Node != nil:
-		return i, nil
-	case !in.Queue || verdict.Never:
-		return nil, NoCapacityError(i, verdict)
+		return instance, nil
+	case !input.Queue || verdict.Never:
+		return nil, NoCapacityError(instance, verdict)
 	}
 	if waiting := core.Count(v.InstancesIn(model.Pending)); waiting >= r.Opts.MaxPending {
 		return nil, &model.Error{
@@ -129,42 +135,56 @@ func (r *Area) prepareInstance(v View, in *model.LaunchInstanceInput, service *m
 			Details: map[string]any{"limit": "max-pending"},
 		}
 	}
-	i.Status, i.StatusReason = model.Pending, "no node fits yet"
-	return i, nil
+	instance.Status, instance.StatusReason = model.Pending, "no node fits yet"
+	return instance, nil
 }
 
 // NewInstance returns an instance for an input, without a node.
-func (r *Area) NewInstance(v View, in *model.LaunchInstanceInput) *model.Instance {
-	size := in.Size()
+func (r *Area) NewInstance(v View, input *model.LaunchInstanceInput) *model.Instance {
+	size := input.Size()
 	now := state.Stamp(r.Opts.Now())
-	i := &model.Instance{
-		ID: model.InstanceIDOf(v.Meta().Sequences[model.InstanceSequence] + 1), Name: in.Name,
-		Type: size.Type, CPULimit: size.CPULimit, MemLimitMB: size.MemLimitMB, BaseImage: in.Image,
-		Command: slices.Clone(in.Command), EnvNames: model.EnvNamesOf(in.Env), Env: core.OrEmpty(in.Env),
-		Labels: core.OrEmpty(in.Labels), NodeSelector: core.OrEmpty(in.NodeSelector),
-		Volumes: append([]model.VolumeMount{}, in.Volumes...), DiskLimitMB: in.DiskLimitMB,
-		Desired: model.WantRunning, CreatedAt: now,
-		Entrypoint: slices.Clone(in.Entrypoint), UserNamespace: in.HasUserNamespace(), Nesting: in.Nesting,
-		RestartWhen: in.Restart, StopGrace: in.StopGrace, Protected: in.Protected,
+	instance := &model.Instance{
+		ID:            model.InstanceIDOf(v.Meta().Sequences[model.InstanceSequence] + 1),
+		Name:          input.Name,
+		Type:          size.Type,
+		CPULimit:      size.CPULimit,
+		MemLimitMB:    size.MemLimitMB,
+		BaseImage:     input.Image,
+		Command:       slices.Clone(input.Command),
+		EnvNames:      model.EnvNamesOf(input.Env),
+		Env:           core.OrEmpty(input.Env),
+		Labels:        core.OrEmpty(input.Labels),
+		NodeSelector:  core.OrEmpty(input.NodeSelector),
+		Volumes:       append([]model.VolumeMount{}, input.Volumes...),
+		DiskLimitMB:   input.DiskLimitMB,
+		Desired:       model.WantRunning,
+		CreatedAt:     now,
+		Entrypoint:    slices.Clone(input.Entrypoint),
+		UserNamespace: input.HasUserNamespace(),
+		Nesting:       input.Nesting,
+		RestartWhen:   input.Restart,
+		StopGrace:     input.StopGrace,
+		Protected:     input.Protected,
 	}
-	if len(in.SSHKeys) > 0 || in.UserData != "" {
-		i.FirstBoot = &model.FirstBoot{SSHKeys: in.SSHKeys} // for placement; catalog.SealFirstBoot completes it
+	if len(input.SSHKeys) > 0 || input.UserData != "" {
+		// This suffices for placement. catalog.SealFirstBoot adds the rest.
+		instance.FirstBoot = &model.FirstBoot{SSHKeys: input.SSHKeys}
 	}
-	if added, _ := model.ParseCapabilities("capabilities", in.Capabilities); added != 0 { // validated
-		i.AddedCapabilities = added.Names()
+	if added, _ := model.ParseCapabilities("capabilities", input.Capabilities); added != 0 { // validated
+		instance.AddedCapabilities = added.Names()
 	}
-	if i.Name == "" {
-		i.Name = string(i.ID)
+	if instance.Name == "" {
+		instance.Name = string(instance.ID)
 	}
-	if i.Command == nil {
-		i.Command = []string{}
+	if instance.Command == nil {
+		instance.Command = []string{}
 	}
-	if i.EnvNames == nil {
-		i.EnvNames = []string{}
+	if instance.EnvNames == nil {
+		instance.EnvNames = []string{}
 	}
-	if in.QueueTimeout != nil {
-		deadline := now.Add(*in.QueueTimeout)
-		i.QueueDeadline = &deadline
+	if input.QueueTimeout != nil {
+		deadline := now.Add(*input.QueueTimeout)
+		instance.QueueDeadline = &deadline
 	}
-	return i
+	return instance
 }

@@ -15,31 +15,31 @@ import (
 // StartInstance starts an instance that was stopped or has failed, on its node and with a new generation. It changes
 // nothing if the instance runs.
 func (r *Area) StartInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
-	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
-		switch i.Status {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, instance *model.Instance) (*model.Instance, error) {
+		switch instance.Status {
 		case model.Running, model.Provisioning, model.Pending:
-			return i, nil
+			return instance, nil
 		case model.Stopped, model.Failed:
-			return r.startGeneration(v, w, i, "a start was requested")
+			return r.startGeneration(v, w, instance, "a start was requested")
 		}
-		return nil, wrongStatusError(i, "started")
+		return nil, wrongStatusError(instance, "started")
 	})
 }
 
 // RestartInstance stops an instance and starts it with a new generation.
 func (r *Area) RestartInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
-	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
-		switch i.Status {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, instance *model.Instance) (*model.Instance, error) {
+		switch instance.Status {
 		case model.Running, model.Provisioning, model.Stopped, model.Failed:
-			return r.startGeneration(v, w, i, "a restart was requested")
+			return r.startGeneration(v, w, instance, "a restart was requested")
 		}
-		return nil, wrongStatusError(i, "restarted")
+		return nil, wrongStatusError(instance, "restarted")
 	})
 }
 
 // startGeneration starts a new generation of an instance on its node.
-func (r *Area) startGeneration(v View, w *Writes, i *model.Instance, reason string) (*model.Instance, error) {
-	next, err := r.nextGeneration(v, i)
+func (r *Area) startGeneration(v View, w *Writes, instance *model.Instance, reason string) (*model.Instance, error) {
+	next, err := r.nextGeneration(v, instance)
 	if err != nil {
 		return nil, err
 	}
@@ -49,42 +49,53 @@ func (r *Area) startGeneration(v View, w *Writes, i *model.Instance, reason stri
 
 // nextGeneration returns an instance as it is at its next start. NO_CAPACITY: it had released its capacity, and no
 // longer fits.
-func (r *Area) nextGeneration(v View, i *model.Instance) (*model.Instance, error) {
-	if i.NodeUID == "" {
+func (r *Area) nextGeneration(v View, instance *model.Instance) (*model.Instance, error) {
+	if instance.NodeUID == "" {
 		return nil, model.Errorf(model.Conflict,
-			"instance %s was never placed on a node: terminate it and launch a new one", i.ID)
+			"instance %s was never placed on a node: terminate it and launch a new one", instance.ID)
 	}
-	if i.ReasonCode() == model.BecauseLeaseExpired && i.Lease == 0 { // it was adopted after a restore
+	if instance.ReasonCode() == model.BecauseLeaseExpired && instance.Lease == 0 { // it was adopted after a restore
 		return nil, model.Errorf(model.Conflict,
-			"instance %s was a replica of an exclusive app, which replaces it: terminate it", i.ID)
+			"instance %s was a replica of an exclusive app, which replaces it: terminate it", instance.ID)
 	}
-	if err := checkRootStart(v, i); err != nil {
+	if err := checkRootStart(v, instance); err != nil {
 		return nil, err
 	}
-	next := i.Clone()
+	next := instance.Clone()
 	applyNextSize(next)
-	if !i.Reserved {
-		again := RequestedSize(next)
-		again.Pinned, again.Selector, again.Mounts.Homes = i.NodeUID, nil, volumes.HomeNodes(v, i)
-		again.Reserved = claims.ReservedRoom(v, i)
-		isReturning := core.ReplicaIn(v, i) != nil || i.Resumes()
-		again.DespiteCordon = isReturning && TakesReplicasBack(v.NodeByUID(i.NodeUID))
-		if verdict := r.ChooseNode(v, again); verdict.Node == nil {
+	if !instance.Reserved {
+		need := RequestedSize(next)
+		need.Pinned = instance.NodeUID
+		need.Selector = nil
+		need.Mounts.Homes = volumes.HomeNodes(v, instance)
+		need.Reserved = claims.ReservedRoom(v, instance)
+		isReturning := core.ReplicaIn(v, instance) != nil || instance.Resumes()
+		need.DespiteCordon = isReturning && TakesReplicasBack(v.NodeByUID(instance.NodeUID))
+		if verdict := r.ChooseNode(v, need); verdict.Node == nil {
 			return nil, NoCapacityError(next, verdict)
 		}
 	}
 	if err := r.network.RenewAddress(v, next); err != nil {
 		return nil, err
 	}
-	next.DrainUntil = r.drainInstance(v, i)
+	next.DrainUntil = r.drainInstance(v, instance)
 	next.Generation++
 	next.Machine = core.MachineName(v, next)
 	if next.Root != nil {
 		attach(v, next)
 	}
-	next.Status, next.StatusReason, next.Desired, next.Reserved = model.Provisioning, "", model.WantRunning, true
-	next.PID, next.ExitCode, next.StartedAt, next.EndedAt, next.Output = nil, nil, nil, nil, ""
-	next.RestartAt, next.Restarts, next.Rescue = nil, 0, false
+	next.Status = model.Provisioning
+	next.StatusReason = ""
+	next.Desired = model.WantRunning
+	next.Reserved = true
+	next.PID = nil
+	next.ExitCode = nil
+	next.StartedAt = nil
+	next.EndedAt = nil
+	next.Output = ""
+	next.RestartAt = nil
+	next.Restarts = 0
+	next.Rescue = false
 	next.DetachedVolumes = nil
 	return next, nil
 }
@@ -92,27 +103,28 @@ func (r *Area) nextGeneration(v View, i *model.Instance) (*model.Instance, error
 // StopInstance stops an instance, which keeps its id and its disk. If it has ended already, only its desired state
 // changes.
 func (r *Area) StopInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
-	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
-		switch i.Status {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, instance *model.Instance) (*model.Instance, error) {
+		switch instance.Status {
 		case model.Running, model.Provisioning:
 		case model.Stopping, model.Stopped, model.Failed:
-			if i.Desired == model.WantStopped && !i.Resumes() {
-				return i, nil
+			if instance.Desired == model.WantStopped && !instance.Resumes() {
+				return instance, nil
 			}
 		default:
-			return nil, wrongStatusError(i, "stopped")
+			return nil, wrongStatusError(instance, "stopped")
 		}
-		return r.beginStop(v, w, i, "a stop was requested"), nil
+		return r.beginStop(v, w, instance, "a stop was requested"), nil
 	})
 }
 
 // beginStop orders a node to stop an instance after its services have drained.
-func (r *Area) beginStop(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
-	next := i.Clone()
-	next.Desired, next.DrainUntil = model.WantStopped, r.drainInstance(v, i)
+func (r *Area) beginStop(v View, w *Writes, instance *model.Instance, reason string) *model.Instance {
+	next := instance.Clone()
+	next.Desired = model.WantStopped
+	next.DrainUntil = r.drainInstance(v, instance)
 	cancelStart(next)
 	reason = r.withDrainTime(reason, next.DrainUntil)
-	if i.Status == model.Running || i.Status == model.Provisioning {
+	if instance.Status == model.Running || instance.Status == model.Provisioning {
 		next.Status, next.StatusReason = model.Stopping, reason
 	}
 	w.Assign(next, reason)
@@ -122,39 +134,40 @@ func (r *Area) beginStop(v View, w *Writes, i *model.Instance, reason string) *m
 // TerminateInstance deletes an instance and its disk, but no root volume. The instance is TERMINATING until its node
 // confirms that nothing of it is left.
 func (r *Area) TerminateInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
-	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
-		if err := checkUnprotected(i); err != nil {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, instance *model.Instance) (*model.Instance, error) {
+		if err := checkUnprotected(instance); err != nil {
 			return nil, err
 		}
-		if state.IsPendingClone(i) {
-			return nil, claims.OfClone(v, i).Refusal()
+		if state.IsPendingClone(instance) {
+			return nil, claims.OfClone(v, instance).Refusal()
 		}
-		if err := hosts.CheckTermination(v, i); err != nil {
+		if err := hosts.CheckTermination(v, instance); err != nil {
 			return nil, err
 		}
-		return r.BeginTermination(v, w, i, "termination was requested"), nil
+		return r.BeginTermination(v, w, instance, "termination was requested"), nil
 	})
 }
 
 // BeginTermination deletes an instance, unless its termination has begun.
-func (r *Area) BeginTermination(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
-	if i.Status == model.Terminating || i.Status == model.Terminated {
-		return i
+func (r *Area) BeginTermination(v View, w *Writes, instance *model.Instance, reason string) *model.Instance {
+	if instance.Status == model.Terminating || instance.Status == model.Terminated {
+		return instance
 	}
-	if state.IsPersistent(i) {
-		volumes.NoteRootMounts(w, i, r.Opts.Now())
+	if state.IsPersistent(instance) {
+		volumes.NoteRootMounts(w, instance, r.Opts.Now())
 	}
-	next := i.Clone()
+	next := instance.Clone()
 	next.Desired = model.WantTerminated
 	cancelStart(next)
-	n := v.NodeByUID(i.NodeUID)
-	if n == nil || !n.Live() {
+	node := v.NodeByUID(instance.NodeUID)
+	if node == nil || !node.Live() {
 		r.heartbeats.MarkTerminated(next, reason)
 		w.Instance(next, next.StatusReason)
 		return next
 	}
-	next.DrainUntil = r.drainInstance(v, i)
-	next.Status, next.StatusReason = model.Terminating, r.withDrainTime(reason, next.DrainUntil)
+	next.DrainUntil = r.drainInstance(v, instance)
+	next.Status = model.Terminating
+	next.StatusReason = r.withDrainTime(reason, next.DrainUntil)
 	w.Assign(next, next.StatusReason)
 	return next
 }
@@ -163,18 +176,20 @@ func (r *Area) BeginTermination(v View, w *Writes, i *model.Instance, reason str
 // was launched here, and keeps running or stays stopped as it was found. For a managed instance, it adopts the UNKNOWN
 // services in it.
 func (r *Area) AdoptInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
-	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
-		if i.Status != model.Unknown {
-			adoptedAny, err := r.adoptServices(v, w, i)
+	return r.changeInstance(ctx, id, func(v View, w *Writes, instance *model.Instance) (*model.Instance, error) {
+		if instance.Status != model.Unknown {
+			adoptedAny, err := r.adoptServices(v, w, instance)
 			if adoptedAny || err != nil {
-				return i, err
+				return instance, err
 			}
 			return nil, model.Errorf(model.Conflict,
-				"instance %s is %s: only UNKNOWN instances can be adopted", i.ID, i.Status)
+				"instance %s is %s: only UNKNOWN instances can be adopted", instance.ID, instance.Status)
 		}
-		next := i.Clone()
-		next.Status, next.StatusReason, next.Desired = model.Running, "adopted", model.WantRunning
-		if !i.Reserved {
+		next := instance.Clone()
+		next.Status = model.Running
+		next.StatusReason = "adopted"
+		next.Desired = model.WantRunning
+		if !instance.Reserved {
 			next.Status, next.Desired = model.Stopped, model.WantStopped
 		}
 		w.Assign(next, "adopted")
@@ -190,41 +205,43 @@ func (r *Area) changeInstance(
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	var out *model.Instance
+	var changed *model.Instance
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
 		id, err := core.ResolveInstanceID(v, id)
 		if err != nil {
 			return err
 		}
-		i := v.Instance(id)
-		if i == nil {
+		instance := v.Instance(id)
+		if instance == nil {
 			return core.InstanceNotFound(id)
 		}
-		out, err = change(v, w, i)
+		changed, err = change(v, w, instance)
 		return err
 	})
 	if err != nil {
 		return nil, 0, err
 	}
-	return out, revision, nil
+	return changed, revision, nil
 }
 
-// wrongStatusError returns CONFLICT for an action that the status of an instance rules out, with the next step. verb is a past participle, such as "started".
-func wrongStatusError(i *model.Instance, verb string) *model.Error {
-	advice := fmt.Sprintf("muster why %s shows what it waits for", i.ID)
-	switch i.Status {
+// wrongStatusError returns CONFLICT for an action that the status of an instance rules out, with the next step. verb is
+// a past participle, such as "started".
+func wrongStatusError(instance *model.Instance, verb string) *model.Error {
+	advice := fmt.Sprintf("muster why %s shows what it waits for", instance.ID)
+	switch instance.Status {
 	case model.Unknown:
-		advice = fmt.Sprintf("run muster instance adopt %s first", i.ID)
-		if i.ReasonCode() == model.BecauseFormerReplica {
-			advice = fmt.Sprintf("run muster instance terminate %s to let its app take over", i.ID)
+		advice = fmt.Sprintf("run muster instance adopt %s first", instance.ID)
+		if instance.ReasonCode() == model.BecauseFormerReplica {
+			advice = fmt.Sprintf("run muster instance terminate %s to let its app take over", instance.ID)
 		}
 	case model.Lost:
-		if i.Root != nil {
-			advice = fmt.Sprintf("wait for its node, or run muster instance recover %s", i.ID)
+		if instance.Root != nil {
+			advice = fmt.Sprintf("wait for its node, or run muster instance recover %s", instance.ID)
 		}
 	case model.Terminating, model.Terminated:
 		advice = "launch a new one"
 	}
-	return model.Errorf(model.Conflict, "instance %s is %s and cannot be %s: %s", i.ID, i.Status, verb, advice)
+	return model.Errorf(model.Conflict,
+		"instance %s is %s and cannot be %s: %s", instance.ID, instance.Status, verb, advice)
 }

@@ -18,70 +18,77 @@ func (r *Area) Instance(scope state.Scope, id model.InstanceID) *model.Instance 
 
 // Instances returns a page of the instances in order of their number.
 func (r *Area) Instances(
-	scope state.Scope, f *model.InstanceFilter, page model.PageInput,
+	scope state.Scope, filter *model.InstanceFilter, page model.PageInput,
 ) (*model.InstanceConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
 	}
 	v := r.ViewOf(scope)
-	f, err = ResolveInstanceFilter(v, f)
+	filter, err = ResolveInstanceFilter(v, filter)
 	if err != nil {
 		return nil, err
 	}
-	all := listedInstances(v, f, v.Instances())
-	c := &model.InstanceConnection{Edges: []*model.InstanceEdge{}, Count: func() int { return core.Count(all) }}
-	add := func(cursor string, i *model.Instance) {
-		c.Edges = append(c.Edges, &model.InstanceEdge{Cursor: cursor, Node: i})
+	all := listedInstances(v, filter, v.Instances())
+	connection := &model.InstanceConnection{
+		Edges: []*model.InstanceEdge{},
+		Count: func() int { return core.Count(all) },
+	}
+	add := func(cursor string, instance *model.Instance) {
+		connection.Edges = append(connection.Edges, &model.InstanceEdge{Cursor: cursor, Node: instance})
 	}
 	if page.OrderBy != nil {
-		c.PageInfo, err = core.TakeOrderedPage(model.KindInstance, all, page, add)
-		return c, err
+		connection.PageInfo, err = core.TakeOrderedPage(model.KindInstance, all, page, add)
+		return connection, err
 	}
 	after, err := core.ParseCursor(page.After, naming.IsInstanceID)
 	if err != nil {
 		return nil, err
 	}
 	id := model.InstanceID(after)
-	rest := state.Where(listedInstances(v, f, v.InstancesFrom(id)), func(i *model.Instance) bool {
-		return after == "" || slices.Compare(state.InstanceNumber(i.ID), state.InstanceNumber(id)) > 0
+	rest := state.Where(listedInstances(v, filter, v.InstancesFrom(id)), func(instance *model.Instance) bool {
+		return after == "" || slices.Compare(state.InstanceNumber(instance.ID), state.InstanceNumber(id)) > 0
 	})
-	key := func(i *model.Instance) string { return string(i.ID) }
+	key := func(instance *model.Instance) string { return string(instance.ID) }
 	taken, info := core.TakePage(rest, limit, after, key)
-	for _, i := range taken {
-		add(core.EdgeCursor(key(i)), i)
+	for _, instance := range taken {
+		add(core.EdgeCursor(key(instance)), instance)
 	}
-	c.PageInfo = info
-	return c, nil
+	connection.PageInfo = info
+	return connection, nil
 }
 
 // listedInstances walks the instances that match a resolved filter. It reads candidates only if no index fits.
-func listedInstances(v View, f *model.InstanceFilter, candidates iter.Seq[*model.Instance]) iter.Seq[*model.Instance] {
-	if f != nil && f.NodeUID != "" {
-		candidates = v.InstancesOn(f.NodeUID)
-	} else if f != nil && f.Name != nil && !naming.IsInstanceID(*f.Name) {
-		candidates = v.InstancesNamed(*f.Name)
+func listedInstances(
+	v View, filter *model.InstanceFilter, candidates iter.Seq[*model.Instance],
+) iter.Seq[*model.Instance] {
+	if filter != nil && filter.NodeUID != "" {
+		candidates = v.InstancesOn(filter.NodeUID)
+	} else if filter != nil && filter.Name != nil && !naming.IsInstanceID(*filter.Name) {
+		candidates = v.InstancesNamed(*filter.Name)
 	}
-	ofProject := f != nil && f.Project != nil
-	return state.Where(candidates, func(i *model.Instance) bool {
-		return f.Matches(i) && (ofProject || !state.IsOfTestRestore(v, i.AppPath))
+	ofProject := filter != nil && filter.Project != nil
+	return state.Where(candidates, func(instance *model.Instance) bool {
+		return filter.Matches(instance) && (ofProject || !state.IsOfTestRestore(v, instance.AppPath))
 	})
 }
 
 // ResolveInstanceFilter replaces the node id of a filter by the node's uid.
-func ResolveInstanceFilter(v View, f *model.InstanceFilter) (*model.InstanceFilter, error) {
-	if f == nil || f.NodeID == nil && f.Project == nil {
-		return f, nil
+func ResolveInstanceFilter(v View, filter *model.InstanceFilter) (*model.InstanceFilter, error) {
+	if filter == nil || filter.NodeID == nil && filter.Project == nil {
+		return filter, nil
 	}
-	uid, err := core.ResolveNodeUID(v, f.NodeID)
+	uid, err := core.ResolveNodeUID(v, filter.NodeID)
 	if err != nil {
 		return nil, err
 	}
-	resolved := *f
-	resolved.NodeUID = cmp.Or(uid, f.NodeUID)
-	if f.Project != nil {
-		project := model.ProjectName(*f.Project)
-		resolved.InProject = func(i *model.Instance) bool { return project != "" && ProjectOfInstance(v, i) == project }
+	resolved := *filter
+	resolved.NodeUID = cmp.Or(uid, filter.NodeUID)
+	if filter.Project != nil {
+		project := model.ProjectName(*filter.Project)
+		resolved.InProject = func(instance *model.Instance) bool {
+			return project != "" && ProjectOfInstance(v, instance) == project
+		}
 	}
 	return &resolved, nil
 }

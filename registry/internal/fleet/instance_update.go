@@ -140,7 +140,9 @@ func (r *Area) checkRoom(v View, i *model.Instance, size model.InstanceTypeInfo)
 	if n == nil {
 		return nil
 	}
-	total, taken, kept := r.Opts.Scheduler.Total(n), r.usedCapacity(v, n, v.Allocation(n.UID)), claims.ReservedRoom(v, i)[n.UID]
+	total := r.Opts.Scheduler.Total(n)
+	taken := r.usedCapacity(v, n, v.Allocation(n.UID))
+	kept := claims.ReservedRoom(v, i)[n.UID]
 	cpu := total.CPUPercent - taken.CPUPercent - kept.CPUPercent
 	memory := total.MemoryMB - taken.MemoryMB - kept.MemoryMB
 	own := i.Reservation()

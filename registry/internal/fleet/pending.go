@@ -10,33 +10,34 @@ import (
 // PendingBecause returns why each node refuses a waiting instance now, in order of the nodes' ids and limited to
 // `first` nodes in the caller's scope. It returns nil when the instance does not wait, and an empty list just before it
 // is placed.
-func (r *Area) PendingBecause(scope state.Scope, i *model.Instance, first *int) ([]*model.Refusal, error) {
+func (r *Area) PendingBecause(scope state.Scope, instance *model.Instance, first *int) ([]*model.Refusal, error) {
 	limit, err := model.PageInput{First: first}.Limit()
-	if err != nil || i.Status != model.Pending {
+	if err != nil || instance.Status != model.Pending {
 		return nil, err
 	}
-	if state.IsPendingClone(i) {
+	if state.IsPendingClone(instance) {
 		return []*model.Refusal{}, nil
 	}
 	v := r.ViewOf(scope)
-	need := r.needBesideReplicas(v, i)
-	ports := need.Refuse
-	need.Refuse = func(n *model.Node) string {
-		if ports != nil {
-			if reason := ports(n); reason != "" {
+	need := r.needBesideReplicas(v, instance)
+	refuse := need.Refuse
+	need.Refuse = func(node *model.Node) string {
+		if refuse != nil {
+			if reason := refuse(node); reason != "" {
 				return reason
 			}
 		}
-		if network.FreeAddressFor(r.network, v, n, i.AppPath, nil) == "" {
+		if network.FreeAddressFor(r.network, v, node, instance.AppPath, nil) == "" {
 			return noAddress
 		}
 		return ""
 	}
-	out := []*model.Refusal{}
+	refusals := []*model.Refusal{}
 	for refusal := range scheduler.Refusals(need, r.CandidateNodes(v), r.Opts.Scheduler) {
-		if out = append(out, &refusal); len(out) == limit {
+		refusals = append(refusals, &refusal)
+		if len(refusals) == limit {
 			break
 		}
 	}
-	return out, nil
+	return refusals, nil
 }

@@ -23,38 +23,43 @@ type externalChange struct {
 }
 
 // register stores a new external service, which already has the settings of the input.
-func (c externalChange) register(ctx context.Context, v View, w *Writes, s *model.Service) (*model.Service, error) {
-	p := model.PrincipalOf(ctx)
-	s.External = &model.External{}
-	if err := c.locate(p, v, s); err != nil {
+func (c externalChange) register(
+	ctx context.Context, v View, w *Writes, service *model.Service,
+) (*model.Service, error) {
+	principal := model.PrincipalOf(ctx)
+	service.External = &model.External{}
+	if err := c.locate(principal, v, service); err != nil {
 		return nil, err
 	}
-	if twin := findDuplicate(v, s); twin != nil && c.input.IfMissing {
-		return findServiceToChange(ctx, v, twin.ID)
+	if duplicate := findDuplicate(v, service); duplicate != nil && c.input.IfMissing {
+		return findServiceToChange(ctx, v, duplicate.ID)
 	}
 	if err := c.area.requireExternalSupport(); err != nil {
 		return nil, err
 	}
-	if err := c.admit(p, v, &model.Service{}, s); err != nil {
+	if err := c.admit(principal, v, &model.Service{}, service); err != nil {
 		return nil, err
 	}
-	s.Status, s.StartedAt, s.DrainFor = model.ServiceRunning, new(s.CreatedAt), 0
-	keepResults(&model.Service{}, s, s.CreatedAt)
-	w.Service(s, "registered at "+naming.Endpoint(s.Address(), s.Port))
-	return s, nil
+	service.Status = model.ServiceRunning
+	service.StartedAt = new(service.CreatedAt)
+	service.DrainFor = 0
+	keepResults(&model.Service{}, service, service.CreatedAt)
+	w.Service(service, "registered at "+naming.Endpoint(service.Address(), service.Port))
+	return service, nil
 }
 
-// mergeExternalUpdate sets the address and node in merged: those of the update, or else the present ones. Default entries are left out, so that they are derived again.
-func mergeExternalUpdate(merged *model.RegisterServiceInput, s *model.Service, in model.UpdateServiceInput) {
-	merged.Address = *cmp.Or(in.Address, &s.External.Address)
-	merged.NodeID = *cmp.Or(in.NodeID, new(string(s.External.NodeUID)))
-	if s.External.DefaultEntries {
-		merged.RegisterWhenStable = in.RegisterWhenStable
+// mergeExternalUpdate sets the address and node in merged: those of the update, or else the present ones. Default
+// entries are left out, so that they are derived again.
+func mergeExternalUpdate(merged *model.RegisterServiceInput, service *model.Service, input model.UpdateServiceInput) {
+	merged.Address = *cmp.Or(input.Address, &service.External.Address)
+	merged.NodeID = *cmp.Or(input.NodeID, new(string(service.External.NodeUID)))
+	if service.External.DefaultEntries {
+		merged.RegisterWhenStable = input.RegisterWhenStable
 	}
 }
 
 // update replaces the settings of an external service. It writes nothing if they are unchanged.
-func (c externalChange) update(ctx context.Context, v View, w *Writes, s *model.Service) (*model.Service, error) {
+func (c externalChange) update(ctx context.Context, v View, w *Writes, service *model.Service) (*model.Service, error) {
 	if !c.input.IsExternal() {
 		return nil, model.InvalidField("address", "it is empty; an external service needs an address or a node")
 	}
@@ -62,64 +67,70 @@ func (c externalChange) update(ctx context.Context, v View, w *Writes, s *model.
 	if err != nil {
 		return nil, err
 	}
-	p := model.PrincipalOf(ctx)
+	principal := model.PrincipalOf(ctx)
 	v.Scope = state.Scope{}
-	next := withExposure(s, c.area.NewService(v, complete))
-	next.External, next.RemoveAfter = new(*s.External), c.input.RemoveAfter
-	if err := c.locate(p, v, next); err != nil {
+	next := withExposure(service, c.area.NewService(v, complete))
+	next.External = new(*service.External)
+	next.RemoveAfter = c.input.RemoveAfter
+	if err := c.locate(principal, v, next); err != nil {
 		return nil, err
 	}
-	if err := c.admit(p, v, s, next); err != nil {
+	if err := c.admit(principal, v, service, next); err != nil {
 		return nil, err
 	}
-	if bytes.Equal(core.CanonicalInput(s), core.CanonicalInput(next)) {
-		return s, nil
+	if bytes.Equal(core.CanonicalInput(service), core.CanonicalInput(next)) {
+		return service, nil
 	}
-	keepResults(s, next, state.Stamp(c.area.Opts.Now()))
+	keepResults(service, next, state.Stamp(c.area.Opts.Now()))
 	w.Service(next, "its settings were changed")
 	return next, nil
 }
 
 // locate gives a service its address, node and entries, and records the caller's rights in it.
-func (c externalChange) locate(p model.Principal, v View, s *model.Service) error {
-	if p.Role == model.Registrar && c.input.NodeID != "" {
-		return refuseRegistrar(p, "not name a node: give an address")
+func (c externalChange) locate(principal model.Principal, v View, service *model.Service) error {
+	if principal.Role == model.Registrar && c.input.NodeID != "" {
+		return refuseRegistrar(principal, "not name a node: give an address")
 	}
 	address := c.input.Address
-	keepsNode := c.input.NodeID == string(s.External.NodeUID) && address != "" // it may be gone by now
+	keepsNode := c.input.NodeID == string(service.External.NodeUID) && address != "" // it may be gone by now
 	if c.input.NodeID == "" {
-		s.External.NodeUID = ""
+		service.External.NodeUID = ""
 	} else if !keepsNode {
-		n := v.LiveNode(c.input.NodeID)
-		if n == nil {
+		node := v.LiveNode(c.input.NodeID)
+		if node == nil {
 			return core.NodeNotFound(c.input.NodeID)
 		}
-		s.External.NodeUID, address = n.UID, cmp.Or(address, n.Addr)
+		service.External.NodeUID = node.UID
+		address = cmp.Or(address, node.Addr)
 	}
-	s.External.Address = naming.CanonicalAddress(address)
-	s.External.DefaultEntries = c.input.RegisterWhenStable == nil
-	if s.External.DefaultEntries {
-		s.RegisterWhenStable = defaultEntries(v, s)
+	service.External.Address = naming.CanonicalAddress(address)
+	service.External.DefaultEntries = c.input.RegisterWhenStable == nil
+	if service.External.DefaultEntries {
+		service.RegisterWhenStable = defaultEntries(v, service)
 	}
-	s.External.ByAdmin = p.Role == model.Admin
-	if p.Role == model.Registrar {
-		s.External.Registrar = p.Key
-		return checkRegistrarRights(p, s)
+	service.External.ByAdmin = principal.Role == model.Admin
+	if principal.Role == model.Registrar {
+		service.External.Registrar = principal.Key
+		return checkRegistrarRights(principal, service)
 	}
-	if slices.ContainsFunc(s.Checks, model.Check.Connects) { // no REGISTRAR could have asked for this
-		s.External.Registrar = ""
+	if slices.ContainsFunc(service.Checks, model.Check.Connects) { // no REGISTRAR could have asked for this
+		service.External.Registrar = ""
 	}
 	return nil
 }
 
 // defaultEntries returns the entry that an app of the same name would have, unless there is such an app.
-func defaultEntries(v View, s *model.Service) []model.RegistrationSpec {
-	entry := model.RegistrationSpec{Cluster: model.DefaultProject, Protocol: "tcp", Service: model.FeedName(s.Name)}
-	if slices.ContainsFunc(s.Checks, func(c model.Check) bool { return c.Kind == model.HTTPCheck }) {
+func defaultEntries(v View, service *model.Service) []model.RegistrationSpec {
+	entry := model.RegistrationSpec{
+		Cluster:  model.DefaultProject,
+		Protocol: "tcp",
+		Service:  model.FeedName(service.Name),
+	}
+	if slices.ContainsFunc(service.Checks, func(check model.Check) bool { return check.Kind == model.HTTPCheck }) {
 		entry.Protocol = "http"
 	}
-	_, err := netip.ParseAddr(s.Address())
-	hasIPAndPort := err == nil && s.Port != 0
+	_, err := netip.ParseAddr(service.Address())
+	hasIPAndPort := err == nil && service.Port != 0
 	if !hasIPAndPort || entry.Validate("") != nil || state.IsFeedNameOfApp(v, entry.Cluster, entry.Service) {
 		return []model.RegistrationSpec{}
 	}
@@ -127,9 +138,9 @@ func defaultEntries(v View, s *model.Service) []model.RegistrationSpec {
 }
 
 // findDuplicate returns another external service with the same name, address and port, or nil.
-func findDuplicate(v View, s *model.Service) *model.Service {
-	for other := range v.ServicesNamed(s.Name) {
-		if other.ID != s.ID && !other.Gone() && hasSameEndpoint(other, s) {
+func findDuplicate(v View, service *model.Service) *model.Service {
+	for other := range v.ServicesNamed(service.Name) {
+		if other.ID != service.ID && !other.Gone() && hasSameEndpoint(other, service) {
 			return other
 		}
 	}
@@ -139,14 +150,16 @@ func findDuplicate(v View, s *model.Service) *model.Service {
 func hasSameEndpoint(a, b *model.Service) bool { return a.Address() == b.Address() && a.Port == b.Port }
 
 // admit checks the new settings of a service. before is empty for a new one.
-func (c externalChange) admit(p model.Principal, v View, before, next *model.Service) error {
-	if twin := findDuplicate(v, next); twin != nil {
-		return model.Errorf(model.AlreadyExists, "%s is already registered at %s: change it with muster service update %s",
-			twin.Name, naming.Endpoint(twin.Address(), twin.Port), twin.ID)
+func (c externalChange) admit(principal model.Principal, v View, before, next *model.Service) error {
+	if duplicate := findDuplicate(v, next); duplicate != nil {
+		return model.Errorf(model.AlreadyExists,
+			"%s is already registered at %s: change it with muster service update %s",
+			duplicate.Name, naming.Endpoint(duplicate.Address(), duplicate.Port), duplicate.ID)
 	}
-	if p.Role != model.Admin && redirectsSecret(before, next) {
-		return model.Errorf(model.Forbidden, "the server would send a secret to %s: only an ADMIN key may add or change "+
-			"such a check, or the address and port of its service", next.Address())
+	if principal.Role != model.Admin && redirectsSecret(before, next) {
+		return model.Errorf(model.Forbidden,
+			"the server would send a secret to %s: only an ADMIN key may add or change "+
+				"such a check, or the address and port of its service", next.Address())
 	}
 	if err := c.area.checkTarget(next); err != nil {
 		return err
@@ -163,22 +176,25 @@ func (c externalChange) admit(p model.Principal, v View, before, next *model.Ser
 // redirectsSecret reports whether a check would send a secret in a request that it has not sent before.
 func redirectsSecret(before, next *model.Service) bool {
 	return slices.ContainsFunc(next.Checks, func(check model.Check) bool {
-		isSame := func(old model.Check) bool { return bytes.Equal(core.CanonicalInput(old), core.CanonicalInput(check)) }
+		isSame := func(old model.Check) bool {
+			return bytes.Equal(core.CanonicalInput(old), core.CanonicalInput(check))
+		}
 		isKnown := hasSameEndpoint(before, next) && slices.ContainsFunc(before.Checks, isSame)
 		return sendsSecret(check) && !isKnown
 	})
 }
 
-// checkTarget refuses an address to which the server's checks may not connect. It resolves no names: PermitDial tests their addresses at each run.
-func (r *Area) checkTarget(s *model.Service) error {
-	address, _ := netip.ParseAddr(s.Address())
-	if s.Address() == "localhost" {
+// checkTarget refuses an address to which the server's checks may not connect. It resolves no names: PermitDial tests
+// their addresses at each run.
+func (r *Area) checkTarget(service *model.Service) error {
+	address, _ := netip.ParseAddr(service.Address())
+	if service.Address() == "localhost" {
 		address = netip.IPv6Loopback()
 	}
 	if !address.IsValid() {
 		return nil
 	}
-	if s.External.ByAdmin || !slices.ContainsFunc(s.Checks, model.Check.Connects) {
+	if service.External.ByAdmin || !slices.ContainsFunc(service.Checks, model.Check.Connects) {
 		return dialrule.Check(address, true, nil)
 	}
 	networks, _, err := r.ownNetworks()
@@ -194,7 +210,8 @@ func (r *Area) requireExternalSupport() error {
 	}
 	for _, server := range r.ListServers() {
 		if server.HasOlderFormat {
-			return model.Errorf(model.Conflict, "the server %s could not store an external service: upgrade it", server.Name)
+			return model.Errorf(model.Conflict,
+				"the server %s could not store an external service: upgrade it", server.Name)
 		}
 	}
 	return nil
@@ -206,7 +223,8 @@ func checkExternalLimits(v View, before, next *model.Service) error {
 	var err *model.Error
 	switch {
 	case load.Services > model.MaxExternalServices:
-		err = model.Errorf(model.Limit, "there are %d external services already: remove some", model.MaxExternalServices)
+		err = model.Errorf(model.Limit,
+			"there are %d external services already: remove some", model.MaxExternalServices)
 	case load.Checks > model.MaxExternalChecks*state.CheckLoadUnit:
 		err = model.Errorf(model.Limit, "the server runs at most %d checks every %s: remove some, or lengthen "+
 			"shorter intervals", model.MaxExternalChecks, model.DefaultCheckInterval)

@@ -12,45 +12,51 @@ type effectiveHealth struct {
 }
 
 // HealthOf returns the health of a service. A service that should run is unhealthy if its instance or its node is.
-func HealthOf(v View, s *model.Service) effectiveHealth {
-	i := v.AnyInstance(s.InstanceID)
-	meant := s.Desired == model.WantRunning && s.StartedAt != nil && !s.Gone()
-	if i != nil && meant && i.Status != model.Running {
-		return effectiveHealth{model.HealthBad, "its instance " + string(i.ID) + " is " + string(i.Status)}
+func HealthOf(v View, service *model.Service) effectiveHealth {
+	instance := v.AnyInstance(service.InstanceID)
+	shouldRun := service.Desired == model.WantRunning && service.StartedAt != nil && !service.Gone()
+	if instance != nil && shouldRun && instance.Status != model.Running {
+		reason := "its instance " + string(instance.ID) + " is " + string(instance.Status)
+		return effectiveHealth{model.HealthBad, reason}
 	}
-	if n := v.NodeByUID(state.NodeOf(i)); n != nil && meant && n.Status != model.Healthy {
-		return effectiveHealth{model.HealthBad, "its node " + string(n.ID) +
-			" is " + string(n.Status) + ": " + n.StatusReason}
+	node := v.NodeByUID(state.NodeOf(instance))
+	if node != nil && shouldRun && node.Status != model.Healthy {
+		reason := "its node " + string(node.ID) + " is " + string(node.Status) + ": " + node.StatusReason
+		return effectiveHealth{model.HealthBad, reason}
 	}
-	reason := s.HealthReason
-	if s.Health != model.HealthOK && reason == "" {
-		reason = s.StatusReason
+	reason := service.HealthReason
+	if service.Health != model.HealthOK && reason == "" {
+		reason = service.StatusReason
 	}
-	return effectiveHealth{s.Health, reason}
+	return effectiveHealth{service.Health, reason}
 }
 
 // ServiceHealth returns the health of a service, including that of its instance and node.
-func (r *Area) ServiceHealth(s *model.Service) model.ServiceHealth {
-	return HealthOf(r.View(), s).Health
+func (r *Area) ServiceHealth(service *model.Service) model.ServiceHealth {
+	return HealthOf(r.View(), service).Health
 }
 
 // ServiceEvidence returns why a service is not healthy, or nil when it is.
-func (r *Area) ServiceEvidence(s *model.Service) *model.Evidence {
+func (r *Area) ServiceEvidence(service *model.Service) *model.Evidence {
 	v := r.View()
-	w := HealthOf(v, s)
-	if w.Health == model.HealthOK {
+	health := HealthOf(v, service)
+	if health.Health == model.HealthOK {
 		return nil
 	}
-	e := &model.Evidence{Reason: w.Reason, ExitCode: s.ExitCode}
-	if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil && n.Status != model.Healthy {
-		if of := r.heartbeats.NodeEvidence(n); of != nil {
-			e.LastBeat, e.Silence, e.MissedBeats, e.ClockSkew = of.LastBeat, of.Silence, of.MissedBeats, of.ClockSkew
+	evidence := &model.Evidence{Reason: health.Reason, ExitCode: service.ExitCode}
+	node := v.NodeByUID(state.NodeOf(v.AnyInstance(service.InstanceID)))
+	if node != nil && node.Status != model.Healthy {
+		if ofNode := r.heartbeats.NodeEvidence(node); ofNode != nil {
+			evidence.LastBeat = ofNode.LastBeat
+			evidence.Silence = ofNode.Silence
+			evidence.MissedBeats = ofNode.MissedBeats
+			evidence.ClockSkew = ofNode.ClockSkew
 		}
 	}
-	return e
+	return evidence
 }
 
 // CheckResults returns the results of a service's checks, with their last output if it is known.
-func (r *Area) CheckResults(s *model.Service) []model.CheckResult {
-	return r.CheckOutputs.resultsWithOutput(s)
+func (r *Area) CheckResults(service *model.Service) []model.CheckResult {
+	return r.CheckOutputs.resultsWithOutput(service)
 }

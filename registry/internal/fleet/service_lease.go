@@ -25,25 +25,26 @@ type failure struct {
 // RemoveExpiredLeases removes the services of which a check has been CRITICAL for their RemoveAfter. One goroutine has
 // to call it regularly.
 func (r *Area) RemoveExpiredLeases(ctx context.Context) {
-	now, clock := time.Now(), leaseClock{}
-	for _, f := range r.failuresTowardsRemoval(r.View()) {
-		clock[f] = now
-		if since, known := r.leases[f]; known {
-			clock[f] = since
+	now := time.Now()
+	clock := leaseClock{}
+	for _, failed := range r.failuresTowardsRemoval(r.View()) {
+		clock[failed] = now
+		if since, known := r.leases[failed]; known {
+			clock[failed] = since
 		}
 	}
 	r.leases = clock
 	r.CommitStep(ctx, "remove services whose checks have failed for too long", func(v View, w *Writes) error {
 		var removed model.ServiceID
-		for _, f := range r.failuresTowardsRemoval(v) {
-			s := v.Service(f.service)
-			since, known := clock[f]
-			hasExpired := known && now.Sub(since) >= s.RemoveAfter
-			if hasExpired && s.ID != removed {
-				removed = s.ID
+		for _, failed := range r.failuresTowardsRemoval(v) {
+			service := v.Service(failed.service)
+			since, known := clock[failed]
+			hasExpired := known && now.Sub(since) >= service.RemoveAfter
+			if hasExpired && service.ID != removed {
+				removed = service.ID
 				reason := fmt.Sprintf("removed because its check %s was CRITICAL for %s",
-					f.check, phrase.Span(s.RemoveAfter))
-				r.BeginRemoval(v, w, s, reason)
+					failed.check, phrase.Span(service.RemoveAfter))
+				r.BeginRemoval(v, w, service, reason)
 			}
 		}
 		return nil
@@ -55,17 +56,17 @@ func (r *Area) failuresTowardsRemoval(v View) (failures []failure) {
 	if v.Holds(model.Brake) || state.IsCutOff(v) {
 		return nil
 	}
-	for s := range state.FailingLeases(v) {
-		n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID)))
-		isSilent := n != nil && n.Status != model.Healthy
-		if isSilent || s.Status != model.ServiceRunning || s.Maintenance != nil {
+	for service := range state.FailingLeases(v) {
+		node := v.NodeByUID(state.NodeOf(v.AnyInstance(service.InstanceID)))
+		isSilent := node != nil && node.Status != model.Healthy
+		if isSilent || service.Status != model.ServiceRunning || service.Maintenance != nil {
 			continue
 		}
-		for _, result := range s.CheckResults {
-			latest := r.CheckOutputs.latest(s.ID, result.Name) // empty until this leader has a result
+		for _, result := range service.CheckResults {
+			latest := r.CheckOutputs.latest(service.ID, result.Name) // empty until this leader has a result
 			if result.Status == model.CheckCritical && latest.Status == result.Status {
 				since := core.ValueOrZero(result.Since).UnixMicro()
-				failures = append(failures, failure{service: s.ID, check: result.Name, since: since})
+				failures = append(failures, failure{service: service.ID, check: result.Name, since: since})
 			}
 		}
 	}

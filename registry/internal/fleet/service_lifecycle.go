@@ -10,89 +10,98 @@ import (
 
 // StartService starts a service that has ended or was stopped. It changes nothing if the service runs.
 func (r *Area) StartService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
-	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
-		if s.Status == model.ServiceUnknown {
-			return nil, notAdoptedError(s)
+	return r.changeService(ctx, id, func(v View, w *Writes, service *model.Service) (*model.Service, error) {
+		if service.Status == model.ServiceUnknown {
+			return nil, notAdoptedError(service)
 		}
-		if s.External != nil {
-			return nil, onlyRegisteredError(s)
+		if service.External != nil {
+			return nil, onlyRegisteredError(service)
 		}
-		switch s.Status {
+		switch service.Status {
 		case model.ServiceStopped, model.ServiceFailed, model.ServiceStopping, model.ServiceLost:
-			return r.startServiceGeneration(v, w, s, "a start was requested")
+			return r.startServiceGeneration(v, w, service, "a start was requested")
 		case model.ServiceRemoving:
-			return nil, model.Errorf(model.Conflict, "service %s is being removed: deploy another one", s.ID)
+			return nil, model.Errorf(model.Conflict, "service %s is being removed: deploy another one", service.ID)
 		}
-		return s, nil
+		return service, nil
 	})
 }
 
 // RestartService stops a service and starts it again.
 func (r *Area) RestartService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
-	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
-		if s.Status == model.ServiceUnknown {
-			return nil, notAdoptedError(s)
+	return r.changeService(ctx, id, func(v View, w *Writes, service *model.Service) (*model.Service, error) {
+		if service.Status == model.ServiceUnknown {
+			return nil, notAdoptedError(service)
 		}
 		switch {
-		case s.Status == model.ServiceRemoving:
-			return nil, model.Errorf(model.Conflict, "service %s is being removed: deploy another one", s.ID)
-		case s.Announced:
-			return nil, onlyRegisteredError(s)
+		case service.Status == model.ServiceRemoving:
+			return nil, model.Errorf(model.Conflict, "service %s is being removed: deploy another one", service.ID)
+		case service.Announced:
+			return nil, onlyRegisteredError(service)
 		}
-		return r.startServiceGeneration(v, w, s, "a restart was requested")
+		return r.startServiceGeneration(v, w, service, "a restart was requested")
 	})
 }
 
 // onlyRegisteredError returns the error for starting or stopping a service that muster has not deployed.
-func onlyRegisteredError(s *model.Service) error {
+func onlyRegisteredError(service *model.Service) error {
 	return model.Errorf(model.Conflict,
 		"service %s is only registered, so muster does not start or stop its process; "+
-			"remove the service to delete its checks and entries", s.ID)
+			"remove the service to delete its checks and entries", service.ID)
 }
 
 // startServiceGeneration starts a new generation of a service. It also assigns a node port if none was free before.
-func (r *Area) startServiceGeneration(v View, w *Writes, s *model.Service, reason string) (*model.Service, error) {
-	i := v.Instance(s.InstanceID)
-	isInstanceStarted := i != nil &&
-		(i.Status == model.Running || i.Status == model.Provisioning || i.Status == model.Pending)
+func (r *Area) startServiceGeneration(
+	v View, w *Writes, service *model.Service, reason string,
+) (*model.Service, error) {
+	instance := v.Instance(service.InstanceID)
+	isInstanceStarted := instance != nil &&
+		(instance.Status == model.Running || instance.Status == model.Provisioning || instance.Status == model.Pending)
 	if !isInstanceStarted {
 		return nil, model.Errorf(model.Conflict,
 			"instance %s of service %s does not run: start it first, with muster instance start %s",
-			s.InstanceID, s.ID, s.InstanceID)
+			service.InstanceID, service.ID, service.InstanceID)
 	}
-	if i.Rescue {
-		return nil, rescueError(i)
+	if instance.Rescue {
+		return nil, rescueError(instance)
 	}
-	next := s.Clone()
-	if err := r.assignNodePorts(v, next, i); err != nil {
+	next := service.Clone()
+	if err := r.assignNodePorts(v, next, instance); err != nil {
 		return nil, err
 	}
-	next.DrainUntil = drainService(v, s, i, state.Stamp(r.Opts.Now()))
+	next.DrainUntil = drainService(v, service, instance, state.Stamp(r.Opts.Now()))
 	next.Generation++
-	next.Desired, next.Restarts, next.PID, next.ExitCode, next.EndedAt = model.WantRunning, 0, nil, nil, nil
+	next.Desired = model.WantRunning
+	next.Restarts = 0
+	next.PID = nil
+	next.ExitCode = nil
+	next.EndedAt = nil
 	next.Status, next.StatusReason = model.ServiceDeploying, ""
-	if i.Status != model.Running {
-		next.Status, next.StatusReason = model.ServicePending, "its instance is "+string(i.Status)
+	if instance.Status != model.Running {
+		next.Status = model.ServicePending
+		next.StatusReason = "its instance is " + string(instance.Status)
 	}
-	next.Health, next.HealthReason, next.CheckResults = model.HealthUnknown, "", []model.CheckResult{}
+	next.Health = model.HealthUnknown
+	next.HealthReason = ""
+	next.CheckResults = []model.CheckResult{}
 	w.AssignService(next, r.withDrainTime(reason, next.DrainUntil))
 	return next, nil
 }
 
 // StopService stops a service, which keeps its id, its files and its log.
 func (r *Area) StopService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
-	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
-		if s.Status == model.ServiceUnknown {
-			return nil, notAdoptedError(s)
+	return r.changeService(ctx, id, func(v View, w *Writes, service *model.Service) (*model.Service, error) {
+		if service.Status == model.ServiceUnknown {
+			return nil, notAdoptedError(service)
 		}
-		if s.Announced {
-			return nil, onlyRegisteredError(s)
+		if service.Announced {
+			return nil, onlyRegisteredError(service)
 		}
-		if s.Desired == model.WantStopped || s.Status == model.ServiceRemoving {
-			return s, nil
+		if service.Desired == model.WantStopped || service.Status == model.ServiceRemoving {
+			return service, nil
 		}
-		next := s.Clone()
-		next.DrainUntil = drainService(v, s, v.AnyInstance(s.InstanceID), state.Stamp(r.Opts.Now()))
+		next := service.Clone()
+		next.DrainUntil = drainService(v, service, v.AnyInstance(service.InstanceID), state.Stamp(r.Opts.Now()))
 		reason := r.withDrainTime("a stop was requested", next.DrainUntil)
 		MarkStopping(next, reason)
 		w.AssignService(next, reason)
@@ -101,94 +110,103 @@ func (r *Area) StopService(ctx context.Context, id model.ServiceID) (*model.Serv
 }
 
 // MarkStopping changes the copy of a service so that its agent stops it.
-func MarkStopping(s *model.Service, reason string) {
-	s.Desired = model.WantStopped
-	switch s.Status {
+func MarkStopping(service *model.Service, reason string) {
+	service.Desired = model.WantStopped
+	switch service.Status {
 	case model.ServiceDeploying, model.ServiceRunning, model.ServiceRestarting:
-		s.Status, s.StatusReason = model.ServiceStopping, reason
+		service.Status, service.StatusReason = model.ServiceStopping, reason
 	case model.ServicePending:
-		s.Status, s.StatusReason = model.ServiceStopped, reason
+		service.Status, service.StatusReason = model.ServiceStopped, reason
 	}
-	s.Health, s.HealthReason = state.HealthOf(s), ""
+	service.Health = state.HealthOf(service)
+	service.HealthReason = ""
 }
 
 // RemoveService deletes a service, and the instance that was launched for it. The service is REMOVING until its node
 // confirms that nothing of it is left. If clients may have looked it up, its instance is terminated only after the
 // drain.
 func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
-	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
-		if err := RequireOwnService(ctx, v, s); err != nil {
+	return r.changeService(ctx, id, func(v View, w *Writes, service *model.Service) (*model.Service, error) {
+		if err := RequireOwnService(ctx, v, service); err != nil {
 			return nil, err
 		}
-		if s.OwnsInstance {
-			if err := checkUnprotected(v.AnyInstance(s.InstanceID)); err != nil {
+		if service.OwnsInstance {
+			if err := checkUnprotected(v.AnyInstance(service.InstanceID)); err != nil {
 				return nil, err
 			}
-			if err := hosts.CheckTermination(v, v.AnyInstance(s.InstanceID)); err != nil {
+			if err := hosts.CheckTermination(v, v.AnyInstance(service.InstanceID)); err != nil {
 				return nil, err
 			}
 		}
-		return r.BeginRemoval(v, w, s, "removal was requested"), nil
+		return r.BeginRemoval(v, w, service, "removal was requested"), nil
 	})
 }
 
 // BeginRemoval begins the removal of a service, unless it has begun.
-func (r *Area) BeginRemoval(v View, w *Writes, s *model.Service, cause string) *model.Service {
-	if s.Status == model.ServiceRemoving || s.Gone() {
-		return s
+func (r *Area) BeginRemoval(v View, w *Writes, service *model.Service, cause string) *model.Service {
+	if service.Status == model.ServiceRemoving || service.Gone() {
+		return service
 	}
-	next := s.Clone()
-	next.Desired, next.Health, next.HealthReason = model.WantTerminated, model.HealthUnknown, ""
-	i := v.Instance(s.InstanceID)
-	if s.Replica != nil {
-		a := v.App(s.Replica.AppID)
-		next.Replica = new(*s.Replica)
-		isAppWanted := a != nil && a.Desired == model.WantRunning
-		next.Replica.Replaced = isAppWanted && s.Replica.Number <= a.Replicas
+	next := service.Clone()
+	next.Desired = model.WantTerminated
+	next.Health = model.HealthUnknown
+	next.HealthReason = ""
+	instance := v.Instance(service.InstanceID)
+	if service.Replica != nil {
+		app := v.App(service.Replica.AppID)
+		next.Replica = new(*service.Replica)
+		isAppWanted := app != nil && app.Desired == model.WantRunning
+		next.Replica.Replaced = isAppWanted && service.Replica.Number <= app.Replicas
 	}
-	if reason := whyRemovalWaits(v, s, i, cause); reason == "" {
+	if reason := whyRemovalWaits(v, service, instance, cause); reason == "" {
 		r.MarkRemoved(next, cause)
 		w.Service(next, next.StatusReason)
 	} else {
-		next.DrainUntil = drainService(v, s, i, state.Stamp(r.Opts.Now()))
-		next.Status, next.StatusReason = model.ServiceRemoving, r.withDrainTime(reason, next.DrainUntil)
+		next.DrainUntil = drainService(v, service, instance, state.Stamp(r.Opts.Now()))
+		next.Status = model.ServiceRemoving
+		next.StatusReason = r.withDrainTime(reason, next.DrainUntil)
 		w.AssignService(next, r.withDrainTime(cause, next.DrainUntil))
 	}
-	if !s.OwnsInstance || i == nil {
+	if !service.OwnsInstance || instance == nil {
 		return next
 	}
 	// A stop signal is sent first, and the instance follows when the process has ended.
-	isRunning := s.Status == model.ServiceRunning && i.Status == model.Running
-	getsStopSignal := isRunning && (s.StopSignal != "" || hosts.MayHaveRequests(v, s))
-	waitsForProcess := !next.Gone() && (drains(v, s, i) || getsStopSignal)
+	isRunning := service.Status == model.ServiceRunning && instance.Status == model.Running
+	getsStopSignal := isRunning && (service.StopSignal != "" || hosts.MayHaveRequests(v, service))
+	waitsForProcess := !next.Gone() && (drains(v, service, instance) || getsStopSignal)
 	if !waitsForProcess {
-		r.BeginTermination(v, w, i, "its service "+string(s.ID)+" was removed")
+		r.BeginTermination(v, w, instance, "its service "+string(service.ID)+" was removed")
 	}
 	return next
 }
 
-// whyRemovalWaits returns why the removal of a service must wait: its node has to end the process. It returns "" when there
-// is nothing to wait for, because the instance never had a node, its node will not return, or the instance is
+// whyRemovalWaits returns why the removal of a service must wait: its node has to end the process. It returns "" when
+// there is nothing to wait for, because the instance never had a node, its node will not return, or the instance is
 // terminated, too.
-func whyRemovalWaits(v View, s *model.Service, i *model.Instance, cause string) string {
-	n := v.NodeByUID(state.NodeOf(i))
+func whyRemovalWaits(v View, service *model.Service, instance *model.Instance, cause string) string {
+	node := v.NodeByUID(state.NodeOf(instance))
 	switch {
-	case n == nil, n.Status == model.Removed, n.Forgotten:
+	case node == nil, node.Status == model.Removed, node.Forgotten:
 		return ""
-	case !n.Live() && s.OwnsInstance:
+	case !node.Live() && service.OwnsInstance:
 		return ""
-	case !n.Live():
-		return cause + ", and its node " + string(n.ID) +
+	case !node.Live():
+		return cause + ", and its node " + string(node.ID) +
 			" is gone: the service is removed when the node returns or the instance is terminated"
 	}
 	return cause
 }
 
 // MarkRemoved sets a service, which must be a copy, to REMOVED.
-func (r *Area) MarkRemoved(s *model.Service, reason string) {
-	s.Status, s.StatusReason, s.RemovedAt, s.DrainUntil = model.ServiceRemoved, reason, new(state.Stamp(r.Opts.Now())),
-		nil
-	s.PID, s.Health, s.HealthReason, s.CheckResults = nil, model.HealthUnknown, "", []model.CheckResult{}
+func (r *Area) MarkRemoved(service *model.Service, reason string) {
+	service.Status = model.ServiceRemoved
+	service.StatusReason = reason
+	service.RemovedAt = new(state.Stamp(r.Opts.Now()))
+	service.DrainUntil = nil
+	service.PID = nil
+	service.Health = model.HealthUnknown
+	service.HealthReason = ""
+	service.CheckResults = []model.CheckResult{}
 }
 
 // changeService runs a mutation of one service in the caller's scope.
@@ -198,18 +216,18 @@ func (r *Area) changeService(
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	var out *model.Service
+	var changed *model.Service
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
-		s, err := findServiceToChange(ctx, v, id)
+		service, err := findServiceToChange(ctx, v, id)
 		if err != nil {
 			return err
 		}
-		out, err = change(v, w, s)
+		changed, err = change(v, w, service)
 		return err
 	})
 	if err != nil {
 		return nil, 0, err
 	}
-	return out, revision, nil
+	return changed, revision, nil
 }

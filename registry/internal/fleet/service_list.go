@@ -17,63 +17,71 @@ func (r *Area) Service(scope state.Scope, id model.ServiceID) *model.Service {
 
 // Services returns a page of the services in order of their number.
 func (r *Area) Services(
-	scope state.Scope, f *model.ServiceFilter, page model.PageInput,
+	scope state.Scope, filter *model.ServiceFilter, page model.PageInput,
 ) (*model.ServiceConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
 	}
 	v := r.ViewOf(scope)
-	if f, err = core.WithInstanceID(v, f); err != nil {
+	filter, err = core.WithInstanceID(v, filter)
+	if err != nil {
 		return nil, err
 	}
-	matches, err := ServiceMatcher(v, f)
+	matches, err := ServiceMatcher(v, filter)
 	if err != nil {
 		return nil, err
 	}
 	all := v.Services()
-	if f != nil && f.InstanceID != nil {
-		all = state.Where(slices.Values(v.ServicesOf(*f.InstanceID)), v.SeesService)
-	} else if f != nil && f.Name != nil {
-		all = v.ServicesNamed(*f.Name)
-	} else if f != nil && f.NodeID != nil {
-		uid, _ := core.ResolveNodeUID(v, f.NodeID) // ServiceMatcher has returned its error
+	if filter != nil && filter.InstanceID != nil {
+		all = state.Where(slices.Values(v.ServicesOf(*filter.InstanceID)), v.SeesService)
+	} else if filter != nil && filter.Name != nil {
+		all = v.ServicesNamed(*filter.Name)
+	} else if filter != nil && filter.NodeID != nil {
+		uid, _ := core.ResolveNodeUID(v, filter.NodeID) // ServiceMatcher has returned its error
 		all = slices.Values(servicesOn(v, uid))
 	}
-	if f == nil || f.Project == nil && f.InstanceID == nil {
-		all = state.Where(all, func(o *model.Service) bool { return !state.RunsTestRestore(v, o.InstanceID) })
+	if filter == nil || filter.Project == nil && filter.InstanceID == nil {
+		all = state.Where(all, func(service *model.Service) bool {
+			return !state.RunsTestRestore(v, service.InstanceID)
+		})
 	}
 	listed := state.Where(all, matches)
-	c := &model.ServiceConnection{Edges: []*model.ServiceEdge{}, Count: func() int { return core.Count(listed) }}
-	add := func(cursor string, o *model.Service) {
-		c.Edges = append(c.Edges, &model.ServiceEdge{Cursor: cursor, Node: o})
+	connection := &model.ServiceConnection{
+		Edges: []*model.ServiceEdge{},
+		Count: func() int { return core.Count(listed) },
+	}
+	add := func(cursor string, service *model.Service) {
+		connection.Edges = append(connection.Edges, &model.ServiceEdge{Cursor: cursor, Node: service})
 	}
 	if page.OrderBy != nil {
-		c.PageInfo, err = core.TakeOrderedPage(model.KindService, listed, page, add)
-		return c, err
+		connection.PageInfo, err = core.TakeOrderedPage(model.KindService, listed, page, add)
+		return connection, err
 	}
 	after, err := core.ParseCursor(page.After, naming.IsServiceID)
 	if err != nil {
 		return nil, err
 	}
-	rest := state.Where(all, func(o *model.Service) bool {
-		return state.SequenceNumber(string(o.ID)) > state.SequenceNumber(after) && matches(o)
+	rest := state.Where(all, func(service *model.Service) bool {
+		return state.SequenceNumber(string(service.ID)) > state.SequenceNumber(after) && matches(service)
 	})
-	key := func(o *model.Service) string { return string(o.ID) }
+	key := func(service *model.Service) string { return string(service.ID) }
 	taken, info := core.TakePage(rest, limit, after, key)
-	for _, o := range taken {
-		add(core.EdgeCursor(key(o)), o)
+	for _, service := range taken {
+		add(core.EdgeCursor(key(service)), service)
 	}
-	c.PageInfo = info
-	return c, nil
+	connection.PageInfo = info
+	return connection, nil
 }
 
 // servicesOn returns the services of a node in order of their number.
 func servicesOn(v View, uid model.NodeUID) (services []*model.Service) {
-	for i := range v.InstancesOn(uid) {
-		services = append(services, v.ServicesOf(i.ID)...)
+	for instance := range v.InstancesOn(uid) {
+		services = append(services, v.ServicesOf(instance.ID)...)
 	}
-	isListedHere := func(s *model.Service) bool { return s.External != nil && s.External.NodeUID == uid && v.SeesService(s) }
+	isListedHere := func(service *model.Service) bool {
+		return service.External != nil && service.External.NodeUID == uid && v.SeesService(service)
+	}
 	services = slices.AppendSeq(services, state.Where(state.ExternalServices(v), isListedHere))
 	services = slices.AppendSeq(services, state.Where(state.RemovedServices(v), isListedHere))
 	slices.SortFunc(services, func(a, b *model.Service) int {
@@ -84,34 +92,34 @@ func servicesOn(v View, uid model.NodeUID) (services []*model.Service) {
 
 // ServiceMatcher returns a function that evaluates a filter, including node and health. Removed services match only a
 // filter with a status.
-func ServiceMatcher(v View, f *model.ServiceFilter) (func(*model.Service) bool, error) {
-	if f == nil {
-		return func(o *model.Service) bool { return !o.Gone() }, nil
+func ServiceMatcher(v View, filter *model.ServiceFilter) (func(*model.Service) bool, error) {
+	if filter == nil {
+		return func(service *model.Service) bool { return !service.Gone() }, nil
 	}
-	uid, err := core.ResolveNodeUID(v, f.NodeID)
+	uid, err := core.ResolveNodeUID(v, filter.NodeID)
 	if err != nil {
 		return nil, err
 	}
-	return func(o *model.Service) bool {
+	return func(service *model.Service) bool {
 		switch {
-		case !f.Matches(o):
+		case !filter.Matches(service):
 			return false
-		case o.Gone() && len(f.Status) == 0:
+		case service.Gone() && len(filter.Status) == 0:
 			return false
-		case uid != "" && state.NodeOfService(v, o) != uid:
+		case uid != "" && state.NodeOfService(v, service) != uid:
 			return false
-		case f.Project != nil && !isInProject(v, o, model.ProjectName(*f.Project)):
+		case filter.Project != nil && !isInProject(v, service, model.ProjectName(*filter.Project)):
 			return false
 		}
-		return len(f.Health) == 0 || slices.Contains(f.Health, HealthOf(v, o).Health)
+		return len(filter.Health) == 0 || slices.Contains(filter.Health, HealthOf(v, service).Health)
 	}, nil
 }
 
-func isInProject(v View, s *model.Service, project model.ProjectName) bool {
-	return project != "" && ProjectOfService(v, s) == project
+func isInProject(v View, service *model.Service, project string) bool {
+	return project != "" && ProjectOfService(v, service) == project
 }
 
 // ServicesOf returns the services of an instance that are not removed.
-func (r *Area) ServicesOf(i *model.Instance) []*model.Service {
-	return slices.DeleteFunc(append([]*model.Service{}, r.View().ServicesOf(i.ID)...), (*model.Service).Gone)
+func (r *Area) ServicesOf(instance *model.Instance) []*model.Service {
+	return slices.DeleteFunc(append([]*model.Service{}, r.View().ServicesOf(instance.ID)...), (*model.Service).Gone)
 }

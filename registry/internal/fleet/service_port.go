@@ -10,25 +10,27 @@ import (
 )
 
 // assignNodePorts assigns the requested node ports to a service, and free ones where it requests any.
-func (r *Area) assignNodePorts(v View, s *model.Service, i *model.Instance) error {
-	if i.NodeUID == "" {
+func (r *Area) assignNodePorts(v View, service *model.Service, instance *model.Instance) error {
+	if instance.NodeUID == "" {
 		return nil
 	}
-	if other, port := v.PortConflict(i.NodeUID, state.ClaimOf(s)); other != nil {
+	if other, port := v.PortConflict(instance.NodeUID, state.ClaimOf(service)); other != nil {
 		field, which := "publish.port", "this port"
-		if len(s.Runtime.Ports) > 0 {
-			field, which = "runtime.ports", "port "+port.String()
+		if len(service.Runtime.Ports) > 0 {
+			field = "runtime.ports"
+			which = "port " + port.String()
 		}
-		return &model.Error{Code: model.Conflict, Field: field, Message: "the service " + string(other.ID) +
-			" already uses " + which + " of the node: choose another port, or omit it to get a free one"}
+		message := "the service " + string(other.ID) + " already uses " + which +
+			" of the node: choose another port, or omit it to get a free one"
+		return &model.Error{Code: model.Conflict, Field: field, Message: message}
 	}
-	if n := v.NodeByUID(i.NodeUID); n != nil {
-		if refusal := portRefusal(v, n, s); refusal != "" {
-			return model.Errorf(model.Conflict, "node %s: %s", n.ID, refusal)
+	if node := v.NodeByUID(instance.NodeUID); node != nil {
+		if refusal := portRefusal(v, node, service); refusal != "" {
+			return model.Errorf(model.Conflict, "node %s: %s", node.ID, refusal)
 		}
 	}
-	if !v.AssignPorts(s, i.NodeUID, r.PortRange(), r.Opts.Now()) {
-		return model.Errorf(model.NoCapacity, "%s", state.NoPort(s, r.PortRange()))
+	if !v.AssignPorts(service, instance.NodeUID, r.PortRange(), r.Opts.Now()) {
+		return model.Errorf(model.NoCapacity, "%s", state.NoPort(service, r.PortRange()))
 	}
 	return nil
 }
@@ -43,48 +45,50 @@ func portTakenError(other *model.Service) error {
 	return &model.Error{Code: model.Conflict, Field: "port", Message: message}
 }
 
-// portRefusal returns the reason if muster itself needs a port that services request on a node, or "". It skips nil services.
-func portRefusal(v View, n *model.Node, services ...*model.Service) string {
-	for _, p := range n.ReservedPorts() {
-		for _, s := range services {
-			if s == nil || !hasPort(s.Ports(), p.NodePort) || keepsReservedPort(v, n, s, p) {
+// portRefusal returns the reason if muster itself needs a port that services request on a node, or "". It skips nil
+// services.
+func portRefusal(v View, node *model.Node, services ...*model.Service) string {
+	for _, port := range node.ReservedPorts() {
+		for _, service := range services {
+			if service == nil || !hasPort(service.Ports(), port.NodePort) || keepsReservedPort(v, node, service, port) {
 				continue
 			}
-			refusal := fmt.Sprintf("its port %s is reserved for muster's %s: publish another port", p.NodePort, p.For)
-			if p.For == model.ReservedForTunnel {
+			refusal := fmt.Sprintf("its port %s is reserved for muster's %s: publish another port",
+				port.NodePort, port.For)
+			if port.For == model.ReservedForTunnel {
 				refusal += ", or start the agent with another --tunnel-port"
 			}
 			return refusal
 		}
 	}
-	return hosts.PortRefusal(v, n, services...)
+	return hosts.PortRefusal(v, node, services...)
 }
 
-func hasPort(mappings []model.PortMapping, p model.NodePort) bool {
-	return slices.ContainsFunc(mappings, func(m model.PortMapping) bool {
-		isInRange := m.Port <= p.Port && p.Port < m.Port+m.Size()
-		return m.Port != 0 && m.NodePort().Protocol == p.Protocol && isInRange
+func hasPort(mappings []model.PortMapping, port model.NodePort) bool {
+	return slices.ContainsFunc(mappings, func(mapping model.PortMapping) bool {
+		isInRange := mapping.Port <= port.Port && port.Port < mapping.Port+mapping.Size()
+		return mapping.Port != 0 && mapping.NodePort().Protocol == port.Protocol && isInRange
 	})
 }
 
 // keepsReservedPort reports whether a service or its app had a port before it was reserved. The tunnel's port works for
 // such an app on each node that needs no tunnel.
-func keepsReservedPort(v View, n *model.Node, s *model.Service, p model.ReservedPort) bool {
-	if stored := v.Service(s.ID); stored != nil && state.NodeOf(v.AnyInstance(s.InstanceID)) == n.UID {
-		return hasPort(stored.Ports(), p.NodePort)
+func keepsReservedPort(v View, node *model.Node, service *model.Service, port model.ReservedPort) bool {
+	if stored := v.Service(service.ID); stored != nil && state.NodeOf(v.AnyInstance(service.InstanceID)) == node.UID {
+		return hasPort(stored.Ports(), port.NodePort)
 	}
-	if s.Replica == nil || p.For != model.ReservedForTunnel {
+	if service.Replica == nil || port.For != model.ReservedForTunnel {
 		return false
 	}
-	a := v.App(s.Replica.AppID)
-	if a == nil {
+	app := v.App(service.Replica.AppID)
+	if app == nil {
 		return false
 	}
-	current := v.Release(a.ID, a.CurrentRelease)
-	return current != nil && hasPort(current.Spec.Ports(), p.NodePort)
+	current := v.Release(app.ID, app.CurrentRelease)
+	return current != nil && hasPort(current.Spec.Ports(), port.NodePort)
 }
 
 // PortWarnings returns the warnings about the ports of a service to deploy.
-func (r *Area) PortWarnings(in model.DeployServiceInput) []model.Warning {
-	return in.PortWarnings(r.catalog.FindImage(r.View(), in.Launch().Image))
+func (r *Area) PortWarnings(input model.DeployServiceInput) []model.Warning {
+	return input.PortWarnings(r.catalog.FindImage(r.View(), input.Launch().Image))
 }

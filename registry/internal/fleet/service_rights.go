@@ -12,28 +12,29 @@ import (
 )
 
 // requireRoleToRegister refuses a key that cannot register a service of this kind at all.
-func requireRoleToRegister(ctx context.Context, in *model.RegisterServiceInput) error {
-	if in.IsExternal() {
+func requireRoleToRegister(ctx context.Context, input *model.RegisterServiceInput) error {
+	if input.IsExternal() {
 		return requireRoleForExternal(ctx)
 	}
-	if p := model.PrincipalOf(ctx); p.Role == model.Registrar {
-		return refuseRegistrar(p, "register only external services: give an address")
+	if principal := model.PrincipalOf(ctx); principal.Role == model.Registrar {
+		return refuseRegistrar(principal, "register only external services: give an address")
 	}
 	return nil
 }
 
 func requireRoleForExternal(ctx context.Context) error {
-	switch p := model.PrincipalOf(ctx); p.Role {
+	switch principal := model.PrincipalOf(ctx); principal.Role {
 	case model.Registrar:
 		return nil
 	case model.NodeAgent, model.Deployer:
-		return p.Check(model.ForOperator)
+		return principal.Check(model.ForOperator)
 	}
 	return core.RequireAllNodes(ctx)
 }
 
-func refuseRegistrar(p model.Principal, rule string) error {
-	return model.Errorf(model.Forbidden, "the key %s (%s) is a REGISTRAR, and may %s", p.Key, p.Name, rule)
+func refuseRegistrar(principal model.Principal, rule string) error {
+	return model.Errorf(model.Forbidden,
+		"the key %s (%s) is a REGISTRAR, and may %s", principal.Key, principal.Name, rule)
 }
 
 // registrationScope returns the scope in which the caller registers. A REGISTRAR sees nothing, but must find its own.
@@ -47,61 +48,62 @@ func registrationScope(ctx context.Context) state.Scope {
 // findServiceToChange returns the service with an id or name. NOT_FOUND: there is none; FORBIDDEN: it is external and
 // beyond the caller's role, or the caller is a REGISTRAR that has not registered it.
 func findServiceToChange(ctx context.Context, v View, given model.ServiceID) (*model.Service, error) {
-	if p := model.PrincipalOf(ctx); p.Role == model.Registrar {
-		return FindOwnLease(v, p, given)
+	if principal := model.PrincipalOf(ctx); principal.Role == model.Registrar {
+		return FindOwnLease(v, principal, given)
 	}
 	id, err := core.ResolveServiceID(v, given)
 	if err != nil {
 		return nil, err
 	}
-	s := v.Service(id)
+	service := v.Service(id)
 	switch {
-	case s == nil, s.Gone():
+	case service == nil, service.Gone():
 		return nil, core.ServiceNotFound(id)
-	case s.External != nil:
-		return s, requireRoleForExternal(ctx)
+	case service.External != nil:
+		return service, requireRoleForExternal(ctx)
 	}
-	return s, nil
+	return service, nil
 }
 
 // FindOwnLease returns a service that a REGISTRAR has registered. Its errors say nothing about names beyond that key's
 // scope.
-func FindOwnLease(v View, p model.Principal, given model.ServiceID) (*model.Service, error) {
+func FindOwnLease(v View, principal model.Principal, given model.ServiceID) (*model.Service, error) {
 	v.Scope = state.Scope{}
-	s := v.Service(given)
-	if s == nil {
-		id, err := core.ResolveExternal(v, given, p.Key)
+	service := v.Service(given)
+	if service == nil {
+		id, err := core.ResolveExternal(v, given, principal.Key)
 		if err != nil {
 			return nil, err
 		}
-		s = v.Service(id)
+		service = v.Service(id)
 	}
-	isOwn := s != nil && s.External != nil && s.External.Registrar == p.Key
+	isOwn := service != nil && service.External != nil && service.External.Registrar == principal.Key
 	name, _, _ := strings.Cut(string(given), "@")
 	switch {
-	case isOwn && !s.Gone():
-		return s, nil
-	case isOwn, s == nil && p.Scope.HasService(name):
-		return nil, model.Errorf(model.NotFound, "the key %s (%s) has no service %q: register it", p.Key, p.Name, given)
+	case isOwn && !service.Gone():
+		return service, nil
+	case isOwn, service == nil && principal.Scope.HasService(name):
+		return nil, model.Errorf(model.NotFound,
+			"the key %s (%s) has no service %q: register it", principal.Key, principal.Name, given)
 	}
-	return nil, refuseRegistrar(p, "change only the services that it has registered")
+	return nil, refuseRegistrar(principal, "change only the services that it has registered")
 }
 
 // checkRegistrarRights refuses what a REGISTRAR may not ask for.
-func checkRegistrarRights(p model.Principal, s *model.Service) error {
+func checkRegistrarRights(principal model.Principal, service *model.Service) error {
 	switch {
-	case !p.Scope.HasService(s.Name):
-		return refuseRegistrar(p, "not register the service "+s.Name+": its scope excludes it")
-	case slices.ContainsFunc(s.Checks, model.Check.Connects):
-		return refuseRegistrar(p, "use only TTL checks: the others need an OPERATOR key")
+	case !principal.Scope.HasService(service.Name):
+		return refuseRegistrar(principal, "not register the service "+service.Name+": its scope excludes it")
+	case slices.ContainsFunc(service.Checks, model.Check.Connects):
+		return refuseRegistrar(principal, "use only TTL checks: the others need an OPERATOR key")
 	}
-	for _, entry := range s.RegisterWhenStable {
-		service := cmp.Or(entry.Service, s.Name)
-		if !p.Scope.HasCluster(entry.Cluster) || !p.Scope.HasService(service) {
-			return refuseRegistrar(p, "not publish "+entry.Cluster+"/"+service+": give an entry within its scope")
+	for _, entry := range service.RegisterWhenStable {
+		name := cmp.Or(entry.Service, service.Name)
+		if !principal.Scope.HasCluster(entry.Cluster) || !principal.Scope.HasService(name) {
+			return refuseRegistrar(principal, "not publish "+entry.Cluster+"/"+name+": give an entry within its scope")
 		}
 		if hasTemplate(entry) {
-			return refuseRegistrar(p, "not use templates in entries: write their values")
+			return refuseRegistrar(principal, "not use templates in entries: write their values")
 		}
 	}
 	return nil

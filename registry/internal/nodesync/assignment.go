@@ -15,167 +15,202 @@ import (
 // Assignments returns everything that a node should run. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it
 // must stop.
 func (r *Area) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
-	v, n, err := r.beginFetch(ctx, uid, incarnation)
+	v, node, err := r.beginFetch(ctx, uid, incarnation)
 	if err != nil {
 		return nil, err
 	}
-	return r.nodeAssignments(v, n, slices.Collect(v.InstancesOn(uid))), nil
+	return r.nodeAssignments(v, node, slices.Collect(v.InstancesOn(uid))), nil
 }
 
 // beginFetch renews the leases of a node, and returns the state from which its assignments are made.
 func (r *Area) beginFetch(ctx context.Context, uid model.NodeUID, incarnation int64) (View, *model.Node, error) {
 	v := r.View()
-	n, err := r.CallingNode(ctx, v, uid, incarnation)
+	node, err := r.CallingNode(ctx, v, uid, incarnation)
 	if err != nil {
 		return v, nil, err
 	}
 	if r.heartbeats.Beats.OwesReport(uid) {
 		// After a restore from a backup, the node may have machines whose names now belong to other instances.
 		return v, nil, model.Errorf(model.UnknownNode,
-			"node %s has not reported its instances since the server started: register the node again", n.ID)
+			"node %s has not reported its instances since the server started: register the node again", node.ID)
 	}
 	r.heartbeats.Leases.Renew(uid)
 	v = r.View()
-	n, err = r.CallingNode(ctx, v, uid, incarnation)
-	return v, n, err
+	node, err = r.CallingNode(ctx, v, uid, incarnation)
+	return v, node, err
 }
 
 // nodeAssignments returns the assignments of a node for the given instances, which must include all that mount volumes.
 // If an assignment can change without a change of its instance or its services, isVolatile must know it.
-func (r *Area) nodeAssignments(v View, n *model.Node, instances []*model.Instance) *model.Assignments {
-	desired := v.Allocation(n.UID).DesiredRevision
-	a := &model.Assignments{
+func (r *Area) nodeAssignments(v View, node *model.Node, instances []*model.Instance) *model.Assignments {
+	desired := v.Allocation(node.UID).DesiredRevision
+	assignments := &model.Assignments{
 		Epoch:           v.Meta().Lineage.Label(desired),
 		DesiredRevision: desired,
-		Subnet:          n.Subnet,
+		Subnet:          node.Subnet,
 		Instances:       []*model.Assignment{},
 	}
 	now := r.Opts.Now()
-	for _, i := range instances {
+	for _, instance := range instances {
 		// The services of an UNKNOWN instance continue until an operator adopts or terminates the instance.
-		isUnknownAndEmpty := i.Status == model.Unknown && len(v.ServicesOf(i.ID)) == 0
-		if i.Status == model.Terminated || isUnknownAndEmpty {
+		isUnknownAndEmpty := instance.Status == model.Unknown && len(v.ServicesOf(instance.ID)) == 0
+		if instance.Status == model.Terminated || isUnknownAndEmpty {
 			continue
 		}
-		assigned := instanceAssignment(v, i, now)
-		assigned = withJobRun(v, i, assigned)
-		assigned = withIsolation(v, n, assigned)
-		assigned = withUserNamespace(n, assigned)
-		a.Instances = append(a.Instances, assigned)
+		assigned := instanceAssignment(v, instance, now)
+		assigned = withJobRun(v, instance, assigned)
+		assigned = withIsolation(v, node, assigned)
+		assigned = withUserNamespace(node, assigned)
+		assignments.Instances = append(assignments.Instances, assigned)
 	}
-	for _, p := range r.participants {
-		p.Assign(v, n, a)
+	for _, participant := range r.participants {
+		participant.Assign(v, node, assignments)
 	}
-	return a
+	return assignments
 }
 
 // instanceAssignment returns what a node needs to know to run an instance and its services.
-func instanceAssignment(v View, i *model.Instance, now time.Time) *model.Assignment {
-	longest := time.Duration(0)
-	services := v.ServicesOf(i.ID)
+func instanceAssignment(v View, instance *model.Instance, now time.Time) *model.Assignment {
+	longestDrain := time.Duration(0)
+	services := v.ServicesOf(instance.ID)
 	var runtime model.Runtime
-	for _, s := range services {
-		longest = max(longest, s.DrainFor)
-		if s.OwnsInstance {
-			runtime = s.Runtime
+	for _, service := range services {
+		longestDrain = max(longestDrain, service.DrainFor)
+		if service.OwnsInstance {
+			runtime = service.Runtime
 		}
 	}
-	runtime.StopGrace = cmp.Or(i.StopGrace, runtime.StopGrace)
-	if i.UserNamespace {
+	runtime.StopGrace = cmp.Or(instance.StopGrace, runtime.StopGrace)
+	if instance.UserNamespace {
 		runtime.UserNamespace = new(true)
 	}
-	addr := i.Addr
-	if i.Isolated {
+	addr := instance.Addr
+	if instance.Isolated {
 		addr = ""
 	}
-	project, app := core.OwnerOf(v, i)
-	if s := core.ReplicaIn(v, i); s == nil || s.Replica.Number == 0 {
+	project, app := core.OwnerOf(v, instance)
+	if service := core.ReplicaIn(v, instance); service == nil || service.Replica.Number == 0 {
 		app = ""
 	}
-	mustNotStart := i.Status == model.Stopped || i.Status == model.Failed || i.Status == model.Unknown
-	ownsInstance := func(s *model.Service) bool { return s.OwnsInstance }
+	mustNotStart := instance.Status == model.Stopped || instance.Status == model.Failed ||
+		instance.Status == model.Unknown
+	ownsInstance := func(service *model.Service) bool { return service.OwnsInstance }
 	return &model.Assignment{
-		ID: i.ID, Generation: i.Generation, Machine: i.Machine, Desired: i.Desired,
-		Ended: i.Desired == model.WantRunning && mustNotStart,
-		Name:  i.Name, BaseImage: i.BaseImage, ImageDigest: i.ImageDigest, Command: i.Command, Env: i.Env,
-		CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB, Addr: addr, Volumes: i.Volumes, DiskLimitMB: i.DiskLimitMB,
-		Entrypoint: i.Entrypoint, Capabilities: i.AddedCapabilities, Lease: i.Lease,
-		Idle:  slices.ContainsFunc(services, ownsInstance),
-		Drain: fleet.DrainTimeLeft(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
-		Runtime: runtime, StartsOffline: startsOffline(v, i, services), Project: project, App: app,
-		FirstBoot: i.FirstBoot, Rescue: i.Rescue, Nesting: i.Nesting,
+		ID:            instance.ID,
+		Generation:    instance.Generation,
+		Machine:       instance.Machine,
+		Desired:       instance.Desired,
+		Ended:         instance.Desired == model.WantRunning && mustNotStart,
+		Name:          instance.Name,
+		BaseImage:     instance.BaseImage,
+		ImageDigest:   instance.ImageDigest,
+		Command:       instance.Command,
+		Env:           instance.Env,
+		CPULimit:      instance.CPULimit,
+		MemLimitMB:    instance.MemLimitMB,
+		Addr:          addr,
+		Volumes:       instance.Volumes,
+		DiskLimitMB:   instance.DiskLimitMB,
+		Entrypoint:    instance.Entrypoint,
+		Capabilities:  instance.AddedCapabilities,
+		Lease:         instance.Lease,
+		Idle:          slices.ContainsFunc(services, ownsInstance),
+		Drain:         fleet.DrainTimeLeft(instance.DrainUntil, longestDrain, now),
+		Services:      serviceAssignments(v, services, now),
+		Runtime:       runtime,
+		StartsOffline: startsOffline(v, instance, services),
+		Project:       project,
+		App:           app,
+		FirstBoot:     instance.FirstBoot,
+		Rescue:        instance.Rescue,
+		Nesting:       instance.Nesting,
 	}
 }
 
 // withIsolation makes an instance of an isolated project internal, so that its node starts it only with its record of
 // the directory. A node whose agent was replaced by an older one has to stop it.
-func withIsolation(v View, n *model.Node, a *model.Assignment) *model.Assignment {
-	if !core.IsIsolated(v, a.Project) {
-		return a
+func withIsolation(v View, node *model.Node, assignment *model.Assignment) *model.Assignment {
+	if !core.IsIsolated(v, assignment.Project) {
+		return assignment
 	}
-	a.Runtime.Internal = new(true)
+	assignment.Runtime.Internal = new(true)
 	// The agent after a boot may be older.
-	a.StartsOffline = a.StartsOffline && state.CopyNamed(v, a.Project) == nil
-	if a.Desired == model.WantRunning && !slices.Contains(n.Features, model.FeatureIsolation) {
-		a.Desired = model.WantStopped
+	assignment.StartsOffline = assignment.StartsOffline && state.CopyNamed(v, assignment.Project) == nil
+	if assignment.Desired == model.WantRunning && !slices.Contains(node.Features, model.FeatureIsolation) {
+		assignment.Desired = model.WantStopped
 	}
-	return a
+	return assignment
 }
 
 // startsOffline reports whether a node may start an instance after a boot without asking the server. That excludes
 // replicas which must never run twice, and commands that run once.
-func startsOffline(v View, i *model.Instance, services []*model.Service) bool {
-	for _, s := range services {
-		if s.OneOff() {
+func startsOffline(v View, instance *model.Instance, services []*model.Service) bool {
+	for _, service := range services {
+		if service.OneOff() {
 			return false
 		}
-		if s.Replica == nil {
+		if service.Replica == nil {
 			continue
 		}
-		release := v.Release(s.Replica.AppID, s.Replica.Release)
-		if release == nil || release.Exclusive || s.Replica.Number == 0 {
+		release := v.Release(service.Replica.AppID, service.Replica.Release)
+		if release == nil || release.Exclusive || service.Replica.Number == 0 {
 			return false
 		}
 	}
-	return i.Lease == 0 && !i.Isolated
+	return instance.Lease == 0 && !instance.Isolated
 }
 
 // serviceAssignments returns the assignments for the services of an instance.
 func serviceAssignments(v View, services []*model.Service, now time.Time) []*model.ServiceAssignment {
-	out := []*model.ServiceAssignment{}
-	for _, s := range services {
-		if s.Gone() {
+	assignments := []*model.ServiceAssignment{}
+	for _, service := range services {
+		if service.Gone() {
 			continue
 		}
-		getsNoRequests := s.Replica != nil && !state.GetsRequests(s.Replica)
-		standby := getsNoRequests || v.AnyInstance(s.InstanceID).Isolated
-		env := core.ProcessEnv(v, s)
+		getsNoRequests := service.Replica != nil && !state.GetsRequests(service.Replica)
+		standby := getsNoRequests || v.AnyInstance(service.InstanceID).Isolated
+		env := core.ProcessEnv(v, service)
 		assigned := &model.ServiceAssignment{
-			ID: s.ProcessID(), Generation: s.Generation, Name: s.Name, Desired: s.Desired, Announced: isOnlyWatched(s),
-			Drain:     fleet.DrainTimeLeft(s.DrainUntil, s.DrainFor, now),
-			Ended:     s.Desired == model.WantRunning && hasExited(s.Status),
-			DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, Env: env, User: s.User, Dir: s.Dir,
-			Port: s.Port, Publish: s.Publish, Checks: s.Checks, Restart: s.Restart, StopSignal: s.StopSignal,
-			Record: recordOf(v, s), MissingEnv: missingEnv(s, env),
-			SharedPort: s.SharedPort(), Standby: standby,
-			Runtime: s.Runtime,
+			ID:         service.ProcessID(),
+			Generation: service.Generation,
+			Name:       service.Name,
+			Desired:    service.Desired,
+			Announced:  isOnlyWatched(service),
+			Drain:      fleet.DrainTimeLeft(service.DrainUntil, service.DrainFor, now),
+			Ended:      service.Desired == model.WantRunning && hasExited(service.Status),
+			DeployURL:  service.DeployURL,
+			SHA256:     service.SHA256,
+			Command:    service.Command,
+			Env:        env,
+			User:       service.User,
+			Dir:        service.Dir,
+			Port:       service.Port,
+			Publish:    service.Publish,
+			Checks:     service.Checks,
+			Restart:    service.Restart,
+			StopSignal: service.StopSignal,
+			Record:     recordOf(v, service),
+			MissingEnv: missingEnv(service, env),
+			SharedPort: service.SharedPort(),
+			Standby:    standby,
+			Runtime:    service.Runtime,
 		}
-		if s.Replica != nil {
-			assigned.Release = s.Replica.Release
-			if app := v.App(s.Replica.AppID); app != nil {
+		if service.Replica != nil {
+			assigned.Release = service.Replica.Release
+			if app := v.App(service.Replica.AppID); app != nil {
 				assigned.AppLog = app.LogKey()
 				assigned.LogPath = logPath("apps", app.Project, app.Name)
 			}
 		}
-		out = append(out, assigned)
+		assignments = append(assignments, assigned)
 	}
-	return out
+	return assignments
 }
 
 // isOnlyWatched reports whether a node should check and expose a service without managing its process.
-func isOnlyWatched(s *model.Service) bool {
-	if s.Process != "" && s.Desired == model.WantTerminated {
+func isOnlyWatched(service *model.Service) bool {
+	if service.Process != "" && service.Desired == model.WantTerminated {
 		return false // its node has a process to end, even if the service was announced
 	}
-	return s.Announced || s.Status == model.ServiceUnknown
+	return service.Announced || service.Status == model.ServiceUnknown
 }

@@ -33,11 +33,12 @@ type lastAnswer struct {
 }
 
 // AssignmentChanges returns how the assignments of a node differ from the answer with the tag since. Unless that was
-// the last one that the node has received, it returns all. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it must stop.
+// the last one that the node has received, it returns all. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it
+// must stop.
 func (r *Area) AssignmentChanges(
 	ctx context.Context, uid model.NodeUID, incarnation int64, since string,
 ) (*model.AssignmentChanges, error) {
-	v, n, err := r.beginFetch(ctx, uid, incarnation)
+	v, node, err := r.beginFetch(ctx, uid, incarnation)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +47,7 @@ func (r *Area) AssignmentChanges(
 	since, allowsPartial := strings.CutSuffix(since, partialSuffix)
 	last = last.withTag(since)
 	base := last
-	instances, known := last.outdated(v, n)
+	instances, known := last.outdated(v, node)
 	if !known {
 		// Nodes that start together must not stay in step.
 		last = &lastAnswer{completeAt: time.Now().Add(controller.FullPassEvery + mathrand.N(controller.FullPassEvery))}
@@ -59,7 +60,7 @@ func (r *Area) AssignmentChanges(
 		volatile:   map[model.InstanceID]*model.Assignment{},
 		filters:    map[string]filter{},
 		lineage:    v.Meta().Lineage,
-		features:   n.Features,
+		features:   node.Features,
 		drill:      core.IsDrill(v),
 	}
 	if base != nil { // a server that answers too slowly must not get more work for that
@@ -67,30 +68,36 @@ func (r *Area) AssignmentChanges(
 		next.base.base, next.base.completeAt = nil, next.completeAt
 	}
 	maps.Copy(next.filters, last.filters)
-	a, assigned := r.nodeAssignments(v, n, instances), map[model.InstanceID]bool{}
-	for _, wanted := range a.Instances {
+	assignments := r.nodeAssignments(v, node, instances)
+	assigned := map[model.InstanceID]bool{}
+	for _, wanted := range assignments.Instances {
 		assigned[wanted.ID] = true
 		next.filters[wanted.Project] = filterOf(v, wanted.Project)
 		if isVolatile(v, wanted) {
 			next.volatile[wanted.ID] = wanted
 		}
 	}
-	a.Instances = slices.DeleteFunc(a.Instances, func(wanted *model.Assignment) bool {
+	assignments.Instances = slices.DeleteFunc(assignments.Instances, func(wanted *model.Assignment) bool {
 		return reflect.DeepEqual(wanted, last.volatile[wanted.ID])
 	})
-	out := &model.AssignmentChanges{Tag: next.tag, Complete: !known, Assignments: a, Gone: []model.InstanceID{}}
-	for _, i := range instances {
-		if known && !assigned[i.ID] {
-			out.Gone = append(out.Gone, i.ID)
+	changes := &model.AssignmentChanges{
+		Tag:         next.tag,
+		Complete:    !known,
+		Assignments: assignments,
+		Gone:        []model.InstanceID{},
+	}
+	for _, instance := range instances {
+		if known && !assigned[instance.ID] {
+			changes.Gone = append(changes.Gone, instance.ID)
 		}
 	}
-	next.services = last.services.after(out)
-	out.PartialTag = next.tag + partialSuffix
+	next.services = last.services.after(changes)
+	changes.PartialTag = next.tag + partialSuffix
 	if allowsPartial {
-		last.services.omitUnchanged(out)
+		last.services.omitUnchanged(changes)
 	}
 	r.answers.Store(uid, next)
-	return out, nil
+	return changes, nil
 }
 
 // withTag returns the answer or its base, or nil. last may be nil.
@@ -102,12 +109,12 @@ func (last *lastAnswer) withTag(tag string) *lastAnswer {
 }
 
 // outdated returns the instances whose assignments may differ by now, if that is known. last may be nil.
-func (last *lastAnswer) outdated(v View, n *model.Node) (_ []*model.Instance, known bool) {
+func (last *lastAnswer) outdated(v View, node *model.Node) (_ []*model.Instance, known bool) {
 	if last == nil || time.Now().After(last.completeAt) {
 		return nil, false
 	}
 	affectsAll := last.lineage != v.Meta().Lineage || last.drill != core.IsDrill(v) ||
-		!slices.Equal(last.features, n.Features)
+		!slices.Equal(last.features, node.Features)
 	if affectsAll {
 		return nil, false
 	}
@@ -116,15 +123,15 @@ func (last *lastAnswer) outdated(v View, n *model.Node) (_ []*model.Instance, kn
 			return nil, false
 		}
 	}
-	ids, known := state.ChangedOn(v, n.UID, last.revision)
+	ids, known := state.ChangedOn(v, node.UID, last.revision)
 	return instancesWithIDs(v, slices.AppendSeq(ids, maps.Keys(last.volatile))), known
 }
 
 // isVolatile reports whether an assignment also depends on the time, on volumes or on a job.
-func isVolatile(v View, a *model.Assignment) bool {
-	drains := func(s *model.ServiceAssignment) bool { return s.Drain > 0 }
-	return len(a.Volumes) > 0 || a.Drain > 0 || slices.ContainsFunc(a.Services, drains) ||
-		v.RunIn(v.AnyInstance(a.ID)) != nil
+func isVolatile(v View, assignment *model.Assignment) bool {
+	drains := func(service *model.ServiceAssignment) bool { return service.Drain > 0 }
+	return len(assignment.Volumes) > 0 || assignment.Drain > 0 || slices.ContainsFunc(assignment.Services, drains) ||
+		v.RunIn(v.AnyInstance(assignment.ID)) != nil
 }
 
 // instancesWithIDs returns the instances that still exist, each once and in order of their number.
@@ -133,8 +140,8 @@ func instancesWithIDs(v View, ids []model.InstanceID) (all []*model.Instance) {
 		return cmp.Compare(state.SequenceNumber(string(a)), state.SequenceNumber(string(b)))
 	})
 	for _, id := range slices.Compact(ids) {
-		if i := v.AnyInstance(id); i != nil {
-			all = append(all, i)
+		if instance := v.AnyInstance(id); instance != nil {
+			all = append(all, instance)
 		}
 	}
 	return all

@@ -9,67 +9,74 @@ import (
 )
 
 // applyInstanceReport updates an instance from the report about its present generation.
-func (r *Area) applyInstanceReport(w *Writes, n *model.Node, i *model.Instance, m *model.InstanceReportInput) {
-	s := reportedStatus(i, m)
+func (r *Area) applyInstanceReport(
+	w *Writes, node *model.Node, instance *model.Instance, machine *model.InstanceReportInput,
+) {
+	status := reportedStatus(instance, machine)
 	switch {
-	case m.Generation < i.Generation, i.Status == model.Terminating:
+	case machine.Generation < instance.Generation, instance.Status == model.Terminating:
 		return // the agent has not applied the desired state yet
-	case i.Status == model.Unknown:
+	case instance.Status == model.Unknown:
 		return // an operator has yet to decide about the instance
-	case state.IsDetached(i):
+	case state.IsDetached(instance):
 		return
-	case m.Generation > i.Generation:
-		r.ignore(n, m, "its generation is newer than the server's")
+	case machine.Generation > instance.Generation:
+		r.ignore(node, machine, "its generation is newer than the server's")
 		return
-	case s == "":
-		r.ignore(n, m, "its status is "+string(i.Status)+" here")
+	case status == "":
+		r.ignore(node, machine, "its status is "+string(instance.Status)+" here")
 		return
 	}
-	next := i.Clone()
-	next.Status = s
+	next := instance.Clone()
+	next.Status = status
 	now := state.Stamp(r.Opts.Now())
-	switch s {
+	switch status {
 	case model.Running:
-		next.StatusReason, next.PID, next.Reserved, next.DrainUntil = "", m.PID, true, nil
-		next.CapabilityMask = m.CapabilityMask
-		if n.Labels[model.SimulatedLabel] == "true" {
+		next.StatusReason = ""
+		next.PID = machine.PID
+		next.Reserved = true
+		next.DrainUntil = nil
+		next.CapabilityMask = machine.CapabilityMask
+		if node.Labels[model.SimulatedLabel] == "true" {
 			next.StatusReason, next.PID = "simulated: it runs no program", nil
 		}
-		if i.Rescue {
+		if instance.Rescue {
 			next.StatusReason = "in rescue mode until its next restart"
 		}
-		if i.StartedAt == nil || i.Status != model.Running {
+		if instance.StartedAt == nil || instance.Status != model.Running {
 			next.StartedAt = &now
 		}
 	case model.Stopped, model.Failed:
-		next.StatusReason, next.PID, next.DrainUntil = m.Reason, nil, nil
-		wasStopped := i.Status == model.Stopping || i.Status == model.Stopped
-		if wasStopped && m.ReasonCode == model.BecauseStopped {
-			next.StatusReason = i.StatusReason // who stopped it, and why, is more useful
+		next.StatusReason = machine.Reason
+		next.PID = nil
+		next.DrainUntil = nil
+		wasStopped := instance.Status == model.Stopping || instance.Status == model.Stopped
+		if wasStopped && machine.ReasonCode == model.BecauseStopped {
+			next.StatusReason = instance.StatusReason // who stopped it, and why, is more useful
 		}
-		if state.IsStranded(i) {
-			next.StatusReason = i.StatusReason
+		if state.IsStranded(instance) {
+			next.StatusReason = instance.StatusReason
 		}
-		next.SetReasonCode(m.ReasonCode)
-		next.ExitCode = m.ExitCode
-		next.Output = model.Storable(core.HideOutput(r.View(), m.Output, i), model.MaxOutputBytes)
-		if i.Status != s {
+		next.SetReasonCode(machine.ReasonCode)
+		next.ExitCode = machine.ExitCode
+		next.Output = model.Storable(core.HideOutput(r.View(), machine.Output, instance), model.MaxOutputBytes)
+		if instance.Status != status {
 			next.EndedAt = &now
 			fleet.PlanRestart(next, now)
 		}
-		isSuspended := i.Resumes() && i.Reserved
+		isSuspended := instance.Resumes() && instance.Reserved
 		next.Reserved = next.RestartAt != nil || isSuspended
 	case model.Provisioning:
-		next.Reserved, next.StatusReason = true, m.Reason
-		next.SetReasonCode(m.ReasonCode)
+		next.Reserved, next.StatusReason = true, machine.Reason
+		next.SetReasonCode(machine.ReasonCode)
 	case model.Stopping:
 		next.Reserved = true
 	}
 	fleet.NoteRun(next)
-	noteUserData(next, m)
-	if !sameInstance(i, next) {
+	noteUserData(next, machine)
+	if !sameInstance(instance, next) {
 		w.Instance(next, describeInstanceChange(next))
-		volumes.NoteRun(w, i, next)
+		volumes.NoteRun(w, instance, next)
 	}
 }
 
@@ -92,51 +99,54 @@ func noteUserData(instance *model.Instance, report *model.InstanceReportInput) {
 
 // reportedStatus returns the status of an instance according to a report. It returns "" when the report is about
 // another generation, or when the transition is impossible.
-func reportedStatus(i *model.Instance, m *model.InstanceReportInput) model.InstanceStatus {
-	if m.Generation != i.Generation || i.Status == model.Terminating || i.Status == model.Unknown {
+func reportedStatus(instance *model.Instance, machine *model.InstanceReportInput) model.InstanceStatus {
+	if machine.Generation != instance.Generation {
 		return ""
 	}
-	isBooting := m.Status == model.Provisioning && m.ReasonCode == model.BecauseBooting
-	if i.Status == model.Running && isBooting {
+	if instance.Status == model.Terminating || instance.Status == model.Unknown {
+		return ""
+	}
+	isBooting := machine.Status == model.Provisioning && machine.ReasonCode == model.BecauseBooting
+	if instance.Status == model.Running && isBooting {
 		return model.Provisioning // its node has rebooted, and no service runs until the boot completes
 	}
-	reported := m.Status
-	if m.ReasonCode == model.BecauseRebooted && i.AppPath == "" && i.Status != model.Failed {
+	reported := machine.Status
+	if machine.ReasonCode == model.BecauseRebooted && instance.AppPath == "" && instance.Status != model.Failed {
 		reported = model.Stopped // agents say FAILED, because older servers leave the instance down
 	}
-	if s := statusOf(i, reported); s != "" && i.Status.MayBecome(s) {
-		return s
+	if status := statusOf(instance, reported); status != "" && instance.Status.MayBecome(status) {
+		return status
 	}
 	return ""
 }
 
 // statusOf returns the status that follows from a reported one, or "" when the report is impossible. An instance that
 // is STOPPING stays so until it has ended, and is then STOPPED, no matter how it ended.
-func statusOf(i *model.Instance, reported model.InstanceStatus) model.InstanceStatus {
-	ended := reported == model.Stopped || reported == model.Failed
+func statusOf(instance *model.Instance, reported model.InstanceStatus) model.InstanceStatus {
+	hasEnded := reported == model.Stopped || reported == model.Failed
 	isActive := reported == model.Running || reported == model.Provisioning || reported == model.Stopping
 	switch {
-	case i.Status == model.Stopping && ended:
+	case instance.Status == model.Stopping && hasEnded:
 		return model.Stopped
-	case i.Status == model.Stopping && isActive:
+	case instance.Status == model.Stopping && isActive:
 		return model.Stopping
-	case i.Status == model.Stopped && ended:
+	case instance.Status == model.Stopped && hasEnded:
 		return model.Stopped
-	case (i.Status == model.Stopped || i.Status == model.Failed) && !ended:
+	case (instance.Status == model.Stopped || instance.Status == model.Failed) && !hasEnded:
 		return "" // its capacity was released: only a start brings it back
-	case i.Status == model.Running && reported == model.Provisioning:
+	case instance.Status == model.Running && reported == model.Provisioning:
 		return model.Running // it starts again after a reboot of the host
-	case ended || isActive:
+	case hasEnded || isActive:
 		return reported
 	}
 	return ""
 }
 
-func describeInstanceChange(i *model.Instance) string {
-	if i.StatusReason != "" {
-		return i.StatusReason
+func describeInstanceChange(instance *model.Instance) string {
+	if instance.StatusReason != "" {
+		return instance.StatusReason
 	}
-	if i.Status == model.Running {
+	if instance.Status == model.Running {
 		return "its process runs"
 	}
 	return "reported by its node"

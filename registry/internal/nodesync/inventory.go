@@ -29,126 +29,127 @@ type excerpt struct {
 	report    *model.ReportInstancesInput
 }
 
-func wholeNode(v View, n *model.Node, in *model.ReportInstancesInput) excerpt {
-	return excerpt{slices.Collect(v.InstancesOn(n.UID)), in}
+func wholeNode(v View, node *model.Node, report *model.ReportInstancesInput) excerpt {
+	return excerpt{slices.Collect(v.InstancesOn(node.UID)), report}
 }
 
 // mergeReport returns the inventory after a report, and what has to be compared. CONFLICT: the report has only
 // changes, and its predecessor is unknown.
-func (r *Area) mergeReport(v View, n *model.Node, in *model.ReportInstancesInput) (*inventory, excerpt, error) {
+func (r *Area) mergeReport(v View, node *model.Node, report *model.ReportInstancesInput) (*inventory, excerpt, error) {
 	next := &inventory{
-		mark:     state.ReportMark{UID: n.UID, Incarnation: in.Incarnation, Sequence: in.Sequence},
+		mark:     state.ReportMark{UID: node.UID, Incarnation: report.Incarnation, Sequence: report.Sequence},
 		lineage:  v.Meta().Lineage,
 		machines: new(btree.Map[string, *model.InstanceReportInput]),
 		compared: v.Head().Revision,
 	}
-	u := v.Allocation(n.UID)
-	if in.AppliedRevision < u.DesiredRevision {
-		next.compared = max(in.AppliedRevision, 0)
+	allocation := v.Allocation(node.UID)
+	if report.AppliedRevision < allocation.DesiredRevision {
+		next.compared = max(report.AppliedRevision, 0)
 	}
-	if in.Since == 0 && len(in.Partial) > 0 {
+	if report.Since == 0 && len(report.Partial) > 0 {
 		return nil, excerpt{}, model.InvalidField("partial", "it needs since")
 	}
-	if in.Since == 0 {
-		next.update(in)
-		return next, wholeNode(v, n, in), nil
+	if report.Since == 0 {
+		next.update(report)
+		return next, wholeNode(v, node, report), nil
 	}
-	stored, _ := r.inventories.Load(n.UID)
+	stored, _ := r.inventories.Load(node.UID)
 	last, _ := stored.(*inventory)
-	predecessor := state.ReportMark{UID: n.UID, Incarnation: in.Incarnation, Sequence: in.Since}
+	predecessor := state.ReportMark{UID: node.UID, Incarnation: report.Incarnation, Sequence: report.Since}
 	hasPredecessor := last != nil && last.lineage == next.lineage && last.mark == predecessor
-	if !hasPredecessor || u.ReportSequence != in.Since || hasLostHistory(v, in) {
+	if !hasPredecessor || allocation.ReportSequence != report.Since || hasLostHistory(v, report) {
 		return nil, excerpt{}, model.Errorf(model.Conflict,
-			"the server does not have report %d of node %s: send a complete report", in.Since, n.ID)
+			"the server does not have report %d of node %s: send a complete report", report.Since, node.ID)
 	}
-	in, err := last.withUnchangedServices(in)
+	report, err := last.withUnchangedServices(report)
 	if err != nil {
 		return nil, excerpt{}, err
 	}
 	next.machines = last.machines.Copy()
-	next.update(in)
+	next.update(report)
 	if count := next.machines.Len(); count > model.MaxReported {
 		return nil, excerpt{}, model.InvalidField("instances",
 			"there are %d, at most %d are allowed", count, model.MaxReported)
 	}
-	if part, ok := next.changesSince(v, last, in); ok {
+	if part, ok := next.changesSince(v, last, report); ok {
 		return next, part, nil
 	}
-	return next, wholeNode(v, n, next.reportOf(in, []string{""})), nil
+	return next, wholeNode(v, node, next.reportOf(report, []string{""})), nil
 }
 
-func (o *inventory) update(in *model.ReportInstancesInput) {
-	for _, name := range in.Gone {
-		o.machines.Delete(name)
+func (inv *inventory) update(report *model.ReportInstancesInput) {
+	for _, name := range report.Gone {
+		inv.machines.Delete(name)
 	}
-	for _, m := range in.Instances {
-		o.machines.Set(m.Machine, &m)
+	for _, machine := range report.Instances {
+		inv.machines.Set(machine.Machine, &machine)
 	}
 }
 
 // reportOf returns a copy of a report with the machines whose names have one of the prefixes.
-func (o *inventory) reportOf(in *model.ReportInstancesInput, prefixes []string) *model.ReportInstancesInput {
-	out := new(*in)
-	out.Instances = nil
+func (inv *inventory) reportOf(report *model.ReportInstancesInput, prefixes []string) *model.ReportInstancesInput {
+	filtered := new(*report)
+	filtered.Instances = nil
 	for _, prefix := range core.Sorted(prefixes) {
-		o.machines.Ascend(prefix, func(name string, m *model.InstanceReportInput) bool {
+		inv.machines.Ascend(prefix, func(name string, machine *model.InstanceReportInput) bool {
 			if prefix == "" || diskPrefix(name) == prefix {
-				out.Instances = append(out.Instances, *m)
+				filtered.Instances = append(filtered.Instances, *machine)
 			}
 			return strings.HasPrefix(name, prefix)
 		})
 	}
-	return out
+	return filtered
 }
 
 func diskPrefix(machine string) string { return core.DiskName(machine) + "-" }
 
 // changesSince returns the part of a node that has changed there or on the server. It fails if one of these machines
 // can be recognised only among all instances.
-func (o *inventory) changesSince(v View, last *inventory, in *model.ReportInstancesInput) (_ excerpt, ok bool) {
-	ids, ok := state.ChangedOn(v, in.UID, last.compared)
+func (inv *inventory) changesSince(v View, last *inventory, report *model.ReportInstancesInput) (_ excerpt, ok bool) {
+	ids, ok := state.ChangedOn(v, report.UID, last.compared)
 	var disks []string
-	add := func(m *model.InstanceReportInput) {
-		ok = ok && isAsAssigned(v, in.UID, m)
-		ids = append(ids, m.ID)
-		disks = append(disks, diskPrefix(m.Machine))
+	add := func(machine *model.InstanceReportInput) {
+		ok = ok && isAsAssigned(v, report.UID, machine)
+		ids = append(ids, machine.ID)
+		disks = append(disks, diskPrefix(machine.Machine))
 	}
 	for _, id := range ids {
 		disks = append(disks, diskPrefix(v.AnyInstance(id).Machine))
 	}
-	for _, name := range slices.Concat(in.Gone, last.unwanted) {
-		if m, found := last.machines.Get(name); found {
-			add(m)
+	for _, name := range slices.Concat(report.Gone, last.unwanted) {
+		if machine, found := last.machines.Get(name); found {
+			add(machine)
 		}
 	}
-	for k := range in.Instances {
-		add(&in.Instances[k])
-	}
-	report := o.reportOf(in, disks)
 	for k := range report.Instances {
 		add(&report.Instances[k])
 	}
-	return excerpt{instancesWithIDs(v, ids), report}, ok
+	changed := inv.reportOf(report, disks)
+	for k := range changed.Instances {
+		add(&changed.Instances[k])
+	}
+	return excerpt{instancesWithIDs(v, ids), changed}, ok
 }
 
 // isAsAssigned reports whether a machine and its services have the ids and the places that the server gave them.
-func isAsAssigned(v View, uid model.NodeUID, m *model.InstanceReportInput) bool {
-	i := v.AnyInstance(m.ID)
-	if i == nil || i.NodeUID != uid || i.Status == model.Terminated {
+func isAsAssigned(v View, uid model.NodeUID, machine *model.InstanceReportInput) bool {
+	instance := v.AnyInstance(machine.ID)
+	if instance == nil || instance.NodeUID != uid || instance.Status == model.Terminated {
 		return false
 	}
-	if diskPrefix(i.Machine) != diskPrefix(m.Machine) {
+	if diskPrefix(instance.Machine) != diskPrefix(machine.Machine) {
 		return false
 	}
-	return !slices.ContainsFunc(m.Services, func(reported model.ServiceReportInput) bool {
-		s := v.Service(reported.ID)
-		return s == nil || s.InstanceID != i.ID || s.Process != "" || s.Gone()
+	return !slices.ContainsFunc(machine.Services, func(reported model.ServiceReportInput) bool {
+		service := v.Service(reported.ID)
+		return service == nil || service.InstanceID != instance.ID || service.Process != "" || service.Gone()
 	})
 }
 
-// hasLostHistory reports whether a report refers to changes that the server has lost by a restore from a backup. Then its epochs matter, which only a complete report keeps up to date.
-func hasLostHistory(v View, in *model.ReportInstancesInput) bool {
-	return slices.ContainsFunc(labelsOf(in), func(l state.Label) bool {
-		return v.Meta().Lineage.Fork(l, v.Head().Revision) != nil
+// hasLostHistory reports whether a report refers to changes that the server has lost by a restore from a backup. Then
+// its epochs matter, which only a complete report keeps up to date.
+func hasLostHistory(v View, report *model.ReportInstancesInput) bool {
+	return slices.ContainsFunc(labelsOf(report), func(label state.Label) bool {
+		return v.Meta().Lineage.Fork(label, v.Head().Revision) != nil
 	})
 }

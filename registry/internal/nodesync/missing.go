@@ -6,9 +6,9 @@ import (
 )
 
 // markMissing updates an instance that is absent from its node's report, although the node must have it.
-func (r *Area) markMissing(v View, w *Writes, i *model.Instance) {
-	next := i.Clone()
-	switch i.Status {
+func (r *Area) markMissing(v View, w *Writes, instance *model.Instance) {
+	next := instance.Clone()
+	switch instance.Status {
 	case model.Terminating:
 		r.heartbeats.MarkTerminated(next, "its node confirmed that it is gone")
 		next.Lease = 0
@@ -16,20 +16,28 @@ func (r *Area) markMissing(v View, w *Writes, i *model.Instance) {
 		r.heartbeats.MarkTerminated(next, "its node no longer has it")
 	case model.Stopping:
 		now := state.Stamp(r.Opts.Now())
-		next.Status, next.StatusReason, next.EndedAt = model.Stopped, missingReason(v, i), &now
-		next.Reserved, next.PID, next.DrainUntil = i.Resumes(), nil, nil
+		next.Status = model.Stopped
+		next.StatusReason = missingReason(v, instance)
+		next.EndedAt = &now
+		next.Reserved = instance.Resumes()
+		next.PID = nil
+		next.DrainUntil = nil
 	case model.Provisioning, model.Running, model.Lost:
 		now := state.Stamp(r.Opts.Now())
-		next.Status, next.StatusReason, next.EndedAt = model.Failed, missingReason(v, i), &now
-		if state.IsDetached(i) {
+		next.Status = model.Failed
+		next.StatusReason = missingReason(v, instance)
+		next.EndedAt = &now
+		if state.IsDetached(instance) {
 			next.Status, next.StatusReason = model.Stopped, "its node has returned"
 		}
-		next.Reserved, next.PID, next.DrainUntil = false, nil, nil
+		next.Reserved = false
+		next.PID = nil
+		next.DrainUntil = nil
 	default:
-		if i.RestartAt == nil {
+		if instance.RestartAt == nil {
 			return
 		}
-		next.StatusReason = missingReason(v, i)
+		next.StatusReason = missingReason(v, instance)
 		next.RestartAt, next.Reserved = nil, false // it would start with an empty disk
 	}
 	w.Instance(next, next.StatusReason)
@@ -37,12 +45,12 @@ func (r *Area) markMissing(v View, w *Writes, i *model.Instance) {
 
 // missingReason returns why an instance that its node does not have has ended. Only an instance that has run is known
 // to have been there.
-func missingReason(v View, i *model.Instance) string {
-	if i.StartedAt != nil || i.Status == model.Running || i.Status == model.Lost {
+func missingReason(v View, instance *model.Instance) string {
+	if instance.StartedAt != nil || instance.Status == model.Running || instance.Status == model.Lost {
 		return "its node no longer has it"
 	}
 	former := v.Meta().Lineage.Former
-	predatesRestore := len(former) > 0 && i.DesiredRevision <= former[len(former)-1].Revision
+	predatesRestore := len(former) > 0 && instance.DesiredRevision <= former[len(former)-1].Revision
 	if predatesRestore {
 		return "its node does not have it: it was never launched there, " +
 			"or was terminated after the restored backup was created; " +

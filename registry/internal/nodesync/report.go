@@ -13,185 +13,209 @@ import (
 
 // ReportInstances applies the inventory of a node. Impossible parts are counted and ignored; they do not affect the
 // rest. It returns the machines of terminated instances, which the agent must remove.
-func (r *Area) ReportInstances(ctx context.Context, in model.ReportInstancesInput) ([]string, int64, error) {
-	if err := in.Validate(); err != nil {
+func (r *Area) ReportInstances(ctx context.Context, report model.ReportInstancesInput) ([]string, int64, error) {
+	if err := report.Validate(); err != nil {
 		return nil, 0, err
 	}
-	known, err := r.CallingNode(ctx, r.View(), in.UID, in.Incarnation)
+	caller, err := r.CallingNode(ctx, r.View(), report.UID, report.Incarnation)
 	if err != nil {
 		return nil, 0, err
 	}
-	if err := r.checkHistory(ctx, known, &in); err != nil {
+	if err := r.checkHistory(ctx, caller, &report); err != nil {
 		return nil, 0, err
 	}
 	var remove []string
 	var accepted *inventory
-	revision, err := r.MutateAsNode(ctx, known.ID, func(v View, w *Writes) error {
-		n, err := r.CallingNode(ctx, v, in.UID, in.Incarnation)
+	revision, err := r.MutateAsNode(ctx, caller.ID, func(v View, w *Writes) error {
+		node, err := r.CallingNode(ctx, v, report.UID, report.Incarnation)
 		if err != nil {
 			return err
 		}
-		u := v.Allocation(n.UID)
-		isOutdated := u.ReportIncarnation == in.Incarnation && in.Sequence <= u.ReportSequence
+		allocation := v.Allocation(node.UID)
+		isOutdated := allocation.ReportIncarnation == report.Incarnation && report.Sequence <= allocation.ReportSequence
 		if isOutdated {
 			remove, accepted = []string{}, nil
 			return nil // a newer report has been applied
 		}
 		var part excerpt
-		if accepted, part, err = r.mergeReport(v, n, &in); err != nil {
+		accepted, part, err = r.mergeReport(v, node, &report)
+		if err != nil {
 			return err
 		}
-		n = applyNodeReport(v, w, n, &in)
+		node = applyNodeReport(v, w, node, &report)
 		w.Reported(accepted.mark)
-		remove = r.applyReport(v, w, n, part, false)
-		for _, p := range r.participants {
-			p.ApplyReport(w, n, &in)
+		remove = r.applyReport(v, w, node, part, false)
+		for _, participant := range r.participants {
+			participant.ApplyReport(w, node, &report)
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, 0, err
 	}
-	if accepted != nil && !hasLostHistory(r.View(), &in) {
+	if accepted != nil && !hasLostHistory(r.View(), &report) {
 		accepted.unwanted = remove
-		r.inventories.Store(in.UID, accepted)
+		r.inventories.Store(report.UID, accepted)
 	}
-	r.heartbeats.MarkAlive(in.UID)
-	r.heartbeats.Beats.MarkReported(in.UID)
+	r.heartbeats.MarkAlive(report.UID)
+	r.heartbeats.Beats.MarkReported(report.UID)
 	return remove, revision, nil
 }
 
 // applyNodeReport updates the images, features and volumes of a node from a report and returns the updated node.
-func applyNodeReport(v View, w *Writes, n *model.Node, in *model.ReportInstancesInput) *model.Node {
+func applyNodeReport(v View, w *Writes, node *model.Node, report *model.ReportInstancesInput) *model.Node {
 	reason := ""
-	if images := core.Sorted(in.Images); in.Images != nil && !slices.Equal(images, n.Images) {
-		n = n.Clone()
-		n.Images, reason = images, "its images changed"
+	if images := core.Sorted(report.Images); report.Images != nil && !slices.Equal(images, node.Images) {
+		node = node.Clone()
+		node.Images, reason = images, "its images changed"
 	}
-	if features := core.Sorted(in.Features); in.Features != nil && !slices.Equal(features, n.Features) {
-		n = n.Clone()
-		n.Features, reason = features, "its features changed"
+	if features := core.Sorted(report.Features); report.Features != nil && !slices.Equal(features, node.Features) {
+		node = node.Clone()
+		node.Features, reason = features, "its features changed"
 	}
-	if in.Volumes != nil {
-		if after, news := volumes.ApplyReported(v, n, in.Volumes, in.VolumeDirectories); news {
-			n, reason = after, "its volumes changed"
+	if report.Volumes != nil {
+		if after, changed := volumes.ApplyReported(v, node, report.Volumes, report.VolumeDirectories); changed {
+			node, reason = after, "its volumes changed"
 		}
 	}
 	if reason != "" {
-		volumes.WriteNode(v, w, n, reason)
+		volumes.WriteNode(v, w, node, reason)
 	}
-	return n
+	return node
 }
 
 // applyReport updates a node's instances from a report. It matches a machine by its disk, which all generations of an
 // instance share, or else by the instance's id. restarted: the agent has just started. If it lacks an instance that
 // ran, its state directory is an older copy, and it must not launch the instance with an empty disk.
-func (r *Area) applyReport(v View, w *Writes, n *model.Node, part excerpt, restarted bool) (remove []string) {
-	in := part.report
+func (r *Area) applyReport(v View, w *Writes, node *model.Node, part excerpt, restarted bool) (remove []string) {
+	report := part.report
 	remove = []string{}
-	here := map[string]*model.Instance{}
-	for _, i := range part.instances {
-		if !isPresumedTerminated(i) {
-			here[core.DiskName(i.Machine)] = i
+	byDisk := map[string]*model.Instance{}
+	for _, instance := range part.instances {
+		if !isPresumedTerminated(instance) {
+			byDisk[core.DiskName(instance.Machine)] = instance
 		}
 	}
 	reported := map[model.InstanceID]bool{}
-	next := v.Meta().Sequences[model.InstanceSequence]
+	lastNumber := v.Meta().Sequences[model.InstanceSequence]
 	var found []*model.Instance
-	services := r.newFinder(v, w, n, part.instances)
-	applied := r.appliedRevisions(v, n, in)
-	for k := range in.Instances {
-		m := &in.Instances[k]
-		i, known := r.recogniseMachine(v, n, here, m)
+	services := r.newFinder(v, w, node, part.instances)
+	hasApplied := r.appliedRevisions(v, node, report)
+	for k := range report.Instances {
+		machine := &report.Instances[k]
+		instance, match := r.recogniseMachine(v, node, byDisk, machine)
 		switch {
-		case known == isFound:
-			i = r.newUnknownInstance(n, m, model.InstanceIDOf(next+1))
-			if !restoreFilter(v, w, i, r.recordedFilter(m)) {
-				remove = append(remove, m.Machine)
-				services.freeIDs(m)
+		case match == isFound:
+			instance = r.newUnknownInstance(node, machine, model.InstanceIDOf(lastNumber+1))
+			if !restoreFilter(v, w, instance, r.recordedFilter(machine)) {
+				remove = append(remove, machine.Machine)
+				services.freeIDs(machine)
 				continue
 			}
-			next++
-			markFormerReplica(v, i)
-			found = append(found, i)
-			w.Instance(i, "found on a node")
-			volumes.NoteInstanceVolumes(w, i)
-			services.find(i, m)
-		case known == isRejoined:
-			rejoin(w, n, i)
-		case known == isElsewhere:
-			r.ignore(n, m, "it belongs to another node")
-		case i == nil || i.Status == model.Terminated:
-			remove = append(remove, m.Machine)
-			services.freeIDs(m)
+			lastNumber++
+			markFormerReplica(v, instance)
+			found = append(found, instance)
+			w.Instance(instance, "found on a node")
+			volumes.NoteInstanceVolumes(w, instance)
+			services.find(instance, machine)
+		case match == isRejoined:
+			rejoin(w, node, instance)
+		case match == isElsewhere:
+			r.ignore(node, machine, "it belongs to another node")
+		case instance == nil || instance.Status == model.Terminated:
+			remove = append(remove, machine.Machine)
+			services.freeIDs(machine)
 		default:
-			reported[i.ID] = true
-			i = r.adoptGeneration(v, w, i, m)
-			i = applyReportedName(w, i, m)
-			r.applyInstanceReport(w, n, i, m)
-			services.find(i, m)
-			services.observe(i, m, applied)
-			services.missRemoved(i, m, in)
+			reported[instance.ID] = true
+			instance = r.adoptGeneration(v, w, instance, machine)
+			instance = applyReportedName(w, instance, machine)
+			r.applyInstanceReport(w, node, instance, machine)
+			services.find(instance, machine)
+			services.observe(instance, machine, hasApplied)
+			services.missRemoved(instance, machine, report)
 		}
 	}
 	if len(found) > 0 {
-		r.resolveConflicts(v, w, n, found, reported)
+		r.resolveConflicts(v, w, node, found, reported)
 	}
-	there := servicesIn(in)
-	isGone := func(s *model.Service) bool {
-		return !there[s.ProcessID()] && applied(s.DesiredRevision)
+	reportedServices := servicesIn(report)
+	isGone := func(service *model.Service) bool {
+		return !reportedServices[service.ProcessID()] && hasApplied(service.DesiredRevision)
 	}
-	for _, i := range part.instances {
-		isTerminating := r.completeRemovals(v, w, i, isGone)
-		ranBeforeRestart := restarted && core.WasRunning(i)
-		isExpected := applied(i.DesiredRevision) || i.Status == model.Unknown || ranBeforeRestart
-		if isExpected && !isTerminating && !reported[i.ID] {
-			r.markMissing(v, w, i)
+	for _, instance := range part.instances {
+		isTerminating := r.completeRemovals(v, w, instance, isGone)
+		ranBeforeRestart := restarted && core.WasRunning(instance)
+		isExpected := hasApplied(instance.DesiredRevision) || instance.Status == model.Unknown || ranBeforeRestart
+		if isExpected && !isTerminating && !reported[instance.ID] {
+			r.markMissing(v, w, instance)
 		}
 	}
 	return remove
 }
 
-// isPresumedTerminated reports whether an instance counts as terminated although its termination was not requested: its node was
-// forgotten, or no longer had it. If its machine appears again, it is kept.
-func isPresumedTerminated(i *model.Instance) bool {
-	return i != nil && i.Status == model.Terminated && i.Desired != model.WantTerminated
+// isPresumedTerminated reports whether an instance counts as terminated although its termination was not requested: its
+// node was forgotten, or no longer had it. If its machine appears again, it is kept.
+func isPresumedTerminated(instance *model.Instance) bool {
+	return instance != nil && instance.Status == model.Terminated && instance.Desired != model.WantTerminated
 }
 
 // ignore counts and logs an impossible part of a report.
-func (r *Area) ignore(n *model.Node, m *model.InstanceReportInput, why string) {
+func (r *Area) ignore(node *model.Node, machine *model.InstanceReportInput, why string) {
 	r.Ignored.Add(1)
-	r.Logger.Warn("part of a report was ignored", "node", n.ID, "instance", m.ID,
-		"generation", m.Generation, "status", m.Status, "reason", why)
+	r.Logger.Warn("part of a report was ignored", "node", node.ID, "instance", machine.ID,
+		"generation", machine.Generation, "status", machine.Status, "reason", why)
 }
 
-// newUnknownInstance returns an UNKNOWN instance with a new id for a machine that this server did not launch. It is kept until
-// an operator decides about it.
-func (r *Area) newUnknownInstance(n *model.Node, m *model.InstanceReportInput, id model.InstanceID) *model.Instance {
-	reservation := r.recordedReservation(m)
+// newUnknownInstance returns an UNKNOWN instance with a new id for a machine that this server did not launch. It is
+// kept until an operator decides about it.
+func (r *Area) newUnknownInstance(
+	node *model.Node, machine *model.InstanceReportInput, id model.InstanceID,
+) *model.Instance {
+	reservation := r.recordedReservation(machine)
+	reason := "found on node " + string(node.ID) + "; this server did not launch it: adopt or terminate it"
 	return &model.Instance{
-		ID: id, Name: reportedName(m), NodeUID: n.UID, Machine: m.Machine, AppPath: r.recordedApp(m),
-		Type: model.TypeFor(m.CPULimit, m.MemLimitMB), CPULimit: m.CPULimit, MemLimitMB: m.MemLimitMB,
-		CPUReservation: reservation.CPUPercent, MemReservationMB: reservation.MemoryMB,
-		BaseImage: m.BaseImage, ImageDigest: m.ImageDigest, Root: rootOf(m),
-		AddedCapabilities: m.AddedCapabilities, CapabilityMask: m.CapabilityMask, UserNamespace: m.UserNamespace,
-		Command: []string{}, EnvNames: []string{}, Labels: model.Map{}, NodeSelector: model.Map{},
-		Volumes: append([]model.VolumeMount{}, m.Volumes...), DiskLimitMB: m.DiskLimitMB, Env: model.Map{},
-		Status:       model.Unknown,
-		StatusReason: "found on node " + string(n.ID) + "; this server did not launch it: adopt or terminate it",
-		Desired:      model.WantRunning, Generation: m.Generation, Addr: m.Addr, PID: m.PID,
-		Reserved: m.Status != model.Stopped && m.Status != model.Failed, CreatedAt: state.Stamp(r.Opts.Now()),
+		ID:                id,
+		Name:              reportedName(machine),
+		NodeUID:           node.UID,
+		Machine:           machine.Machine,
+		AppPath:           r.recordedApp(machine),
+		Type:              model.TypeFor(machine.CPULimit, machine.MemLimitMB),
+		CPULimit:          machine.CPULimit,
+		MemLimitMB:        machine.MemLimitMB,
+		CPUReservation:    reservation.CPUPercent,
+		MemReservationMB:  reservation.MemoryMB,
+		BaseImage:         machine.BaseImage,
+		ImageDigest:       machine.ImageDigest,
+		Root:              rootOf(machine),
+		AddedCapabilities: machine.AddedCapabilities,
+		CapabilityMask:    machine.CapabilityMask,
+		UserNamespace:     machine.UserNamespace,
+		Command:           []string{},
+		EnvNames:          []string{},
+		Labels:            model.Map{},
+		NodeSelector:      model.Map{},
+		Volumes:           append([]model.VolumeMount{}, machine.Volumes...),
+		DiskLimitMB:       machine.DiskLimitMB,
+		Env:               model.Map{},
+		Status:            model.Unknown,
+		StatusReason:      reason,
+		Desired:           model.WantRunning,
+		Generation:        machine.Generation,
+		Addr:              machine.Addr,
+		PID:               machine.PID,
+		Reserved:          machine.Status != model.Stopped && machine.Status != model.Failed,
+		CreatedAt:         state.Stamp(r.Opts.Now()),
 	}
 }
 
 // markFormerReplica replaces the advice to adopt a found instance if it was a replica of an existing app. An adopted
 // replica gets no traffic of the app, and still keeps its successor from the volumes.
-func markFormerReplica(v View, i *model.Instance) {
-	if i.AppPath == "" {
+func markFormerReplica(v View, instance *model.Instance) {
+	if instance.AppPath == "" {
 		return
 	}
-	if a := v.AppAt(i.AppPath); a != nil && claims.IsReplicaName(a, i.Name) {
-		i.StatusReason = "a previous replica of " + i.AppPath + ": terminate it to let the app take over"
-		i.SetReasonCode(model.BecauseFormerReplica)
+	if app := v.AppAt(instance.AppPath); app != nil && claims.IsReplicaName(app, instance.Name) {
+		instance.StatusReason = "a previous replica of " + instance.AppPath + ": terminate it to let the app take over"
+		instance.SetReasonCode(model.BecauseFormerReplica)
 	}
 }

@@ -8,12 +8,13 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// checkOutputs holds the last output of each check. It is not part of the state, so an update is no change.
+// checkOutputs holds the last output of each check. It is not part of the state, so new output causes no commit and no
+// event.
 type checkOutputs struct {
-	mu sync.RWMutex
-	of map[model.ServiceID][]model.CheckResult
-	// bad has the last results that were not OK, which explain a flap after the check has recovered.
-	bad map[model.ServiceID][]model.CheckResult
+	mu   sync.RWMutex
+	last map[model.ServiceID][]model.CheckResult
+	// failed has the last results that were not OK, which explain a flap after the check has recovered.
+	failed map[model.ServiceID][]model.CheckResult
 }
 
 // Store stores the results of a service's checks, whose output has passed core.HideOutput.
@@ -24,18 +25,18 @@ func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.of == nil {
-		o.of, o.bad = map[model.ServiceID][]model.CheckResult{}, map[model.ServiceID][]model.CheckResult{}
+	if o.last == nil {
+		o.last, o.failed = map[model.ServiceID][]model.CheckResult{}, map[model.ServiceID][]model.CheckResult{}
 	}
-	o.of[id] = results
-	var bad []model.CheckResult
-	for _, c := range results {
-		if c.Status != model.CheckOK && c.Output != "" {
-			bad = append(bad, c)
+	o.last[id] = results
+	var failed []model.CheckResult
+	for _, result := range results {
+		if result.Status != model.CheckOK && result.Output != "" {
+			failed = append(failed, result)
 		}
 	}
-	if bad != nil {
-		o.bad[id] = bad
+	if failed != nil {
+		o.failed[id] = failed
 	}
 }
 
@@ -43,37 +44,37 @@ func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
 func (o *checkOutputs) FailedChecks(id model.ServiceID) []model.CheckResult {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	return o.bad[id]
+	return o.failed[id]
 }
 
 // Forget deletes the results of a service.
 func (o *checkOutputs) Forget(id model.ServiceID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	delete(o.of, id)
-	delete(o.bad, id)
+	delete(o.last, id)
+	delete(o.failed, id)
 }
 
-// onto returns the service's check results with the output and time of the last run.
-func (o *checkOutputs) onto(s *model.Service) []model.CheckResult {
+// resultsWithOutput returns the service's check results with the output and time of the last run.
+func (o *checkOutputs) resultsWithOutput(service *model.Service) []model.CheckResult {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	out := slices.Clone(s.CheckResults)
-	for i := range out {
-		for _, c := range o.of[s.ID] {
-			if c.Name == out[i].Name {
-				out[i].Output, out[i].At = c.Output, c.At
+	results := slices.Clone(service.CheckResults)
+	for k := range results {
+		for _, result := range o.last[service.ID] {
+			if result.Name == results[k].Name {
+				results[k].Output, results[k].At = result.Output, result.At
 			}
 		}
 	}
-	return out
+	return results
 }
 
 // latest returns the last reported result of a check, or the zero value.
 func (o *checkOutputs) latest(id model.ServiceID, check string) model.CheckResult {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	return resultOf(o.of[id], check)
+	return resultOf(o.last[id], check)
 }
 
 // resultOf returns the result of a check, or the zero value.
@@ -86,20 +87,20 @@ func resultOf(results []model.CheckResult, check string) model.CheckResult {
 	return model.CheckResult{}
 }
 
-// CheckResultsThen is CheckResults for a service that may come from a past change. That gets the output of a run only
-// if the same run has caused its status.
-func (r *Area) CheckResultsThen(s *model.Service) []model.CheckResult {
-	results := r.CheckResults(s)
-	present := r.View().Service(s.ID)
-	hasNoLaterRuns := s.Status == model.ServiceRemoving
-	if present == nil || present.Revision == s.Revision || hasNoLaterRuns {
+// CheckResultsThen returns the check results of a service that may come from a past change. A past result gets the
+// output of the last run only if that run has caused its status.
+func (r *Area) CheckResultsThen(service *model.Service) []model.CheckResult {
+	results := r.CheckResults(service)
+	present := r.View().Service(service.ID)
+	hasNoLaterRuns := service.Status == model.ServiceRemoving
+	if present == nil || present.Revision == service.Revision || hasNoLaterRuns {
 		return results
 	}
 	for k, result := range results {
-		isSameStatus := r.CheckOutputs.latest(s.ID, result.Name).Status == result.Status
+		isSameStatus := r.CheckOutputs.latest(service.ID, result.Name).Status == result.Status
 		isLaterRun := result.At == nil || result.Since == nil || state.Stamp(*result.At).After(*result.Since)
 		if !isSameStatus || isLaterRun {
-			results[k] = s.CheckResults[k]
+			results[k] = service.CheckResults[k]
 		}
 	}
 	return results

@@ -11,11 +11,11 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// leaseClock has since when this leader has seen each check fail with nothing to excuse it. It is not stored, so a new
+// leaseClock holds when this leader first saw each failure that counts towards a removal. It is not stored, so a new
 // leader counts from its own start. Only RemoveExpiredLeases uses it.
 type leaseClock map[failure]time.Time
 
-// failure is one time in which a check is CRITICAL.
+// failure is one period in which a check is CRITICAL.
 type failure struct {
 	service model.ServiceID
 	check   string
@@ -24,44 +24,49 @@ type failure struct {
 
 // RemoveExpiredLeases removes the services of which a check has been CRITICAL for their RemoveAfter. One goroutine has
 // to call it regularly.
-func RemoveExpiredLeases(ctx context.Context, r *Area) {
-	now, clock := time.Now(), leaseClock{}
-	for _, f := range r.unexcusedFailures(r.View()) {
-		clock[f] = now
-		if since, known := r.leases[f]; known {
-			clock[f] = since
+func (r *Area) RemoveExpiredLeases(ctx context.Context) {
+	now := time.Now()
+	clock := leaseClock{}
+	for _, failed := range r.failuresTowardsRemoval(r.View()) {
+		clock[failed] = now
+		if since, known := r.leases[failed]; known {
+			clock[failed] = since
 		}
 	}
 	r.leases = clock
 	r.CommitStep(ctx, "remove services whose checks have failed for too long", func(v View, w *Writes) error {
 		var removed model.ServiceID
-		for _, f := range r.unexcusedFailures(v) {
-			s := v.Service(f.service)
-			if since, known := clock[f]; known && now.Sub(since) >= s.RemoveAfter && s.ID != removed {
-				removed = s.ID
-				r.BeginRemoval(v, w, s,
-					fmt.Sprintf("removed because its check %s was CRITICAL for %s", f.check, phrase.Span(s.RemoveAfter)))
+		for _, failed := range r.failuresTowardsRemoval(v) {
+			service := v.Service(failed.service)
+			since, known := clock[failed]
+			hasExpired := known && now.Sub(since) >= service.RemoveAfter
+			if hasExpired && service.ID != removed {
+				removed = service.ID
+				reason := fmt.Sprintf("removed because its check %s was CRITICAL for %s",
+					failed.check, phrase.Span(service.RemoveAfter))
+				r.BeginRemoval(v, w, service, reason)
 			}
 		}
 		return nil
 	})
 }
 
-// unexcusedFailures returns the failures that count towards a removal, in order of their services.
-func (r *Area) unexcusedFailures(v View) (failures []failure) {
+// failuresTowardsRemoval returns the failures that count towards a removal, in order of their services.
+func (r *Area) failuresTowardsRemoval(v View) (failures []failure) {
 	if v.Holds(model.Brake) || state.IsCutOff(v) {
 		return nil
 	}
-	for s := range state.FailingLeases(v) {
-		n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID)))
-		isSilent := n != nil && n.Status != model.Healthy
-		if isSilent || s.Status != model.ServiceRunning || s.Maintenance != nil {
+	for service := range state.FailingLeases(v) {
+		node := v.NodeByUID(state.NodeOf(v.AnyInstance(service.InstanceID)))
+		isSilent := node != nil && node.Status != model.Healthy
+		if isSilent || service.Status != model.ServiceRunning || service.Maintenance != nil {
 			continue
 		}
-		for _, result := range s.CheckResults {
-			latest := r.CheckOutputs.latest(s.ID, result.Name) // empty until this leader has a result
+		for _, result := range service.CheckResults {
+			latest := r.CheckOutputs.latest(service.ID, result.Name) // empty until this leader has a result
 			if result.Status == model.CheckCritical && latest.Status == result.Status {
-				failures = append(failures, failure{s.ID, result.Name, core.ValueOrZero(result.Since).UnixMicro()})
+				since := core.ValueOrZero(result.Since).UnixMicro()
+				failures = append(failures, failure{service: service.ID, check: result.Name, since: since})
 			}
 		}
 	}

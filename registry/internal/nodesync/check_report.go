@@ -1,0 +1,119 @@
+package nodesync
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+const (
+	// assignmentTime is how long an agent may need to begin the checks of a new service.
+	assignmentTime = 10 * time.Second
+	deliveryPause  = 100 * time.Millisecond
+)
+
+// DeliverCheck forwards the result of a TTL check, and retries while the agent does not know a newly registered service
+// yet. So a program can report as soon as it has registered.
+func (r *Area) DeliverCheck(ctx context.Context, input model.ReportCheckInput) (*model.Service, error) {
+	for {
+		service, err := r.ReportCheck(ctx, input)
+		mayBeEarly := model.CodeOf(err) == model.NotFound || model.CodeOf(err) == model.Conflict
+		if !mayBeEarly || !r.isNewlyRegistered(ctx, input.ServiceID) {
+			return service, err
+		}
+		if !delay.Sleep(ctx, deliveryPause) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// ReportCheck forwards the result of a service's own TTL check to its agent, or to the server's checker if the service
+// is external. UNAVAILABLE: the agent is not connected; retry.
+func (r *Area) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*model.Service, error) {
+	if err := input.Validate(); err != nil {
+		return nil, err
+	}
+	service, err := r.findReportableService(ctx, string(input.ServiceID))
+	if err != nil {
+		return nil, err
+	}
+	v := r.View()
+	if service == nil || service.Gone() {
+		return nil, core.ServiceNotFound(input.ServiceID)
+	}
+	if err := fleet.RequireOwnService(ctx, v, service); err != nil {
+		return nil, err
+	}
+	isReportedCheck := func(check model.Check) bool { return check.Name == input.Check && check.Kind == model.TTLCheck }
+	if !slices.ContainsFunc(service.Checks, isReportedCheck) {
+		return nil, model.InvalidField("check", "service %s has no TTL check %q", service.ID, input.Check)
+	}
+	if service.External != nil {
+		return r.external.ReportCheck(ctx, service.ID, input)
+	}
+	timed, cancel := context.WithTimeout(ctx, agentcalls.AnswerTime)
+	defer cancel()
+	request := model.AgentRequest{
+		Check: &model.CheckRequest{
+			Service: service.ProcessID(),
+			Check:   input.Check,
+			Status:  input.Status,
+			Output:  input.Output,
+		},
+	}
+	answer, err := r.agentcalls.Requests.Ask(timed, state.NodeOf(v.AnyInstance(service.InstanceID)), request)
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case errors.Is(err, context.DeadlineExceeded), err == nil && answer == nil:
+		return nil, model.Errorf(model.Unavailable,
+			"the agent of service %s is not connected: report the result again in a moment", service.ID)
+	case err != nil:
+		return nil, err
+	case answer.Code != nil:
+		return nil, model.Errorf(*answer.Code,
+			"the agent of %s did not accept the result: %s", service.ID, answer.Message)
+	}
+	return service, nil
+}
+
+// findReportableService returns the service if the caller may report its TTL checks, otherwise nil. For a REGISTRAR,
+// the key's scope must contain the service.
+func (r *Area) findReportableService(ctx context.Context, idOrName string) (*model.Service, error) {
+	principal := model.PrincipalOf(ctx)
+	if principal.Role != model.Registrar {
+		return r.FindService(state.ScopeOf(ctx), idOrName)
+	}
+	if own, err := fleet.FindOwnLease(r.View(), principal, model.ServiceID(idOrName)); err == nil {
+		return own, nil
+	}
+	service, err := r.FindService(state.Scope{}, idOrName)
+	if service != nil && state.RegistrarOf(service) != "" { // another key owns it
+		return nil, nil
+	}
+	name := idOrName
+	if service != nil {
+		name = service.Name
+	}
+	if !principal.Scope.HasService(name) {
+		return nil, nil
+	}
+	return service, err
+}
+
+func (r *Area) isNewlyRegistered(ctx context.Context, id model.ServiceID) bool {
+	service, err := r.findReportableService(ctx, string(id))
+	if err != nil || service == nil || service.Gone() {
+		return false
+	}
+	return service.Announced && service.External == nil &&
+		service.Desired == model.WantRunning && r.Opts.Now().Sub(service.CreatedAt) < assignmentTime
+}

@@ -68,7 +68,7 @@ async function preparePlayground() {
 async function prepareConsole() {
   await waitFor(`document.querySelector('.home-load b')`);
   await call('Runtime.evaluate', { expression: `location.hash = '#/?span=10m'` });
-  await waitFor(`document.querySelector('.home-traffic')`);
+  await waitFor(`document.querySelector('.home-traffic') && document.querySelector('.uptime-bar')`);
 }
 
 const isPlayground = link.includes('/playground/');

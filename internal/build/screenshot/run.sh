@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes a screenshot of the README: starts a cluster in its own network namespace, deploys two projects, sends them
-# requests for ten minutes, and opens the console in Chromium. It needs root, Node.js and
+# Makes a screenshot of the README: starts a cluster in its own network namespace, registers external services, deploys
+# two projects, sends them requests for ten minutes, and opens the console in Chromium. It needs root, Node.js and
 # chromium-headless-shell. With PAGE=playground, it runs the tabs of the playground instead, in half a minute.
 #
 #   internal/build/screenshot/run.sh [MUSTER [SECONDS]]
@@ -19,7 +19,7 @@ ip link set lo up
 "$muster" dev --data-dir "$dir/data" --id node-1 --cgroup-prefix "screenshot$$" --ephemeral \
 	--default-registry none --acme-directory none >/dev/null &
 cluster=$!
-trap 'kill $cluster; wait $cluster && rm -rf --one-file-system "$dir"' EXIT
+trap 'kill $(jobs -pr); wait $cluster && rm -rf --one-file-system "$dir"' EXIT
 until "$muster" node list 2>/dev/null | grep -w HEALTHY; do
 	kill -0 $cluster
 	sleep 1
@@ -50,9 +50,31 @@ send_traffic() {
 	done
 }
 
+# serve ADDRESS PORT stands for a program outside muster.
+serve() {
+	busybox httpd -f -p "$1:$2" -h "$dir/www" &
+}
+
+# register NAME ADDRESS PORT KIND
+register() {
+	serve "$2" "$3"
+	"$muster" service register "$1" --address "$2" --port "$3" --check "kind=$4,interval=2s" --wait
+}
+
+mkdir "$dir/www"
+echo Hello >"$dir/www/index.html"
+register auth 127.0.1.11 8080 http
+register auth 127.0.1.12 8080 http
+register db 127.0.1.6 5432 tcp
+register cache 127.0.1.7 6379 tcp
+cache=$!
+
 "$muster" up -f blog.yaml --wait
 "$muster" up -f shop.yaml --wait
 send_traffic $((seconds * 2 / 3))
+kill $cache
+sleep 4
+serve 127.0.1.7 6379
 VERSION=2 "$muster" up -f shop.yaml
 send_traffic $((seconds / 3))
 node capture.mjs "$("$muster" console)" "$picture"

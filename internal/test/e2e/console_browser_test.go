@@ -220,6 +220,24 @@ func (b *tab) fill(name, text string) {
 	b.do(chromedp.KeyEvent("a", chromedp.KeyModifiers(chromedp.ModifierCtrl)), chromedp.KeyEvent(kb.Backspace+text))
 }
 
+// toggle changes a checkbox.
+func (b *tab) toggle(name string) {
+	b.t.Helper()
+	b.focus(name)
+	b.do(chromedp.KeyEvent(" "))
+}
+
+// search types a text into the search, and chooses the first result, which must have a name.
+func (b *tab) search(text, name string) {
+	b.t.Helper()
+	b.shows(".live", "Live")
+	b.do(chromedp.KeyEvent("k", chromedp.KeyModifiers(chromedp.ModifierCtrl)))
+	b.fill("Search the cluster", text)
+	b.shows("[role=option][aria-selected=true]", name)
+	b.do(chromedp.KeyEvent(kb.Enter))
+	b.lacks(".modal.search")
+}
+
 // section chooses a tab of the page with the arrow keys.
 func (b *tab) section(name string) {
 	b.t.Helper()

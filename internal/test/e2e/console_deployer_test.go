@@ -46,13 +46,16 @@ func TestConsole_Deployer(t *testing.T) {
 	b.shows(".account", "only shop")
 	for route, text := range map[string]string{
 		"": "shop", "projects": "shop", "projects/shop": "web", "apps": "shop/web", "hosts": "shop.internal",
-		"images": "shop.web", "changes": "shop/web", "machines/light1": "light1", "instances": "Instances",
+		"images": "shop.web", "changes": "shop/web", "nodes/light1": "light1", "instances": "Instances",
 		"data": "Create volume", "secrets": "Add secret", "jobs": "Create job", "alerts": "does not see targets",
+		"services": "shop/web", "groups/app%2Fshop%2Fweb": "web-1",
 	} {
 		b.visit(route)
 		b.shows("main", text)
 		b.lacks("main .error")
-		for _, hidden := range []string{"zebra", "Cordon", "Launch an instance", "Upload certificate", "Add login"} {
+		for _, hidden := range []string{
+			"zebra", "Cordon", "Launch an instance", "Register a service", "Upload certificate", "Add login",
+		} {
 			if strings.Contains(b.text("main"), hidden) {
 				t.Errorf("the page %q shows %q", route, hidden)
 			}

@@ -10,7 +10,7 @@ import (
 // useFirstPage begins with a cluster without apps.
 func (c *consoleSite) useFirstPage(b *tab) {
 	b.visit("")
-	b.shows(".home-steps", "The cluster has 1 machine", "Paste a Compose file")
+	b.shows(".home-steps", "The cluster has 1 node", "Paste a Compose file")
 	b.await(`/CPU\s+\d+ %%.*Memory\s+\d+ %%.*Disk\s+\d+ %%/s.test(document.querySelector(".home-load")?.innerText)`)
 
 	c.sh(waits, slices.Concat([]string{"deploy", "shop/front", "--wait"}, small)...)
@@ -34,8 +34,8 @@ func (c *consoleSite) useSearchAndMenu(b *tab) {
 	const folded = `!document.querySelector("header nav").checkVisibility()`
 	b.do(chromedp.EmulateViewport(375, 700))
 	b.await(folded)
-	b.press("Menu", "Machines")
-	b.shows("h1", "Machines")
+	b.press("Menu", "Nodes")
+	b.shows("h1", "Nodes")
 	b.await(folded)
 	b.do(chromedp.EmulateViewport(1400, 900))
 }

@@ -8,14 +8,15 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestConsole_Instance gives a persistent instance a domain and a volume, and restores and clones it, by keyboard.
+// TestConsole_Instance launches a persistent instance, gives it a port, a domain and a volume, and restores and clones
+// it, by keyboard.
 func TestConsole_Instance(t *testing.T) {
 	c := resourcePages{withConsole(newAppSite(t, 1, "--acme-directory", "none")), newBrowser(t)}
-	c.mustCLI("instance", "launch", "--persistent", "--type", "NANO", "--name", "dev", "--wait")
+	c.b.do(chromedp.Navigate(c.link()))
+	c.launchPersistent()
+	c.publishPort()
 	c.mustCLI("exec", "dev", "--", "sh", "-c", "echo saved >/note")
 	c.mustCLI("backup", "setup", filepath.Join(c.dir, "backups"))
-	c.b.do(chromedp.Navigate(c.link()))
-	c.b.await(`document.querySelector(".shell")`)
 	c.b.visit("hosts")
 	c.complete("Add domain", "Add", "Domain", "dev.internal")
 	c.b.visit("instances/i-1")
@@ -40,4 +41,44 @@ func TestConsole_Instance(t *testing.T) {
 	c.b.shows("button", "Start")
 	c.complete("Volumes", "Save", "Volume to attach", "data", "Path in the instance", "/srv")
 	c.b.shows("main", "data at /srv")
+}
+
+func (c resourcePages) launchPersistent() {
+	dir := c.t.TempDir()
+	command(c.t, "sh", "-ec", `cd "$0"; install -D /bin/true usr/lib/systemd/systemd; echo ID=debian >usr/lib/os-release
+		tar -cf system.tar usr`, dir)
+	c.mustCLI("image", "import", "system", filepath.Join(dir, "system.tar"))
+	c.b.search("launch", "Launch an instance")
+	c.b.fill("Name", "dev")
+	c.b.fill("Image", "system")
+	c.b.await(`document.querySelector("[name=persistent]").checked`)
+	c.b.inspect("launch")
+	c.b.fill("Image", "minimal")
+	c.b.shows(".modal", "Its disk has no backup")
+	c.b.fill("Command", "httpd -f -p 8080")
+	c.b.toggle("Persistent")
+	c.b.press("Launch")
+	c.b.shows(state("Running"))
+	c.b.shows(".facts", "dev.root at /")
+	c.b.inspect("instance-persistent")
+}
+
+func (c resourcePages) publishPort() {
+	c.b.press("Publish a port")
+	c.b.fill("Name", "site")
+	c.b.fill("Port", "8080")
+	c.b.fill("Port of the node", "8088")
+	c.b.inspect("publish")
+	c.b.press("Publish")
+	c.b.shows(state("Healthy"))
+	c.b.shows("main", "TCP 8088 to 8080", "its settings ask for no entry")
+
+	c.b.press("Edit site", "Add an entry")
+	c.b.fill("Port of the node", "8089")
+	c.b.press("Save")
+	c.b.shows("[aria-label=entries]", "site.main.feed.internal", ":8089")
+	c.complete("Maintenance", "Start maintenance")
+	c.b.shows(state("Maintenance"))
+	c.b.confirm("Remove site", "The program keeps running", "Remove")
+	c.b.shows(state("Removed"))
 }

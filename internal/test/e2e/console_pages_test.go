@@ -34,7 +34,7 @@ func TestConsole_Actions(t *testing.T) {
 		{"apps", c.useApps},
 		{"instances", c.useInstances},
 		{"data", c.useData},
-		{"machines", c.useMachines},
+		{"nodes", c.useNodes},
 		{"access", c.useAccess},
 		{"changes", c.useChanges},
 		{"API", c.useAPI},
@@ -106,6 +106,7 @@ func (c *consoleSite) useInstances(b *tab) {
 	b.fill("Command", `sh -c "seq 3000; `+waits+`"`)
 	b.press("Launch")
 	b.shows(state("Running"))
+	b.shows(".facts", "Its disk has no backup")
 	b.shows(".log", "3000")
 	b.fill("Search the output", "299")
 	b.shows(".tools", "11 lines")
@@ -135,8 +136,10 @@ func (c *consoleSite) useInstances(b *tab) {
 	c.sh(controls+waits, "service", "deploy", "helper", "--instance", "tool", "--wait", "--drain-for", "0s", "--check", "kind=exec command=true")
 	b.section("Services")
 	b.press("helper")
+	b.section("Logs")
 	b.await(`document.querySelector(".log")?.innerText.trim() === "100%%\nlink red"`)
-	b.section("Checks")
+	b.section("Health")
+	b.shows("tr", "Command: true")
 	b.inspect("service")
 	b.confirm("Stop helper", "stays stopped", "Stop")
 	b.press("Start helper")
@@ -190,8 +193,8 @@ func (c *consoleSite) useData(b *tab) {
 	c.mustCLI("app", "start", "db", "--wait")
 }
 
-func (c *consoleSite) useMachines(b *tab) {
-	b.press("Machines", "Add a machine")
+func (c *consoleSite) useNodes(b *tab) {
+	b.press("Nodes", "Add a node")
 	b.fill("Address of the server, as the new machine reaches it", addressOf(hostServer)+":9000")
 	b.press("Create the line")
 	b.shows(".modal", "muster agent --join")
@@ -203,10 +206,10 @@ func (c *consoleSite) useMachines(b *tab) {
 	b.shows(state("Cordoned"))
 	b.press("Uncordon light2")
 	b.shows(state("Healthy"))
-	b.press("Machines", "light1", "Drain")
+	b.press("Nodes", "light1", "Drain")
 	b.shows(".modal tr", "db-1", "Stays")
 	b.inspect("drain")
-	b.press("Cancel", "Machines", "light2", "Drain", "Drain")
+	b.press("Cancel", "Nodes", "light2", "Drain", "Drain")
 	b.shows(state("Drained"))
 	b.confirm("Remove light2", "It runs nothing", "Remove")
 	b.shows("main", "does not exist, or no longer")
@@ -217,7 +220,7 @@ func (c *consoleSite) useMachines(b *tab) {
 	second.join = line[len(line)-1]
 	second.start(c.t, "muster")
 	b.shows(state("Healthy"))
-	b.inspect("machine")
+	b.inspect("node")
 }
 
 func (c *consoleSite) useAccess(b *tab) {
@@ -240,7 +243,7 @@ func (c *consoleSite) useAccess(b *tab) {
 	b.shows("tr", "Revoked")
 	b.section("Tokens")
 	token := evaluate[string](b, `new Promise(done => setInterval(() => { const e = document.querySelector("td button"); e && done(e.textContent) }, 20))`)
-	b.confirm(token, "further machine can join", "Revoke")
+	b.confirm(token, "further node can join", "Revoke")
 	b.lacks("td button")
 	b.section("Sessions")
 	b.inspect("access-sessions")
@@ -268,8 +271,8 @@ func (c *consoleSite) useChanges(b *tab) {
 	b.shows("main", "There are no apps")
 
 	for route, text := range map[string]string{
-		"?": "2 apps", "apps?": "shop/web", "apps/" + app + "?": "1 of 1 replicas ready", "machines?": "light2",
-		"machines/light1?tab=charts&": "CPU", "machines/light1?": "web-1", "instances?": "web-1", "data?": "Restorable",
+		"?": "2 apps", "apps?": "shop/web", "apps/" + app + "?": "1 of 1 replicas ready", "nodes?": "light2",
+		"nodes/light1?tab=charts&": "CPU", "nodes/light1?": "web-1", "instances?": "web-1", "data?": "Restorable",
 		"instances?tab=services&": "web-1", "changes?tab=differences&": "shop/web Deleted", "access?": "not part of the past",
 	} {
 		b.visit(route + "at=" + before)
@@ -286,8 +289,9 @@ func (c *consoleSite) useChanges(b *tab) {
 func (c *consoleSite) useAPI(b *tab) {
 	replica := c.replicas("db")[0]
 	for _, route := range []string{
-		"", "apps", "apps/" + c.idOf("db"), "machines", "machines/light1", "instances", "instances?tab=services",
+		"", "apps", "apps/" + c.idOf("db"), "nodes", "nodes/light1", "instances", "services", "services?tab=list",
 		"instances/" + string(replica.InstanceID), "services/" + string(replica.ID), "data", "changes?show=audit", "access",
+		"services?tab=feed", "groups/app%2Fmain%2Fdb",
 	} {
 		b.visit(route)
 		b.press("As a query or command")
@@ -299,12 +303,12 @@ func (c *consoleSite) useAPI(b *tab) {
 		c.ask(new(any), codes[1], evaluate[map[string]any](b, "("+append(codes, "{}")[2]+")"))
 		b.press("Close")
 	}
-	b.visit("machines")
+	b.visit("nodes")
 	b.press("As a query or command")
 	b.inspect("source")
 	b.press("Open in the API page")
 	const frame = `frames[0]?.document.querySelector(%q)`
-	b.await(frame+`?.innerText.includes("MachineList")`, ".graphiql-query-editor")
+	b.await(frame+`?.innerText.includes("NodeList")`, ".graphiql-query-editor")
 	evaluate[bool](b, frame+`.focus(), true`, "button.graphiql-execute-button")
 	b.do(chromedp.KeyEvent(kb.Enter))
 	b.await(frame+`?.innerText.includes("light1")`, ".graphiql-response")
@@ -390,7 +394,7 @@ func (c *consoleSite) asViewer(failed string) {
 	b.fill("Access key", c.viewer("auditor"))
 	b.press("Sign in")
 	b.shows(card(failed), "An OPERATOR or ADMIN can start victim, or terminate victim.")
-	for _, route := range []string{"", "apps", "machines", "machines/light1", "instances", "instances/" + failed, "data", "changes", "access"} {
+	for _, route := range []string{"", "apps", "nodes", "nodes/light1", "instances", "instances/" + failed, "services?tab=list", "data", "changes", "access"} {
 		b.visit(route)
 		b.shows(".who-can", " can ")
 		const offers = `[...document.querySelectorAll("main button")].map(e => e.ariaLabel ?? e.textContent).filter(t => !/^(As a query|Copy|Download|Show more)/.test(t))`
@@ -414,7 +418,7 @@ func (c *consoleSite) hostile(b *tab) {
 	c.mustCLI("node", "uncordon", "light1")
 	c.mustCLI(append(args, "--", "sh", "-c", `printf '%s\n' "$@" "$(printf '\342\200\256')gnp.exe"; exit 1`, "-", texts[1], texts[2], texts[3], markup)...)
 	id := c.idOf(strings.ToLower(long))
-	for _, route := range []string{"", "instances/" + id, "machines/light1", "changes?text=onerror"} {
+	for _, route := range []string{"", "instances/" + id, "nodes/light1", "changes?text=onerror"} {
 		b.visit(route)
 		b.shows("main", markup, texts[2])
 		b.inspect("hostile-" + strings.NewReplacer("/", "-", "?", "-").Replace(route))

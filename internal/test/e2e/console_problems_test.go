@@ -191,7 +191,7 @@ func (c *problemSite) countGreen(b *tab) {
 		}
 	}
 	seen, green, unhealthy := 0, 0, 0
-	for _, route := range []string{"apps", "machines", "instances", "instances?tab=services"} {
+	for _, route := range []string{"apps", "nodes", "instances", "services?tab=list"} {
 		b.visit(route)
 		// The test checks the computed colour, not the name of the class.
 		const colours = `Object.fromEntries([...document.querySelectorAll("tr[data-id]")].map(row => {
@@ -215,9 +215,9 @@ func (c *problemSite) countGreen(b *tab) {
 	if c.t.Logf("%d objects, %d unhealthy, %d green", seen, unhealthy, green); seen != len(sick) || unhealthy < 12 || green < 5 {
 		c.t.Errorf("the API has %d objects", len(sick))
 	}
-	b.visit("machines/light4")
+	b.visit("nodes/light4")
 	b.shows("tr", "far", "old data")
-	b.inspect("machine-troubled")
+	b.inspect("node-troubled")
 	b.visit("apps/" + c.idOf("web"))
 	b.shows(".rollout", "Paused: release 2")
 	b.inspect("app-troubled")

@@ -99,7 +99,7 @@ func (c resourcePages) addHost(b *tab) {
 	chain, key := testcert.New(c.t, "db.example")
 	c.complete("Upload certificate", "Upload", "Certificate", chain, "Private key", key)
 	c.complete("Add domain", "Add", "Domain", "db.example")
-	b.shows("tr", "db.example Ready", "Expires soon")
+	b.shows("tr", "db.example Ready", "db.example Valid")
 	answers := func(want string) {
 		until(c.t, "the host answers with "+want, func() bool {
 			answer, _ := visitHTTPS(transportToIngress(c.net, hostServer, 1, chain), "https://db.example/")

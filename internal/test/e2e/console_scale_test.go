@@ -58,7 +58,7 @@ func TestConsole_Scale(t *testing.T) {
 	}
 	link, began := c.link(), time.Now()
 	b.do(chromedp.Navigate(link))
-	counts := fmt.Sprintf("%d instances on %d machines", size.apps*size.replicas, size.nodes)
+	counts := fmt.Sprintf("%d instances on %d nodes", size.apps*size.replicas, size.nodes)
 	b.await(`document.querySelector(".title")?.innerText.replaceAll(",", "").includes(%q)`, counts)
 	t.Logf("the first page is shown after %s", time.Since(began).Round(time.Millisecond))
 	start, err := c.api.ServerInfo(t.Context())
@@ -181,7 +181,7 @@ func (c *consoleSite) browse(b *tab, size scale) {
 			time.Sleep(150 * time.Millisecond)
 		}
 		for _, selector := range []string{
-			"[role=tab]:last-child", `nav a[href="#/machines"]`, "tbody a", `nav a[href="#/apps"]`, "tbody a",
+			`nav a[href="#/services"]`, `nav a[href="#/nodes"]`, "tbody a", `nav a[href="#/apps"]`, "tbody a",
 			`nav a[href="#/changes"]`, `nav a[href="#/"]`,
 		} {
 			click(selector)

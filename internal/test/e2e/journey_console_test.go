@@ -20,6 +20,8 @@ func (j *journey) restartInConsole() {
 
 	b := newBrowser(j.t)
 	b.do(chromedp.Navigate(tunnel.url + "/#" + strings.Fields(code)[0]))
+	b.press("Services")
+	b.shows(".groups tr:has(.uptime-bar)", "shop/web", "blog/web")
 	b.press("Projects")
 	b.shows(".project-card", "shop", "blog")
 	b.press("shop")

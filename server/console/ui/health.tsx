@@ -1,6 +1,7 @@
 import { memo, type ReactNode, useEffect, useState } from 'react';
 import { ChevronRight } from 'lucide-react';
 import { batchNewest } from './batch';
+import { inPastTense } from './console/prose';
 import type { Entry } from './gate';
 import { type Connection, followHealth, type HealthChange } from './health_stream';
 import './health.css';
@@ -26,6 +27,7 @@ const Row = memo(function Row({ change }: { change: HealthChange }): ReactNode {
   const transition = previousStatus && previousStatus !== status ? `${previousStatus} → ${status}` : status;
   const showsId = ['INSTANCE', 'SERVICE', 'APP'].includes(kind) && name !== objectId;
   const subject = showsId ? `${kind.toLowerCase()} ${objectId}` : kind.toLowerCase();
+  const isResolved = Boolean(change.problem?.endedAt);
   return (
     <li>
       <div className="muster-health-object">
@@ -37,8 +39,9 @@ const Row = memo(function Row({ change }: { change: HealthChange }): ReactNode {
         {transition !== severity && <code>{transition}</code>}
       </div>
       <div>
+        {isResolved && 'resolved '}
         {change.problem ? 'problem' : subject}
-        {reason && ` · ${reason}`}
+        {reason && ` · ${isResolved ? inPastTense(reason) : reason}`}
       </div>
     </li>
   );

@@ -16,7 +16,7 @@ export interface HealthChange {
   reason: string;
   name: string;
   severity: string;
-  problem: { id: string } | null;
+  problem: { id: string; endedAt: string | null } | null;
 }
 
 export type Connection = 'connecting' | 'live' | 'lost' | 'refused';

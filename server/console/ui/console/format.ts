@@ -41,7 +41,7 @@ export const compact = (n: number, thing = ''): string => short.format(n) + (thi
 
 // word turns a constant of the API into a word: ROLLED_BACK becomes "Rolled back".
 export const word = (constant: string): string =>
-  constant.charAt(0) + constant.slice(1).toLowerCase().replaceAll('_', ' ');
+  constant === 'OK' ? constant : constant.charAt(0) + constant.slice(1).toLowerCase().replaceAll('_', ' ');
 
 // sentence capitalises a text, unless it begins with the name of a replica.
 export const sentence = (text: string): string =>
@@ -78,5 +78,5 @@ export function splitWords(line: string): string[] {
 // audience says who reaches a port that is published at an address, or at all addresses if there is none.
 export function audience(address: string | undefined): string {
   if (!address || address === '0.0.0.0') return 'public: all addresses';
-  return address.startsWith('127.') ? 'its machine only' : `whoever reaches ${address}`;
+  return address.startsWith('127.') ? 'its node only' : `whoever reaches ${address}`;
 }

@@ -18,13 +18,46 @@ export const prose = (text: string): string =>
       .replace(constant, (words) => words.toLowerCase()),
   );
 
+const pastForms: Record<string, string> = {
+  is: 'was',
+  are: 'were',
+  has: 'had',
+  have: 'had',
+  does: 'did',
+  do: 'did',
+  cannot: 'could not',
+  'may be': 'may have been',
+  answers: 'answered',
+  fail: 'failed',
+  fails: 'failed',
+  get: 'got',
+  gets: 'got',
+  keeps: 'kept',
+  lacks: 'lacked',
+  needs: 'needed',
+  raises: 'raised',
+  runs: 'ran',
+  serve: 'served',
+  serves: 'served',
+  waits: 'waited',
+  works: 'worked',
+};
+// A word after a kind of object is a name, and one after "to" or "not" an infinitive.
+const presentVerb = new RegExp(
+  `(?<= )(?<!(?:^(?:app|service|instance|node|job|project|volume)|\\b(?:check|of|to|not|cannot)) )(?:${Object.keys(pastForms).join('|')})(?=[ ,]|$)`,
+  'g',
+);
+
+// inPastTense retells a problem that is over. It leaves what follows a colon, which may be the output of a program.
+export const inPastTense = (text: string): string =>
+  text.replace(/^(?:\S+: )?.*?(?=: |$)/m, (statement) => statement.replace(presentVerb, (verb) => pastForms[verb]!));
+
 // headline splits a summary into what has happened and a detail, and leaves out the ids.
 export function headline(summary: string): [title: string, detail?: string] {
   const [title = '', detail] = prose(summary)
     .replace(/ (?:is|and) [A-Z_]{4,}\b/g, (words) => words.toLowerCase().replaceAll('_', ' '))
     .replace(/ \((?:app|svc|i)-\d+\)| in i-\d+\b/g, '')
     .replace(/^(instance|service) (?:i|svc)-\d+ \((.+?)\)/, '$1 $2')
-    .replace(/^node /, 'machine ')
     .split(/ with (?=\d+ of \d+ replicas)| (?=for \d\w*$)/);
   return [title, detail];
 }

@@ -8,10 +8,12 @@ export interface Loaded<T> {
   data?: T;
   error?: string;
   at?: number; // when it was loaded
+  outdated?: boolean; // it is the result for the previous variables
 }
 
 // A query is repeated at most this often, in milliseconds.
 const repeatEvery = 400;
+const repeatCostlyEvery = 1500;
 
 const pause = (milliseconds: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
 
@@ -21,11 +23,16 @@ interface Reload {
   concerns?: Concerns; // after each update that it matches
   every?: number; // at this interval, in milliseconds
   extent?: number; // when this number changes
+  costly?: boolean; // see useCostlyQuery
 }
 
 // useLoaded calls load when key changes, after each new connection, and as Reload says. It keeps the last result while
 // the key stays the same.
-function useLoaded<T>(key: string, load: () => Promise<T | undefined>, { concerns, every, extent }: Reload): Loaded<T> {
+function useLoaded<T>(
+  key: string,
+  load: () => Promise<T | undefined>,
+  { concerns, every, extent, costly }: Reload,
+): Loaded<T> {
   const { present, at } = useConsole();
   const [state, setState] = useState<Loaded<T> & { key?: string }>({});
   const latest = useRef({ load, concerns });
@@ -37,13 +44,14 @@ function useLoaded<T>(key: string, load: () => Promise<T | undefined>, { concern
     const refresh = async (): Promise<void> => {
       run.wanted = true;
       if (run.busy) return;
-      for (run.busy = true; run.wanted && !run.ended; await pause(repeatEvery)) {
+      for (run.busy = true; run.wanted && !run.ended; await pause(costly ? repeatCostlyEvery : repeatEvery)) {
         run.wanted = false;
         const result = await latest.current.load().then(
           (data) => ({ data, at: present.now() }),
           (cause: unknown) => ({ error: messageOf(cause) }),
         );
-        if (!run.ended) setState((before) => ({ ...(before.key === key && before), key, error: undefined, ...result }));
+        if (!run.ended)
+          setState((before) => ({ ...((costly || before.key === key) && before), key, error: undefined, ...result }));
       }
       run.busy = false;
     };
@@ -57,16 +65,27 @@ function useLoaded<T>(key: string, load: () => Promise<T | undefined>, { concern
       clearInterval(timer);
       stop();
     };
-  }, [key, present, at, every, extent]);
-  return state.key === key ? state : {};
+  }, [key, present, at, every, extent, costly]);
+  if (state.key === key) return state;
+  return costly ? { ...state, outdated: true } : {};
+}
+
+function useOperation<R, V>(op: Operation<R, V>, variables: V, reload: Reload): Loaded<R> {
+  const { client, at } = useConsole();
+  const load = async (): Promise<R | undefined> =>
+    isOpenTo(client.session, op.text) ? client.run(op, variables, at) : undefined; // each refusal would be audited
+  return useLoaded(op.text + JSON.stringify(variables), load, reload);
 }
 
 // useQuery runs a query for the time that the pages show. With `every`, it also polls at that interval.
 export function useQuery<R, V>(op: Operation<R, V>, variables: V, concerns?: Concerns, every?: number): Loaded<R> {
-  const { client, at } = useConsole();
-  const load = async (): Promise<R | undefined> =>
-    isOpenTo(client.session, op.text) ? client.run(op, variables, at) : undefined; // each refusal would be audited
-  return useLoaded(op.text + JSON.stringify(variables), load, { concerns, every });
+  return useOperation(op, variables, { concerns, every });
+}
+
+// useCostlyQuery is useQuery for a large result. It repeats less often, and keeps its result while it loads that of
+// other variables.
+export function useCostlyQuery<R, V>(op: Operation<R, V>, variables: V, concerns: Concerns, every: number): Loaded<R> {
+  return useOperation(op, variables, { concerns, every, costly: true });
 }
 
 interface Connection<Edge> {

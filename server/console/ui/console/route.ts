@@ -1,4 +1,4 @@
-import { useMemo, useSyncExternalStore } from 'react';
+import { useEffect, useMemo, useState, useSyncExternalStore } from 'react';
 
 // Route is the part of the address after #, such as #/apps/app-1?tab=logs. It works below any path of a proxy.
 export interface Route {
@@ -15,10 +15,22 @@ function decoded(text: string): string {
   }
 }
 
+// currentRoute translates the addresses of earlier releases.
+function currentRoute({ page, id, params }: Route): Route {
+  for (const name of ['tab', 'show']) {
+    if (params.get(name) === 'machines') params.set(name, 'nodes');
+  }
+  if (page === 'instances' && !id && params.get('tab') === 'services') {
+    params.set('tab', 'list');
+    return { page: 'services', id, params };
+  }
+  return { page: page === 'machines' ? 'nodes' : page, id, params };
+}
+
 function parse(hash: string): Route {
   const [path = '', query] = hash.replace(/^#\/?/, '').split('?');
   const [page = '', id = ''] = path.split('/');
-  return { page, id: decoded(id), params: new URLSearchParams(query) };
+  return currentRoute({ page, id: decoded(id), params: new URLSearchParams(query) });
 }
 
 function subscribe(listener: () => void): () => void {
@@ -52,8 +64,21 @@ export function setParam(name: string, value: string): void {
   location.replace(format(route));
 }
 
+// useTypedParam returns the text of a field, which goes into a parameter of the page when the user pauses.
+export function useTypedParam(name: string): [string, (typed: string) => void] {
+  const text = useRoute().params.get(name) ?? '';
+  const [draft, setDraft] = useState({ of: text, typed: text });
+  if (draft.of !== text) setDraft({ of: text, typed: text });
+  const typed = draft.of === text ? draft.typed : text;
+  useEffect(() => {
+    const timer = setTimeout(() => typed !== text && setParam(name, typed), 250);
+    return () => clearTimeout(timer);
+  }, [name, typed, text]);
+  return [typed, (next) => setDraft({ of: text, typed: next })];
+}
+
 const pages: Record<string, string> = {
-  NODE: 'machines',
+  NODE: 'nodes',
   INSTANCE: 'instances',
   SERVICE: 'services',
   APP: 'apps',

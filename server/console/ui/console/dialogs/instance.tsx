@@ -87,10 +87,8 @@ export function MoveDialog({ of }: { of: Instance }): ReactNode {
   };
   return (
     <Ask title={`Move ${of.name}`} submit="Move" onSubmit={submit}>
-      <p>
-        Its volumes are copied while it runs. It then shuts down for the last changes, and boots on the new machine.
-      </p>
-      <Field label="New machine" hint={others.length === 0 ? 'Add a machine first.' : undefined}>
+      <p>Its volumes are copied while it runs. It then shuts down for the last changes, and boots on the new node.</p>
+      <Field label="New node" hint={others.length === 0 ? 'Add a node first.' : undefined}>
         <select name="to" required autoFocus>
           {others.map((n) => (
             <option key={n.id} value={n.id}>

@@ -13,7 +13,7 @@ import { restore } from '../restore';
 export type Volume = NonNullable<api.VolumesQuery['volumes']>['edges'][number]['node'];
 export type Backups = NonNullable<api.VolumeRecordsQuery['volumeRecords']>['edges'][number]['node'];
 
-// VolumeRow is a volume on a machine, or one of which only backups are left.
+// VolumeRow is a volume on a node, or one of which only backups are left.
 export interface VolumeRow {
   name: string;
   volume?: Volume;
@@ -160,7 +160,7 @@ export function CreateVolumeDialog(): ReactNode {
     void (await client.run(api.DataCreate, { name: textOf(form, 'name') }));
   return (
     <Ask title="Create a volume" submit="Create" onSubmit={submit}>
-      <Input label="Name" name="name" required autoFocus hint="It gets its machine when an app first uses it." />
+      <Input label="Name" name="name" required autoFocus hint="It gets its node when an app first uses it." />
     </Ask>
   );
 }

@@ -16,7 +16,7 @@ import { Bars, type Reach, sum } from './traffic';
 const mostProjects = 6;
 const mostApps = 8; // of a project
 
-// findPublished returns the address of each app that has a port on its machine.
+// findPublished returns the address of each app that has a port on its node.
 function findPublished(cluster: Cluster): Map<string, string> {
   const found = new Map<string, string>();
   for (const service of cluster.all('SERVICE')) {

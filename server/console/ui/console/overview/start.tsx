@@ -1,8 +1,10 @@
-import { Check, Layers, Plus } from 'lucide-react';
+import { Activity, Layers, type LucideIcon, Plus, Server } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useCluster, useMay } from '../context';
+import { LaunchButton } from '../dialogs/launch';
+import { RegisterButton } from '../dialogs/service';
 import { counted } from '../format';
-import { AddMachine } from '../pages/machines';
+import { AddNode } from '../pages/nodes';
 import { WhoCan } from '../parts/action';
 import { Card } from '../parts/card';
 import { href } from '../route';
@@ -25,55 +27,65 @@ export function DeployLinks({ project }: { project: string }): ReactNode {
   );
 }
 
-// FirstSteps leads from an empty cluster to an app.
-export function FirstSteps(): ReactNode {
-  const { lines } = useCluster();
-  const machines = lines.NODE.all().filter((node) => node.state !== 'SIMULATED').length;
+function Step({
+  icon: Icon,
+  title,
+  text,
+  children,
+}: {
+  icon: LucideIcon;
+  title: string;
+  text: string;
+  children: ReactNode;
+}): ReactNode {
   return (
-    <Card title="Run your first app">
-      <ol className="home-list home-steps">
-        <li>
-          {machines > 0 ? (
-            <span className="emblem ok">
-              <Check />
-            </span>
-          ) : (
-            <span className="emblem">1</span>
-          )}
-          <div>
-            <b>Add a machine</b>
-            <p>
-              {machines > 0
-                ? `The cluster has ${counted(machines, 'machine')}.`
-                : 'A Debian machine joins with one command.'}
-            </p>
-            {machines === 0 && (
-              <div className="row">
-                <AddMachine />
-              </div>
-            )}
-          </div>
-        </li>
-        <li>
-          <span className={machines > 0 ? 'emblem' : 'emblem idle'}>2</span>
-          <div>
-            <b>Deploy</b>
-            <p>Start from one image, or from a Compose file. You see the plan before anything runs.</p>
-            {machines > 0 && (
-              <div className="row">
-                <DeployLinks project="Paste a Compose file" />
-              </div>
-            )}
-          </div>
-        </li>
-        <li>
-          <span className="emblem idle">3</span>
-          <div>
-            <b>Give it a domain</b>
-            <p>Add a name in the settings of the app, and muster serves it by HTTPS.</p>
-          </div>
-        </li>
-      </ol>
+    <li>
+      <span className="emblem">
+        <Icon />
+      </span>
+      <div>
+        <b>{title}</b>
+        <p>{text}</p>
+        {children && <div className="row">{children}</div>}
+      </div>
+    </li>
+  );
+}
+
+// FirstSteps offers what a cluster without apps can do next.
+export function FirstSteps(): ReactNode {
+  const nodes = useCluster().all('NODE');
+  const realNodes = nodes.filter((node) => node.state !== 'SIMULATED').length;
+  return (
+    <Card title="Next steps">
+      <ul className="home-list home-steps">
+        <Step
+          icon={Activity}
+          title="Watch what you already run"
+          text="muster checks a service at any address, records its uptime, and publishes it while it is healthy. This needs no node."
+        >
+          <RegisterButton look={realNodes === 0 ? 'primary' : undefined} />
+        </Step>
+        <Step
+          icon={Server}
+          title="Run instances"
+          text={
+            realNodes > 0
+              ? `The cluster has ${counted(realNodes, 'node')}. An instance is a container for one command or a whole system.`
+              : 'Instances and apps run on nodes. A Debian machine joins with one command.'
+          }
+        >
+          {realNodes === 0 && <AddNode />}
+          {nodes.length > 0 && <LaunchButton />}
+        </Step>
+        <Step
+          icon={Layers}
+          title="Deploy an app"
+          text="Start from one image, or from a Compose file. Give it a domain, and muster serves it by HTTPS."
+        >
+          {realNodes > 0 && <DeployLinks project="Paste a Compose file" />}
+        </Step>
+      </ul>
     </Card>
   );
 }

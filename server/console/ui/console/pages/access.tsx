@@ -11,7 +11,7 @@ import { State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
 import { type Concerns, usePages, useQuery } from '../query';
-import { AddMachine } from './machines';
+import { AddNode } from './nodes';
 
 type Key = NonNullable<api.KeysQuery['accessKeys']>['edges'][number]['node'];
 
@@ -59,7 +59,7 @@ function Lists(): ReactNode {
         Keys: table('keys', keyColumns, (k) => !k.parent && k.role !== 'NODE'),
         Sessions: table('sessions', sessionColumns, (k) => k.parent !== '' && k.status === 'ACTIVE'),
         Tokens: <Tokens />,
-        Machines: table('keys of machines', keyColumns, (k) => k.role === 'NODE'),
+        Nodes: table('keys of nodes', keyColumns, (k) => k.role === 'NODE'),
       }}
     />
   );
@@ -137,7 +137,7 @@ function Tokens(): ReactNode {
   return (
     <>
       <div className="row tools">
-        <AddMachine />
+        <AddNode look="primary" />
       </div>
       <Trouble of={tokens} />
       {tokens.data && (
@@ -166,7 +166,7 @@ function Tokens(): ReactNode {
                     look="small"
                     op={api.RevokeJoinToken}
                     variables={{ id: t.id }}
-                    affects={`no further machine can join with token ${t.id}; those that have joined stay`}
+                    affects={`no further node can join with token ${t.id}; those that have joined stay`}
                   />
                 ),
             },
@@ -195,8 +195,8 @@ function GrantsField({ grants = [], ofNode }: { grants?: string[]; ofNode?: bool
       label="Grants"
       hint={
         ofNode
-          ? 'One on each line: the names that services of this machine’s agent may have in the discovery feed.'
-          : 'One on each line. A refused deployment names those that it needs. Capabilities, paths, devices and system images can make the key root on a machine.'
+          ? 'One on each line: the names that services of this node’s agent may have in the discovery feed.'
+          : 'One on each line. A refused deployment names those that it needs. Capabilities, paths, devices and system images can make the key root on a node.'
       }
     >
       <textarea
@@ -221,7 +221,7 @@ function GrantsDialog({ of }: { of: Key }): ReactNode {
     };
     const warnings = (await client.run(api.GrantAccessKey, { input })).grantAccessKey?.accessKey?.scope.warnings;
     return warnings?.length ? (
-      <Ask key="risks" title={`${of.name} has power over machines`}>
+      <Ask key="risks" title={`${of.name} has power over nodes`}>
         {risks(warnings)}
       </Ask>
     ) : null;
@@ -264,7 +264,7 @@ function CreateDialog(): ReactNode {
         <select name="role" onChange={(e) => setForProject(e.target.value === 'DEPLOYER')}>
           <option value="VIEWER">VIEWER: reads everything but keys and the audit log</option>
           <option value="OPERATOR">OPERATOR: also deploys, launches and drains</option>
-          <option value="ADMIN">ADMIN: also manages keys and adds machines</option>
+          <option value="ADMIN">ADMIN: also manages keys and adds nodes</option>
           <option value="DEPLOYER">DEPLOYER: deploys one project, and sees no other</option>
           <option value="REGISTRAR">REGISTRAR: only registers and looks up entries</option>
         </select>

@@ -23,7 +23,7 @@ import { AppLinks, brief, Buttons, None, Note, pollEvery, Subject, Totals } from
 import { State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
-import { prose } from '../prose';
+import { inPastTense, prose } from '../prose';
 import { ofKinds, useQuery } from '../query';
 import { href } from '../route';
 
@@ -112,14 +112,22 @@ function Lists({ alerts, alertCount, targets, silences }: Alerting): ReactNode {
 function AlertSubject({ subject }: { subject: string }): ReactNode {
   const [, kind, name = ''] = /^(\w+)\/(.+)$/.exec(subject) ?? [];
   if (kind === 'app') return <AppLinks names={[name]} />;
-  const page = { node: 'machines', job: 'jobs', project: 'projects' }[kind ?? ''];
+  const page = { node: 'nodes', instance: 'instances', service: 'services', job: 'jobs', project: 'projects' }[
+    kind ?? ''
+  ];
   return page ? <a href={href(page, name)}>{name}</a> : subject || 'Everything';
 }
 
 const alertColumns: Column<Alerting['alerts'][number]>[] = [
   {
     title: 'Problem',
-    cell: (a) => <Subject icon={Bell} name={<AlertSubject subject={a.subject} />} note={sentence(prose(a.summary))} />,
+    cell: (a) => (
+      <Subject
+        icon={Bell}
+        name={<AlertSubject subject={a.subject} />}
+        note={sentence(a.over ? inPastTense(prose(a.summary)) : prose(a.summary))}
+      />
+    ),
   },
   {
     title: 'State',

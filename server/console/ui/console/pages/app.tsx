@@ -94,7 +94,7 @@ export function AppPage({ id }: { id: string }): ReactNode {
 function rankReplicas(app: App): { id: string; name: string }[] {
   const rank = ({ health, reportedHealth, status, replica }: App['services'][number]): number => {
     const healthy = health === 'HEALTHY' || health === 'WARNING';
-    if (!healthy && reportedHealth === 'HEALTHY') return 4; // its machine or its instance is away
+    if (!healthy && reportedHealth === 'HEALTHY') return 4; // its node or its instance is away
     if (status !== 'RUNNING') return ['REMOVING', 'PENDING', 'LOST'].includes(status) ? 3 : 2;
     return healthy && replica?.serving ? 0 : 1;
   };

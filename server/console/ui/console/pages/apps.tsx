@@ -38,7 +38,7 @@ export function AppsPage(): ReactNode {
               An app is a number of identical replicas that muster keeps running and updates one by one.
             </Empty>
           ) : (
-            'Apps span machines, so only a key for the whole cluster sees them.'
+            'Apps span nodes, so only a key for the whole cluster sees them.'
           )
         }
       />

@@ -1,4 +1,4 @@
-import { type ReactNode, useEffect, useState } from 'react';
+import type { ReactNode } from 'react';
 import { useConsole } from '../context';
 import { word } from '../format';
 import { type ChangeKind, Differences, Timeline as TimelineOp, type TimelineFilter } from '../operations';
@@ -8,7 +8,7 @@ import { Sections } from '../parts/sections';
 import { Table } from '../parts/table';
 import { Changed, Timeline } from '../parts/timeline';
 import { usePages } from '../query';
-import { setParam, useRoute } from '../route';
+import { setParam, useRoute, useTypedParam } from '../route';
 
 const choices: Record<string, [string, TimelineFilter]> = {
   '': ['Changes and audit', {}],
@@ -22,7 +22,7 @@ const choices: Record<string, [string, TimelineFilter]> = {
       Domains: ['HOST', 'CERTIFICATE'],
       Jobs: ['JOB', 'JOB_RUN'],
       Secrets: ['SECRET'],
-      Machines: ['NODE'],
+      Nodes: ['NODE'],
       Instances: ['INSTANCE'],
       Services: ['SERVICE'],
       Volumes: ['VOLUME', 'VOLUME_JOB'],
@@ -37,13 +37,7 @@ export function ChangesPage(): ReactNode {
   const { at } = useConsole();
   const { params } = useRoute();
   const [show, text] = [params.get('show') ?? '', params.get('text') ?? ''];
-  const [draft, setDraft] = useState({ of: text, typed: text }); // until it is in the address
-  if (draft.of !== text) setDraft({ of: text, typed: text });
-  const typed = draft.of === text ? draft.typed : text;
-  useEffect(() => {
-    const timer = setTimeout(() => typed !== text && setParam('text', typed), 250);
-    return () => clearTimeout(timer);
-  }, [typed, text]);
+  const [typed, setTyped] = useTypedParam('text');
   const filter = { ...choices[show]?.[1], text: text || undefined };
   const timeline = (
     <>
@@ -60,7 +54,7 @@ export function ChangesPage(): ReactNode {
           aria-label="Search"
           placeholder="Search names, states and reasons"
           value={typed}
-          onChange={(e) => setDraft({ of: text, typed: e.target.value })}
+          onChange={(e) => setTyped(e.target.value)}
         />
         <WhoCan role="ADMIN" what="see the audit log" />
       </div>

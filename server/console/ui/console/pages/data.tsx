@@ -241,10 +241,10 @@ function columnsFor(rows: VolumeRow[]): Column<VolumeRow>[] {
           note={
             volume?.node ? (
               <>
-                On <a href={href('machines', volume.node.id)}>{volume.node.id}</a>
+                On <a href={href('nodes', volume.node.id)}>{volume.node.id}</a>
               </>
             ) : (
-              'On no machine'
+              'On no node'
             )
           }
         />
@@ -304,7 +304,7 @@ const activityColumns: Column<Activity>[] = [
       </>
     ),
   },
-  { title: 'Machine', wide: true, cell: (j) => j.node },
+  { title: 'Node', wide: true, cell: (j) => j.node },
   { title: 'Began', cell: (j) => <Ago at={j.createdAt} /> },
   {
     title: 'Actions',

@@ -1,6 +1,6 @@
 import { CalendarClock, Globe, Plus, ShieldCheck, TriangleAlert, Upload } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { useCluster, useMay } from '../context';
+import { useMay } from '../context';
 import {
   CertificateDialog,
   ConsoleHostDialog,
@@ -17,7 +17,7 @@ import { Card, Empty } from '../parts/card';
 import { ExternalLink } from '../parts/link';
 import { Page, Trouble } from '../parts/page';
 import { Buttons, Note, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
-import { Name, State, type Verdict } from '../parts/state';
+import { Name, State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
 import { Warnings } from '../parts/warnings';
@@ -32,17 +32,20 @@ const sources: Record<api.CertificateSource, string> = {
   INTERNAL: 'Internal authority',
   OWN: 'Uploaded',
 };
-const expiresSoon = 14 * 86_400_000; // milliseconds
 
 export function HostsPage(): ReactNode {
   const seesCertificates = useMay('VIEWER', false, api.CertificateList.text);
   const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: pollEvery, pages: 100 });
-  const issued = usePages(api.CertificateList, {}, { pick: (r) => r.hostCertificates, concerns, pages: 100 });
+  const issued = usePages(
+    api.CertificateList,
+    {},
+    { pick: (r) => r.hostCertificates, concerns, every: 60_000, pages: 100 },
+  );
   const ingress = useQuery(api.HostIngress, {}, concerns, 2 * pollEvery).data?.ingress;
   const hosts = loaded.data?.map(({ node }) => node) ?? [];
   const names = useFilter('hosts', hosts, (h) => `${h.url} ${h.appName} ${h.state}`);
   const certificates = useFilter('certificates', issued.data?.map(({ node }) => node) ?? [], (c) => c.names.join(' '));
-  const machines = useFilter('machines', ingress?.nodes ?? [], (n) => `${n.node} ${n.addr} ${n.reason}`);
+  const nodes = useFilter('nodes', ingress?.nodes ?? [], (n) => `${n.node} ${n.addr} ${n.reason}`);
   const failing = hosts.filter((h) => h.severity === 'CRITICAL').length;
   const expiry = hosts.flatMap((h) => h.certificate?.notAfter ?? []).sort()[0];
   return (
@@ -123,12 +126,8 @@ export function HostsPage(): ReactNode {
         </Card>
       )}
       {hosts.length > 0 && ingress && (
-        <Card
-          title="Addresses for DNS"
-          hint="Point each name at one or more machines that serve."
-          actions={machines.box}
-        >
-          <Table columns={entranceColumns} id={(n) => n.node} empty="No machines." {...machines.table} />
+        <Card title="Addresses for DNS" hint="Point each name at one or more nodes that serve." actions={nodes.box}>
+          <Table columns={entranceColumns} id={(n) => n.node} empty="No nodes." {...nodes.table} />
         </Card>
       )}
     </Page>
@@ -211,20 +210,10 @@ const columns: Column<Host>[] = [
   },
 ];
 
-function judgeCertificate({ notAfter, problem, renewAt }: Certificate, now: number): Verdict {
-  if (!notAfter) return problem ? { state: 'FAILING', severity: 'CRITICAL' } : { state: 'ORDERED', severity: 'BUSY' };
-  const left = Date.parse(notAfter) - now;
-  if (left < 0) return { state: 'EXPIRED', severity: 'CRITICAL' };
-  if (problem) return { state: 'NOT_RENEWED', severity: 'WARNING' };
-  return !renewAt && left < expiresSoon
-    ? { state: 'EXPIRES_SOON', severity: 'WARNING' }
-    : { state: 'VALID', severity: 'OK' };
-}
-
 function Validity(c: Certificate): ReactNode {
   return (
     <>
-      <State of={judgeCertificate(c, useCluster().now())} />
+      <State of={c} />
       <Note>{c.problem}</Note>
       <Note>
         {c.retryAt && (
@@ -290,7 +279,7 @@ const certificateColumns: Column<Certificate>[] = [
 ];
 
 const entranceColumns: Column<Entrance>[] = [
-  { title: 'Machine', cell: (n) => <Name kind="NODE" id={n.node} /> },
+  { title: 'Node', cell: (n) => <Name kind="NODE" id={n.node} /> },
   {
     title: 'State',
     cell: (n) => (

@@ -33,7 +33,7 @@ export function ImagesPage(): ReactNode {
   return (
     <Page
       title="Images"
-      below="The server stores each image once, and machines fetch it from there."
+      below="The server stores each image once, and nodes fetch it from there."
       source={{ op: api.ImageList, command: 'muster image list' }}
       actions={
         <>

@@ -10,6 +10,7 @@ import {
   restartPolicies,
   RestoreInstanceDialog,
 } from '../dialogs/instance';
+import { RegisterDialog } from '../dialogs/service';
 import { shownCommand, cores, mebibytes, some, word } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
@@ -57,7 +58,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
       <Facts
         of={{
           Id: i.id,
-          Machine: line?.nodeId && <Name kind="NODE" id={line.nodeId} />,
+          Node: line?.nodeId && <Name kind="NODE" id={line.nodeId} />,
           App: line?.appId && <AppName id={line.appId} />,
           Image: i.baseImage,
           Command: shownCommand(i.command),
@@ -75,6 +76,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
             `To ${i.move.to}, ${word(i.move.status).toLowerCase()}: ${i.move.statusReason}`,
           Address: i.addr,
           Disk: diskOf(i.usage?.diskMb, i.diskLimitMb),
+          Backup: !i.rootVolume && 'Its disk has no backup: the instance is not persistent',
           Volumes: i.volumes
             .map((v) => `${v.name || v.hostPath} at ${v.path}${v.readOnly ? ', read-only' : ''}`)
             .join('; '),
@@ -121,6 +123,16 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
       {!replica && (
         <>
           <Opens label="Settings" sends={api.UpdateInstance.text} dialog={() => <InstanceSettings of={of} />} />
+          <Opens
+            label="Register a service"
+            sends={api.RegisterService.text}
+            dialog={() => <RegisterDialog instanceId={of.id} />}
+          />
+          <Opens
+            label="Publish a port"
+            sends={api.RegisterService.text}
+            dialog={() => <RegisterDialog instanceId={of.id} publishes />}
+          />
           <Opens
             label="Add domain"
             whole

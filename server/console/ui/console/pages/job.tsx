@@ -128,7 +128,7 @@ const columns: Column<api.RunFragment>[] = [
     ),
   },
   { title: 'Started by', wide: true, cell: (r) => <bdi>{r.actor || 'Schedule'}</bdi> },
-  { title: 'Machine', wide: true, cell: (r) => <Name kind="NODE" id={r.nodeId} /> },
+  { title: 'Node', wide: true, cell: (r) => <Name kind="NODE" id={r.nodeId} /> },
 ];
 
 function Settings({ job }: { job: Job }): ReactNode {

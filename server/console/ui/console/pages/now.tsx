@@ -1,10 +1,12 @@
 import { CircleCheck } from 'lucide-react';
 import { type MouseEvent, type ReactNode, useLayoutEffect, useRef, useState } from 'react';
+import type { Cluster } from '../cluster';
 import { useCluster, useConsole, useMay } from '../context';
 import { counted, sentence } from '../format';
 import { Deployments } from '../overview/deployments';
 import { Figures } from '../overview/figures';
-import { Machines } from '../overview/machines';
+import { HealthTiles, WorstGroups } from '../overview/health';
+import { Nodes } from '../overview/nodes';
 import { Projects } from '../overview/projects';
 import { DeployLinks, FirstSteps } from '../overview/start';
 import { type Period, periods, useTraffic } from '../overview/traffic';
@@ -35,11 +37,13 @@ function Settled({ position, children }: { position: number; children: ReactNode
 
 // NowPage is the first page: the problems, and then what runs.
 export function NowPage(): ReactNode {
-  const { why, lines, at } = useCluster();
+  const cluster = useCluster();
+  const { why, lines, at } = cluster;
   const asked = useRoute().params.get('span');
   const period = periods.find((p) => p.span === asked) ?? periods[1];
   const seesApps = useMay('VIEWER', true);
   const hasApps = lines.APP.size > 0;
+  const hasOtherServices = cluster.all('SERVICE').some((line) => !line.appId);
   const [failing, setFailing] = useState(0);
   const well = why!.problemCount === 0;
   const verdict = failing > 0 ? `Requests to ${counted(failing, 'app')} have failed` : 'Nothing is wrong';
@@ -47,11 +51,7 @@ export function NowPage(): ReactNode {
     <Page
       title={well ? verdict : sentence(why!.summary)}
       beside={well && failing === 0 && <CircleCheck className="all-well" />}
-      below={
-        lines.NODE.size === 0
-          ? 'No machine has joined yet.'
-          : `${counted(lines.APP.size, 'app')} and ${counted(lines.INSTANCE.size, 'instance')} on ${counted(lines.NODE.size, 'machine')}`
-      }
+      below={describeSize(cluster)}
       source={{ op: ClusterProblems, command: 'muster why' }}
       actions={
         hasApps &&
@@ -69,18 +69,28 @@ export function NowPage(): ReactNode {
         )
       }
     >
+      <HealthTiles />
       <Problems />
+      {hasOtherServices && !at && <WorstGroups first={hasApps ? 5 : 10} />}
       {hasApps && <Running period={period} onFailing={setFailing} />}
       {!hasApps && (
         <div className="home">
           {seesApps && <FirstSteps />}
           <div>
-            <Machines />
+            <Nodes />
           </div>
         </div>
       )}
     </Page>
   );
+}
+
+function describeSize({ lines: { NODE, INSTANCE, SERVICE, APP } }: Cluster): string {
+  if (NODE.size > 0)
+    return `${counted(APP.size, 'app')} and ${counted(INSTANCE.size, 'instance')} on ${counted(NODE.size, 'node')}`;
+  return SERVICE.size > 0
+    ? `${counted(SERVICE.size, 'service')} and no nodes`
+    : 'No node has joined yet, and no service is registered.';
 }
 
 // Running shows the apps with their traffic. It tells onFailing how many healthy apps answer mostly with errors.
@@ -106,7 +116,7 @@ function Running({ period, onFailing }: { period: Period; onFailing: (apps: numb
           <Projects reach={traffic.data?.apps} />
         </div>
         <div>
-          <Machines />
+          <Nodes />
           <Operations />
           <Deployments />
         </div>
@@ -118,7 +128,7 @@ function Running({ period, onFailing }: { period: Period; onFailing: (apps: numb
 function Problems(): ReactNode {
   const why = useCluster().why!;
   const more = why.problemCount - why.problems.length;
-  // The condition of a machine is told in the machine's entry only.
+  // The condition of a node is told in the node's entry only.
   const told = why.problems.flatMap((p) => (p.kind === 'NODE' ? p.because.filter((r) => isConditionOf(p.id, r)) : []));
   const withoutRepeats = (p: ExplanationFragment): ExplanationFragment =>
     p.kind === 'NODE' ? p : { ...p, because: p.because.filter((reason) => !told.includes(reason)) };
@@ -135,8 +145,8 @@ function Problems(): ReactNode {
       ))}
       {more > 0 && (
         <p>
-          And {more} more. The lists of <a href={href('apps')}>apps</a>, <a href={href('machines')}>machines</a> and{' '}
-          <a href={href('instances')}>instances and services</a> begin with them.
+          And {more} more. The lists of <a href={href('apps')}>apps</a>, <a href={href('nodes')}>nodes</a>,{' '}
+          <a href={href('instances')}>instances</a> and <a href={href('services')}>services</a> begin with them.
         </p>
       )}
       {why.notices.map((notice) => (
@@ -146,7 +156,7 @@ function Problems(): ReactNode {
   );
 }
 
-// keyOf numbers the entries that differ only in their texts, such as two missing volumes of one machine.
+// keyOf numbers the entries that differ only in their texts, such as two missing volumes of one node.
 function keyOf(entry: ExplanationFragment, all: ExplanationFragment[]): string {
   const nameOf = (p: ExplanationFragment): string => [p.kind, p.id, p.name, p.code].join(' ');
   return `${nameOf(entry)} ${all.filter((p) => nameOf(p) === nameOf(entry)).indexOf(entry)}`;

@@ -1,39 +1,42 @@
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
+import { EditServiceDialog, MaintenanceDialog } from '../dialogs/service';
 import { audience, shownCommand } from '../format';
 import * as api from '../operations';
-import { Action, WhoCan } from '../parts/action';
+import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
 import { Missing } from '../parts/gone';
 import { AppName } from '../parts/lines';
 import { Logs } from '../parts/logs';
 import { Facts, Page } from '../parts/page';
+import { brief } from '../parts/resource';
 import { Sections } from '../parts/sections';
 import { Name, State } from '../parts/state';
-import { Table } from '../parts/table';
 import { Terminal } from '../parts/terminal';
 import { Ago } from '../parts/time';
 import { Timeline } from '../parts/timeline';
 import { Why } from '../parts/why';
 import { about, useQuery } from '../query';
 import { href } from '../route';
+import type { Service } from '../service/draft';
+import { Health } from '../service/health';
 
-type Service = NonNullable<api.ServicePageQuery['service']>;
+// The output of checks is not in the change log, so it is read at this interval, in milliseconds.
+const outputEvery = 3000;
 
 export function ServicePage({ id }: { id: string }): ReactNode {
-  const line = useCluster().lines.SERVICE.get(id);
-  const loaded = useQuery(api.ServicePage, { id }, about(id));
+  const { at, lines } = useCluster();
+  const line = lines.SERVICE.get(id);
+  const loaded = useQuery(api.ServicePage, { id }, about(id), at ? undefined : outputEvery);
   const s = loaded.data?.service;
-  const above = <a href={href('instances', '', { tab: 'services' })}>Services</a>;
+  const above = <a href={href('services')}>Services</a>;
   if (!s) return <Missing id={id} above={above} of={loaded} />;
   return (
     <Page
       title={s.name}
       above={above}
       beside={<State of={s.why} />}
-      actions={
-        s.desired !== 'TERMINATED' && s.status !== 'REMOVED' && <Actions of={s} replica={Boolean(line?.appId)} />
-      }
+      actions={s.desired !== 'TERMINATED' && s.status !== 'REMOVED' && <Actions of={s} replica={Boolean(s.replica)} />}
       source={{ op: api.ServicePage, variables: { id }, command: `muster service show ${s.id}` }}
     >
       <Why of={s.why} />
@@ -41,21 +44,23 @@ export function ServicePage({ id }: { id: string }): ReactNode {
         of={{
           Id: s.id,
           Instance: !s.address && <Name kind="INSTANCE" id={s.instanceId} />,
-          Machine: line?.nodeId && <Name kind="NODE" id={line.nodeId} />,
+          Node: line?.nodeId && <Name kind="NODE" id={line.nodeId} />,
           App: line?.appId && <AppName id={line.appId} />,
           Command: shownCommand(s.command),
-          Address: line?.address,
-          'Published ports': [...new Set(s.ports.map((p) => audience(p.address || s.node?.publishAddress)))].join('; '),
-          Restarts: !s.address && String(s.restarts),
+          Address: line?.address ?? s.address,
+          Runs: s.address && 'Outside muster',
+          'Published ports': s.ports.map((mapping) => describePort(mapping, s.node?.publishAddress)).join('; '),
+          Restarts: !s.announced && String(s.restarts),
           Variables: s.envNames.join(', '),
+          'Removed after failing for': s.removeAfter !== '0s' && brief(s.removeAfter),
           Created: <Ago at={s.createdAt} />,
         }}
       />
       <Sections
         label="Parts of the service"
         parts={{
+          Health: <Health of={s} />,
           Logs: !s.address && <Logs key={s.desired} source={s.announced ? { id: s.instanceId, name: s.name } : s} />,
-          Checks: <Checks of={s} />,
           Terminal:
             !s.address &&
             s.status !== 'REMOVED' &&
@@ -68,33 +73,12 @@ export function ServicePage({ id }: { id: string }): ReactNode {
   );
 }
 
-const severities: Record<api.CheckStatus, api.Severity> = {
-  OK: 'OK',
-  WARNING: 'WARNING',
-  CRITICAL: 'CRITICAL',
-  UNKNOWN: 'IDLE',
-};
-
-function Checks({ of }: { of: Service }): ReactNode {
-  const { stale } = of.why;
-  const current = !stale && of.status === 'RUNNING';
-  return (
-    <Table
-      label="checks"
-      rows={of.checkResults}
-      id={(c) => c.name}
-      empty="No check has a result."
-      columns={[
-        { title: 'Check', cell: (c) => <bdi className="name">{c.name}</bdi> },
-        {
-          title: 'State',
-          cell: (c) => <State of={{ state: c.status, severity: current ? severities[c.status] : 'IDLE', stale }} />,
-        },
-        { title: 'Since', cell: (c) => <Ago at={c.since} /> },
-        { title: 'Output', long: true, cell: (c) => c.output && <pre>{c.output}</pre> },
-      ]}
-    />
-  );
+function describePort(
+  { port, target, count, protocol, address }: Service['ports'][number],
+  nodeAddress?: string,
+): string {
+  const range = (first: number): string => (count > 1 ? `${first}–${first + count - 1}` : String(first));
+  return `${protocol} ${port ? range(port) : 'any port'} to ${range(target)} (${audience(address || nodeAddress)})`;
 }
 
 function Actions({ of, replica }: { of: Service; replica: boolean }): ReactNode {
@@ -107,6 +91,17 @@ function Actions({ of, replica }: { of: Service; replica: boolean }): ReactNode 
   const also = of.ownsInstance ? `, and so is its instance ${of.instanceId} with its disk` : '';
   return (
     <>
+      {of.announced && (
+        <Opens
+          label="Edit"
+          about={of.name}
+          sends={api.UpdateService.text}
+          dialog={() => <EditServiceDialog of={of} />}
+        />
+      )}
+      {!replica && (
+        <Opens label="Maintenance" sends={api.SetMaintenance.text} dialog={() => <MaintenanceDialog of={of} />} />
+      )}
       {runs && (
         <Action
           label="Restart"
@@ -127,9 +122,13 @@ function Actions({ of, replica }: { of: Service; replica: boolean }): ReactNode 
         label="Remove"
         op={api.RemoveService}
         {...common('remove')}
-        affects={`service ${of.name} is deleted${also}${replica ? '. Its app starts another replica' : ''}`}
+        affects={
+          of.announced
+            ? `service ${of.name} is deleted with its checks, entries and published ports. The program keeps running`
+            : `service ${of.name} is deleted${also}${replica ? '. Its app starts another replica' : ''}`
+        }
       />
-      <WhoCan what="restart, stop and remove services" />
+      <WhoCan what="change and remove services" />
     </>
   );
 }

@@ -79,7 +79,7 @@ export function AppPlan({ plan, given = [], rollback }: Props): ReactNode {
         columns={[
           { title: 'Replica', cell: (p) => p.replica },
           { title: 'Step', cell: (p) => <bdi>{[steps[p.action], p.reason].filter(Boolean).join(': ')}</bdi> },
-          { title: 'Machine', cell: (p) => p.node },
+          { title: 'Node', cell: (p) => p.node },
         ]}
       />
       {plan.placements.length > listed && <p className="muted">And {plan.placements.length - listed} more.</p>}

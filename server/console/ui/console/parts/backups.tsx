@@ -32,7 +32,7 @@ export function BackupTarget(): ReactNode {
           note={
             target.place
               ? 'They have a destination, but no key yet.'
-              : 'Apps, secrets, images and volumes are lost with their machine, unless a directory or an S3 bucket has them.'
+              : 'Apps, secrets, images and volumes are lost with their node, unless a directory or an S3 bucket has them.'
           }
         />
         <WhoCan {...admin} what="set them up" />
@@ -152,7 +152,7 @@ function TargetDialog({ target }: { target: Target }): ReactNode {
     <Ask title="Set up backups" submit="Save" onSubmit={submit}>
       <p>
         Backs up the server with its images and files after each change, and all volumes daily. Apps pause briefly for
-        that. Each machine needs restic.
+        that. Each node needs restic.
         {target.place && target.hasKey && ' Existing backups are not copied to a new destination.'}
       </p>
       {!target.byFlag && <PlaceFields {...target} />}

@@ -166,13 +166,13 @@ const memory: typeof cpu = {
   format: mebibytes,
 };
 
-// limitsOf returns what a machine offers, or the sum of the limits of the instances of an object; 0 for no limit.
+// limitsOf returns what a node offers, or the sum of the limits of the instances of an object; 0 for no limit.
 function limitsOf({ lines }: Cluster, id: string): { name: string; cpu: number; memory: number } {
   const node = lines.NODE.get(id);
   if (node) return { name: 'Capacity', cpu: node.cpuCapacity, memory: node.memoryCapacityMb };
   const own = lines.SERVICE.get(id)?.instanceId ?? id;
   const instances = lines.INSTANCE.all().filter((i) => i.id === own || i.appId === id);
-  // An instance without a limit reports the capacity of its machine.
+  // An instance without a limit reports the capacity of its node.
   const sum = (limit: 'cpuPercent' | 'memoryMb', capacity: 'cpuCapacity' | 'memoryCapacityMb'): number =>
     instances.every((i) => i[limit] > 0 && i[limit] < (lines.NODE.get(i.nodeId)?.[capacity] ?? Infinity))
       ? instances.reduce((total, i) => total + i[limit], 0)
@@ -186,7 +186,7 @@ function limitsOf({ lines }: Cluster, id: string): { name: string; cpu: number; 
 
 interface Subject {
   id: string;
-  noCPULimit?: boolean; // on an overcommitted machine, the figures of the instances do not tell
+  noCPULimit?: boolean; // on an overcommitted node, the figures of the instances do not tell
 }
 
 // Charts shows what a node, an instance, a service or an app has used, with its limits and an app's deployments.

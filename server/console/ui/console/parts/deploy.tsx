@@ -6,7 +6,7 @@ import * as api from '../operations';
 import { hrefOf } from '../route';
 import { whilePulling } from './action';
 import { AppPlan } from './app-plan';
-import { Ask, Field, textOf } from './dialog';
+import { Ask, Field, textOf, useRequestId } from './dialog';
 import { pathOf } from './resource';
 import { warningsDialog } from './warnings';
 
@@ -39,7 +39,7 @@ function PlanDialog({
   onDeployed,
 }: Deployment & { plan: api.AppPlanPartsFragment }): ReactNode {
   const { client, say } = useConsole();
-  const [requestId] = useState(() => crypto.getRandomValues(new Uint32Array(4)).join('-'));
+  const requestId = useRequestId();
   const title = `Deploy ${pathOf({ project: input.project || 'main', name: input.name })}`;
   const deploy = async (_: FormData, progress: Progress): Promise<ReactNode> => {
     if (pull) await pullAgain(client, pull, progress);

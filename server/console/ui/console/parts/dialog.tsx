@@ -93,6 +93,9 @@ export function Field({ label, hint, children }: { label: string; hint?: string;
   );
 }
 
+// useRequestId returns an idempotency key for the life of a dialog, so that a retry creates no second object.
+export const useRequestId = (): string => useState(() => crypto.getRandomValues(new Uint32Array(4)).join('-'))[0];
+
 export const textOf = (form: FormData, name: string): string => ((form.get(name) as string | null) ?? '').trim();
 
 export const numberOf = (form: FormData, name: string): number | undefined =>

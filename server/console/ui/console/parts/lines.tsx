@@ -1,9 +1,10 @@
-import { type ReactNode, useDeferredValue, useState } from 'react';
+import { type ReactNode, useDeferredValue, useMemo, useState } from 'react';
 import { addressOf, type Kind, type Line, projectOf } from '../line';
 import { useCluster, useConsole } from '../context';
 import { cores, counted, inCores, mebibytes } from '../format';
 import { CopyMark } from '../project/originals';
 import { prose } from '../prose';
+import { Pager } from './pager';
 import { Meter, Name, State } from './state';
 import { type Column, Table } from './table';
 
@@ -27,11 +28,11 @@ const reason: Column<Line> = {
   long: true,
   cell: (l) => l.reason && <bdi className="clamp">{prose(l.reason)}</bdi>,
 };
-const machine: Column<Line> = { title: 'Machine', cell: (l) => l.nodeId && <Name kind="NODE" id={l.nodeId} /> };
+const node: Column<Line> = { title: 'Node', cell: (l) => l.nodeId && <Name kind="NODE" id={l.nodeId} /> };
 const image: Column<Line> = { title: 'Image', wide: true, cell: (l) => <bdi className="clamp">{l.image}</bdi> };
 const address: Column<Line> = { title: 'Address', wide: true, cell: addressOf };
 const app: Column<Line> = { title: 'App', cell: (l) => l.appId && <AppName id={l.appId} /> };
-const restarts: Column<Line> = { title: 'Restarts', wide: true, cell: (l) => l.count };
+const restarts: Column<Line> = { title: 'Restarts', wide: true, cell: (l) => l.instanceId && l.count };
 const release: Column<Line> = { title: 'Release', cell: (l) => l.release };
 
 export const CPUMeter = ({ of }: { of: Line }): ReactNode => (
@@ -57,12 +58,10 @@ const columns: Record<Kind | 'REPLICA', Column<Line>[]> = {
     address,
     reason,
   ],
-  INSTANCE: [name, state, machine, app, image, address, reason],
-  SERVICE: [name, state, machine, app, address, restarts, reason],
-  REPLICA: [name, state, release, machine, address, restarts, reason],
+  INSTANCE: [name, state, node, app, image, address, reason],
+  SERVICE: [name, state, { title: 'Endpoint', cell: addressOf }, node, app, restarts, reason],
+  REPLICA: [name, state, release, node, address, restarts, reason],
 };
-
-const withoutReason = new Map(Object.values(columns).map((all) => [all, all.filter((c) => c !== reason)]));
 
 const pageSize = 25;
 
@@ -89,6 +88,12 @@ export function Lines({ kind, noun, where, replicas, empty }: Props): ReactNode 
   const page = Math.max(Math.min(asked, pages - 1), 0);
   const rows = found.slice(page * pageSize, (page + 1) * pageSize);
   const ofKind = columns[replicas ? 'REPLICA' : kind];
+  const hasReason = rows.some((line) => line.reason);
+  const isOutside = kind === 'SERVICE' && rows.every((line) => !line.instanceId && !line.nodeId);
+  const shown = useMemo(() => {
+    const unused = isOutside ? [node, app, restarts] : [];
+    return ofKind.filter((column) => (column === reason ? hasReason : !unused.includes(column)));
+  }, [ofKind, hasReason, isOutside]);
   return (
     <>
       {(all.length > 10 || typed) && (
@@ -96,7 +101,7 @@ export function Lines({ kind, noun, where, replicas, empty }: Props): ReactNode 
           <input
             type="search"
             aria-label={`Filter ${noun}s`}
-            placeholder="Filter by name, state, machine or image"
+            placeholder="Filter by name, state, node or image"
             value={typed}
             onBlur={() => history.replaceState({ ...remembered(), [noun]: typed }, '')}
             onChange={(event) => {
@@ -105,22 +110,12 @@ export function Lines({ kind, noun, where, replicas, empty }: Props): ReactNode 
             }}
           />
           <span className="muted">{counted(found.length, noun)}</span>
-          {pages > 1 && (
-            <span className="row pager">
-              <button aria-disabled={page === 0} onClick={() => setPage(Math.max(page - 1, 0))}>
-                Previous
-              </button>
-              {page + 1} of {pages}
-              <button aria-disabled={page === pages - 1} onClick={() => setPage(page + 1)}>
-                Next
-              </button>
-            </span>
-          )}
+          <Pager page={page} pages={pages} onPrevious={() => setPage(page - 1)} onNext={() => setPage(page + 1)} />
         </div>
       )}
       <Table
         label={`${noun}s`}
-        columns={rows.some((line) => line.reason) ? ofKind : withoutReason.get(ofKind)!}
+        columns={shown}
         rows={rows}
         id={(line) => line.id}
         empty={all.length > 0 ? 'Nothing matches the filter.' : empty}

@@ -156,7 +156,7 @@ function Choices({ apps, releases, replicas = [] }: Props): ReactNode {
   );
 }
 
-// AppLogs shows the logs of some apps, merged by time, with the lines of former replicas. The machines do the search.
+// AppLogs shows the logs of some apps, merged by time, with the lines of former replicas. The nodes do the search.
 export function AppLogs(props: Props): ReactNode {
   const { client, at } = useConsole();
   const { params } = useRoute();

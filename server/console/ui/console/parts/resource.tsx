@@ -139,21 +139,27 @@ export function AppOptions({ project }: { project?: string }): ReactNode {
 const pageSize = 50;
 
 interface Filtered<Row> {
-  box: ReactNode; // only for a long list
+  box: ReactNode; // only for a long list, or with a placeholder
   table: { label: string; rows: Row[]; more?: () => void; empty?: string };
 }
 
 // useFilter returns a search box for some rows, and the properties of the table that shows the matches.
-export function useFilter<Row>(label: string, all: Row[], text: (row: Row) => string): Filtered<Row> {
+export function useFilter<Row>(
+  label: string,
+  all: Row[],
+  text: (row: Row) => string,
+  placeholder?: string,
+): Filtered<Row> {
   const [typed, setTyped] = useState('');
   const [shown, setShown] = useState(pageSize);
-  const found = all.filter((row) => text(row).toLowerCase().includes(typed.trim().toLowerCase()));
+  const words = typed.toLowerCase().split(' ').filter(Boolean);
+  const found = all.filter((row) => words.every((word) => text(row).toLowerCase().includes(word)));
   return {
-    box: (all.length > 10 || typed) && (
+    box: (all.length > 10 || typed || placeholder) && (
       <input
         type="search"
         aria-label={`Filter ${label}`}
-        placeholder="Filter"
+        placeholder={placeholder ?? 'Filter'}
         value={typed}
         onChange={(e) => setTyped(e.target.value)}
       />

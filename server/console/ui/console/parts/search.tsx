@@ -2,9 +2,12 @@ import { Search } from 'lucide-react';
 import { type KeyboardEvent as KeyEvent, type ReactNode, useEffect, useMemo, useState } from 'react';
 import { Dialog, Modal, ModalOverlay } from 'react-aria-components';
 import type { Cluster } from '../cluster';
-import { useConsole } from '../context';
+import { useConsole, useMay } from '../context';
+import { LaunchDialog } from '../dialogs/launch';
+import { RegisterDialog } from '../dialogs/service';
 import { type Kind, type Line, projectOf } from '../line';
-import { SearchNames, type SearchNamesQuery } from '../operations';
+import { LaunchInstance, RegisterService, SearchNames, type SearchNamesQuery } from '../operations';
+import { JoinDialog } from '../pages/nodes';
 import { useOriginals } from '../project/originals';
 import { useQuery } from '../query';
 import { href } from '../route';
@@ -19,6 +22,8 @@ interface Target {
   id?: string;
   text?: string; // what is searched besides name and noun, in lower case
   line?: Line;
+  params?: Record<string, string>;
+  dialog?: ReactNode; // it opens in place of the page
 }
 
 const mostResults = 30;
@@ -66,11 +71,18 @@ function listTargets(cluster: Cluster, originals: Map<string, string>, names?: S
   const projects = [...new Set(cluster.all('APP').map(projectOf))];
   return [
     ...sections
-      .filter((s) => s.page !== 'services')
+      .filter((s) => !s.unlisted)
       .map((s) => ({ noun: 'Page', page: s.page, name: s.title, text: s.keywords })),
+    {
+      noun: 'Page',
+      page: 'services',
+      params: { tab: 'feed' },
+      name: 'Discovery feed',
+      text: 'dns entries registrations',
+    },
     ...projects.map((name) => ({ noun: originals.has(name) ? 'Copy' : 'Project', page: 'projects', name, id: name })),
     ...ofLines('APP', 'App', 'apps'),
-    ...ofLines('NODE', 'Machine', 'machines'),
+    ...ofLines('NODE', 'Node', 'nodes'),
     ...ofList('Domain', 'hosts', names?.hosts),
     ...ofList('Volume', 'data', names?.volumes),
     ...ofList('Image', 'images', names?.images),
@@ -79,6 +91,26 @@ function listTargets(cluster: Cluster, originals: Map<string, string>, names?: S
     ...ofLines('INSTANCE', 'Instance', 'instances'),
     ...ofLines('SERVICE', 'Service', 'services').filter((target) => !target.line?.appId),
   ];
+}
+
+const launch = { noun: 'Action', page: 'instances', name: 'Launch an instance', text: 'new create persistent' };
+const register = {
+  noun: 'Action',
+  page: 'services',
+  name: 'Register a service',
+  text: 'new add external check monitor',
+};
+const join = { noun: 'Action', page: 'nodes', name: 'Add a node', text: 'new join machine' };
+
+// useActions returns the dialogs that the session may use.
+function useActions(): Target[] {
+  const { at } = useConsole();
+  const actions = [
+    useMay('OPERATOR', false, LaunchInstance.text) && { ...launch, dialog: <LaunchDialog /> },
+    useMay('OPERATOR', false, RegisterService.text) && { ...register, dialog: <RegisterDialog /> },
+    useMay('ADMIN') && { ...join, dialog: <JoinDialog /> },
+  ];
+  return at ? [] : actions.filter((action) => action !== false);
 }
 
 // findTargets returns those that have all words: first with that very name, then with the words in the name.
@@ -96,10 +128,14 @@ function findTargets(targets: Target[], typed: string): Target[] {
 }
 
 function Finder({ onDone }: { onDone: () => void }): ReactNode {
-  const { cluster } = useConsole(); // without updates, which would move the results under the user's hand
+  const { cluster, show } = useConsole(); // without updates, which would move the results under the user's hand
   const names = useQuery(SearchNames, {}).data;
   const [originals] = useState(useOriginals());
-  const targets = useMemo(() => listTargets(cluster, originals, names), [cluster, originals, names]);
+  const [actions] = useState(useActions());
+  const targets = useMemo(
+    () => [...listTargets(cluster, originals, names), ...actions],
+    [actions, cluster, originals, names],
+  );
   const [typed, setTyped] = useState('');
   const [chosen, setChosen] = useState(0);
   const found = useMemo(() => findTargets(targets, typed), [targets, typed]);
@@ -108,7 +144,8 @@ function Finder({ onDone }: { onDone: () => void }): ReactNode {
   }, [chosen]);
   const visit = (target: Target): void => {
     onDone();
-    location.assign(href(target.page, target.id));
+    if (target.dialog) show(target.dialog);
+    else location.assign(href(target.page, target.id, target.params));
   };
   const handleKey = (event: KeyEvent): void => {
     const step = { ArrowDown: 1, ArrowUp: -1, Enter: 0 }[event.key];
@@ -128,7 +165,7 @@ function Finder({ onDone }: { onDone: () => void }): ReactNode {
           aria-controls="found"
           aria-expanded={found.length > 0}
           aria-activedescendant={found[chosen] && `found-${chosen}`}
-          placeholder="Search apps, machines, domains, pages…"
+          placeholder="Search services, apps, nodes, actions…"
           autoComplete="off"
           spellCheck={false}
           value={typed}
@@ -155,7 +192,10 @@ function Finder({ onDone }: { onDone: () => void }): ReactNode {
               <Icon />
               <bdi>{target.name}</bdi>
               {target.line && <State of={target.line} />}
-              <span className="muted">{target.noun}</span>
+              <span className="muted">
+                {target.noun}
+                {target.line?.kind === 'SERVICE' && ` ${target.line.address}`}
+              </span>
             </div>
           );
         })}

@@ -10,6 +10,7 @@ export interface Column<Row> {
 
 interface Props<Row> {
   label: string;
+  look?: string; // its class
   columns: Column<Row>[];
   rows: Row[];
   id: (row: Row) => string;
@@ -34,12 +35,12 @@ function TableRow<Row>({ id, row, columns }: { id: string; row: Row; columns: Co
 // SameRow is drawn again only when its row or the columns are other objects.
 const SameRow = memo(TableRow) as typeof TableRow;
 
-export function Table<Row>({ label, columns, rows, id, empty, more }: Props<Row>): ReactNode {
+export function Table<Row>({ label, look, columns, rows, id, empty, more }: Props<Row>): ReactNode {
   if (rows.length === 0)
     return isValidElement(empty) && empty.type === Empty ? empty : <p className="empty">{empty}</p>;
   return (
     <>
-      <table aria-label={label}>
+      <table className={look} aria-label={label}>
         <thead>
           <tr>
             {columns.map((c) => (

@@ -2,7 +2,7 @@ import type { ReactNode } from 'react';
 import { useConsole } from '../context';
 import { word } from '../format';
 import { type EntryFragment, Timeline as TimelineOp, type TimelineFilter, type TimelineQuery } from '../operations';
-import { prose } from '../prose';
+import { inPastTense, prose } from '../prose';
 import { about, usePages } from '../query';
 import { Trouble } from './page';
 import { Name } from './state';
@@ -11,7 +11,7 @@ import { Time } from './time';
 
 type Edge = NonNullable<TimelineQuery['timeline']>['edges'][number];
 
-const nouns: Record<string, string> = { NODE: 'machine', CLUSTER: 'condition', REGISTRATION: 'entry' };
+const nouns: Record<string, string> = { CLUSTER: 'condition', REGISTRATION: 'entry' };
 
 // Changed names the object of a change.
 export function Changed({ of }: { of: EntryFragment }): ReactNode {
@@ -35,7 +35,11 @@ export function Changed({ of }: { of: EntryFragment }): ReactNode {
   );
 }
 
-function transition({ deleted, status, previousStatus }: EntryFragment): string {
+const isResolved = (change?: EntryFragment | null): boolean => change?.kind === 'PROBLEM' && change.deleted;
+
+function transition(change: EntryFragment): string {
+  const { deleted, status, previousStatus } = change;
+  if (isResolved(change)) return 'Resolved';
   if (deleted) return 'Deleted';
   if (status === previousStatus) return status ? word(status) : 'Changed';
   return previousStatus ? `${word(previousStatus)} → ${word(status).toLowerCase()}` : word(status);
@@ -72,7 +76,9 @@ const columns: Column<Edge>[] = [
     long: true,
     cell: ({ node }) => {
       const reason = node.change?.reason ?? node.audit?.reason;
-      return reason && <bdi className="clamp">{prose(reason)}</bdi>;
+      return (
+        reason && <bdi className="clamp">{isResolved(node.change) ? inPastTense(prose(reason)) : prose(reason)}</bdi>
+      );
     },
   },
 ];

@@ -14,7 +14,7 @@ import { Table } from '../parts/table';
 import { Ago, Time } from '../parts/time';
 import { Warnings } from '../parts/warnings';
 import { href } from '../route';
-import { type Project, verdictOfCopy } from './project';
+import type { Project } from './project';
 
 type Props = { copy: api.CopyFactsFragment };
 type Plan = NonNullable<api.PlanProjectCopyQuery['planProjectCopy']>;
@@ -60,7 +60,7 @@ export function Copies({
             long: true,
             cell: (c) => (
               <>
-                <State of={verdictOfCopy(c)} />
+                <State of={{ state: c.status, severity: c.severity }} />
                 <Note>{sentence(c.statusReason)}</Note>
               </>
             ),

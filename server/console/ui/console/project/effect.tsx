@@ -135,7 +135,7 @@ function AppEffect({ app, service }: { app: Plan['apps'][number]; service?: Serv
     const port = newHosts.find((added) => added.host === host)?.port;
     return port ? `${host} at port ${port}` : host;
   };
-  const machines = new Set(placements.filter((p) => p.node && p.action !== 'REMOVE').map((p) => p.node));
+  const nodes = new Set(placements.filter((p) => p.node && p.action !== 'REMOVE').map((p) => p.node));
   const waits = placements.find((p) => p.action === 'WAIT');
   const fact = (Icon: LucideIcon, label: string, names: string[] = []): ReactNode =>
     names.length > 0 && (
@@ -147,7 +147,7 @@ function AppEffect({ app, service }: { app: Plan['apps'][number]; service?: Serv
     <Item icon={Box} name={app.name} hint={service?.image} verdict={verdicts[app.action]}>
       {app.action !== 'KEEP' && (
         <div className="project-facts">
-          {fact(Server, 'On', [...machines])}
+          {fact(Server, 'On', [...nodes])}
           {fact(Workflow, 'After', service?.dependsOn)}
           {fact(Globe, 'Serves', service?.hosts.map(withPort))}
           {fact(Plug, 'Publishes', service?.ports)}

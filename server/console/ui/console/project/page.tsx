@@ -109,7 +109,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
               {hasApps && !project.copy && (
                 <div className="row project-bar">
                   <span className="muted">
-                    A backup of the project takes the volumes of each machine at the same moment.
+                    A backup of the project takes the volumes of each node at the same moment.
                   </span>
                   <Action label="Back up all" icon={Archive} whole op={api.BackUpProject} variables={{ name }} />
                 </div>
@@ -238,7 +238,7 @@ function Problems({ project }: { project: Project }): ReactNode {
             op={api.RecoverProject}
             variables={{ name }}
             command={recover}
-            affects="the lost apps start on another machine, without what they wrote after their last backups. Keep the lost machine off until it can reach the server"
+            affects="the lost apps start on another node, without what they wrote after their last backups. Keep the lost node off until it can reach the server"
           />
         )}
       </div>

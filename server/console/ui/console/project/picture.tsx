@@ -24,11 +24,11 @@ import { type App, dependenciesOf, inOrder, isMounted, isProblem, type Project, 
 import { Requests } from './requests';
 import { type Wire, Wires } from './wires';
 
-const mostMachines = 4; // of an app
-const mostDots = 6; // of a machine
+const mostNodes = 4; // of an app
+const mostDots = 6; // of a node
 
 interface Mount {
-  name: string; // of a volume, or a path of the machine
+  name: string; // of a volume, or a path of the node
   path?: string;
   volume?: Volume;
 }
@@ -177,7 +177,7 @@ function Tile({ id, icon: Icon, title, hint, verdict, reason, children }: TilePr
 function Address({ replicas, ports }: Row): ReactNode {
   const published = replicas.filter((r) => r.audience);
   const found = published.find((r) => !r.address.startsWith('127.')) ?? published[0];
-  if (!found) return 'Published on the machine';
+  if (!found) return 'Published on the node';
   const reachable = !found.address.startsWith('127.') || /^(127\.|localhost$)/.test(location.hostname);
   const isTCP = ports.some((port) => found.address.endsWith(`:${port}`));
   return (
@@ -211,7 +211,7 @@ function HostBox({ host }: { host: App['hosts'][number] }): ReactNode {
 
 function AppBox({ app, replicas, reach }: Row & { reach?: Reach }): ReactNode {
   const { lines } = useCluster();
-  const machines = [...new Set(replicas.map((replica) => replica.nodeId))].filter(Boolean).sort();
+  const nodes = [...new Set(replicas.map((replica) => replica.nodeId))].filter(Boolean).sort();
   const needs = dependenciesOf(app);
   return (
     <Tile
@@ -224,8 +224,8 @@ function AppBox({ app, replicas, reach }: Row & { reach?: Reach }): ReactNode {
     >
       {reach && sum(reach.requests) > 0 && <Requests {...reach} />}
       <div className="project-foot">
-        {machines.slice(0, mostMachines).map((id) => (
-          <span key={id} className="picture-machine">
+        {nodes.slice(0, mostNodes).map((id) => (
+          <span key={id} className="picture-node">
             <Server />
             <Name kind="NODE" id={id} />
             {replicas
@@ -241,7 +241,7 @@ function AppBox({ app, replicas, reach }: Row & { reach?: Reach }): ReactNode {
               ))}
           </span>
         ))}
-        {machines.length > mostMachines && <span>+{machines.length - mostMachines}</span>}
+        {nodes.length > mostNodes && <span>+{nodes.length - mostNodes}</span>}
         {needs.length > 0 && (
           <span>
             <Workflow /> Needs {some(needs)}
@@ -275,7 +275,7 @@ function VolumeBox({ name, path, volume, project, users }: Mount & { project: st
       {volume && (
         <div className="project-foot">
           {volume.node && (
-            <span className="picture-machine">
+            <span className="picture-node">
               <Server />
               <Name kind="NODE" id={volume.node.id} />
             </span>

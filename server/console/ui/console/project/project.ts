@@ -1,4 +1,4 @@
-import type { CopyFactsFragment, ProjectPageQuery, ProjectVolumesQuery } from '../operations';
+import type { ProjectPageQuery, ProjectVolumesQuery } from '../operations';
 import type { Verdict } from '../parts/state';
 
 export type Project = NonNullable<ProjectPageQuery['project']>;
@@ -6,11 +6,6 @@ export type App = Project['apps'][number];
 export type Volume = NonNullable<ProjectVolumesQuery['volumes']>['edges'][number]['node'];
 
 export const isProblem = ({ severity }: Verdict): boolean => severity === 'CRITICAL' || severity === 'WARNING';
-
-export const verdictOfCopy = ({ status }: CopyFactsFragment): Verdict => ({
-  state: status,
-  severity: ({ RESTORING: 'BUSY', STARTED: 'IDLE', FAILED: 'CRITICAL', REMOVING: 'BUSY' } as const)[status],
-});
 
 export const specOf = (app: App): App['releases'][number]['spec'] | undefined =>
   (app.releases.find((release) => release.number === app.targetRelease) ?? app.releases[0])?.spec;

@@ -216,7 +216,7 @@ function HostDialog({ draft, services }: { draft: Draft; services: Result['servi
   const outer = services.filter((s) => !services.some((other) => other.dependsOn.includes(s.app)));
   return (
     <Ask title="Add a domain" submit="Add" onSubmit={add}>
-      <Field label="Domain" hint="Point this name at a machine of the cluster. It gets a certificate for HTTPS.">
+      <Field label="Domain" hint="Point this name at a node of the cluster. It gets a certificate for HTTPS.">
         <input name="host" required autoFocus autoCapitalize="off" placeholder="shop.example.com" />
       </Field>
       <div className="fields">

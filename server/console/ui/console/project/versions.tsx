@@ -25,13 +25,15 @@ export function hasDrifted({ versions: [latest], apps }: Project): boolean {
   return latest !== undefined && latest.completed && !latest.apps.every(isIntact);
 }
 
+// stateOf gives the latest version the severity of its project. Earlier ones need no attention.
 function stateOf(project: Project, version: Version): Verdict {
-  if (version.verdict?.result === 'BROKEN') return { state: 'BROKEN', severity: 'CRITICAL' };
-  if (version !== project.versions[0])
-    return { state: version.completed ? 'REPLACED' : 'NOT_COMPLETED', severity: 'IDLE' };
+  const isLatest = version === project.versions[0];
+  const severity = isLatest ? project.severity : 'IDLE';
+  if (version.verdict?.result === 'BROKEN') return { state: 'BROKEN', severity };
+  if (!isLatest) return { state: version.completed ? 'REPLACED' : 'NOT_COMPLETED', severity };
   if (!version.completed) return project;
-  if (version.verdict?.result === 'PENDING') return { state: 'CHECKING', severity: 'BUSY' };
-  return hasDrifted(project) ? { state: 'CHANGED_SINCE', severity: 'BUSY' } : { state: 'CURRENT', severity: 'OK' };
+  if (version.verdict?.result === 'PENDING') return { state: 'CHECKING', severity };
+  return { state: hasDrifted(project) ? 'CHANGED_SINCE' : 'CURRENT', severity };
 }
 
 function describeChanges(version: Version, all: Version[]): string {

@@ -4,7 +4,13 @@ import { AppsPage, NewAppPage } from '../pages/apps';
 import type { Section } from './section';
 
 export const appSections: Section[] = [
-  { page: 'apps', title: 'Apps', icon: Box, render: ({ id }) => (id ? <AppPage key={id} id={id} /> : <AppsPage />) },
+  {
+    page: 'apps',
+    title: 'Apps',
+    icon: Box,
+    group: 'Deploy',
+    render: ({ id }) => (id ? <AppPage key={id} id={id} /> : <AppsPage />),
+  },
   {
     page: 'new-app',
     title: 'Deploy an app',

@@ -13,6 +13,7 @@ export const projectSections: Section[] = [
     page: 'projects',
     title: 'Projects',
     icon: Layers,
+    group: 'Deploy',
     keywords: 'stacks compose',
     render: ({ id, params }) => {
       const rehearsal = params.get('rehearsal');

@@ -66,9 +66,9 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OnlyInFiles | 
   diskLimitMb: number('Disk in MiB', 'No limit'),
   cpuReservation: number('Reserved CPU in percent', 'A given limit, or 5'),
   memReservationMb: number('Reserved memory in MiB', 'A given limit, or 64'),
-  nodeId: text('Machine', 'Any'),
-  nodeSelector: map('Labels that machines need', 'None', each('NAME=VALUE')),
-  onePerNode: flag('At most one replica per machine'),
+  nodeId: text('Node', 'Any'),
+  nodeSelector: map('Labels that nodes need', 'None', each('NAME=VALUE')),
+  onePerNode: flag('At most one replica per node'),
   exclusive: flag('Never run beside a replacement'),
   labels: map('Labels', 'None', each('NAME=VALUE')),
   capabilities: lines('Added capabilities', 'None', each('name')),
@@ -109,7 +109,7 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OnlyInFiles | 
 export const runtimeSettings: Record<keyof RuntimeInput, Setting> = {
   ports: list('Published ports', rows.port, {
     add: 'Publish a port',
-    hint: 'TCP and UDP ports of the machine that lead to the app.',
+    hint: 'TCP and UDP ports of the node that lead to the app.',
   }),
   mountFiles: list('Mounted files', rows.file, {
     add: 'Add a file',
@@ -117,7 +117,7 @@ export const runtimeSettings: Record<keyof RuntimeInput, Setting> = {
   }),
   secrets: list('Secret files', rows.secretFile, {
     add: 'Add a secret file',
-    hint: 'Files of this app alone, which machines hold only in memory.',
+    hint: 'Files of this app alone, which nodes hold only in memory.',
   }),
   namedSecrets: list('Secrets as files', rows.namedSecret, {
     add: 'Mount a secret',
@@ -138,9 +138,9 @@ export const runtimeSettings: Record<keyof RuntimeInput, Setting> = {
   networks: lines('Networks', 'default', each('name')),
   internal: flag('Refuse connections out of the cluster'),
   extraHosts: lines('Lines for /etc/hosts', 'None', each('NAME:ADDRESS')),
-  dns: lines('Name servers', 'Same as the machine', each('address')),
-  dnsSearch: lines('Search domains', 'Same as the machine', each('domain')),
-  dnsOptions: lines('Resolver options', 'Same as the machine', each('option')),
+  dns: lines('Name servers', 'Same as the node', each('address')),
+  dnsSearch: lines('Search domains', 'Same as the node', each('domain')),
+  dnsOptions: lines('Resolver options', 'Same as the node', each('option')),
   capDrop: lines('Dropped capabilities', 'None', { hint: 'One name per line, or ALL.' }),
   groupAdd: lines('Further groups', 'None', each('group')),
   devices: lines('Devices', 'None', each('HOST_PATH[:PATH]')),

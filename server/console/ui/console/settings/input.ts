@@ -73,7 +73,7 @@ function parseValue({ kind, label, required }: Setting, typed: string): unknown 
 }
 
 // parseRow keeps the stored values of untouched cells, and of fields that the form does not show.
-function parseRow(setting: Setting, { cells, stored }: Row): Values {
+export function parseRow(setting: Setting, { cells, stored }: Row): Values {
   const before = stored && makeRow(setting, stored).cells;
   const values = { ...stored };
   for (const [name, field] of Object.entries(setting.fields!)) {

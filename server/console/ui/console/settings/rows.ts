@@ -37,17 +37,17 @@ export const host: Fields<api.HostInput, 'untranslated' | 'waive'> = {
 };
 
 export const port: Fields<api.PortMappingInput> = {
-  port: number('Port of the machine', 'Any free port'),
+  port: number('Port of the node', 'Any free port'),
   target: number('Port in the replica', 'Same as the app'),
   protocol: choice('Protocol', { '': 'TCP', UDP: 'UDP' }),
   count: number('Consecutive ports', '1', rare),
-  address: text('Address of the machine', 'As the machine is set up', rare),
+  address: text('Address of the node', 'As the node is set up', rare),
 };
 
 export const volume: Fields<api.VolumeMountInput> = {
   name: text('Volume', 'Created on first use'),
   path: text('Mounted at', '/data', required),
-  hostPath: text('Directory of the machine', '', { rare: true, hint: 'In place of a volume.' }),
+  hostPath: text('Directory of the node', '', { rare: true, hint: 'In place of a volume.' }),
   subpath: text('Part of the volume', 'All of it', rare),
   tmpfs: text('In memory, with options', 'On disk', { rare: true, hint: 'Such as size=64m.' }),
   readOnly: flag('Read-only', rare),

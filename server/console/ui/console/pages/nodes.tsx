@@ -2,7 +2,7 @@ import { Plus } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { base } from '../../session';
 import { useConsole } from '../context';
-import { CreateJoinToken, MachineList } from '../operations';
+import { CreateJoinToken, NodeList } from '../operations';
 import { Opens, WhoCan } from '../parts/action';
 import { Code } from '../parts/copy';
 import { Ask, Field, textOf } from '../parts/dialog';
@@ -11,19 +11,19 @@ import { Page } from '../parts/page';
 import { Sections } from '../parts/sections';
 import { Servers } from '../parts/servers';
 
-export function MachinesPage(): ReactNode {
+export function NodesPage(): ReactNode {
   const { at, client } = useConsole();
   return (
     <Page
-      title="Machines"
-      below="The capacity that is reserved on each machine. An overcommitted machine offers more cores than it has."
-      source={{ op: MachineList, command: 'muster node list' }}
-      actions={<AddMachine />}
+      title="Nodes"
+      below="The capacity that is reserved on each node. An overcommitted node offers more cores than it has."
+      source={{ op: NodeList, command: 'muster node list' }}
+      actions={<AddNode look="primary" />}
     >
       <Sections
         label="Kind"
         parts={{
-          Machines: <Lines kind="NODE" noun="machine" empty="No machine has joined yet." />,
+          Nodes: <Lines kind="NODE" noun="node" empty="No node has joined yet." />,
           Servers: !at && !client.session.deployer && <Servers />,
         }}
       />
@@ -31,16 +31,16 @@ export function MachinesPage(): ReactNode {
   );
 }
 
-export function AddMachine(): ReactNode {
+export function AddNode({ look }: { look?: 'primary' }): ReactNode {
   return (
     <>
-      <Opens label="Add a machine" icon={Plus} role="ADMIN" look="primary" dialog={() => <JoinDialog />} />
-      <WhoCan role="ADMIN" what="add machines" />
+      <Opens label="Add a node" icon={Plus} role="ADMIN" look={look} dialog={() => <JoinDialog />} />
+      <WhoCan role="ADMIN" what="add nodes" />
     </>
   );
 }
 
-function JoinDialog(): ReactNode {
+export function JoinDialog(): ReactNode {
   const { client } = useConsole();
   const local = /^(localhost|127\.|\[::1\])/.test(base.hostname);
   const direct = !local && base.pathname === '/';
@@ -49,19 +49,19 @@ function JoinDialog(): ReactNode {
     return (
       <Ask key="line" title="Run this on the new machine, as root">
         <Code text={`muster agent --join ${createJoinToken?.text}@${textOf(form, 'host')}`} />
-        <p>It works once, within an hour, and is shown only now. The machine appears in the list when it has joined.</p>
+        <p>It works once, within an hour, and is shown only now. The node appears in the list when it has joined.</p>
         <p>If muster is not installed there, this installs it over ssh and joins:</p>
         <Code text="muster machine add root@HOST" />
       </Ask>
     );
   };
   return (
-    <Ask title="Add a machine" submit="Create the line" onSubmit={submit}>
+    <Ask title="Add a node" submit="Create the line" onSubmit={submit}>
       <Field
         label="Address of the server, as the new machine reaches it"
         hint={
           direct
-            ? 'Machines cannot join through a proxy that terminates TLS.'
+            ? 'Nodes cannot join through a proxy that terminates TLS.'
             : `Other machines cannot join at ${base.host}. The server must listen on an address that they reach: muster server --listen 0.0.0.0:9000.`
         }
       >

@@ -1,7 +1,7 @@
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
 import { cores, mebibytes, quoted, some } from '../format';
-import { Load } from '../overview/machines';
+import { Load } from '../overview/nodes';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
@@ -15,17 +15,17 @@ import { Timeline } from '../parts/timeline';
 import { Why } from '../parts/why';
 import { about, useQuery } from '../query';
 import { href } from '../route';
-import { DrainDialog } from './machine_drain';
-import { RecoverDialog } from './machine_recover';
+import { DrainDialog } from './node-drain';
+import { RecoverDialog } from './node-recover';
 
-type Node = NonNullable<api.MachinePageQuery['node']>;
+type Node = NonNullable<api.NodePageQuery['node']>;
 
-export function MachinePage({ id }: { id: string }): ReactNode {
+export function NodePage({ id }: { id: string }): ReactNode {
   const { at, lines } = useCluster();
   const line = lines.NODE.get(id);
-  const loaded = useQuery(api.MachinePage, { id }, about(id));
+  const loaded = useQuery(api.NodePage, { id }, about(id));
   const { node, why } = loaded.data ?? {};
-  const above = <a href={href('machines')}>Machines</a>;
+  const above = <a href={href('nodes')}>Nodes</a>;
   if (why?.kind !== 'NODE') return <Missing id={id} above={above} of={loaded} />;
   return (
     <Page
@@ -40,7 +40,7 @@ export function MachinePage({ id }: { id: string }): ReactNode {
           {node && <Actions node={node} />}
         </>
       }
-      source={{ op: api.MachinePage, variables: { id }, command: `muster node show ${quoted(id)}` }}
+      source={{ op: api.NodePage, variables: { id }, command: `muster node show ${quoted(id)}` }}
     >
       <Why of={why} />
       {node && !at && !why.stale && (
@@ -63,11 +63,12 @@ export function MachinePage({ id }: { id: string }): ReactNode {
         />
       )}
       <Sections
-        label="Parts of the machine"
+        label="Parts of the node"
         parts={{
           Instances: (
             <Lines kind="INSTANCE" noun="instance" where={(l) => l.nodeId === id} empty="Nothing runs here." />
           ),
+          Services: <Lines kind="SERVICE" noun="service" where={(l) => l.nodeId === id} empty="It has no services." />,
           Charts: node && <Charts id={id} />,
           Changes: <Timeline filter={{ objectId: id }} logId={id} />,
         }}
@@ -90,9 +91,9 @@ function Actions({ node }: { node: Node }): ReactNode {
         op={api.RemoveNode}
         {...of}
         command={`muster node remove ${quoted(node.id)}`}
-        affects={`the machine leaves the cluster, and needs a new token to join again. Replicas of apps move away first; other instances are lost. It runs ${some(here) || 'nothing'}`}
+        affects={`the node leaves the cluster, and needs a new token to join again. Replicas of apps move away first; other instances are lost. It runs ${some(here) || 'nothing'}`}
       />
-      <WhoCan what="cordon, drain and remove machines" />
+      <WhoCan what="cordon, drain and remove nodes" />
     </>
   );
 }

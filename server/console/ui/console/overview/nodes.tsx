@@ -2,28 +2,28 @@ import { Server } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
 import { cores, counted, mebibytes } from '../format';
-import { HomeMachine } from '../operations';
+import { HomeNode } from '../operations';
 import { Card } from '../parts/card';
 import { Bar, Name, State } from '../parts/state';
 import { useQuery } from '../query';
 import { href } from '../route';
 
-const mostMachines = 4;
+const mostNodes = 4;
 
-// Machines shows the first machines, the worst first.
-export function Machines(): ReactNode {
+// Nodes shows the first nodes, the worst first.
+export function Nodes(): ReactNode {
   const cluster = useCluster();
   const all = cluster.all('NODE');
   if (all.length === 0) return null;
   return (
     <Card
       icon={Server}
-      title="Machines"
-      actions={all.length > mostMachines && <a href={href('machines')}>All {all.length} machines</a>}
+      title="Nodes"
+      actions={all.length > mostNodes && <a href={href('nodes')}>All {all.length} nodes</a>}
     >
       <ul className="home-list">
-        {all.slice(0, mostMachines).map((line) => (
-          <li key={line.id} className="home-machine">
+        {all.slice(0, mostNodes).map((line) => (
+          <li key={line.id} className="home-node">
             <div className="home-label">
               <span>
                 <Name kind="NODE" id={line.id} /> <small>· {counted(line.count, 'instance')}</small>
@@ -38,9 +38,9 @@ export function Machines(): ReactNode {
   );
 }
 
-// Load shows what is in use on a whole machine.
+// Load shows what is in use on a whole node.
 export function Load({ id }: { id: string }): ReactNode {
-  const usage = useQuery(HomeMachine, { id }, undefined, 5000).data?.node?.usage;
+  const usage = useQuery(HomeNode, { id }, undefined, 5000).data?.node?.usage;
   const whole = usage?.hardware;
   return (
     <dl className="home-load">

@@ -23,7 +23,7 @@ export function DrainDialog({ id }: { id: string }): ReactNode {
   };
   return (
     <Ask title={`Drain ${id}?`} submit={plan.data && 'Drain'} danger onSubmit={submit}>
-      <p>The machine gets no new instances until you uncordon it.</p>
+      <p>The node gets no new instances until you uncordon it.</p>
       {dataMoves.length > 0 && (
         <label className="row">
           <input

@@ -1,0 +1,30 @@
+package problems_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+)
+
+func TestExternal_SaysWhyItHasNoEntry(t *testing.T) {
+	withExternals(t, func(t *testing.T, s *externalSite) {
+		type input = model.RegisterServiceInput
+		none := []model.RegistrationSpec{}
+		for want, in := range map[string]input{
+			"":                                  {Name: "db", Address: hostAt(1), Port: 1},
+			"it has no port":                    {Name: "db", Address: hostAt(2)},
+			"its settings ask for no entry":     {Name: "db", Address: hostAt(3), Port: 1, RegisterWhenStable: none},
+			"its name is not valid in the feed": {Name: "d.b", Address: hostAt(4), Port: 1},
+
+			"an entry needs an IP address, and its address is a host name": {Name: "db", Address: "db.example", Port: 1},
+		} {
+			service, _, err := s.RegisterService(fixture.Ctx, in)
+			fixture.WantCode(t, err, "")
+			time.Sleep(time.Second)
+			fixture.Equal(t, "the reason", want, s.WhyNoEntry(service))
+			fixture.Equal(t, "whether it has an entry", want == "", len(s.ServiceEntries(service)) == 1)
+		}
+	})
+}

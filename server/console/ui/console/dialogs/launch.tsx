@@ -1,0 +1,118 @@
+import { Plus } from 'lucide-react';
+import { type ReactNode, useState } from 'react';
+import { useConsole } from '../context';
+import { splitWords, word } from '../format';
+import { type InstanceType, LaunchImages, LaunchInstance } from '../operations';
+import { Opens, whilePulling } from '../parts/action';
+import { Ask, Field, textOf, useRequestId } from '../parts/dialog';
+import { Advanced, Check } from '../parts/resource';
+import { usePages } from '../query';
+import { hrefOf } from '../route';
+
+export function LaunchButton({ look }: { look?: 'primary' }): ReactNode {
+  return (
+    <Opens
+      label="Launch an instance"
+      sends={LaunchInstance.text}
+      icon={Plus}
+      look={look}
+      dialog={() => <LaunchDialog />}
+    />
+  );
+}
+
+const types: InstanceType[] = ['NANO', 'MICRO', 'SMALL', 'MEDIUM', 'LARGE'];
+
+export function LaunchDialog(): ReactNode {
+  const { client } = useConsole();
+  const requestId = useRequestId();
+  const images = usePages(LaunchImages, {}, { pick: (result) => result.images, pages: 100 }).data ?? [];
+  const [image, setImage] = useState('minimal');
+  const [chosen, setChosen] = useState<{ persistent?: boolean; userNamespace?: boolean }>({});
+  const boots = images.some(({ node }) => node.name === image.trim() && node.boot && !node.oci);
+  const persistent = chosen.persistent ?? boots;
+  const submit = async (form: FormData, progress: (text: string) => void): Promise<undefined> => {
+    const input = {
+      name: textOf(form, 'name'),
+      image: textOf(form, 'image'),
+      type: textOf(form, 'type') as InstanceType,
+      command: textOf(form, 'command') ? splitWords(textOf(form, 'command')) : undefined,
+      sshKeys: textOf(form, 'keys').split('\n').filter(Boolean),
+      userData: textOf(form, 'userData'),
+      userNamespace: chosen.userNamespace,
+      persistent,
+      requestId,
+    };
+    const { launchInstance } = await whilePulling(() => client.run(LaunchInstance, { input }), progress);
+    location.assign(hrefOf('INSTANCE', launchInstance?.instance?.id ?? ''));
+  };
+  return (
+    <Ask title="Launch an instance" submit="Launch" onSubmit={submit}>
+      <div className="fields">
+        <Field label="Name">
+          <input
+            name="name"
+            autoFocus
+            required={persistent}
+            placeholder={persistent ? '' : 'its id'}
+            autoComplete="off"
+          />
+        </Field>
+        <Field label="Image">
+          <input
+            name="image"
+            required
+            list="images"
+            autoComplete="off"
+            value={image}
+            onChange={(event) => setImage(event.target.value)}
+            spellCheck={false}
+          />
+          <datalist id="images">
+            {images.map(({ node }) => (
+              <option key={node.name} value={node.name} />
+            ))}
+          </datalist>
+        </Field>
+        <Field label="Size">
+          <select name="type" defaultValue="MICRO">
+            {types.map((type) => (
+              <option key={type} value={type}>
+                {word(type)}
+              </option>
+            ))}
+          </select>
+        </Field>
+        <Field label="Command">
+          <input name="command" placeholder="that of the image" spellCheck={false} />
+        </Field>
+      </div>
+      <Check
+        label="Persistent"
+        name="persistent"
+        aria-describedby="disk-note"
+        checked={persistent}
+        onChange={(event) => setChosen({ ...chosen, persistent: event.target.checked })}
+      />
+      <p id="disk-note" className="muted check-note">
+        {persistent
+          ? 'Its disk is a volume that outlasts it, and can be backed up, cloned and moved. This needs a system image.'
+          : 'Its disk has no backup, and is deleted when the instance is terminated.'}
+      </p>
+      <Advanced>
+        <Field label="Public ssh keys" hint="One a line, for an image that boots systemd.">
+          <textarea name="keys" rows={2} spellCheck={false} />
+        </Field>
+        <Field label="User data" hint="A #! script or #cloud-config, which runs at the first boot.">
+          <textarea name="userData" rows={4} spellCheck={false} autoComplete="off" />
+        </Field>
+        <Check
+          label="User namespace: root inside is unprivileged on the node"
+          name="userNamespace"
+          checked={chosen.userNamespace ?? persistent}
+          onChange={(event) => setChosen({ ...chosen, userNamespace: event.target.checked })}
+        />
+      </Advanced>
+    </Ask>
+  );
+}

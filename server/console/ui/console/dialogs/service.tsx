@@ -1,0 +1,242 @@
+import { Plus } from 'lucide-react';
+import { type ChangeEvent, type ReactNode, useState } from 'react';
+import { useConsole } from '../context';
+import * as api from '../operations';
+import { Opens } from '../parts/action';
+import { Ask, Field, textOf, useRequestId } from '../parts/dialog';
+import { Advanced, Check, Input } from '../parts/resource';
+import { Time } from '../parts/time';
+import { href } from '../route';
+import {
+  type Draft,
+  draftOf,
+  expandAddress,
+  externalChecks,
+  lists,
+  newDraft,
+  registrationOf,
+  type Service,
+  updateOf,
+} from '../service/draft';
+import { AddRow, Rows } from '../settings/controls';
+
+export function RegisterButton({ look }: { look?: 'primary' }): ReactNode {
+  return (
+    <Opens
+      label="Register a service"
+      icon={Plus}
+      look={look}
+      sends={api.RegisterService.text}
+      dialog={() => <RegisterDialog />}
+    />
+  );
+}
+
+// RegisterDialog registers a service. With `publishes`, it begins with a port of the node.
+export function RegisterDialog({ instanceId, publishes }: { instanceId?: string; publishes?: boolean }): ReactNode {
+  const { client, cluster } = useConsole();
+  const [draft, setDraft] = useState(() => newDraft(instanceId, publishes));
+  const form = { draft, setDraft };
+  const requestId = useRequestId();
+  const instances = cluster.all('INSTANCE').filter((line) => !line.appId);
+  const submit = async (): Promise<undefined> => {
+    const input = { ...registrationOf(expandAddress(draft)), requestId };
+    const { registerService } = await client.run(api.RegisterService, { input });
+    location.assign(href('services', registerService?.service?.id));
+  };
+  return (
+    <Ask
+      title={publishes ? 'Publish a port' : 'Register a service'}
+      submit={publishes ? 'Publish' : 'Register'}
+      large
+      onSubmit={submit}
+    >
+      <div className="fields service-fields">
+        <Input label="Name" required autoFocus hint="Services of one name form a group." {...bindText(form, 'name')} />
+        {!instanceId && instances.length > 0 && (
+          <Field label="It runs">
+            <select {...bindText(form, 'instanceId')}>
+              <option value="">Outside muster</option>
+              {instances.map(({ id, name }) => (
+                <option key={id} value={id}>
+                  In {name} ({id})
+                </option>
+              ))}
+            </select>
+          </Field>
+        )}
+        <Endpoint {...form} isNew />
+      </div>
+      <Settings {...form} />
+    </Ask>
+  );
+}
+
+export function EditServiceDialog({ of }: { of: Service }): ReactNode {
+  const { client, say } = useConsole();
+  const [draft, setDraft] = useState(() => draftOf(of));
+  const submit = async (): Promise<undefined> => {
+    await client.run(api.UpdateService, { input: updateOf(of, expandAddress(draft)) });
+    say(`The settings of ${of.name} are saved.`);
+  };
+  return (
+    <Ask title={`Edit ${of.name}`} submit="Save" large onSubmit={submit}>
+      <div className="fields">
+        <Endpoint draft={draft} setDraft={setDraft} />
+      </div>
+      <Settings draft={draft} setDraft={setDraft} />
+    </Ask>
+  );
+}
+
+interface Form {
+  draft: Draft;
+  setDraft: (draft: Draft) => void;
+}
+
+interface TextBinding {
+  name: string;
+  value: string;
+  onChange: (event: ChangeEvent<HTMLInputElement | HTMLSelectElement>) => void;
+}
+
+type TextName = { [Name in keyof Draft]: Draft[Name] extends string ? Name : never }[keyof Draft];
+
+const bindText = ({ draft, setDraft }: Form, name: TextName): TextBinding => ({
+  name,
+  value: draft[name],
+  onChange: (event) => setDraft({ ...draft, [name]: event.target.value }),
+});
+
+function Endpoint({ isNew, ...form }: Form & { isNew?: boolean }): ReactNode {
+  const { draft, setDraft } = form;
+  return (
+    <>
+      {!draft.instanceId && (
+        <Input
+          label="Address"
+          required={!draft.nodeId}
+          hint={isNew ? 'An IP address, a host name or a URL.' : 'An IP address or a host name.'}
+          onBlur={() => setDraft(expandAddress(draft))}
+          {...bindText(form, 'address')}
+        />
+      )}
+      <Input
+        label="Port"
+        type="number"
+        min={1}
+        max={65535}
+        hint="Where the program listens."
+        {...bindText(form, 'port')}
+      />
+    </>
+  );
+}
+
+function List({ draft, setDraft, name }: Form & { name: keyof typeof lists }): ReactNode {
+  const setting = name === 'checks' && !draft.instanceId ? externalChecks : lists[name];
+  const list = {
+    name,
+    setting,
+    rows: draft[name],
+    onChange: (rows: Draft[typeof name]) => setDraft({ ...draft, [name]: rows }),
+  };
+  return (
+    <section className="settings service-list">
+      <div className="card-head">
+        <div>
+          <h3>{setting.label}</h3>
+          {setting.hint && <small className="muted">{setting.hint}</small>}
+        </div>
+        <AddRow {...list} />
+      </div>
+      <Rows {...list} />
+    </section>
+  );
+}
+
+function Settings(form: Form): ReactNode {
+  const { draft, setDraft } = form;
+  const nodes = useConsole().cluster.all('NODE');
+  const isExternal = !draft.instanceId;
+  return (
+    <>
+      {!isExternal && <List {...form} name="ports" />}
+      <List {...form} name="checks" />
+      <List {...form} name="entries" />
+      {isExternal && draft.entries.length === 0 && (
+        <Check
+          label="Publish it under its name, if it has an IP address and a port"
+          checked={draft.hasDefaultEntry}
+          onChange={(event) => setDraft({ ...draft, hasDefaultEntry: event.target.checked })}
+        />
+      )}
+      <Advanced>
+        <div className="fields">
+          <Input
+            label="Healthy for"
+            placeholder="0s"
+            hint="Before its entries are published."
+            {...bindText(form, 'stableFor')}
+          />
+          <Input
+            label="Remove after"
+            placeholder="Never"
+            hint="When a check has failed this long, such as 10m."
+            {...bindText(form, 'removeAfter')}
+          />
+          {isExternal && nodes.length > 0 && (
+            <Field label="Node" hint="It is listed there, and shares its maintenance.">
+              <select {...bindText(form, 'nodeId')}>
+                <option value="">None</option>
+                {nodes.map(({ id }) => (
+                  <option key={id}>{id}</option>
+                ))}
+              </select>
+            </Field>
+          )}
+        </div>
+        {!isExternal && (
+          <Check
+            label="Withdraw entries of an unreachable port"
+            checked={draft.requireReachable}
+            onChange={(event) => setDraft({ ...draft, requireReachable: event.target.checked })}
+          />
+        )}
+      </Advanced>
+    </>
+  );
+}
+
+export function MaintenanceDialog({ of }: { of: Service }): ReactNode {
+  const { client, say } = useConsole();
+  const { maintenance } = of;
+  const submit = async (form: FormData): Promise<undefined> => {
+    const input = { serviceId: of.id, reason: textOf(form, 'reason'), duration: textOf(form, 'duration') || undefined };
+    await client.run(api.SetMaintenance, { input });
+    say(`Service ${of.name} is in maintenance.`);
+  };
+  return (
+    <Ask title={`Maintenance of ${of.name}`} submit={maintenance ? 'Save' : 'Start maintenance'} onSubmit={submit}>
+      <p>
+        It leaves the discovery feed and raises no alert. Its checks continue, and the time does not count as downtime.
+        {!of.address && ' Its domains and published ports keep serving.'}
+      </p>
+      {maintenance?.until && (
+        <p>
+          This replaces the maintenance that ends at <Time at={maintenance.until} />.
+        </p>
+      )}
+      <div className="fields">
+        <Input label="Reason" name="reason" autoFocus defaultValue={maintenance?.reason} />
+        <Input
+          label="Ends after"
+          name="duration"
+          defaultValue="1h"
+          placeholder="Never"
+          hint="Such as 30m. Empty: when you end it."
+        />
+      </div>
+    </Ask>
+  );
+}

@@ -1,0 +1,166 @@
+// The form of a registered service, and the inputs that it becomes.
+import type * as api from '../operations';
+import { brief } from '../parts/resource';
+import { makeRow, type Row, same, type Values } from '../settings/draft';
+import { parseRow } from '../settings/input';
+import * as rows from '../settings/rows';
+import { choice, list, type Setting } from '../settings/setting';
+
+export type Service = NonNullable<api.ServicePageQuery['service']>;
+
+export interface Draft {
+  name: string;
+  instanceId: string; // empty for an external service
+  address: string;
+  nodeId: string;
+  port: string;
+  stableFor: string;
+  removeAfter: string;
+  requireReachable: boolean;
+  hasDefaultEntry: boolean; // it applies to an external service without entries
+  checks: Row[];
+  ports: Row[];
+  entries: Row[];
+}
+
+const likeService = (field: Setting): Setting => ({ ...field, placeholder: 'Same as the service' });
+
+const remoteKinds = { HTTP: 'HTTP request', TCP: 'TCP connection', GRPC: 'gRPC health check', TTL: 'Reported (TTL)' };
+
+const checksOfKinds = (kinds: Record<string, string>): Setting =>
+  list(
+    'Health checks',
+    {
+      ...rows.check,
+      kind: choice('Kind', kinds),
+      port: likeService(rows.check.port),
+      host: likeService(rows.check.host),
+    },
+    { add: 'Add a check', initial: { name: 'http', kind: 'HTTP' } },
+  );
+
+export const externalChecks = checksOfKinds(remoteKinds);
+
+export const lists = {
+  checks: checksOfKinds({ ...rows.check.kind.options, ...remoteKinds }),
+  ports: list(
+    'Published ports',
+    { ...rows.port, target: { ...likeService(rows.port.target), label: 'Port in the instance' } },
+    { add: 'Add a port', hint: 'Whoever reaches such a port of the node reaches the service.' },
+  ),
+  entries: list(
+    'Discovery feed',
+    {
+      ...rows.entry,
+      service: likeService(rows.entry.service),
+      address: { ...likeService(rows.entry.address), label: 'Announced address' },
+      port: likeService(rows.entry.port),
+    },
+    {
+      add: 'Add an entry',
+      initial: { cluster: 'main', protocol: 'http' },
+      hint: 'Its entries are published while it is healthy.',
+    },
+  ),
+};
+
+const firstCheck: Row = { key: 'first', cells: { name: 'health', kind: 'TCP' } };
+
+export const newDraft = (instanceId = '', publishes = false): Draft => ({
+  name: '',
+  instanceId,
+  address: '',
+  nodeId: '',
+  port: '',
+  stableFor: '',
+  removeAfter: '',
+  requireReachable: false,
+  hasDefaultEntry: true,
+  checks: [firstCheck],
+  ports: publishes ? [{ key: 'first', cells: {} }] : [],
+  entries: [],
+});
+
+const optionalDuration = (duration: string): string => (duration === '0s' ? '' : brief(duration));
+
+// checkRow leaves out a default timeout, so that it follows a shorter interval.
+const checkRow = (check: Service['checks'][number]): Row =>
+  makeRow(lists.checks, {
+    ...check,
+    port: check.port || undefined,
+    status: check.status || undefined,
+    timeout: check.timeout === rows.check.timeout.placeholder ? undefined : check.timeout,
+  });
+
+// portRow leaves out an assigned port, which the server keeps and may assign anew.
+const portRow = ({ assigned, ...mapping }: Service['ports'][number]): Row =>
+  makeRow(lists.ports, { ...mapping, port: assigned ? undefined : mapping.port });
+
+export const draftOf = (service: Service): Draft => ({
+  name: service.name,
+  instanceId: service.instanceId,
+  address: service.address,
+  nodeId: service.node?.id ?? '',
+  port: String(service.port || ''),
+  stableFor: optionalDuration(service.stableFor),
+  removeAfter: optionalDuration(service.removeAfter),
+  requireReachable: service.requireReachable,
+  hasDefaultEntry: service.hasDefaultEntries,
+  checks: service.checks.map(checkRow),
+  ports: service.ports.map(portRow),
+  entries: service.hasDefaultEntries ? [] : service.registerWhenStable.map((entry) => makeRow(lists.entries, entry)),
+});
+
+const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, '');
+
+// expandAddress splits HOST:PORT or a URL in the field of the address. A URL also fills in an untouched first check.
+export function expandAddress(draft: Draft): Draft {
+  if (draft.instanceId) return draft;
+  const address = draft.address.trim();
+  const [, host, port] = /^([\w.-]+|\[.+\]):(\d+)$/.exec(address) ?? [];
+  if (host && port) return { ...draft, address: withoutBrackets(host), port };
+  if (!/^https?:\/\/[^@/]+(\/|$)/i.test(address) || !URL.canParse(address)) return draft;
+  const url = new URL(address);
+  const isSecure = url.protocol === 'https:';
+  const cells = { ...firstCheck.cells, kind: 'HTTP', path: url.pathname + url.search, tls: isSecure ? 'true' : '' };
+  return {
+    ...draft,
+    address: withoutBrackets(url.hostname),
+    port: url.port || (isSecure ? '443' : '80'),
+    checks: draft.checks.map((row) => (row === firstCheck ? { ...row, cells } : row)),
+  };
+}
+
+const noPort = -1;
+
+function settingsOf(draft: Draft): Values {
+  const parse = (name: keyof typeof lists): Values[] => draft[name].map((row) => parseRow(lists[name], row));
+  const common = {
+    port: Number(draft.port) || noPort,
+    checks: parse('checks'),
+    registerWhenStable: parse('entries'),
+    stableFor: draft.stableFor.trim() || '0s',
+    removeAfter: draft.removeAfter.trim() || '0s',
+  };
+  if (draft.instanceId) return { ...common, ports: parse('ports'), requireReachable: draft.requireReachable };
+  const external = { ...common, address: draft.address.trim(), nodeId: draft.nodeId };
+  return draft.hasDefaultEntry && draft.entries.length === 0
+    ? { ...external, registerWhenStable: undefined }
+    : external;
+}
+
+export const registrationOf = (draft: Draft): api.RegisterServiceInput => ({
+  ...settingsOf(draft),
+  name: draft.name.trim(),
+  instanceId: draft.instanceId,
+  port: Number(draft.port),
+});
+
+// updateOf returns only what the user has changed, so that it keeps what others have changed meanwhile.
+export function updateOf(service: Service, draft: Draft): api.UpdateServiceInput {
+  const before = settingsOf(draftOf(service));
+  const after = settingsOf(draft);
+  const changed = Object.entries(after).filter(([name, value]) => !same(value, before[name]));
+  const resetEntries = !after.registerWhenStable && !service.hasDefaultEntries;
+  return { ...Object.fromEntries(changed), id: service.id, resetEntries };
+}

@@ -1,0 +1,102 @@
+import { HeartPulse, Radio } from 'lucide-react';
+import type { ReactNode } from 'react';
+import { sentence, shownCommand } from '../format';
+import type * as api from '../operations';
+import { Card } from '../parts/card';
+import { brief, Note } from '../parts/resource';
+import { State } from '../parts/state';
+import { Table } from '../parts/table';
+import { Ago } from '../parts/time';
+import { prose } from '../prose';
+import { href } from '../route';
+import type { Service } from './draft';
+import { ownEntryColumns } from './feed';
+import { nameOfGroup } from './groups';
+import { UptimeCard } from './uptime';
+
+// Health shows the checks of a service, the uptime of its group, and its entries in the discovery feed.
+export function Health({ of }: { of: Service }): ReactNode {
+  const { group } = of;
+  const hasPeers = group && (group.kind === 'APP' || group.counts.total > 1);
+  const hint = hasPeers && (
+    <>
+      Of <a href={href('groups', group.id)}>{nameOfGroup(group)} as a whole</a>, not of this service alone.
+    </>
+  );
+  return (
+    <div className="service-health">
+      <Card icon={HeartPulse} title="Checks">
+        <Checks of={of} />
+      </Card>
+      {group?.uptime && <UptimeCard of={group.uptime} hint={hint} />}
+      <Card icon={Radio} title="Discovery feed">
+        {of.registrationProblems.map((problem, k) => (
+          <p key={k} className="error">
+            {sentence(problem)}
+          </p>
+        ))}
+        <Table
+          label="entries"
+          columns={ownEntryColumns}
+          rows={of.entries}
+          id={(entry) => entry.key}
+          empty={`It has no entry: ${prose(of.noEntryBecause)}.`}
+        />
+      </Card>
+    </div>
+  );
+}
+
+function describeCheck(check: Service['checks'][number], servicePort: number): string {
+  const port = `port ${check.port || servicePort}`;
+  switch (check.kind) {
+    case 'HTTP':
+      return `${check.tls ? 'HTTPS' : 'HTTP'} ${check.path || '/'} at ${port}`;
+    case 'GRPC':
+      return `gRPC ${check.grpcService} at ${port}`;
+    case 'TCP':
+      return `TCP at ${port}`;
+    case 'TTL':
+      return 'TTL: the service reports';
+    default:
+      return `Command: ${shownCommand(check.command)}`;
+  }
+}
+
+function Checks({ of }: { of: Service }): ReactNode {
+  const { stale } = of.why;
+  const isCurrent = !stale && of.status === 'RUNNING';
+  const severityOf = (status?: api.CheckStatus): api.Severity =>
+    isCurrent && status && status !== 'UNKNOWN' ? status : 'IDLE';
+  return (
+    <Table
+      label="checks"
+      rows={of.checks.map((check) => ({ check, result: of.checkResults.find(({ name }) => name === check.name) }))}
+      id={({ check }) => check.name}
+      empty={of.address ? 'It has no checks, so muster cannot tell whether it works.' : 'It has no checks.'}
+      columns={[
+        {
+          title: 'Check',
+          cell: ({ check }) => (
+            <>
+              <b>
+                <bdi>{check.name}</bdi>
+              </b>
+              <Note>{describeCheck(check, of.port)}</Note>
+            </>
+          ),
+        },
+        {
+          title: 'State',
+          cell: ({ result }) => (
+            <State of={{ state: result?.status ?? 'NO_RESULT', severity: severityOf(result?.status), stale }} />
+          ),
+        },
+        { title: 'Changed', cell: ({ result }) => result?.since && <Ago at={result.since} /> },
+        { title: 'Interval', cell: ({ check }) => brief(check.interval) },
+        { title: 'Last run', cell: ({ result }) => result?.at && <Ago at={result.at} /> },
+        { title: 'Last output', long: true, cell: ({ result }) => result?.output && <pre>{result.output}</pre> },
+      ]}
+    />
+  );
+}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	cdpnetwork "github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
@@ -178,7 +179,7 @@ const nameOf = `(e => (e.getAttribute("aria-label") ?? (e.ariaLabelledByElements
 // controlsNamed returns an expression for the controls with a name. If a dialog is open, they are in it: the button that
 // opened the dialog may have the same name, and keeps the focus for a moment.
 func controlsNamed(name string) string {
-	const controls = `(document.querySelector(".modal") ?? document).querySelectorAll("a, button, input, select, textarea")`
+	const controls = `(document.querySelector(".modal") ?? document).querySelectorAll("a, button, input, select, textarea, [role=slider]")`
 	return fmt.Sprintf(`[...%s].filter(e => %s(e) === %q)`, controls, nameOf, name)
 }
 
@@ -291,6 +292,9 @@ func (b *tab) inspect(name string) {
 		axe   bool
 	}{{375, "light", load.IsFull()}, {820, "light", false}, {1400, "dark", load.IsFull()}, {1400, "light", true}} {
 		b.do(chromedp.EmulateViewport(view.width, 900))
+		scheme := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: view.theme}} // for the playground
+		_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: scheme})
+		must(b.t, err)
 		const settle = `document.documentElement.dataset.theme = %q; new Promise(done => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))`
 		evaluate[bool](b, settle, view.theme)
 		where := fmt.Sprintf("%s-%d-%s", name, view.width, view.theme)

@@ -25,13 +25,14 @@ func TestConsole_Instance(t *testing.T) {
 	c.b.inspect("instance-with-domain")
 
 	c.mustCLI("exec", "dev", "--", "rm", "/note")
-	c.b.press("Restore")
+	c.b.press("More actions", "Restore")
 	c.b.await(`document.querySelector(".modal option")`)
 	c.b.press("Restore")
 	c.b.lacks(".modal")
 	until(t, "dev is restored", func() bool {
 		return strings.Contains(c.mustCLI("volume", "list"), "dev.root.") && strings.Contains(c.mustCLI("instance", "list"), "RUNNING")
 	})
+	c.b.press("More actions")
 	c.complete("Clone", "Clone", "Name", "twin")
 	until(t, "the clone runs", func() bool { return strings.Count(c.mustCLI("instance", "list"), "RUNNING") == 2 })
 	says(t, c.mustCLI("exec", "twin", "--", "cat", "/note"), "saved")
@@ -39,6 +40,7 @@ func TestConsole_Instance(t *testing.T) {
 	c.mustCLI("instance", "stop", "dev", "--wait")
 	c.b.visit("instances/i-1")
 	c.b.shows("button", "Start")
+	c.b.press("More actions")
 	c.complete("Volumes", "Save", "Volume to attach", "data", "Path in the instance", "/srv")
 	c.b.shows("main", "data at /srv")
 }

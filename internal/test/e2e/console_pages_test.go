@@ -397,7 +397,7 @@ func (c *consoleSite) asViewer(failed string) {
 	for _, route := range []string{"", "apps", "nodes", "nodes/light1", "instances", "instances/" + failed, "services?tab=list", "data", "changes", "access"} {
 		b.visit(route)
 		b.shows(".who-can", " can ")
-		const offers = `[...document.querySelectorAll("main button")].map(e => e.ariaLabel ?? e.textContent).filter(t => !/^(As a query|Copy|Download|Show more)/.test(t))`
+		const offers = `[...document.querySelectorAll("main button")].filter(e => !e.matches(".more:has(.more-list:empty) > *")).map(e => e.ariaLabel ?? e.textContent).filter(t => !/^(As a query|Copy|Download|Show more)/.test(t))`
 		if offered := evaluate[[]string](b, offers); len(offered) > 0 {
 			c.t.Errorf("the page %q offers a VIEWER %q", route, offered)
 		}

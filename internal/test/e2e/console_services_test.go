@@ -35,7 +35,7 @@ func TestConsole_Services(t *testing.T) {
 	s.edit()
 	s.searchFeed()
 	s.b.press("Services")
-	s.b.shows(".groups tr", "shop", "Up 1 OK")
+	s.b.shows(".groups tr", "shop", "Up 1 healthy")
 	stopShop()
 	s.seeOutage()
 	s.maintain()
@@ -120,7 +120,7 @@ func (s servicePages) searchFeed() {
 
 func (s servicePages) seeOutage() {
 	b := s.b
-	b.shows(".groups tr", "Down 1 critical", "refused", "1 outage")
+	b.shows(".groups tr", "Down 1 critical", "its check health is critical", "1 outage")
 	b.press("shop")
 	b.shows("[aria-label=checks]", "Critical", "refused")
 	b.shows("[aria-label=outages]", "Still down", "is critical")
@@ -151,7 +151,7 @@ func (s servicePages) maintain() {
 	b.shows("main", "No services yet")
 	b.toggle("Show removed")
 	b.press("shop")
-	b.shows("[aria-label=outages]", "refused")
+	b.shows("[aria-label=outages]", "its check health was critical")
 }
 
 const serviceMarkup = `<img src=x onerror=window.hacked=1>`
@@ -189,7 +189,10 @@ func (s servicePages) showMarkup() {
 		"group":   "groups/service%2Fmain%2F" + name,
 	} {
 		s.b.visit(route)
-		s.b.shows("main", serviceMarkup, name)
+		s.b.shows("main", name)
+		if page != "group" {
+			s.b.shows("main", serviceMarkup)
+		}
 		s.b.inspect("markup-" + page)
 		s.b.lacks("main img")
 	}
@@ -227,7 +230,7 @@ func (s servicePages) browseManyGroups() {
 	b.shows(".tools", fmt.Sprint(groups, " groups"), fmt.Sprint("1 of ", groups/25))
 	s.report(last, model.CheckCritical, "out of memory")
 	b.shows(".groups tbody tr:first-child", fmt.Sprintf("worker-%03d", groups-1), "Down")
-	b.shows(".groups tbody tr:nth-child(2)", "Degraded 1 critical 1 OK")
+	b.shows(".groups tbody tr:nth-child(2)", "Degraded 1 critical 1 healthy")
 	b.inspect("services")
 	b.press("Next")
 	b.shows(".groups tbody tr:first-child", "worker-024")

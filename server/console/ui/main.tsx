@@ -175,7 +175,7 @@ function Editor(entry: Entry): ReactNode {
     >
       <GraphiQL.Logo>
         <Identity {...entry} />
-        {!framed && <span className="muster-logo">muster</span>}
+        {!framed && <h1 className="muster-logo">muster</h1>}
       </GraphiQL.Logo>
       <GraphiQL.Footer>
         <EventList subscriptions={connection.subscriptions} />
@@ -193,7 +193,9 @@ createRoot(document.getElementById('console')!).render(
   <Gate command="muster playground" note={note}>
     {(entry) => (
       <Fragment key={entry.session.key}>
-        <Editor {...entry} />
+        <div className="muster-editor" role={framed ? undefined : 'main'}>
+          <Editor {...entry} />
+        </div>
         <HealthList {...entry} />
       </Fragment>
     )}

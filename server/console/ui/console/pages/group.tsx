@@ -40,13 +40,13 @@ export function GroupPage({ id }: { id: string }): ReactNode {
       source={{ op: api.GroupPage, variables: { id }, command: `muster service uptime ${quoted(name)}` }}
     >
       <Trouble of={loaded} />
-      <div className="service-health">{group.uptime && <UptimeCard of={group.uptime} />}</div>
       <Card title={group.kind === 'APP' ? 'Replicas' : 'Services'} actions={<Counts of={group.counts} />}>
         <Trouble of={members} />
         {members.data && (
           <Lines kind="SERVICE" noun="service" where={(line) => ids.has(line.id)} empty="It has none now." />
         )}
       </Card>
+      <div className="service-health">{group.uptime && <UptimeCard of={group.uptime} />}</div>
     </Page>
   );
 }

@@ -18,6 +18,7 @@ import { Charts } from '../parts/charts';
 import { Missing } from '../parts/gone';
 import { AppName, Lines } from '../parts/lines';
 import { Logs } from '../parts/logs';
+import { More } from '../parts/more';
 import { Facts, Labels, Page } from '../parts/page';
 import { Sections } from '../parts/sections';
 import { Name, State } from '../parts/state';
@@ -157,16 +158,6 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
           />
         </>
       )}
-      {!replica && <Opens label="Volumes" sends={api.UpdateInstance.text} dialog={() => <MountsDialog of={of} />} />}
-      {of.rootVolume && of.addr && <PersistentActions of={of} />}
-      {canBeRescued && (
-        <Action
-          label="Rescue"
-          op={api.RescueInstance}
-          {...common('rescue')}
-          affects={`${both} is stopped, and started once without its init, command and services`}
-        />
-      )}
       {!of.protected && (
         <Action
           label="Terminate"
@@ -175,6 +166,18 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
           affects={`${both} ends, and ${disk}; volumes stay${replica ? '. Its app starts another replica' : domains}`}
         />
       )}
+      <More>
+        {!replica && <Opens label="Volumes" sends={api.UpdateInstance.text} dialog={() => <MountsDialog of={of} />} />}
+        {of.rootVolume && of.addr && <PersistentActions of={of} />}
+        {canBeRescued && (
+          <Action
+            label="Rescue"
+            op={api.RescueInstance}
+            {...common('rescue')}
+            affects={`${both} is stopped, and started once without its init, command and services`}
+          />
+        )}
+      </More>
       <WhoCan what="start, stop and terminate instances" />
     </>
   );

@@ -20,7 +20,7 @@ export function Counts({ of }: { of: CountsFragment }): ReactNode {
         .filter((key) => of[key] > 0)
         .map((key) => (
           <span key={key} className={`state ${key}`}>
-            {of[key].toLocaleString()} {key === 'ok' ? 'OK' : key}
+            {of[key].toLocaleString()} {key === 'ok' ? 'healthy' : key}
           </span>
         ))}
     </span>

@@ -1,4 +1,4 @@
-import { type ReactNode, useState } from 'react';
+import { type KeyboardEvent, type ReactNode, useState } from 'react';
 import { Dialog, Heading, Modal, ModalOverlay } from 'react-aria-components';
 import { messageOf, Refusal } from '../../session';
 import { useConsole } from '../context';
@@ -13,6 +13,11 @@ interface Props {
   large?: boolean;
   // onSubmit returns what to show next: nothing closes the dialog, and false leaves it as it is.
   onSubmit?: (form: FormData, progress: (text: string) => void) => Promise<ReactNode> | void;
+}
+
+// ignoreHeldEnter keeps the key that has opened a dialog from submitting it too.
+function ignoreHeldEnter(event: KeyboardEvent): void {
+  if (event.key === 'Enter' && event.repeat && event.target instanceof HTMLInputElement) event.preventDefault();
 }
 
 // Ask is a modal dialog with a form. It shows why a submission has failed, and keeps the input.
@@ -43,6 +48,7 @@ export function Ask({ title, children, submit, leave, danger, large, onSubmit }:
       <Modal className={large ? 'modal large' : 'modal'}>
         <Dialog role={danger ? 'alertdialog' : 'dialog'}>
           <form
+            onKeyDown={ignoreHeldEnter}
             onSubmit={(event) => {
               event.preventDefault();
               void send(event.currentTarget);

@@ -148,15 +148,20 @@ function Finder({ onDone }: { onDone: () => void }): ReactNode {
     else location.assign(href(target.page, target.id, target.params));
   };
   const handleKey = (event: KeyEvent): void => {
-    const step = { ArrowDown: 1, ArrowUp: -1, Enter: 0 }[event.key];
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (step === undefined || !found[chosen] || event.nativeEvent.isComposing) return;
     event.preventDefault();
-    if (step === 0) visit(found[chosen]);
-    else setChosen((chosen + step + found.length) % found.length);
+    setChosen((chosen + step + found.length) % found.length);
   };
   return (
     <>
-      <div className="search-field">
+      <form
+        className="search-field"
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (found[chosen]) visit(found[chosen]);
+        }}
+      >
         <Search />
         <input
           autoFocus
@@ -176,7 +181,7 @@ function Finder({ onDone }: { onDone: () => void }): ReactNode {
           }}
         />
         <kbd aria-hidden>Esc</kbd>
-      </div>
+      </form>
       <div id="found" role="listbox" aria-label="Results" hidden={found.length === 0}>
         {found.map((target, k) => {
           const Icon = sections.find((s) => s.page === target.page)?.icon ?? Search;

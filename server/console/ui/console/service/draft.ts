@@ -92,9 +92,16 @@ const checkRow = (check: Service['checks'][number]): Row =>
     timeout: check.timeout === rows.check.timeout.placeholder ? undefined : check.timeout,
   });
 
-// portRow leaves out an assigned port, which the server keeps and may assign anew.
-const portRow = ({ assigned, ...mapping }: Service['ports'][number]): Row =>
-  makeRow(lists.ports, { ...mapping, port: assigned ? undefined : mapping.port });
+// portRows leaves out assigned ports, which the server keeps, and a target that follows the port of the service.
+const portRows = ({ ports, port }: Service): Row[] =>
+  ports.map(({ assigned, ...mapping }) => {
+    const followsService = ports.length === 1 && mapping.count === 1 && mapping.target === port;
+    return makeRow(lists.ports, {
+      ...mapping,
+      port: assigned ? undefined : mapping.port,
+      target: followsService ? undefined : mapping.target,
+    });
+  });
 
 export const draftOf = (service: Service): Draft => ({
   name: service.name,
@@ -107,7 +114,7 @@ export const draftOf = (service: Service): Draft => ({
   requireReachable: service.requireReachable,
   hasDefaultEntry: service.hasDefaultEntries,
   checks: service.checks.map(checkRow),
-  ports: service.ports.map(portRow),
+  ports: portRows(service),
   entries: service.hasDefaultEntries ? [] : service.registerWhenStable.map((entry) => makeRow(lists.entries, entry)),
 });
 

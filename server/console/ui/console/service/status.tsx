@@ -64,7 +64,7 @@ export function Status(): ReactNode {
       </div>
       {(hasNextPage || page > 0) && (
         <div className="row tools">
-          <span className="muted">{counted(groups.totalCount, 'group')}, worst first</span>
+          <span className="muted">{counted(groups.totalCount, 'group')}</span>
           <Pager
             page={page}
             pages={hasNextPage ? Math.max(Math.ceil(groups.totalCount / pageSize), page + 2) : page + 1}

@@ -123,8 +123,10 @@ func (c *consoleSite) useInstances(b *tab) {
 	b.await(`/42.\d\d.\d\d/.test(` + screen + `)`)
 	b.inspect("instance-terminal")
 	b.visit("instances/" + c.idOf("tool") + "?tab=charts") // the command runs on behind another tab
+	b.shows("[role=tab][aria-selected=true]", "Charts")
 	b.visit("instances/" + c.idOf("tool") + "?tab=terminal")
-	evaluate[bool](b, `frames[0].document.querySelector("textarea").focus(), true`)
+	b.shows("[role=tab][aria-selected=true]", "Terminal")
+	b.await(`(e => (e.focus(), e.matches(":focus")))(frames[0].document.querySelector("textarea"))`)
 	b.do(chromedp.KeyEvent("exit 3" + kb.Enter))
 	b.await(screen + `.replace(/\s/g, " ").includes("exited with status 3")`)
 	for k := 0; k < 10 && evaluate[bool](b, `document.activeElement.role !== "tab"`); k++ {

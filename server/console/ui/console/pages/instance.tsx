@@ -10,6 +10,7 @@ import {
   restartPolicies,
   RestoreInstanceDialog,
 } from '../dialogs/instance';
+import { RegisterDialog } from '../dialogs/service';
 import { shownCommand, cores, mebibytes, some, word } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
@@ -17,6 +18,7 @@ import { Charts } from '../parts/charts';
 import { Missing } from '../parts/gone';
 import { AppName, Lines } from '../parts/lines';
 import { Logs } from '../parts/logs';
+import { More } from '../parts/more';
 import { Facts, Labels, Page } from '../parts/page';
 import { Sections } from '../parts/sections';
 import { Name, State } from '../parts/state';
@@ -57,7 +59,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
       <Facts
         of={{
           Id: i.id,
-          Machine: line?.nodeId && <Name kind="NODE" id={line.nodeId} />,
+          Node: line?.nodeId && <Name kind="NODE" id={line.nodeId} />,
           App: line?.appId && <AppName id={line.appId} />,
           Image: i.baseImage,
           Command: shownCommand(i.command),
@@ -75,6 +77,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
             `To ${i.move.to}, ${word(i.move.status).toLowerCase()}: ${i.move.statusReason}`,
           Address: i.addr,
           Disk: diskOf(i.usage?.diskMb, i.diskLimitMb),
+          Backup: !i.rootVolume && 'Its disk has no backup: the instance is not persistent',
           Volumes: i.volumes
             .map((v) => `${v.name || v.hostPath} at ${v.path}${v.readOnly ? ', read-only' : ''}`)
             .join('; '),
@@ -122,6 +125,16 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
         <>
           <Opens label="Settings" sends={api.UpdateInstance.text} dialog={() => <InstanceSettings of={of} />} />
           <Opens
+            label="Register a service"
+            sends={api.RegisterService.text}
+            dialog={() => <RegisterDialog instanceId={of.id} />}
+          />
+          <Opens
+            label="Publish a port"
+            sends={api.RegisterService.text}
+            dialog={() => <RegisterDialog instanceId={of.id} publishes />}
+          />
+          <Opens
             label="Add domain"
             whole
             sends={api.UpdateInstance.text}
@@ -145,16 +158,6 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
           />
         </>
       )}
-      {!replica && <Opens label="Volumes" sends={api.UpdateInstance.text} dialog={() => <MountsDialog of={of} />} />}
-      {of.rootVolume && of.addr && <PersistentActions of={of} />}
-      {canBeRescued && (
-        <Action
-          label="Rescue"
-          op={api.RescueInstance}
-          {...common('rescue')}
-          affects={`${both} is stopped, and started once without its init, command and services`}
-        />
-      )}
       {!of.protected && (
         <Action
           label="Terminate"
@@ -163,6 +166,18 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
           affects={`${both} ends, and ${disk}; volumes stay${replica ? '. Its app starts another replica' : domains}`}
         />
       )}
+      <More>
+        {!replica && <Opens label="Volumes" sends={api.UpdateInstance.text} dialog={() => <MountsDialog of={of} />} />}
+        {of.rootVolume && of.addr && <PersistentActions of={of} />}
+        {canBeRescued && (
+          <Action
+            label="Rescue"
+            op={api.RescueInstance}
+            {...common('rescue')}
+            affects={`${both} is stopped, and started once without its init, command and services`}
+          />
+        )}
+      </More>
       <WhoCan what="start, stop and terminate instances" />
     </>
   );

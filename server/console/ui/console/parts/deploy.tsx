@@ -1,4 +1,4 @@
-import { type ReactNode, useState } from 'react';
+import type { ReactNode } from 'react';
 import type { Client } from '../client';
 import { useConsole } from '../context';
 import { bytes } from '../format';

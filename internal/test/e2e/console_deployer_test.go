@@ -48,7 +48,7 @@ func TestConsole_Deployer(t *testing.T) {
 		"": "shop", "projects": "shop", "projects/shop": "web", "apps": "shop/web", "hosts": "shop.internal",
 		"images": "shop.web", "changes": "shop/web", "nodes/light1": "light1", "instances": "Instances",
 		"data": "Create volume", "secrets": "Add secret", "jobs": "Create job", "alerts": "does not see targets",
-		"services": "shop/web", "groups/app%2Fshop%2Fweb": "web-1",
+		"services": "shop/web", "groups/app%2Fshop%2Fweb": "Replicas",
 	} {
 		b.visit(route)
 		b.shows("main", text)

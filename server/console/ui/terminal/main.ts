@@ -21,7 +21,15 @@ terminal.loadAddon(fit);
 terminal.open(document.getElementById('terminal')!);
 terminal.attachCustomKeyEventHandler((event) => !(event.key === 'Tab' && event.shiftKey));
 fit.fit();
-addEventListener('resize', () => innerWidth > 0 && fit.fit());
+
+// xterm pauses while it is out of sight. After a resize in that time, it no longer scrolls to its last lines.
+const sight = new IntersectionObserver((entries) => {
+  if (entries.at(-1)!.isIntersecting && innerWidth > 0) fit.fit();
+});
+addEventListener('resize', () => {
+  sight.disconnect();
+  sight.observe(document.querySelector('.xterm-screen')!); // reports once, and then each change
+});
 
 // With screenReaderMode, xterm ignores text that comes without a key, as from dictation or an emoji picker.
 let keyDown = false;

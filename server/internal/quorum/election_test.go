@@ -47,6 +47,23 @@ func TestElection_HandOverToAServerThatAnswers(t *testing.T) {
 	})
 }
 
+func TestElection_TheLastOlderServerDoesNotGetTheLeadershipBackWhileItStops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newVirtualCluster(t, "s1", "s2", "s3")
+		c.members["s2"].data.upgrades.Add(1)
+		c.members["s3"].data.upgrades.Add(1)
+		time.Sleep(5 * DefaultTimeout)
+		older := c.leader()
+		term := older.Term()
+		older.leads.Load().End()
+		time.Sleep(DefaultTimeout / 2)
+		older.stop()
+		if elections := c.leader().Term() - term; elections != 1 {
+			t.Errorf("elections = %d, want 1", elections)
+		}
+	})
+}
+
 func TestElection_ALeaderThatIsCutOffCommitsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newVirtualCluster(t, "s1", "s2", "s3")

@@ -94,8 +94,9 @@ type Group struct {
 	changed    signal      // at each change of the leader, of its lease or of the members
 	leadership atomic.Pointer[Leadership]
 	contact    atomic.Pointer[contact]
-	changing   sync.Mutex // held while the members are changed
-	copying    sync.Mutex // held while files are copied to this server
+	followed   atomic.Pointer[ID] // the last leader other than this member
+	changing   sync.Mutex         // held while the members are changed
+	copying    sync.Mutex         // held while files are copied to this server
 
 	keySerial    uint64     // of the last keyOrder that this member has issued; guarded by changing
 	saving       sync.Mutex // held while the membership is stored

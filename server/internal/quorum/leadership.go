@@ -122,6 +122,9 @@ func (g *Group) noteLeader() {
 	if now.ID == "" {
 		return
 	}
+	if now.ID != g.self.ID {
+		g.followed.Store(&now.ID)
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if r := g.reports[now.ID]; r != nil {
@@ -166,10 +169,25 @@ func (g *Group) prepare(ctx context.Context, r *Leadership) bool {
 	if !confirmed || !r.Holds() || g.Database == nil {
 		return false
 	}
+	g.awaitPredecessor(ctx)
 	if len(g.successors(true)) > 0 || g.raft.Barrier(g.Timeout).Error() != nil || g.raft.CurrentTerm() != r.term {
 		return false
 	}
 	return g.awaitApplied(ctx, g.progress.committed.Load()) && r.Err() == nil
+}
+
+// awaitPredecessor gives the previous leader a moment to stop, if it would get the leadership back. That is so at the
+// end of an upgrade: it hands over while it still answers, and is the last member with the older format.
+func (g *Group) awaitPredecessor(ctx context.Context) {
+	previous := g.followed.Load()
+	isPrevious := func(member memberState) bool { return previous != nil && member.ID == *previous }
+	deadline := time.Now().Add(2 * g.Timeout)
+	for slices.ContainsFunc(g.successors(true), isPrevious) && time.Now().Before(deadline) {
+		g.pollAll()
+		if !delay.Sleep(ctx, g.Timeout/10) {
+			return
+		}
+	}
 }
 
 // successors returns the members that could lead next, the best first. With better, they must be better than this one:

@@ -24,12 +24,13 @@ import (
 
 // entryList is a Database in memory. The tests of package server use SQLite.
 type entryList struct {
-	mu      sync.Mutex
-	Index   uint64
-	Entries []string
+	mu       sync.Mutex
+	Index    uint64
+	Entries  []string
+	upgrades atomic.Int64
 }
 
-func (l *entryList) Format() int64 { return 1 }
+func (l *entryList) Format() int64 { return 1 + l.upgrades.Load() }
 
 func (l *entryList) Applied() uint64 {
 	l.mu.Lock()

@@ -104,12 +104,24 @@ func (r *Area) resolveSubject(v View, given string) (string, error) {
 	}
 	switch len(found) {
 	case 0:
-		return "", model.Errorf(model.NotFound,
-			"no app, job, project, node, target or open alert is named %q: see muster alert list", given)
+		return resolveService(v, given)
 	case 1:
 		return found[0], nil
 	}
 	return "", model.Errorf(model.Conflict, "%q is ambiguous: use %s", given, strings.Join(found, " or "))
+}
+
+// resolveService returns the subject of the service with a name.
+func resolveService(v View, given string) (string, error) {
+	id, err := core.ResolveServiceID(v, model.ServiceID(strings.TrimPrefix(given, "service/")))
+	if err != nil {
+		return "", err
+	}
+	if service := v.Service(id); service == nil || service.Replica != nil {
+		return "", model.Errorf(model.NotFound,
+			"no app, job, project, node, service, target or open alert is named %q: see muster alert list", given)
+	}
+	return "service/" + string(id), nil
 }
 
 // findSubject returns the subject of an object that exists, has an alert or is silenced, or else "".

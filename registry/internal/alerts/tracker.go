@@ -36,6 +36,8 @@ type tracker struct {
 	episodes map[string]*episode  // the problems without a known cause, by key
 	unwellAt map[string]time.Time // when the problem of a record was last seen unwell, or the record was closed
 	tracedAt map[string]time.Time // when the state last showed the cause of a problem, by key
+	// shortOutages has the critical episodes of the last flapWindow that ended before their alert, by key.
+	shortOutages map[string][]*episode
 	// postponement is how long EXPIRY_POSTPONED outlasts its cause.
 	postponement time.Duration
 }
@@ -69,6 +71,7 @@ func newTracker(l *ledger, postponement time.Duration) *tracker {
 		episodes:     map[string]*episode{},
 		unwellAt:     map[string]time.Time{},
 		tracedAt:     map[string]time.Time{},
+		shortOutages: map[string][]*episode{},
 		postponement: postponement,
 	}
 }
@@ -76,6 +79,7 @@ func newTracker(l *ledger, postponement time.Duration) *tracker {
 func (t *tracker) forgetAll() {
 	clear(t.episodes)
 	clear(t.unwellAt)
+	clear(t.shortOutages)
 	for key := range t.records {
 		t.deleteRecord(key)
 	}
@@ -111,11 +115,41 @@ func (t *tracker) applySurvey(v View, found explain.Findings, to []*target, now 
 	for _, key := range r.groupByCause() {
 		r.reportProblem(key, r.extendEpisode(key))
 	}
-	maps.DeleteFunc(t.episodes, func(_ string, e *episode) bool { return time.Since(e.seen) > longestGap })
+	t.endEpisodes()
 	for _, key := range slices.Sorted(maps.Keys(t.records)) {
 		r.updateRecord(key)
 	}
 	return r.listOpen()
+}
+
+// endEpisodes forgets the problems that are gone, but remembers short outages.
+func (t *tracker) endEpisodes() {
+	for key, e := range t.episodes {
+		if time.Since(e.seen) <= longestGap {
+			continue
+		}
+		delete(t.episodes, key)
+		if !e.critical.IsZero() {
+			t.shortOutages[key] = append(t.shortOutages[key], e)
+		}
+	}
+	for key, outages := range t.shortOutages {
+		t.shortOutages[key] = slices.DeleteFunc(outages, func(e *episode) bool { return time.Since(e.seen) > flapWindow })
+		if len(t.shortOutages[key]) == 0 || t.records[key].isOpen() {
+			delete(t.shortOutages, key)
+		}
+	}
+}
+
+// recentDowntime returns the time that counts towards the alert of a problem that keeps returning.
+func (t *tracker) recentDowntime(key string) (sum time.Duration) {
+	if len(t.shortOutages[key]) < 2 {
+		return 0
+	}
+	for _, outage := range t.shortOutages[key] {
+		sum += outage.seen.Sub(outage.critical) + passEvery
+	}
+	return sum
 }
 
 func isNode(key string) bool { return strings.HasPrefix(key, "node/") }
@@ -123,7 +157,7 @@ func isNode(key string) bool { return strings.HasPrefix(key, "node/") }
 func (r *round) extendEpisode(key string) *episode {
 	e := r.episodes[key]
 	if e == nil {
-		e = &episode{id: newID(), began: time.Now()}
+		e = &episode{id: newID(), began: time.Now().Add(-r.recentDowntime(key))}
 		r.episodes[key] = e
 	}
 	e.seen = time.Now()

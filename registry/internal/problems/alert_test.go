@@ -134,6 +134,20 @@ func TestAlerts_AWarningThatTurnsCriticalIsSentAgain(t *testing.T) {
 	})
 }
 
+func TestAlerts_ShortOutagesAddUp(t *testing.T) {
+	t.Parallel()
+	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
+		startApps(a, 1, func(_ int, in *model.DeployAppInput) { in.RegisterWhenStable = []model.RegistrationSpec{} })
+		for range 3 {
+			a.WantAlerts(time.Minute)
+			a.Acts["a0"] = "sick"
+			a.Wait(15 * time.Second)
+			clear(a.Acts)
+		}
+		a.WantAlerts(0, "problem app/a0")
+	})
+}
+
 func TestAlerts_AFlappingAppKeepsItsSecondAlertOpen(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {

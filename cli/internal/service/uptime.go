@@ -95,7 +95,7 @@ func showUptimeOf(ctx context.Context, cli *kit.CLI, api *client.Client, path st
 
 func printGroups(cli *kit.CLI, w io.Writer, groups []client.ServiceGroup) {
 	table := &output.Table{Paint: cli.Painter(), Whole: []int{0}}
-	table.AddRow("NAME", "KIND", "NOW", "WORKING", "UPTIME", "OUTAGES", "DOWN", "NOT OBSERVED", "SINCE")
+	table.AddRow("NAME", "KIND", "NOW", "HEALTHY", "UPTIME", "OUTAGES", "DOWN", "NOT OBSERVED", "SINCE")
 	for _, group := range groups {
 		history := make([]string, 5)
 		if uptime := group.Uptime; uptime != nil {
@@ -105,21 +105,21 @@ func printGroups(cli *kit.CLI, w io.Writer, groups []client.ServiceGroup) {
 			}
 		}
 		name, kind := model.AppPath(group.Project, group.Name), strings.ToLower(string(group.Kind))
-		table.AddRow(append([]string{name, kind, string(group.Severity), formatWorking(group)}, history...)...)
+		table.AddRow(append([]string{name, kind, string(group.Severity), formatHealthy(group)}, history...)...)
 	}
 	table.Print(w)
 }
 
 func printGroup(cli *kit.CLI, w io.Writer, group client.ServiceGroup) {
-	now, working := string(group.Severity), formatWorking(group)
+	now, healthy := string(group.Severity), formatHealthy(group)
 	if group.Removed {
-		now, working = string(model.ServiceRemoved), ""
+		now, healthy = string(model.ServiceRemoved), ""
 	}
 	fields := []string{
 		strings.ToLower(string(group.Kind)), model.AppPath(group.Project, group.Name),
 		"now", now,
 		"reason", group.Reason,
-		"working", working,
+		"healthy", healthy,
 	}
 	uptime := group.Uptime
 	if uptime == nil {
@@ -179,9 +179,9 @@ func printOutages(w io.Writer, group client.ServiceGroup) {
 	}
 }
 
-func formatWorking(group client.ServiceGroup) string {
+func formatHealthy(group client.ServiceGroup) string {
 	counts := group.Counts
-	text := fmt.Sprintf("%d/%d", counts.Ok+counts.Warning, counts.Total-counts.Unchecked)
+	text := fmt.Sprintf("%d/%d", counts.Ok, counts.Total-counts.Unchecked)
 	switch counts.Unchecked {
 	case 0:
 		return text

@@ -120,3 +120,11 @@ func checkMayRegister(ctx context.Context, entry *model.Registration) error {
 	}
 	return nil
 }
+
+// ManualEntries returns the entries of a service that Register has added too, and that therefore stay when it fails.
+func (r *Area) ManualEntries(v View, service *model.Service) []model.Registration {
+	return slices.DeleteFunc(r.entriesOf(v, service), func(entry model.Registration) bool {
+		stored := v.Entry(model.OwnEntryKey(&entry))
+		return stored == nil || !slices.Contains(stored.Owners, model.ManualOwner)
+	})
+}

@@ -23,6 +23,8 @@ type Facts interface {
 	CheckResults(*model.Service) []model.CheckResult
 	// Withheld returns why a healthy service is not in the discovery feed, or "".
 	Withheld(*model.Service) string
+	// ManualEntries returns the entries of a service that were also added by hand.
+	ManualEntries(*model.Service) []model.Registration
 	Refusals(*model.Instance) []*model.Refusal
 	VolumeRecordsOf(*model.App) []*model.VolumeRecord
 	WarningsOf(*model.App) []model.Warning

@@ -38,16 +38,17 @@ func newServiceFacts() *serviceFacts {
 func (*serviceFacts) Health(s *model.Service) (model.ServiceHealth, string) {
 	return s.Health, s.HealthReason
 }
-func (*serviceFacts) NodeEvidence(*model.Node) *model.Evidence          { return nil }
-func (*serviceFacts) InstanceEvidence(*model.Instance) *model.Evidence  { return nil }
-func (*serviceFacts) ServiceEvidence(*model.Service) *model.Evidence    { return nil }
-func (*serviceFacts) LastSeen(*model.Node) time.Time                    { return now.Add(-3 * time.Second) }
-func (*serviceFacts) CheckResults(s *model.Service) []model.CheckResult { return s.CheckResults }
-func (*serviceFacts) Symptoms() []state.Symptom                         { return nil }
-func (c *serviceFacts) Withheld(*model.Service) string                  { return c.withheld }
-func (*serviceFacts) Conditions() []*model.Condition                    { return nil }
-func (*serviceFacts) FailedPulls() []explain.FailedPull                 { return nil }
-func (c *serviceFacts) ChangedAt(string, int64) time.Time               { return c.changed }
+func (*serviceFacts) NodeEvidence(*model.Node) *model.Evidence            { return nil }
+func (*serviceFacts) InstanceEvidence(*model.Instance) *model.Evidence    { return nil }
+func (*serviceFacts) ServiceEvidence(*model.Service) *model.Evidence      { return nil }
+func (*serviceFacts) LastSeen(*model.Node) time.Time                      { return now.Add(-3 * time.Second) }
+func (*serviceFacts) CheckResults(s *model.Service) []model.CheckResult   { return s.CheckResults }
+func (*serviceFacts) Symptoms() []state.Symptom                           { return nil }
+func (c *serviceFacts) ManualEntries(*model.Service) []model.Registration { return nil }
+func (c *serviceFacts) Withheld(*model.Service) string                    { return c.withheld }
+func (*serviceFacts) Conditions() []*model.Condition                      { return nil }
+func (*serviceFacts) FailedPulls() []explain.FailedPull                   { return nil }
+func (c *serviceFacts) ChangedAt(string, int64) time.Time                 { return c.changed }
 
 func (c *serviceFacts) explainer(t *testing.T) explain.Explainer {
 	commits := state.NewCommitter(state.CommitterOptions{FreeShare: func(*model.Node, model.Capacity) float64 { return 1 }})

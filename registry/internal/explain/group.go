@@ -22,6 +22,7 @@ type Group struct {
 	worst         *model.Service // the first member with the worst problem, or nil
 	worstSeverity model.Severity
 	working       int
+	failing       int
 	stillServes   bool // although its nodes are silent
 }
 
@@ -30,7 +31,7 @@ func (g *Group) IsUnchecked() bool {
 	return g.app == nil && g.Severity == model.SeverityOK && g.Counts.OK == 0
 }
 
-// Works reports whether a member runs and is OK or WARNING, or visitors still get answers from the app. A group that is
+// Works reports whether a member runs and can get requests, or visitors still get answers from the app. A group that is
 // WARNING may also be stuck in its start, or wait for capacity.
 func (g *Group) Works() bool { return g.working > 0 || g.stillServes }
 
@@ -196,8 +197,17 @@ func (e Explainer) addMember(group *Group, service *model.Service) {
 		return
 	}
 	group.Counts.Add(severity)
-	isUp := severity == model.SeverityOK || severity == model.SeverityWarning
-	if isUp && service.Status == model.ServiceRunning {
+	switch {
+	case severity == model.SeverityCritical:
+		group.failing++
+	case severity == model.SeverityOK:
+		group.working++
+	case severity != model.SeverityWarning, service.Status != model.ServiceRunning:
+	case !e.lacksEntries(service):
+		group.working++
+	case service.Health != model.HealthOK: // a check's warning has withdrawn the entries
+		group.failing++
+	case state.HasDefaultEntries(service): // it passes its checks, and nobody has asked for the withheld entry
 		group.working++
 	}
 	if severity.IsProblem() && severity != group.worstSeverity && group.worstSeverity != model.SeverityCritical {
@@ -208,6 +218,11 @@ func (e Explainer) addMember(group *Group, service *model.Service) {
 			group.InDoubtSince = since
 		}
 	}
+}
+
+// lacksEntries reports whether load balancers should get a service, and do not. The ingress also uses such replicas.
+func (e Explainer) lacksEntries(service *model.Service) bool {
+	return service.Replica == nil && len(service.RegisterWhenStable) > 0 && !e.View.HasEntries(service.ID)
 }
 
 // judgeGroup sets the severity and the reason of a group that has its members.
@@ -224,7 +239,7 @@ func (e Explainer) judgeGroup(group *Group) {
 	group.Removed = len(group.Members) == 0
 	group.Reason = e.worstReason(group)
 	switch counts := group.Counts; {
-	case counts.Critical > 0 && group.working == 0:
+	case group.failing > 0 && group.working == 0:
 		group.Severity = model.SeverityCritical
 	case counts.Critical+counts.Warning > 0:
 		group.Severity = model.SeverityWarning

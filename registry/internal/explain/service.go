@@ -229,6 +229,10 @@ func (w answer) runs(s *model.Service) {
 		w.because("%s", orNothing(cmp.Or(reason, s.StatusReason)))
 		w.logs(s)
 	}
+	if health == model.HealthWarning && w.lacksEntries(s) && s.Maintenance == nil {
+		w.because("a warning also takes it out of the discovery feed, so load balancers do not get it")
+	}
+	w.explainManualEntries(s)
 	if health == model.HealthBad && s.RemoveAfter > 0 && s.Maintenance == nil {
 		w.because("it is removed when a check has been CRITICAL for %s", phrase.Span(s.RemoveAfter))
 	}
@@ -239,6 +243,19 @@ func (w answer) runs(s *model.Service) {
 	}
 	if w.State == unstable {
 		w.crashes(s)
+	}
+}
+
+// explainManualEntries names the entries of a service that neither a failure nor a maintenance withdraws.
+func (w answer) explainManualEntries(s *model.Service) {
+	for _, entry := range w.Facts.ManualEntries(s) {
+		name := strings.Join([]string{entry.Cluster, entry.Protocol, entry.Service, entry.Address}, " ")
+		command := "muster registration remove " + name
+		if entry.Port != nil {
+			command += fmt.Sprint(" --port ", *entry.Port)
+		}
+		w.because("its entry %s was also added by hand, so it stays in the feed during failures and maintenance", name)
+		w.advise(model.Remedy{Title: "Remove the manual entry", Text: "let the checks decide: %s", Command: command})
 	}
 }
 

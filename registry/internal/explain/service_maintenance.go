@@ -21,6 +21,7 @@ func (e Explainer) maintenanceNotices(s *model.Service, i *model.Instance) []*Fi
 		w := e.begin(model.KindService, string(s.ID), s.Name, state.ServiceVerdict(s))
 		w.Summary = fmt.Sprintf("service %s is out of the discovery feed, and raises no alert", label(s.ID, s.Name))
 		w.explainMaintenance(s)
+		w.explainManualEntries(s)
 		return w.Why
 	}
 	return []*Finding{f}

@@ -327,3 +327,7 @@ func (f facts) WarningsOf(app *model.App) []model.Warning {
 	}
 	return nil
 }
+
+func (f facts) ManualEntries(service *model.Service) []model.Registration {
+	return f.discovery.ManualEntries(f.v, service)
+}

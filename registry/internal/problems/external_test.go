@@ -271,3 +271,27 @@ func TestExternal_WaitsForTheUpgradeOfAllServers(t *testing.T) {
 	}})
 	fixture.WantText(t, fixture.ErrOf3(server.RegisterService(fixture.Ctx, lease(1))), "s2 could not store")
 }
+
+func TestExternal_WhyNamesAManualEntryThatOutlastsAFailure(t *testing.T) {
+	withExternals(t, func(t *testing.T, s *externalSite) {
+		s.add(database(1))
+		s.wantFeed(time.Minute, "1")
+		entry := fixture.Entries(t, s.Server, "db")[0]
+		manual := model.RegisterInput{Cluster: "main", Protocol: entry.Protocol, Service: "db", Address: hostAt(1), Port: entry.Port}
+		fixture.WantCode(t, fixture.ErrOf3(s.Register(fixture.Ctx, manual)), "")
+		s.hosts.Set(outside.Silent, hostAt(1))
+		s.wantFeed(time.Minute, "1")
+		remedies := s.WhyCluster(fixture.Ctx).Problems[0].Remedies
+		want := "muster registration remove main " + entry.Protocol + " db 198.51.100.1 --port 5432"
+		fixture.Equal(t, "the fix", want, remedies[len(remedies)-1].Command)
+	})
+}
+
+func TestExternal_IsSilencedByName(t *testing.T) {
+	withExternals(t, func(t *testing.T, s *externalSite) {
+		s.add(database(1))
+		silence, _, err := s.Alerts().Silence(fixture.Ctx, model.SilenceAlertsInput{Subject: "db", Duration: time.Hour})
+		fixture.WantCode(t, err, "")
+		fixture.Equal(t, "the subject", "service/svc-1", silence.Subject)
+	})
+}

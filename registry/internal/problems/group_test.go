@@ -105,3 +105,15 @@ func TestGroups_AKeyWithAScopeLearnsNothingOfOthers(t *testing.T) {
 		fixture.Equal(s.t, "the beginning of its history", time.Now().UTC().Truncate(oneDay), got.Since)
 	})
 }
+
+func TestGroups_AWarningThatEmptiesTheFeedIsAnOutage(t *testing.T) {
+	withUptime(t, func(s *uptimeSite) {
+		s.addDatabase(1)
+		s.report(1, model.CheckWarning)
+		s.wantGroups(fixture.Ctx, "service/main/db CRITICAL 0/1 uptime")
+		fixture.Equal(s.t, "the outages", 1, uptimeOf(s.t, s.Server, "db").OutageCount)
+		unpublished := model.UpdateServiceInput{ID: "db", RegisterWhenStable: []model.RegistrationSpec{}}
+		fixture.WantCode(s.t, fixture.ErrOf3(s.UpdateService(fixture.Ctx, unpublished)), "")
+		s.wantGroups(fixture.Ctx, "service/main/db WARNING 0/1 uptime")
+	})
+}

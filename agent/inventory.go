@@ -86,6 +86,9 @@ func (s *reportSource) reportPending(group *diskGroup, current step) *model.Inst
 		BaseImage:   assignment.BaseImage,
 		ImageDigest: assignment.ImageDigest,
 	}
+	if assignment.Desired == model.WantRunning {
+		report.Volumes = assignment.Volumes // a restored server may lack them
+	}
 	switch reason := s.failed[assignment.Machine]; {
 	case starting && current.machine == assignment.Machine:
 		report.Reason = s.notes[assignment.Machine]

@@ -28,7 +28,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		launchCommand(cli), instanceListCommand(cli), instanceShowCommand(cli),
 		verbCommand(cli, verb{
 			use: "start", short: "Start an instance that is STOPPED or FAILED", goal: Running,
-			call: (*client.Client).StartInstance,
+			call: withMountWarnings(cli, (*client.Client).StartInstance),
 		}),
 		verbCommand(cli, verb{
 			use: "stop", short: "Stop an instance; it keeps its id and its disk", goal: Stopped,
@@ -36,7 +36,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		}),
 		verbCommand(cli, verb{
 			use: "restart", short: "Restart an instance", goal: Running,
-			call: (*client.Client).RestartInstance,
+			call: withMountWarnings(cli, (*client.Client).RestartInstance),
 		}),
 		verbCommand(cli, verb{
 			use: "terminate", also: []string{"remove"}, short: "Terminate an instance and its disk; volumes stay",
@@ -56,6 +56,23 @@ func Command(cli *kit.CLI) *cobra.Command {
 	cli.SetCompletionIn(c, "STATUS", kit.CompleteWords(model.InstanceStatuses()...))
 	cli.SetCompletionIn(c, "--filter", newFilterFlags().CompleteTerms)
 	return c
+}
+
+// withMountWarnings makes a start name the previous mounts that the instance lacks.
+func withMountWarnings(cli *kit.CLI, start verbCall) verbCall {
+	return func(api *client.Client, ctx context.Context, id model.InstanceID) (*client.Instance, error) {
+		instance, err := start(api, ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		warnings, _ := api.InstanceWarnings(ctx, instance.ID) // the start has succeeded in any case
+		for _, warning := range warnings {
+			if warning.Code == model.WarnVolumeLeftBehind {
+				volume.PrintWarnings(cli, []model.Warning{warning})
+			}
+		}
+		return instance, nil
+	}
 }
 
 // verb is a command that changes the state of one instance.

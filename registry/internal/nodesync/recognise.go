@@ -47,6 +47,8 @@ func (r *Area) recogniseMachine(
 	switch {
 	case isPresumedTerminated(instance):
 		return nil, isFound // it is unknown whether it was to be terminated
+	case fork != nil && hasNewContainer(v, node, machine):
+		return instance, isOurs
 	case fork != nil:
 		return nil, isFound // the instance with this id is deleted, has another disk, or is on another node
 	case instance == nil, instance.NodeUID == node.UID, instance.Status == model.Terminated:
@@ -99,6 +101,9 @@ func (r *Area) adoptGeneration(
 	v View, w *Writes, instance *model.Instance, machine *model.InstanceReportInput,
 ) *model.Instance {
 	fork := v.Meta().Lineage.Fork(state.ParseLabel(machine.Epoch), v.Head().Revision)
+	if fork != nil && machine.Generation == instance.Generation && instance.Status == model.Provisioning {
+		return r.adoptSettings(v, w, instance, machine) // both histories have started this generation
+	}
 	wasRestarted := fork != nil && machine.Generation > instance.Generation
 	if !wasRestarted || instance.Status == model.Terminating || instance.Status == model.Unknown {
 		return instance
@@ -106,7 +111,12 @@ func (r *Area) adoptGeneration(
 	next := instance.Clone()
 	next.Generation = machine.Generation
 	next.Machine = machine.Machine
+	if next.Root != nil && core.DiskName(machine.Machine) != core.DiskName(instance.Machine) {
+		next.Root = new(*next.Root)
+		next.Root.Since, next.Root.Resume = machine.Generation, false
+	}
 	next.DrainUntil = nil
+	next.DetachedVolumes = nil
 	next.RestartAt, next.Rescue = nil, false
 	if machine.Status == model.Running || machine.Status == model.Provisioning {
 		next.Status = model.Provisioning
@@ -119,7 +129,7 @@ func (r *Area) adoptGeneration(
 		next.Output = ""
 	}
 	w.Assign(next, "its node has restarted it since the backup")
-	return next
+	return r.adoptSettings(v, w, next, machine)
 }
 
 // resolveConflicts gives instances that are not on their node yet another machine name or address if a found machine

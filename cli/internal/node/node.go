@@ -151,8 +151,9 @@ func nodeForgetCommand(cli *kit.CLI) *cobra.Command {
 		Use:   "forget NODE",
 		Short: "Delete a removed or lost node, with its keys and instances",
 		Args:  kit.ExactArgs(1, "a node's uid, or its id"),
-		Long: `Delete a node that is lost or was removed. Its keys are revoked, its instances are
-terminated, and a reinstalled machine can join under its name.`,
+		Long: `Delete a node that is lost or was removed. Its keys are revoked, and a reinstalled
+machine can join under its name. Persistent instances become LOST, for muster node
+recover; the others are terminated.`,
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return withNode(c.Context(), cli, printNodeEnd,

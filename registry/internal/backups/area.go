@@ -102,7 +102,7 @@ type Tests interface {
 	StartChecks(v View, w *Writes, j *model.VolumeJob)
 	Judge(ctx context.Context, j *model.VolumeJob) func(View, *Writes, *model.VolumeJob)
 	AdvanceCopy(ctx context.Context, id string)
-	NoteEnd(v View, w *Writes, j *model.VolumeJob, cancelled, wasDownloading bool)
+	NoteEnd(v View, w *Writes, j *model.VolumeJob, interrupted, wasDownloading bool)
 	RemoveCopies(ctx context.Context)
 	HasApps(v View, j *model.VolumeJob) bool
 }

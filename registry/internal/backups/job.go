@@ -137,6 +137,8 @@ func usesRepositories(j *model.VolumeJob) bool {
 	return j.Task == model.BackupTask || j.Task == model.FetchTask || j.Task == model.ListTask
 }
 
+const renamingReason = "renaming, when the node answers and no instance uses the volume"
+
 // Start assigns the first task of a job, which must be a clone.
 func (r Jobs) Start(v View, w *Writes, j *model.VolumeJob) {
 	j.Status, j.StartedAt = model.JobRunning, new(state.Stamp(r.Opts.Now()))
@@ -155,7 +157,7 @@ func (r Jobs) Start(v View, w *Writes, j *model.VolumeJob) {
 	case model.ReceiveJob:
 		j.Task, j.StatusReason = model.ReceiveTask, "copying while the volumes are in use"
 	case model.SetAsideJob:
-		j.Task, j.StatusReason = model.RenameTask, "renaming, when the node answers and no instance uses the volume"
+		j.Task, j.StatusReason = model.RenameTask, renamingReason
 	default:
 		j.Task, j.StatusReason = model.FetchTask, "downloading the backup"
 	}
@@ -165,6 +167,12 @@ func (r Jobs) Start(v View, w *Writes, j *model.VolumeJob) {
 // End ends a job, which must be a clone, and records the outcome. failure is empty if it has succeeded.
 func (r Jobs) End(_ View, w *Writes, j *model.VolumeJob, failure string) {
 	r.recordEnd(w, j, failure, false)
+}
+
+// interrupt fails a job, which must be a clone, for a cause outside of it. A test restore then has no verdict, but a
+// backup is still missing.
+func (r *Area) interrupt(w *Writes, j *model.VolumeJob, cause string) {
+	r.recordEnd(w, j, cause, j.Kind == model.VerifyJob)
 }
 
 // recordEnd is Jobs.End, also for a job that a person has cancelled, which says nothing about its volumes.

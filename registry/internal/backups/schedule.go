@@ -123,18 +123,18 @@ func (r *Area) advanceJob(ctx context.Context, seen *model.VolumeJob) {
 				w.ForgetVolumeJob(j, "ended a while ago")
 			}
 		case n == nil:
-			r.jobs.End(v, w, j.Clone(), "its node is gone")
+			r.interrupt(w, j.Clone(), "its node is gone")
 		case j.Kind == model.SetAsideJob && hasLeftCluster(n):
 			r.followNode(v, w, j, n)
 		case j.Kind == model.SetAsideJob && j.Volumes[0].VolumeID == "" && hasLiveReplica(v, n, j.Volumes[0].Name):
 			r.jobs.End(v, w, j.Clone(), "the volume on "+string(n.ID)+" is a newer one, which an app uses")
 		case hasLeftCluster(n) && !isNeededByApp(v, j):
-			r.jobs.End(v, w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
+			r.interrupt(w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
 		case j.Task == model.RenameTask: // the node may have done it, so it waits for the node
 		case n.Status != model.Healthy:
-			r.jobs.End(v, w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
+			r.interrupt(w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
 		case restored != nil && restored.Status == model.Holds && j.Revision < restored.Revision:
-			r.jobs.End(v, w, j.Clone(), "the server was restored from a backup")
+			r.interrupt(w, j.Clone(), "the server was restored from a backup")
 		case endTest != nil:
 			endTest(v, w, j)
 		case blocksRestore(v, j):

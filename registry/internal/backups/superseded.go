@@ -18,7 +18,7 @@ func (r *Area) followNode(v View, w *Writes, j *model.VolumeJob, old *model.Node
 			continue
 		}
 		j = j.Clone()
-		j.NodeUID, j.Node = n.UID, n.ID
+		j.NodeUID, j.Node, j.StatusReason = n.UID, n.ID, renamingReason
 		w.VolumeJob(j, "its node has joined again")
 		volumes.ChangeRecord(v, w, name, "the node of a kept volume has joined again", func(o *model.VolumeRecord) {
 			o.Kept = slices.Clone(o.Kept)
@@ -28,6 +28,12 @@ func (r *Area) followNode(v View, w *Writes, j *model.VolumeJob, old *model.Node
 		})
 		r.terminateFormerReplicas(v, w, n, name)
 		return
+	}
+	const reason = "nothing to do, unless the old disk of its node joins again"
+	if j.StatusReason != reason {
+		j = j.Clone()
+		j.StatusReason = reason
+		w.VolumeJob(j, reason)
 	}
 }
 

@@ -154,7 +154,7 @@ func TestVerify_StartsNoAppWithAHostPath(t *testing.T) {
 
 func TestVerify_ItsCopyIsUnlistedAndRemoved(t *testing.T) {
 	t.Parallel()
-	for end, want := range map[string]string{"restart": "true true", "cancel": "false false cancelled", "down": "true false"} {
+	for end, want := range map[string]string{"restart": "true true", "cancel": "true true", "down": "true false"} {
 		t.Run(end, func(t *testing.T) {
 			withTestedShop(t, []string{"db @rows", "web @media db:HEALTHY"}, func(t *testing.T, s *fixture.Shop) {
 				s.BackUpShop(t)
@@ -177,6 +177,9 @@ func TestVerify_ItsCopyIsUnlistedAndRemoved(t *testing.T) {
 					s.RestartServer()
 				case "cancel":
 					s.Must(s.CancelVolumeJob(fixture.Ctx, j.ID))
+					s.Alter = usual
+					s.Advance(30 * time.Second)
+					verifyBackup(s, "rows")
 				case "down":
 					s.Must(s.Versions().Remove(fixture.Ctx, model.RemoveProjectInput{Name: all[3].Project}))
 					time.Sleep(3 * time.Second) // a copy that is gone before the job looks is made again

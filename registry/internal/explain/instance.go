@@ -87,7 +87,7 @@ func (w answer) instance(i *model.Instance, n *model.Node) {
 		w.ended(i)
 	case model.Lost:
 		w.because("%s", orNothing(i.StatusReason))
-		w.advise(model.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or launch another one"})
+		w.adviseNodeReturn(i, "launch another one")
 		w.adviseInstanceRecovery(i)
 		w.terminate(i, "or give it up with its disk: %s")
 	case model.Unknown:

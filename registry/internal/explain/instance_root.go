@@ -38,3 +38,14 @@ func (w answer) explainClone(i *model.Instance) {
 		Affects:  "the clone is terminated, and its original stays as it is",
 	})
 }
+
+// adviseNodeReturn says how the node of a LOST instance brings it back.
+func (w answer) adviseNodeReturn(i *model.Instance, alternative string) {
+	if n := w.View.NodeByUID(state.NodeOf(i)); n != nil && n.Forgotten {
+		w.advise(model.Remedy{
+			Title: "Join again", Text: "if the forgotten node still has its disk, let it join again; or " + alternative,
+		})
+		return
+	}
+	w.advise(model.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or " + alternative})
+}

@@ -124,7 +124,7 @@ func (w answer) service(s *model.Service) {
 		w.change(s, "remove", "or remove it: %s", "is stopped and deleted")
 	case model.ServiceLost:
 		w.because("%s", orNothing(s.StatusReason))
-		w.advise(model.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or deploy it again"})
+		w.adviseNodeReturn(w.View.AnyInstance(s.InstanceID), "deploy it again")
 	default:
 		w.because("%s", orNothing(s.StatusReason))
 		if s.ExitCode != nil && s.ReasonCode() != model.BecauseExited {

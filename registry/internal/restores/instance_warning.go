@@ -140,6 +140,9 @@ func (r instanceRestore) whyUnrestored(v View, m model.VolumeMount) (reason, adv
 	}
 	original := r.originalAt(v, m.Path)
 	switch {
+	case !r.isTerminated() && !volumes.IsShared(v, m.Name) && r.isUsedElsewhere(v, m.Name):
+		owner := volumes.OwningMachine(v, m.Name).Name
+		return "it belongs to the instance " + owner + ", which has detached it", restore(m.Name, "--alone")
 	case r.isUsedElsewhere(v, m.Name):
 		return "it is shared", restore(m.Name, "--alone")
 	case r.isRefresh() && original != "":

@@ -27,6 +27,15 @@ func returnWarnings(v View, replicas []*model.Service) []model.Warning {
 }
 
 func returnWarning(n *model.Node, name string) model.Warning {
+	if n.Forgotten { // another machine may have its name now
+		return model.Warning{
+			Code: model.WarnReplicaMayReturn,
+			Message: fmt.Sprintf("if the forgotten node %s boots from its old disk, it may start %s again, with its old data",
+				n.ID, name),
+			Avoid:       "do not start an agent with that disk, except to join again",
+			Acknowledge: "do nothing if that disk is lost or erased",
+		}
+	}
 	return model.Warning{
 		Code: model.WarnReplicaMayReturn,
 		Message: fmt.Sprintf("if node %s boots and reaches no server, it starts %s again, with its old data",

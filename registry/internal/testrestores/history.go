@@ -26,6 +26,8 @@ type testHistory struct {
 	// RefusedAt has the projects that could not be copied. For verifyRetry, their scheduled tests do not try again,
 	// because each would download all volumes.
 	RefusedAt map[string]time.Time `json:"refusedAt,omitempty"`
+	// Interrupted has the volumes whose last test has ended without a verdict.
+	Interrupted map[string]interruptions `json:"interrupted,omitempty"`
 }
 
 func testHistoryOf(v View) testHistory {
@@ -40,14 +42,18 @@ func (r *Area) changeTestHistory(w *Writes, reason string, change func(*testHist
 		h := testHistory{Passed: map[model.AppID][]string{}, RefusedAt: map[string]time.Time{}}
 		maps.Copy(h.Passed, before.Passed)
 		maps.Copy(h.RefusedAt, before.RefusedAt)
+		h.Interrupted = map[string]interruptions{}
+		maps.Copy(h.Interrupted, before.Interrupted)
 		change(&h)
-		if maps.EqualFunc(h.Passed, before.Passed, slices.Equal) && maps.Equal(h.RefusedAt, before.RefusedAt) {
+		isSame := maps.EqualFunc(h.Passed, before.Passed, slices.Equal) && maps.Equal(h.RefusedAt, before.RefusedAt)
+		if isSame && maps.Equal(h.Interrupted, before.Interrupted) {
 			return nil
 		}
 		maps.DeleteFunc(h.Passed, func(id model.AppID, _ []string) bool { return v.App(id) == nil })
 		maps.DeleteFunc(h.RefusedAt, func(_ string, at time.Time) bool {
 			return backups.IsDue(&at, verifyRetry, r.Opts.Now())
 		})
+		maps.DeleteFunc(h.Interrupted, func(name string, _ interruptions) bool { return v.VolumeRecord(name) == nil })
 		return testSetting.Put(w, testKey, &h, nil, reason)
 	})
 }

@@ -22,7 +22,13 @@ func (r *Area) StartIfDue(v View, w *Writes, set volumes.Set, now time.Time) boo
 	}
 	if _, err := r.verify(v, w, set, mayTryCopy(v, set, now), ""); err != nil {
 		backups.NoteRefusal(v, w, set, func(o *model.VolumeRecord) {
-			o.Verification = &model.Verification{At: now, Reason: err.Error(), NeverPassed: !hasEverPassed(o)}
+			if !hasFailedVerdict(o) {
+				markUntested(o, now, err.Error())
+				return
+			}
+			failed := *o.Verification
+			failed.At = now // delays the next attempt
+			o.Verification = &failed
 		})
 	}
 	return true
@@ -46,7 +52,7 @@ func verificationDue(v View, set volumes.Set, now time.Time) bool {
 		every := set.VerifyEvery(v, o.Name)
 		test := cmp.Or(o.Verification, &model.Verification{})
 		isRetryDue := !test.Restorable && backups.IsDue(&test.At, testRetryOf(v, o), now)
-		return every > 0 && (backups.IsDue(&test.At, every, now) || isRetryDue)
+		return every > 0 && (backups.IsDue(&test.At, every, now) || isRetryDue) && !wasJustInterrupted(v, o.Name, now)
 	})
 }
 

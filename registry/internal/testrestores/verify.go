@@ -253,15 +253,17 @@ func hasEverPassed(o *model.VolumeRecord) bool {
 }
 
 // NoteEnd records how a verification has ended, and removes its replica.
-func (r *Area) NoteEnd(v View, w *Writes, j *model.VolumeJob, cancelled, wasDownloading bool) {
+func (r *Area) NoteEnd(v View, w *Writes, j *model.VolumeJob, interrupted, wasDownloading bool) {
 	r.apps.Stopwatches.Observe(model.AppID(j.ID), func(*core.Laps) {})
 	if s := v.Service(j.Service); s != nil {
 		r.fleet.BeginRemoval(v, w, s, "the test restore has finished")
 	}
-	if cancelled && verifiedBefore(v, j) {
+	if interrupted {
+		r.noteInterruption(v, w, j)
 		return
 	}
-	unreadable := r.jobs.NoteTestHealth(v, w, j, wasDownloading && !cancelled)
+	r.forgetInterruptions(w, j)
+	unreadable := r.jobs.NoteTestHealth(v, w, j, wasDownloading)
 	for _, o := range j.Volumes {
 		test := &model.Verification{
 			Restorable: j.Status == model.JobSucceeded, Backup: o.Backup, DataAt: o.DataAt, At: *j.EndedAt,
@@ -278,11 +280,4 @@ func (r *Area) NoteEnd(v View, w *Writes, j *model.VolumeJob, cancelled, wasDown
 			}
 		})
 	}
-}
-
-// verifiedBefore reports whether a job's first volume has the result of an earlier verification. Without one, the
-// schedule would repeat a cancelled job at once.
-func verifiedBefore(v View, j *model.VolumeJob) bool {
-	o := v.VolumeRecord(j.Volumes[0].Name)
-	return o != nil && o.Verification != nil
 }

@@ -3,6 +3,7 @@ package volumes
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -51,6 +52,12 @@ func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) 
 	return found
 }
 
+// UntestedPrefix begins the reason of a Verification that says nothing about the backup.
+const UntestedPrefix = "not tested: "
+
+// IsUntested reports whether a test restore could not start or complete.
+func IsUntested(test *model.Verification) bool { return strings.HasPrefix(test.Reason, UntestedPrefix) }
+
 func failedTestSymptom(v View, o *model.VolumeRecord, hasKey bool) state.Symptom {
 	s := symptomOf(v, o, model.VolumeBackupUnverified, o.Verification.At, o.Verification.Reason)
 	s.Summary = "the backup of the volume " + o.Name + " could not be restored"
@@ -61,6 +68,12 @@ func failedTestSymptom(v View, o *model.VolumeRecord, hasKey bool) state.Symptom
 		Command:  "muster volume verify " + o.Name,
 		Mutation: explain.Mutation("verifyVolumeBackup", "name", o.Name),
 	}}
+	if IsUntested(o.Verification) {
+		s.Summary = "the backup of the volume " + o.Name + " could not be tested"
+		s.Remedies = s.Remedies[1:]
+		s.Remedies[0].Text = "correct the cause, " + s.Remedies[0].Text
+		return s
+	}
 	if o.Verification.Unreadable && hasKey {
 		s.Remedies[0] = RepairRemedy(v, o.Name)
 	}

@@ -1,0 +1,63 @@
+package backups_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/claims"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+func TestVerify_AnInterruptionIsNoVerdict(t *testing.T) {
+	t.Parallel()
+	for name, interrupt := range map[string]func(*testing.T, *fixture.Cluster, *model.VolumeJob){
+		"restore": func(t *testing.T, f *fixture.Cluster, _ *model.VolumeJob) { f.RestoreServer(t) },
+		"silence": func(_ *testing.T, f *fixture.Cluster, job *model.VolumeJob) { f.Silent[job.NodeUID] = true },
+		"cancel": func(t *testing.T, f *fixture.Cluster, job *model.VolumeJob) {
+			_, _, err := f.CancelVolumeJob(fixture.Ctx, job.ID)
+			fixture.WantCode(t, err, "")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
+				symptoms := func() (text string) {
+					for _, symptom := range volumes.BackupSymptoms(f.View(), time.Now(), true) {
+						text += symptom.Summary
+					}
+					return text
+				}
+				running := func() (job *model.VolumeJob) {
+					for job = range claims.OpenJobs(f.View(), model.VerifyJob) {
+					}
+					return job
+				}
+				f.Disks.Stalled = model.FetchTask
+				fixture.Commit(t, f.Registry, func(v state.View, w *state.Writes) error {
+					volumes.ChangeRecord(v, w, "data", "untested", func(record *model.VolumeRecord) { record.Verification = nil })
+					return nil
+				})
+				f.Advance(30 * time.Second)
+				for _, want := range []string{"", "", "the backup of the volume data could not be tested"} {
+					if running() == nil {
+						t.Fatal("no test runs")
+					}
+					interrupt(t, f, running())
+					f.Advance(90 * time.Second)
+					clear(f.Silent)
+					fixture.Equal(t, "the symptoms", want, symptoms())
+					fixture.Equal(t, "the retry waits", true, running() == nil)
+					f.Advance(backups.RetryAfter)
+				}
+				f.Disks.Stalled = ""
+				_, _, err := f.VerifyVolumeBackup(fixture.Ctx, "data")
+				fixture.WantCode(t, err, "")
+				f.Advance(30 * time.Second)
+				fixture.Equal(t, "restorable", true, f.View().VolumeRecord("data").Verification.Restorable)
+			})
+		})
+	}
+}

@@ -1,0 +1,121 @@
+package restores_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// restoreServerAfter loses a restart of dev, and returns what its node has to report.
+func (s devSite) restoreServerAfter(restart func()) model.ReportInstancesInput {
+	s.Stop()
+	putBack := fixture.Snapshot(s.t, s.Dir)
+	s.ReopenServer(s.t, fixture.Setup{})
+	restart()
+	s.write("dev", "second")
+	report, dev := s.Reports[0], s.named("dev")
+	machine := &report.Instances[0]
+	machine.Volumes, machine.CPULimit, machine.MemLimitMB = dev.Volumes, dev.CPULimit, dev.MemLimitMB
+	s.Stop()
+	putBack()
+	s.RestoreServer(s.t)
+	s.Sequence++
+	report.Sequence, report.Incarnation = s.Sequence, s.Machines[0].Incarnation
+	return report
+}
+
+func TestRestoredServer_AdoptsMountsAndSize(t *testing.T) {
+	for title, c := range map[string]struct {
+		attached, detached, claimed, want string
+		isStopped                         bool
+	}{
+		"attached":       {attached: "work:/work", want: " home=second work=second"},
+		"stopped":        {attached: "work:/work", isStopped: true, want: " home=second work=second"},
+		"detached":       {detached: "home"},
+		"another path":   {attached: "home:/users", detached: "/home", want: " home=second"},
+		"not the node's": {claimed: "far:/far other.root:/other /srv:/srv", want: " home=second -far -other.root -/srv"},
+	} {
+		t.Run(title, func(t *testing.T) {
+			withDev(t, func(t *testing.T, s devSite) {
+				other := launchOf("other", "far:/far")
+				other.Persistent, other.NodeID = true, new("n2")
+				s.must(s.LaunchInstance(fixture.Ctx, other))
+				report := s.restoreServerAfter(func() {
+					s.must(s.UpdateInstance(fixture.Ctx, model.UpdateInstanceInput{ID: "dev", MemLimitMB: 700}))
+					s.restartWith(c.attached, strings.Fields(c.detached)...)
+				})
+				machine := &report.Instances[0]
+				mounts := machine.Volumes
+				machine.Volumes = append(machine.Volumes, parseMounts(c.claimed)...)
+				if c.isStopped {
+					machine.Status = model.Stopped
+				}
+				s.must(s.ReportInstances(fixture.Ctx, report))
+				s.restartWith("")
+				s.want("dev", "RUNNING dev.root=second"+c.want)
+				fixture.Equal(t, "the mounts", mounts, s.named("dev").Volumes)
+				fixture.Equal(t, "the memory", 700, s.named("dev").MemLimitMB)
+				root := s.View().VolumeRecord("dev.root")
+				fixture.Equal(t, "the mounts of the root", len(mounts), len(root.Mounts))
+				s.must(s.BackUpInstance(fixture.Ctx, model.BackUpInstanceInput{ID: "dev"}))
+				for _, mount := range mounts {
+					fixture.Equal(t, "the owner", "dev", volumes.OwningMachine(s.View(), mount.Name).Name)
+					fixture.Equal(t, "it has a backup", true, len(s.View().VolumeRecord(mount.Name).Backups) > 0)
+				}
+			})
+		})
+	}
+}
+
+func (s devSite) wantText(got any, want string) {
+	s.t.Helper()
+	if !strings.Contains(fmt.Sprint(got), want) {
+		s.t.Errorf("%v lacks %q", got, want)
+	}
+}
+
+func TestRestoreInstance_NamesTheOwnerOfAVolume(t *testing.T) {
+	withDev(t, func(_ *testing.T, s devSite) {
+		s.restartWith("", "home")
+		eve := launchOf("eve", "home:/home:shared")
+		eve.Persistent = true
+		s.must(s.LaunchInstance(fixture.Ctx, eve))
+		s.must(s.BackUpInstance(fixture.Ctx, model.BackUpInstanceInput{ID: "eve"}))
+		job, _, err := s.RestoreInstance(fixture.Ctx, model.RestoreInstanceInput{ID: "eve"})
+		fixture.WantCode(s.t, err, "")
+		s.wantText(s.RestoreWarnings(job), "belongs to the instance dev")
+	})
+}
+
+func TestRecoverInstance_OnTheSuccessorOfAForgottenNode(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		s.must(s.BackUpInstance(fixture.Ctx, model.BackUpInstanceInput{ID: "dev"}))
+		old := s.Machines[0]
+		s.Silent[old.UID] = true
+		s.Advance(2 * time.Minute)
+		s.must(s.ForgetNode(fixture.Ctx, "n1"))
+		in := fixture.NodeInput("n1", 64, 16384)
+		in.Features = old.Features
+		joined, err := s.RegisterNode(fixture.Ctx, in)
+		fixture.WantCode(t, err, "")
+		s.Machines = append(s.Machines, joined.Node)
+		s.must(s.CordonNode(fixture.Ctx, "n2", ""))
+		s.wantText(s.WhyInstance(fixture.Ctx, s.named("dev")).Remedies[0].Text, "let it join again")
+		recovery, err := s.RecoverInstance(fixture.Ctx, model.RecoverInstanceInput{ID: "dev"})
+		fixture.WantCode(t, err, "")
+		s.wantText(recovery.Warnings, "the forgotten node n1")
+		s.Advance(time.Minute)
+		s.want("dev", "RUNNING dev.root=first home=first")
+		s.restartWith("", "home")
+		fixture.Equal(t, "the unused volume", "first", s.Disks.Volumes[joined.Node.UID]["home"])
+		for job := range s.View().OpenVolumeJobs() {
+			fixture.Equal(t, "the node of the job", old.UID, job.NodeUID)
+			s.wantText(job.StatusReason, "nothing to do")
+		}
+	})
+}

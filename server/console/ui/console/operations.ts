@@ -118,6 +118,8 @@ export type InstanceStatus =
   | 'TERMINATING'
   | 'TERMINATED';
 
+export type UserDataStatus = 'PENDING' | 'SUCCEEDED' | 'FAILED';
+
 export type DesiredStatus = 'RUNNING' | 'STOPPED' | 'TERMINATED';
 
 export type InstanceFilter = {
@@ -217,6 +219,7 @@ export type RestoreInstanceInput = {
   id: Scalars['ID']['input'];
   backup?: InputMaybe<Scalars['String']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
+  ifSameInstance?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type PlanMountsInput = {
@@ -495,6 +498,15 @@ export type ReportCheckInput = {
   output?: InputMaybe<Scalars['String']['input']>;
 };
 
+export type ServiceGroupFilter = {
+  id?: InputMaybe<Scalars['ID']['input']>;
+  project?: InputMaybe<Scalars['String']['input']>;
+  name?: InputMaybe<Scalars['String']['input']>;
+  search?: InputMaybe<Scalars['String']['input']>;
+  severity?: InputMaybe<Array<Severity>>;
+  withRemoved?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
 export type EntryStatus = 'REGISTERED' | 'STALE';
 
 export type RegistrationFilter = {
@@ -502,6 +514,7 @@ export type RegistrationFilter = {
   protocol?: InputMaybe<Scalars['String']['input']>;
   service?: InputMaybe<Scalars['String']['input']>;
   address?: InputMaybe<Scalars['String']['input']>;
+  annotations?: InputMaybe<Scalars['Map']['input']>;
 };
 
 export type RegisterInput = {
@@ -1280,6 +1293,7 @@ export type RestoreVolumeInput = {
   requestId?: InputMaybe<Scalars['String']['input']>;
   stopApps?: InputMaybe<Scalars['Boolean']['input']>;
   evenIfServing?: InputMaybe<Scalars['Boolean']['input']>;
+  ifSameInstance?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type VerifyVolumeBackupInput = {
@@ -1627,6 +1641,7 @@ export type ReportInstancesInput = {
   volumeDirectories?: InputMaybe<Array<VolumeDirectoryInput>>;
   since?: Scalars['Int64']['input'];
   gone?: InputMaybe<Array<Scalars['String']['input']>>;
+  partial?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type InstanceReportInput = {
@@ -1652,6 +1667,8 @@ export type InstanceReportInput = {
   addedCapabilities?: InputMaybe<Array<Scalars['String']['input']>>;
   userNamespace?: InputMaybe<Scalars['Boolean']['input']>;
   reasonCode?: InputMaybe<Scalars['ReasonCode']['input']>;
+  userDataStatus?: InputMaybe<UserDataStatus>;
+  userDataFailedUnit?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type ServiceReportInput = {
@@ -1773,6 +1790,8 @@ export type VolumeTaskResultInput = {
   pausedMs: Scalars['Int']['input'];
   volumes?: InputMaybe<Array<VolumeResultInput>>;
   failureOutput?: InputMaybe<Scalars['String']['input']>;
+  failureCode?: InputMaybe<Scalars['ReasonCode']['input']>;
+  provenance?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type VolumeResultInput = {
@@ -2119,9 +2138,9 @@ export type AppListQuery = {
   } | null;
 };
 
-export type MachineListQueryVariables = Exact<{ [key: string]: never }>;
+export type NodeListQueryVariables = Exact<{ [key: string]: never }>;
 
-export type MachineListQuery = {
+export type NodeListQuery = {
   nodes?: {
     edges: Array<{
       node: {
@@ -2172,11 +2191,11 @@ export type ServiceListQuery = {
   } | null;
 };
 
-export type MachinePageQueryVariables = Exact<{
+export type NodePageQueryVariables = Exact<{
   id: Scalars['ID']['input'];
 }>;
 
-export type MachinePageQuery = {
+export type NodePageQuery = {
   node?: {
     id: string;
     uid: string;
@@ -2292,64 +2311,6 @@ export type InstancePageQuery = {
     move?: { to: string; status: ProjectMoveStatus; statusReason: string } | null;
     usage?: { diskMb?: number | null } | null;
     volumes: Array<{ name: string; hostPath: string; path: string; readOnly: boolean }>;
-    why: {
-      code: string;
-      kind: ChangeKind;
-      id: string;
-      name: string;
-      state: string;
-      severity: Severity;
-      stale: boolean;
-      summary: string;
-      because: Array<string>;
-      cause?: {
-        revision: number;
-        at: string;
-        kind: ChangeKind;
-        objectId: string;
-        objectName: string;
-        previousStatus: string;
-        status: string;
-        reason: string;
-        actor: string;
-        deleted: boolean;
-      } | null;
-      remedies: Array<{
-        title: string;
-        text: string;
-        command: string;
-        host: string;
-        mutation: string;
-        requires?: Role | null;
-        affects: string;
-        object: string;
-      }>;
-    };
-  } | null;
-};
-
-export type ServicePageQueryVariables = Exact<{
-  id: Scalars['ID']['input'];
-}>;
-
-export type ServicePageQuery = {
-  service?: {
-    id: string;
-    name: string;
-    status: ServiceStatus;
-    desired: DesiredStatus;
-    instanceId: string;
-    announced: boolean;
-    address: string;
-    ownsInstance: boolean;
-    command: Array<string>;
-    port: number;
-    restarts: number;
-    envNames: Array<string>;
-    createdAt: string;
-    ports: Array<{ address: string }>;
-    node?: { publishAddress: string } | null;
-    checkResults: Array<{ name: string; status: CheckStatus; since?: string | null; output: string }>;
     why: {
       code: string;
       kind: ChangeKind;
@@ -2680,6 +2641,17 @@ export type RollbackAppMutation = {
   } | null;
 };
 
+export type LaunchImagesQueryVariables = Exact<{
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type LaunchImagesQuery = {
+  images?: {
+    edges: Array<{ node: { name: string; boot: boolean; oci?: { __typename: 'OCIImage' } | null } }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+};
+
 export type LaunchInstanceMutationVariables = Exact<{
   input: LaunchInstanceInput;
 }>;
@@ -2901,11 +2873,11 @@ export type HomeAppsQuery = {
   } | null;
 };
 
-export type HomeMachineQueryVariables = Exact<{
+export type HomeNodeQueryVariables = Exact<{
   id: Scalars['ID']['input'];
 }>;
 
-export type HomeMachineQuery = {
+export type HomeNodeQuery = {
   node?: {
     usage?: {
       cpuPercent: number;
@@ -3254,6 +3226,7 @@ export type ProjectSummaryFragment = {
     purpose: CopyPurpose;
     owner: string;
     status: CopyStatus;
+    severity: Severity;
     statusReason: string;
   } | null;
   applied?: {
@@ -3286,6 +3259,7 @@ export type ProjectListQuery = {
           purpose: CopyPurpose;
           owner: string;
           status: CopyStatus;
+          severity: Severity;
           statusReason: string;
         } | null;
         applied?: {
@@ -3329,6 +3303,7 @@ export type ProjectPageQuery = {
       purpose: CopyPurpose;
       owner: string;
       status: CopyStatus;
+      severity: Severity;
       statusReason: string;
     }>;
     applied?: {
@@ -3402,6 +3377,7 @@ export type ProjectPageQuery = {
       purpose: CopyPurpose;
       owner: string;
       status: CopyStatus;
+      severity: Severity;
       statusReason: string;
     } | null;
   } | null;
@@ -3659,6 +3635,7 @@ export type CopyFactsFragment = {
   purpose: CopyPurpose;
   owner: string;
   status: CopyStatus;
+  severity: Severity;
   statusReason: string;
 };
 
@@ -3711,6 +3688,7 @@ export type PlanProjectCopyQuery = {
       purpose: CopyPurpose;
       owner: string;
       status: CopyStatus;
+      severity: Severity;
       statusReason: string;
       volumes: Array<{ from: string; backup: string; size: number }>;
     };
@@ -4039,6 +4017,8 @@ export type CertificateListQuery = {
         renewAt?: string | null;
         problem: string;
         retryAt?: string | null;
+        state: string;
+        severity: Severity;
       };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
@@ -4354,6 +4334,368 @@ export type ChartReleasesQuery = {
   app?: { releases: Array<{ number: number; status: ReleaseStatus; createdAt: string }> } | null;
 };
 
+export type CountsFragment = {
+  total: number;
+  ok: number;
+  idle: number;
+  busy: number;
+  warning: number;
+  critical: number;
+  unchecked: number;
+};
+
+export type DayFragment = {
+  date: string;
+  severity: Severity;
+  percent?: number | null;
+  down: string;
+  unobserved: string;
+};
+
+export type GroupFragment = {
+  id: string;
+  kind: ChangeKind;
+  project: string;
+  name: string;
+  severity: Severity;
+  reason: string;
+  removed: boolean;
+  counts: {
+    total: number;
+    ok: number;
+    idle: number;
+    busy: number;
+    warning: number;
+    critical: number;
+    unchecked: number;
+  };
+  services: { nodes: Array<{ id: string }> };
+};
+
+export type HistoryFragment = {
+  since: string;
+  percent?: number | null;
+  down: string;
+  idle: string;
+  unobserved: string;
+  outageCount: number;
+  days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
+  outages: Array<{ beganAt: string; endedAt?: string | null; duration: string; reason: string }>;
+};
+
+export type FeedEntryFragment = {
+  key: string;
+  dnsName: string;
+  cluster: string;
+  protocol: string;
+  service: string;
+  address: string;
+  port?: number | null;
+  priority: number;
+  annotations?: Record<string, string> | null;
+  own: boolean;
+  owners: Array<string>;
+  stale: boolean;
+};
+
+export type ServiceGroupsQueryVariables = Exact<{
+  filter?: InputMaybe<ServiceGroupFilter>;
+  first?: InputMaybe<Scalars['Int']['input']>;
+  after?: InputMaybe<Scalars['String']['input']>;
+  days?: Scalars['Int']['input'];
+}>;
+
+export type ServiceGroupsQuery = {
+  serviceGroups?: {
+    totalCount: number;
+    nodes: Array<{
+      id: string;
+      kind: ChangeKind;
+      project: string;
+      name: string;
+      severity: Severity;
+      reason: string;
+      removed: boolean;
+      uptime?: {
+        percent?: number | null;
+        outageCount: number;
+        days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
+      } | null;
+      counts: {
+        total: number;
+        ok: number;
+        idle: number;
+        busy: number;
+        warning: number;
+        critical: number;
+        unchecked: number;
+      };
+      services: { nodes: Array<{ id: string }> };
+    }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+  all?: {
+    counts: {
+      total: number;
+      ok: number;
+      idle: number;
+      busy: number;
+      warning: number;
+      critical: number;
+      unchecked: number;
+    };
+  } | null;
+};
+
+export type GroupPageQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type GroupPageQuery = {
+  serviceGroups?: {
+    nodes: Array<{
+      id: string;
+      kind: ChangeKind;
+      project: string;
+      name: string;
+      severity: Severity;
+      reason: string;
+      removed: boolean;
+      uptime?: {
+        since: string;
+        percent?: number | null;
+        down: string;
+        idle: string;
+        unobserved: string;
+        outageCount: number;
+        days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
+        outages: Array<{ beganAt: string; endedAt?: string | null; duration: string; reason: string }>;
+      } | null;
+      counts: {
+        total: number;
+        ok: number;
+        idle: number;
+        busy: number;
+        warning: number;
+        critical: number;
+        unchecked: number;
+      };
+      services: { nodes: Array<{ id: string }> };
+    }>;
+  } | null;
+};
+
+export type GroupMembersQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type GroupMembersQuery = {
+  serviceGroups?: {
+    nodes: Array<{
+      services: {
+        edges: Array<{ node: { id: string } }>;
+        pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+      };
+    }>;
+  } | null;
+};
+
+export type ServicePageQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type ServicePageQuery = {
+  service?: {
+    id: string;
+    name: string;
+    status: ServiceStatus;
+    desired: DesiredStatus;
+    instanceId: string;
+    announced: boolean;
+    address: string;
+    ownsInstance: boolean;
+    command: Array<string>;
+    port: number;
+    restarts: number;
+    envNames: Array<string>;
+    createdAt: string;
+    stableFor: string;
+    removeAfter: string;
+    requireReachable: boolean;
+    hasDefaultEntries: boolean;
+    noEntryBecause: string;
+    registrationProblems: Array<string>;
+    ports: Array<{
+      port: number;
+      target: number;
+      count: number;
+      protocol: PortProtocol;
+      address: string;
+      assigned: boolean;
+    }>;
+    node?: { id: string; publishAddress: string } | null;
+    replica?: { number: number } | null;
+    maintenance?: { reason: string; until?: string | null } | null;
+    checks: Array<{
+      name: string;
+      kind: CheckKind;
+      command: Array<string>;
+      port: number;
+      path: string;
+      tls: boolean;
+      skipVerify: boolean;
+      status: number;
+      body: string;
+      interval: string;
+      timeout: string;
+      tries: number;
+      pause: string;
+      initialDelay: string;
+      failAfter: number;
+      passAfter: number;
+      startPeriod: string;
+      host: string;
+      grpcService: string;
+      headers: Array<{ name: string; value: string; secret: string }>;
+    }>;
+    checkResults: Array<{
+      name: string;
+      status: CheckStatus;
+      since?: string | null;
+      at?: string | null;
+      output: string;
+    }>;
+    registerWhenStable: Array<{
+      cluster: string;
+      protocol: string;
+      service: string;
+      address: string;
+      port?: number | null;
+      priority: number;
+      annotations?: Record<string, string> | null;
+      ttl?: string | null;
+    }>;
+    entries: Array<{
+      key: string;
+      dnsName: string;
+      cluster: string;
+      protocol: string;
+      service: string;
+      address: string;
+      port?: number | null;
+      priority: number;
+      annotations?: Record<string, string> | null;
+      own: boolean;
+      owners: Array<string>;
+      stale: boolean;
+    }>;
+    group?: {
+      id: string;
+      kind: ChangeKind;
+      project: string;
+      name: string;
+      severity: Severity;
+      reason: string;
+      removed: boolean;
+      uptime?: {
+        since: string;
+        percent?: number | null;
+        down: string;
+        idle: string;
+        unobserved: string;
+        outageCount: number;
+        days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
+        outages: Array<{ beganAt: string; endedAt?: string | null; duration: string; reason: string }>;
+      } | null;
+      counts: {
+        total: number;
+        ok: number;
+        idle: number;
+        busy: number;
+        warning: number;
+        critical: number;
+        unchecked: number;
+      };
+      services: { nodes: Array<{ id: string }> };
+    } | null;
+    why: {
+      code: string;
+      kind: ChangeKind;
+      id: string;
+      name: string;
+      state: string;
+      severity: Severity;
+      stale: boolean;
+      summary: string;
+      because: Array<string>;
+      cause?: {
+        revision: number;
+        at: string;
+        kind: ChangeKind;
+        objectId: string;
+        objectName: string;
+        previousStatus: string;
+        status: string;
+        reason: string;
+        actor: string;
+        deleted: boolean;
+      } | null;
+      remedies: Array<{
+        title: string;
+        text: string;
+        command: string;
+        host: string;
+        mutation: string;
+        requires?: Role | null;
+        affects: string;
+        object: string;
+      }>;
+    };
+  } | null;
+};
+
+export type FeedQueryVariables = Exact<{ [key: string]: never }>;
+
+export type FeedQuery = {
+  registrations?: {
+    complete: boolean;
+    asOf: string;
+    entries: Array<{
+      key: string;
+      dnsName: string;
+      cluster: string;
+      protocol: string;
+      service: string;
+      address: string;
+      port?: number | null;
+      priority: number;
+      annotations?: Record<string, string> | null;
+      own: boolean;
+      owners: Array<string>;
+      stale: boolean;
+    }>;
+  } | null;
+};
+
+export type RegisterServiceMutationVariables = Exact<{
+  input: RegisterServiceInput;
+}>;
+
+export type RegisterServiceMutation = { registerService?: { service?: { id: string } | null } | null };
+
+export type UpdateServiceMutationVariables = Exact<{
+  input: UpdateServiceInput;
+}>;
+
+export type UpdateServiceMutation = { updateService?: { revision: number } | null };
+
+export type SetMaintenanceMutationVariables = Exact<{
+  input: SetMaintenanceInput;
+}>;
+
+export type SetMaintenanceMutation = { setMaintenance?: { revision: number } | null };
+
 export const BackupReport: Operation<BackupReportQuery, BackupReportQueryVariables> = {
   text: 'query BackupReport {\n  backupStatus {\n    place\n    activity\n    failure\n    filesSize\n    room\n    warnings\n    server {\n      at\n      size\n    }\n    volumes {\n      name\n      scheduled\n      at\n      size\n      paused\n      failure\n    }\n  }\n}',
   past: null,
@@ -4384,9 +4726,9 @@ export const AppList: Operation<AppListQuery, AppListQueryVariables> = {
   past: 'query AppList($at: Time!) {\n  stateAt(time: $at) {\n    apps(first: 100) {\n      edges {\n        node {\n          id\n          project\n          name\n          readyReplicas\n          replicas\n          targetRelease\n          why {\n            state\n            severity\n            summary\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
-export const MachineList: Operation<MachineListQuery, MachineListQueryVariables> = {
-  text: 'query MachineList {\n  nodes(first: 100) {\n    edges {\n      node {\n        id\n        addr\n        allocated {\n          cpuPercent\n          memoryMb\n          instances\n        }\n        free {\n          cpuPercent\n          memoryMb\n        }\n        why {\n          state\n          severity\n          summary\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query MachineList($at: Time!) {\n  stateAt(time: $at) {\n    nodes(first: 100) {\n      edges {\n        node {\n          id\n          addr\n          allocated {\n            cpuPercent\n            memoryMb\n            instances\n          }\n          free {\n            cpuPercent\n            memoryMb\n          }\n          why {\n            state\n            severity\n            summary\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+export const NodeList: Operation<NodeListQuery, NodeListQueryVariables> = {
+  text: 'query NodeList {\n  nodes(first: 100) {\n    edges {\n      node {\n        id\n        addr\n        allocated {\n          cpuPercent\n          memoryMb\n          instances\n        }\n        free {\n          cpuPercent\n          memoryMb\n        }\n        why {\n          state\n          severity\n          summary\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query NodeList($at: Time!) {\n  stateAt(time: $at) {\n    nodes(first: 100) {\n      edges {\n        node {\n          id\n          addr\n          allocated {\n            cpuPercent\n            memoryMb\n            instances\n          }\n          free {\n            cpuPercent\n            memoryMb\n          }\n          why {\n            state\n            severity\n            summary\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const InstanceList: Operation<InstanceListQuery, InstanceListQueryVariables> = {
@@ -4399,9 +4741,9 @@ export const ServiceList: Operation<ServiceListQuery, ServiceListQueryVariables>
   past: 'query ServiceList($at: Time!) {\n  stateAt(time: $at) {\n    services(first: 100) {\n      edges {\n        node {\n          id\n          name\n          instanceId\n          restarts\n          node {\n            id\n          }\n          why {\n            state\n            severity\n            summary\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
-export const MachinePage: Operation<MachinePageQuery, MachinePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery MachinePage($id: ID!) {\n  node(id: $id) {\n    id\n    uid\n    hostname\n    addr\n    role\n    version\n    cpuCount\n    memoryMb\n    labels\n    schedulable\n    status\n    registeredAt\n    drain {\n      since\n    }\n  }\n  why(id: $id) {\n    ...Account\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery MachinePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      id\n      uid\n      hostname\n      addr\n      role\n      version\n      cpuCount\n      memoryMb\n      labels\n      schedulable\n      status\n      registeredAt\n      drain {\n        since\n      }\n    }\n    why(id: $id) {\n      ...Account\n    }\n  }\n}',
+export const NodePage: Operation<NodePageQuery, NodePageQueryVariables> = {
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($id: ID!) {\n  node(id: $id) {\n    id\n    uid\n    hostname\n    addr\n    role\n    version\n    cpuCount\n    memoryMb\n    labels\n    schedulable\n    status\n    registeredAt\n    drain {\n      since\n    }\n  }\n  why(id: $id) {\n    ...Account\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      id\n      uid\n      hostname\n      addr\n      role\n      version\n      cpuCount\n      memoryMb\n      labels\n      schedulable\n      status\n      registeredAt\n      drain {\n        since\n      }\n    }\n    why(id: $id) {\n      ...Account\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const MoveInstance: Operation<MoveInstanceMutation, MoveInstanceMutationVariables> = {
@@ -4427,11 +4769,6 @@ export const CloneInstance: Operation<CloneInstanceMutation, CloneInstanceMutati
 export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariables> = {
   text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    userNamespace\n    capabilities\n    rescue\n    nesting\n    hosts {\n      url\n    }\n    sshKeys\n    rootVolume\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
   past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      userNamespace\n      capabilities\n      rescue\n      nesting\n      hosts {\n        url\n      }\n      sshKeys\n      rootVolume\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
-  role: 'VIEWER',
-};
-export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      address\n    }\n    node {\n      publishAddress\n    }\n    restarts\n    envNames\n    createdAt\n    checkResults {\n      name\n      status\n      since\n      output\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        address\n      }\n      node {\n        publishAddress\n      }\n      restarts\n      envNames\n      createdAt\n      checkResults {\n        name\n        status\n        since\n        output\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const Volumes: Operation<VolumesQuery, VolumesQueryVariables> = {
@@ -4523,6 +4860,11 @@ export const RollbackApp: Operation<RollbackAppMutation, RollbackAppMutationVari
   text: 'mutation RollbackApp($id: ID!, $release: Int!) {\n  rollbackApp(input: {id: $id, release: $release}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
+};
+export const LaunchImages: Operation<LaunchImagesQuery, LaunchImagesQueryVariables> = {
+  text: 'query LaunchImages($after: String) {\n  images(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        boot\n        oci {\n          __typename\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
 };
 export const LaunchInstance: Operation<LaunchInstanceMutation, LaunchInstanceMutationVariables> = {
   text: 'mutation LaunchInstance($input: LaunchInstanceInput!) {\n  launchInstance(input: $input) {\n    instance {\n      id\n    }\n  }\n}',
@@ -4684,9 +5026,9 @@ export const HomeApps: Operation<HomeAppsQuery, HomeAppsQueryVariables> = {
   past: 'query HomeApps($at: Time!, $span: Duration!, $after: String) {\n  stateAt(time: $at) {\n    apps(first: 50, after: $after) {\n      edges {\n        node {\n          id\n          domainName\n          hosts {\n            url\n            redirectTo\n          }\n          requests {\n            count\n            serverErrors\n          }\n          requestHistory(span: $span) {\n            points {\n              at\n              count\n              serverErrors\n            }\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
-export const HomeMachine: Operation<HomeMachineQuery, HomeMachineQueryVariables> = {
-  text: 'query HomeMachine($id: ID!) {\n  node(id: $id) {\n    usage {\n      cpuPercent\n      memoryMb\n      hardware {\n        cpuCount\n        memoryMb\n        diskMb\n        diskUsedMb\n      }\n    }\n  }\n}',
-  past: 'query HomeMachine($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      usage {\n        cpuPercent\n        memoryMb\n        hardware {\n          cpuCount\n          memoryMb\n          diskMb\n          diskUsedMb\n        }\n      }\n    }\n  }\n}',
+export const HomeNode: Operation<HomeNodeQuery, HomeNodeQueryVariables> = {
+  text: 'query HomeNode($id: ID!) {\n  node(id: $id) {\n    usage {\n      cpuPercent\n      memoryMb\n      hardware {\n        cpuCount\n        memoryMb\n        diskMb\n        diskUsedMb\n      }\n    }\n  }\n}',
+  past: 'query HomeNode($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      usage {\n        cpuPercent\n        memoryMb\n        hardware {\n          cpuCount\n          memoryMb\n          diskMb\n          diskUsedMb\n        }\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const HomeDeployments: Operation<HomeDeploymentsQuery, HomeDeploymentsQueryVariables> = {
@@ -4775,12 +5117,12 @@ export const SearchNames: Operation<SearchNamesQuery, SearchNamesQueryVariables>
   role: 'VIEWER',
 };
 export const ProjectList: Operation<ProjectListQuery, ProjectListQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
-  past: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      edges {\n        node {\n          ...ProjectSummary\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}',
+  past: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      edges {\n        node {\n          ...ProjectSummary\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}',
   role: 'VIEWER',
 };
 export const ProjectPage: Operation<ProjectPageQuery, ProjectPageQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    copies {\n      ...CopyFacts\n    }\n    applied {\n      source\n      formerVersion\n      undoVersion\n      undoPoints {\n        version\n        status\n      }\n      undo {\n        ...UndoFacts\n      }\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      verdict {\n        result\n        reason\n      }\n      actor\n      commit {\n        hash\n        subject\n        clean\n      }\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      stateReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        state\n        stateReason\n        severity\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}\n\nfragment UndoFacts on ProjectUndo {\n  version\n  dataAt\n  status\n  statusReason\n  changedSecrets\n  volumes {\n    name\n    restored\n    keptAs\n    reason\n    undecided\n  }\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    copies {\n      ...CopyFacts\n    }\n    applied {\n      source\n      formerVersion\n      undoVersion\n      undoPoints {\n        version\n        status\n      }\n      undo {\n        ...UndoFacts\n      }\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      verdict {\n        result\n        reason\n      }\n      actor\n      commit {\n        hash\n        subject\n        clean\n      }\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      stateReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        state\n        stateReason\n        severity\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}\n\nfragment UndoFacts on ProjectUndo {\n  version\n  dataAt\n  status\n  statusReason\n  changedSecrets\n  volumes {\n    name\n    restored\n    keptAs\n    reason\n    undecided\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -4865,7 +5207,7 @@ export const CopyNames: Operation<CopyNamesQuery, CopyNamesQueryVariables> = {
   role: 'VIEWER',
 };
 export const PlanProjectCopy: Operation<PlanProjectCopyQuery, PlanProjectCopyQueryVariables> = {
-  text: 'fragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}\n\nquery PlanProjectCopy($input: CopyProjectInput!) {\n  planProjectCopy(input: $input) {\n    apps\n    dropped\n    copy {\n      ...CopyFacts\n      volumes {\n        from\n        backup\n        size\n      }\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  text: 'fragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}\n\nquery PlanProjectCopy($input: CopyProjectInput!) {\n  planProjectCopy(input: $input) {\n    apps\n    dropped\n    copy {\n      ...CopyFacts\n      volumes {\n        from\n        backup\n        size\n      }\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -4995,7 +5337,7 @@ export const SettingApply: Operation<SettingApplyMutation, SettingApplyMutationV
   role: 'OPERATOR',
 };
 export const CertificateList: Operation<CertificateListQuery, CertificateListQueryVariables> = {
-  text: 'query CertificateList($after: String) {\n  hostCertificates(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        names\n        source\n        issuer\n        serial\n        notAfter\n        renewAt\n        problem\n        retryAt\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'query CertificateList($after: String) {\n  hostCertificates(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        names\n        source\n        issuer\n        serial\n        notAfter\n        renewAt\n        problem\n        retryAt\n        state\n        severity\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5148,4 +5490,44 @@ export const ChartReleases: Operation<ChartReleasesQuery, ChartReleasesQueryVari
   text: 'query ChartReleases($id: ID!) {\n  app(id: $id) {\n    releases {\n      number\n      status\n      createdAt\n    }\n  }\n}',
   past: 'query ChartReleases($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      releases {\n        number\n        status\n        createdAt\n      }\n    }\n  }\n}',
   role: 'VIEWER',
+};
+export const ServiceGroups: Operation<ServiceGroupsQuery, ServiceGroupsQueryVariables> = {
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      uptime(days: $days) {\n        percent\n        outageCount\n        days {\n          ...Day\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const GroupPage: Operation<GroupPageQuery, GroupPageQueryVariables> = {
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment History on Uptime {\n  since\n  percent\n  down\n  idle\n  unobserved\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nquery GroupPage($id: ID!) {\n  serviceGroups(filter: {id: $id, withRemoved: true}, first: 1) {\n    nodes {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const GroupMembers: Operation<GroupMembersQuery, GroupMembersQueryVariables> = {
+  text: 'query GroupMembers($id: ID!, $after: String) {\n  serviceGroups(filter: {id: $id}, first: 1) {\n    nodes {\n      services(first: 100, after: $after) {\n        edges {\n          node {\n            id\n          }\n        }\n        pageInfo {\n          hasNextPage\n          endCursor\n        }\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment History on Uptime {\n  since\n  percent\n  down\n  idle\n  unobserved\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    requireReachable\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment History on Uptime {\n  since\n  percent\n  down\n  idle\n  unobserved\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      requireReachable\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const Feed: Operation<FeedQuery, FeedQueryVariables> = {
+  text: 'fragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery Feed {\n  registrations {\n    complete\n    asOf\n    entries {\n      ...FeedEntry\n    }\n  }\n}',
+  past: null,
+  role: 'REGISTRAR_OR_VIEWER',
+};
+export const RegisterService: Operation<RegisterServiceMutation, RegisterServiceMutationVariables> = {
+  text: 'mutation RegisterService($input: RegisterServiceInput!) {\n  registerService(input: $input) {\n    service {\n      id\n    }\n  }\n}',
+  past: null,
+  role: 'NODE_OR_REGISTRAR',
+};
+export const UpdateService: Operation<UpdateServiceMutation, UpdateServiceMutationVariables> = {
+  text: 'mutation UpdateService($input: UpdateServiceInput!) {\n  updateService(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'NODE_OR_REGISTRAR',
+};
+export const SetMaintenance: Operation<SetMaintenanceMutation, SetMaintenanceMutationVariables> = {
+  text: 'mutation SetMaintenance($input: SetMaintenanceInput!) {\n  setMaintenance(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
 };

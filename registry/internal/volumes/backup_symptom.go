@@ -3,7 +3,6 @@ package volumes
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -52,11 +51,10 @@ func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) 
 	return found
 }
 
-// UntestedPrefix begins the reason of a Verification that says nothing about the backup.
-const UntestedPrefix = "not tested: "
-
-// IsUntested reports whether a test restore could not start or complete.
-func IsUntested(test *model.Verification) bool { return strings.HasPrefix(test.Reason, UntestedPrefix) }
+// IsUntested reports whether a test restore could not start or complete. A verdict has a backup or a duration.
+func IsUntested(test *model.Verification) bool {
+	return !test.Restorable && !test.Unreadable && test.Backup == "" && test.Took == 0
+}
 
 func failedTestSymptom(v View, o *model.VolumeRecord, hasKey bool) state.Symptom {
 	s := symptomOf(v, o, model.VolumeBackupUnverified, o.Verification.At, o.Verification.Reason)

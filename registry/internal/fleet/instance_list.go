@@ -75,7 +75,8 @@ func listedInstances(
 
 // ResolveInstanceFilter replaces the node id of a filter by the node's uid.
 func ResolveInstanceFilter(v View, filter *model.InstanceFilter) (*model.InstanceFilter, error) {
-	if filter == nil || filter.NodeID == nil && filter.Project == nil {
+	hasNames := filter != nil && (filter.NodeID != nil || filter.Project != nil)
+	if !hasNames {
 		return filter, nil
 	}
 	uid, err := core.ResolveNodeUID(v, filter.NodeID)

@@ -41,7 +41,8 @@ func (r *Area) Services(
 		uid, _ := core.ResolveNodeUID(v, filter.NodeID) // ServiceMatcher has returned its error
 		all = slices.Values(servicesOn(v, uid))
 	}
-	if filter == nil || filter.Project == nil && filter.InstanceID == nil {
+	includesTestRestores := filter != nil && (filter.Project != nil || filter.InstanceID != nil)
+	if !includesTestRestores {
 		all = state.Where(all, func(service *model.Service) bool {
 			return !state.RunsTestRestore(v, service.InstanceID)
 		})

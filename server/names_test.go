@@ -37,9 +37,9 @@ func idPaths(schema *ast.Schema, path string, of *ast.Type) (paths []string) {
 
 // nameless matches the paths of ids without another name: the id of a node is its name, join tokens have none, and
 // agents report by id. The names of apps, hosts and secrets are unique, so they need none of these checks. The log of
-// an app has many replicas of one name.
+// an app has many replicas of one name. The id of a group contains its name.
 var nameless = regexp.MustCompile(
-	`\.(nodeId|uid|to|from|accept)$|^(node|\w+Node|revokeJoinToken|reportInstances|reportIngress|reportPaths|host|secret|app|apps|appChanges|appLogs|appSettings|planRollback|planAppRemoval|\w+App|\w+Rollout|planDrain|planDataMoves|planNodeRecovery|launchOneOff|rehearsal|rehearsalLog|cancelRehearsal|cancelOperation|pruneBackups|\w*[vV]olumeJob)\.`)
+	`\.(nodeId|uid|to|from|accept)$|^(node|\w+Node|revokeJoinToken|reportInstances|reportIngress|reportPaths|host|secret|app|apps|appChanges|appLogs|appSettings|planRollback|planAppRemoval|\w+App|\w+Rollout|planDrain|planDataMoves|planNodeRecovery|launchOneOff|rehearsal|rehearsalLog|cancelRehearsal|cancelOperation|pruneBackups|serviceGroups|\w*[vV]olumeJob)\.`)
 
 // refusesScopes matches the paths that take names, but no key with a scope. Their own tests use names.
 var refusesScopes = regexp.MustCompile(`^(reach|(move|recover|backUp|restore|clone)Instance)\.`)

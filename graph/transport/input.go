@@ -31,7 +31,10 @@ func rootFields(set ast.SelectionSet) (fields []*ast.Field) {
 // takesBulk reports whether an operation may exceed Limits.Body: each of its root fields has an argument that can be
 // large. A subscription never may, because it keeps its variables.
 func takesBulk(schema *ast.Schema, operation *ast.OperationDefinition) bool {
-	isBulkArgument := func(a *ast.ArgumentDefinition) bool { return isBulk(schema, a.Type, nil) }
+	isBulkArgument := func(a *ast.ArgumentDefinition) bool {
+		isSelector := operation.Operation == ast.Query && a.Type.Name() == "Map"
+		return !isSelector && isBulk(schema, a.Type, nil)
+	}
 	for _, field := range rootFields(operation.SelectionSet) {
 		if !slices.ContainsFunc(field.Definition.Arguments, isBulkArgument) {
 			return false

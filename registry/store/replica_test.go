@@ -103,6 +103,7 @@ func everyWrite(t *testing.T, s *store.Store, text string, r *rand.Rand) {
 		s.SaveAuthority(ctx, []byte(text)), s.SaveVolumeBackupKey(ctx, text), s.SaveFeedLayout(ctx, text),
 		s.SaveBackup(ctx, &model.Backup{At: at, Target: text}),
 		s.SaveRegistryLogin(ctx, model.RegistryLogin{Host: text}), s.DeleteRegistryLogin(ctx, "text0"),
+		s.SaveUptime(ctx, []model.UptimeRow{{GroupID: text, Day: 1, Body: text}, {GroupID: "text0", Day: 1}}, at),
 		s.ForgetAudit(ctx, at), s.ForgetRequests(ctx, at))
 	if err != nil {
 		t.Fatal(err)

@@ -32,8 +32,8 @@ func rootFields(set ast.SelectionSet) (fields []*ast.Field) {
 // large. A subscription never may, because it keeps its variables.
 func takesBulk(schema *ast.Schema, operation *ast.OperationDefinition) bool {
 	isBulkArgument := func(a *ast.ArgumentDefinition) bool {
-		isSelector := operation.Operation == ast.Query && a.Type.Name() == "Map"
-		return !isSelector && isBulk(schema, a.Type, nil)
+		isFilter := a.Type.Name() == "Map" && !a.Type.NonNull // such as the annotations of a lookup
+		return !isFilter && isBulk(schema, a.Type, nil)
 	}
 	for _, field := range rootFields(operation.SelectionSet) {
 		if !slices.ContainsFunc(field.Definition.Arguments, isBulkArgument) {

@@ -70,19 +70,6 @@ func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
 	var in model.RestoreInstanceInput
 	var predecessor predecessorConsent
 	var detach bool
-	restore := func(api *client.Client, ctx context.Context, _ string) (*model.VolumeJob, error) {
-		var begun *client.InstanceRestore
-		err := predecessor.send(ctx, cli, func(ifSameInstance bool) (err error) {
-			in.IfSameInstance = ifSameInstance
-			begun, err = api.RestoreInstance(ctx, in)
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-		PrintWarnings(cli, begun.Warnings)
-		return begun.Job, nil
-	}
 	c := &cobra.Command{
 		Use:     "restore INSTANCE",
 		Short:   "Return a persistent instance to a backup",
@@ -90,6 +77,19 @@ func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
 		Example: "  muster volume list-backups dev.root\n  muster instance restore dev --backup 4f1c9a02",
 		Args:    kit.ExactArgs(1, kit.InstanceArgument),
 		RunE: func(c *cobra.Command, args []string) error {
+			restore := func(api *client.Client, ctx context.Context, _ string) (*model.VolumeJob, error) {
+				var begun *client.InstanceRestore
+				err := predecessor.send(ctx, cli, func(ifSameInstance bool) (err error) {
+					in.IfSameInstance = ifSameInstance
+					begun, err = api.RestoreInstance(ctx, in)
+					return err
+				})
+				if err != nil {
+					return nil, err
+				}
+				PrintWarnings(cli, begun.Warnings)
+				return begun.Job, nil
+			}
 			in.ID = model.InstanceID(args[0])
 			if err := runJob(c.Context(), cli, detach, restore, args[0]); err != nil || detach {
 				return err

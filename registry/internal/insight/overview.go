@@ -52,7 +52,9 @@ func (r *Area) recentSurvey(ctx context.Context, acceptsStale bool) *sharedSurve
 	if survey := r.surveys.newest; survey != nil {
 		age := time.Since(survey.at)
 		current := survey.cursor.Position == r.View().Head()
-		if acceptsStale && (age < survey.rest || current && age < surveyEvery/2) {
+		isFresh := current && age < surveyEvery/2
+		isReusable := isFresh || age < survey.rest
+		if acceptsStale && isReusable {
 			return survey
 		}
 		if acceptsStale && current && time.Since(survey.summedAt) < summariesLast {

@@ -69,3 +69,17 @@ func TestRecover_EachCommandTellsItsOutcome(t *testing.T) {
 		}
 	}
 }
+
+func TestInstanceStart_WarnsAboutUnknownMounts(t *testing.T) {
+	for reason, warns := range map[string]bool{"MOUNTS_UNKNOWN": true, "": false} {
+		code, _, said := answers(t, map[string]string{
+			"InstanceByID": `{"instance": {"id": "i-7", "volumes": [{"name": "home", "path": "/home"}], "reasonCode": "` +
+				reason + `"}}`,
+			"StartInstance":    `{"startInstance": {"instance": {"id": "i-7", "status": "PROVISIONING"}}}`,
+			"InstanceWarnings": `{"instance": {"warnings": []}}`,
+		}, "instance", "start", "i-7")
+		if code != 0 || strings.Contains(said, "may be outdated: home:/home") != warns {
+			t.Errorf("with the reason %q, it ended with %d and said %q", reason, code, said)
+		}
+	}
+}

@@ -48,6 +48,8 @@ const (
 	BecauseBooting ReasonCode = "BOOTING"
 	// BecauseRebooted: the system in the instance has shut down for a reboot.
 	BecauseRebooted ReasonCode = "REBOOTED"
+	// BecauseMountsUnknown: the server was restored, and the instance's volumes may have changed since that backup.
+	BecauseMountsUnknown ReasonCode = "MOUNTS_UNKNOWN"
 	// BecauseInstanceBusy: the instance of the service is starting or shutting down.
 	BecauseInstanceBusy ReasonCode = "INSTANCE_BUSY"
 	// BecauseInstanceIdle: the instance of the service was stopped on request, or is in rescue mode.

@@ -58,23 +58,6 @@ func Command(cli *kit.CLI) *cobra.Command {
 	return c
 }
 
-// withMountWarnings makes a start name the previous mounts that the instance lacks.
-func withMountWarnings(cli *kit.CLI, start verbCall) verbCall {
-	return func(api *client.Client, ctx context.Context, id model.InstanceID) (*client.Instance, error) {
-		instance, err := start(api, ctx, id)
-		if err != nil {
-			return nil, err
-		}
-		warnings, _ := api.InstanceWarnings(ctx, instance.ID) // the start has succeeded in any case
-		for _, warning := range warnings {
-			if warning.Code == model.WarnVolumeLeftBehind {
-				volume.PrintWarnings(cli, []model.Warning{warning})
-			}
-		}
-		return instance, nil
-	}
-}
-
 // verb is a command that changes the state of one instance.
 type verb struct {
 	use, short string

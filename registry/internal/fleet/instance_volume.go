@@ -162,6 +162,9 @@ func (r *Area) writeMountChange(w *Writes, i, next *model.Instance, reason strin
 		func(name string) bool { return volumes.IsMounted(next, name) })
 	next.DetachedVolumes = nil
 	next.Desired = model.WantStopped
+	if i.ReasonCode() == model.BecauseMountsUnknown {
+		next.StatusReason = reason
+	}
 	switch {
 	case len(detached) == 0:
 	case i.Root == nil:

@@ -20,6 +20,8 @@ func (r *Area) applyInstanceReport(
 		return // an operator has yet to decide about the instance
 	case state.IsDetached(instance):
 		return
+	case instance.ReasonCode() == model.BecauseMountsUnknown && len(machine.Volumes) == 0:
+		return // the agent only repeats its assignment
 	case machine.Generation > instance.Generation:
 		r.ignore(node, machine, "its generation is newer than the server's")
 		return

@@ -1,12 +1,18 @@
 package nodesync
 
 import (
+	"cmp"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // markMissing updates an instance that is absent from its node's report, although the node must have it.
 func (r *Area) markMissing(v View, w *Writes, instance *model.Instance) {
+	if r.hasLostContainerSinceBackup(v, instance) {
+		r.markMountsUnknown(w, instance)
+		return
+	}
 	next := instance.Clone()
 	switch instance.Status {
 	case model.Terminating:
@@ -49,12 +55,46 @@ func missingReason(v View, instance *model.Instance) string {
 	if instance.StartedAt != nil || instance.Status == model.Running || instance.Status == model.Lost {
 		return "its node no longer has it"
 	}
-	former := v.Meta().Lineage.Former
-	predatesRestore := len(former) > 0 && instance.DesiredRevision <= former[len(former)-1].Revision
-	if predatesRestore {
+	if predatesRestore(v, instance) {
 		return "its node does not have it: it was never launched there, " +
 			"or was terminated after the restored backup was created; " +
 			"start it or terminate it"
 	}
 	return "its node does not have it"
+}
+
+// predatesRestore reports whether the assignment of an instance comes from the backup of the last restore.
+func predatesRestore(v View, instance *model.Instance) bool {
+	former := v.Meta().Lineage.Former
+	return len(former) > 0 && instance.DesiredRevision <= former[len(former)-1].Revision
+}
+
+// hasLostContainerSinceBackup reports whether a persistent instance that a report lacks had a container at the restored
+// backup. A detach removes that container, and with it the node's only record of the mounts.
+func (r *Area) hasLostContainerSinceBackup(v View, instance *model.Instance) bool {
+	hadContainer := instance.Root != nil && !instance.Root.New && !state.IsDetached(instance)
+	if !hadContainer || instance.Resumes() || instance.ReasonCode() == model.BecauseMountsUnknown {
+		return false
+	}
+	switch instance.Status {
+	case model.Terminating, model.Terminated, model.Unknown:
+		return false
+	}
+	return predatesRestore(v, instance) && r.heartbeats.Beats.OwesReport(instance.NodeUID)
+}
+
+// markMountsUnknown leaves an instance down until a person has checked its mounts.
+func (r *Area) markMountsUnknown(w *Writes, instance *model.Instance) {
+	next := instance.Clone()
+	next.Status = model.Failed
+	if instance.Status == model.Stopping || instance.Status == model.Stopped {
+		next.Status = model.Stopped
+	}
+	next.StatusReason = "its node no longer has its container, so its volumes may have changed since the server's " +
+		"backup: check its mounts before you start it"
+	next.SetReasonCode(model.BecauseMountsUnknown)
+	next.EndedAt = cmp.Or(instance.EndedAt, new(state.Stamp(r.Opts.Now())))
+	next.PID, next.DrainUntil, next.RestartAt = nil, nil, nil
+	next.Reserved = false
+	w.Instance(next, next.StatusReason)
 }

@@ -72,6 +72,29 @@ func TestRestoredServer_AdoptsMountsAndSize(t *testing.T) {
 	}
 }
 
+func TestRestoredServer_DoubtsTheMountsWithoutAContainer(t *testing.T) {
+	for _, status := range []model.InstanceStatus{model.Failed, model.Stopped} {
+		t.Run(string(status), func(t *testing.T) {
+			withDev(t, func(t *testing.T, s devSite) {
+				if status == model.Stopped {
+					s.must(s.StopInstance(fixture.Ctx, "dev"))
+				}
+				report := s.restoreServerAfter(func() { s.restartWith("work:/work") })
+				report.Instances = nil // as after a detach
+				s.must(s.ReportInstances(fixture.Ctx, report))
+				s.Advance(time.Minute)
+				fixture.Equal(t, "the status", status, s.named("dev").Status)
+				fixture.Equal(t, "the reason", model.BecauseMountsUnknown, s.named("dev").ReasonCode())
+
+				s.must(s.update("dev", "work:/work", "home"))
+				fixture.Equal(t, "the reason after an update", "", s.named("dev").ReasonCode())
+				s.must(s.StartInstance(fixture.Ctx, "dev"))
+				s.want("dev", "RUNNING dev.root=second work=second")
+			})
+		})
+	}
+}
+
 func (s devSite) wantText(got any, want string) {
 	s.t.Helper()
 	if !strings.Contains(fmt.Sprint(got), want) {

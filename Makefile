@@ -135,7 +135,7 @@ proof: ## run the long proofs, or one of them with ONLY=NAME: minutes to hours, 
 	@TEST_LOAD=full internal/build/proof.sh $(ONLY)
 
 race: ## run the tests where goroutines matter under the race detector: as root
-	@internal/build/setup.sh ci
+	@internal/build/setup.sh ci node-express
 	go test -race -count=1 -timeout=90m $(RACE)
 	go build -race -o bin/race/muster -ldflags=-X=github.com/muster-cloud/muster/server/internal/acmeclient.forTests=true ./cmd/muster
 	TEST_PROGRAM=$(CURDIR)/bin/race/muster GORACE=halt_on_error=1 go test -race -count=1 -timeout=15m -run='^Test(Watch|Server)_' -skip='$(MEASURING)' ./internal/test/e2e

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
@@ -95,5 +96,12 @@ func TestForward_SaysThatTheServerIsTooOld(t *testing.T) {
 	}
 	if err == nil || !strings.Contains(err.Error(), "too old") {
 		t.Error(err)
+	}
+}
+
+func TestErrors_AnUnknownArgumentMeansAnOlderServer(t *testing.T) {
+	said := exit.FormatError(model.Errorf(model.Invalid, `Unknown argument "annotations" on field "Query.registrations".`))
+	if !strings.Contains(said, "the server is too old") {
+		t.Error(said)
 	}
 }

@@ -145,6 +145,9 @@ func ServerLacks(err error, names ...string) bool {
 	})
 }
 
+// ServerLacksArgument reports whether a GraphQL error says that the server does not know an argument.
+func ServerLacksArgument(message string) bool { return strings.Contains(message, `Unknown argument "`) }
+
 // ServerLacksSelection reports whether a GraphQL error says that the server does not know a selected field.
 func ServerLacksSelection(message string) bool {
 	return strings.HasPrefix(message, "Cannot query field ")

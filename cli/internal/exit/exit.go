@@ -70,7 +70,8 @@ func CodeOf(err error) int {
 func FormatError(err error) string {
 	var b strings.Builder
 	text := inCommandTerms(err.Error())
-	if model.CodeOf(err) == model.Invalid && model.ServerLacks(err) {
+	isUnknownToServer := model.ServerLacks(err) || model.ServerLacksArgument(err.Error())
+	if model.CodeOf(err) == model.Invalid && isUnknownToServer {
 		text = "the server is too old for this command; upgrade the server: " + text
 	}
 	fmt.Fprintf(&b, "muster: %s\n", output.OneLine(output.Redact(text)))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/problemcode"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -93,6 +94,10 @@ func Symptoms(v state.View) []state.Symptom {
 	if !state.IsCutOff(v) {
 		return nil
 	}
+	var silent []string
+	for service := range state.Where(state.SilentServices(v), state.IsInDoubt) {
+		silent = append(silent, service.Name+"@"+service.Address())
+	}
 	return []state.Symptom{{
 		Code:     problemcode.ServerCutOff,
 		Kind:     model.KindCluster,
@@ -100,6 +105,7 @@ func Symptoms(v state.View) []state.Symptom {
 		Summary:  "most external services have stopped answering the server, which may be cut off",
 		Because: []string{
 			"more than half of the checked addresses neither accept nor refuse connections",
+			"these services may be down: " + core.JoinFirst(silent, ", "),
 			fmt.Sprintf("their entries stay in the discovery feed as STALE, for at most %s", phrase.Span(doubtFor)),
 		},
 		Remedies: []model.Remedy{{

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/internal/external"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 	"github.com/muster-cloud/muster/registry/watch"
@@ -118,6 +119,8 @@ func TestExternal_AServerThatIsCutOff(t *testing.T) {
 		s.hosts.Set(outside.Silent, hostAt(3))
 		s.wantFeed(16*time.Second, "1? 2? 3? 4")
 		s.wantCauses("SERVER_CUT_OFF", "SERVICE_UNHEALTHY", "SERVICE_UNHEALTHY")
+		fixture.Equal(t, "the named services", "these services may be down: db@"+hostAt(1)+", db@"+hostAt(2)+", db@"+hostAt(3),
+			external.Symptoms(s.View())[0].Because[1])
 		s.restartAfter(time.Second)
 		s.wantFeed(time.Second, "1? 2? 3? 4")
 		s.wantFeed(4*time.Minute, "1? 2? 3? 4")

@@ -134,3 +134,12 @@ func (c *Client) ReportCheck(ctx context.Context, input model.ReportCheckInput) 
 	pick := func(r *operations.ReportCheckResponse) *Service { return orZero(r.ReportCheck).Service }
 	return once(ctx, c, newCall(operations.ReportCheck, input, pick))
 }
+
+// ServiceWarnings returns a warning for each entry of a service that was also added by hand.
+func (c *Client) ServiceWarnings(ctx context.Context, id model.ServiceID) ([]model.Warning, error) {
+	answer, err := repeat(ctx, c, with(operations.ServiceWarnings, string(id)))
+	if err != nil || answer.Service == nil {
+		return nil, err
+	}
+	return answer.Service.Warnings, nil
+}

@@ -189,3 +189,7 @@ func (r *serviceResolver) UnhealthyBecause(ctx context.Context, service *model.S
 func (r *serviceResolver) Changes(ctx context.Context, service *model.Service, first *int) ([]*model.Change, error) {
 	return r.lastChanges(ctx, string(service.ID), first)
 }
+
+func (r *serviceResolver) Warnings(ctx context.Context, service *model.Service) ([]*model.Warning, error) {
+	return pointers(r.at(ctx).ServiceWarnings(ctx, service)), nil
+}

@@ -31,6 +31,8 @@ const (
 	WarnPortPublic = "PORT_PUBLIC"
 	// WarnFeedPrivate: the discovery feed has addresses of instances that only the cluster reaches.
 	WarnFeedPrivate = "FEED_PRIVATE"
+	// WarnManualEntry: an entry of a service was also added by hand, so it outlasts failures and maintenance.
+	WarnManualEntry = "MANUAL_ENTRY"
 	// WarnPortTarget: a node port leads to the image's default port, although the image exposes its number too.
 	WarnPortTarget = "PORT_TARGET"
 	// WarnReplicaMayReturn: a recovery gives up a replica that its node can run without the server.

@@ -117,6 +117,11 @@ func (r *Registry) WhyInstance(ctx context.Context, i *model.Instance) *model.Wh
 	return r.insight.WhyInstance(ctx, i)
 }
 
+// ServiceWarnings names the entries of a service that neither a failure nor a maintenance withdraws.
+func (r *Registry) ServiceWarnings(ctx context.Context, service *model.Service) []model.Warning {
+	return r.insight.ServiceWarnings(ctx, service)
+}
+
 // WhyService explains the state of a service.
 func (r *Registry) WhyService(ctx context.Context, s *model.Service) *model.Why {
 	return r.insight.WhyService(ctx, s)

@@ -11111,6 +11111,32 @@ func (v *ServiceNode) GetAddr() string { return v.Addr }
 // GetPublishAddress returns ServiceNode.PublishAddress, and is useful for accessing the field via an interface.
 func (v *ServiceNode) GetPublishAddress() string { return v.PublishAddress }
 
+// ServiceWarningsResponse is returned by ServiceWarnings on success.
+type ServiceWarningsResponse struct {
+	// Returns a service, or null if it does not exist.
+	Service *ServiceWarningsService `json:"service"`
+}
+
+// GetService returns ServiceWarningsResponse.Service, and is useful for accessing the field via an interface.
+func (v *ServiceWarningsResponse) GetService() *ServiceWarningsService { return v.Service }
+
+// ServiceWarningsService includes the requested fields of the GraphQL type Service.
+// The GraphQL type's documentation follows.
+//
+// An application in an instance.
+type ServiceWarningsService struct {
+	// The name of the service, unique in its instance.
+	Name string `json:"name"`
+	// A warning for each of its entries that was also added by hand, and so outlasts failures and maintenance.
+	Warnings []model.Warning `json:"warnings"`
+}
+
+// GetName returns ServiceWarningsService.Name, and is useful for accessing the field via an interface.
+func (v *ServiceWarningsService) GetName() string { return v.Name }
+
+// GetWarnings returns ServiceWarningsService.Warnings, and is useful for accessing the field via an interface.
+func (v *ServiceWarningsService) GetWarnings() []model.Warning { return v.Warnings }
+
 // SetConsoleHostResponse is returned by SetConsoleHost on success.
 type SetConsoleHostResponse struct {
 	// Serves console and API under a domain, or ends that. CONFLICT: the server runs without access keys.
@@ -17406,6 +17432,14 @@ func (v *__ServiceLogsInput) GetTail() *int { return v.Tail }
 
 // GetFollow returns __ServiceLogsInput.Follow, and is useful for accessing the field via an interface.
 func (v *__ServiceLogsInput) GetFollow() *bool { return v.Follow }
+
+// __ServiceWarningsInput is used internally by genqlient
+type __ServiceWarningsInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __ServiceWarningsInput.Id, and is useful for accessing the field via an interface.
+func (v *__ServiceWarningsInput) GetId() string { return v.Id }
 
 // __SetConsoleHostInput is used internally by genqlient
 type __SetConsoleHostInput struct {
@@ -36233,6 +36267,46 @@ func ServiceLogsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessag
 	}
 	dataChan_ <- wsResp
 	return nil
+}
+
+// The query executed by ServiceWarnings.
+const ServiceWarnings_Operation = `
+query ServiceWarnings ($id: ID!) {
+	service(id: $id) {
+		name
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
+	}
+}
+`
+
+func ServiceWarnings(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *ServiceWarningsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ServiceWarnings",
+		Query:  ServiceWarnings_Operation,
+		Variables: &__ServiceWarningsInput{
+			Id: id,
+		},
+	}
+
+	data_ = &ServiceWarningsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
 }
 
 // The mutation executed by SetConsoleHost.

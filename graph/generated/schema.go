@@ -3506,6 +3506,8 @@ type Service {
   maintenance: Maintenance
   "Its group; null for a one-off service, and for a replica whose app the key cannot see."
   group: ServiceGroup @backLink
+  "A warning for each of its entries that was also added by hand, and so outlasts failures and maintenance."
+  warnings: [Warning!]!
 }
 
 "A time in which a service is out of the discovery feed and raises no alert. Its checks continue."

@@ -197,8 +197,13 @@ func registrationAddCommand(cli *kit.CLI) *cobra.Command {
 			if in.Annotations, err = readAnnotations(annotations); err != nil {
 				return err
 			}
-			return onEntry(c.Context(), cli,
-				func(ctx context.Context, api *client.Client) (*client.Entry, error) { return api.Register(ctx, in) })
+			return onEntry(c.Context(), cli, func(ctx context.Context, api *client.Client) (*client.Entry, error) {
+				added, err := api.Register(ctx, in)
+				if err == nil && len(added.Owners) > 1 {
+					cli.Notify("warning: a service publishes this entry too; it now stays in the feed when that fails")
+				}
+				return added, err
+			})
 		},
 	}
 	f := c.Flags()

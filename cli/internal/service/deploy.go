@@ -90,7 +90,7 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return d.Origin.ExplainError(err)
 			}
-			volume.PrintInstanceWarnings(c.Context(), cli, api, service.InstanceID)
+			printWarnings(c.Context(), cli, api, service)
 			return finishService(c.Context(), cli, api, service, newWait(d.Wait, Healthy))
 		},
 	}

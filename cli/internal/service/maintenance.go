@@ -74,6 +74,9 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, input model.SetMaintenanc
 	}
 	if !input.End {
 		noteWhatStillServes(cli, result, input.NodeID)
+		for _, service := range result.Services {
+			printEntryWarnings(ctx, cli, api, &service)
+		}
 	}
 	return cli.PrintResult(result, func(w io.Writer) {
 		table := serviceTable(cli)

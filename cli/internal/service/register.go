@@ -71,9 +71,18 @@ func registerService(ctx context.Context, cli *kit.CLI, input model.RegisterServ
 	return finishService(ctx, cli, api, service, newWait(x.Wait, Healthy))
 }
 
-// printWarnings prints those of a service's instance, if it has one.
+// printWarnings prints those of a service, and of its instance if it has one.
 func printWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service) {
+	printEntryWarnings(ctx, cli, api, s)
 	if s.InstanceID != "" {
 		volume.PrintInstanceWarnings(ctx, cli, api, s.InstanceID)
 	}
+}
+
+func printEntryWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, service *client.Service) {
+	if len(service.RegisterWhenStable) == 0 {
+		return
+	}
+	warnings, _ := api.ServiceWarnings(ctx, service.ID) // the change has succeeded in any case
+	volume.PrintWarnings(cli, warnings)
 }

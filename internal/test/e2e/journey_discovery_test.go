@@ -38,6 +38,10 @@ func (j *journey) followPrimary() {
 	j.muster("service", "update", "ledger@"+first, entry+"standby")
 	j.muster("service", "update", "ledger@"+second, entry+"primary")
 	await(second, first)
+	says(j.t, j.muster("why", "ledger"), "2 services are named ledger")
+	says(j.t, j.muster("registration", "add", "prod", "tcp", "ledger", first, "--port", "5432"), "publishes this entry too")
+	says(j.t, j.muster("service", "maintenance", "ledger@"+first), "also added by hand")
+	j.muster("registration", "remove", "prod", "tcp", "ledger", first, "--port", "5432")
 	j.muster("service", "remove", "ledger@"+first)
 	until(j.t, "the shop resolves the primary", func() bool {
 		out, _ := j.try("why", j.shop.web, "--to", "ledger.prod.feed.internal:5432")

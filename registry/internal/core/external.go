@@ -9,8 +9,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// externalsNamed walks the external services that [main/]NAME[@ADDRESS[:PORT]] matches, without removed ones.
-func externalsNamed(v View, given string) iter.Seq[*model.Service] {
+// ExternalsNamed walks the external services that [main/]NAME[@ADDRESS[:PORT]] matches, without removed ones.
+func ExternalsNamed(v View, given string) iter.Seq[*model.Service] {
 	name, endpoint, _ := strings.Cut(strings.TrimPrefix(given, model.DefaultProject+"/"), "@")
 	return state.Where(v.ServicesNamed(name), func(s *model.Service) bool {
 		return s.External != nil && !s.Gone() && naming.SelectsEndpoint(endpoint, s.Address(), s.Port)
@@ -21,7 +21,7 @@ func externalsNamed(v View, given string) iter.Seq[*model.Service] {
 // of that key count. CONFLICT: several match.
 func ResolveExternal(v View, given model.ServiceID, registrar model.KeyID) (model.ServiceID, error) {
 	var choice naming.Choice
-	for s := range externalsNamed(v, string(given)) {
+	for s := range ExternalsNamed(v, string(given)) {
 		if registrar != "" && s.External.Registrar != registrar {
 			continue
 		}

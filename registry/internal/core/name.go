@@ -185,7 +185,7 @@ func (r *Core) targetIDs(name string) ([]string, error) {
 		return nil, err
 	}
 	ids := []string{service, string(instance), string(key)}
-	for s := range externalsNamed(v, name) {
+	for s := range ExternalsNamed(v, name) {
 		ids = append(ids, string(s.ID))
 	}
 	if a := FindApp(v, model.AppID(name)); a != nil {

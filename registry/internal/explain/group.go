@@ -147,13 +147,31 @@ func (e Explainer) Groups(isWanted func(model.GroupKey) bool) map[model.GroupKey
 
 // Group judges one group, which need not exist.
 func (e Explainer) Group(key model.GroupKey) *Group {
-	return e.collectGroup(key, func(*Group) bool { return false })
+	group := e.collectGroup(key, func(*Group) bool { return false })
+	e.judgeGroup(group)
+	return group
 }
 
 // QuickGroup judges one group, but only up to its first working member. So its counts may be too low, and it may be OK
 // instead of WARNING.
 func (e Explainer) QuickGroup(key model.GroupKey) *Group {
-	return e.collectGroup(key, func(group *Group) bool { return group.working > 0 })
+	group := e.collectGroup(key, func(group *Group) bool { return group.working > 0 })
+	e.judgeGroup(group)
+	return group
+}
+
+// reportsOutageOfGroup reports whether a service is the first with a warning in a group that warnings have taken down.
+// That one counts as CRITICAL, so that the outage causes one critical alert.
+func (e Explainer) reportsOutageOfGroup(service *model.Service) bool {
+	key, found := GroupOf(e.View, service)
+	if !found || key.Kind == model.KindApp {
+		return false
+	}
+	isRuledOut := func(group *Group) bool {
+		return group.working > 0 || (group.worst != nil && group.worst.ID != service.ID)
+	}
+	group := e.collectGroup(key, isRuledOut)
+	return group.failing > 0 && !isRuledOut(group)
 }
 
 func (e Explainer) newGroup(key model.GroupKey) *Group {
@@ -185,13 +203,13 @@ func (e Explainer) collectGroup(key model.GroupKey, isEnough func(*Group) bool) 
 			break
 		}
 	}
-	e.judgeGroup(group)
 	return group
 }
 
 func (e Explainer) addMember(group *Group, service *model.Service) {
 	group.Members = append(group.Members, service)
-	severity := e.ServiceVerdict(service).Severity
+	instance := e.View.AnyInstance(service.InstanceID)
+	severity := e.memberVerdict(service, instance, e.View.NodeByUID(state.NodeOf(instance))).Severity
 	if severity == model.SeverityOK && service.External != nil && len(service.Checks) == 0 {
 		group.Counts.Unchecked++
 		return
@@ -241,6 +259,9 @@ func (e Explainer) judgeGroup(group *Group) {
 	switch counts := group.Counts; {
 	case group.failing > 0 && group.working == 0:
 		group.Severity = model.SeverityCritical
+		if counts.Critical == 0 { // see reportsOutageOfGroup
+			group.Counts.Critical, group.Counts.Warning = 1, counts.Warning-1
+		}
 	case counts.Critical+counts.Warning > 0:
 		group.Severity = model.SeverityWarning
 	case counts.OK+counts.Unchecked > 0:

@@ -246,19 +246,6 @@ func (w answer) runs(s *model.Service) {
 	}
 }
 
-// explainManualEntries names the entries of a service that neither a failure nor a maintenance withdraws.
-func (w answer) explainManualEntries(s *model.Service) {
-	for _, entry := range w.Facts.ManualEntries(s) {
-		name := strings.Join([]string{entry.Cluster, entry.Protocol, entry.Service, entry.Address}, " ")
-		command := "muster registration remove " + name
-		if entry.Port != nil {
-			command += fmt.Sprint(" --port ", *entry.Port)
-		}
-		w.because("its entry %s was also added by hand, so it stays in the feed during failures and maintenance", name)
-		w.advise(model.Remedy{Title: "Remove the manual entry", Text: "let the checks decide: %s", Command: command})
-	}
-}
-
 // CheckOutputIntro stands between the status of a check and its output, in a cause.
 const CheckOutputIntro = ", and says:"
 

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/muster-cloud/muster/internal/text/naming"
@@ -70,4 +71,21 @@ func (s *surveyor) external(service *model.Service) {
 		summary.Reason = s.serviceReason(service)
 	}
 	s.Summaries = append(s.Summaries, summary)
+}
+
+// WorstService explains the worst of the external services that a name matches. It returns nil if there is none.
+func (e Explainer) WorstService(named []*model.Service) *model.Why {
+	if len(named) == 0 {
+		return nil
+	}
+	group := &Group{}
+	for _, service := range named {
+		e.addMember(group, service)
+	}
+	why := e.Service(cmp.Or(group.worst, named[0]))
+	if len(named) > 1 {
+		answer{e, why}.because("%d services are named %s, with problems in %d: select one with %[2]s@ADDRESS",
+			len(named), named[0].Name, group.Counts.Critical+group.Counts.Warning)
+	}
+	return why
 }

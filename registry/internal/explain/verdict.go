@@ -120,7 +120,7 @@ func (e Explainer) machineVerdict(i *model.Instance, n *model.Node) model.Verdic
 	return v
 }
 
-// ServiceVerdict judges a service with its instance and node.
+// ServiceVerdict judges a service with its instance, its node and its group.
 func (e Explainer) ServiceVerdict(s *model.Service) model.Verdict {
 	i := e.View.AnyInstance(s.InstanceID)
 	return e.serviceVerdict(s, i, e.View.NodeByUID(state.NodeOf(i)))
@@ -166,7 +166,16 @@ func endedWithInstance(s *model.Service) bool {
 	return s.Status == model.ServicePending && state.ServiceVerdict(s).Severity.IsProblem()
 }
 
-func (e Explainer) serviceVerdict(s *model.Service, i *model.Instance, n *model.Node) model.Verdict {
+func (e Explainer) serviceVerdict(service *model.Service, instance *model.Instance, node *model.Node) model.Verdict {
+	verdict := e.memberVerdict(service, instance, node)
+	if verdict.Severity == model.SeverityWarning && e.reportsOutageOfGroup(service) {
+		verdict.Severity = model.SeverityCritical
+	}
+	return verdict
+}
+
+// memberVerdict judges a service without its group.
+func (e Explainer) memberVerdict(s *model.Service, i *model.Instance, n *model.Node) model.Verdict {
 	v := placedService(s, i, n)
 	switch {
 	case state.IsInMaintenance(s):

@@ -288,6 +288,9 @@ func (d *derivation) followProblem(problem *state.Problem) {
 	}
 	d.addDomains(owner)
 	d.addPresent(d.presentObject(model.KindProject, state.Projects.ID(problem.Project)))
+	if service := d.v.Service(model.ServiceID(problem.SubjectID)); service != nil && service.External != nil {
+		d.followExternalProblem(service)
+	}
 	instance := d.v.AnyInstance(problem.InstanceID)
 	if instance == nil {
 		return
@@ -300,6 +303,17 @@ func (d *derivation) followProblem(problem *state.Problem) {
 		if d.cause.PreviousStatus != "" || d.area.watchedSeverity(d.explainer, object) != ofRecords {
 			d.addPresent(object)
 		}
+	}
+}
+
+// followExternalProblem adds an external service, unless its problem is new and says no more than its record.
+func (d *derivation) followExternalProblem(service *model.Service) {
+	if service.Gone() {
+		return
+	}
+	object := state.PresentService(d.v, service)
+	if d.cause.PreviousStatus != "" || d.area.watchedSeverity(d.explainer, object) != explain.ChangeSeverity(object) {
+		d.addPresent(object)
 	}
 }
 

@@ -69,13 +69,14 @@ func (r *Area) watchedSeverity(explainer explain.Explainer, object *model.Change
 		return verdict.Severity
 	}
 	instance := explain.InstanceOf(explainer.View, object)
+	hasProblem := state.HasProblem(explainer.View, object.ObjectID)
 	switch {
+	case object.Service != nil && hasProblem:
+		return explainer.ServiceVerdict(object.Service).Severity
 	case instance == nil:
 		return explain.PresentSeverity(explainer, object)
-	case !state.HasProblem(explainer.View, object.ObjectID):
+	case !hasProblem:
 		return explain.SeverityOn(explainer.View, object, explainer.View.NodeByUID(instance.NodeUID))
-	case object.Service != nil:
-		return explainer.ServiceVerdict(object.Service).Severity
 	}
 	return explainer.InstanceVerdict(instance).Severity
 }

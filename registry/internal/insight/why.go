@@ -220,6 +220,11 @@ func (r *Area) WhyService(ctx context.Context, service *model.Service) *model.Wh
 	return r.explainer(ctx, false).Service(service)
 }
 
+// ServiceWarnings names the entries of a service that neither a failure nor a maintenance withdraws.
+func (r *Area) ServiceWarnings(ctx context.Context, service *model.Service) []model.Warning {
+	return r.quickExplainer(ctx).ServiceWarnings(service)
+}
+
 // WhyApp explains the state of an app.
 func (r *Area) WhyApp(ctx context.Context, app *model.App) *model.Why {
 	return r.explainer(ctx, false).App(app)
@@ -238,11 +243,7 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 	if why, err := r.explainName(ctx, explainer, given); why != nil || err != nil {
 		return why, err
 	}
-	id, err := core.ResolveExternal(explainer.View, model.ServiceID(given), "")
-	if service := explainer.View.Service(id); service != nil {
-		return explainer.Service(service), nil
-	}
-	return nil, err
+	return explainer.WorstService(slices.Collect(core.ExternalsNamed(explainer.View, given))), nil
 }
 
 // explainName explains what an id or a name means apart from the names of external services, which count last.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
@@ -115,5 +116,46 @@ func TestGroups_AWarningThatEmptiesTheFeedIsAnOutage(t *testing.T) {
 		unpublished := model.UpdateServiceInput{ID: "db", RegisterWhenStable: []model.RegistrationSpec{}}
 		fixture.WantCode(s.t, fixture.ErrOf3(s.UpdateService(fixture.Ctx, unpublished)), "")
 		s.wantGroups(fixture.Ctx, "service/main/db WARNING 0/1 uptime")
+	})
+}
+
+func TestGroups_AnOutageByWarningsIsOneCriticalProblem(t *testing.T) {
+	withUptime(t, func(s *uptimeSite) {
+		s.addDatabase(1)
+		s.addDatabase(2)
+		board := newBoard(s.t, s.Server, model.HealthFilter{})
+		wantCritical := func(want int) {
+			s.t.Helper()
+			s.Advance(5 * time.Minute)
+			board.wantAgreement()
+			problems := 0
+			for service := range s.View().Services() {
+				if state.HasCriticalProblem(s.View(), string(service.ID)) {
+					problems++
+				}
+			}
+			fixture.Equal(s.t, "the critical problems", want, problems)
+			group := groupsOf(s.t, fixture.Ctx, s.Server, model.ServiceGroupFilter{})[0]
+			fixture.Equal(s.t, "the critical members", want, group.Counts.Critical)
+		}
+		s.report(1, model.CheckWarning)
+		wantCritical(0)
+		s.report(2, model.CheckWarning)
+		wantCritical(1)
+		s.report(2, model.CheckOK)
+		wantCritical(0)
+	})
+}
+
+func TestWhy_ANameOfSeveralExternalServicesMeansTheWorst(t *testing.T) {
+	withUptime(t, func(s *uptimeSite) {
+		s.addDatabase(1)
+		s.addDatabase(2)
+		s.report(2, model.CheckCritical)
+		why, err := s.Why(fixture.Ctx, "db", false)
+		fixture.WantCode(s.t, err, "")
+		fixture.Equal(s.t, "the subject", "svc-2", why.ID)
+		fixture.Equal(s.t, "the last cause", "2 services are named db, with problems in 1: select one with db@ADDRESS",
+			why.Because[len(why.Because)-1])
 	})
 }

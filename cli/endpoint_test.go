@@ -160,8 +160,12 @@ func TestKey_GoesToItsServerAlone(t *testing.T) {
 			if code != 0 || gotHere != c.here || gotThere != c.there {
 				t.Errorf("it ended with %d, said %q, and presented %q here and %q there", code, said, gotHere, gotThere)
 			}
-			if len(said) > 0 {
-				t.Errorf("it said %q", said)
+			warning := ""
+			if name == "MUSTER_KEY over --key-file" {
+				warning = "muster: warning: --key-file is ignored, because MUSTER_KEY is set\n"
+			}
+			if said != warning {
+				t.Errorf("it said %q, want %q", said, warning)
 			}
 		})
 	}

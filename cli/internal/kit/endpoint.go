@@ -208,6 +208,9 @@ func (t *Endpoint) useLocalServer(s local.Server) *LocalServer {
 
 func (cli *CLI) findKey(t *Endpoint, context *SavedContext) error {
 	if text, _ := cli.Std.LookupEnv(keyVariable); text != "" {
+		if cli.keyFileGiven && cli.keyFile != "" {
+			cli.Notify("warning: --key-file is ignored, because %s is set", keyVariable)
+		}
 		return t.useKey(text, keyVariable)
 	}
 	if cli.keyFile != "" {

@@ -19,7 +19,7 @@ import (
 
 const everything = "everything"
 
-const silenceLong = `Hold back messages about new problems of an app, a job, a project or a node, or those for
+const silenceLong = `Hold back messages about new problems of an app, service, job, project or node, or those for
 one target. Without a name, hold back all. A problem that outlasts the silence is sent
 then. All-clears and heartbeats continue.`
 

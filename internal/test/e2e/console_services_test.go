@@ -3,6 +3,8 @@ package e2e_test
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -39,6 +41,7 @@ func TestConsole_Services(t *testing.T) {
 	stopShop()
 	s.seeOutage()
 	s.maintain()
+	s.lookAsViewer()
 	s.showMarkup()
 	s.b.await(`window.neverReloaded`)
 	s.inspectPlayground()
@@ -139,6 +142,12 @@ func (s servicePages) maintain() {
 	b.inspect("maintenance")
 	b.press("Start maintenance")
 	b.shows(state("Maintenance"))
+	s.muster("service", "maintenance", "shop", "--reason", "new disk, late")
+	b.shows("main", "new disk, late")
+	b.press("Maintenance")
+	b.await(`document.querySelector("[name=duration]")?.value === ""`)
+	b.press("Save")
+	b.lacks("[name=duration]")
 	b.shows("main", "new disk", "It has no entry: it is in maintenance")
 	b.shows("[aria-label=outages]", "was critical")
 	s.serveShop()
@@ -238,4 +247,25 @@ func (s servicePages) browseManyGroups() {
 	b.await(`document.querySelectorAll("tbody tr").length === 10`)
 	b.press("1 down")
 	b.shows("main", "Nothing matches the filter")
+}
+
+func (s servicePages) lookAsViewer() {
+	s.muster("service", "register", "wiki-of-the-team", "--address", "127.0.0.1", "--port", "8082")
+	s.muster("alert", "silence", "wiki-of-the-team", "--for", "1h")
+	created := s.muster("key", "create", "reader", "--role", "viewer")
+	adminKey := os.Getenv("MUSTER_KEY")
+	s.t.Setenv("MUSTER_KEY", regexp.MustCompile(`muster_\S+`).FindString(created))
+	s.b = newBrowser(s.t)
+	s.signIn("console")
+	s.t.Setenv("MUSTER_KEY", adminKey)
+	s.b.press("Services")
+	s.b.section("List")
+	s.b.press("wiki-of-the-team")
+	s.b.shows("main", "always counts as healthy")
+	if actions := s.b.text("main"); strings.Contains(actions, "Remove") {
+		s.t.Errorf("a VIEWER is offered Remove: %s", actions)
+	}
+	s.b.visit("alerts")
+	s.b.shows("main td", "wiki-of-the-team")
+	s.muster("service", "remove", "wiki-of-the-team")
 }

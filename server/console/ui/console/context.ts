@@ -27,13 +27,17 @@ export function useCluster(): Cluster {
 
 const ranks = ['VIEWER', 'OPERATOR', 'ADMIN'];
 
+// rankFor returns the lowest rank with an access level. An OPERATOR may do what a NODE or a REGISTRAR may.
+function rankFor(access: string): number {
+  return ranks.indexOf(ranks.find((role) => access.endsWith(role)) ?? 'OPERATOR');
+}
+
 // useMay reports whether the session has a role. With `whole`, it must not be limited to some nodes either.
 // The key of a project counts as an OPERATOR, unless the text of an operation is given that is closed to it.
 export function useMay(role: string, whole = false, operation?: string): boolean {
   const { session } = useConsole().client;
   if (session.deployer) return role !== 'ADMIN' && (!operation || isOpenTo(session, operation));
-  const needed = role.replace('NODE_OR_', ''); // no node has a session
-  return ranks.indexOf(session.role) >= ranks.indexOf(needed) && !(whole && session.nodes.length > 0);
+  return ranks.indexOf(session.role) >= rankFor(role) && !(whole && session.nodes.length > 0);
 }
 
 // isOpenTo reports false if the session is for one project, and the server would refuse it an operation.

@@ -115,7 +115,7 @@ export function SilenceDialog({ subject }: { subject?: string }): ReactNode {
           autoFocus
           defaultValue={subject}
           placeholder="Everything"
-          hint="An app, project, node or target."
+          hint="An app, service, job, project, node or target."
         />
         <Input label="Duration" name="duration" required defaultValue="1h" hint="Such as 30m, 8h or 2d." />
       </div>

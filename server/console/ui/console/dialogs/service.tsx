@@ -211,6 +211,7 @@ function Settings(form: Form): ReactNode {
 export function MaintenanceDialog({ of }: { of: Service }): ReactNode {
   const { client, say } = useConsole();
   const { maintenance } = of;
+  const isOpenEnded = maintenance && !maintenance.until;
   const submit = async (form: FormData): Promise<undefined> => {
     const input = { serviceId: of.id, reason: textOf(form, 'reason'), duration: textOf(form, 'duration') || undefined };
     await client.run(api.SetMaintenance, { input });
@@ -232,7 +233,7 @@ export function MaintenanceDialog({ of }: { of: Service }): ReactNode {
         <Input
           label="Ends after"
           name="duration"
-          defaultValue="1h"
+          defaultValue={isOpenEnded ? '' : '1h'}
           placeholder="Never"
           hint="Such as 30m. Empty: when you end it."
         />

@@ -19,7 +19,7 @@ import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Card, Empty } from '../parts/card';
 import { Page, Trouble } from '../parts/page';
-import { AppLinks, brief, Buttons, None, Note, pollEvery, Subject, Totals } from '../parts/resource';
+import { AppLinks, NameOf, brief, Buttons, None, Note, pollEvery, Subject, Totals } from '../parts/resource';
 import { State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
@@ -112,9 +112,9 @@ function Lists({ alerts, alertCount, targets, silences }: Alerting): ReactNode {
 function AlertSubject({ subject }: { subject: string }): ReactNode {
   const [, kind, name = ''] = /^(\w+)\/(.+)$/.exec(subject) ?? [];
   if (kind === 'app') return <AppLinks names={[name]} />;
-  const page = { node: 'nodes', instance: 'instances', service: 'services', job: 'jobs', project: 'projects' }[
-    kind ?? ''
-  ];
+  if (kind === 'service') return <NameOf kind="SERVICE" id={name} />;
+  if (kind === 'instance') return <NameOf kind="INSTANCE" id={name} />;
+  const page = { node: 'nodes', job: 'jobs', project: 'projects' }[kind ?? ''];
   return page ? <a href={href(page, name)}>{name}</a> : subject || 'Everything';
 }
 

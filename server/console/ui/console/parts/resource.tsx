@@ -108,7 +108,6 @@ export const Buttons = ({ children }: { children: ReactNode }): ReactNode => (
 
 // AppLinks links to the first few of some apps, given as [PROJECT/]NAME, and jobs, given as job:[PROJECT/]NAME.
 export function AppLinks({ names }: { names: string[] }): ReactNode {
-  const apps = useCluster().all('APP');
   if (names.length === 0) return <None text="Nothing" />;
   return (
     <div className="res-list">
@@ -118,7 +117,7 @@ export function AppLinks({ names }: { names: string[] }): ReactNode {
             Job {name.slice(4)}
           </a>
         ) : (
-          <Name key={name} kind="APP" id={apps.find((app) => app.name === name)?.id ?? ''} name={name} />
+          <AppOrService key={name} name={name} />
         ),
       )}
       {names.length > 4 && <None text={`and ${names.length - 4} more`} />}
@@ -210,4 +209,15 @@ export function download(name: string, text: string): void {
   });
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}
+
+function AppOrService({ name }: { name: string }): ReactNode {
+  const cluster = useCluster();
+  if (cluster.lines.SERVICE.get(name)) return <NameOf kind="SERVICE" id={name} />;
+  return <Name kind="APP" id={cluster.all('APP').find((app) => app.name === name)?.id ?? ''} name={name} />;
+}
+
+// NameOf links to an object by its name, or by its id if it is gone.
+export function NameOf({ kind, id }: { kind: 'INSTANCE' | 'SERVICE'; id: string }): ReactNode {
+  return <Name kind={kind} id={id} name={useCluster().lines[kind].get(id)?.name} />;
 }

@@ -183,6 +183,9 @@ func (l *laptopSite) follow(heading string, wants ...string) string {
 	script := l.nextBlock(heading)
 	out := l.asUser(script, wants...)
 	l.t.Logf("%s\n%s", script, out)
+	if strings.Contains(script, "reload ssh") { // sshd does not listen for a moment, and a reader is slower than that
+		l.asUser("await ssh root@203.0.113.7 true")
+	}
 	return out
 }
 

@@ -83,3 +83,14 @@ func TestInstanceStart_WarnsAboutUnknownMounts(t *testing.T) {
 		}
 	}
 }
+
+func TestInstanceRescue_WarnsAboutUnknownMounts(t *testing.T) {
+	code, _, said := answers(t, map[string]string{
+		"InstanceByID":     `{"instance": {"id": "i-7", "reasonCode": "MOUNTS_UNKNOWN"}}`,
+		"RescueInstance":   `{"restartInstance": {"instance": {"id": "i-7", "status": "PROVISIONING"}}}`,
+		"InstanceWarnings": `{"instance": {"warnings": []}}`,
+	}, "instance", "rescue", "i-7")
+	if code != 0 || !strings.Contains(said, "may be outdated") {
+		t.Errorf("it ended with %d and said %q", code, said)
+	}
+}

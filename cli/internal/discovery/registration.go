@@ -200,7 +200,8 @@ func registrationAddCommand(cli *kit.CLI) *cobra.Command {
 			return onEntry(c.Context(), cli, func(ctx context.Context, api *client.Client) (*client.Entry, error) {
 				added, err := api.Register(ctx, in)
 				if err == nil && len(added.Owners) > 1 {
-					cli.Notify("warning: a service publishes this entry too; it now stays in the feed when that fails")
+					cli.Notify("warning: a service publishes this entry too; it now stays in the feed when that fails. " +
+						"To undo this, run muster registration remove")
 				}
 				return added, err
 			})

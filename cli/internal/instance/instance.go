@@ -44,7 +44,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		}),
 		verbCommand(cli, verb{
 			use: "rescue", short: "Restart an instance once without its init, command and services", goal: Running,
-			call: (*client.Client).RescueInstance,
+			call: withMountWarnings(cli, (*client.Client).RescueInstance),
 		}),
 		volume.InstanceBackupCommand(cli), volume.InstanceRestoreCommand(cli), cloneCommand(cli),
 		moveCommand(cli), recoverCommand(cli),

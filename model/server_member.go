@@ -17,6 +17,8 @@ type Server struct {
 	LacksBackups bool `json:"-"`
 	// HasOlderFormat reports that it cannot read what the leader stores. It is not in the API.
 	HasOlderFormat bool `json:"-"`
+	// Format is the newest migration of its database, or 0 if that is unknown. It is not in the API.
+	Format int64 `json:"-"`
 }
 
 // ServerRole is the part that a server plays.

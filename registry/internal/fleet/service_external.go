@@ -208,13 +208,7 @@ func (r *Area) requireExternalSupport() error {
 	if r.NewChecker == nil {
 		return model.Errorf(model.Conflict, "this server runs no checks: register the service in an instance")
 	}
-	for _, server := range r.ListServers() {
-		if server.HasOlderFormat {
-			return model.Errorf(model.Conflict,
-				"the server %s could not store an external service: upgrade it", server.Name)
-		}
-	}
-	return nil
+	return r.RequireFormat(core.FormatExternalServices, "an external service")
 }
 
 // checkExternalLimits returns LIMIT if the server would have too much to check with a new or changed service.

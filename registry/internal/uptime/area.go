@@ -3,7 +3,6 @@ package uptime
 import (
 	"context"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -168,8 +167,7 @@ func (r *Area) save(ctx context.Context) error {
 		r.markedAt = ledger.now
 		return r.store.MarkObserved(ctx, ledger.now.time())
 	}
-	lacksTable := func(server *model.Server) bool { return server.HasOlderFormat }
-	if r.core.Servers != nil && slices.ContainsFunc(r.core.Servers.List(), lacksTable) {
+	if r.core.ServerBelow(core.FormatUptime) != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveWithin)

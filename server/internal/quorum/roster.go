@@ -26,6 +26,7 @@ func (r *Leadership) Servers() []*model.Server {
 			Name: s.ID.Name(), Address: s.Address, Role: model.ServerFollower, Status: model.ServerCurrent,
 			Version: s.status.Version, Votes: s.Votes, Problems: r.problemsOf(s),
 		}
+		one.Format = s.status.Format
 		one.HasOlderFormat = s.status.Format != 0 && s.status.Format < r.g.Database.Format()
 		if problem := describeDivergence(s, members); problem != "" {
 			one.Problems = append(one.Problems, problem)

@@ -8,6 +8,7 @@ func downloadingTests() []string {
 		"TestPackages_OwnVersion", "TestPackages_RPM", "TestPackages_Version",
 		"TestUpgrade", "TestUpgrade_FromFirstRelease", "TestUpgrade_FromSecondRelease", "TestUpgrade_ThreeServers",
 		"TestUpgrade_AgentsFirst", "TestUpgrade_FromThirdRelease", "TestUpgrade_FromFourthRelease",
-		"TestUpgrade_FromFifthRelease", "TestUpgrade_FromSixthRelease", "TestNesting_Docker",
+		"TestUpgrade_FromFifthRelease", "TestUpgrade_FromSixthRelease", "TestUpgrade_FromSeventhRelease",
+		"TestNesting_Docker",
 	}
 }

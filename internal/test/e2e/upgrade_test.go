@@ -31,6 +31,9 @@ const fifthRelease = "772964c"
 // sixthRelease has neither clones nor verdicts.
 const sixthRelease = "7cbf217"
 
+// seventhRelease has no external services.
+const seventhRelease = "0892b60"
+
 // lastRelease stands for the commit of the baseline of internal/test/compat.
 const lastRelease = ""
 
@@ -56,6 +59,13 @@ type upgrade struct {
 func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease, "server first") }
 
 func TestUpgrade_AgentsFirst(t *testing.T) { upgradeWithProject(t, lastRelease, "agents first") }
+
+// TestUpgrade_FromSeventhRelease skips the later releases, in both orders.
+func TestUpgrade_FromSeventhRelease(t *testing.T) {
+	for _, order := range []string{"agents first", "server first"} {
+		t.Run(order, func(t *testing.T) { upgradeWithProject(t, seventhRelease, order) })
+	}
+}
 
 // TestUpgrade_FromSixthRelease skips the later releases, in both orders.
 func TestUpgrade_FromSixthRelease(t *testing.T) {

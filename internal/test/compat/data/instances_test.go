@@ -81,7 +81,8 @@ func TestBackup_OfAVolumeThatIsARoot(t *testing.T) {
 
 // TestServer_CloneAndCommonVolume finds a clone with its own data, and a volume that two instances mount.
 func TestServer_CloneAndCommonVolume(t *testing.T) {
-	since(t, withClone, func(t *testing.T, r release) {
+	t.Run(string(withClone), func(t *testing.T) {
+		r := withClone // later data sets do not build on it
 		o := openServer(t, r)
 		instances := map[string]any{}
 		for name, want := range map[string]string{

@@ -71,6 +71,7 @@ func cloneMounts(v View, original, clone *model.Instance) {
 			names[m.Name] = clonedVolumeName(original, clone, m.Name)
 		}
 		m.Name = names[m.Name]
+		m.Shared = false // otherwise the copy would keep the ssh keys of the original
 		clone.Volumes = append(clone.Volumes, m)
 	}
 	for _, device := range devicesOf(state.LiveServicesOf(v, original.ID)) {

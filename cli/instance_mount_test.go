@@ -42,3 +42,14 @@ func TestInstance_AsksBeforeItMountsTheVolumeOfAnother(t *testing.T) {
 		}
 	}
 }
+
+func TestInstanceUpdate_NamesANewVolume(t *testing.T) {
+	code, _, said := answers(t, map[string]string{
+		"UpdateInstance":   `{"updateInstance": {"instance": {"id": "i-7", "node": {"id": "a"}}}}`,
+		"ListVolumes":      `{"volumes": {"edges": [{"node": {"name": "data"}}], "pageInfo": {}}}`,
+		"InstanceWarnings": `{"instance": {"warnings": []}}`,
+	}, "instance", "update", "i-7", "-v", "data:/srv", "-v", "hmoe:/home", "-v", "/srv:/mnt")
+	if want := "  volume hmoe at /home: new and empty\n"; code != 0 || said != want {
+		t.Errorf("it ended with %d and said %q, want %q", code, said, want)
+	}
+}

@@ -25,6 +25,8 @@ type InstanceRoot struct {
 	// Identity is the ID of its MachineIdentity. It is empty if a release before 0.8.0 has launched the instance, or if
 	// the server has found it on a node.
 	Identity string `json:"identity,omitempty"`
+	// MountsUnknown is read with Instance.HasUnknownMounts.
+	MountsUnknown bool `json:"mountsUnknown,omitempty"`
 }
 
 // Cloning has what the server needs to complete a clone. It is not part of the API.
@@ -52,6 +54,9 @@ func (i *Instance) NeedsImage() bool { return i.Root == nil || i.Root.Fill }
 
 // Resumes reports whether a restore, move or recovery has stopped the instance, and will start it again.
 func (i *Instance) Resumes() bool { return i.Root != nil && i.Root.Resume }
+
+// HasUnknownMounts reports whether a restored server could not verify the mounts. Only a person starts such an instance.
+func (i *Instance) HasUnknownMounts() bool { return i.Root != nil && i.Root.MountsUnknown }
 
 // SplitRoot returns the root volume among the mounts of an instance, or "", and the other mounts.
 func SplitRoot(mounts []VolumeMount) (root string, others []VolumeMount) {

@@ -186,8 +186,12 @@ func (a *App) SetReason(r Reason) {
 	}
 }
 
-// ReasonCode returns the code of StatusReason.
+// ReasonCode returns the code of StatusReason, or BecauseMountsUnknown for as long as that keeps the instance down.
 func (i *Instance) ReasonCode() ReasonCode {
+	isDown := i.Status == Stopped || i.Status == Failed
+	if isDown && i.HasUnknownMounts() {
+		return BecauseMountsUnknown
+	}
 	return i.StoredCode.reason(i.StatusReason, parseProcessReason).Code
 }
 

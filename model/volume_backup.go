@@ -212,6 +212,9 @@ type KeptVolume struct {
 	Node NodeID `json:"node"`
 	// LeftBy is OperationMove, OperationRecovery, or empty for anything else. It is not part of the API.
 	LeftBy OperationKind `json:"leftBy,omitempty"`
+	// VolumeID and ContinuedBy mean the same as in VolumeBackup. They are not part of the API.
+	VolumeID    string `json:"volumeId,omitempty"`
+	ContinuedBy string `json:"continuedBy,omitempty"`
 }
 
 // Verification is the result of a test restore.

@@ -11,6 +11,10 @@ const FeatureVolumeKeys = "volume-keys"
 const (
 	// WarnVolumeMoments: the volumes of an instance have data from different times.
 	WarnVolumeMoments = "VOLUME_MOMENTS"
+	// WarnVolumeTakenOver: an instance becomes the owner of another instance's volume.
+	WarnVolumeTakenOver = "VOLUME_TAKEN_OVER"
+	// WarnMountsUnknown: a restored server could not verify the mounts of an instance.
+	WarnMountsUnknown = "MOUNTS_UNKNOWN"
 )
 
 // IfSameInstanceField is the field of the CONFLICT with which IfSameInstance refuses a restore.
@@ -36,6 +40,21 @@ type VolumeOrigin struct {
 	TakenOverBy MachineIdentity `json:"takenOverBy,omitzero"`
 	// IsImport reports that the data is from a tar file. At is then the time of the import.
 	IsImport bool `json:"isImport,omitempty"`
+	// KeysDigest identifies the last known ssh keys in the volume, together with their instance; empty: unknown.
+	KeysDigest string `json:"keysDigest,omitempty"`
+	// Takeover is the last change of its owner. Like KeysDigest, it outlasts restores and imports.
+	Takeover VolumeTakeover `json:"takeover,omitzero"`
+}
+
+// VolumeTakeover records that a persistent instance has become the owner of another's volume. It is not part of the API.
+type VolumeTakeover struct {
+	From MachineIdentity `json:"from"`
+	At   time.Time       `json:"at"`
+	// SameKeysAs is the instance whose ssh keys the volume had, if the new owner has the same ones.
+	SameKeysAs MachineIdentity `json:"sameKeysAs,omitzero"`
+	// Instance and Generation identify the first start of the new owner with the volume.
+	Instance   InstanceID `json:"instance"`
+	Generation int64      `json:"generation"`
 }
 
 // MismatchedMount is a volume that had data of another moment than the root when its instance was launched. It is not
@@ -50,5 +69,5 @@ type MismatchedMount struct {
 type PlanMountsInput struct {
 	Volumes    []VolumeMount `json:"volumes"`
 	Name       string        `json:"name,omitzero"`       // of the instance
-	RootVolume string        `json:"rootVolume,omitzero"` // its existing root; empty: none
+	RootVolume string        `json:"rootVolume,omitzero"` // need not exist yet; empty: it is not persistent
 }

@@ -224,7 +224,7 @@ func Open(ctx context.Context, deps Deps, opts Options) (*Registry, error) {
 	if err := r.backups.LoadKey(ctx); err != nil {
 		return nil, fmt.Errorf("load the key of volume backups: %w", err)
 	}
-	if err := r.core.Commits.CommitNow(ctx, core.SystemActor, volumes.UpgradeOwners); err != nil {
+	if err := r.core.Commits.CommitNow(ctx, core.SystemActor, volumes.Upgrade); err != nil {
 		return nil, fmt.Errorf("record the owners of volumes: %w", err)
 	}
 	r.heartbeats.LoadNodes()

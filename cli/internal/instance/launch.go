@@ -14,7 +14,6 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/spec"
-	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
@@ -74,9 +73,9 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if !l.yes && !input.IfMissing {
-				mounts := model.PlanMountsInput{Volumes: input.Volumes, Name: input.Name, RootVolume: input.RootVolume}
-				if err := confirmMounts(c.Context(), cli, api, mounts); err != nil {
+			planned := planLaunchMounts(c.Context(), api, input)
+			if !l.yes {
+				if err := confirmMounts(c.Context(), cli, planned); err != nil {
 					return err
 				}
 			}
@@ -89,7 +88,7 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 			noteKeptLogins(cli, input)
 			warnOfDuplicateName(c.Context(), cli, api, instance.ID, input.Name)
 			if len(instance.Volumes)+len(input.Hosts) > 0 {
-				volume.PrintInstanceWarnings(c.Context(), cli, api, instance.ID)
+				printLaunchWarnings(c.Context(), cli, api, instance.ID, planned)
 			}
 			noteMissingSystemd(c.Context(), cli, api, input)
 			booted, err := awaitAndPrint(c.Context(), cli, api, instance, newWait(l.wait, Running))

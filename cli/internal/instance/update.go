@@ -131,6 +131,7 @@ func updateCommand(cli *kit.CLI) *cobra.Command {
 			if in.Nesting != nil && i.Status == model.Running {
 				cli.Notify("a change of --nesting applies after muster instance restart %s", args[0])
 			}
+			noteNewVolumes(c.Context(), cli, api, i, in.Volumes)
 			volume.PrintInstanceWarnings(c.Context(), cli, api, i.ID)
 			return printWithDomains(cli, i, domains, printSettings)
 		},

@@ -108,6 +108,7 @@ func describeDataMove(ctx context.Context, api *client.Client, m model.ProjectMo
 	if m.Instance != "" {
 		if i, err := api.Instance(ctx, m.Instance); err == nil {
 			name, isStopped = "instance "+i.Name, i.Status == model.Stopped && !i.Resumes
+			isStopped = isStopped || i.ReasonCode == model.BecauseMountsUnknown
 		}
 	}
 	if m.Status == model.MoveFailed {

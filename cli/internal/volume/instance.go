@@ -63,7 +63,7 @@ func backUpInstance(ctx context.Context, cli *kit.CLI, name string, detach bool)
 
 const instanceRestoreLong = `Return a persistent instance to a backup, and wait until it runs again. It stops only after
 the download. The replaced volumes are renamed and kept. A volume stays as it is, and is
-named, if it is shared, is detached, or has no backup of that moment.`
+named, if it is shared, is detached, was taken over since, or has no backup of that moment.`
 
 // InstanceRestoreCommand returns `muster instance restore`.
 func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {
@@ -123,7 +123,8 @@ func AwaitResume(ctx context.Context, api *client.Client, id model.InstanceID) (
 	if err != nil {
 		return nil, err
 	}
-	if isStarting(i) || i.Resumes || i.Status == model.Failed {
+	hasFailed := i.Status == model.Failed && i.ReasonCode != model.BecauseMountsUnknown // that one was not started
+	if isStarting(i) || i.Resumes || hasFailed {
 		return i, &exit.WaitError{Text: fmt.Sprintf("%s has its restored data, but is %s: see muster why %s",
 			i.Name, i.Status, i.ID)}
 	}

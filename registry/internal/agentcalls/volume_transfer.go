@@ -30,7 +30,10 @@ func (r *Area) TransferVolume(ctx context.Context, session string, t model.Volum
 	if t.Job != "" {
 		audited = "import by " + t.Job
 	}
-	t.Provenance = volumes.ProvenanceOfExport(r.View(), t.Volume)
+	t.Provenance = ""
+	if !t.Kept { // the files that fills have replaced are no copy of the volume
+		t.Provenance = volumes.ProvenanceOfExport(r.View(), t.Volume)
+	}
 	request := model.ExecRequest{Session: session, Command: []string{}, Transfer: &t}
 	return r.inviteAgent(ctx, n.UID, t.Volume, request, audited)
 }

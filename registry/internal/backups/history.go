@@ -88,30 +88,57 @@ func isNewVolume(backups []model.VolumeBackup, id string) bool {
 	return id != "" && !slices.ContainsFunc(backups, func(b model.VolumeBackup) bool { return dataID(b) == id })
 }
 
-// continueBackups passes the backups of a volume on to its replacement after a restore or a move. The replacement has a
-// new id: call it before the record gets that id.
-func continueBackups(v View, w *Writes, j *model.VolumeJob, o model.JobVolume) {
+// continueBackups passes the backups of a volume on to its replacement after a restore, a move, or the import of one of
+// its kept copies. replaced is the id that the volume had before.
+func continueBackups(v View, w *Writes, j *model.VolumeJob, o model.JobVolume, replaced string) {
 	id := v.NodeByUID(j.NodeUID).VolumeIdentity(o.Temporary).Found
-	if o.As != o.Name || id == "" || j.Kind == model.ImportJob {
+	if o.As != o.Name || id == "" {
 		return
 	}
 	volumes.ChangeRecord(v, w, o.Name, "its backups belong to the new volume", func(record *model.VolumeRecord) {
-		source := record.VolumeID
-		restored := slices.IndexFunc(record.Backups, func(b model.VolumeBackup) bool { return b.ID == o.Backup })
-		if restored >= 0 {
-			source = dataID(record.Backups[restored])
+		source, isChosen := replaced, false
+		if k := slices.IndexFunc(record.Backups, func(b model.VolumeBackup) bool { return b.ID == o.Backup }); k >= 0 {
+			source, isChosen = dataID(record.Backups[k]), true
 		}
-		record.Backups = slices.Clone(record.Backups)
-		for k := range record.Backups {
-			b := &record.Backups[k]
-			if restored >= 0 {
+		if j.Kind == model.ImportJob {
+			source = dataIDOfCopy(record, volumes.ImportedCopyID(o))
+			if source == "" {
+				return
+			}
+			isChosen = !isNewVolume(record.Backups, source)
+		}
+		record.Backups = core.Edited(record.Backups, func(b *model.VolumeBackup) {
+			if isChosen {
 				b.Former, b.Undecided = dataID(*b) != source, false
 			}
 			if dataID(*b) == source {
 				b.ContinuedBy = id
 			}
-		}
+		})
+		record.Kept = core.Edited(record.Kept, func(kept *model.KeptVolume) {
+			if kept.VolumeID != "" && cmp.Or(kept.ContinuedBy, kept.VolumeID) == source {
+				kept.ContinuedBy = id
+			}
+		})
 	})
+}
+
+// dataIDOfCopy returns the id of the last volume with the history of a kept copy, or "" if that is not of this record.
+func dataIDOfCopy(record *model.VolumeRecord, id string) string {
+	if id == "" {
+		return ""
+	}
+	for _, b := range record.Backups {
+		if b.VolumeID == id || b.ContinuedBy == id {
+			return dataID(b)
+		}
+	}
+	for _, kept := range record.Kept { // it was replaced before its first backup
+		if kept.VolumeID == id {
+			return cmp.Or(kept.ContinuedBy, id)
+		}
+	}
+	return ""
 }
 
 // protectedBackups returns the ids of the backups that must outlast the next backup of a volume: the verified one, and

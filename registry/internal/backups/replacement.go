@@ -119,14 +119,15 @@ func (r Jobs) Install(v View, w *Writes, j *model.VolumeJob) {
 	j.Task, j.StatusReason = model.RenameTask, "putting the volume in place"
 	w.VolumeJob(j, j.StatusReason)
 	for _, o := range j.Volumes {
-		w.Then(func(v View, w *Writes) error {
-			continueBackups(v, w, j, o)
-			return nil
-		})
+		replaced := core.ValueOrZero(v.VolumeRecord(o.As)).VolumeID
 		if getsNewName(v, j, o) { // not at the request, because the key of a project cannot write the cluster's settings
 			w.Then(func(v View, w *Writes) error { return setUnused(v, w, o.As, true) })
 		}
 		r.setHome(v, w, o, j.NodeUID, j.Kind)
+		w.Then(func(v View, w *Writes) error {
+			continueBackups(v, w, j, o, replaced)
+			return nil
+		})
 		volumes.NoteOrigin(w, j, o, state.Stamp(r.Opts.Now()))
 	}
 }
@@ -177,7 +178,7 @@ func (r *Area) setHome(v View, w *Writes, o model.JobVolume, home model.NodeUID,
 		mayHaveData := !found.Empty || n.UID == home
 		renames := mayHaveData && n.HasVolume(o.As) && !claims.IsSetAside(v, n.UID, o.As)
 		if renames {
-			kept = append(kept, model.KeptVolume{Name: o.KeptAs, Node: n.ID, LeftBy: leftBy(n, kind)})
+			kept = append(kept, model.KeptVolume{Name: o.KeptAs, Node: n.ID, LeftBy: leftBy(n, kind), VolumeID: found.ID})
 		}
 		if n.UID == home {
 			id = n.VolumeIdentity(o.Temporary).Found

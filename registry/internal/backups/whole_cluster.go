@@ -76,7 +76,10 @@ func RestoredFrom(v View, name string) string {
 	var id string
 	var revision int64
 	for j := range v.VolumeJobs() {
-		if j.Kind != model.RestoreJob || j.Status == model.JobFailed || j.Revision < revision {
+		isImported := j.Kind == model.ImportJob && j.Status == model.JobSucceeded // it may take a restore back
+		isRestored := j.Kind == model.RestoreJob && j.Status != model.JobFailed
+		isOrigin := isImported || isRestored
+		if !isOrigin || j.Revision < revision {
 			continue
 		}
 		for _, o := range j.Volumes {

@@ -14,8 +14,12 @@ func NeedsReplica(a *model.App, number int) bool {
 	return a.Desired == model.WantRunning && a.TargetRelease > 0 && number <= a.Replicas && !a.HasCompleted()
 }
 
-// ShouldRun reports whether a persistent instance starts after an operation: nobody has stopped it or powered it off.
+// ShouldRun reports whether a persistent instance starts after an operation: nobody has stopped it or powered it off,
+// and its mounts are known.
 func ShouldRun(i *model.Instance) bool {
+	if i.HasUnknownMounts() {
+		return false
+	}
 	if i.Resumes() {
 		return true
 	}

@@ -50,6 +50,9 @@ func momentCautions(v View, o outcome, root string) (sentences []string) {
 	if instance == nil || instance.Root.Volume != root {
 		return nil
 	}
+	for _, warning := range volumes.UnknownMountsWarnings(instance) {
+		sentences = append(sentences, warning.Message)
+	}
 	for _, name := range volumes.NamesOf(instance.Volumes) {
 		if other, isRestored := o.Restored[name]; isRestored && !other.At.Equal(backup.At) {
 			sentences = append(sentences, fmt.Sprintf("the volume %s has the data of %s, and %s that of %s",

@@ -253,6 +253,10 @@ func (w answer) ended(i *model.Instance) {
 		Title: "Start " + i.Name, Text: "start it: %s",
 		Command: "muster instance start " + string(i.ID), Mutation: Mutation("startInstance", "id", i.ID),
 	}
+	if i.HasUnknownMounts() {
+		w.adviseCheckOfMounts(i, start)
+		return
+	}
 	if i.Desired == model.WantStopped && i.Status == model.Stopped {
 		w.advise(start)
 		return
@@ -266,6 +270,23 @@ func (w answer) ended(i *model.Instance) {
 	if i.Status == model.Failed && w.Kind == model.KindInstance {
 		w.terminate(i, "or delete it with its disk: %s")
 	}
+}
+
+// adviseCheckOfMounts offers a start only with a confirmation.
+func (w answer) adviseCheckOfMounts(i *model.Instance, start model.Remedy) {
+	w.advise(model.Remedy{
+		Title:   "Check its mounts",
+		Text:    "compare its mounts with the volumes that exist, and correct them with muster instance update: %s",
+		Command: "muster volume list",
+	})
+	var mounts []string
+	for _, m := range i.Volumes {
+		mounts = append(mounts, m.FlagValue())
+	}
+	start.Text = "if they are right, start it: %s"
+	start.Affects = "instance " + i.Name + " starts with the mounts of the server's backup, which may be outdated: " +
+		some(mounts)
+	w.advise(start)
 }
 
 func (w answer) output(text, id string) {

@@ -67,6 +67,9 @@ func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInp
 		if err := catalog.SealFirstBoot(w, launched, &input); err != nil {
 			return err
 		}
+		if err := volumes.TakeOver(v, w, launched, input.Volumes, r.Opts.Now()); err != nil {
+			return err
+		}
 		if launched.Status == model.Pending {
 			w.Instance(launched, launched.StatusReason)
 		} else {

@@ -37,7 +37,7 @@ func PlanRestart(i *model.Instance, now time.Time) {
 // restartsByItself reports whether an instance that has ended is to be started again. Apps replace their replicas.
 func restartsByItself(i *model.Instance) bool {
 	switch {
-	case i.Desired != model.WantRunning, i.Rescue, i.Resumes(), i.AppPath != "":
+	case i.Desired != model.WantRunning, i.Rescue, i.Resumes(), i.HasUnknownMounts(), i.AppPath != "":
 		return false
 	case i.ReasonCode() == model.BecauseRebooted:
 		return true

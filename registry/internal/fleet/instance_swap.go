@@ -20,7 +20,7 @@ import (
 // Suspend stops a persistent instance, which keeps its capacity.
 func (r *Area) Suspend(v View, w *Writes, i *model.Instance, reason string) {
 	next := r.beginStop(v, w, i, reason) // the write is applied later
-	editRoot(next).Resume = true
+	editRoot(next).Resume = !i.HasUnknownMounts()
 	next.Reserved = i.Reserved
 }
 
@@ -38,6 +38,9 @@ func (r *Area) Detach(v View, w *Writes, i *model.Instance, uid model.NodeUID) {
 	next.PID, next.DrainUntil, next.RestartAt = nil, nil, nil
 	if n := v.NodeByUID(uid); n != nil && n.Live() && i.Status != model.Failed {
 		next.Status, next.StatusReason = model.Stopped, reason
+		if i.HasUnknownMounts() {
+			next.StatusReason = "its mounts are those of the server's backup: check them before you start it"
+		}
 		next.EndedAt = cmp.Or(i.EndedAt, new(state.Stamp(r.Opts.Now())))
 	}
 	if uid == i.NodeUID {
@@ -189,6 +192,7 @@ func (r *Area) Resume(v View, w *Writes, i *model.Instance) {
 // node, which may still be removing the previous one.
 func attach(v View, i *model.Instance) {
 	editRoot(i).Resume = false
+	volumes.SetMountsUnknown(i, false) // only a person starts such an instance
 	if i.Generation == i.Root.Since {
 		i.Machine = fmt.Sprintf("%s-%s-r%d-%[3]d", state.ShortID(v.Meta().ClusterUID), i.ID, i.Generation)
 	}

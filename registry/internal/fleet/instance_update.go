@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // UpdateInstance changes settings of an instance, and restarts nothing.
@@ -41,13 +42,16 @@ func (r *Area) UpdateInstance(ctx context.Context, in model.UpdateInstanceInput)
 		reason := "updated by " + model.PrincipalOf(ctx).Name
 		concernsNode := in.StopGrace != nil || next.Nesting != i.Nesting
 		switch {
-		case reflect.DeepEqual(next, i.Clone()):
-			return i, nil
-		case !slices.Equal(i.Volumes, next.Volumes):
+		case !slices.Equal(i.Volumes, next.Volumes), confirmsMounts(v, i, in.Volumes):
 			if err := r.checkMountChange(v, i, next); err != nil {
 				return nil, err
 			}
+			if err := volumes.TakeOver(v, w, next, in.Volumes, r.Opts.Now()); err != nil {
+				return nil, err
+			}
 			r.writeMountChange(w, i, next, reason)
+		case reflect.DeepEqual(next, i.Clone()):
+			return i, nil
 		case concernsNode && i.NodeUID != "":
 			w.Assign(next, reason)
 		default:

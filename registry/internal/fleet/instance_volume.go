@@ -91,6 +91,14 @@ func editMounts(i *model.Instance, in model.UpdateInstanceInput) error {
 	return nil
 }
 
+// confirmsMounts reports whether it has an effect to name mounts that a stopped instance has already.
+func confirmsMounts(v View, i *model.Instance, named []model.VolumeMount) bool {
+	if len(named) == 0 || !state.IsAtRest(i) || i.Resumes() {
+		return false
+	}
+	return i.HasUnknownMounts() || len(volumes.ToTakeOver(v, i, named)) > 0
+}
+
 // checkMountChange refuses other mounts for an instance that may run, or whose data an operation is replacing.
 func (r *Area) checkMountChange(v View, i, next *model.Instance) error {
 	if o := claims.Holder(v, claims.Mount, claims.Instance(i).And(claims.Instance(next))); o != nil {
@@ -162,7 +170,8 @@ func (r *Area) writeMountChange(w *Writes, i, next *model.Instance, reason strin
 		func(name string) bool { return volumes.IsMounted(next, name) })
 	next.DetachedVolumes = nil
 	next.Desired = model.WantStopped
-	if i.ReasonCode() == model.BecauseMountsUnknown {
+	if i.HasUnknownMounts() {
+		volumes.SetMountsUnknown(next, false)
 		next.StatusReason = reason
 	}
 	switch {

@@ -61,6 +61,7 @@ func (r *Area) PlanInstance(v View, in model.MoveInstanceInput) (*state.Move, er
 		return m, nil
 	}
 	m.Warnings = append(m.Warnings, volumes.InstancePathWarnings(i, "is not copied")...)
+	m.Warnings = append(m.Warnings, volumes.UnknownMountsWarnings(i)...)
 	if err := cmp.Or(checkNoHostData(i), checkOtherUsers(v, m), r.checkNewNode(v, m)); err != nil {
 		return nil, err
 	}

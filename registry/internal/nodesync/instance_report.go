@@ -31,6 +31,9 @@ func (r *Area) applyInstanceReport(
 	}
 	next := instance.Clone()
 	next.Status = status
+	if len(machine.Volumes) > 0 { // its container exists
+		volumes.SetMountsUnknown(next, false)
+	}
 	now := state.Stamp(r.Opts.Now())
 	switch status {
 	case model.Running:

@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // markMissing updates an instance that is absent from its node's report, although the node must have it.
@@ -73,7 +74,7 @@ func predatesRestore(v View, instance *model.Instance) bool {
 // backup. A detach removes that container, and with it the node's only record of the mounts.
 func (r *Area) hasLostContainerSinceBackup(v View, instance *model.Instance) bool {
 	hadContainer := instance.Root != nil && !instance.Root.New && !state.IsDetached(instance)
-	if !hadContainer || instance.Resumes() || instance.ReasonCode() == model.BecauseMountsUnknown {
+	if !hadContainer || instance.Resumes() || instance.HasUnknownMounts() {
 		return false
 	}
 	switch instance.Status {
@@ -93,6 +94,7 @@ func (r *Area) markMountsUnknown(w *Writes, instance *model.Instance) {
 	next.StatusReason = "its node no longer has its container, so its volumes may have changed since the server's " +
 		"backup: check its mounts before you start it"
 	next.SetReasonCode(model.BecauseMountsUnknown)
+	volumes.SetMountsUnknown(next, true)
 	next.EndedAt = cmp.Or(instance.EndedAt, new(state.Stamp(r.Opts.Now())))
 	next.PID, next.DrainUntil, next.RestartAt = nil, nil, nil
 	next.Reserved = false

@@ -6,6 +6,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // recognition is the result of matching a reported machine with the server's instances. A lost history
@@ -117,6 +118,7 @@ func (r *Area) adoptGeneration(
 	}
 	next.DrainUntil = nil
 	next.DetachedVolumes = nil
+	volumes.SetMountsUnknown(next, false)
 	next.RestartAt, next.Rescue = nil, false
 	if machine.Status == model.Running || machine.Status == model.Provisioning {
 		next.Status = model.Provisioning

@@ -99,3 +99,46 @@ func TestSchedule_WaitsBetweenTheImportsOfAnInstance(t *testing.T) {
 		})
 	}
 }
+
+func TestImport_OfAKeptCopyContinuesTheHistory(t *testing.T) {
+	newestCopy := func(s devSite) string {
+		kept := s.View().VolumeRecord("home").Kept
+		return kept[len(kept)-1].Name
+	}
+	for title, c := range map[string]struct {
+		exported   func(devSite) string
+		wantFormer bool
+	}{
+		"its kept copy": {newestCopy, false},
+		"a copy that had no backup": {func(s devSite) string {
+			s.restore()
+			return newestCopy(s)
+		}, false},
+		"its copy after other files": {func(s devSite) string {
+			s.importAs("", "home")
+			s.backUp()
+			return s.keptCopyOf("home")
+		}, false},
+		"a copy of other files": {func(s devSite) string {
+			s.importAs("", "home")
+			s.restore()
+			return newestCopy(s)
+		}, true},
+		"the copy of another volume": {func(s devSite) string { return s.keptCopyOf("dev.root") }, true},
+		"other files":                {func(devSite) string { return "" }, true},
+	} {
+		t.Run(title, func(t *testing.T) {
+			withDev(t, func(t *testing.T, s devSite) {
+				s.backUp()
+				s.must(s.StopInstance(fixture.Ctx, "dev"))
+				s.restore()
+				s.importAs(c.exported(s), "home")
+				fixture.Equal(t, "the backup that a recovery would prefer", "", backups.RestoredFrom(s.View(), "home"))
+				s.backUp()
+				all := backups.Of(s.View(), "home")
+				fixture.Equal(t, "whether the first backup is another volume's", c.wantFormer, all[len(all)-1].Former)
+				fixture.Equal(t, "whether a restore needs a choice", c.wantFormer, backups.CheckUnambiguous(s.View(), "home") != nil)
+			})
+		})
+	}
+}

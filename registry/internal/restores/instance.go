@@ -72,14 +72,19 @@ func selectInstance(v View, id model.InstanceID) (workload, error) {
 	if err != nil {
 		return workload{}, err
 	}
-	lost := lostNames(v, volumes.SetOfInstance(v, i), true)
-	o := workload{instance: i, losses: []loss{{instance: i, names: lost}}}
+	return selectInstanceBeside(v, i, nil)
+}
+
+// selectInstanceBeside selects the lost volumes of a persistent instance for a job that also restores some others.
+func selectInstanceBeside(v View, i *model.Instance, others []string) (workload, error) {
+	o := selectInstances(v, i)
+	lost := o.volumeNames()
 	o.emptyCommand = "muster instance recover " + i.Name + " --allow-empty"
 	if err := claims.Check(v, claims.Restore, claims.Instance(i)); err != nil {
 		return o, err
 	}
 	for _, name := range volumes.NamesOf(i.Volumes) {
-		if !slices.Contains(lost, name) && volumes.WhereLost(v, name) != "" {
+		if !slices.Contains(lost, name) && !slices.Contains(others, name) && volumes.WhereLost(v, name) != "" {
 			return o, model.Errorf(model.Conflict, "instance %s shares the lost volume %s with an app, a job or an "+
 				"older instance: recover that first", i.Name, name)
 		}

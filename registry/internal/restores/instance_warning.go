@@ -43,6 +43,21 @@ func momentWarnings(v View, job *model.VolumeJob) []model.Warning {
 		r.detachedWarnings(v), r.otherTimeWarnings(v))
 }
 
+// recoveredInstanceWarnings returns the warnings about one of the persistent instances of a recovery.
+func recoveredInstanceWarnings(v View, i *model.Instance, jobs []*model.VolumeJob) []model.Warning {
+	warnings := append(instanceWarnings(v, i), volumes.UnknownMountsWarnings(i)...)
+	own := volumes.SetOfInstance(v, i).BackedUp
+	for _, job := range jobs {
+		part := job.Clone()
+		part.Volumes = slices.DeleteFunc(part.Volumes, func(o model.JobVolume) bool { return !slices.Contains(own, o.As) })
+		if len(part.Volumes) > 0 {
+			part.Volumes[0].Recovery = job.Volumes[0].Recovery
+			warnings = append(warnings, momentWarnings(v, part)...)
+		}
+	}
+	return warnings
+}
+
 // instanceOfRestore returns the persistent instance of a volume, what a root records of its terminated one, or nil.
 func instanceOfRestore(v View, volume string) *model.Instance {
 	if i := volumes.InstanceOf(v, volume); i != nil {
@@ -103,11 +118,14 @@ func predecessorWarnings(v View, job *model.VolumeJob) []model.Warning {
 		if source.ID == "" || source.ID == instance.Root.Identity || source == volumes.OwningMachine(v, volume.As) {
 			continue
 		}
+		data, event := "of an earlier instance "+source.Name+", whose backup this is", "its launch"
+		if source == volumes.TakeoverOf(v, volume.As).From {
+			data, event = "that "+volume.As+" had before it was taken over from "+source.Name, "the takeover"
+		}
 		return []model.Warning{{
-			Code: model.WarnVolumeMoments,
-			Message: instance.Name + " gets the data of an earlier instance " + source.Name +
-				", whose backup this is",
-			Avoid:       "choose a backup from after its launch: see muster volume list-backups " + volume.Name,
+			Code:        model.WarnVolumeMoments,
+			Message:     instance.Name + " gets the data " + data,
+			Avoid:       "choose a backup from after " + event + ": see muster volume list-backups " + volume.Name,
 			Acknowledge: "do nothing",
 		}}
 	}
@@ -151,6 +169,8 @@ func (r instanceRestore) whyUnrestored(v View, m model.VolumeMount) (reason, adv
 			return "", ""
 		}
 		return "only the root is restored", restore(original, "--as "+m.Name)
+	case !r.isRefresh() && volumes.PredatesTakeover(v, m.Name, r.matchingBackup(v, m.Name)):
+		return "it was taken over after that backup", restore(m.Name, "--alone")
 	case r.isRefresh(), volumes.WasAttachedAfter(r.backup, m.Name, volumes.AttachedAt(v, m.Name)):
 		return "it was not attached at that backup", r.mountAdvice("--remove-volume " + m.Name)
 	case r.matchingBackup(v, m.Name) == nil:
@@ -203,7 +223,7 @@ func (r instanceRestore) detachedWarnings(v View) (warnings []model.Warning) {
 // The instance gets a copy of a volume that is not its own.
 func (r instanceRestore) reattachAdvice(v View, m model.VolumeMount, isPathTaken bool) string {
 	backup, name := r.matchingBackup(v, m.Name), r.instance.Name
-	needsCopy := r.isRefresh() || r.isUsedElsewhere(v, m.Name)
+	needsCopy := r.isRefresh() || r.isUsedElsewhere(v, m.Name) || volumes.PredatesTakeover(v, m.Name, backup)
 	var commands []string
 	switch {
 	case backup == nil && r.isRefresh(), backup == nil && !volumes.Exists(v, m.Name):

@@ -21,7 +21,7 @@ func (s devSite) launchMachine(name, mounts string) {
 	s.must(s.LaunchInstance(fixture.Ctx, in))
 }
 
-func TestMachine_OwnsItsVolumesForGood(t *testing.T) {
+func TestMachine_OwnsItsVolumesUntilATakeover(t *testing.T) {
 	withDev(t, func(t *testing.T, s devSite) {
 		plan := func(name, root, mounts string) int {
 			in := model.PlanMountsInput{Name: name, RootVolume: root, Volumes: parseMounts(mounts)}
@@ -33,14 +33,14 @@ func TestMachine_OwnsItsVolumesForGood(t *testing.T) {
 		fixture.Equal(t, "its volumes", []string{"dev.root", "home"}, s.Seen(fixture.Ctx).OwnedVolumes(s.named("dev")))
 		fixture.Equal(t, "the warnings of plans", []int{0, 1, 0},
 			[]int{plan("dev", "dev.root", "home:/a"), plan("bob", "", "home:/a"), plan("bob", "", "home:/a:shared read:/b")})
-		s.launchMachine("bob", "home:/home")
-		s.Has(s.warningsAbout("bob"), "bob can write to the data of instance dev in the volume home")
+		s.launchMachine("bob", "home:/home:ro")
+		s.Has(s.warningsAbout("bob"), "bob can read the data of instance dev in the volume home")
 
 		s.must(s.TerminateInstance(fixture.Ctx, "bob"))
 		s.must(s.TerminateInstance(fixture.Ctx, "dev"))
 		s.must(s.remove("dev.root"))
-		s.launchMachine("dev", "home:/home")
-		s.Has(s.warningsAbout("dev"), "an earlier instance dev")
+		s.Has(s.launchWithKeys("dev", "home:/home"), "dev takes over the volume home from an earlier instance dev")
+		s.want("dev", "RUNNING dev.root=empty home=first")
 
 		s.restartWith("", "home")
 		s.must(s.remove("home"))

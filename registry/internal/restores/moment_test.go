@@ -25,7 +25,7 @@ func (s devSite) upgrade() {
 // upgradeRecords is upgrade without the restart, which would set the clock back after SkipHours.
 func (s devSite) upgradeRecords() {
 	s.dropNewRecords()
-	fixture.Commit(s.t, s.Registry, volumes.UpgradeOwners)
+	fixture.Commit(s.t, s.Registry, volumes.Upgrade)
 }
 
 // dropNewRecords leaves only what release 0.7.0 has recorded.
@@ -79,7 +79,16 @@ func (s devSite) launchKeptRoot(mounts string) {
 
 // liveWithDisk gives dev a volume at /disk. It writes "old" and "saved", each before a backup, and then "new".
 func (s devSite) liveWithDisk(kind string) {
-	if kind != "attached later" {
+	if strings.HasPrefix(kind, "taken") {
+		s.launchMachine("ann", "disk:/disk")
+		s.must(s.StopInstance(fixture.Ctx, "ann"))
+		s.must(s.update("ann", "", "disk"))
+	}
+	switch kind {
+	case "attached later":
+	case "taken later":
+		s.restartWith("disk:/disk:shared")
+	default:
 		s.restartWith("disk:/disk")
 	}
 	if kind == "shared" {
@@ -98,7 +107,12 @@ func (s devSite) liveWithDisk(kind string) {
 	switch kind {
 	case "detached":
 		s.restartWith("", "disk")
-	case "attached later":
+	case "handed away":
+		s.restartWith("", "disk")
+		s.launchMachine("bob", "disk:/disk")
+		s.must(s.TerminateInstance(fixture.Ctx, "bob"))
+		s.restartWith("disk:/disk:shared")
+	case "attached later", "taken later":
 		s.restartWith("disk:/disk")
 	}
 	s.write("dev", "new")
@@ -161,26 +175,34 @@ func TestVolumesOfInstances(t *testing.T) {
 		{"restore", "detached", "saved none NOT_RESTORED", "saved none"},
 		{"restore", "attached later", "saved new NOT_RESTORED", ""},
 		{"restore", "without backups", "saved new NOT_RESTORED", "saved old MOMENTS"},
+		{"restore", "taken over", "saved saved", ""},
+		{"restore", "taken later", "saved new NOT_RESTORED", "saved saved"},
+		{"restore", "handed away", "saved new NOT_RESTORED", "saved saved"},
 		{"clone", "owned", "new new", ""},
 		{"clone", "shared", "new none LEFT_BEHIND", ""},
 		{"clone", "detached", "new none", ""},
 		{"clone", "attached later", "new new", ""},
 		{"clone", "without backups", "new new", ""},
+		{"clone", "taken over", "new new", ""},
 		{"refresh", "owned", "saved new NOT_RESTORED", ""},
 		{"refresh", "shared", "saved none NOT_RESTORED", "saved none"},
 		{"refresh", "detached", "saved none NOT_RESTORED", "saved none"},
 		{"refresh", "attached later", "saved new NOT_RESTORED", ""},
 		{"refresh", "without backups", "saved new NOT_RESTORED", ""},
+		{"refresh", "taken over", "saved new NOT_RESTORED", ""},
 		{"kept root", "owned", "new later MOMENTS", ""},
 		{"kept root", "shared", "new later MOMENTS", ""},
 		{"kept root", "detached", "new none", ""},
 		{"kept root", "attached later", "new later MOMENTS", ""},
 		{"kept root", "without backups", "new later MOMENTS", ""},
+		{"kept root", "taken over", "new later MOMENTS", ""},
 		{"recovery", "owned", "saved saved", ""},
 		{"recovery", "shared", "saved saved", ""},
 		{"recovery", "detached", "saved none NOT_RESTORED", "saved none"},
 		{"recovery", "attached later", "saved empty NOT_BACKED_UP", ""},
 		{"recovery", "without backups", "saved old MOMENTS", ""},
+		{"recovery", "taken over", "saved saved", ""},
+		{"recovery", "taken later", "saved saved MOMENTS", "saved saved"},
 	} {
 		for _, isUpgraded := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/%s/upgraded=%t", c.operation, c.volume, isUpgraded), func(t *testing.T) {

@@ -137,10 +137,8 @@ func (r *Area) beginNodeRecovery(v View, w *Writes, in model.RecoverNodeInput) (
 	recovery := &nodeRecovery{area: r, node: n, allowEmpty: in.AllowEmpty}
 	lost := volumes.LostWith(v, n)
 	recovery.result = model.NodeRecovery{Node: n.ID, LeftBehind: leftBehind(v, n, lost)}
-	for _, name := range lost {
-		if i := volumes.InstanceOf(v, name); i != nil && i.RootVolume() == name {
-			w.Then(func(v View, w *Writes) error { return recovery.recoverInstance(v, w, i) })
-		}
+	for _, group := range linkedInstances(v, lost) {
+		w.Then(func(v View, w *Writes) error { return recovery.recoverInstances(v, w, group) })
 	}
 	for _, project := range projectsOn(v, n, lost) {
 		w.Then(func(v View, w *Writes) error { return recovery.recoverProject(v, w, project) })
@@ -148,13 +146,8 @@ func (r *Area) beginNodeRecovery(v View, w *Writes, in model.RecoverNodeInput) (
 	return recovery, nil
 }
 
-func (c *nodeRecovery) recoverInstance(v View, w *Writes, i *model.Instance) error {
-	o, err := selectInstance(v, i.ID)
-	part := model.RecoveryPart{Name: i.Name, InstanceID: i.ID, Volumes: describeVolumes(v, o.volumeNames())}
-	if err != nil {
-		return c.addRefused(part, err)
-	}
-	return c.recoverPart(v, w, part, o)
+func (c *nodeRecovery) emptyCommand() string {
+	return "muster node recover " + string(c.node.ID) + " --allow-empty"
 }
 
 func (c *nodeRecovery) recoverProject(v View, w *Writes, name string) error {
@@ -162,14 +155,12 @@ func (c *nodeRecovery) recoverProject(v View, w *Writes, name string) error {
 	if o.isIntact(v) {
 		return nil
 	}
-	return c.recoverPart(v, w, model.RecoveryPart{Name: name, Volumes: describeVolumes(v, o.volumeNames())}, o)
-}
-
-func (c *nodeRecovery) recoverPart(v View, w *Writes, part model.RecoveryPart, o workload) error {
-	o.emptyCommand = "muster node recover " + string(c.node.ID) + " --allow-empty"
+	part := model.RecoveryPart{Name: name, Volumes: describeVolumes(v, o.volumeNames())}
+	o.emptyCommand = c.emptyCommand()
 	begun, err := c.area.beginRecovery(v, w, o, choices{allowEmpty: c.allowEmpty})
 	if err != nil {
-		return c.addRefused(part, err)
+		c.addRefused(part, err)
+		return err // this discards the changes of the part
 	}
 	for _, a := range begun.Apps {
 		part.AppIDs = append(part.AppIDs, a.ID)
@@ -178,11 +169,9 @@ func (c *nodeRecovery) recoverPart(v View, w *Writes, part model.RecoveryPart, o
 	return nil
 }
 
-// addRefused returns its error, which discards the changes of the part.
-func (c *nodeRecovery) addRefused(part model.RecoveryPart, refusal error) error {
+func (c *nodeRecovery) addRefused(part model.RecoveryPart, refusal error) {
 	part.Obstacle = refusal.Error()
 	c.result.Parts = append(c.result.Parts, part)
-	return refusal
 }
 
 func (c *nodeRecovery) addBegun(w *Writes, part model.RecoveryPart, jobs []*model.VolumeJob, warnings []model.Warning) {
@@ -193,6 +182,10 @@ func (c *nodeRecovery) addBegun(w *Writes, part model.RecoveryPart, jobs []*mode
 				part.Volumes[k].To = j.Node
 			}
 		}
+		if slices.Contains(c.jobs, j) {
+			continue
+		}
+		c.jobs = append(c.jobs, j)
 		w.Then(func(v View, w *Writes) error {
 			marked := v.VolumeJob(j.ID).Clone()
 			marked.Volumes[0].LostNode = c.node.ID
@@ -200,7 +193,6 @@ func (c *nodeRecovery) addBegun(w *Writes, part model.RecoveryPart, jobs []*mode
 			return nil
 		})
 	}
-	c.jobs = append(c.jobs, jobs...)
 	c.result.Parts = append(c.result.Parts, part)
 	for _, warning := range warnings {
 		if warning.Code == model.WarnReplicaMayReturn {

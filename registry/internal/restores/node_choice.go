@@ -160,7 +160,35 @@ func (c *nodeChoice) whyUnfit(l loss, n *model.Node) string {
 	if !c.fitsBesideExpected(l, n) {
 		return "it lacks capacity beside the other apps that are recovered there"
 	}
+	if sharer := c.unfitSharer(l, n); sharer != nil {
+		return "it cannot also run " + sharer.Name + ", which shares a volume"
+	}
 	return backups.LacksRestic(n)
+}
+
+// unfitSharer returns the first of the sharers of a loss that does not fit on a node beside those before it, or nil.
+func (c *nodeChoice) unfitSharer(l loss, n *model.Node) (unfit *model.Instance) {
+	if len(l.sharers) == 0 {
+		return nil
+	}
+	arrival := fleet.Arrival{Volumes: l.names, Node: n.UID, Refuse: func(*model.Node) string { return "" }}
+	err := state.TryOn(c.area.Commits, c.view, func(_ View, w *Writes) error {
+		fleet.AssumeOn(w, l.instance, n.UID)
+		for _, sharer := range l.sharers {
+			w.Then(func(v View, w *Writes) error {
+				if _, err := c.area.fleet.ChooseNewNode(v, sharer, arrival); err != nil {
+					unfit = cmp.Or(unfit, sharer)
+				}
+				fleet.AssumeOn(w, sharer, n.UID)
+				return nil
+			})
+		}
+		return nil
+	})
+	if err != nil {
+		return l.sharers[0]
+	}
+	return unfit
 }
 
 // fitsBesideExpected counts the replicas that recoveries will start on a node. Unlike instances, they reserve nothing.
@@ -185,6 +213,9 @@ func (c *nodeChoice) fitsBesideExpected(l loss, n *model.Node) bool {
 		if l.instance != nil {
 			fleet.AssumeOn(w, l.instance, n.UID)
 		}
+		for _, sharer := range l.sharers {
+			fleet.AssumeOn(w, sharer, n.UID)
+		}
 		w.Then(func(v View, _ *Writes) error {
 			refusal = c.area.apps.CheckRoom(v, n, all.users.Replicas(), all.names)
 			return nil
@@ -197,6 +228,11 @@ func (c *nodeChoice) fitsBesideExpected(l loss, n *model.Node) bool {
 // lossOf returns what waits for the job of a recovery.
 func lossOf(v View, j *model.VolumeJob) loss {
 	l := loss{names: claims.ReplacedNames(j), instance: volumes.InstanceOf(v, j.Volumes[0].As)}
+	if l.instance != nil {
+		l.sharers = slices.DeleteFunc(state.PersistentUsers(v, l.names...), func(i *model.Instance) bool {
+			return i.ID == l.instance.ID || !slices.Contains(l.names, i.Root.Volume)
+		})
+	}
 	if a := v.App(j.AppID); a != nil && j.Replica > 0 {
 		l.users, l.spreads = volumes.Group{volumes.ReplicaSetOf(v, a, j.Replica)}, true
 		return l

@@ -74,7 +74,7 @@ func (r *Area) beginRecovery(v View, w *Writes, o workload, c choices) (*recover
 		return nil, err
 	}
 	if o.instance != nil && c.backup == "" {
-		o.losses = []loss{{instance: o.instance, names: withoutOtherMoments(v, o.volumeNames())}}
+		o.losses = []loss{{instance: o.instance, sharers: o.sharers, names: withoutOtherMoments(v, o.volumeNames())}}
 	}
 	jobs, err := r.planJobs(v, o, c)
 	if err != nil {
@@ -175,9 +175,8 @@ func (r *Area) startJobs(v View, w *Writes, o workload, jobs []*model.VolumeJob)
 	out.Warnings = append(returnWarnings(v, lost), pathWarnings(v, out.Apps)...)
 	out.Warnings = append(out.Warnings, emptyWarnings(v, names)...)
 	if o.instance != nil {
-		out.Warnings = append(out.Warnings, instanceWarnings(v, o.instance)...)
-		for _, j := range jobs {
-			out.Warnings = append(out.Warnings, momentWarnings(v, j)...)
+		for _, i := range append([]*model.Instance{o.instance}, o.sharers...) {
+			out.Warnings = append(out.Warnings, recoveredInstanceWarnings(v, i, jobs)...)
 		}
 	}
 	out.addMigrations(v)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -93,6 +94,75 @@ func TestRestoredServer_DoubtsTheMountsWithoutAContainer(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRestoredServer_StartsUnknownMountsOnlyOnRequest(t *testing.T) {
+	move := func(s devSite) {
+		begun, _, err := s.MoveInstance(fixture.Ctx, model.MoveInstanceInput{ID: "dev", To: "n2"})
+		s.must(nil, 0, err)
+		s.Has(begun.Warnings, model.WarnMountsUnknown)
+	}
+	for title, c := range map[string]struct {
+		operate func(devSite)
+		node    model.NodeID
+	}{
+		"a move": {move, "n2"},
+		"a move after an upgrade": {func(s devSite) {
+			fixture.Commit(s.t, s.Registry, func(_ state.View, w *state.Writes) error {
+				older := s.named("dev").Clone()
+				volumes.SetMountsUnknown(older, false)
+				w.Instance(older, "made older")
+				return nil
+			})
+			s.ReopenServer(s.t, fixture.Setup{})
+			s.must(nil, 0, nil)
+			move(s)
+		}, "n2"},
+		"a drain":   {func(s devSite) { s.must(s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", MoveData: true})) }, "n2"},
+		"a restore": {func(s devSite) { s.Has(s.restore(), model.WarnMountsUnknown) }, "n1"},
+		"a recovery": {func(s devSite) {
+			s.Lose(0)
+			begun, _, err := s.RecoverNode(fixture.Ctx, model.RecoverNodeInput{ID: "n1"})
+			s.must(nil, 0, err)
+			s.Has(begun.Warnings, model.WarnMountsUnknown)
+		}, "n2"},
+	} {
+		t.Run(title, func(t *testing.T) {
+			withDev(t, func(t *testing.T, s devSite) {
+				s.loseMounts()
+				c.operate(s)
+				s.Advance(time.Minute)
+				dev := s.named("dev")
+				fixture.Equal(t, "the node", c.node, s.View().NodeByUID(dev.NodeUID).ID)
+				fixture.Equal(t, "the reason", model.BecauseMountsUnknown, dev.ReasonCode())
+				s.Has(s.warningsAbout("dev"), "may be outdated: dev.root:/, home:/home")
+				s.Has(s.WhyInstance(fixture.Ctx, dev).Remedies[1].Affects, "may be outdated")
+
+				s.must(s.StartInstance(fixture.Ctx, "dev"))
+				fixture.Equal(t, "the status after a start", model.Running, s.named("dev").Status)
+				fixture.Equal(t, "the warnings after a start", 0, len(s.warningsAbout("dev")))
+			})
+		})
+	}
+}
+
+func TestRestoredServer_TrustsMountsThatAnUpdateNames(t *testing.T) {
+	withDev(t, func(_ *testing.T, s devSite) {
+		s.loseMounts()
+		s.must(s.UpdateInstance(fixture.Ctx, model.UpdateInstanceInput{ID: "dev", MemLimitMB: 700}))
+		s.want("dev", "FAILED dev.root=second home=second MOUNTS_UNKNOWN")
+		s.must(s.update("dev", "home:/home"))
+		s.want("dev", "FAILED dev.root=second home=second")
+	})
+}
+
+// loseMounts leaves dev with a backup, and with mounts that the server cannot verify.
+func (s devSite) loseMounts() {
+	s.backUp()
+	report := s.restoreServerAfter(func() { s.restartWith("") })
+	report.Instances = nil
+	s.must(s.ReportInstances(fixture.Ctx, report))
+	s.Advance(time.Minute)
 }
 
 func (s devSite) wantText(got any, want string) {

@@ -105,6 +105,9 @@ func checkNotShared(v View, j *model.VolumeJob) error {
 // an empty id, any backup counts, and the node chooses the newest moment that is complete.
 func backedUpWith(v View, set volumes.Set, name, id string) (others []model.JobVolume) {
 	chosen := backups.BackupForCopy(v, name, id, nil)
+	if volumes.PredatesTakeover(v, name, chosen) {
+		return nil
+	}
 	if i := volumes.InstanceOf(v, name); i != nil && chosen != nil {
 		chosen = cmp.Or(backupAt(v, i.Root.Volume, chosen.At), chosen) // only that of the root has the mounts
 	}
@@ -120,7 +123,7 @@ func backedUpWith(v View, set volumes.Set, name, id string) (others []model.JobV
 				isChosen := id == "" || own.ID == id
 				return isChosen && own.At.Equal(b.At)
 			}
-			if other == name || !slices.ContainsFunc(backups.Of(v, name), matches) {
+			if other == name || !slices.ContainsFunc(backups.Of(v, name), matches) || volumes.PredatesTakeover(v, other, &b) {
 				continue
 			}
 			o := model.JobVolume{Name: other, As: other}

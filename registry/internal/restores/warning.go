@@ -6,6 +6,8 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/claims"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -38,5 +40,9 @@ func RestoreWarnings(v View, j *model.VolumeJob) []model.Warning {
 		}
 		return warnings
 	}
-	return momentWarnings(v, j)
+	warnings := momentWarnings(v, j)
+	for _, i := range state.PersistentUsers(v, claims.ReplacedNames(j)...) {
+		warnings = append(warnings, volumes.UnknownMountsWarnings(i)...)
+	}
+	return warnings
 }

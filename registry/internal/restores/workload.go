@@ -16,7 +16,9 @@ type workload struct {
 	project  string
 	apps     []*model.App // whose replicas on lost nodes are given up
 	instance *model.Instance
-	losses   []loss
+	// sharers has further instances that share volumes with instance, and are recovered in its job.
+	sharers []*model.Instance
+	losses  []loss
 	// emptyCommand recovers it without the volumes that have no backup.
 	emptyCommand string
 }
@@ -25,6 +27,7 @@ type workload struct {
 type loss struct {
 	users    volumes.Group
 	instance *model.Instance
+	sharers  []*model.Instance // as in workload
 	names    []string
 	// spreads marks a replica that is placed as in a rollout, away from the others of its app.
 	spreads bool

@@ -11,14 +11,32 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// ProvenanceOfExport returns what the tar file of a volume records about its ssh keys, or "".
+// ProvenanceOfExport returns what the tar file of a volume records about its ssh keys and its history, or "".
 func ProvenanceOfExport(v View, name string) string {
-	record := v.VolumeRecord(name)
-	if record == nil || isOfProject(record) || keyHolder(record).ID == "" {
+	p := Provenance{KeptID: idOfKeptCopy(v, name)}
+	if record := v.VolumeRecord(name); record != nil && !isOfProject(record) {
+		p.KeysOf = keyHolder(record)
+	}
+	if p.KeptID == "" && p.KeysOf.ID == "" {
 		return ""
 	}
-	return Provenance{KeysOf: keyHolder(record)}.encode()
+	return p.encode()
 }
+
+// idOfKeptCopy returns the id in the directory of a kept copy, and "" for any other volume.
+func idOfKeptCopy(v View, name string) string {
+	for _, n := range HoldingNodes(v, name) {
+		for record := range state.RecordsThat(v, state.HasKeptCopy) {
+			if KeptIndex(record, name, n.ID) >= 0 {
+				return n.VolumeIdentity(name).Found
+			}
+		}
+	}
+	return ""
+}
+
+// ImportedCopyID returns the id of the kept copy whose files an import has received, or "".
+func ImportedCopyID(volume model.JobVolume) string { return decodeProvenance(volume.Provenance).KeptID }
 
 // importedMachine stands for the source of an import into a volume without an owner. An instance of that name continues
 // it, as it does after a move to another cluster. Without a name, the source is unknown.
@@ -81,7 +99,7 @@ func noteImport(v View, record *model.VolumeRecord, job *model.VolumeJob, now ti
 	if origin.Machine == record.Origin.TakenOverBy { // it stays known as the volume of a clone
 		origin.Machine, origin.TakenOverBy = record.Origin.Machine, record.Origin.TakenOverBy
 	}
-	record.Origin = origin
+	setOrigin(record, origin)
 }
 
 // importPatience is the time after an import in which that of the instance's next volume is expected.

@@ -53,9 +53,13 @@ func OwnedBy(v View, i *model.Instance) []string {
 	return names
 }
 
-// IsSharedBy reports whether something else uses a volume of an instance, or another instance that exists owns it.
+// IsSharedBy reports whether something else uses a volume of an instance, or another instance owns it that exists or has
+// taken it from this one.
 func IsSharedBy(v View, i *model.Instance, name string) bool {
-	owner := OwningMachine(v, name)
+	owner, self := OwningMachine(v, name), MachineOf(v, i)
+	if self.ID != "" && owner != self && TakeoverOf(v, name).From == self {
+		return true
+	}
 	for other := range v.InstancesNamed(owner.Name) {
 		if other.ID != i.ID && state.IsPersistent(other) && MachineOf(v, other) == owner {
 			return true

@@ -9,10 +9,24 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// UpgradeOwners gives each volume that exactly one persistent instance from before release 0.8.0 uses to that instance,
+// Upgrade completes what earlier releases have recorded about the volumes of persistent instances.
+func Upgrade(v View, w *Writes) error {
+	for _, status := range []model.InstanceStatus{model.Stopped, model.Failed} {
+		for i := range v.InstancesIn(status) {
+			if i.Root != nil && i.ReasonCode() == model.BecauseMountsUnknown && !i.HasUnknownMounts() {
+				next := i.Clone()
+				SetMountsUnknown(next, true)
+				w.Instance(next, next.StatusReason)
+			}
+		}
+	}
+	return upgradeOwners(v, w)
+}
+
+// upgradeOwners gives each volume that exactly one persistent instance from before release 0.8.0 uses to that instance,
 // unless it has an owner. A terminated instance uses what the launch of its root would mount. The volumes get no moment,
 // so those of a clone that has never booted lose their ssh keys with its root. A repetition writes nothing.
-func UpgradeOwners(v View, w *Writes) error {
+func upgradeOwners(v View, w *Writes) error {
 	users := map[string][]model.MachineIdentity{}
 	for record := range v.VolumeRecords() {
 		if isInstanceName(record.Owner) && record.Machine.ID == "" {

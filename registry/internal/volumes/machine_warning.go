@@ -14,15 +14,35 @@ func PlanMounts(v View, in model.PlanMountsInput) ([]model.Warning, error) {
 	if err := model.CheckVolumeMounts("volumes", in.Volumes); err != nil {
 		return nil, err
 	}
-	self := ContinuedMachine(v, in.RootVolume, in.Name)
+	self, mayChange := plannedMachine(v, in)
 	self.Name = cmp.Or(model.Printable(in.Name, model.MaxNameBytes), "the instance")
 	var warnings []model.Warning
 	for _, m := range in.Volumes {
-		if warning, applies := otherMachineWarning(v, self, m); applies {
+		if mayChange && takesOver(v, self, m) {
+			warning := takeoverWarning(v, self.Name, OwningMachine(v, m.Name), m.Name)
+			warning.Message += ". If it has other ssh keys, they replace those in the volume"
+			warnings = append(warnings, warning)
+		} else if warning, applies := otherMachineWarning(v, self, m); applies {
 			warnings = append(warnings, warning)
 		}
 	}
 	return warnings, nil
+}
+
+// plannedMachine returns the identity of the instance of a plan, and whether its mounts may change now.
+func plannedMachine(v View, in model.PlanMountsInput) (_ model.MachineIdentity, mayChange bool) {
+	if in.RootVolume == "" {
+		return model.MachineIdentity{}, true
+	}
+	for i := range v.InstancesNamed(in.Name) {
+		if state.IsPersistent(i) && i.Root.Volume == in.RootVolume {
+			return MachineOf(v, i), state.IsAtRest(i)
+		}
+	}
+	if continued := ContinuedMachine(v, in.RootVolume, in.Name); continued.ID != "" && Exists(v, in.RootVolume) {
+		return continued, true
+	}
+	return NewMachine(in.Name), true
 }
 
 // otherMachineWarnings names the volumes of other persistent instances that an instance mounts without "shared".
@@ -33,6 +53,10 @@ func otherMachineWarnings(v View, i *model.Instance) (warnings []model.Warning) 
 		if warning, applies := otherMachineWarning(v, self, m); applies {
 			own := model.VolumeMount{Name: "NEW-NAME", Path: m.Path}
 			warning.Avoid = replacementAdvice(i, own)
+			if takesOver(v, self, m) {
+				warning.Acknowledge = fmt.Sprintf("take it over: stop %s, and run muster instance update %[1]s --volume %s",
+					i.Name, m.FlagValue())
+			}
 			warnings = append(warnings, warning)
 		}
 	}
@@ -49,19 +73,12 @@ func otherMachineWarning(v View, self model.MachineIdentity, m model.VolumeMount
 		return model.Warning{}, false
 	}
 	other := otherMachine(v, self, m.Name)
-	isVisible := v.Scope.All() || slices.ContainsFunc(HoldingNodes(v, m.Name), v.Scope.SeesNode)
-	if other.ID == "" || !isVisible {
+	if other.ID == "" || !isOnVisibleNode(v, m.Name) {
 		return model.Warning{}, false
 	}
-	access, owner := "write to", "instance "+other.Name
+	access, owner := "write to", describeOther(v, self.Name, other)
 	if m.ReadOnly {
 		access = "read"
-	}
-	if other.Name == self.Name {
-		owner = "an earlier " + owner
-	}
-	if !v.Scope.All() {
-		owner = "another instance"
 	}
 	return model.Warning{
 		Code:        model.WarnVolumeShared,
@@ -69,6 +86,21 @@ func otherMachineWarning(v View, self model.MachineIdentity, m model.VolumeMount
 		Avoid:       "give its volume another name",
 		Acknowledge: sharedAdvice(m),
 	}, true
+}
+
+func isOnVisibleNode(v View, name string) bool {
+	return v.Scope.All() || slices.ContainsFunc(HoldingNodes(v, name), v.Scope.SeesNode)
+}
+
+// describeOther names a persistent instance in a sentence about the instance with the name self.
+func describeOther(v View, self string, other model.MachineIdentity) string {
+	switch {
+	case !v.Scope.All():
+		return "another instance"
+	case other.Name == self:
+		return "an earlier instance " + other.Name
+	}
+	return "instance " + other.Name
 }
 
 // otherMachine returns the owner of a volume unless that is self. A volume that instances shared before release 0.8.0

@@ -21,6 +21,10 @@ type Provenance struct {
 	KeysOf model.MachineIdentity `json:"keysOf,omitzero"`
 	// Mounts has those of a root, itself first. It is empty for other volumes, and if they are too many.
 	Mounts []BackedUpMount `json:"mounts,omitempty"`
+	// TakenOverAt is when the owner took the volume from another instance; zero if it has not.
+	TakenOverAt time.Time `json:"takenOverAt,omitzero"`
+	// KeptID is set in the export of a kept copy. It is the id that the volume had until it was replaced.
+	KeptID string `json:"keptId,omitempty"`
 }
 
 // BackedUpMount is a mount of an instance at the time of a backup.
@@ -36,7 +40,7 @@ func (p Provenance) HasVolume(name string) bool {
 
 // encode returns a text without commas, at which restic would split a tag.
 func (p Provenance) encode() string {
-	text, _ := json.Marshal(p) // it has only strings and booleans
+	text, _ := json.Marshal(p) // it has only strings, booleans and a time
 	if base64.RawURLEncoding.EncodedLen(len(text)) > model.MaxProvenanceBytes && p.Mounts != nil {
 		p.Mounts = nil
 		return p.encode()
@@ -78,7 +82,7 @@ func NoteProvenance(v View, job *model.VolumeJob) {
 		if record == nil || !HasMachineData(record) || isOfProject(record) {
 			continue
 		}
-		p := Provenance{Machine: state.OwningMachine(record)}
+		p := Provenance{Machine: state.OwningMachine(record), TakenOverAt: record.Origin.Takeover.At}
 		if holder := keyHolder(record); holder != p.Machine {
 			p.KeysOf = holder
 		}
@@ -132,12 +136,18 @@ func NoteOrigin(w *Writes, job *model.VolumeJob, volume model.JobVolume, now tim
 			if job.Kind != model.RestoreJob || source.ID == "" || backup == nil {
 				return
 			}
-			record.Origin = model.VolumeOrigin{Volume: volume.Name, At: backup.At, Machine: source}
+			setOrigin(record, model.VolumeOrigin{Volume: volume.Name, At: backup.At, Machine: source})
 			record.Moment = "backup of " + backup.At.UTC().Format(time.RFC3339Nano)
 			restoreOwner(v, record, ProvenanceOf(backup))
 		})
 		return nil
 	})
+}
+
+// setOrigin replaces what a record says about its data, and keeps what it says about its owner. record must be a copy.
+func setOrigin(record *model.VolumeRecord, origin model.VolumeOrigin) {
+	origin.KeysDigest, origin.Takeover = record.Origin.KeysDigest, record.Origin.Takeover
+	record.Origin = origin
 }
 
 // restoreOwner gives a restored root on which nothing has run the instance and the mounts of its backup. Any other

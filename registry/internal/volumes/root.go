@@ -168,6 +168,9 @@ func assignRoots(v View, n *model.Node, a *model.Assignments) {
 		if i.Status == model.Provisioning && WhyKeysStay(v, n, i) != "" { // its agent was downgraded since the start
 			wanted.Ended = true
 		}
+		if i.HasUnknownMounts() { // a node that returns would launch a LOST instance
+			wanted.Ended = true
+		}
 		if !slices.Contains(n.Features, model.FeatureRootVolumes) { // an older agent would start the image again
 			wanted.Ended = true
 		}

@@ -11,7 +11,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// NoteRootMounts stores the mounts of a persistent instance in the record of its root, where they outlast it.
+// NoteRootMounts stores what has to outlast a persistent instance: its mounts in the record of its root, and a digest of
+// its ssh keys in the records of its other volumes.
 func NoteRootMounts(w *Writes, i *model.Instance, now time.Time) {
 	if i.Root == nil {
 		return
@@ -19,6 +20,7 @@ func NoteRootMounts(w *Writes, i *model.Instance, now time.Time) {
 	w.Then(func(v View, w *Writes) error {
 		ChangeRecord(v, w, i.Root.Volume, "it records the mounts of its instance",
 			func(o *model.VolumeRecord) { o.Mounts = describeMounts(v, i, state.Stamp(now)) })
+		noteKeysDigests(v, w, i)
 		return nil
 	})
 }
@@ -89,7 +91,10 @@ func WhyNotRemounted(v View, m model.RootMount, instance string) string {
 		return "was removed and created again"
 	}
 	other := ownerBeside(v, m.Name, instance)
+	wasTaken := record.Origin.Takeover.From.Name == instance && record.Machine.Name != instance
 	switch {
+	case wasTaken && !m.Shared && !m.ReadOnly:
+		other = AnyOwnerOf(v, m.Name)
 	case other == "" || other == m.Owner:
 		return ""
 	case other != AnyOwnerOf(v, m.Name) && isSharedOnPurpose(v, m.Name):
@@ -167,6 +172,7 @@ func leftOutWarnings(i *model.Instance) (warnings []model.Warning) {
 		source, replacement := "the bind mount or device "+m.HostPath, m
 		if m.Name != "" {
 			source, replacement.Name = "the volume "+m.Name, "VOLUME"
+			replacement.Shared = false // a copy that is mounted as shared keeps the ssh keys of its original
 		}
 		update := "muster instance update " + i.Name
 		warnings = append(warnings, model.Warning{

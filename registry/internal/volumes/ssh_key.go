@@ -2,6 +2,8 @@ package volumes
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 	"strings"
 
@@ -15,10 +17,49 @@ func keyHolder(record *model.VolumeRecord) model.MachineIdentity {
 	return cmp.Or(record.Origin.TakenOverBy, record.Origin.Machine, state.OwningMachine(record))
 }
 
-// sourceOf returns the persistent instance whose ssh keys a restored volume has, and the zero value for other volumes.
+// hasKeysOfOwner reports whether the ssh keys in the volume of a record count as those of its owner.
+func hasKeysOfOwner(record *model.VolumeRecord) bool {
+	holder, owner := keyHolder(record), record.Machine
+	return holder == owner || holder == importedMachine(owner.Name) || holder == record.Origin.Takeover.SameKeysAs
+}
+
+// keysDigest covers the instance too, so a recorded digest stops matching when a volume gets the keys of another.
+func keysDigest(holder model.MachineIdentity, keys []string) string {
+	sum := sha256.Sum256([]byte(holder.ID + "\n" + strings.Join(core.Sorted(keys), "\n")))
+	return hex.EncodeToString(sum[:16])
+}
+
+// noteKeysDigests records the ssh keys of a persistent instance in those of its volumes that have them.
+func noteKeysDigests(v View, w *Writes, i *model.Instance) {
+	self := MachineOf(v, i)
+	_, mounts := model.SplitRoot(i.Volumes)
+	for _, name := range NamesOf(mounts) {
+		ChangeRecord(v, w, name, "it records the ssh keys of its instance", func(record *model.VolumeRecord) {
+			if record.Machine == self && hasKeysOfOwner(record) {
+				record.Origin.KeysDigest = keysDigest(self, i.SSHKeys())
+			}
+		})
+	}
+}
+
+// hasSameKeys reports whether holder, whose ssh keys a volume has, is known to have been given exactly these.
+func hasSameKeys(v View, record *model.VolumeRecord, holder model.MachineIdentity, keys []string) bool {
+	recorded := record.Origin.KeysDigest
+	if recorded == "" { // release 0.8.0 has recorded none
+		for i := range v.InstancesNamed(holder.Name) {
+			if MachineOf(v, i) == holder {
+				recorded = keysDigest(holder, i.SSHKeys())
+			}
+		}
+	}
+	return recorded == keysDigest(holder, keys)
+}
+
+// sourceOf returns the persistent instance whose ssh keys a volume has that was restored, imported or taken over. It
+// returns the zero value for other volumes.
 func sourceOf(v View, name string) model.MachineIdentity {
 	record := v.VolumeRecord(name)
-	if record == nil || record.Origin.At.IsZero() {
+	if origin := core.ValueOrZero(record).Origin; origin.At.IsZero() && origin.Takeover.At.IsZero() {
 		return model.MachineIdentity{}
 	}
 	return keyHolder(record)
@@ -32,11 +73,12 @@ func isPrivate(v View, i *model.Instance, name string) bool {
 	return !IsSharedBy(v, i, name)
 }
 
-// isCopyOfOther reports whether an instance has to take over a volume with the ssh keys of source.
+// isCopyOfOther reports whether an instance has to replace the ssh keys of source in a volume.
 func isCopyOfOther(v View, i *model.Instance, name string, source model.MachineIdentity) bool {
 	self, owner := MachineOf(v, i), OwningMachine(v, name)
 	isOriginal := source == owner // another instance's own volume, which that has restored
-	isOwn := source == self || source == importedMachine(i.Name)
+	hasEqualKeys := owner == self && source == TakeoverOf(v, name).SameKeysAs
+	isOwn := source == self || source == importedMachine(i.Name) || hasEqualKeys
 	return source.ID != "" && !isOwn && !isOriginal && isPrivate(v, i, name)
 }
 
@@ -89,6 +131,10 @@ func WhyKeysStayIn(v View, n *model.Node, i *model.Instance, name string, source
 	if lack == "" || !needsKeys(v, i, name, source) || replacesKeysByName(v, n, i, name) {
 		return ""
 	}
+	return describeStayingKeys(name, lack)
+}
+
+func describeStayingKeys(name, lack string) string {
 	return "the ssh keys of another instance would stay in the volume " + name + ", because " + lack
 }
 

@@ -299,7 +299,8 @@ func (r *Area) InstanceWarnings(scope state.Scope, i *model.Instance) (warnings 
 	if i.Status == model.Terminated || !isPlain {
 		return nil
 	}
-	warnings = slices.Concat(leftOutWarnings(i), mismatchWarnings(i), otherMachineWarnings(v, i))
+	warnings = slices.Concat(UnknownMountsWarnings(i), leftOutWarnings(i), mismatchWarnings(i),
+		takeoverWarnings(v, i), otherMachineWarnings(v, i))
 	if !v.Scope.All() {
 		return warnings
 	}

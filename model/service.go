@@ -93,6 +93,8 @@ type Service struct {
 	RemoveAfter time.Duration `gorm:"column:remove_after" json:"removeAfter,omitempty"`
 	// Maintenance is nil unless the service is in maintenance. It is shared between clones.
 	Maintenance *Maintenance `gorm:"column:maintenance;serializer:json" json:"maintenance,omitempty"`
+	// LeftOutage reports that its lease has expired, and that nothing serves a name in RegisterWhenStable since.
+	LeftOutage bool `gorm:"column:left_outage" json:"leftOutage,omitempty"`
 }
 
 // Registrant is a NODE key that has registered a service. Its present grants limit the entries of that service.

@@ -31,6 +31,8 @@ const (
 	WarnPortPublic = "PORT_PUBLIC"
 	// WarnFeedPrivate: the discovery feed has addresses of instances that only the cluster reaches.
 	WarnFeedPrivate = "FEED_PRIVATE"
+	// WarnFeedNameShared: an app publishes a name that instances resolve to an external service.
+	WarnFeedNameShared = "FEED_NAME_SHARED"
 	// WarnManualEntry: an entry of a service was also added by hand, so it outlasts failures and maintenance.
 	WarnManualEntry = "MANUAL_ENTRY"
 	// WarnPortTarget: a node port leads to the image's default port, although the image exposes its number too.
@@ -70,7 +72,7 @@ func WarningCodes() []string {
 	return []string{
 		WarnFeedPrivate, WarnFileUnmounted, WarnNoAddress, WarnPathOpened, WarnPortPublic, WarnPortTarget, WarnTagMoved,
 		WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotBackedUp, WarnVolumeNotMigrated,
-		WarnVolumeShared, WarnCopyEnded, WarnPathPublic,
+		WarnVolumeShared, WarnCopyEnded, WarnPathPublic, WarnFeedNameShared,
 	}
 }
 

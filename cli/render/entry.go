@@ -21,7 +21,7 @@ type Entry struct {
 	Own          bool              // this cluster publishes it
 	Origin       string            // uid of the publishing cluster; empty: unknown
 	Owners       []string
-	Stale        bool // its node is silent while the brake holds, so it may not work
+	Stale        bool // the server has lost contact with it or its node, so it may not work
 	RegisteredAt time.Time
 }
 

@@ -23,7 +23,9 @@ type Target struct {
 	Reload  string        // command to run after the file was replaced; default none
 	Timeout time.Duration // of each command; default DefaultCommandTimeout
 
-	MaxShrink       int  // percent of a lookup's entries that may disappear at once; default DefaultMaxShrink
+	// MaxShrink is the percentage of a lookup's entries that may disappear at once. By default it is DefaultMaxShrink,
+	// and services of this cluster may leave a name that is not empty in any number.
+	MaxShrink       int
 	AllowEmpty      bool // accept a result without entries
 	AllowIncomplete bool // replace an existing file before the first complete answer
 }

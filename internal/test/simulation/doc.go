@@ -22,6 +22,8 @@
 //
 // TestPersistent moves, restores, clones and recovers a persistent instance amid drains and lost machines.
 //
+// TestNames judges the feed, DNS and the shipped templates by what is true of the hosts of a name, during each fault.
+//
 // TestDisaster destroys the cluster at a moment of a script, recovers it, and compares the data with what runs on it.
 //
 // The other tests are scenarios on the same cluster for what the scripts lack: changes of daylight saving time,

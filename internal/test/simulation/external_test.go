@@ -85,7 +85,7 @@ func (w *world) useExternal(*project, string) {
 					got = fmt.Sprint(s.Health, ", published: ", w.view().HasEntries(s.ID))
 				}
 			}
-			entries, isNamed := w.sentDirectory().FeedEntries(directory.FeedName(model.DefaultProject, name))
+			entries, isNamed := w.server().sentDirectory().FeedEntries(directory.FeedName(model.DefaultProject, name))
 			if isNamed == (got == "removed") || (len(entries) > 0) != strings.HasSuffix(got, "true") {
 				return fmt.Errorf("it is %s, but nodes have the name: %t, with %v", got, isNamed, entries)
 			}
@@ -102,11 +102,11 @@ func (w *world) useExternal(*project, string) {
 }
 
 // sentDirectory returns the directory that a node would get now.
-func (w *world) sentDirectory() *directory.Directory {
-	server, sent := w.server(), &directory.Directory{}
-	ctx, cancel := context.WithCancel(server.ctx)
+func (l *serverRun) sentDirectory() *directory.Directory {
+	sent := &directory.Directory{}
+	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()
-	server.Traffic().Follow(ctx, func(update *directory.Update) {
+	l.Traffic().Follow(ctx, func(update *directory.Update) {
 		sent.Apply(update)
 		cancel()
 	})

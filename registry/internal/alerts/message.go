@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/feedname"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -80,7 +81,8 @@ func (r *round) allClear(key string, o *record) notify.Message {
 		return m
 	}
 	kind, name, _ := strings.Cut(key, "/")
-	if service := r.view.Service(model.ServiceID(name)); kind == "service" && service != nil {
+	service := r.view.Service(model.ServiceID(name))
+	if kind == "service" && service != nil {
 		name += " (" + service.Name + ")"
 	}
 	switch verdict, exists := explain.VerdictOf(r.Findings, key); {
@@ -94,7 +96,7 @@ func (r *round) allClear(key string, o *record) notify.Message {
 	case exists:
 		m.Summary = fmt.Sprintf("%s %s is %s", kind, name, verdict.State)
 	case kind == "service":
-		m.Summary = fmt.Sprintf("service %s was removed", name)
+		m.Summary = fmt.Sprintf("service %s was removed", name) + describeLastingOutage(r.view, service)
 	case kind == "node", kind == "app", kind == "instance":
 		m.Summary = fmt.Sprintf("%s %s is no longer in the cluster", kind, name)
 	case kind == "cluster":
@@ -111,4 +113,15 @@ func testMessage(v View, t *target, now time.Time) *notify.Message {
 	m := newMessage(v, notify.Test, "target/"+t.Name, o, now)
 	m.ID = newID()
 	return &m
+}
+
+// describeLastingOutage keeps the removal of one failed service, which may be nil, from reading like a recovery.
+func describeLastingOutage(v View, removed *model.Service) string {
+	if removed == nil || removed.NeverPublished {
+		return ""
+	}
+	if unserved := feedname.Unserved(v, removed); len(unserved) > 0 {
+		return ", and nothing serves " + string(unserved[0])
+	}
+	return ""
 }

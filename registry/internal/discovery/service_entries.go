@@ -40,3 +40,16 @@ func whyNoDefaultEntry(service *model.Service) string {
 	}
 	return "an app published the same name when it was registered or last updated"
 }
+
+// UnpublishedEntries returns the entries that an external service would have if it were healthy, and no app had its name.
+func UnpublishedEntries(v View, service *model.Service) (entries []*model.Registration) {
+	chosen := *service
+	chosen.External = new(*service.External)
+	chosen.External.DefaultEntries = false
+	for k := range service.RegisterWhenStable {
+		if entry, err := externalEntry(v, &chosen, &service.RegisterWhenStable[k]); err == nil {
+			entries = append(entries, entry)
+		}
+	}
+	return entries
+}

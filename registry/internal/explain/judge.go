@@ -210,7 +210,7 @@ func (e Explainer) judgeInstance(i *model.Instance) (found []*Finding, unsettled
 	n := e.View.NodeByUID(i.NodeUID)
 	isReplica := false
 	for _, s := range e.View.ServicesOf(i.ID) {
-		if s.Gone() {
+		if s.Gone() || s.LeftOutage {
 			continue
 		}
 		v := e.serviceVerdict(s, i, n)

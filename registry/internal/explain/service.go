@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/feedname"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -15,6 +16,10 @@ func (e Explainer) Service(s *model.Service) *model.Why {
 	w := e.begin(model.KindService, string(s.ID), s.Name, e.ServiceVerdict(s))
 	w.Evidence = e.Facts.ServiceEvidence(s)
 	w.noteOutputs(s.Reason().Output)
+	if feedname.IsLostLease(e.View, s) {
+		w.explainLostLease(s)
+		return w.Why
+	}
 	w.explainMaintenance(s)
 	if s.External != nil {
 		w.explainExternal(s)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/feedname"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -198,6 +199,8 @@ func (e Explainer) runningVerdict(v model.Verdict, s *model.Service, n *model.No
 	case v.Severity == model.SeverityCritical:
 	case e.keepsCrashing(s):
 		return is(unstable, model.SeverityCritical)
+	case v.Severity == model.SeverityWarning && feedname.ReportsOutage(e.View, s):
+		v.Severity = model.SeverityCritical
 	case s.Restarts > 1 && e.Now.Sub(e.Facts.ChangedAt(string(s.ID), s.Revision)) < settleFor:
 		return is(unstable, model.SeverityWarning)
 	case v.Severity != model.SeverityOK:

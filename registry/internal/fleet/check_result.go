@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/protocol/checkhealth"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/feedname"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -83,7 +84,7 @@ func keepResults(before, next *model.Service, now time.Time) {
 	setResults(starting, next, results, now)
 	next.CheckResults = DatedResults(before.CheckResults, results, now)
 	if next.Health != model.HealthBad {
-		next.External.SilentSince, next.External.InDoubt = time.Time{}, false
+		feedname.EndSilence(next.External, next.Health)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/feedname"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -28,7 +29,7 @@ func (c externalChange) register(
 ) (*model.Service, error) {
 	principal := model.PrincipalOf(ctx)
 	service.External = &model.External{}
-	if err := c.locate(principal, v, service); err != nil {
+	if err := c.locate(principal, v, &model.Service{}, service); err != nil {
 		return nil, err
 	}
 	if duplicate := findDuplicate(v, service); duplicate != nil && c.input.IfMissing {
@@ -72,7 +73,7 @@ func (c externalChange) update(ctx context.Context, v View, w *Writes, service *
 	next := withExposure(service, c.area.NewService(v, complete))
 	next.External = new(*service.External)
 	next.RemoveAfter = c.input.RemoveAfter
-	if err := c.locate(principal, v, next); err != nil {
+	if err := c.locate(principal, v, service, next); err != nil {
 		return nil, err
 	}
 	if err := c.admit(principal, v, service, next); err != nil {
@@ -86,8 +87,9 @@ func (c externalChange) update(ctx context.Context, v View, w *Writes, service *
 	return next, nil
 }
 
-// locate gives a service its address, node and entries, and records the caller's rights in it.
-func (c externalChange) locate(principal model.Principal, v View, service *model.Service) error {
+// locate gives a service its address, node and entries, and records the caller's rights in it. before is empty
+// for a new service.
+func (c externalChange) locate(principal model.Principal, v View, before, service *model.Service) error {
 	if principal.Role == model.Registrar && c.input.NodeID != "" {
 		return refuseRegistrar(principal, "not name a node: give an address")
 	}
@@ -106,7 +108,7 @@ func (c externalChange) locate(principal model.Principal, v View, service *model
 	service.External.Address = naming.CanonicalAddress(address)
 	service.External.DefaultEntries = c.input.RegisterWhenStable == nil
 	if service.External.DefaultEntries {
-		service.RegisterWhenStable = defaultEntries(v, service)
+		service.RegisterWhenStable = defaultEntries(v, before, service)
 	}
 	service.External.ByAdmin = principal.Role == model.Admin
 	if principal.Role == model.Registrar {
@@ -117,24 +119,6 @@ func (c externalChange) locate(principal model.Principal, v View, service *model
 		service.External.Registrar = ""
 	}
 	return nil
-}
-
-// defaultEntries returns the entry that an app of the same name would have, unless there is such an app.
-func defaultEntries(v View, service *model.Service) []model.RegistrationSpec {
-	entry := model.RegistrationSpec{
-		Cluster:  model.DefaultProject,
-		Protocol: "tcp",
-		Service:  model.FeedName(service.Name),
-	}
-	if slices.ContainsFunc(service.Checks, func(check model.Check) bool { return check.Kind == model.HTTPCheck }) {
-		entry.Protocol = "http"
-	}
-	_, err := netip.ParseAddr(service.Address())
-	hasIPAndPort := err == nil && service.Port != 0
-	if !hasIPAndPort || entry.Validate("") != nil || state.IsFeedNameOfApp(v, entry.Cluster, entry.Service) {
-		return []model.RegistrationSpec{}
-	}
-	return withDefaultPriority([]model.RegistrationSpec{entry})
 }
 
 // findDuplicate returns another external service with the same name, address and port, or nil.
@@ -167,7 +151,7 @@ func (c externalChange) admit(principal model.Principal, v View, before, next *m
 	if err := core.RequireCheckSecrets(v, model.DefaultProject, next.Checks); err != nil {
 		return err
 	}
-	if err := c.checkEntries(v, next); err != nil {
+	if err := c.checkEntries(v, next); err != nil && !feedname.IsDisplaced(v, next) {
 		return err
 	}
 	return checkExternalLimits(v, before, next)

@@ -45,6 +45,7 @@ type Area struct {
 	disk      diskState
 	symptoms  atomic.Pointer[observation] // of the last poll
 	surveys   surveys
+	groups    groupCache
 	histories usageHistories
 	Pasts     pasts
 

@@ -113,7 +113,8 @@ func (r *Area) GroupOf(ctx context.Context, service *model.Service) *model.Servi
 	if !found {
 		return nil
 	}
-	return r.completeGroup(judge.View, judge.Group(key))
+	group := *r.judgeGroupOnce(judge, key)
+	return r.completeGroup(judge.View, &group)
 }
 
 // completeGroup adds the functions for the fields that are computed on demand.

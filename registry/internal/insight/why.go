@@ -243,6 +243,9 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 	if why, err := r.explainName(ctx, explainer, given); why != nil || err != nil {
 		return why, err
 	}
+	if why := explainer.LostLease(given); why != nil {
+		return why, nil
+	}
 	return explainer.WorstService(slices.Collect(core.ExternalsNamed(explainer.View, given))), nil
 }
 

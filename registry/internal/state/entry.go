@@ -27,6 +27,7 @@ func entries() kind[string, model.Entry] {
 		indexes: func() []*tableIndex {
 			return []*tableIndex{
 				index(byName, func(e *model.Entry) string { return e.Service }, text),
+				index(byFreshName, freshName, optional),
 				listIndex(byOwner, owningServices),
 			}
 		},

@@ -37,6 +37,7 @@ func services() kind[model.ServiceID, model.Service] {
 				index(byRegistrant, registrantOf, optional),
 				index(byAwaitedCheck, awaitedCheckKey, optional),
 				listIndex(byTrait, serviceTraits),
+				listIndex(byFailedName, failedNames),
 				listIndex(byFeedName, nodeServiceFeedNames),
 			}
 		},

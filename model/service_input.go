@@ -298,6 +298,8 @@ type RegisterServiceInput struct {
 	NodeID string `json:"nodeId,omitempty"`
 	// RemoveAfter is how long a check may be CRITICAL before the service is removed; 0: no limit.
 	RemoveAfter time.Duration `json:"removeAfter,omitempty"`
+	// Replace gives a service that is already registered exactly these settings. It keeps its id and its results.
+	Replace bool `json:"replace,omitempty"`
 }
 
 // Service returns the settings in the form of a deployment, with complete ports. INVALID: a mapping is invalid.
@@ -317,6 +319,9 @@ func (in *RegisterServiceInput) Service() (*DeployServiceInput, error) {
 
 // Validate refuses invalid settings.
 func (in *RegisterServiceInput) Validate() error {
+	if in.Replace && in.IfMissing {
+		return InvalidField("replace", "it changes a registered service, and ifMissing leaves that as it is; use only one")
+	}
 	s, err := in.Service()
 	return first(
 		in.validatePlace(),

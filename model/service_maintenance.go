@@ -13,6 +13,8 @@ type Maintenance struct {
 	Since  time.Time  `json:"since"`
 	Until  *time.Time `json:"until"`  // nil: it does not end by itself
 	OfNode bool       `json:"ofNode"` // it was set for all services of a node
+	// ByRegistrar reports that the REGISTRAR key of the service has set it, and not an operator.
+	ByRegistrar bool `json:"byRegistrar,omitempty"`
 }
 
 // SetMaintenanceInput begins, changes or ends the maintenance of either a service or the services of a node.

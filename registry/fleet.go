@@ -132,19 +132,31 @@ func (r *Registry) PortWarnings(in model.DeployServiceInput) []model.Warning {
 // RegisterService adds a process that already runs, in an instance or at an address, as a service. FORBIDDEN: the
 // key does not cover its address, one of its checks or one of its entries.
 func (r *Registry) RegisterService(ctx context.Context, in model.RegisterServiceInput) (*model.Service, int64, error) {
-	return r.fleet.RegisterService(ctx, in, discovery.CheckEntries)
+	before := r.View()
+	service, revision, err := r.fleet.RegisterService(ctx, in, discovery.CheckEntries)
+	r.discovery.AwaitEntries(ctx, before, service)
+	return service, revision, err
 }
 
 // SetMaintenance begins, changes or ends the maintenance of a service, or of the services of a node. CONFLICT: the
 // service is a replica.
 func (r *Registry) SetMaintenance(ctx context.Context, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
-	return r.fleet.SetMaintenance(ctx, in)
+	before := r.View()
+	result, err := r.fleet.SetMaintenance(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	r.discovery.AwaitEntries(ctx, before, result.Services...)
+	return result, nil
 }
 
 // UpdateService changes the ports, checks and feed entries of a registered service. CONFLICT: the service was deployed,
 // or is a replica.
 func (r *Registry) UpdateService(ctx context.Context, in model.UpdateServiceInput) (*model.Service, int64, error) {
-	return r.fleet.UpdateService(ctx, in, discovery.CheckEntries)
+	before := r.View()
+	service, revision, err := r.fleet.UpdateService(ctx, in, discovery.CheckEntries)
+	r.discovery.AwaitEntries(ctx, before, service)
+	return service, revision, err
 }
 
 // StartService starts a service that has ended or was stopped.
@@ -164,7 +176,10 @@ func (r *Registry) StopService(ctx context.Context, id model.ServiceID) (*model.
 
 // RemoveService deletes a service, and the instance that was launched for it.
 func (r *Registry) RemoveService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
-	return r.fleet.RemoveService(ctx, id)
+	before := r.View()
+	service, revision, err := r.fleet.RemoveService(ctx, id)
+	r.discovery.AwaitEntries(ctx, before, service)
+	return service, revision, err
 }
 
 // Service returns the service, or nil when there is none.

@@ -36,5 +36,8 @@ func (r *Registry) ReportInstances(ctx context.Context, in model.ReportInstances
 
 // ReportCheck forwards the result of a service's own TTL check to its agent.
 func (r *Registry) ReportCheck(ctx context.Context, in model.ReportCheckInput) (*model.Service, error) {
-	return r.nodesync.DeliverCheck(ctx, in)
+	before := r.View()
+	service, err := r.nodesync.DeliverCheck(ctx, in)
+	r.discovery.AwaitEntries(ctx, before, service)
+	return service, err
 }

@@ -958,7 +958,8 @@ type Mutation {
   With ` + "`" + `address` + "`" + `, it adds an external service, which the server checks. Name, address and port identify it, and
   ` + "`" + `NAME@ADDRESS[:PORT]` + "`" + ` selects it. That needs an OPERATOR key without a scope, or an ADMIN for checks of loopback, a
   server or the instance network. A REGISTRAR may add, change and remove its own ones that have only TTL checks.
-  LIMIT: there are 2,000 external services, or the equivalent of 2,000 checks every 10s.
+  A lookup right afterwards finds it, unless it waits for a check or for ` + "`" + `stableFor` + "`" + `.
+  LIMIT: there are 2,000 external services, the equivalent of 2,000 checks every 10s, or 32 MiB of annotations.
   """
   registerService(
     "The process and its settings."
@@ -995,7 +996,7 @@ type Mutation {
 
   """
   Removes a service, and its instance if that was launched for the service. A NODE key removes only what its node has
-  registered.
+  registered. The id of an expired lease ends the outage that it has left.
   """
   removeService(
     "The service."
@@ -1013,12 +1014,13 @@ type Mutation {
 
   """
   Takes a service, or the services of a node, out of the discovery feed without stopping them. Their severity is IDLE
-  meanwhile. Domains of instances and node ports keep serving. CONFLICT: the service is a replica.
+  meanwhile. Domains of instances and node ports keep serving. A REGISTRAR may do this for its own services, for at
+  most 24h. CONFLICT: the service is a replica.
   """
   setMaintenance(
     "The service or the node, and the reason."
     input: SetMaintenanceInput!
-  ): SetMaintenancePayload @auth(requires: OPERATOR)
+  ): SetMaintenancePayload @auth(requires: REGISTRAR)
 
   # --- services: the discovery feed -------------------------------------------
 
@@ -3520,6 +3522,8 @@ type Maintenance {
   until: Time
   "Whether it was set for all services of a node."
   ofNode: Boolean!
+  "Whether the REGISTRAR key of the service has set it. It then ends when the service is registered with ` + "`" + `replace` + "`" + `."
+  byRegistrar: Boolean!
 }
 
 "The protocol of a published port."
@@ -4271,6 +4275,12 @@ input RegisterServiceInput {
   nodeId: ID
   "Remove the service when one of its checks has been CRITICAL for this long, from 1s to 720h. Absent: never."
   removeAfter: Duration
+  """
+  Give a service that is already registered exactly these settings, in place of ALREADY_EXISTS. Omitted settings return
+  to their defaults. Its id, its results and an operator's maintenance stay. A REGISTRAR can also take over the service
+  of a revoked or expired REGISTRAR key. INVALID together with ` + "`" + `ifMissing` + "`" + `.
+  """
+  replace: Boolean = false
 }
 
 "The result of ` + "`" + `registerService` + "`" + `."
@@ -4577,7 +4587,7 @@ type Outage {
 enum EntryStatus {
   "The entry is in the feed."
   REGISTERED
-  "The entry is in the feed, but may be out of date: its node is silent while the brake (partition protection) holds."
+  "The entry is in the feed, but may be out of date: the server has lost contact with most nodes or external services."
   STALE
 }
 
@@ -4615,7 +4625,7 @@ type Registration {
   owners: [String!]!
   "The status of the entry."
   status: EntryStatus!
-  "Whether the entry may be out of date: its node is silent while the brake (partition protection) holds."
+  "Whether the entry may be out of date. Use a stale entry only if its name has no other."
   stale: Boolean!
   "The time at which the entry was first registered."
   registeredAt: Time!

@@ -10,65 +10,75 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/spec"
 	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/model"
 )
 
 const registerLong = `Register a program that already runs as a service. muster checks it and publishes it in
 the discovery feed, but never starts or stops it.
 
-With --address, it runs outside muster, and the server checks it. With an IP address and
-a port, it is published in the cluster main, unless --register names other entries or
-none. Several can share a name, and NAME@ADDRESS[:PORT] selects one.
+With a URL (http, https, tcp or tls), the server checks it as a visitor would, and does
+not publish it. A --check of the URL's kind adds settings to that check.
+
+With --address and --port, the server checks it and publishes it in the cluster main,
+unless --register names other entries or none. The feed takes only IP addresses. Several
+services can share a name, and NAME@ADDRESS[:PORT] selects one.
 
 With --instance, its node checks it, and can expose its port. For the keys of --check and
---register, see muster service deploy --help. --file reads the fields of
-RegisterServiceInput from YAML.`
+--register, see muster service deploy --help.
 
-const registerExamples = `  muster service register db --address 10.0.0.6 --port 5432 --check kind=tcp
-  muster service register shop --address shop.example --port 443 --check kind=http,tls=true,tries=2
+--file reads one service or a list from YAML, with the fields of RegisterServiceInput and
+url. Add --replace to apply a changed file; that removes no service.`
+
+const registerExamples = `  muster service register shop https://shop.example/health
+  muster service register db --address 10.0.0.6 --port 5432 --check kind=tcp
+  muster service register -f services.yaml --replace
   muster service register batch --address 10.0.0.7 --check name=alive,kind=ttl,interval=30s --remove-after 10m
   muster service register db --instance i-7 --port 5432 --publish any --check kind=tcp,interval=5s --wait`
 
 func serviceRegisterCommand(cli *kit.CLI) *cobra.Command {
 	var x spec.RegisterFlags
 	c := &cobra.Command{
-		Use:     "register [NAME]",
+		Use:     "register [NAME] [URL]",
 		Short:   "Register a program that already runs, anywhere",
 		Long:    registerLong,
 		Example: registerExamples,
 		RunE: func(c *cobra.Command, args []string) error {
-			if len(args) > 1 || c.ArgsLenAtDash() >= 0 {
+			if len(args) > 2 || c.ArgsLenAtDash() >= 0 {
 				return exit.UsageError(
-					"%s takes only a name: muster does not start this process, so remove the command", c.CommandPath())
+					"%s takes only a name and a URL: muster does not start this process, so remove the command", c.CommandPath())
 			}
-			input, err := x.BuildRegisterInput(cli, c.Flags(), args)
+			all, isList, err := x.ReadRegistrations(cli, c.Flags(), args)
 			if err != nil {
 				return err
 			}
-			if input.InstanceID == "" && !input.IsExternal() {
-				return exit.UsageError("--instance is missing; name the instance in which the process runs, or give --address")
+			if isList {
+				return registerList(c.Context(), cli, all, newWait(x.Wait, Healthy))
 			}
-			if err := input.Validate(); err != nil {
-				return x.Origin.ExplainError(err)
-			}
-			return registerService(c.Context(), cli, input, &x.ExposeFlags)
+			return registerService(c.Context(), cli, all[0], newWait(x.Wait, Healthy))
 		},
 	}
 	x.DeclareForRegister(c.Flags())
 	return c
 }
 
-func registerService(ctx context.Context, cli *kit.CLI, input model.RegisterServiceInput, x *spec.ExposeFlags) error {
+func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, wait *Wait) error {
+	if one.Input.InstanceID == "" && !one.Input.IsExternal() {
+		return exit.UsageError("--instance is missing; name the instance in which the process runs, or give --address or a URL")
+	}
+	if err := one.Input.Validate(); err != nil {
+		return one.Origin.ExplainError(err)
+	}
 	api, err := cli.Connect()
 	if err != nil {
 		return err
 	}
-	service, err := api.RegisterService(ctx, input)
+	service, err := api.RegisterService(ctx, one.Input)
 	if err != nil {
-		return x.Origin.ExplainError(err)
+		return one.Origin.ExplainError(err)
 	}
 	printWarnings(ctx, cli, api, service)
-	return finishService(ctx, cli, api, service, newWait(x.Wait, Healthy))
+	noteSettings(cli, one.Input, service)
+	noteName(ctx, cli, api, service)
+	return finishService(ctx, cli, api, service, wait)
 }
 
 // printWarnings prints those of a service, and of its instance if it has one.

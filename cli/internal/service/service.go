@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -242,6 +243,35 @@ func printService(cli *kit.CLI, w io.Writer, s *client.Service) {
 		shown = append(shown, "replica of", fmt.Sprintf("%s, release %d", r.AppID, r.Release))
 	}
 	shown = append(shown, output.FormatEvidence(s.UnhealthyBecause, s.StatusReason)...)
+	if s.Address != "" {
+		shown = append(shown, externalFields(s)...)
+	} else {
+		shown = append(shown, hostedFields(cli, s)...)
+	}
+	output.PrintFields(w, cli.Painter(), shown...)
+	printChecks(cli, w, s)
+}
+
+func externalFields(s *client.Service) []string {
+	return slices.Concat(
+		[]string{"address", naming.Endpoint(s.Address, s.Port) + " (external)", "node", NodeOf(s)},
+		feedFields(s),
+		[]string{
+			"created", s.CreatedAt.Format(time.RFC3339), "removed", output.FormatOptionalTime(s.RemovedAt),
+			"revision", strconv.FormatInt(s.Revision, 10),
+		},
+	)
+}
+
+func feedFields(s *client.Service) []string {
+	return []string{
+		"registers", FormatRegistrations(s.RegisterWhenStable), "DNS name", dnsNames(s),
+		"not registered because", cmp.Or(s.NotRegisteredBecause, s.NoEntryBecause),
+		"stable after", output.FormatDuration(s.StableFor),
+	}
+}
+
+func hostedFields(cli *kit.CLI, s *client.Service) (shown []string) {
 	shown = append(
 		shown,
 		"desired", string(s.Desired), "instance", instanceOf(s), "node", NodeOf(s),
@@ -258,16 +288,16 @@ func printService(cli *kit.CLI, w io.Writer, s *client.Service) {
 		"user", s.User, "directory", s.Dir, "restart", FormatRestart(s), "restarts", strconv.Itoa(s.Restarts),
 		"generation", strconv.FormatInt(s.Generation, 10), "pid", output.FormatOptionalInt(s.PID),
 		"exit code", output.FormatOptionalInt(s.ExitCode),
-		"registers", FormatRegistrations(s.RegisterWhenStable), "not registered because", s.NotRegisteredBecause,
-		"stable after", output.FormatDuration(s.StableFor),
+	)
+	shown = append(shown, feedFields(s)...)
+	return append(
+		shown,
 		"requires reachable", strconv.FormatBool(s.RequireReachable), "drains for", output.FormatDuration(s.DrainFor),
 		"drains until", output.FormatOptionalTime(s.DrainUntil),
 		"created", s.CreatedAt.Format(time.RFC3339), "started", output.FormatOptionalTime(s.StartedAt),
 		"ended", output.FormatOptionalTime(s.EndedAt), "removed", output.FormatOptionalTime(s.RemovedAt),
 		"revision", strconv.FormatInt(s.Revision, 10),
 	)
-	output.PrintFields(w, cli.Painter(), shown...)
-	printChecks(cli, w, s)
 }
 
 func instanceOf(s *client.Service) string {

@@ -52,7 +52,7 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 				return x.Origin.ExplainError(err)
 			}
 			printWarnings(c.Context(), cli, api, service)
-			return finishService(c.Context(), cli, api, service, nil)
+			return finishService(c.Context(), cli, api, service, newWait(x.Wait, Healthy))
 		},
 	}
 	x.DeclareForUpdate(c.Flags())
@@ -70,10 +70,15 @@ func readUpdate(cli *kit.CLI, c *cobra.Command, x *spec.RegisterFlags, args []st
 		u.input, err = x.BuildUpdateInput(c.Flags(), model.ServiceID(args[0]))
 		return u, err
 	}
-	if u.file, err = x.BuildRegisterInput(cli, c.Flags(), nil); err != nil {
+	all, isList, err := x.ReadRegistrations(cli, c.Flags(), nil)
+	if err != nil {
 		return u, err
 	}
-	u.input = spec.WholeUpdate(u.file)
+	if isList {
+		return u, exit.UsageError("the file is a list; apply it with muster service register -f FILE --replace")
+	}
+	u.file, x.Origin = all[0].Input, all[0].Origin
+	u.input = u.file.AsUpdate("")
 	if len(args) > 0 {
 		u.input.ID = model.ServiceID(args[0])
 	} else if u.file.Name == "" {

@@ -147,6 +147,9 @@ func (w *Wait) Run(
 	watches, ctx := errgroup.WithContext(ctx)
 	watches.Go(func() error { return watch.awaitStart(ctx) })
 	watches.Go(func() error {
+		if s.Address != "" {
+			return watch.pollExternal(ctx, api, s)
+		}
 		filter := &model.ServiceFilter{InstanceID: &s.InstanceID, Name: &s.Name}
 		err := api.WatchServices(ctx, filter, client.WatchOptions{}, watch.onService)
 		return kit.PollService(api, s.ID).ContinueWait(ctx, err, watch.onService)

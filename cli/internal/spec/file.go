@@ -86,13 +86,6 @@ func readDeployFile(stdin io.Reader, name string) (in deployFile, file *yamlfile
 	return in, file, MovePorts(file, in.Ports, &in.Runtime)
 }
 
-// readRegisterFile reads the file of `service register`.
-func readRegisterFile(stdin io.Reader, name string) (in model.RegisterServiceInput, file *yamlfile.File, err error) {
-	file, err = decodeInputFile(stdin, name, &in)
-	CompleteExposure(in.Publish, in.Checks)
-	return in, file, err
-}
-
 // CompleteExposure sets the defaults of --publish and --check for keys that a file leaves out.
 func CompleteExposure(publish *model.Published, checks []model.Check) {
 	if publish != nil {
@@ -111,8 +104,16 @@ func decodeInputFile(stdin io.Reader, name string, to any) (*yamlfile.File, erro
 // DecodeFile decodes the YAML file name, or stdin for -, into to. The result locates keys for later errors.
 func DecodeFile(
 	stdin io.Reader, name string, to any, rules map[string]yamlfile.Field,
-) (file *yamlfile.File, err error) {
-	var text []byte
+) (*yamlfile.File, error) {
+	text, err := readInputFile(stdin, name)
+	if err != nil {
+		return nil, err
+	}
+	file, err := yamlfile.Decode("--file "+name, text, to, yamlfile.Options{Fields: rules})
+	return file, explainDecodeError(name, text, err)
+}
+
+func readInputFile(stdin io.Reader, name string) (text []byte, err error) {
 	if name == "-" {
 		text, err = textfile.ReadFrom(stdin, "standard input", maxInputFile)
 	} else {
@@ -121,16 +122,19 @@ func DecodeFile(
 	if err != nil {
 		return nil, exit.UsageError("--file: %w", err)
 	}
-	file, err = yamlfile.Decode("--file "+name, text, to, yamlfile.Options{Fields: rules})
+	return text, nil
+}
+
+func explainDecodeError(name string, text []byte, err error) error {
 	switch {
-	case err != nil && composeKey().Match(text):
-		return nil, refuseComposeFile(name)
+	case err == nil:
+		return nil
+	case composeKey().Match(text):
+		return refuseComposeFile(name)
 	case errors.Is(err, yamlfile.ErrEmpty):
-		return nil, exit.UsageError("%w; write for example name: web", err)
-	case err != nil:
-		return nil, exit.UsageError("%w", err)
+		return exit.UsageError("%w; write for example name: web", err)
 	}
-	return file, nil
+	return exit.UsageError("%w", err)
 }
 
 // InputFileRules returns the rules for the keys of all files. Zero is refused where the API would replace it by a

@@ -88,11 +88,7 @@ func (f *File) errorAt(line int, key string, err error) error {
 // Decode fills the struct that to points to from text, a result of package textfile. Keys are the names in yaml tags or
 // else json tags; the fields of embedded structs count too. The name starts each error.
 func Decode(name string, text []byte, to any, o Options) (*File, error) {
-	d := &decoder{
-		File:    &File{name: name, lines: map[string]int{}},
-		Options: o,
-		targets: map[*ast.AliasNode]ast.Node{},
-	}
+	d := newDecoder(name, o)
 	body, err := d.parse(string(text))
 	if err != nil {
 		return nil, err
@@ -101,4 +97,43 @@ func Decode(name string, text []byte, to any, o Options) (*File, error) {
 		return nil, err
 	}
 	return d.File, nil
+}
+
+// Item is one decoded item of a file, with the lines of its keys.
+type Item[T any] struct {
+	Value T
+	*File
+}
+
+// DecodeItems decodes a file that has either one struct or a list of them. Keys and rules are those of one item.
+func DecodeItems[T any](name string, text []byte, o Options) (items []Item[T], isList bool, err error) {
+	d := newDecoder(name, o)
+	body, err := d.parse(string(text))
+	if err != nil {
+		return nil, false, err
+	}
+	nodes := []ast.Node{body}
+	list, isList := body.(*ast.SequenceNode)
+	if isList {
+		nodes = list.Values
+	}
+	items = make([]Item[T], len(nodes))
+	for k, node := range nodes {
+		if isList { // a missing key is reported at the line of its item
+			d.File = &File{name: name, lines: map[string]int{"": lineOf(node)}}
+		}
+		items[k].File = d.File
+		if err := d.decode(node, reflect.ValueOf(&items[k].Value).Elem(), position{line: lineOf(node)}); err != nil {
+			return nil, false, err
+		}
+	}
+	return items, isList, nil
+}
+
+func newDecoder(name string, o Options) *decoder {
+	return &decoder{
+		File:    &File{name: name, lines: map[string]int{}},
+		Options: o,
+		targets: map[*ast.AliasNode]ast.Node{},
+	}
 }

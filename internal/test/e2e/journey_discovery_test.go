@@ -35,7 +35,7 @@ func (j *journey) followPrimary() {
 	check(j.t, os.WriteFile(template, []byte(text), 0o644))
 	await := j.keepFile("render", "-t", template)
 	await(first, second)
-	j.muster("service", "update", "ledger@"+first, entry+"standby")
+	j.muster("service", "register", "ledger", "--address", first, "--port", "5432", entry+"standby", "--replace")
 	j.muster("service", "update", "ledger@"+second, entry+"primary")
 	await(second, first)
 	says(j.t, j.muster("why", "ledger"), "2 services are named ledger")

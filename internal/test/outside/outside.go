@@ -26,7 +26,7 @@ type Hosts struct {
 	states, names sync.Map
 }
 
-// Set changes the state of the hosts with some IP addresses.
+// Set changes the state of the hosts with some IP addresses. A host name that is Silent does not resolve.
 func (h *Hosts) Set(state State, addresses ...string) {
 	for _, address := range addresses {
 		h.states.Store(address, state)
@@ -40,6 +40,9 @@ func (h *Hosts) Resolve(name, address string) { h.names.Store(name, address) }
 func (h *Hosts) Dial(ctx context.Context, target string, permit func(netip.Addr) error) (net.Conn, error) {
 	host, _, _ := net.SplitHostPort(target)
 	if address, found := h.names.Load(host); found {
+		if state, _ := h.states.Load(host); state == Silent {
+			return nil, &net.DNSError{Err: "i/o timeout", Name: host, IsTimeout: true}
+		}
 		host = address.(string)
 	}
 	address, err := netip.ParseAddr(host)

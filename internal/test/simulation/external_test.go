@@ -2,7 +2,9 @@ package simulation_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -97,8 +99,22 @@ func (w *world) useExternal(*project, string) {
 	w.demandEffect("registerService", fields{"name": name, "address": address, "port": 80, "checks": checks}, is("HEALTHY, published: true"))
 	w.demandEffect("setMaintenance", fields{"serviceId": name}, is("HEALTHY, published: false"))
 	w.demandEffect("setMaintenance", fields{"serviceId": name, "end": true}, is("HEALTHY, published: true"))
+	replacement := fields{"name": name, "address": address, "port": 80, "checks": checks, "replace": true}
+	replacement["registerWhenStable"] = []fields{{"cluster": model.DefaultProject, "protocol": "other"}}
+	var id model.ServiceID
+	w.demandEffect("registerService", replacement, func() error {
+		for entry := range w.view().EntriesNamed(name) {
+			id = model.ServiceID(entry.Owners[0])
+			return want(entry.Protocol == "other", "its protocol is still %s", entry.Protocol)
+		}
+		return errors.New("it has no entry")
+	})
 	w.externalHosts.Set(outside.Refuses, address)
 	w.demandEffect("updateService", fields{"id": name, "removeAfter": "5s"}, is("removed"))
+	w.demandEffect("removeService", fields{"id": string(id)}, func() error {
+		isItsOutage := func(problem *model.Problem) bool { return problem.Subject == name }
+		return want(!slices.ContainsFunc(w.server().Problems(w.ctx, 0), isItsOutage), "its outage continues")
+	})
 }
 
 // sentDirectory returns the directory that a node would get now.

@@ -147,5 +147,5 @@ func (s renderSource) Registrations(context.Context, model.RegistrationFilter, b
 }
 
 func (s renderSource) ServerInfo(context.Context) (*client.ServerInfo, error) {
-	return &client.ServerInfo{Epoch: s.world.server().View().Head().Epoch}, nil
+	return &client.ServerInfo{Epoch: s.world.server().ServerInfo().Epoch}, nil
 }

@@ -174,7 +174,7 @@ func (w *namesWorld) addInsiders() {
 		RegisterWhenStable: app.entries(),
 	}})
 	must(err)
-	instance, _, err := w.server().LaunchInstance(w.ctx, model.LaunchInstanceInput{Type: model.Nano, Command: []string{"idle"}})
+	instance, _, err := w.server().LaunchInstance(w.ctx, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Command: []string{"idle"}})
 	must(err)
 	_, _, err = w.server().RegisterService(w.ctx, model.RegisterServiceInput{
 		InstanceID:         instance.ID,

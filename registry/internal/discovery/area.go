@@ -23,6 +23,7 @@ type Area struct {
 	noAnnotations model.Map // shared by entries, and never changed
 
 	FeedState feedState
+	covered   progress
 	policy    *publishPolicy   // used only by Run
 	published publishedEntries // used only by Run
 }

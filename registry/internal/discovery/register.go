@@ -55,6 +55,10 @@ func (r *Area) Register(ctx context.Context, input model.RegisterInput) (*model.
 				return nil
 			}
 		}
+		growth := state.ManualAnnotationBytes(registered) - state.ManualAnnotationBytes(before)
+		if err := state.CheckAnnotationGrowth(v, growth); err != nil {
+			return err
+		}
 		w.Entry(registered, "registered by "+model.PrincipalOf(ctx).Name)
 		return nil
 	})

@@ -48,9 +48,9 @@ func existingDeployment(v View, input *model.DeployServiceInput) (*model.Service
 	})
 }
 
-// existingRegistration returns the service that a registration with ifMissing returns in place of a new one, or nil.
+// existingRegistration returns the service that a registration with ifMissing or replace finds, or nil.
 func existingRegistration(v View, input *model.RegisterServiceInput) (*model.Service, error) {
-	if !input.IfMissing {
+	if !input.IfMissing && !input.Replace {
 		return nil, nil
 	}
 	id, err := core.ResolveInstanceID(v, input.InstanceID)

@@ -72,3 +72,15 @@ func checksOwnPortByHTTP(service *model.Service) bool {
 		return check.Kind == model.HTTPCheck && cmp.Or(check.Port, service.Port) == service.Port
 	})
 }
+
+// dropLargeAnnotations changes a copy of a removed service, whose record no longer counts towards their limit.
+func dropLargeAnnotations(service *model.Service) {
+	const largestKept = 4 << 10
+	if service.External == nil || state.ServiceAnnotationBytes(service) <= largestKept {
+		return
+	}
+	service.RegisterWhenStable = slices.Clone(service.RegisterWhenStable)
+	for k := range service.RegisterWhenStable {
+		service.RegisterWhenStable[k].Annotations = nil
+	}
+}

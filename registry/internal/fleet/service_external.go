@@ -32,8 +32,12 @@ func (c externalChange) register(
 	if err := c.locate(principal, v, &model.Service{}, service); err != nil {
 		return nil, err
 	}
-	if duplicate := findDuplicate(v, service); duplicate != nil && c.input.IfMissing {
+	duplicate := findDuplicate(v, service)
+	if duplicate != nil && c.input.IfMissing {
 		return findServiceToChange(ctx, v, duplicate.ID)
+	}
+	if duplicate != nil && c.input.Replace {
+		return c.replace(ctx, v, w, duplicate)
 	}
 	if err := c.area.requireExternalSupport(); err != nil {
 		return nil, err
@@ -73,6 +77,9 @@ func (c externalChange) update(ctx context.Context, v View, w *Writes, service *
 	next := withExposure(service, c.area.NewService(v, complete))
 	next.External = new(*service.External)
 	next.RemoveAfter = c.input.RemoveAfter
+	if c.input.Replace && hasOwnMaintenance(next) {
+		next.Maintenance = nil
+	}
 	if err := c.locate(principal, v, service, next); err != nil {
 		return nil, err
 	}
@@ -207,7 +214,7 @@ func checkExternalLimits(v View, before, next *model.Service) error {
 		err = model.Errorf(model.Limit, "the server runs at most %d checks every %s: remove some, or lengthen "+
 			"shorter intervals", model.MaxExternalChecks, model.DefaultCheckInterval)
 	default:
-		return nil
+		return state.CheckAnnotationGrowth(v, state.ServiceAnnotationBytes(next)-state.ServiceAnnotationBytes(before))
 	}
 	err.Details = map[string]any{"limit": "services"}
 	return err
@@ -215,5 +222,8 @@ func checkExternalLimits(v View, before, next *model.Service) error {
 
 // HasSameChecks reports whether two states of an external service are checked alike.
 func HasSameChecks(a, b *model.Service) bool {
+	if a.External.Registrar != b.External.Registrar { // reports of the previous key do not count
+		return false
+	}
 	return hasSameEndpoint(a, b) && a.External.ByAdmin == b.External.ByAdmin && reflect.DeepEqual(a.Checks, b.Checks)
 }

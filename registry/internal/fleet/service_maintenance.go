@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -15,6 +16,10 @@ func (r *Area) SetMaintenance(ctx context.Context, in model.SetMaintenanceInput)
 	if err := in.Validate(); err != nil {
 		return nil, err
 	}
+	principal := model.PrincipalOf(ctx)
+	if err := checkRegistrarMaintenance(principal, in); err != nil {
+		return nil, err
+	}
 	var result *model.SetMaintenancePayload
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) (err error) {
 		v.Scope = state.ScopeOf(ctx)
@@ -22,7 +27,7 @@ func (r *Area) SetMaintenance(ctx context.Context, in model.SetMaintenanceInput)
 			return err
 		}
 		for k, s := range result.Services {
-			result.Services[k] = r.writeMaintenance(w, s, in)
+			result.Services[k] = r.writeMaintenance(w, s, in, principal.Role)
 		}
 		return nil
 	})
@@ -31,6 +36,30 @@ func (r *Area) SetMaintenance(ctx context.Context, in model.SetMaintenanceInput)
 	}
 	result.Revision = revision
 	return result, nil
+}
+
+// longestOwnMaintenance limits a REGISTRAR's maintenance, during which the lease of a dead program would not expire.
+const longestOwnMaintenance = 24 * time.Hour
+
+func checkRegistrarMaintenance(principal model.Principal, in model.SetMaintenanceInput) error {
+	switch {
+	case principal.Role != model.Registrar:
+	case in.NodeID != "":
+		return refuseRegistrar(principal, "not name a node: name one of its services")
+	case in.End:
+	case in.Duration == nil, *in.Duration > longestOwnMaintenance:
+		return refuseRegistrar(principal, "set a maintenance only for up to 24h: give its duration")
+	}
+	return nil
+}
+
+// hasOwnMaintenance reports whether the REGISTRAR of a service has taken it out.
+func hasOwnMaintenance(s *model.Service) bool {
+	return s.Maintenance != nil && s.Maintenance.ByRegistrar
+}
+
+func hasOperatorMaintenance(s *model.Service) bool {
+	return s.Maintenance != nil && !s.Maintenance.ByRegistrar
 }
 
 func selectForMaintenance(ctx context.Context, v View, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
@@ -48,6 +77,8 @@ func selectForMaintenance(ctx context.Context, v View, in model.SetMaintenanceIn
 			"the replicas of an app have no maintenance: move them off their node with muster node drain")
 	case err != nil:
 		return nil, err
+	case model.PrincipalOf(ctx).Role == model.Registrar && hasOperatorMaintenance(s):
+		return nil, refuseRegistrar(model.PrincipalOf(ctx), "not change a maintenance that an operator has set")
 	case s.Status == model.ServiceUnknown:
 		return nil, notAdoptedError(s)
 	case s.Status == model.ServiceRemoving:
@@ -65,7 +96,7 @@ func selectOnNode(ctx context.Context, v View, in model.SetMaintenanceInput) (*m
 	for _, s := range servicesOn(v, uid) {
 		switch {
 		case s.Gone(), s.Status == model.ServiceRemoving, s.Status == model.ServiceUnknown, s.OneOff():
-		case s.Maintenance != nil && !s.Maintenance.OfNode, s.Maintenance == nil && in.End:
+		case hasOperatorMaintenance(s) && !s.Maintenance.OfNode, !hasOperatorMaintenance(s) && in.End:
 		case s.Replica != nil:
 			selected.Skipped = append(selected.Skipped, s)
 		case s.External != nil && !v.Scope.All():
@@ -78,12 +109,13 @@ func selectOnNode(ctx context.Context, v View, in model.SetMaintenanceInput) (*m
 }
 
 // writeMaintenance writes nothing if the service already is as the input asks.
-func (r *Area) writeMaintenance(w *Writes, s *model.Service, in model.SetMaintenanceInput) *model.Service {
+func (r *Area) writeMaintenance(w *Writes, s *model.Service, in model.SetMaintenanceInput, role model.Role) *model.Service {
 	if in.End {
 		return endMaintenance(w, s, "its maintenance was ended")
 	}
 	now := state.Stamp(r.Opts.Now())
 	wanted := model.Maintenance{Reason: in.Reason, Since: now, OfNode: in.NodeID != ""}
+	wanted.ByRegistrar = role == model.Registrar
 	if in.Duration != nil {
 		wanted.Until = new(state.Stamp(now.Add(*in.Duration)))
 	}

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/muster-cloud/muster/model"
@@ -31,6 +32,12 @@ func (r *Area) RegisterService(
 		existing, err := existingRegistration(v, &input)
 		if err != nil {
 			return nil, err
+		}
+		if existing != nil && input.Replace {
+			if err := cmp.Or(RequireOwnService(ctx, v, existing), checkRegistered(existing)); err != nil {
+				return nil, err
+			}
+			return hostedChange{r, &input, checkEntries}.update(ctx, v, w, existing)
 		}
 		if existing != nil {
 			return existing, RequireOwnService(ctx, v, existing)

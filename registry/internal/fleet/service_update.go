@@ -33,29 +33,37 @@ func (r *Area) UpdateService(
 			return nil, model.InvalidField("port",
 				"a node port leads to it; remove that too, with --publish none, or ports: [] in the API")
 		}
-		complete, err := r.completeRegistration(merged)
-		if err != nil {
-			return nil, err
-		}
-		v.Scope = state.Scope{} // the names and ports of what the caller cannot see count too
-		next := withExposure(s, r.NewService(v, complete))
-		next.RemoveAfter = merged.RemoveAfter
-		i, err := r.admitUpdate(ctx, v, next)
-		if err != nil {
-			return nil, err
-		}
-		if next.RegisteredByNode() {
-			if err := checkEntries(v, next); err != nil {
-				return nil, err
-			}
-		}
-		if bytes.Equal(core.CanonicalInput(s), core.CanonicalInput(next)) {
-			return s, nil
-		}
-		w.AssignService(next, "its settings were changed")
-		network.KeepDroppedPorts(r.network, w, i, s, next)
-		return next, nil
+		return hostedChange{r, merged, checkEntries}.update(ctx, v, w, s)
 	})
+}
+
+// hostedChange updates a registered service in an instance.
+type hostedChange externalChange
+
+// update replaces the settings of the service. It writes nothing if they are unchanged.
+func (c hostedChange) update(ctx context.Context, v View, w *Writes, s *model.Service) (*model.Service, error) {
+	complete, err := c.area.completeRegistration(c.input)
+	if err != nil {
+		return nil, err
+	}
+	v.Scope = state.Scope{} // the names and ports of what the caller cannot see count too
+	next := withExposure(s, c.area.NewService(v, complete))
+	next.RemoveAfter = c.input.RemoveAfter
+	i, err := c.area.admitUpdate(ctx, v, next)
+	if err != nil {
+		return nil, err
+	}
+	if next.RegisteredByNode() {
+		if err := c.checkEntries(v, next); err != nil {
+			return nil, err
+		}
+	}
+	if bytes.Equal(core.CanonicalInput(s), core.CanonicalInput(next)) {
+		return s, nil
+	}
+	w.AssignService(next, "its settings were changed")
+	network.KeepDroppedPorts(c.area.network, w, i, s, next)
+	return next, nil
 }
 
 func checkRegistered(s *model.Service) error {

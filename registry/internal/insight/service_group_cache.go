@@ -17,7 +17,7 @@ type groupCache struct {
 
 // groupInputs is what a verdict depends on. The second stands for timers and the output of checks.
 type groupInputs struct {
-	head     model.Cursor
+	head     model.Position
 	symptoms *observation
 	second   int64
 }

@@ -1,6 +1,7 @@
 package nodesync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -17,7 +18,9 @@ import (
 const (
 	// assignmentTime is how long an agent may need to begin the checks of a new service.
 	assignmentTime = 10 * time.Second
-	deliveryPause  = 100 * time.Millisecond
+	// turnTime is how long a report waits until the agent has sent the status that follows from it.
+	turnTime      = 2 * time.Second
+	deliveryPause = 100 * time.Millisecond
 )
 
 // DeliverCheck forwards the result of a TTL check, and retries while the agent does not know a newly registered service
@@ -82,7 +85,40 @@ func (r *Area) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*
 		return nil, model.Errorf(*answer.Code,
 			"the agent of %s did not accept the result: %s", service.ID, answer.Message)
 	}
-	return service, nil
+	return r.awaitTurn(ctx, service, input), nil
+}
+
+// awaitTurn returns a service in an instance with the status that a delivered report gives its check.
+func (r *Area) awaitTurn(ctx context.Context, service *model.Service, report model.ReportCheckInput) *model.Service {
+	ctx, cancel := context.WithTimeout(ctx, turnTime)
+	defer cancel()
+	for {
+		changed := r.Hub.Changed()
+		service = cmp.Or(r.View().Service(service.ID), service)
+		if !shouldTurn(service, report) {
+			return service
+		}
+		select {
+		case <-ctx.Done():
+			return service
+		case <-changed:
+		}
+	}
+}
+
+// shouldTurn reports whether one report is enough to give a check another status.
+func shouldTurn(service *model.Service, report model.ReportCheckInput) bool {
+	hasStatus := func(result model.CheckResult) bool {
+		return result.Name == report.Check && result.Status == report.Status
+	}
+	turnsAtOnce := func(check model.Check) bool {
+		needed := check.FailAfter
+		if report.Status == model.CheckOK {
+			needed = check.PassAfter
+		}
+		return check.Name == report.Check && needed <= 1
+	}
+	return !slices.ContainsFunc(service.CheckResults, hasStatus) && slices.ContainsFunc(service.Checks, turnsAtOnce)
 }
 
 // findReportableService returns the service if the caller may report its TTL checks, otherwise nil. For a REGISTRAR,

@@ -24,6 +24,14 @@ type diary struct {
 // nextPass returns when the server sees what the test has just done.
 func nextPass() time.Time { return time.Now().UTC().Truncate(time.Second).Add(time.Second) }
 
+// skipImminentPass keeps a pass from falling into the next mutations, each of which waits a moment for the feed.
+func skipImminentPass() {
+	const margin = 300 * time.Millisecond
+	if time.Until(nextPass()) < margin {
+		time.Sleep(2 * margin)
+	}
+}
+
 func (d *diary) fill(until time.Time, state byte) {
 	for end := int(until.Sub(d.start) / time.Second); len(d.seconds) < end; {
 		d.seconds = append(d.seconds, state)
@@ -90,6 +98,7 @@ func TestUptime_AHundredDays(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 2))
 		// wait lets up to a day and a half pass, every third time without a server.
 		wait := func() {
+			skipImminentPass()
 			s.Advance(3 * time.Second)
 			length := time.Duration(1+random.IntN(36*3600)) * time.Second
 			if random.IntN(3) > 0 {
@@ -107,6 +116,7 @@ func TestUptime_AHundredDays(t *testing.T) {
 			s.Advance(3 * time.Second)
 		}
 		fail := func(meanwhile func()) {
+			skipImminentPass()
 			s.report(1, model.CheckCritical)
 			db.set('d')
 			meanwhile()

@@ -35,6 +35,7 @@ func entries() kind[string, model.Entry] {
 		status: func(e *model.Entry) (string, string) { return string(e.Status), "" },
 
 		changedFacets: entryFacets,
+		changed:       (*Batch).countManualAnnotations,
 	}
 }
 

@@ -13,6 +13,8 @@ const CheckLoadUnit = 1_000_000
 type ExternalLoad struct {
 	Services int64
 	Checks   int64 // the load of the checks that connect; see CheckLoadUnit
+	// AnnotationBytes also counts manual entries.
+	AnnotationBytes int64
 }
 
 // ExternalLoadAfter returns the load after a change of a service, whatever the scope. before and after may be nil.
@@ -23,6 +25,7 @@ func ExternalLoadAfter(v View, before, after *model.Service) (total ExternalLoad
 	removed, added := externalLoadOf(before), externalLoadOf(after)
 	total.Services += added.Services - removed.Services
 	total.Checks += added.Checks - removed.Checks
+	total.AnnotationBytes += added.AnnotationBytes - removed.AnnotationBytes
 	return total
 }
 
@@ -30,7 +33,7 @@ func externalLoadOf(s *model.Service) ExternalLoad {
 	if s == nil || s.External == nil || s.Gone() {
 		return ExternalLoad{}
 	}
-	load := ExternalLoad{Services: 1}
+	load := ExternalLoad{Services: 1, AnnotationBytes: ServiceAnnotationBytes(s)}
 	for _, check := range s.Checks {
 		if check.Connects() {
 			interval := min(check.WithDefaults().Interval, model.DefaultCheckInterval)

@@ -47,6 +47,9 @@ func (b *Batch) derive(s *model.State) {
 			u.DesiredRevision = max(u.DesiredRevision, o.DesiredRevision)
 		}
 	}
+	for _, entry := range s.Entries {
+		b.countManualAnnotations(change[model.Entry]{after: entry})
+	}
 	for _, a := range s.Apps {
 		b.countAddress(nil, a)
 	}

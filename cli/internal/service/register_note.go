@@ -1,0 +1,111 @@
+package service
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/net/directory"
+	"github.com/muster-cloud/muster/model"
+)
+
+// noteSettings says if a registered service has no check, or other settings than were asked for.
+func noteSettings(cli *kit.CLI, input model.RegisterServiceInput, service *client.Service) {
+	if ignored := ignoredSettings(input, service); input.IfMissing && len(ignored) > 0 {
+		cli.Notify("%s (%s) is already registered, and keeps its previous %s; --replace applies the new settings",
+			service.Name, service.ID, output.JoinWords(ignored, "and"))
+	}
+	if len(service.Checks) == 0 {
+		cli.Notify("%s has no check, so muster will not notice when it fails", service.Name)
+	}
+}
+
+// ignoredSettings names the settings in which a service differs from an input.
+func ignoredSettings(input model.RegisterServiceInput, service *client.Service) (names []string) {
+	add := func(name string, isSame bool) {
+		if !isSame {
+			names = append(names, name)
+		}
+	}
+	add("port", input.Port <= 0 || input.Port == service.Port)
+	add("node port", input.Publish == nil || hasNodePort(service, input.Publish.Port))
+	add("checks", slices.EqualFunc(input.Checks, service.Checks, func(a, b model.Check) bool {
+		return isSameJSON(a.WithDefaults(), b.WithDefaults())
+	}))
+	add("entries", hasEntries(service, input.RegisterWhenStable))
+	add("--stable-for", input.StableFor == service.StableFor)
+	add("--remove-after", input.RemoveAfter == service.RemoveAfter)
+	add("--require-reachable", input.RequireReachable == service.RequireReachable)
+	return names
+}
+
+func hasNodePort(service *client.Service, port int) bool {
+	return service.Publish != nil && (port == 0 || port == service.Publish.Port)
+}
+
+// hasEntries reports whether a service has the wanted entries. Nil stands for the default.
+func hasEntries(service *client.Service, wanted []model.RegistrationSpec) bool {
+	stored := service.RegisterWhenStable
+	if wanted == nil && service.Address != "" && len(stored) == 1 {
+		wanted = []model.RegistrationSpec{
+			{Cluster: model.DefaultProject, Protocol: stored[0].Protocol, Service: model.FeedName(service.Name)},
+		}
+	}
+	return slices.EqualFunc(wanted, stored, func(a, b model.RegistrationSpec) bool {
+		a.Priority = cmp.Or(a.Priority, new(model.DefaultPriority))
+		hasSameAnnotations := maps.Equal(a.Annotations, b.Annotations)
+		a.Annotations, b.Annotations = nil, nil
+		return hasSameAnnotations && isSameJSON(a, b)
+	})
+}
+
+func isSameJSON(a, b any) bool {
+	left, _ := json.Marshal(a) // inputs of the API always encode
+	right, _ := json.Marshal(b)
+	return bytes.Equal(left, right)
+}
+
+// noteName says how clients find a service, and how many addresses its name has.
+func noteName(ctx context.Context, cli *kit.CLI, api *client.Client, service *client.Service) {
+	if names := dnsNames(service); names != "" {
+		cli.Notify("%s is published as %s while it is healthy", service.Name, names)
+	} else if service.NoEntryBecause != "" {
+		cli.Notify("%s is not published: %s", service.Name, service.NoEntryBecause)
+	}
+	if service.Address == "" {
+		return
+	}
+	if count := len(externalsNamed(ctx, api, &service.Name)); count > 1 {
+		cli.Notify("%s now has %d addresses: see muster service list --name %[1]s", service.Name, count)
+	}
+}
+
+// externalsNamed returns the external services with a name, or all for nil. A REGISTRAR gets none.
+func externalsNamed(ctx context.Context, api *client.Client, name *string) (found []*client.Service) {
+	for service, err := range api.AllServices(ctx, &model.ServiceFilter{Name: name}) {
+		if err != nil { // the registration has succeeded in any case
+			return nil
+		}
+		if service.Address != "" {
+			found = append(found, service)
+		}
+	}
+	return found
+}
+
+// dnsNames returns the domain names of a service's entries, separated by commas.
+func dnsNames(service *client.Service) string {
+	var names []string
+	for _, entry := range service.RegisterWhenStable {
+		names = append(names, directory.FeedName(entry.Cluster, cmp.Or(entry.Service, service.Name))+"."+directory.FeedDomain)
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ", ")
+}

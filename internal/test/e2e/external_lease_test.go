@@ -1,0 +1,62 @@
+package e2e_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestExternal_ProgramsRegisterThemselves runs the examples in Go and for Node.js with a REGISTRAR key.
+func TestExternal_ProgramsRegisterThemselves(t *testing.T) {
+	s := newBareServer(t)
+	command(t, "go", "build", "-o", s.dir+"/lease", "../../../examples/lease")
+	key := regexp.MustCompile(`muster_\S+`).FindString(s.muster("key", "create", "greeters", "--role", "registrar", "--service", "greeter"))
+	asRegistrar := func(name string, args ...string) *exec.Cmd {
+		program := exec.Command(name, args...)
+		program.Env = append(os.Environ(), "MUSTER_KEY="+key)
+		return program
+	}
+	const inGo, inNode = "127.0.0.1:8001", "127.0.0.1:8002"
+	finds := func(asked string, want ...string) {
+		until(t, fmt.Sprint(asked, " finds ", want), func() bool {
+			_, body := fetchOnce("http://" + asked)
+			return slices.Equal(strings.Fields(body), want)
+		})
+	}
+	stopGo := s.background(asRegistrar(s.dir + "/lease"))
+	stopNode := s.background(asRegistrar("node", "../../../examples/javascript/lease.mjs"))
+	finds(inGo, inGo, inNode)
+	s.muster("service", "remove", "greeter@"+inGo)
+	s.muster("service", "remove", "greeter@"+inNode)
+	s.stop()
+	s.start()
+	finds(inNode, inGo, inNode)
+	stopGo()
+	stopNode()
+	if left := s.muster("service", "list"); strings.Contains(left, "greeter") {
+		t.Errorf("a program has not deregistered:\n%s", left)
+	}
+
+	waiting := asRegistrar("muster", "service", "register", "greeter", "--address", "127.0.0.2", "--check", "kind=ttl", "--wait")
+	waiting.Stderr = t.Output()
+	check(t, waiting.Start())
+	until(t, "its check is reported", func() bool { return asRegistrar("muster", "service", "check", "greeter", "ttl", "ok").Run() == nil })
+	check(t, waiting.Wait())
+}
+
+func TestExternal_ReplaceOnAnOlderServer(t *testing.T) {
+	s, data := &bareServer{t: t}, t.TempDir()
+	s.background(exec.Command(releasedProgram(t, "3d51939"), "server", "--data-dir", data, "--acme-directory", "none"))
+	until(t, "the server is ready", func() bool { status, _ := fetchOnce(bareURL + "/readyz"); return status == http.StatusOK })
+	t.Setenv("MUSTER_SERVER", bareURL)
+	t.Setenv("MUSTER_KEY", firstKey(t, data))
+	for _, role := range []string{"primary", "replica"} {
+		s.muster("service", "register", "db", "--address", "127.0.0.1", "--replace", "--register", "cluster=a,protocol=b,annotation.role="+role)
+		says(t, s.muster("service", "show", "svc-1"), "role="+role)
+	}
+}

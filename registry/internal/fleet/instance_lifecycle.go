@@ -84,20 +84,25 @@ func (r *Area) nextGeneration(v View, instance *model.Instance) (*model.Instance
 	if next.Root != nil {
 		attach(v, next)
 	}
-	next.Status = model.Provisioning
-	next.StatusReason = ""
-	next.Desired = model.WantRunning
-	next.Reserved = true
-	next.PID = nil
-	next.ExitCode = nil
+	MarkProvisioning(next)
 	next.StartedAt = nil
-	next.EndedAt = nil
-	next.Output = ""
 	next.RestartAt = nil
 	next.Restarts = 0
 	next.Rescue = false
 	next.DetachedVolumes = nil
 	return next, nil
+}
+
+// MarkProvisioning changes a copy of an instance for a new start, and clears the results of its previous run.
+func MarkProvisioning(instance *model.Instance) {
+	instance.Status = model.Provisioning
+	instance.StatusReason = ""
+	instance.Desired = model.WantRunning
+	instance.Reserved = true
+	instance.PID = nil
+	instance.ExitCode = nil
+	instance.EndedAt = nil
+	instance.Output = ""
 }
 
 // StopInstance stops an instance, which keeps its id and its disk. If it has ended already, only its desired state

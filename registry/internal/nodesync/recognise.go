@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -121,14 +122,7 @@ func (r *Area) adoptGeneration(
 	volumes.SetMountsUnknown(next, false)
 	next.RestartAt, next.Rescue = nil, false
 	if machine.Status == model.Running || machine.Status == model.Provisioning {
-		next.Status = model.Provisioning
-		next.StatusReason = ""
-		next.Desired = model.WantRunning
-		next.Reserved = true
-		next.PID = nil
-		next.ExitCode = nil
-		next.EndedAt = nil
-		next.Output = ""
+		fleet.MarkProvisioning(next)
 	}
 	w.Assign(next, "its node has restarted it since the backup")
 	return r.adoptSettings(v, w, next, machine)

@@ -100,19 +100,17 @@ func NewStream(conn *Conn, opts StreamOptions) *Stream {
 
 // Run calls Ensure at once, at each CheckEvery and after Kick, until the context ends.
 func (s *Stream) Run(ctx context.Context) error {
+	wasUp := false
 	for {
 		repairs, err := s.Ensure(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if len(repairs) > 0 {
-			level := slog.LevelWarn
-			if slices.Equal(repairs, []string{"created"}) {
-				level = slog.LevelInfo
-			}
-			s.log.Log(ctx, level, "the stream of the discovery feed was repaired",
-				"stream", s.opts.Name, "repairs", repairs)
+		isFirstCreation := !wasUp && slices.Equal(repairs, []string{"created"})
+		if len(repairs) > 0 && !isFirstCreation {
+			s.log.Warn("the stream of the discovery feed was repaired", "stream", s.opts.Name, "repairs", repairs)
 		}
+		wasUp = wasUp || err == nil
 		s.turn(err)
 		wait := s.opts.CheckEvery
 		if !s.State().Up {

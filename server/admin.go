@@ -54,7 +54,7 @@ func (s *Server) keepAdminKey(path, text string) error {
 	if err := keyfile.Write(path, []byte(text+"\n")); err != nil {
 		return fmt.Errorf("store the first access key: %w", err)
 	}
-	s.log.Info("created an ADMIN key", "file", path)
+	s.log.Info("created an ADMIN key; open the API with muster playground", "file", path)
 	return nil
 }
 

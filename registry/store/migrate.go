@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 
 	"github.com/pressly/goose/v3"
@@ -51,6 +52,7 @@ func (s *Store) migrate(ctx context.Context, db *sql.DB) error {
 	if err != nil {
 		return fmt.Errorf("read the migrations: %w", err)
 	}
+	level := slog.LevelDebug // a new database has nothing to migrate
 	for first := true; ; first = false {
 		version, target, err := provider.GetVersions(ctx)
 		if err != nil {
@@ -60,6 +62,7 @@ func (s *Store) migrate(ctx context.Context, db *sql.DB) error {
 			return nil
 		}
 		if first && version > 0 {
+			level = slog.LevelInfo
 			if err := s.copyBefore(ctx, db, version+1); err != nil {
 				return err
 			}
@@ -68,7 +71,7 @@ func (s *Store) migrate(ctx context.Context, db *sql.DB) error {
 		if err != nil {
 			return fmt.Errorf("migrate the schema from version %d: %w", version, err)
 		}
-		s.o.Logger.Info("migrated the database", "version", result.Source.Version, "took", result.Duration)
+		s.o.Logger.Log(ctx, level, "migrated the database", "version", result.Source.Version, "took", result.Duration)
 	}
 }
 

@@ -28,7 +28,7 @@ func (j *journey) keepAnInstance() {
 }
 
 // launchPersistent puts a system with a user namespace on the host that later loses its disk, and tries a volume
-// in its clone. That also backs it up.
+// in its clone, which also backs it up. A third instance then takes that volume over.
 func (j *journey) launchPersistent() {
 	j.muster("instance", "launch", "--persistent", "--type", "NANO", "--name", "desk", "--node", j.second.name,
 		"--restart", "on-failure", "--wait")
@@ -40,7 +40,10 @@ func (j *journey) launchPersistent() {
 	says(j.t, j.muster("exec", "trial", "--", "cat", "/notes", "/proc/mounts"), "my notes", " /drafts ")
 	says(j.t, j.muster("volume", "list"), "instance:trial")
 	says(j.t, j.muster("instance", "terminate", "trial", "--wait"), "stay too: drafts")
-	for _, volume := range []string{"trial.root", "drafts"} {
+	says(j.t, j.muster("instance", "launch", "--persistent", "--type", "NANO", "--name", "heir", "--volume", "drafts:/drafts",
+		"--wait"), "heir takes over the volume drafts")
+	says(j.t, j.muster("instance", "terminate", "heir", "--wait"), "stay too: drafts")
+	for _, volume := range []string{"trial.root", "heir.root", "drafts"} {
 		until(j.t, "no backup reads "+volume, func() bool {
 			_, err := j.try("volume", "remove", volume)
 			return err == nil

@@ -108,7 +108,8 @@ func followPage(t *testing.T, page string) *checkout {
 	return c
 }
 
-// runBlocks runs the code blocks of a page. A block of JSON has events that its subscription must deliver.
+// runBlocks runs the code blocks of a page. A block of JSON has events that its subscription must deliver, and one of
+// YAML is the file that the page tells its reader to write.
 func (c *checkout) runBlocks(page string) {
 	for _, block := range fencedBlock.FindAllStringSubmatch(page, -1) {
 		switch language, body := block[1], block[2]; {
@@ -124,6 +125,10 @@ func (c *checkout) runBlocks(page string) {
 			for event := range strings.Lines(body) {
 				c.events.Await(strings.Split(strings.TrimSpace(event), "…")...)
 			}
+		case language == "yaml":
+			name := regexp.MustCompile("Write `(.*?)`").FindStringSubmatch(page)[1]
+			check(c.t, os.WriteFile(filepath.Join(c.dir, name), []byte(body), 0o600))
+		case language == "ini": // see runUnit
 		default:
 			c.t.Fatalf("the test cannot run this block:\n%s", body)
 		}

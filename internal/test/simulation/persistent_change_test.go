@@ -117,6 +117,28 @@ func (s *system) detachAndAttach() {
 	s.demandExtra(name)
 }
 
+// handOverAndBack wants a volume to keep its data when another instance takes it over, and when it is taken back.
+func (s *system) handOverAndBack() {
+	name := s.newExtra()
+	s.demandExtra(name)
+	s.demandExtra("")
+	isOwnedBy := func(owner string) error {
+		found := s.w.view().VolumeRecord(name).Machine.Name
+		return want(found == owner, "%s belongs to %q, not to %s", name, found, owner)
+	}
+	heir := &plainInstance{s.w, s.hostAfter(0), "heir", instanceState{generation: 1, memoryMB: 128}}
+	s.demand("launchInstance", fields{
+		"name":       heir.name,
+		"persistent": true,
+		"type":       model.Nano,
+		"command":    []string{"idle"},
+		"volumes":    []fields{{"name": name, "path": extraPath}},
+	}, func() error { return cmp.Or(heir.runs(), isOwnedBy(heir.name)) })
+	s.terminate(heir.name)
+	s.demandExtra(name)
+	s.reach("the return of the volume", func() error { return isOwnedBy(systemName) })
+}
+
 // planClone returns the name and the host of the next clone.
 func (s *system) planClone() (name string, h *host) {
 	backups, number := len(s.w.backupsOf(systemRoot)), 0

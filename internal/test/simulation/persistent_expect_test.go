@@ -162,6 +162,8 @@ func (w *world) demandOfSystem(_ *project, variant string) {
 		s.attachAndRestore()
 	case "detach":
 		s.detachAndAttach()
+	case "hand-over":
+		s.handOverAndBack()
 	case "relaunch":
 		s.terminate(systemName)
 		input := launchInput()

@@ -37,7 +37,7 @@ func persistentOperations() []operation {
 				"attach attach detach clone clone",
 		},
 		{name: "system-await", run: (*world).awaitSystemStep, variants: "STOPPING RECEIVE_REST RENAME PROVISIONING"},
-		{name: "system-demand", run: (*world).demandOfSystem, variants: "attach move restore recover clone relaunch detach"},
+		{name: "system-demand", run: (*world).demandOfSystem, variants: "attach move restore recover clone relaunch detach hand-over"},
 		{name: "turn-on", weight: 4, run: (*world).turnOn},
 	}
 }

@@ -52,12 +52,12 @@ func defaultEntries(v View, before, service *model.Service) []model.Registration
 }
 
 // defaultProtocol returns the protocol of a default entry. Clients look that up, so an update changes it only if the
-// service's own port gains or loses its HTTP checks.
+// service's own port gets its first HTTP check. Another kind of check does not make a web server anything else.
 func defaultProtocol(before, service *model.Service) string {
 	isHTTP := slices.ContainsFunc(service.Checks, func(check model.Check) bool { return check.Kind == model.HTTPCheck })
 	if state.HasDefaultEntries(before) && len(before.RegisterWhenStable) > 0 {
-		isHTTP = checksOwnPortByHTTP(service)
-		if isHTTP == checksOwnPortByHTTP(before) {
+		isNewlyHTTP := checksOwnPortByHTTP(service) && !checksOwnPortByHTTP(before)
+		if !isNewlyHTTP {
 			return before.RegisterWhenStable[0].Protocol
 		}
 	}

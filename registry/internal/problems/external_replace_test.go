@@ -103,10 +103,16 @@ func TestExternal_ALookupShowsTheCallersOwnWrite(t *testing.T) {
 func TestExternal_OnlyAnHTTPCheckOfItsOwnPortRenamesItsEntry(t *testing.T) {
 	withExternals(t, func(t *testing.T, s *externalSite) {
 		s.add(database(1))
-		for _, port := range []int{8008, 5432, 8008} {
-			checks := []model.Check{{Name: "page", Kind: model.HTTPCheck, Port: port}}
-			s.updateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: checks}, "")
-			fixture.Equal(t, "whether it is http", port == 5432, s.Service("svc-1").RegisterWhenStable[0].Protocol == "http")
+		for _, step := range []struct {
+			check model.Check
+			want  string
+		}{
+			{model.Check{Name: "up", Kind: model.HTTPCheck, Port: 8008}, "tcp"},
+			{model.Check{Name: "up", Kind: model.HTTPCheck, Port: 5432}, "http"},
+			{model.Check{Name: "up", Kind: model.TCPCheck}, "http"},
+		} {
+			s.updateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: []model.Check{step.check}}, "")
+			fixture.Equal(t, "protocol", step.want, s.Service("svc-1").RegisterWhenStable[0].Protocol)
 		}
 	})
 }

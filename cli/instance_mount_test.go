@@ -53,3 +53,14 @@ func TestInstanceUpdate_NamesANewVolume(t *testing.T) {
 		t.Errorf("it ended with %d and said %q, want %q", code, said, want)
 	}
 }
+
+func TestInstanceStart_NamesTheVolumeOfAnother(t *testing.T) {
+	code, _, said := answers(t, map[string]string{
+		"GetInstance":      `{"instance": {"id": "i-7"}}`,
+		"StartInstance":    `{"startInstance": {"instance": {"id": "i-7"}}}`,
+		"InstanceWarnings": `{"instance": {"warnings": [{"code": "VOLUME_SHARED", "message": "it has the data of ann"}]}}`,
+	}, "instance", "start", "i-7")
+	if code != 0 || !strings.Contains(said, "it has the data of ann") {
+		t.Errorf("it ended with %d and said %q", code, said)
+	}
+}

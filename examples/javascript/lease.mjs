@@ -67,5 +67,5 @@ await once(server.listen(Number(port), address), 'listening');
 
 const stopping = new AbortController();
 for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => stopping.abort());
-await holdLease(stopping.signal);
+await holdLease(stopping.signal).catch((error) => console.error(`not deregistered: ${error.message}`));
 server.close();

@@ -12,7 +12,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// withMountWarnings makes a start warn of mounts that are missing or may be outdated.
+// withMountWarnings makes a start warn of mounts that are missing, may be outdated, or belong to another instance.
 func withMountWarnings(cli *kit.CLI, start verbCall) verbCall {
 	return func(api *client.Client, ctx context.Context, id model.InstanceID) (*client.Instance, error) {
 		if err := confirmUnknownMounts(ctx, cli, api, id); err != nil {
@@ -24,7 +24,7 @@ func withMountWarnings(cli *kit.CLI, start verbCall) verbCall {
 		}
 		warnings, _ := api.InstanceWarnings(ctx, instance.ID) // the start has succeeded in any case
 		for _, warning := range warnings {
-			if warning.Code == model.WarnVolumeLeftBehind {
+			if warning.Code == model.WarnVolumeLeftBehind || warning.Code == model.WarnVolumeShared {
 				volume.PrintWarnings(cli, []model.Warning{warning})
 			}
 		}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -73,6 +74,7 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, input model.SetMaintenanc
 		return err
 	}
 	if !input.End {
+		noteLastEntry(ctx, cli, api, result.Services)
 		noteWhatStillServes(cli, result, input.NodeID)
 		for _, service := range result.Services {
 			printEntryWarnings(ctx, cli, api, &service)
@@ -87,12 +89,25 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, input model.SetMaintenanc
 	})
 }
 
+// noteLastEntry says if a maintenance leaves a name without entries, because render may then keep the last one.
+func noteLastEntry(ctx context.Context, cli *kit.CLI, api *client.Client, services []client.Service) {
+	isOfOther := func(entry *client.Entry) bool {
+		return !slices.ContainsFunc(services, func(s client.Service) bool { return slices.Contains(entry.Owners, string(s.ID)) })
+	}
+	for _, service := range services {
+		for _, spec := range service.RegisterWhenStable {
+			name := model.RegistrationFilter{Cluster: spec.Cluster, Service: cmp.Or(spec.Service, service.Name)}
+			if found, err := api.Registrations(ctx, name, false); err == nil && !slices.ContainsFunc(found.Entries, isOfOther) {
+				cli.Notify("nothing else serves %s: without --allow-empty, muster render keeps its last entry", name.Service)
+				return
+			}
+		}
+	}
+}
+
 func noteWhatStillServes(cli *kit.CLI, result *client.MaintenanceResult, node string) {
 	if slices.ContainsFunc(result.Services, func(s client.Service) bool { return s.InstanceID != "" }) {
 		cli.Notify("domains and node ports keep serving, and an internal name still resolves to its last instance")
-	}
-	if slices.ContainsFunc(result.Services, func(s client.Service) bool { return len(s.RegisterWhenStable) > 0 }) {
-		cli.Notify("without --allow-empty, muster render keeps the last entry of a name")
 	}
 	var replicas []string
 	for _, s := range result.Skipped {

@@ -73,6 +73,7 @@ func TestTakeover_HappensOnlyOnRequest(t *testing.T) {
 		s.must(s.StopInstance(fixture.Ctx, "bob"))
 		s.must(s.update("bob", "other:/other"))
 		s.wantOwner("home", "dev")
+		s.Has(s.warningsAbout("bob"), "any ssh keys in it stay valid")
 		s.Has(s.warningsAbout("bob"), "take it over: stop bob, and run muster instance update bob --volume home:/home")
 
 		s.must(s.update("bob", "home:/home", "other"))

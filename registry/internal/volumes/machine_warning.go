@@ -54,6 +54,7 @@ func otherMachineWarnings(v View, i *model.Instance) (warnings []model.Warning) 
 			own := model.VolumeMount{Name: "NEW-NAME", Path: m.Path}
 			warning.Avoid = replacementAdvice(i, own)
 			if takesOver(v, self, m) {
+				warning.Message += ", and any ssh keys in it stay valid"
 				warning.Acknowledge = fmt.Sprintf("take it over: stop %s, and run muster instance update %[1]s --volume %s",
 					i.Name, m.FlagValue())
 			}
@@ -80,12 +81,16 @@ func otherMachineWarning(v View, self model.MachineIdentity, m model.VolumeMount
 	if m.ReadOnly {
 		access = "read"
 	}
-	return model.Warning{
+	warning := model.Warning{
 		Code:        model.WarnVolumeShared,
 		Message:     fmt.Sprintf("%s can %s the data of %s in the volume %s", self.Name, access, owner, m.Name),
 		Avoid:       "give its volume another name",
 		Acknowledge: sharedAdvice(m),
-	}, true
+	}
+	if self.ID != "" && !m.ReadOnly {
+		warning.Acknowledge += fmt.Sprintf("; or, to hand it over, detach it from %s, and then attach it again", owner)
+	}
+	return warning, true
 }
 
 func isOnVisibleNode(v View, name string) bool {

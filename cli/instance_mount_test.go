@@ -56,7 +56,7 @@ func TestInstanceUpdate_NamesANewVolume(t *testing.T) {
 
 func TestInstanceStart_NamesTheVolumeOfAnother(t *testing.T) {
 	code, _, said := answers(t, map[string]string{
-		"GetInstance":      `{"instance": {"id": "i-7"}}`,
+		"InstanceByID":     `{"instance": {"id": "i-7"}}`,
 		"StartInstance":    `{"startInstance": {"instance": {"id": "i-7"}}}`,
 		"InstanceWarnings": `{"instance": {"warnings": [{"code": "VOLUME_SHARED", "message": "it has the data of ann"}]}}`,
 	}, "instance", "start", "i-7")

@@ -3508,8 +3508,16 @@ type Service {
   maintenance: Maintenance
   "Its group; null for a one-off service, and for a replica whose app the key cannot see."
   group: ServiceGroup @backLink
-  "A warning for each of its entries that was also added by hand, and so outlasts failures and maintenance."
+  "Warnings about its checks, and about entries that were also added by hand and so outlast failures and maintenance."
   warnings: [Warning!]!
+  """
+  The response times of each check that the server runs; empty for a service in an instance. The server keeps them in
+  memory only, so a restart loses them.
+  """
+  responseTimes(
+    "How far to look back, at most 24h."
+    span: Duration = "1h"
+  ): [ResponseTimes!]!
 }
 
 "A time in which a service is out of the discovery feed and raises no alert. Its checks continue."
@@ -3600,7 +3608,7 @@ enum CheckKind {
   EXEC
   "Sends an HTTP request."
   HTTP
-  "Opens a TCP connection."
+  "Opens a TCP connection. With ` + "`" + `tls` + "`" + `, the check of an external service also makes a handshake."
   TCP
   "Expects the service to call ` + "`" + `reportCheck` + "`" + ` at least once in each interval."
   TTL
@@ -3611,6 +3619,10 @@ enum CheckKind {
   HEALTHCHECK
   "Calls ` + "`" + `grpc.health.v1.Health/Check` + "`" + `. Only SERVING is OK. ` + "`" + `port` + "`" + `, ` + "`" + `host` + "`" + `, ` + "`" + `tls` + "`" + ` and ` + "`" + `skipVerify` + "`" + ` work as for HTTP."
   GRPC
+  "Asks an external name server for ` + "`" + `query` + "`" + ` and ` + "`" + `record` + "`" + `, on port 53 by default. An answer must exist and contain ` + "`" + `body` + "`" + `."
+  DNS
+  "Sends up to three ICMP echoes to an external service. One answer is OK."
+  PING
 }
 
 "The result of a health check."
@@ -3637,13 +3649,13 @@ type Check {
   port: Int!
   "HTTP: the path of the request."
   path: String!
-  "HTTP: whether to use HTTPS."
+  "Whether to use TLS."
   tls: Boolean!
   "HTTPS: whether to accept any certificate."
   skipVerify: Boolean!
   "HTTP: the expected status code; 0 for any from 200 to 399."
   status: Int!
-  "HTTP: text that must occur in the first 64 KiB of the response."
+  "HTTP and DNS: text that must occur in the answer."
   body: String!
   "The time between two runs. TTL: the time after which a missing report makes the check CRITICAL."
   interval: Duration!
@@ -3659,7 +3671,7 @@ type Check {
   failAfter: Int!
   "The number of consecutive successful runs that change the status to OK."
   passAfter: Int!
-  "The time after ` + "`" + `initialDelay` + "`" + ` in which failures do not count until a run passes; at least ` + "`" + `interval` + "`" + `."
+  "The time after ` + "`" + `initialDelay` + "`" + ` in which failures do not count until a run passes."
   startPeriod: Duration!
   "HTTP: the header ` + "`" + `Host` + "`" + `, and the name for TLS. Empty: the address of the service."
   host: String!
@@ -3667,6 +3679,22 @@ type Check {
   headers: [CheckHeader!]!
   "GRPC: the service to ask about; empty for the whole server."
   grpcService: String!
+  "The number of days before a certificate's expiry from which the check has a warning; 0 for the default."
+  certDays: Int!
+  "HTTP: the expected status codes and ranges, instead of ` + "`" + `status` + "`" + `."
+  statuses: [String!]!
+  "HTTP: the method of the request; empty for GET."
+  method: String!
+  "HTTP: the body of a POST."
+  requestBody: String!
+  "HTTP: the expected values of fields in a JSON answer, by their paths."
+  json: Map!
+  "HTTP: the least length of the answer's body, in bytes."
+  minBytes: Int!
+  "DNS: the name to look up."
+  query: String!
+  "DNS: the type of the record."
+  record: String!
 }
 
 "A header in the request of a health check."
@@ -3691,17 +3719,20 @@ input CheckInput {
   port: Int = 0
   "HTTP: the path of the request; ` + "`" + `/` + "`" + ` by default."
   path: String = ""
-  "HTTP: whether to use HTTPS."
+  "HTTP, GRPC, and TCP of an external service: whether to use TLS."
   tls: Boolean = false
   "HTTPS: whether to accept any certificate."
   skipVerify: Boolean = false
-  "HTTP: the expected status code; 0 (the default) for any from 200 to 399."
+  "HTTP: the status code of the first answer, whose redirect is then not followed; 0 for any from 200 to 399."
   status: Int = 0
-  "HTTP: text that must occur in the first 64 KiB of the response, at most 1,024 bytes."
+  """
+  HTTP and DNS: text that must occur in the answer, at most 1,024 bytes. A node searches the first 64 KiB, and the
+  server the first MiB.
+  """
   body: String = ""
   """
   The time between two runs, from 1s to 24h; 10s by default. TTL: the time after which a missing report makes the
-  check CRITICAL.
+  check CRITICAL; up to 370 days for an external service.
   """
   interval: Duration = "10s"
   "The timeout of one attempt, at most the interval. Absent: 5s, or the interval if that is shorter."
@@ -3716,7 +3747,10 @@ input CheckInput {
   failAfter: Int = 1
   "The number of consecutive successful runs that change the status to OK, from 1 to 1,000."
   passAfter: Int = 1
-  "The time after ` + "`" + `initialDelay` + "`" + ` in which failures do not count until a run passes, at most 24h."
+  """
+  The time after ` + "`" + `initialDelay` + "`" + ` in which failures do not count until a run passes, at most 24h. Runs that fail at once
+  are excused for one interval in any case, but for at most 10s on an external service.
+  """
   startPeriod: Duration = "0s"
   "HTTP: the header ` + "`" + `Host` + "`" + `, and the name for TLS. Default: the address of the service."
   host: String
@@ -3724,6 +3758,25 @@ input CheckInput {
   headers: [CheckHeaderInput!]
   "GRPC: the service to ask about. Default: the whole server."
   grpcService: String
+  """
+  External services with TLS: the number of days before a certificate's expiry from which the check has a warning, from
+  1 to 365. Default: 14 days or a tenth of its lifetime, whichever is shorter, and no warning with ` + "`" + `skipVerify` + "`" + `.
+  """
+  certDays: Int
+  "External HTTP: up to 16 status codes and ranges for the first answer, such as ` + "`" + `200-299` + "`" + ` and ` + "`" + `401` + "`" + `, instead of ` + "`" + `status` + "`" + `."
+  statuses: [String!]
+  "External HTTP: ` + "`" + `GET` + "`" + ` (the default), ` + "`" + `HEAD` + "`" + ` or ` + "`" + `POST` + "`" + `. A POST follows no redirect."
+  method: String
+  "External HTTP: the body of a POST, at most 8 KiB. Every VIEWER can read it."
+  requestBody: String
+  "External HTTP: the expected values of up to 16 fields in a JSON answer, by paths such as ` + "`" + `checks.0.status` + "`" + `."
+  json: Map
+  "External HTTP: the least length of the answer's body, in bytes, at most 1 MiB."
+  minBytes: Int
+  "DNS: the name to look up, or an IP address for PTR."
+  query: String
+  "DNS: ` + "`" + `A` + "`" + ` (the default), ` + "`" + `AAAA` + "`" + `, ` + "`" + `CAA` + "`" + `, ` + "`" + `CNAME` + "`" + `, ` + "`" + `MX` + "`" + `, ` + "`" + `NS` + "`" + `, ` + "`" + `PTR` + "`" + `, ` + "`" + `SOA` + "`" + `, ` + "`" + `SRV` + "`" + ` or ` + "`" + `TXT` + "`" + `."
+  record: String
 }
 
 "A header in the request of a health check."
@@ -3749,8 +3802,37 @@ type CheckResult {
   since: Time
   "The output of the last run, at most 4 KiB; not in the change log."
   output: String!
-  "The time of the last run; not in the change log."
+  "The time of the last run, or else ` + "`" + `reportedAt` + "`" + `; not in the change log."
   at: Time
+  "External services: how long the last run took; null if it got no answer. Not in the change log."
+  duration: Duration
+  "External services: when the first of the certificates that the check last saw expires. Not in the change log."
+  certificateExpiresAt: Time
+  """
+  External services: a problem that changes neither the status nor the entries, such as a certificate that expires soon;
+  empty if there is none.
+  """
+  warning: String!
+  "Long TTLs of external services: the stored time of the last report, to within five minutes; null before the first."
+  reportedAt: Time
+}
+
+"The response times of one check."
+type ResponseTimes {
+  "The name of the check."
+  check: String!
+  "The time that a point covers: 10s for a span of up to 10 minutes, 1m up to an hour, and otherwise 10m."
+  step: Duration!
+  "The points, oldest first. A step in which no run got an answer has none."
+  points: [ResponseTimePoint!]!
+}
+
+"The runs of a check in one step."
+type ResponseTimePoint {
+  "The beginning of the step."
+  at: Time!
+  "Their average duration in milliseconds."
+  milliseconds: Float!
 }
 
 "Selects when a restart policy starts a service again."

@@ -135,6 +135,8 @@ bindings:
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalCheck
   CheckResult:
     type: github.com/muster-cloud/muster/model.CheckResult
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalCheckResult
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalCheckResult
   RestartPolicy:
     type: github.com/muster-cloud/muster/model.RestartPolicy
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRestartPolicy

@@ -3,6 +3,7 @@ package graph
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/vektah/gqlparser/v2/ast"
@@ -192,4 +193,10 @@ func (r *serviceResolver) Changes(ctx context.Context, service *model.Service, f
 
 func (r *serviceResolver) Warnings(ctx context.Context, service *model.Service) ([]*model.Warning, error) {
 	return pointers(r.at(ctx).ServiceWarnings(ctx, service)), nil
+}
+
+func (r *serviceResolver) ResponseTimes(
+	_ context.Context, service *model.Service, span *time.Duration,
+) ([]*model.ResponseTimes, error) {
+	return r.registry.ResponseTimes(service, *cmp.Or(span, new(time.Hour)))
 }

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 	"time"
@@ -20,6 +21,8 @@ const (
 	// HealthCheck runs a command like Docker's HEALTHCHECK: with the service's environment, and every exit code but 0
 	// is CRITICAL.
 	HealthCheck CheckKind = "HEALTHCHECK"
+	DNSCheck    CheckKind = "DNS"  // asks an external name server for a record
+	PingCheck   CheckKind = "PING" // sends ICMP echoes to an external host
 )
 
 // CheckStatus is the result of a health check.
@@ -64,10 +67,10 @@ type Check struct {
 	Port       int    `json:"port,omitempty"`       // HTTP, TCP; 0: the port of the service
 	Path       string `json:"path,omitempty"`       // HTTP; empty: /
 	Host       string `json:"host,omitempty"`       // HTTP: the header Host, and the name for TLS; empty: the address
-	TLS        bool   `json:"tls,omitempty"`        // HTTP: use HTTPS
+	TLS        bool   `json:"tls,omitempty"`        // HTTP: use HTTPS; external TCP: make a handshake
 	SkipVerify bool   `json:"skipVerify,omitempty"` // HTTPS: accept any certificate
 	Status     int    `json:"status,omitempty"`     // HTTP: expected status code; 0: 200 to 399
-	Body       string `json:"body,omitempty"`       // HTTP: text that must occur in the first 64 KiB of the response
+	Body       string `json:"body,omitempty"`       // HTTP, DNS: text that must occur in the answer
 
 	Interval     time.Duration `json:"interval,omitempty"`     // between two runs; 0: DefaultCheckInterval
 	Timeout      time.Duration `json:"timeout,omitempty"`      // of an attempt; 0: 5 s, but at most Interval
@@ -75,7 +78,8 @@ type Check struct {
 	Pause        time.Duration `json:"pause,omitempty"`        // between two attempts
 	InitialDelay time.Duration `json:"initialDelay,omitempty"` // from the service's start to the first run
 
-	// StartPeriod is the time after InitialDelay in which failures do not count until a run passes; at least Interval.
+	// StartPeriod is the time after InitialDelay in which failures do not count until a run passes. Quick failures are
+	// excused for one Interval in any case, but for at most 10 s on an external service.
 	StartPeriod time.Duration `json:"startPeriod,omitempty"`
 
 	// FailAfter and PassAfter are the numbers of consecutive runs that change the status from OK and back to OK; 0: 1.
@@ -84,12 +88,25 @@ type Check struct {
 
 	Headers     []CheckHeader `json:"headers,omitempty"`     // HTTP, GRPC
 	GRPCService string        `json:"grpcService,omitempty"` // GRPC: the service to ask about; empty: the whole server
+
+	// Only the checks of external services have these.
+
+	CertDays    int      `json:"certDays,omitempty"`    // warn so long before a certificate expires; 0: at most 14
+	Statuses    []string `json:"statuses,omitempty"`    // HTTP: codes and ranges such as 200-299, instead of Status
+	Method      string   `json:"method,omitempty"`      // HTTP: GET, HEAD or POST; empty: GET
+	RequestBody string   `json:"requestBody,omitempty"` // HTTP: what a POST sends
+	JSON        Map      `json:"json,omitempty"`        // HTTP: the expected values of fields, by their dotted paths
+	MinBytes    int      `json:"minBytes,omitempty"`    // HTTP: the least length of the body
+	Query       string   `json:"query,omitempty"`       // DNS: the name to look up
+	Record      string   `json:"record,omitempty"`      // DNS: the type of record; empty: A
 }
 
-// Connects reports whether the check opens a connection to a port.
-func (c Check) Connects() bool { return c.Kind == TCPCheck || c.sendsRequest() }
+// Connects reports whether the check reaches its service over the network.
+func (c Check) Connects() bool { return c.needsPort() || c.Kind == DNSCheck || c.Kind == PingCheck }
 
-func (c Check) sendsRequest() bool { return c.Kind == HTTPCheck || c.Kind == GRPCCheck }
+func (c Check) needsPort() bool {
+	return c.Kind == TCPCheck || c.Kind == HTTPCheck || c.Kind == GRPCCheck
+}
 
 // WithDefaults returns the check with all defaults set.
 func (c Check) WithDefaults() Check {
@@ -106,82 +123,93 @@ func (c Check) WithDefaults() Check {
 	if len(c.Headers) == 0 {
 		c.Headers = nil
 	}
+	if len(c.Statuses) == 0 {
+		c.Statuses = nil
+	}
+	if len(c.JSON) == 0 {
+		c.JSON = nil
+	}
+	if c.Kind == DNSCheck {
+		c.Record = cmp.Or(c.Record, "A")
+	}
 	return c
 }
 
-// Validate refuses an invalid check. The field of the error starts with prefix.
+// Validate refuses an invalid check of a service in an instance. The field of the error starts with prefix.
 func (c *Check) Validate(prefix string, servicePort int) error {
-	if err := CheckName(prefix+".name", c.Name); err != nil {
-		return err
-	}
-	if err := c.validateKind(prefix, servicePort); err != nil {
-		return err
-	}
-	if err := first(c.validateHost(prefix), c.validateHeaders(prefix), c.validateGRPC(prefix)); err != nil {
-		return err
-	}
-	return c.validateTimes(prefix)
+	return c.validate(prefix, servicePort, false)
 }
 
-func (c *Check) validateKind(prefix string, servicePort int) error {
-	switch c.Kind {
-	case ExecCheck, HealthCheck:
-		if len(c.Command) == 0 {
-			return invalidValue(prefix+".command", "it is empty; give the command of the check %s", c.Name)
-		}
-		return checkWords(prefix+".command", c.Command)
-	case HTTPCheck, TCPCheck, GRPCCheck:
-		switch {
-		case c.Port < 0 || c.Port > 65535:
-			return InvalidField(prefix+".port", "%d is not between 1 and 65535", c.Port)
-		case c.Port == 0 && servicePort == 0:
-			return invalidValue(prefix+".port",
-				"neither the check %s nor its service has a port; set a port on either", c.Name)
-		case c.Path != "" && (!strings.HasPrefix(c.Path, "/") || len(c.Path) > MaxCheckPath ||
-			strings.ContainsAny(c.Path, " \r\n\x00") || !utf8.ValidString(c.Path)):
-			return InvalidField(prefix+".path",
-				"%.80q is not a valid path; use one that starts with /, such as /healthz", c.Path)
-		case c.Status != 0 && (c.Status < 100 || c.Status > 599):
-			return InvalidField(prefix+".status", "%d is not an HTTP status code", c.Status)
-		}
-		return CheckText(prefix+".body", c.Body, MaxReasonBytes)
-	case TTLCheck:
+func (c *Check) validate(prefix string, servicePort int, isExternal bool) error {
+	return first(
+		CheckName(prefix+".name", c.Name),
+		c.validateUse(prefix, isExternal),
+		c.validateCommand(prefix+".command"),
+		c.validateTarget(prefix, servicePort),
+		c.validateHost(prefix+".host"),
+		c.validateHeaders(prefix),
+		CheckText(prefix+".grpcService", c.GRPCService, MaxReasonBytes),
+		c.validateStatuses(prefix+".statuses"),
+		c.validateRequest(prefix),
+		c.validateJSON(prefix+".json"),
+		checkRange(prefix+".minBytes", int64(c.MinBytes), MaxCheckBodyBytes),
+		c.validateCertDays(prefix+".certDays"),
+		c.validateQuery(prefix),
+		c.validateTimes(prefix, isExternal),
+	)
+}
+
+func (c *Check) validateCommand(field string) error {
+	switch {
+	case c.Kind != ExecCheck && c.Kind != HealthCheck:
 		return nil
+	case len(c.Command) == 0:
+		return invalidValue(field, "it is empty; give the command of the check %s", c.Name)
 	}
-	return InvalidField(prefix+".kind", "%q is not a kind of check; use EXEC, HTTP, GRPC, TCP or TTL", c.Kind)
+	return checkWords(field, c.Command)
+}
+
+func (c *Check) validateTarget(prefix string, servicePort int) error {
+	switch {
+	case !c.Connects():
+		return nil
+	case c.Port < 0 || c.Port > 65535:
+		return InvalidField(prefix+".port", "%d is not between 1 and 65535", c.Port)
+	case c.Port == 0 && servicePort == 0 && c.needsPort():
+		return invalidValue(prefix+".port",
+			"neither the check %s nor its service has a port; set a port on either", c.Name)
+	case c.Path != "" && (!strings.HasPrefix(c.Path, "/") || len(c.Path) > MaxCheckPath ||
+		strings.ContainsAny(c.Path, " \r\n\x00") || !utf8.ValidString(c.Path)):
+		return InvalidField(prefix+".path",
+			"%.80q is not a valid path; use one that starts with /, such as /healthz", c.Path)
+	case c.Status != 0 && (c.Status < 100 || c.Status > 599):
+		return InvalidField(prefix+".status", "%d is not an HTTP status code", c.Status)
+	}
+	return CheckText(prefix+".body", c.Body, MaxReasonBytes)
 }
 
 var checkHostPattern = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
 
-func (c *Check) validateHost(prefix string) error {
+func (c *Check) validateHost(field string) error {
 	const longest = 253 + len(":65535")
 	switch {
 	case c.Host == "":
-	case !c.sendsRequest():
-		return InvalidField(prefix+".host", "only an HTTP or GRPC check has a host; omit it")
+	case c.Kind == TCPCheck && !c.TLS:
+		return InvalidField(field, "a TCP check needs it only for TLS; turn on tls, or omit it")
 	case len(c.Host) > longest || !checkHostPattern.MatchString(c.Host):
-		return InvalidField(prefix+".host", "%.80q is not a host name; use one in ASCII, such as shop.example", c.Host)
+		return InvalidField(field, "%.80q is not a host name; use one in ASCII, such as shop.example", c.Host)
 	}
 	return nil
 }
 
-func (c *Check) validateGRPC(prefix string) error {
-	expectsPage := c.Path != "" || c.Status != 0 || c.Body != ""
-	switch {
-	case c.Kind != GRPCCheck && c.GRPCService != "":
-		return InvalidField(prefix+".grpcService", "only a GRPC check asks about a service; omit it")
-	case c.Kind == GRPCCheck && expectsPage:
-		return InvalidField(prefix+".kind", "a GRPC check has no path, status or body; omit them")
+func (c *Check) validateTimes(prefix string, isExternal bool) error {
+	d, longest := c.WithDefaults(), MaxCheckInterval
+	if isExternal && c.Kind == TTLCheck {
+		longest = MaxExternalTTL
 	}
-	return CheckText(prefix+".grpcService", c.GRPCService, MaxReasonBytes)
-}
-
-func (c *Check) validateTimes(prefix string) error {
-	d := c.WithDefaults()
 	switch {
-	case d.Interval < MinCheckInterval || d.Interval > MaxCheckInterval:
-		return InvalidField(prefix+".interval", "%s is not between %s and %s",
-			d.Interval, MinCheckInterval, MaxCheckInterval)
+	case d.Interval < MinCheckInterval || d.Interval > longest:
+		return InvalidField(prefix+".interval", "%s is not between %s and %s", d.Interval, MinCheckInterval, longest)
 	case d.Timeout <= 0 || d.Timeout > d.Interval && (c.Kind != HealthCheck || d.Timeout > MaxCheckInterval):
 		return InvalidField(prefix+".timeout", "%s is not above 0s and at most the interval, %s", d.Timeout, d.Interval)
 	case d.Tries > MaxCheckTries || c.Tries < 0:
@@ -210,4 +238,22 @@ type CheckResult struct {
 	Output string `json:"output,omitempty"`
 	// At is the time of the last run; not in the change log.
 	At *time.Time `json:"at,omitempty"`
+
+	// Only the results of external services have these.
+
+	// Duration is the time that the last run took, if it got an answer; not in the change log.
+	Duration *time.Duration `json:"duration,omitempty"`
+	// Cause says what the last run has found wrong; not in the change log.
+	Cause CheckCause `json:"cause,omitempty"`
+	// CertificateExpiresAt is the earliest expiry among the certificates that were last seen; not in the change log.
+	CertificateExpiresAt *time.Time `json:"certificateExpiresAt,omitempty"`
+	// Warning describes a problem that changes neither the status nor the entries. WarningCause identifies it.
+	Warning      string     `json:"warning,omitempty"`
+	WarningCause CheckCause `json:"warningCause,omitempty"`
+	// FailingSince is the time of the first of the failed runs that have made the check CRITICAL.
+	FailingSince *time.Time `json:"failingSince,omitempty"`
+	// ReportedAt is the time of the last report to a long TTL, to within ReportPrecision.
+	ReportedAt *time.Time `json:"reportedAt,omitempty"`
+	// AwaitedSince is when the server began to wait for a long TTL that has no ReportedAt.
+	AwaitedSince *time.Time `json:"awaitedSince,omitempty"`
 }

@@ -33,10 +33,7 @@ func SecretsOfChecks(checks ...Check) (names []string) {
 
 func (c *Check) validateHeaders(prefix string) error {
 	field := prefix + ".headers"
-	switch {
-	case len(c.Headers) > 0 && !c.sendsRequest():
-		return InvalidField(field, "only an HTTP or GRPC check has headers; omit them")
-	case len(c.Headers) > MaxCheckHeaders:
+	if len(c.Headers) > MaxCheckHeaders {
 		return InvalidField(field, "there are %d, at most %d are allowed", len(c.Headers), MaxCheckHeaders)
 	}
 	for _, header := range c.Headers {

@@ -2,6 +2,9 @@ package model
 
 import "time"
 
+// ReportPrecision is how much later than its stored time the last report to a long TTL may have arrived.
+const ReportPrecision = 5 * time.Minute
+
 // IsLongTTL reports whether a check watches something like a nightly job, so that the time of its last report is stored.
 // That is an external TTL above 24 hours, or one of at least an hour on a service with neither RemoveAfter nor chosen
 // entries.

@@ -115,7 +115,7 @@ func (in *DeployServiceInput) validate() error {
 		in.Runtime.checkMountFiles(in.Volumes),
 		in.Runtime.CheckUserNamespace(in.Volumes),
 		checkEnv(in.Env),
-		exposure{in.Name, in.Port, in.Publish, in.Checks, in.RegisterWhenStable, in.StableFor}.validate(),
+		exposure{in.Name, in.Port, in.Publish, in.Checks, in.RegisterWhenStable, in.StableFor}.validate(false),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
 		in.checkTotalSize(),
 	)
@@ -224,7 +224,7 @@ type exposure struct {
 	stableFor time.Duration
 }
 
-func (x exposure) validate() error {
+func (x exposure) validate(isExternal bool) error {
 	p := x.publish
 	switch {
 	case x.port < 0 || x.port > 65535:
@@ -241,7 +241,7 @@ func (x exposure) validate() error {
 	case x.stableFor < 0 || x.stableFor > MaxStableFor:
 		return InvalidField("stableFor", "%s is not between 0s and %s", x.stableFor, MaxStableFor)
 	}
-	return first(CheckName("name", x.name), x.validateChecks(), x.validateEntries())
+	return first(CheckName("name", x.name), x.validateChecks(isExternal), x.validateEntries())
 }
 
 func (p *Published) addressIsValid() bool {
@@ -249,13 +249,13 @@ func (p *Published) addressIsValid() bool {
 	return p.Address == "" || err == nil && addr.Is4() && !addr.IsMulticast()
 }
 
-func (x exposure) validateChecks() error {
+func (x exposure) validateChecks(isExternal bool) error {
 	if len(x.checks) > MaxChecks {
 		return InvalidField("checks", "there are %d, at most %d are allowed", len(x.checks), MaxChecks)
 	}
 	names := map[string]bool{}
 	for i := range x.checks {
-		if err := x.checks[i].Validate("checks", x.port); err != nil {
+		if err := x.checks[i].validate("checks", x.port, isExternal); err != nil {
 			return err
 		}
 		if names[x.checks[i].Name] {
@@ -328,7 +328,7 @@ func (in *RegisterServiceInput) Validate() error {
 		in.validateRemoveAfter(),
 		err,
 		checkPorts("ports", s.Runtime.Ports), // a default target can move the end of a range
-		exposure{s.Name, s.Port, s.Publish, s.Checks, s.RegisterWhenStable, s.StableFor}.validate(),
+		exposure{s.Name, s.Port, s.Publish, s.Checks, s.RegisterWhenStable, s.StableFor}.validate(in.IsExternal()),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
 	)
 }

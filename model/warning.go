@@ -35,6 +35,12 @@ const (
 	WarnFeedNameShared = "FEED_NAME_SHARED"
 	// WarnManualEntry: an entry of a service was also added by hand, so it outlasts failures and maintenance.
 	WarnManualEntry = "MANUAL_ENTRY"
+	// WarnCheckKeyIgnored: a check has a setting that its kind ignores.
+	WarnCheckKeyIgnored = "CHECK_KEY_IGNORED"
+	// WarnCheckBlocked: MySQL or MariaDB may block the server's machine because of a TCP check.
+	WarnCheckBlocked = "CHECK_MAY_BE_BLOCKED"
+	// WarnRedirectUnchecked: a published service passes its check by a redirect whose end is not checked.
+	WarnRedirectUnchecked = "REDIRECT_UNCHECKED"
 	// WarnPortTarget: a node port leads to the image's default port, although the image exposes its number too.
 	WarnPortTarget = "PORT_TARGET"
 	// WarnReplicaMayReturn: a recovery gives up a replica that its node can run without the server.

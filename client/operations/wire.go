@@ -112,6 +112,12 @@ func MarshalCheck(c *model.Check) ([]byte, error) { return marshal(c) }
 // UnmarshalCheck reads a health check.
 func UnmarshalCheck(b []byte, c *model.Check) error { return unmarshal(b, c) }
 
+// MarshalCheckResult writes the result of a check as it came.
+func MarshalCheckResult(r *model.CheckResult) ([]byte, error) { return marshal(r) }
+
+// UnmarshalCheckResult reads the result of a check.
+func UnmarshalCheckResult(b []byte, r *model.CheckResult) error { return unmarshal(b, r) }
+
 // MarshalRestartPolicy writes a restart policy as it came.
 func MarshalRestartPolicy(p *model.RestartPolicy) ([]byte, error) { return marshal(p) }
 

@@ -18,14 +18,15 @@ func (c *Checker) Continue(previous *Checker) {
 		k := slices.IndexFunc(previous.checks, func(old *state) bool { return isSameTest(old.check, s.check, hasNewPort) })
 		if k < 0 {
 			s.isMoved = slices.ContainsFunc(previous.checks, func(old *state) bool { return isMoved(old, s.check, hasNewPort) })
+			s.start.hasCounted = s.isMoved
 			continue
 		}
 		old := previous.checks[k]
-		s.result, s.hysteresis, s.stuck, s.awaited = old.result, old.hysteresis, old.stuck, old.awaited
+		s.result, s.hysteresis, s.stuck, s.start = old.result, old.hysteresis, old.stuck, old.start
 		s.hysteresis.FailAfter, s.hysteresis.PassAfter = s.check.FailAfter, s.check.PassAfter
-		s.started, s.resumed = old.started, old.started
-		if old.result.At != nil {
-			s.resumed, s.hasResult = *old.result.At, true
+		if !s.start.began.IsZero() {
+			s.start.began = s.start.began.Add(s.check.InitialDelay - old.check.InitialDelay)
+			s.isContinued = true
 		}
 	}
 }

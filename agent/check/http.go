@@ -48,7 +48,7 @@ func (p *Probe) newRequest(ctx context.Context, c model.Check, method string, bo
 	}
 	request, err := http.NewRequestWithContext(ctx, method, scheme+"://"+p.address(c)+c.Path, body)
 	if err != nil {
-		return nil, err
+		return nil, p.withoutQuotes(c, err) // it has the URL, whose query may be secret
 	}
 	for _, header := range c.Headers {
 		request.Header.Add(header.Name, header.Value)
@@ -90,6 +90,12 @@ func (p *Probe) newTransport(ctx context.Context, c model.Check) *http.Transport
 		DisableKeepAlives:      true,
 		DisableCompression:     true, // a small response could expand to a huge one
 		MaxResponseHeaderBytes: headerLimit,
+	}
+	if p.OnHandshake != nil {
+		transport.TLSClientConfig.VerifyConnection = func(state tls.ConnectionState) error {
+			p.OnHandshake(state)
+			return nil
+		}
 	}
 	if c.Kind == model.GRPCCheck {
 		transport.Protocols = new(http.Protocols)

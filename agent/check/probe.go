@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -23,6 +24,8 @@ type Probe struct {
 	HostName string
 	// OmitsAnswers keeps all text that the service sends out of the output.
 	OmitsAnswers bool
+	// OnHandshake is called from any goroutine after each TLS handshake whose certificate was accepted. Default: no call.
+	OnHandshake func(tls.ConnectionState)
 	// Dial connects from the network of the instance. After driver.ErrNotFound or CONFLICT, the check is UNKNOWN,
 	// because the instance was not reached. Default: connect from this process.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)

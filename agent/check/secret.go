@@ -17,9 +17,7 @@ func (c *Checker) awaitSecrets(ctx context.Context, s *state) (model.Check, bool
 		if err == nil {
 			return filled, true
 		}
-		c.mu.Lock()
-		s.result.Output = "it cannot run: " + err.Error()
-		c.mu.Unlock()
+		c.setOutput(s, "it cannot run: "+err.Error())
 		if !delay.Sleep(ctx, min(s.check.Interval, startInterval)) {
 			return filled, false
 		}

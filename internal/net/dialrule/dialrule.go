@@ -47,3 +47,19 @@ func namesOneHost(address netip.Addr) bool {
 func isMetadataService(address netip.Addr) bool {
 	return slices.Contains([]string{"100.100.100.200", "fd00:ec2::254", "fd20:ce::254"}, address.String())
 }
+
+// KeepsRights reports whether the target of a redirect is checked with the rights of whoever has registered the service.
+// That holds only at the address that was first dialled: for the same port, and for those of HTTP and HTTPS.
+func KeepsRights(first, target netip.AddrPort) bool {
+	isWebPort := slices.Contains([]uint16{first.Port(), 80, 443}, target.Port())
+	return isWebPort && first.Addr().Unmap() == target.Addr().Unmap()
+}
+
+// LeadsInside reports whether a redirect goes from a public address to a private one, which nobody may have checked.
+func LeadsInside(from, to netip.Addr) bool { return !isPrivate(from) && isPrivate(to) }
+
+func isPrivate(address netip.Addr) bool {
+	address = unwrap(address)
+	carrierNAT := netip.MustParsePrefix("100.64.0.0/10")
+	return address.IsPrivate() || !address.IsGlobalUnicast() || carrierNAT.Contains(address)
+}

@@ -2,6 +2,7 @@ package dialrule_test
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,6 +26,27 @@ func TestCheck(t *testing.T) {
 				if err := dialrule.Check(netip.MustParseAddr(address), byAdmin, protected); model.CodeOf(err) != want {
 					t.Errorf("Check(%s, byAdmin %t) = %v, want %q", address, byAdmin, err, want)
 				}
+			}
+		}
+	}
+}
+
+func TestRedirects(t *testing.T) {
+	first := netip.MustParseAddrPort("127.0.0.1:8080")
+	for target, want := range map[string]bool{
+		"127.0.0.1:8080": true, "127.0.0.1:80": true, "[::ffff:127.0.0.1]:443": true,
+		"127.0.0.1:9000": false, "127.0.0.2:8080": false, "[::1]:80": false,
+	} {
+		if got := dialrule.KeepsRights(first, netip.MustParseAddrPort(target)); got != want {
+			t.Errorf("KeepsRights for %s = %t", target, got)
+		}
+	}
+	public, private := "192.0.2.1 2001:db8::1", "10.0.0.1 172.16.0.1 100.64.0.1 127.0.0.1 ::1 fd00::1 fe80::1 64:ff9b::a00:1"
+	for from := range strings.FieldsSeq(public + " " + private) {
+		for to := range strings.FieldsSeq(public + " " + private) {
+			want := slices.Contains(strings.Fields(public), from) && slices.Contains(strings.Fields(private), to)
+			if got := dialrule.LeadsInside(netip.MustParseAddr(from), netip.MustParseAddr(to)); got != want {
+				t.Errorf("LeadsInside(%s, %s) = %t", from, to, got)
 			}
 		}
 	}

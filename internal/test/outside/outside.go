@@ -3,6 +3,7 @@ package outside
 
 import (
 	"context"
+	"io"
 	"net"
 	"net/netip"
 	"sync"
@@ -22,8 +23,8 @@ const (
 
 // Hosts accept all connections until Set says otherwise. The zero value is ready to use.
 type Hosts struct {
-	Dials         atomic.Int64 // permitted attempts to connect
-	states, names sync.Map
+	Dials                  atomic.Int64 // permitted attempts to connect
+	states, names, answers sync.Map
 }
 
 // Set changes the state of the hosts with some IP addresses. A host name that is Silent does not resolve.
@@ -35,6 +36,17 @@ func (h *Hosts) Set(state State, addresses ...string) {
 
 // Resolve lets a name lead to an IP address.
 func (h *Hosts) Resolve(name, address string) { h.names.Store(name, address) }
+
+// Answer makes a host send some bytes after the first that it gets, and then close the connection.
+func (h *Hosts) Answer(address, text string) { h.answers.Store(address, text) }
+
+// remoteConn is a pipe that knows its peer.
+type remoteConn struct {
+	net.Conn
+	remote net.Addr
+}
+
+func (c remoteConn) RemoteAddr() net.Addr { return c.remote }
 
 // Dial is an externalcheck.Network.
 func (h *Hosts) Dial(ctx context.Context, target string, permit func(netip.Addr) error) (net.Conn, error) {
@@ -60,6 +72,13 @@ func (h *Hosts) Dial(ctx context.Context, target string, permit func(netip.Addr)
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	conn, _ := net.Pipe()
-	return conn, nil
+	conn, peer := net.Pipe()
+	if answer, found := h.answers.Load(host); found {
+		go func() { // it ends when the check closes its connection
+			_, _ = peer.Read(make([]byte, 16<<10))
+			_, _ = io.WriteString(peer, answer.(string))
+			_ = peer.Close()
+		}()
+	}
+	return remoteConn{conn, &net.TCPAddr{IP: address.AsSlice()}}, nil
 }

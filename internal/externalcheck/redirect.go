@@ -1,0 +1,226 @@
+package externalcheck
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/cookiejar"
+	"net/netip"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/net/dialrule"
+	"github.com/muster-cloud/muster/model"
+)
+
+const maxRedirects = 10
+
+var errForbiddenHop = errors.New("the server may not follow a redirect there")
+
+// route is the way of one run through its redirects.
+type route struct {
+	*attempt
+	first, current *url.URL
+	origin         netip.AddrPort // that has answered first
+	previous       netip.Addr     // that has sent the last redirect
+	hops           int
+	hasLeft        bool // the first origin and its HTTPS upgrade, which alone get the check's headers
+	cookies        http.CookieJar
+}
+
+// visit sends the request of an HTTP check, and follows redirects as far as the service's role allows.
+func (a *attempt) visit(ctx context.Context) *finding {
+	first, err := a.firstURL()
+	if err != nil {
+		return failure(model.CauseAnswer, "the path of the check is not valid in a URL; write %%25 for a percent sign")
+	}
+	conn, failed := a.dialOwn(ctx, a.network, a.port())
+	if failed != nil {
+		return failed
+	}
+	r := &route{attempt: a, first: first, current: first, previous: remoteAddr(conn)}
+	r.origin = netip.AddrPortFrom(r.previous, uint16(a.port()))
+	got, failed := a.exchange(conn, a.newRequest(ctx, first, true), false)
+	if failed != nil {
+		return failed
+	}
+	for r.leadsOn(got) {
+		next, failed := r.follow(ctx, got)
+		if failed != nil {
+			return r.judgeBrokenRedirect(got, failed)
+		}
+		got = next
+	}
+	return r.judgeEnd(got)
+}
+
+func remoteAddr(conn net.Conn) netip.Addr {
+	remote, _ := netip.ParseAddrPort(conn.RemoteAddr().String())
+	return remote.Addr()
+}
+
+// leadsOn reports whether an answer is a redirect that the run goes on from.
+func (r *route) leadsOn(got answer) bool {
+	hasKeyword := r.check.Body != "" && got.lack == nil
+	return got.isRedirect() && r.followsRedirects() && !hasKeyword
+}
+
+// follow makes the request that a redirect asks for.
+func (r *route) follow(ctx context.Context, redirect answer) (answer, *finding) {
+	target, err := r.current.Parse(strings.ReplaceAll(redirect.Header.Get("Location"), " ", "%20"))
+	switch {
+	case err != nil, target.Hostname() == "", portOf(target) == 0:
+		return answer{}, failure(model.CauseRedirect, "its target is not a URL of HTTP or HTTPS")
+	case r.hops == maxRedirects:
+		return answer{}, failure(model.CauseRedirect, "it still redirects after %d times, probably in a loop", maxRedirects)
+	case r.checks.Service.AsksForEntries() && !r.isOwn(target):
+		return answer{}, failure(model.CauseUncheckedRedirect, "it leaves the service")
+	}
+	conn, failed := r.dialHop(ctx, target)
+	if failed != nil {
+		return answer{}, failed
+	}
+	if r.cookies == nil {
+		r.cookies, _ = cookiejar.New(nil) // it never fails
+	}
+	r.cookies.SetCookies(r.current, redirect.Cookies())
+	r.hasLeft = r.hasLeft || !r.mayGetHeaders(target)
+	r.current, r.previous = target, remoteAddr(conn)
+	r.hops++
+	request := r.newRequest(ctx, target, !r.hasLeft)
+	for _, cookie := range r.cookies.Cookies(target) {
+		request.AddCookie(cookie)
+	}
+	return r.exchange(conn, request, true)
+}
+
+// portOf returns 0 unless a URL is one of HTTP or HTTPS with a valid port.
+func portOf(target *url.URL) uint16 {
+	defaultPort, isWeb := map[string]string{"http": "80", "https": "443"}[target.Scheme]
+	port, err := strconv.ParseUint(cmp.Or(target.Port(), defaultPort), 10, 16)
+	if !isWeb || err != nil {
+		return 0
+	}
+	return uint16(port)
+}
+
+func (r *route) isOwnHost(target *url.URL) bool {
+	host := target.Hostname()
+	return strings.EqualFold(host, r.first.Hostname()) || strings.EqualFold(host, r.checks.Service.Address())
+}
+
+// isOwn reports whether a URL has the scheme, host and port of the first request, by its name or by its address.
+func (r *route) isOwn(target *url.URL) bool {
+	isAsNamed := strings.EqualFold(target.Hostname(), r.first.Hostname()) && portOf(target) == portOf(r.first)
+	isAsDialled := r.isOwnHost(target) && portOf(target) == r.origin.Port()
+	return target.Scheme == r.first.Scheme && (isAsNamed || isAsDialled)
+}
+
+func (r *route) mayGetHeaders(target *url.URL) bool {
+	isUpgrade := r.first.Scheme == "http" && target.Scheme == "https" && portOf(target) == 443
+	return r.isOwn(target) || (isUpgrade && r.isOwnHost(target))
+}
+
+// dialHop connects to the target of a redirect. The service's own host stays at the address that has answered first.
+func (r *route) dialHop(ctx context.Context, target *url.URL) (net.Conn, *finding) {
+	host, port := target.Hostname(), portOf(target)
+	if r.isOwn(target) {
+		port = r.origin.Port()
+	}
+	if r.isOwnHost(target) {
+		host = r.origin.Addr().String()
+	}
+	from := r.previous
+	return r.dial(ctx, r.network, net.JoinHostPort(host, strconv.Itoa(int(port))), func(address netip.Addr) error {
+		switch {
+		case dialrule.LeadsInside(from, address):
+			return errForbiddenHop
+		case dialrule.KeepsRights(r.origin, netip.AddrPortFrom(address, port)):
+			return r.checks.Permit(ctx, address)
+		case r.checks.PermitRedirect == nil:
+			return errForbiddenHop
+		}
+		return r.checks.PermitRedirect(ctx, address)
+	})
+}
+
+// judgeBrokenRedirect judges a run whose last answer is a redirect that could not be followed.
+func (r *route) judgeBrokenRedirect(redirect answer, failed *finding) *finding {
+	isPublished := r.checks.Service.AsksForEntries()
+	switch {
+	case !isPublished && failed.cause != model.CauseForbidden:
+		return failure(failed.cause, "%s, but after that redirect: %s", redirect.status(), failed.text)
+	case redirect.lack != nil:
+		return failure(redirect.lack.cause, "%s, which is not followed, and %s", redirect.status(), redirect.lack.text)
+	case isPublished:
+		r.passUnchecked(redirect)
+		return nil
+	}
+	r.warning = cmp.Or(r.warning, *failure(model.CauseForbidden, "a redirect leads to a private or protected address, so "+
+		"its end is not checked; check that page itself, or expect the redirect with status=%d", redirect.StatusCode))
+	r.result.text = fmt.Sprintf("%s in %s; the server may not follow it", redirect.status(), r.stopClock())
+	return nil
+}
+
+func (r *route) passUnchecked(got answer) {
+	r.result = *failure(model.CauseUncheckedRedirect, "%s; the end of the redirect is not checked, because the service "+
+		"is published (see --register none)", r.describe(got))
+}
+
+func (r *route) describe(got answer) string {
+	text := got.status() + " in " + r.stopClock().String()
+	switch r.hops {
+	case 0:
+		return text
+	case 1:
+		return text + " after a redirect"
+	}
+	return fmt.Sprintf("%s after %d redirects", text, r.hops)
+}
+
+// judgeEnd judges the last answer of a run.
+func (r *route) judgeEnd(got answer) *finding {
+	code := got.StatusCode
+	isExpected := r.check.AcceptsStatus(code)
+	// A balancer may route or strip the path that a published service redirects to.
+	isLenient := r.hops > 0 && r.checks.Service.AsksForEntries() && code < http.StatusInternalServerError
+	isLogin := code == http.StatusUnauthorized || (code == http.StatusForbidden && r.hasChangedPath())
+	switch {
+	case isLenient && !r.expectsContent() && (!isExpected || got.lack != nil):
+		r.passUnchecked(got)
+		return nil
+	case !isExpected && !isLenient && !(isLogin && r.hops > 0):
+		return failure(model.CauseStatus, "%s%s%s", r.expectation(), r.describe(got), r.hostAdvice(code))
+	case got.lack != nil && got.lack.cause == model.CauseAnswer:
+		return failure(got.lack.cause, "%s, but %s", got.status(), got.lack.text)
+	case got.lack != nil:
+		return failure(got.lack.cause, "%s, but %s", r.describe(got), got.lack.text)
+	}
+	r.result.text = r.describe(got)
+	return nil
+}
+
+func (r *route) hasChangedPath() bool {
+	return strings.TrimSuffix(r.current.Path, "/") != strings.TrimSuffix(r.first.Path, "/")
+}
+
+func (r *route) expectation() string {
+	switch {
+	case r.check.Status != 0:
+		return fmt.Sprintf("expected status %d, got ", r.check.Status)
+	case len(r.check.Statuses) > 0:
+		return "expected status " + strings.Join(r.check.Statuses, " or ") + ", got "
+	}
+	return ""
+}
+
+func (r *route) hostAdvice(code int) string {
+	if r.hops == 0 && r.check.Host == "" && (code == http.StatusBadRequest || code == http.StatusForbidden) {
+		return "; the check was refused: if the app answers only under its own name, give the check host=NAME"
+	}
+	return ""
+}

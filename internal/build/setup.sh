@@ -17,8 +17,8 @@ shift
 build_packages=(gcc libc6-dev)
 node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util-linux procps)
 quick_packages=(curl)
-ci_packages=(buildah caddy chromium-headless-shell dbus docker-registry haproxy libnss3-tools musl-tools nats-server
-	nginx openssh-client openssl postgresql prometheus redis-server restic runc skopeo strace systemd-sysv
+ci_packages=(buildah caddy chromium-headless-shell dbus dnsmasq-base docker-registry haproxy libnss3-tools musl-tools
+	nats-server nginx openssh-client openssl postgresql prometheus redis-server restic runc skopeo strace systemd-sysv
 	ufw xfsprogs xz-utils)
 all_packages=(default-jdk-headless libapache2-mod-php mariadb-server-core mmdebstrap openssh-server qemu-user-static rpm
 	node-express sudo wordpress wordpress-theme-twentytwentyone)
@@ -45,6 +45,7 @@ program_of() {
 	xfsprogs) echo mkfs.xfs ;;
 	default-jdk-headless) echo javac ;;
 	dbus) echo dbus-daemon ;;
+	dnsmasq-base) echo dnsmasq ;;
 	systemd-sysv) echo systemctl ;;
 	*) echo "$1" ;;
 	esac

@@ -2,9 +2,11 @@ package registry
 
 import (
 	"context"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // This file forwards to package fleet, which documents details and errors.
@@ -201,6 +203,20 @@ func (r *Registry) ServiceHealth(s *model.Service) model.ServiceHealth {
 // ServiceEvidence returns why a service is not healthy, or nil when it is.
 func (r *Registry) ServiceEvidence(s *model.Service) *model.Evidence {
 	return r.fleet.ServiceEvidence(s)
+}
+
+// ResponseTimes returns those of each check that the server runs for a service. INVALID: the span is above a day.
+func (r *Registry) ResponseTimes(s *model.Service, span time.Duration) ([]*model.ResponseTimes, error) {
+	return r.fleet.ResponseTimes(s, span)
+}
+
+// ExternalResults walks all external services with the present results of their checks.
+func (r *Registry) ExternalResults(yield func(*model.Service, []model.CheckResult) bool) {
+	for service := range state.ExternalServices(r.View()) {
+		if !yield(service, r.fleet.CheckResults(service)) {
+			return
+		}
+	}
 }
 
 // CheckResults returns the results of a service's checks, with their last output if it is known.

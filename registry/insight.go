@@ -117,7 +117,7 @@ func (r *Registry) WhyInstance(ctx context.Context, i *model.Instance) *model.Wh
 	return r.insight.WhyInstance(ctx, i)
 }
 
-// ServiceWarnings names the entries of a service that neither a failure nor a maintenance withdraws.
+// ServiceWarnings returns the warnings about the checks and entries of a service.
 func (r *Registry) ServiceWarnings(ctx context.Context, service *model.Service) []model.Warning {
 	return r.insight.ServiceWarnings(ctx, service)
 }

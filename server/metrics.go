@@ -50,6 +50,7 @@ func (t *leaderTerm) metrics() http.Handler {
 func (t *leaderTerm) metricList() []metric {
 	return slices.Concat(
 		t.ownMetrics(), feedMetrics(t.discovery.Feed()), t.members.metrics(), authorityMetrics(t.authority),
+		checkMetrics(t.registry.ExternalResults),
 	)
 }
 

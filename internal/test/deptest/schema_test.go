@@ -53,6 +53,49 @@ func ownFields(d *ast.Definition) ast.FieldList {
 	return fields
 }
 
+func TestSchema_AgreesWithTheTablesOfChecks(t *testing.T) {
+	types := own(t)
+	inSchema, inTables := []string{}, []string{"kind"}
+	for _, field := range types["CheckInput"].Fields {
+		inSchema = append(inSchema, field.Name)
+		if types["Check"].Fields.ForName(field.Name) == nil {
+			t.Errorf("Check lacks %s", field.Name)
+		}
+	}
+	for _, value := range types["CheckKind"].EnumValues {
+		inSchema = append(inSchema, value.Name)
+	}
+	for _, rule := range model.CheckKeys() {
+		inTables = append(inTables, rule.Field)
+	}
+	for _, rule := range model.CheckKinds() {
+		inTables = append(inTables, string(rule.Kind))
+	}
+	slices.Sort(inSchema)
+	if slices.Sort(inTables); !slices.Equal(inSchema, inTables) {
+		t.Errorf("the schema has %v, and model/check_kind.go has %v", inSchema, inTables)
+	}
+}
+
+func TestDocs_NameEachKindAndKeyOfChecks(t *testing.T) {
+	page, err := os.ReadFile(root + "/docs/reference/checks.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, rule := range model.CheckKeys() {
+		names = append(names, rule.Key)
+	}
+	for _, rule := range model.CheckKinds() {
+		names = append(names, strings.ToLower(string(rule.Kind)))
+	}
+	for _, name := range names {
+		if !strings.Contains(string(page), "`"+name) {
+			t.Errorf("docs/reference/checks.md lacks %s", name)
+		}
+	}
+}
+
 func TestSchema_EverythingIsDescribed(t *testing.T) {
 	described := func(what, text string) {
 		if strings.TrimSpace(text) == "" {

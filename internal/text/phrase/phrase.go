@@ -83,7 +83,12 @@ func Check(c model.Check, servicePort int) string {
 		return fmt.Sprintf("%s :%d%s", scheme, port, c.Path)
 	case model.GRPCCheck:
 		return strings.TrimSpace(fmt.Sprintf("grpc :%d %s", port, c.GRPCService))
+	case model.DNSCheck:
+		return fmt.Sprintf("dns %s %s", c.Record, c.Query)
 	case model.TCPCheck:
+		if c.TLS {
+			return fmt.Sprintf("tcp :%d with tls", port)
+		}
 		return fmt.Sprintf("tcp :%d", port)
 	case model.ExecCheck, model.HealthCheck:
 		return strings.ToLower(string(c.Kind)) + " " + Words(c.Command)

@@ -13,7 +13,6 @@ import (
 // services.
 func RequiredFeatures(i *model.Instance, services ...*model.Service) (features []string) {
 	writable := func(m model.VolumeMount) bool { return m.Name != "" && !m.ReadOnly }
-	healthCheck := func(c model.Check) bool { return c.Kind == model.HealthCheck || c.StartPeriod > 0 }
 	if len(i.AddedCapabilities) > 0 {
 		features = append(features, model.FeatureOCIImages)
 	}
@@ -52,21 +51,15 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 		if s == nil || s.Gone() {
 			continue
 		}
-		if s.StopSignal != "" || slices.ContainsFunc(s.Checks, healthCheck) || slices.ContainsFunc(s.EnvNames, HasDot) {
+		if s.StopSignal != "" || slices.ContainsFunc(s.EnvNames, HasDot) {
 			features = append(features, model.FeatureOCIImages)
 		}
 		features = append(features, s.Runtime.RequiredFeatures()...)
 		if s.SharedPort() != "" {
 			features = append(features, model.FeatureSharedPorts)
 		}
-		if slices.ContainsFunc(s.Checks, func(c model.Check) bool { return c.Host != "" }) {
-			features = append(features, model.FeatureCheckHost)
-		}
-		if slices.ContainsFunc(s.Checks, func(c model.Check) bool { return len(c.Headers) > 0 }) {
-			features = append(features, model.FeatureCheckHeaders)
-		}
-		if slices.ContainsFunc(s.Checks, func(c model.Check) bool { return c.Kind == model.GRPCCheck }) {
-			features = append(features, model.FeatureCheckGRPC)
+		for _, check := range s.Checks {
+			features = append(features, check.RequiredFeatures()...)
 		}
 		if s.Restart.OnCheck {
 			features = append(features, model.FeatureRestartOnCheck)

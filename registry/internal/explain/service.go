@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
@@ -256,7 +257,7 @@ const CheckOutputIntro = ", and says:"
 
 // check adds the result of a failing check and how to investigate it.
 func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
-	what := phrase.Check(c, s.Port)
+	what := describeCheck(s, c)
 	isUnknown := r.Status == model.CheckUnknown && state.HasUnknownCheck(s)
 	hasFailed := r.Status == model.CheckCritical || r.Status == model.CheckWarning || isUnknown
 	if r.At == nil && !hasFailed {
@@ -267,11 +268,19 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 	if r.Since != nil {
 		text += " for " + phrase.Ago(w.Now, *r.Since)
 	}
+	if s.External != nil && c.Connects() {
+		w.because("%s: %s", text, r.Output) // the server has written it, so alerts may have it
+		w.adviseOnCause(s, c, r.Cause)
+		return
+	}
 	if last := lastLines(r.Output); last != "" {
 		text += CheckOutputIntro + "\n" + last
 		w.noteOutputs(last)
 	}
 	w.because("%s", text)
+	if r.ReportedAt != nil {
+		w.because("its last known report was at %s", r.ReportedAt.UTC().Format(time.RFC3339))
+	}
 	w.logs(s)
 	if advice := s.PortCheckAdvice(); advice != "" && s.External == nil {
 		w.advise(model.Remedy{Title: "Correct the port", Text: advice})
@@ -286,13 +295,7 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 			Command: fmt.Sprintf("muster exec %s -- %s", s.ID, phrase.Words(c.Command)),
 		})
 	case model.TCPCheck, model.HTTPCheck:
-		if s.Announced && c.Port == 0 {
-			w.advise(model.Remedy{
-				Title:   "Correct the port",
-				Text:    "if it listens on another port: %s",
-				Command: "muster service update " + string(s.ID) + " --port PORT",
-			})
-		}
+		w.adviseOtherPort(s, c)
 	case model.TTLCheck:
 		w.advise(model.Remedy{
 			Title: "Repair the service",
@@ -301,6 +304,25 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 	}
 	if !s.Announced && r.Status == model.CheckCritical {
 		w.change(s, "restart", "or restart it: %s", "is stopped and started again")
+	}
+}
+
+// describeCheck leaves out what may be secret in a path: its query, and for an external service all of it.
+func describeCheck(s *model.Service, c model.Check) string {
+	c.Path, _, _ = strings.Cut(c.Path, "?")
+	if s.External != nil {
+		c.Path = ""
+	}
+	return phrase.Check(c, s.Port)
+}
+
+func (w answer) adviseOtherPort(s *model.Service, c model.Check) {
+	if s.Announced && c.Port == 0 {
+		w.advise(model.Remedy{
+			Title:   "Correct the port",
+			Text:    "if it listens on another port: %s",
+			Command: "muster service update " + string(s.ID) + " --port PORT",
+		})
 	}
 }
 
@@ -331,7 +353,7 @@ func (w answer) awaitsChecks(s *model.Service) {
 func (w answer) awaitsResult(s *model.Service, c model.Check) {
 	interval := phrase.Span(c.Interval)
 	if c.Kind != model.TTLCheck {
-		w.because("its check %s (%s) has no result yet; it runs every %s", c.Name, phrase.Check(c, s.Port), interval)
+		w.because("its check %s (%s) has no result yet; it runs every %s", c.Name, describeCheck(s, c), interval)
 		w.follow("--service", string(s.ID))
 		return
 	}

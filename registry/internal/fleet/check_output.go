@@ -1,10 +1,14 @@
 package fleet
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/series"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -15,6 +19,8 @@ type checkOutputs struct {
 	last map[model.ServiceID][]model.CheckResult
 	// failed has the last results that were not OK, which explain a flap after the check has recovered.
 	failed map[model.ServiceID][]model.CheckResult
+	// durations has the response times of external services, by check.
+	durations map[model.ServiceID]map[string]*series.Series
 }
 
 // Store stores the results of a service's checks, whose output has passed core.HideOutput.
@@ -27,7 +33,9 @@ func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
 	defer o.mu.Unlock()
 	if o.last == nil {
 		o.last, o.failed = map[model.ServiceID][]model.CheckResult{}, map[model.ServiceID][]model.CheckResult{}
+		o.durations = map[model.ServiceID]map[string]*series.Series{}
 	}
+	o.addDurations(id, results)
 	o.last[id] = results
 	var failed []model.CheckResult
 	for _, result := range results {
@@ -38,6 +46,60 @@ func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
 	if failed != nil {
 		o.failed[id] = failed
 	}
+}
+
+// addDurations records the runs that are newer than the last results. It needs o.mu.
+func (o *checkOutputs) addDurations(id model.ServiceID, results []model.CheckResult) {
+	for _, result := range results {
+		previous := resultOf(o.last[id], result.Name).At
+		if result.Duration == nil || result.At == nil || (previous != nil && previous.Equal(*result.At)) {
+			continue
+		}
+		if o.durations[id] == nil {
+			o.durations[id] = map[string]*series.Series{}
+		}
+		if o.durations[id][result.Name] == nil {
+			o.durations[id][result.Name] = &series.Series{}
+		}
+		o.durations[id][result.Name].AddDuration(*result.At, *result.Duration)
+	}
+}
+
+// ResponseTimes returns those of each check that the server runs for a service. INVALID: the span is above a day.
+func (r *Area) ResponseTimes(service *model.Service, span time.Duration) ([]*model.ResponseTimes, error) {
+	if span <= 0 || span > series.Longest {
+		return nil, model.InvalidField("span", "%s is not between 1s and %s", span, series.Longest)
+	}
+	r.CheckOutputs.mu.RLock()
+	defer r.CheckOutputs.mu.RUnlock()
+	all := []*model.ResponseTimes{}
+	for _, check := range service.Checks {
+		if service.External != nil && check.Connects() {
+			times := r.CheckOutputs.durations[service.ID][check.Name].ReadDurations(span, time.Now())
+			times.Check = check.Name
+			all = append(all, times)
+		}
+	}
+	return all, nil
+}
+
+// ForgetEdited deletes the last runs of the checks that an update of an external service has changed, and the response
+// times of those that it has removed.
+func (o *checkOutputs) ForgetEdited(before, next *model.Service) {
+	isOutdated := func(result model.CheckResult) bool {
+		return slices.ContainsFunc(next.Checks, func(check model.Check) bool {
+			isEdited := !hasCheck(before, check) || !hasSameEndpoint(before, next) || hasNewRules(before, next, check)
+			return check.Name == result.Name && check.Connects() && isEdited
+		})
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if last, exists := o.last[next.ID]; exists {
+		o.last[next.ID] = slices.DeleteFunc(slices.Clone(last), isOutdated)
+	}
+	maps.DeleteFunc(o.durations[next.ID], func(name string, _ *series.Series) bool {
+		return !slices.ContainsFunc(next.Checks, func(check model.Check) bool { return check.Name == name })
+	})
 }
 
 // FailedChecks returns the last results of a service's checks that were not OK.
@@ -53,18 +115,21 @@ func (o *checkOutputs) Forget(id model.ServiceID) {
 	defer o.mu.Unlock()
 	delete(o.last, id)
 	delete(o.failed, id)
+	delete(o.durations, id)
 }
 
-// resultsWithOutput returns the service's check results with the output and time of the last run.
+// resultsWithOutput returns the service's check results with the details of the last run.
 func (o *checkOutputs) resultsWithOutput(service *model.Service) []model.CheckResult {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
 	results := slices.Clone(service.CheckResults)
 	for k := range results {
-		for _, result := range o.last[service.ID] {
-			if result.Name == results[k].Name {
-				results[k].Output, results[k].At = result.Output, result.At
-			}
+		result := &results[k]
+		last := resultOf(o.last[service.ID], result.Name)
+		result.Output, result.At = last.Output, cmp.Or(last.At, result.ReportedAt)
+		result.Cause, result.Duration, result.CertificateExpiresAt = last.Cause, last.Duration, last.CertificateExpiresAt
+		if last.WarningCause == result.WarningCause {
+			result.Warning = last.Warning
 		}
 	}
 	return results

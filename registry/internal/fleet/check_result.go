@@ -7,22 +7,31 @@ import (
 
 	"github.com/muster-cloud/muster/internal/protocol/checkhealth"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/feedname"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// DatedResults returns the status of each check and since when it has had that status. It leaves out the output and
-// the time of the last run, which change often.
+// DatedResults returns what is stored of each check, and since when it has had its status. It leaves out the details
+// of the last run, which change often.
 func DatedResults(before, reported []model.CheckResult, now time.Time) []model.CheckResult {
 	dated := make([]model.CheckResult, 0, len(reported))
 	for _, result := range reported {
-		since := &now
-		for _, old := range before {
-			if old.Name == result.Name && old.Status == result.Status {
-				since = old.Since
-			}
+		next := model.CheckResult{
+			Name:         result.Name,
+			Status:       result.Status,
+			Since:        &now,
+			Warning:      result.Warning,
+			WarningCause: result.WarningCause,
+			ReportedAt:   result.ReportedAt,
+			AwaitedSince: result.AwaitedSince,
 		}
-		dated = append(dated, model.CheckResult{Name: result.Name, Status: result.Status, Since: since})
+		if old := resultOf(before, result.Name); isSameResult(old, result) {
+			next.Since, next.FailingSince = old.Since, old.FailingSince
+		} else if result.Status == model.CheckCritical && result.FailingSince != nil {
+			next.FailingSince = new(state.Stamp(*result.FailingSince))
+		}
+		dated = append(dated, next)
 	}
 	return dated
 }
@@ -34,6 +43,26 @@ func HasSameHealth(a, b *model.Service) bool {
 	return a.Health == b.Health && a.HealthReason == b.HealthReason &&
 		slices.EqualFunc(a.CheckResults, b.CheckResults, isSameResult) &&
 		state.HasUnknownCheck(a) == state.HasUnknownCheck(b)
+}
+
+// DescribeNewDetail names the first change, other than of a status, that has to be stored in the results of an external
+// service. It returns "" if there is none.
+func DescribeNewDetail(service, next *model.Service) string {
+	for _, result := range next.CheckResults {
+		old := resultOf(service.CheckResults, result.Name)
+		sinceStoredReport := core.ValueOrZero(result.ReportedAt).Sub(core.ValueOrZero(old.ReportedAt))
+		switch {
+		case result.WarningCause != old.WarningCause && result.Warning == "":
+			return fmt.Sprintf("the warning of its check %s has ended", result.Name)
+		case result.WarningCause != old.WarningCause:
+			return fmt.Sprintf("its check %s warns: %s", result.Name, result.Warning)
+		case sinceStoredReport.Abs() >= model.ReportPrecision:
+			return fmt.Sprintf("its check %s was reported", result.Name)
+		case result.AwaitedSince != nil && old.AwaitedSince == nil:
+			return fmt.Sprintf("its check %s waits for a report", result.Name)
+		}
+	}
+	return ""
 }
 
 // DescribeTurnedCheck names the first check that has a new status in next, or returns "".
@@ -58,6 +87,7 @@ func WithResults(service *model.Service, results []model.CheckResult, since, now
 			counted = append(counted, result)
 		}
 	}
+	dateLongTTLs(service, counted, since)
 	next := service.Clone()
 	setResults(service, next, counted, now)
 	return next
@@ -79,12 +109,29 @@ func keepResults(before, next *model.Service, now time.Time) {
 			results = append(results, model.CheckResult{Name: check.Name, Status: model.CheckUnknown})
 		}
 	}
+	dateLongTTLs(next, results, now)
 	starting := next.Clone() // so that a reset result does not count as one that has fallen back to UNKNOWN
 	starting.CheckResults = results
 	setResults(starting, next, results, now)
 	next.CheckResults = DatedResults(before.CheckResults, results, now)
 	if next.Health != model.HealthBad {
 		feedname.EndSilence(next.External, next.Health)
+	}
+}
+
+// dateLongTTLs gives each result of a long TTL a time from which it expires, and takes that from all others.
+func dateLongTTLs(service *model.Service, results []model.CheckResult, now time.Time) {
+	for k := range results {
+		result := &results[k]
+		isLong := func(check model.Check) bool { return check.Name == result.Name && service.IsLongTTL(check) }
+		switch {
+		case !slices.ContainsFunc(service.Checks, isLong):
+			result.ReportedAt, result.AwaitedSince = nil, nil
+		case result.ReportedAt != nil:
+			result.AwaitedSince = nil
+		case result.AwaitedSince == nil:
+			result.AwaitedSince = &now
+		}
 	}
 }
 

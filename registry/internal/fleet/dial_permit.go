@@ -34,6 +34,11 @@ func (r *Area) PermitDial(ctx context.Context, s *model.Service, address netip.A
 	if s.External.ByAdmin {
 		return dialrule.Check(address, true, nil)
 	}
+	return r.PermitUnprivilegedDial(ctx, address)
+}
+
+// PermitUnprivilegedDial is PermitDial for an address that no ADMIN has named.
+func (r *Area) PermitUnprivilegedDial(ctx context.Context, address netip.Addr) error {
 	if err := r.refreshProtected(ctx); err != nil {
 		return err
 	}

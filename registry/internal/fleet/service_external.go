@@ -90,6 +90,7 @@ func (c externalChange) update(ctx context.Context, v View, w *Writes, service *
 		return service, nil
 	}
 	keepResults(service, next, state.Stamp(c.area.Opts.Now()))
+	c.area.CheckOutputs.ForgetEdited(service, next)
 	w.Service(next, "its settings were changed")
 	return next, nil
 }
@@ -155,6 +156,9 @@ func (c externalChange) admit(principal model.Principal, v View, before, next *m
 	if err := c.area.checkTarget(next); err != nil {
 		return err
 	}
+	if err := c.area.requireCheckSupport(before, next); err != nil {
+		return err
+	}
 	if err := core.RequireCheckSecrets(v, model.DefaultProject, next.Checks); err != nil {
 		return err
 	}
@@ -202,6 +206,35 @@ func (r *Area) requireExternalSupport() error {
 	return r.RequireFormat(core.FormatExternalServices, "an external service")
 }
 
+// requireCheckSupport refuses new checks that another server would misread, or that this one cannot run.
+func (r *Area) requireCheckSupport(before, next *model.Service) error {
+	for _, check := range next.Checks {
+		if !check.IsExternalOnly() || hasCheck(before, check) {
+			continue
+		}
+		if err := r.RequireFormat(core.FormatExternalChecks, "the settings of the check "+check.Name); err != nil {
+			return err
+		}
+		if check.Kind == model.PingCheck && !r.canPing(next) {
+			return model.Errorf(model.Conflict,
+				"the server may not send ICMP echoes: run %s on its machine, and keep that in /etc/sysctl.d", model.PingSysctl)
+		}
+	}
+	return nil
+}
+
+func hasCheck(service *model.Service, check model.Check) bool {
+	return slices.ContainsFunc(service.Checks, func(own model.Check) bool { return reflect.DeepEqual(own, check) })
+}
+
+func (r *Area) canPing(service *model.Service) bool {
+	if r.NewChecker == nil {
+		return true
+	}
+	checker, canTell := r.NewChecker(model.ExternalChecks{Service: service}).(model.PingChecker)
+	return !canTell || checker.CanPing()
+}
+
 // checkExternalLimits returns LIMIT if the server would have too much to check with a new or changed service.
 func checkExternalLimits(v View, before, next *model.Service) error {
 	load := state.ExternalLoadAfter(v, before, next)
@@ -225,5 +258,15 @@ func HasSameChecks(a, b *model.Service) bool {
 	if a.External.Registrar != b.External.Registrar { // reports of the previous key do not count
 		return false
 	}
-	return hasSameEndpoint(a, b) && a.External.ByAdmin == b.External.ByAdmin && reflect.DeepEqual(a.Checks, b.Checks)
+	if !hasSameEndpoint(a, b) || a.External.ByAdmin != b.External.ByAdmin || !reflect.DeepEqual(a.Checks, b.Checks) {
+		return false
+	}
+	return !slices.ContainsFunc(a.Checks, func(check model.Check) bool {
+		return a.IsLongTTL(check) != b.IsLongTTL(check) || hasNewRules(a, b, check)
+	})
+}
+
+// hasNewRules reports whether a check judges its answers differently, because its service has gained or lost entries.
+func hasNewRules(before, next *model.Service, check model.Check) bool {
+	return check.Connects() && before.AsksForEntries() != next.AsksForEntries()
 }

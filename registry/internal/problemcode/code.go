@@ -21,6 +21,10 @@ const (
 	ServiceInMaintenance = "SERVICE_IN_MAINTENANCE"
 	// ServerCutOff: most addresses of external services have just stopped answering the server.
 	ServerCutOff = "SERVER_CUT_OFF"
+	// ServerCannotPing: the leading server may not send ICMP echoes, so its ping checks do not run.
+	ServerCannotPing = "SERVER_CANNOT_PING"
+	// CheckWarning: a check of an external service warns, for example of a certificate that expires soon.
+	CheckWarning = "CHECK_WARNING"
 	// CheckSecretMissing: checks cannot run, because the secret of a header is missing or unusable.
 	CheckSecretMissing = "CHECK_SECRET_MISSING"
 	// JobFailing: a run of a job has failed or was missed, or a clock that was set back pauses the job.

@@ -183,6 +183,8 @@ var table = map[model.ConditionName]row{
 	RolloutPaused:                 {},
 	SecretOutdated:                {},
 	CheckSecretMissing:            {traits: KnownAtStart},
+	CheckWarning:                  {traits: KnownAtStart},
+	ServerCannotPing:              {traits: KnownAtStart},
 	ServerCutOff:                  {traits: KnownAtStart},
 	ServiceInMaintenance:          {traits: KnownAtStart},
 	ServiceUnhealthy:              {},

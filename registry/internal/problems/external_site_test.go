@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -130,13 +131,31 @@ func (p *faultyCluster) reachOutside(hosts *outside.Hosts, inputs ...model.Regis
 }
 
 func externalPlants() map[string]faultSwitch {
-	hosts := &outside.Hosts{}
+	hosts, deniesPing := &outside.Hosts{}, &atomic.Bool{}
 	return map[string]faultSwitch{
 		"SERVER_CUT_OFF": func(p *faultyCluster, on bool) {
 			if on {
 				p.reachOutside(hosts, database(1), database(2), database(3))
 			}
 			hosts.Set(fixture.When(on, outside.Silent), hostAt(1), hostAt(2))
+		},
+		"CHECK_WARNING": func(p *faultyCluster, on bool) {
+			if on {
+				hosts.Answer(hostAt(9), "220 ready\r\n")
+				p.reachOutside(hosts, withChecks(database(9), model.Check{Kind: model.TCPCheck, TLS: true}))
+				return
+			}
+			plain := model.UpdateServiceInput{ID: "db", Checks: []model.Check{{Name: "c", Kind: model.TCPCheck}}}
+			fixture.WantCode(p.T, fixture.ErrOf3(p.UpdateService(fixture.Ctx, plain)), "")
+		},
+		"SERVER_CANNOT_PING": func(p *faultyCluster, on bool) {
+			if on {
+				p.setup.Opened = pinging(hosts, deniesPing)
+				reopen(p.AlertCluster, p.setup)
+				(&externalSite{Server: p.Server, t: p.T}).add(withChecks(database(8), model.Check{Kind: model.PingCheck}))
+				p.run(5 * time.Second)
+			}
+			deniesPing.Store(on)
 		},
 		"SERVICE_IN_MAINTENANCE": func(p *faultyCluster, on bool) {
 			if on {

@@ -24,7 +24,7 @@ type point struct {
 	cpu, memory float32
 }
 
-// Series is the usage of one object. The zero value is empty. It is not safe for concurrent use.
+// Series is the usage of one object, or the response times of one check. The zero value is empty. It is not safe for concurrent use.
 type Series struct {
 	points  [len(tiers)][]point // oldest first
 	samples [len(tiers)]int     // in the newest point
@@ -87,4 +87,19 @@ func (s *Series) Read(from, until, now time.Time) *model.UsageHistory {
 		}
 	}
 	return h
+}
+
+// AddDuration adds a sample to a series of response times.
+func (s *Series) AddDuration(at time.Time, took time.Duration) {
+	s.Add(at, float64(took)/float64(time.Millisecond), 0)
+}
+
+// ReadDurations returns the response times of the span before now. s may be nil.
+func (s *Series) ReadDurations(span time.Duration, now time.Time) *model.ResponseTimes {
+	history := s.Read(now.Add(-span), now, now)
+	times := &model.ResponseTimes{Step: history.Step, Points: make([]*model.ResponseTimePoint, len(history.Points))}
+	for k, point := range history.Points {
+		times.Points[k] = &model.ResponseTimePoint{At: point.At, Milliseconds: point.CPUPercent}
+	}
+	return times
 }

@@ -77,6 +77,8 @@ type history struct {
 	days []day
 	// wasInDoubt reports that the group has only been down since the server was last cut off. It is not stored.
 	wasInDoubt bool
+	// noticedAt is when the last change was recorded. An outage may have begun earlier. It is not stored.
+	noticedAt second
 }
 
 func (h *history) last() *day { return &h.days[len(h.days)-1] }

@@ -1,0 +1,57 @@
+package explain
+
+import (
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// freshTurn is the age up to which the turn of a check can be the reason for which its group has just gone down.
+const freshTurn = 5 * time.Second
+
+// OutageBegan returns the time of the first failed run, if a check of an external service has just taken a group down.
+// Otherwise it returns the zero time.
+func (e Explainer) OutageBegan(group *Group) time.Time {
+	var began time.Time
+	hasJustTurned := false
+	for service := range e.View.ServicesNamed(group.Name) {
+		if key, _ := GroupOf(e.View, service); key != group.GroupKey {
+			continue
+		}
+		left, turned := leftServiceAt(service)
+		if left.IsZero() {
+			return time.Time{}
+		}
+		if left.After(began) {
+			began = left
+		}
+		hasJustTurned = hasJustTurned || e.Now.Sub(turned) <= freshTurn
+	}
+	if !hasJustTurned {
+		return time.Time{}
+	}
+	return began
+}
+
+// leftServiceAt returns when a member stopped serving, and when a check confirmed that. Each is zero if it is unknown.
+func leftServiceAt(service *model.Service) (left, turned time.Time) {
+	switch {
+	case service.RemovedAt != nil:
+		return *service.RemovedAt, turned
+	case state.IsInMaintenance(service):
+		return service.Maintenance.Since, turned
+	}
+	for _, result := range service.CheckResults {
+		if result.FailingSince == nil || result.Since == nil {
+			continue
+		}
+		if left.IsZero() || result.FailingSince.Before(left) {
+			left = *result.FailingSince
+		}
+		if turned.IsZero() || result.Since.Before(turned) {
+			turned = *result.Since
+		}
+	}
+	return left, turned
+}

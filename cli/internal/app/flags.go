@@ -125,6 +125,7 @@ func (d *appFlags) input(
 	if err := d.instance(&in); err != nil {
 		return in, err
 	}
+	spec.NoteLostQuotes(cli, s.Checks)
 	if err := d.exposure(&in); err != nil {
 		return in, err
 	}

@@ -15,6 +15,8 @@ import (
 type Key struct {
 	Name string
 	Set  func(value string) error // the error names the problem and valid values
+	// More may accept a word that follows the value, as the second item of a list does. It returns whether it did.
+	More func(word string) bool
 }
 
 // ParseKeyValues parses the value of a flag with several KEY=VALUE pairs, separated by commas or blanks. Values that
@@ -30,7 +32,12 @@ func ParseKeyValues(flag, text string, keys []Key, rest func(key, value string) 
 			flag, output.JoinWords(keyNames(keys), "and"))
 	}
 	given := map[string]bool{}
+	var previous Key
 	for _, word := range words {
+		if previous.More != nil && previous.More(word) {
+			continue
+		}
+		previous = Key{}
 		key, value, hasValue := strings.Cut(word, "=")
 		if hasValue && rest != nil && rest(key, value) {
 			continue
@@ -44,7 +51,7 @@ func ParseKeyValues(flag, text string, keys []Key, rest func(key, value string) 
 		case given[keys[at].Name]:
 			return exit.UsageError("%s %s: %s is given twice; use one of them", flag, output.Quote(text), keys[at].Name)
 		}
-		given[keys[at].Name] = true
+		given[keys[at].Name], previous = true, keys[at]
 		if !hasValue {
 			value = BareValue
 		}

@@ -1,6 +1,8 @@
 package service
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cli/internal/image"
@@ -20,26 +22,17 @@ Without --url and --upload, the service runs the entrypoint of an OCI --image, w
 server pulls if it lacks it. The image also has the defaults of the command, --user,
 --dir, --port, --stop-signal and --check.
 
---check KEY=VALUE,… adds a health check. Separate the keys with commas or blanks, and
-quote values that contain them:
-  kind=http    path=/ port= host= tls status= body= skip-verify
-  kind=grpc    grpc-service= port= host= tls skip-verify
-  kind=tcp     port=
-  kind=exec    command="/bin/check -w 10", run in the instance; exit codes 0 to 3 as for Nagios plugins
-  kind=healthcheck  command=…, as in Docker: with the service's variables; only exit code 0 is OK
-  kind=ttl     reported by the service itself, with muster service check
-All kinds have name= interval=10s timeout=5s tries=1 pause= initial-delay= start-period=
-fail-after=1 pass-after=1. http and grpc also have header.NAME=VALUE and
-secret-header.NAME=SECRET.
-
---register KEY=VALUE,… publishes an entry in the discovery feed while the service is
-healthy, with the keys cluster= protocol= service= address= port= priority= ttl=
-annotation.KEY=.
+%s
+` + registerKeys + `
 
 --file reads all of this from YAML, with the field names of DeployServiceInput in the
 GraphQL schema. There, --url is deployUrl, and the restart policy is an object; cpus,
 memory, disk and upload are written as for the flags. Flags override the file; checks,
 entries, volumes, labels and environment variables are added to those in the file.`
+
+const registerKeys = `--register KEY=VALUE,… publishes an entry in the discovery feed while the service is
+healthy, with the keys cluster= protocol= service= address= port= priority= ttl=
+annotation.KEY=.`
 
 const deployExamples = `  muster service deploy web --type NANO --url https://example.org/web.tar.gz --sha256 9f86d0… \
     --port 8080 --publish any --check 'kind=http path=/healthz interval=5s' --wait -- ./web -listen :8080
@@ -52,13 +45,15 @@ const deployExamples = `  muster service deploy web --type NANO --url https://ex
 func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 	var d spec.ServiceFlags
 	c := &cobra.Command{
-		Use: "deploy [NAME] [-- COMMAND...]", Short: "Deploy a service into an instance", Long: deployLong,
+		Use: "deploy [NAME] [-- COMMAND...]", Short: "Deploy a service into an instance",
+		Long:    fmt.Sprintf(deployLong, spec.DescribeChecks(false)),
 		Example: deployExamples,
 		RunE: func(c *cobra.Command, args []string) error {
 			name, command, err := spec.SplitNameAndCommand(c, args)
 			if err != nil {
 				return err
 			}
+			spec.NoteLostQuotes(cli, d.Checks)
 			input, err := d.BuildInput(cli, c.Flags(), name, command)
 			if err != nil {
 				return err

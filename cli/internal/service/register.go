@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -22,8 +23,11 @@ With --address and --port, the server checks it and publishes it in the cluster 
 unless --register names other entries or none. The feed takes only IP addresses. Several
 services can share a name, and NAME@ADDRESS[:PORT] selects one.
 
-With --instance, its node checks it, and can expose its port. For the keys of --check and
---register, see muster service deploy --help.
+With --instance, its node checks it, and can expose its port. For the checks in an
+instance, see muster service deploy --help. Those of other services are:
+
+%s
+` + registerKeys + `
 
 --file reads one service or a list from YAML, with the fields of RegisterServiceInput and
 url. Add --replace to apply a changed file; that removes no service.`
@@ -39,13 +43,14 @@ func serviceRegisterCommand(cli *kit.CLI) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "register [NAME] [URL]",
 		Short:   "Register a program that already runs, anywhere",
-		Long:    registerLong,
+		Long:    fmt.Sprintf(registerLong, spec.DescribeChecks(true)),
 		Example: registerExamples,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 2 || c.ArgsLenAtDash() >= 0 {
 				return exit.UsageError(
 					"%s takes only a name and a URL: muster does not start this process, so remove the command", c.CommandPath())
 			}
+			spec.NoteLostQuotes(cli, x.Checks)
 			all, isList, err := x.ReadRegistrations(cli, c.Flags(), args)
 			if err != nil {
 				return err
@@ -75,6 +80,7 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 	if err != nil {
 		return one.Origin.ExplainError(err)
 	}
+	awaitFirstAnswer(ctx, api, service)
 	printWarnings(ctx, cli, api, service)
 	noteSettings(cli, one.Input, service)
 	noteName(ctx, cli, api, service)
@@ -83,14 +89,14 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 
 // printWarnings prints those of a service, and of its instance if it has one.
 func printWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service) {
-	printEntryWarnings(ctx, cli, api, s)
+	printServiceWarnings(ctx, cli, api, s)
 	if s.InstanceID != "" {
 		volume.PrintInstanceWarnings(ctx, cli, api, s.InstanceID)
 	}
 }
 
-func printEntryWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, service *client.Service) {
-	if len(service.RegisterWhenStable) == 0 {
+func printServiceWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, service *client.Service) {
+	if len(service.RegisterWhenStable) == 0 && len(service.Checks) == 0 {
 		return
 	}
 	warnings, _ := api.ServiceWarnings(ctx, service.ID) // the change has succeeded in any case

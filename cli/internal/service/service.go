@@ -346,6 +346,14 @@ func printChecks(cli *kit.CLI, w io.Writer, s *client.Service) {
 			firstLine(r.Output))
 	}
 	t.Print(w)
+	for _, r := range s.CheckResults {
+		if r.Warning != "" {
+			_, _ = fmt.Fprintf(w, "warning of the check %s: %s\n", r.Name, r.Warning)
+		} else if r.CertificateExpiresAt != nil {
+			_, _ = fmt.Fprintf(w, "the certificate of the check %s expires at %s\n",
+				r.Name, output.FormatOptionalTime(r.CertificateExpiresAt))
+		}
+	}
 }
 
 // FormatCheck describes what a check probes.

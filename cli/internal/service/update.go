@@ -15,7 +15,7 @@ import (
 
 const updateLong = `Change the ports, checks or feed entries of a registered service. It keeps its id, and
 settings without a flag stay. --publish, --check and --register each replace the whole
-list, and none empties it. For their keys, see muster service deploy --help.
+list, and none empties it. For their keys, see muster service register --help.
 
 --file applies a changed file of muster service register. Settings that it lacks return
 to their defaults. Without SERVICE, it changes the service that the file names.`
@@ -39,6 +39,7 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 			return kit.ExactArgs(1, kit.ServiceArgument)(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			spec.NoteLostQuotes(cli, x.Checks)
 			update, err := readUpdate(cli, c, &x, args)
 			if err != nil {
 				return err
@@ -51,6 +52,7 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return x.Origin.ExplainError(err)
 			}
+			awaitFirstAnswer(c.Context(), api, service)
 			printWarnings(c.Context(), cli, api, service)
 			return finishService(c.Context(), cli, api, service, newWait(x.Wait, Healthy))
 		},

@@ -54,3 +54,18 @@ func hasRunAllChecks(service *client.Service) bool {
 		return check.Connects() && !slices.ContainsFunc(service.CheckResults, hasRun)
 	})
 }
+
+// awaitFirstAnswer gives the HTTP checks of a published external service a second to run, because only their answer
+// shows whether they end at a redirect.
+func awaitFirstAnswer(ctx context.Context, api *client.Client, service *client.Service) {
+	isHTTP := func(check model.Check) bool { return check.Kind == model.HTTPCheck }
+	if service.Address == "" || len(service.RegisterWhenStable) == 0 || !slices.ContainsFunc(service.Checks, isHTTP) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	var err error
+	for err == nil && !hasRunAllChecks(service) && delay.Sleep(ctx, 50*time.Millisecond) {
+		service, err = api.Service(ctx, service.ID)
+	}
+}

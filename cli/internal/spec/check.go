@@ -1,11 +1,16 @@
 package spec
 
 import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/internal/text/units"
 	"github.com/muster-cloud/muster/model"
@@ -14,48 +19,85 @@ import (
 // ParseCheck reads the value of --check, such as `kind=http path=/healthz interval=5s`.
 func ParseCheck(text string) (model.Check, error) {
 	var c model.Check
-	err := flagvalue.ParseKeyValues("--check", text, []flagvalue.Key{
-		{Name: "kind", Set: flagvalue.WordKey(&c.Kind,
-			model.HTTPCheck, model.TCPCheck, model.ExecCheck, model.TTLCheck, model.HealthCheck, model.GRPCCheck)},
-		{Name: "name", Set: flagvalue.TextKey(&c.Name)},
-		{Name: "command", Set: func(value string) (err error) {
-			if value == flagvalue.BareValue {
-				return exit.UsageError("the value is missing")
-			}
-			c.Command, err = flagvalue.SplitWords(value, " \t\n")
-			return err
-		}},
-		{Name: "port", Set: flagvalue.NumberKey(&c.Port)},
-		{Name: "path", Set: flagvalue.TextKey(&c.Path)},
-		{Name: "host", Set: flagvalue.TextKey(&c.Host)},
-		{Name: "tls", Set: flagvalue.SwitchKey(&c.TLS)},
-		{Name: "skip-verify", Set: flagvalue.SwitchKey(&c.SkipVerify)},
-		{Name: "status", Set: flagvalue.NumberKey(&c.Status)},
-		{Name: "body", Set: flagvalue.TextKey(&c.Body)},
-		{Name: "interval", Set: flagvalue.DurationKey(&c.Interval)},
-		{Name: "timeout", Set: flagvalue.DurationKey(&c.Timeout)},
-		{Name: "tries", Set: flagvalue.NumberKey(&c.Tries)},
-		{Name: "pause", Set: delayKey(&c.Pause)},
-		{Name: "initial-delay", Set: delayKey(&c.InitialDelay)},
-		{Name: "start-period", Set: delayKey(&c.StartPeriod)},
-		{Name: "fail-after", Set: flagvalue.NumberKey(&c.FailAfter)},
-		{Name: "pass-after", Set: flagvalue.NumberKey(&c.PassAfter)},
-		{Name: "grpc-service", Set: flagvalue.TextKey(&c.GRPCService)},
-	}, func(key, value string) bool { return addHeader(&c, key, value) })
+	keys := []flagvalue.Key{{Name: "kind", Set: flagvalue.WordKey(&c.Kind, checkKinds()...)}}
+	for _, rule := range model.CheckKeys() {
+		if !strings.HasSuffix(rule.Key, ".") {
+			keys = append(keys, checkKey(&c, rule))
+		}
+	}
+	err := flagvalue.ParseKeyValues("--check", text, keys, func(key, value string) bool { return addNamed(&c, key, value) })
 	switch {
 	case err != nil:
 		return c, err
 	case c.Kind == "":
-		return c, exit.UsageError("--check %s: kind is missing; use kind=http, kind=tcp, kind=exec or kind=ttl",
-			output.Quote(text))
-	case c.Name == "":
-		c.Name = strings.ToLower(string(c.Kind))
+		return c, exit.UsageError("--check %s: kind is missing; use kind=%s",
+			output.Quote(text), output.JoinWords(flagvalue.LowerWords(checkKinds()), "or"))
 	}
+	completeCheck(&c)
 	return c, nil
 }
 
-// addHeader accepts the keys header.NAME and secret-header.NAME.
-func addHeader(c *model.Check, key, value string) bool {
+// completeCheck gives a check its default name, and the spellings of the API.
+func completeCheck(c *model.Check) {
+	c.Name = cmp.Or(c.Name, strings.ToLower(string(c.Kind)))
+	c.Method, c.Record = strings.ToUpper(c.Method), strings.ToUpper(c.Record)
+}
+
+func checkKinds() (kinds []model.CheckKind) {
+	for _, rule := range model.CheckKinds() {
+		kinds = append(kinds, rule.Kind)
+	}
+	return kinds
+}
+
+// checkKey returns the parser of a setting, which follows from the type of its field.
+func checkKey(c *model.Check, rule model.CheckKeyRule) flagvalue.Key {
+	key := flagvalue.Key{Name: rule.Key}
+	isField := func(name string) bool { return strings.EqualFold(name, rule.Field) }
+	switch field := reflect.ValueOf(c).Elem().FieldByNameFunc(isField).Addr().Interface().(type) {
+	case *string:
+		key.Set = flagvalue.TextKey(field)
+	case *int:
+		key.Set = flagvalue.NumberKey(field)
+	case *bool:
+		key.Set = flagvalue.SwitchKey(field)
+	case *time.Duration:
+		key.Set = delayKey(field)
+		if field == &c.Interval || field == &c.Timeout { // zero would stand for the default
+			key.Set = flagvalue.DurationKey(field)
+		}
+	case *[]string:
+		key.Set = wordsKey(field, " \t\n")
+		if field == &c.Statuses {
+			key.Set, key.More = wordsKey(field, " \t\n,"), moreStatuses(field)
+		}
+	}
+	return key
+}
+
+func wordsKey(to *[]string, separators string) func(string) error {
+	return func(value string) (err error) {
+		if value == flagvalue.BareValue {
+			return exit.UsageError("the value is missing")
+		}
+		*to, err = flagvalue.SplitWords(value, separators)
+		return err
+	}
+}
+
+// moreStatuses lets statuses=200,401 do without quotes.
+func moreStatuses(to *[]string) func(string) bool {
+	return func(word string) bool {
+		isStatus := word != "" && strings.Trim(word, "0123456789-") == ""
+		if isStatus {
+			*to = append(*to, word)
+		}
+		return isStatus
+	}
+}
+
+// addNamed accepts the keys header.NAME, secret-header.NAME and json.PATH.
+func addNamed(c *model.Check, key, value string) bool {
 	switch prefix, name, _ := strings.Cut(key, "."); {
 	case name == "":
 		return false
@@ -63,10 +105,73 @@ func addHeader(c *model.Check, key, value string) bool {
 		c.Headers = append(c.Headers, model.CheckHeader{Name: name, Value: value})
 	case strings.EqualFold(prefix, "secret-header"):
 		c.Headers = append(c.Headers, model.CheckHeader{Name: name, Secret: value})
+	case strings.EqualFold(prefix, "json"):
+		if c.JSON == nil {
+			c.JSON = model.Map{}
+		}
+		c.JSON[name] = value
 	default:
 		return false
 	}
 	return true
+}
+
+// textWithQuotes matches a body up to its end, or up to a backslash or a single quote.
+var textWithQuotes = regexp.MustCompile(`(?i)(?:^|[\s,])((?:request-?)?body)=((?:"[^"\\]*"|[^\s,"'\\])+)([\\']?)`)
+
+// NoteLostQuotes warns if --check removes quotes that seem to be a part of a body, as in body="status":"UP".
+func NoteLostQuotes(cli *kit.CLI, checks []string) {
+	for _, text := range checks {
+		for _, match := range textWithQuotes.FindAllStringSubmatch(text, -1) {
+			key, written := match[1], match[2]
+			read := strings.ReplaceAll(written, `"`, "")
+			if isEscaped := match[3] != ""; isEscaped || written == read || written == `"`+read+`"` {
+				continue
+			}
+			escaped := strings.NewReplacer(`"`, `\"`, " ", `\ `, ",", `\,`).Replace(written)
+			cli.Notify("warning: --check removes quotes, so %s is %s; to keep them, write '%[1]s=%[3]s'", key, read, escaped)
+		}
+	}
+}
+
+// DescribeChecks returns the help on the kinds and keys of --check, for external services or for those in instances.
+func DescribeChecks(isExternal bool) string {
+	var text strings.Builder
+	text.WriteString("--check KEY=VALUE,… adds a health check. Separate the keys with commas or blanks, and\n" +
+		"quote values that contain them:\n")
+	for _, kind := range model.CheckKinds() {
+		if !kind.RunsFor(isExternal) {
+			continue
+		}
+		fmt.Fprintf(&text, "  kind=%-12s%s\n", strings.ToLower(string(kind.Kind)), kind.Summary)
+		text.WriteString(listCheckKeys(func(rule model.CheckKeyRule) bool {
+			return rule.AppliesTo(kind.Kind, isExternal)
+		}))
+	}
+	return text.String() + "  all kinds\n" + listCheckKeys(model.CheckKeyRule.IsCommon)
+}
+
+// listCheckKeys returns some keys in indented lines.
+func listCheckKeys(isWanted func(model.CheckKeyRule) bool) (lines string) {
+	const indent, width = "      ", 88
+	forms := map[string]string{
+		"header.": "header.NAME= secret-header.NAME=", "json.": "json.PATH=", "tls": "tls", "skip-verify": "skip-verify",
+	}
+	line := ""
+	for _, rule := range model.CheckKeys() {
+		if !isWanted(rule) {
+			continue
+		}
+		form := cmp.Or(forms[rule.Key], rule.Key+"=")
+		if len(indent+line+form) >= width {
+			lines, line = lines+indent+strings.TrimSpace(line)+"\n", ""
+		}
+		line += form + " "
+	}
+	if line == "" {
+		return lines
+	}
+	return lines + indent + strings.TrimSpace(line) + "\n"
 }
 
 // delayKey is like DurationKey, but accepts zero.

@@ -40,9 +40,10 @@ func (x *ExposeFlags) DeclareSettings(f *pflag.FlagSet) {
 	f.StringArrayVarP(&x.publish, "publish", "p", nil,
 		"`PORT` of the node to forward to the service, as [ADDRESS:]PORT[:TARGET][/udp], such as 80:8080; PORT is a "+
 			"number, a range, or any for a free one; none: no port; may be repeated")
-	f.StringArrayVar(&x.Checks, "check", nil, "health check, `KEY=VALUE,…` as described above; may be repeated")
+	f.StringArrayVar(&x.Checks, "check", nil, "health check, `KEY=VALUE,…`, such as kind=http,path=/health; may be repeated")
 	f.StringArrayVar(&x.Entries, "register", nil,
-		"entry in the discovery feed while the service is healthy, `KEY=VALUE,…` as described above; may be repeated")
+		"entry in the discovery feed while the service is healthy, `KEY=VALUE,…`, such as cluster=main,protocol=http; "+
+			"may be repeated")
 	f.DurationVar(&x.StableFor, "stable-for", 0,
 		"time that the service has to be healthy before its entries are published")
 	f.BoolVar(&x.RequireReachable, "require-reachable", false,

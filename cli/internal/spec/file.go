@@ -92,7 +92,7 @@ func CompleteExposure(publish *model.Published, checks []model.Check) {
 		publish.Protocol = cmp.Or(publish.Protocol, model.TCP)
 	}
 	for i := range checks {
-		checks[i].Name = cmp.Or(checks[i].Name, strings.ToLower(string(checks[i].Kind)))
+		completeCheck(&checks[i])
 	}
 }
 
@@ -163,13 +163,14 @@ func InputFileRules() map[string]yamlfile.Field {
 		"publish.port":     {Example: "30080"},
 		"publish.protocol": yamlfile.Enum(model.TCP, model.UDP),
 
-		"checks.name": {Example: "web", NonZero: true},
-		"checks.kind": yamlfile.Enum(
-			model.HTTPCheck, model.TCPCheck, model.ExecCheck, model.TTLCheck, model.HealthCheck, model.GRPCCheck),
+		"checks.name":      {Example: "web", NonZero: true},
+		"checks.kind":      yamlfile.Enum(checkKinds()...),
 		"checks.port":      {Example: "8080"},
 		"checks.status":    {Example: "200"},
 		"checks.interval":  {Example: "10s", NonZero: true},
 		"checks.timeout":   {Example: "5s", NonZero: true},
+		"checks.certDays":  {Example: "30", NonZero: true},
+		"checks.minBytes":  {Example: "1024"},
 		"checks.tries":     {NonZero: true},
 		"checks.failAfter": {NonZero: true},
 		"checks.passAfter": {NonZero: true},

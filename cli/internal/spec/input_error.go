@@ -46,6 +46,10 @@ func (o *InputOrigin) ExplainError(err error) error {
 		}
 	}
 	message = strings.NewReplacer("deployUrl", "--url", "own as port", "own as --port").Replace(message)
+	isField := func(rule model.CheckKeyRule) bool { return rule.Field == below }
+	if k := slices.IndexFunc(model.CheckKeys(), isField); flag == "--check" && k >= 0 {
+		below = strings.TrimSuffix(model.CheckKeys()[k].Key, ".")
+	}
 	explained.Message = strings.TrimSpace(flag+" "+below) + ": " + message
 	return &explained
 }
@@ -107,7 +111,11 @@ func (o *InputOrigin) keyOf(e *model.Error) string {
 		at = slices.IndexFunc(o.Service.Checks, func(c model.Check) bool {
 			repeated := names[c.Name]
 			names[c.Name] = true
-			return same(c.Validate(root, o.Service.Port)) || repeated && below == "name"
+			if repeated && below == "name" {
+				return true
+			}
+			external := model.RegisterServiceInput{Name: "any", Address: "any", Port: o.Service.Port, Checks: []model.Check{c}}
+			return same(c.Validate(root, o.Service.Port)) || same(external.Validate())
 		})
 	case "registerWhenStable":
 		at = slices.IndexFunc(o.Service.RegisterWhenStable,

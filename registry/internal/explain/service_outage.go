@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -34,7 +35,8 @@ func (e Explainer) OutageBegan(group *Group) time.Time {
 	return began
 }
 
-// leftServiceAt returns when a member stopped serving, and when a check confirmed that. Each is zero if it is unknown.
+// leftServiceAt returns when a member stopped serving, or zero if that is unknown. turned is when a later run confirmed
+// that, or zero.
 func leftServiceAt(service *model.Service) (left, turned time.Time) {
 	switch {
 	case service.RemovedAt != nil:
@@ -43,14 +45,14 @@ func leftServiceAt(service *model.Service) (left, turned time.Time) {
 		return service.Maintenance.Since, turned
 	}
 	for _, result := range service.CheckResults {
-		if result.FailingSince == nil || result.Since == nil {
+		if result.Status != model.CheckCritical || result.Since == nil {
 			continue
 		}
-		if left.IsZero() || result.FailingSince.Before(left) {
-			left = *result.FailingSince
-		}
-		if turned.IsZero() || result.Since.Before(turned) {
-			turned = *result.Since
+		if failed := *cmp.Or(result.FailingSince, result.Since); left.IsZero() || failed.Before(left) {
+			left, turned = failed, time.Time{}
+			if result.FailingSince != nil {
+				turned = *result.Since
+			}
 		}
 	}
 	return left, turned

@@ -28,12 +28,20 @@ func DatedResults(before, reported []model.CheckResult, now time.Time) []model.C
 		}
 		if old := resultOf(before, result.Name); isSameResult(old, result) {
 			next.Since, next.FailingSince = old.Since, old.FailingSince
-		} else if result.Status == model.CheckCritical && result.FailingSince != nil {
-			next.FailingSince = new(state.Stamp(*result.FailingSince))
+		} else if result.Status == model.CheckCritical {
+			next.FailingSince = earlierFailure(result, now)
 		}
 		dated = append(dated, next)
 	}
 	return dated
+}
+
+// earlierFailure returns the time of a check's first failed run by the clock of now, or nil if that run has just ended.
+func earlierFailure(result model.CheckResult, now time.Time) *time.Time {
+	if result.FailingSince == nil || result.At == nil || !result.At.After(*result.FailingSince) {
+		return nil
+	}
+	return new(state.Stamp(now.Add(-time.Since(*result.FailingSince))))
 }
 
 func isSameResult(a, b model.CheckResult) bool { return a.Name == b.Name && a.Status == b.Status }

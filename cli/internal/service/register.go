@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/spec"
 	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const registerLong = `Register a program that already runs as a service. muster checks it and publishes it in
@@ -89,16 +91,19 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 
 // printWarnings prints those of a service, and of its instance if it has one.
 func printWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service) {
-	printServiceWarnings(ctx, cli, api, s)
+	if len(s.RegisterWhenStable) > 0 || len(s.Checks) > 0 {
+		warnings, _ := api.ServiceWarnings(ctx, s.ID) // the change has succeeded in any case
+		volume.PrintWarnings(cli, warnings)
+	}
 	if s.InstanceID != "" {
 		volume.PrintInstanceWarnings(ctx, cli, api, s.InstanceID)
 	}
 }
 
-func printServiceWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, service *client.Service) {
-	if len(service.RegisterWhenStable) == 0 && len(service.Checks) == 0 {
+func printEntryWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, service *client.Service) {
+	if len(service.RegisterWhenStable) == 0 {
 		return
 	}
 	warnings, _ := api.ServiceWarnings(ctx, service.ID) // the change has succeeded in any case
-	volume.PrintWarnings(cli, warnings)
+	volume.PrintWarnings(cli, slices.DeleteFunc(warnings, func(w model.Warning) bool { return w.Code != model.WarnManualEntry }))
 }

@@ -67,21 +67,31 @@ func checkKey(c *model.Check, rule model.CheckKeyRule) flagvalue.Key {
 			key.Set = flagvalue.DurationKey(field)
 		}
 	case *[]string:
-		key.Set = wordsKey(field, " \t\n")
+		key.Set = wordsKey(field)
 		if field == &c.Statuses {
-			key.Set, key.More = wordsKey(field, " \t\n,"), moreStatuses(field)
+			key.Set, key.More = statusesKey(field), moreStatuses(field)
 		}
 	}
 	return key
 }
 
-func wordsKey(to *[]string, separators string) func(string) error {
+func wordsKey(to *[]string) func(string) error {
 	return func(value string) (err error) {
 		if value == flagvalue.BareValue {
 			return exit.UsageError("the value is missing")
 		}
-		*to, err = flagvalue.SplitWords(value, separators)
+		*to, err = flagvalue.SplitWords(value, " \t\n")
 		return err
+	}
+}
+
+func statusesKey(to *[]string) func(string) error {
+	return func(value string) error {
+		*to = strings.Fields(strings.ReplaceAll(value, ",", " "))
+		if value == flagvalue.BareValue || len(*to) == 0 {
+			return exit.UsageError("the value is missing")
+		}
+		return nil
 	}
 }
 

@@ -2,6 +2,8 @@ package service
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/spec"
 	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const registerLong = `Register a program that already runs as a service. muster checks it and publishes it in
@@ -22,8 +25,11 @@ With --address and --port, the server checks it and publishes it in the cluster 
 unless --register names other entries or none. The feed takes only IP addresses. Several
 services can share a name, and NAME@ADDRESS[:PORT] selects one.
 
-With --instance, its node checks it, and can expose its port. For the keys of --check and
---register, see muster service deploy --help.
+With --instance, its node checks it, and can expose its port. For the checks in an
+instance, see muster service deploy --help. Those of other services are:
+
+%s
+` + registerKeys + `
 
 --file reads one service or a list from YAML, with the fields of RegisterServiceInput and
 url. Add --replace to apply a changed file; that removes no service.`
@@ -39,13 +45,14 @@ func serviceRegisterCommand(cli *kit.CLI) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "register [NAME] [URL]",
 		Short:   "Register a program that already runs, anywhere",
-		Long:    registerLong,
+		Long:    fmt.Sprintf(registerLong, spec.DescribeChecks(true)),
 		Example: registerExamples,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 2 || c.ArgsLenAtDash() >= 0 {
 				return exit.UsageError(
 					"%s takes only a name and a URL: muster does not start this process, so remove the command", c.CommandPath())
 			}
+			spec.NoteLostQuotes(cli, x.Checks)
 			all, isList, err := x.ReadRegistrations(cli, c.Flags(), args)
 			if err != nil {
 				return err
@@ -75,6 +82,7 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 	if err != nil {
 		return one.Origin.ExplainError(err)
 	}
+	awaitFirstAnswer(ctx, api, service)
 	printWarnings(ctx, cli, api, service)
 	noteSettings(cli, one.Input, service)
 	noteName(ctx, cli, api, service)
@@ -83,7 +91,10 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 
 // printWarnings prints those of a service, and of its instance if it has one.
 func printWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service) {
-	printEntryWarnings(ctx, cli, api, s)
+	if len(s.RegisterWhenStable) > 0 || len(s.Checks) > 0 {
+		warnings, _ := api.ServiceWarnings(ctx, s.ID) // the change has succeeded in any case
+		volume.PrintWarnings(cli, warnings)
+	}
 	if s.InstanceID != "" {
 		volume.PrintInstanceWarnings(ctx, cli, api, s.InstanceID)
 	}
@@ -94,5 +105,5 @@ func printEntryWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, s
 		return
 	}
 	warnings, _ := api.ServiceWarnings(ctx, service.ID) // the change has succeeded in any case
-	volume.PrintWarnings(cli, warnings)
+	volume.PrintWarnings(cli, slices.DeleteFunc(warnings, func(w model.Warning) bool { return w.Code != model.WarnManualEntry }))
 }

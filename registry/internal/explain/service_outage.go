@@ -1,0 +1,59 @@
+package explain
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// freshTurn is the age up to which the turn of a check can be the reason for which its group has just gone down.
+const freshTurn = 5 * time.Second
+
+// OutageBegan returns the time of the first failed run, if a check of an external service has just taken a group down.
+// Otherwise it returns the zero time.
+func (e Explainer) OutageBegan(group *Group) time.Time {
+	var began time.Time
+	hasJustTurned := false
+	for service := range e.View.ServicesNamed(group.Name) {
+		if key, _ := GroupOf(e.View, service); key != group.GroupKey {
+			continue
+		}
+		left, turned := leftServiceAt(service)
+		if left.IsZero() {
+			return time.Time{}
+		}
+		if left.After(began) {
+			began = left
+		}
+		hasJustTurned = hasJustTurned || e.Now.Sub(turned) <= freshTurn
+	}
+	if !hasJustTurned {
+		return time.Time{}
+	}
+	return began
+}
+
+// leftServiceAt returns when a member stopped serving, or zero if that is unknown. turned is when a later run confirmed
+// that, or zero.
+func leftServiceAt(service *model.Service) (left, turned time.Time) {
+	switch {
+	case service.RemovedAt != nil:
+		return *service.RemovedAt, turned
+	case state.IsInMaintenance(service):
+		return service.Maintenance.Since, turned
+	}
+	for _, result := range service.CheckResults {
+		if result.Status != model.CheckCritical || result.Since == nil {
+			continue
+		}
+		if failed := *cmp.Or(result.FailingSince, result.Since); left.IsZero() || failed.Before(left) {
+			left, turned = failed, time.Time{}
+			if result.FailingSince != nil {
+				turned = *result.Since
+			}
+		}
+	}
+	return left, turned
+}

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"net/netip"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -38,6 +39,9 @@ func (r *Registry) ReleaseBrake(ctx context.Context, reason string) (*model.Cond
 
 // Listening records that agents can reach the server from now on.
 func (r *Registry) Listening() { r.heartbeats.Listening() }
+
+// NoteServerAddress records that an agent on another machine has connected to an address of the server.
+func (r *Registry) NoteServerAddress(address netip.AddrPort) { r.heartbeats.NoteServerAddress(address) }
 
 // NodeUsage returns the resource usage of a node, or nil when its agent has not reported any recently.
 func (r *Registry) NodeUsage(n *model.Node) *model.Usage { return r.heartbeats.NodeUsage(n) }

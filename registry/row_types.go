@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/disaster"
+	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -18,6 +19,6 @@ import (
 func rowTypes() []state.RowType {
 	return slices.Concat(
 		state.RowTypes(), core.RowTypes(), alerts.RowTypes(), testrestores.RowTypes(), catalog.RowTypes(),
-		disaster.RowTypes(), hosts.RowTypes(), network.RowTypes(), volumes.RowTypes(),
+		disaster.RowTypes(), hosts.RowTypes(), network.RowTypes(), volumes.RowTypes(), heartbeats.RowTypes(),
 	)
 }

@@ -43,6 +43,7 @@ func (a *authenticator) authenticate(_ context.Context, r *http.Request, init ma
 	if err == nil {
 		var p model.Principal
 		if p, err = a.s.registry.Authenticate(text, addr.String()); err == nil {
+			a.s.noteAgentConnection(r, p)
 			return p, nil
 		}
 	}

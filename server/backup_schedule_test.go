@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -171,4 +172,20 @@ func TestBackup_IsWrittenWhenANodeRevealsARestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the new epoch has a backup", written(2))
+}
+
+func TestBackup_TheErrorOfALostDatabaseHasTheRestoreCommand(t *testing.T) {
+	t.Parallel()
+	o := server.Options{Listen: "127.0.0.1:0", DataDir: t.TempDir(), Backup: server.BackupOptions{To: t.TempDir()}}
+	stop := run(t, open(t, o))
+	eventually(t, "a backup is recorded", func() bool {
+		_, err := os.Stat(filepath.Join(o.DataDir, "newest-backup.json"))
+		return err == nil
+	})
+	if err := errors.Join(stop(), os.Remove(filepath.Join(o.DataDir, "muster.db"))); err != nil {
+		t.Fatal(err)
+	}
+	written, _ := filepath.Glob(filepath.Join(o.Backup.To, "*.backup"))
+	_, err := server.Open(t.Context(), o)
+	says(t, err, "mv "+o.DataDir+"/* "+o.DataDir+".old && muster backup restore "+written[0]+" --data-dir "+o.DataDir+".")
 }

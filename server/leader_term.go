@@ -61,6 +61,7 @@ func (s *Server) newTerm(ctx context.Context) (t *leaderTerm, err error) {
 	}
 	rules := o.registry()
 	rules.Probe = t.probeUnlessStopping(newProbe(s.Addr(), s.authority))
+	rules.ListensAt = s.listAddresses
 	deps := registry.Deps{
 		AlertSender:     sender.Sender{},
 		Store:           s.store,

@@ -28,6 +28,9 @@ var _ interface {
 // The registry backs the server up after a change of credentials.
 var _ interface{ CredentialWrites() int64 } = (*store.Store)(nil)
 
+// The registry says how much of a full disk is the server's.
+var _ interface{ DataSize() int64 } = (*store.Store)(nil)
+
 // The registry records the uptime of services.
 var _ interface {
 	ReadUptime(ctx context.Context, each func(model.UptimeRow)) error

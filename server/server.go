@@ -172,6 +172,7 @@ func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 	s.store, err = store.Open(ctx, store.Options{
 		Dir: s.options.DataDir, Logger: s.log, Remains: remains(), Replica: replica,
 		ShareKey: s.shareKey, ForgetSecrets: s.options.ForgetSecrets,
+		RestoreAdvice: backups.AdviseRestore(s.options.DataDir),
 	})
 	if err != nil {
 		return err

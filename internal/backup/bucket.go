@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -32,12 +33,13 @@ var ErrRefused = errors.New("refuses access")
 
 // bucket is a Target in a bucket of S3 or of an S3-compatible server.
 type bucket struct {
-	client *minio.Client
-	name   string
-	prefix string        // empty, or ends with a slash
-	place  string        // the configured URL without secrets and parameters
-	given  bool          // the keys are not those of the environment
-	puts   chan struct{} // has an element for each file that Put holds in memory
+	client   *minio.Client
+	name     string
+	prefix   string        // empty, or ends with a slash
+	place    string        // the configured URL without secrets and parameters
+	settings string        // the parameters of that URL, which are no secrets
+	given    bool          // the keys are not those of the environment
+	puts     chan struct{} // has an element for each file that Put holds in memory
 }
 
 // Keys are the credentials for a bucket.
@@ -99,11 +101,24 @@ func openBucket(place string, given Keys) (Target, error) {
 		return nil, model.Errorf(model.Invalid, "the endpoint %s cannot be used: %w", server.Host, err)
 	}
 	b := &bucket{client: client, name: at.Host, place: withoutSecrets(place), puts: make(chan struct{}, maxPuts)}
+	b.settings = at.RawQuery
 	b.given = given != Keys{}
 	if dir := strings.Trim(path.Clean(at.Path), "/."); dir != "" {
 		b.prefix = dir + "/"
 	}
 	return b, nil
+}
+
+// Locate returns the path or URL by which commands find a backup in a target.
+func Locate(target Target, name string) string {
+	location := strings.TrimSuffix(target.String(), "/") + "/" + name
+	if b, isBucket := target.(*bucket); isBucket {
+		return strings.TrimSuffix(location+"?"+b.settings, "?")
+	}
+	if absolute, err := filepath.Abs(location); err == nil {
+		return absolute
+	}
+	return location
 }
 
 // Split splits the s3:// URL of a backup into the URL of its target and the name of the backup. Both are empty for any

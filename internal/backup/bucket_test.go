@@ -141,3 +141,14 @@ func TestBucket_KeepsTheProvidersText(t *testing.T) {
 		}
 	}
 }
+
+func TestLocate_KeepsTheSettingsOfABucket(t *testing.T) {
+	place, err := backup.OpenTarget("s3://backups/muster?endpoint=http://127.0.0.1:1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "s3://backups/muster/_server/a.backup?endpoint=http://127.0.0.1:1"
+	if got := backup.Locate(backup.Below(place, backup.ServerFolder), "a.backup"); got != want {
+		t.Errorf("the location = %s, want %s", got, want)
+	}
+}

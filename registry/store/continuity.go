@@ -103,8 +103,7 @@ func (s *Store) checkRemains() error {
 		}
 		return model.Errorf(model.Conflict,
 			"the database %s is missing or empty, but %s is there, so this directory had one: %s", s.path(), path,
-			s.remedyForLoss("restore a backup (muster backup restore), put the whole muster.db back, or move the "+
-				"directory away to start with an empty cluster: mv "+shellWord(s.o.Dir)+" "+shellWord(s.o.Dir+".old")))
+			s.remedyForLoss("put the whole muster.db back, or "+s.describeRestore()))
 	}
 	return nil
 }

@@ -101,7 +101,7 @@ func (s *Store) noOrphan() error {
 	wal := s.path() + walSuffix
 	return model.Errorf(model.Conflict,
 		"%s is there without its database %s: %s", wal, s.path(), s.remedyForLoss(
-			"put the database back beside it, or move the whole directory away to start with an empty cluster"))
+			"put the database back beside it, or "+s.describeRestore()))
 }
 
 // hasWAL reports whether there is a write-ahead log that is not empty.
@@ -140,7 +140,13 @@ func look(ctx context.Context, db *sql.DB) (finding, error) {
 func (s *Store) damaged(err error) error {
 	return model.Errorf(model.Conflict,
 		"%s is damaged or not a database: %w; %s", s.path(), err,
-		s.remedyForLoss("restore a backup, or move the whole directory away to start with an empty cluster"))
+		s.remedyForLoss(s.describeRestore()))
+}
+
+// describeRestore returns the ways to go on without the database.
+func (s *Store) describeRestore() string {
+	return s.o.RestoreAdvice + ". Without a backup, move the whole directory away to start with an empty cluster: mv " +
+		shellWord(s.o.Dir) + " " + shellWord(s.o.Dir+".old")
 }
 
 // remedyForLoss returns what to do about a database that is damaged or lost. alone is the remedy for a single server.

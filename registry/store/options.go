@@ -29,6 +29,9 @@ type Options struct {
 	// Remains are names in Dir of files, and of directories with content, that are created only after
 	// the database. Open refuses to create a database beside one of them. Default: none.
 	Remains []string
+	// RestoreAdvice says how to restore a backup, in the errors about a database that is lost or damaged. Default:
+	// "restore a backup".
+	RestoreAdvice string
 	// Replica is set on one of several servers. Open then begins no term: see Replicate and TakeOver.
 	Replica bool
 	// ShareKey gives the other servers the encryption key before its first use. Default: there are none.
@@ -60,6 +63,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.BusyTimeout <= 0 {
 		o.BusyTimeout = defaultBusyTimeout
+	}
+	if o.RestoreAdvice == "" {
+		o.RestoreAdvice = "restore a backup"
 	}
 	if o.Readers <= 0 {
 		o.Readers = defaultReaders

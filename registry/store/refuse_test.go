@@ -35,23 +35,23 @@ func TestOpen_Refuses(t *testing.T) {
 		},
 		{
 			"a file that is no database", func(t *testing.T, dir string) { put(t, dir, "muster.db", strings.Repeat("hello ", 1000)) }, model.Conflict,
-			"DIR/muster.db is damaged or not a database: it does not begin like a database; restore a backup, or move the whole directory away to start with an empty cluster",
+			"DIR/muster.db is damaged or not a database: it does not begin like a database; restore a backup. Without a backup, move the whole directory away to start with an empty cluster: mv DIR DIR.old",
 		},
 		{
 			"a short file that is no database", func(t *testing.T, dir string) { put(t, dir, "muster.db", "hi") }, model.Conflict,
-			"DIR/muster.db is damaged or not a database: it does not begin like a database; restore a backup, or move the whole directory away to start with an empty cluster",
+			"DIR/muster.db is damaged or not a database: it does not begin like a database; restore a backup. Without a backup, move the whole directory away to start with an empty cluster: mv DIR DIR.old",
 		},
 		{
 			"a database without its second half", truncated, model.Conflict,
-			"DIR/muster.db is damaged or not a database: database disk image is malformed; restore a backup, or move the whole directory away to start with an empty cluster",
+			"DIR/muster.db is damaged or not a database: database disk image is malformed; restore a backup. Without a backup, move the whole directory away to start with an empty cluster: mv DIR DIR.old",
 		},
 		{
 			"a database with a page overwritten", overwritten, model.Conflict,
-			"DIR/muster.db is damaged or not a database: *; restore a backup, or move the whole directory away to start with an empty cluster",
+			"DIR/muster.db is damaged or not a database: *; restore a backup. Without a backup, move the whole directory away to start with an empty cluster: mv DIR DIR.old",
 		},
 		{
 			"a write-ahead log without its database", func(t *testing.T, dir string) { put(t, dir, "muster.db-wal", "commits") }, model.Conflict,
-			"DIR/muster.db-wal is there without its database DIR/muster.db: put the database back beside it, or move the whole directory away to start with an empty cluster",
+			"DIR/muster.db-wal is there without its database DIR/muster.db: put the database back beside it, or restore a backup. Without a backup, move the whole directory away to start with an empty cluster: mv DIR DIR.old",
 		},
 		{
 			"a directory in place of the database", func(t *testing.T, dir string) { put(t, filepath.Join(dir, "muster.db"), "x", "") }, model.Invalid,

@@ -32,6 +32,7 @@ type Store struct {
 	pools   []*sql.DB
 	file    *os.File // the database, once the disk was full; closing it would end SQLite's locks
 	traced  counting
+	size    dataSize
 	self    atomic.Pointer[identity]
 	// diskFailed is set when a write fails because of the disk, and cleared when one succeeds.
 	diskFailed atomic.Bool

@@ -62,6 +62,9 @@ type Options struct {
 	// Probe connects to the server's own port as an agent would. While it fails, silence of nodes does not count. It
 	// may be nil.
 	Probe func(context.Context) error
+	// ListensAt returns the addresses at which other machines can reach the server now, or false if it cannot tell. It
+	// may be nil.
+	ListensAt func() (addresses []netip.AddrPort, isKnown bool)
 	// Insecure is the address at which other machines reach the server without TLS, which is reported as a condition.
 	// It is empty when there is none.
 	Insecure string

@@ -31,10 +31,11 @@ type Area struct {
 	// FirstHeard gets a value when a node is heard for the first time since the server started.
 	FirstHeard chan struct{}
 
-	sweeps          chan struct{} // wakes the sweeper
-	conditionChecks controller.Queue[model.NodeUID]
-	pulse           *liveness.Pulse
-	silent          savedSilence
+	sweeps           chan struct{} // wakes the sweeper
+	conditionChecks  controller.Queue[model.NodeUID]
+	pulse            *liveness.Pulse
+	silent           savedSilence
+	unsavedAddresses sync.Map // a set of netip.AddrPort
 
 	mu        sync.Mutex
 	listening time.Time // with its monotonic part; zero before Listening

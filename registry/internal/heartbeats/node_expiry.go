@@ -48,6 +48,7 @@ func (r *Area) sweepNodes(ctx context.Context) error {
 			due = time.After(max(time.Until(next), shortestWait))
 		}
 		r.settleConditions(ctx)
+		r.saveServerAddresses(ctx)
 	}
 }
 

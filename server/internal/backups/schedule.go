@@ -215,5 +215,6 @@ func (b *Backups) writeBackup(ctx context.Context, o backupOrder) (receipt inven
 		Target:   target.String() + "/" + name,
 	}
 	b.note(ctx, receipt.Backup)
+	b.noteNewest(o, name)
 	return receipt, nil
 }

@@ -33,6 +33,8 @@ type notice struct {
 	Alert    string         `json:"alert"`
 	Severity model.Severity `json:"severity"`
 	At       time.Time      `json:"at"`
+	// Occurrence is that of the finding.
+	Occurrence int `json:"occurrence,omitempty"`
 }
 
 func (r *record) isOpen() bool { return r != nil && !r.Closed }

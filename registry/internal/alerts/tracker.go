@@ -202,7 +202,7 @@ func (r *round) reportProblem(key string, e *episode) {
 	o.Code = r.Problems[key].Code
 	o.Summary = model.Printable(cutOutput(summaryOf(r.Problems[key], why), why.Outputs), model.MaxReasonBytes)
 	for _, t := range due {
-		o.Told[t.UID] = notice{Alert: o.ID, Severity: o.Severity, At: r.now}
+		o.Told[t.UID] = notice{Alert: o.ID, Severity: o.Severity, At: r.now, Occurrence: r.Problems[key].Occurrence}
 		r.queueMessage(t, r.problemMessage(key, o, why))
 		r.waiting[t]++
 	}
@@ -210,8 +210,8 @@ func (r *round) reportProblem(key string, e *episode) {
 	r.putRecord(key, o)
 }
 
-// isDue reports whether a target is to be told now. It is told again when the problem becomes critical, and daily
-// while it is.
+// isDue reports whether a target is to be told now. It is told again when the problem becomes critical, and while it is:
+// daily, and for each new occurrence.
 func (r *round) isDue(key string, e *episode, t *target) bool {
 	o := r.records[key]
 	last := core.ValueOrZero(o).Told[t.UID]
@@ -219,10 +219,11 @@ func (r *round) isDue(key string, e *episode, t *target) bool {
 	began, rest := e.began, flapWindow
 	if o.awaitsAllClear(t) {
 		began = e.critical
+		isNewOccurrence := last.Occurrence != 0 && last.Occurrence != r.Problems[key].Occurrence
 		switch {
 		case e.critical.IsZero():
 			return false
-		case last.Severity != model.SeverityCritical:
+		case last.Severity != model.SeverityCritical, isNewOccurrence:
 			rest = 0
 		case e.eased.IsZero() || time.Since(e.eased) > age:
 			rest = repeatEvery

@@ -61,17 +61,27 @@ func (e Explainer) App(a *model.App) *model.Why {
 		w.recover(a)
 	}
 	w.adviseOnLostNode(a)
+	causes := e.findCausesOfFailing(a)
 	if code, _, _ := w.overrunOf(a); code != "" {
 		w.adviseOnOverrun(a)
-		return w.withoutRepetitions()
+	} else {
+		w.adviseOnCodeAndData(a, sick, isAnyDown(causes))
 	}
-	w.releases(a, sick)
+	w.leadWithCauses(causes)
+	return w.withoutRepetitions()
+}
+
+// adviseOnCodeAndData takes back neither a release nor data for an app that an external service keeps from working.
+func (w answer) adviseOnCodeAndData(a *model.App, sick, isExcused bool) {
+	w.releases(a, sick && !isExcused)
 	w.explainMissedSecrets(a)
-	if a.Member != nil {
+	if !isExcused && a.Member != nil {
 		w.explainNewerData(w.Facts.ProjectOf(a), a)
 	}
-	w.explainOperations(e.Facts.OperationsOn(a))
-	return w.withoutRepetitions()
+	if !isExcused {
+		w.adviseOnDamagedData(a)
+	}
+	w.explainOperations(w.Facts.OperationsOn(a))
 }
 
 // failsUnseen reports whether a replica keeps crashing or cannot write, which the status of its app does not show.
@@ -174,10 +184,6 @@ func (w answer) recover(a *model.App) {
 
 // releases advises on a rollout that has failed or is paused, and on replicas that fail in the current release.
 func (w answer) releases(a *model.App, sick bool) {
-	back := func(number int, text string) {
-		w.changeApp(a, fmt.Sprintf("Roll back to release %d", number), "rollback", text,
-			fmt.Sprintf("the replicas of %s are replaced by those of release %d", w.Name, number))
-	}
 	switch failed := w.failedRelease(a); {
 	case a.Paused:
 		w.advise(model.Remedy{
@@ -185,7 +191,7 @@ func (w answer) releases(a *model.App, sick bool) {
 			Command: "muster app resume " + w.Name, Mutation: Mutation("resumeRollout", "id", a.ID),
 		})
 		if a.CurrentRelease > 0 && a.RollsOut() {
-			back(a.CurrentRelease, "or undo the rollout with %s")
+			w.adviseRollback(a, a.CurrentRelease, "or undo the rollout with %s")
 		}
 	case a.Desired != model.WantRunning:
 	case failed != nil:
@@ -214,14 +220,10 @@ func (w answer) releases(a *model.App, sick bool) {
 	case w.awaitsFrontPage(a):
 		w.adviseOnFrontPage(a)
 	case a.RollsOut() && a.CurrentRelease > 0 && w.Severity.IsProblem():
-		back(a.CurrentRelease, "undo the rollout with %s")
+		w.adviseRollback(a, a.CurrentRelease, "undo the rollout with %s")
 	case isKept(a):
 		w.advise(UndoRemedy(w.Facts.ProjectOf(a)))
 	case sick && !a.RollsOut():
-		w.changeApp(a, "Restart "+w.Name, "restart", "replace its replicas: %s",
-			"the replicas of "+w.Name+" are replaced by identical ones, as in a rollout")
-		if a.PreviousRelease > 0 && a.PreviousRelease < a.CurrentRelease { // a later one was rolled back
-			back(a.PreviousRelease, "or return to the previous release: %s")
-		}
+		w.adviseOnFailingReplicas(a)
 	}
 }

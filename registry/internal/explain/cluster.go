@@ -66,11 +66,7 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 			Command: "muster ca rotate",
 		})
 	case model.DiskLow, model.DiskFailed:
-		w.advise(model.Remedy{
-			Title: "Check the disk", Text: "free space on the disk of the server's data directory, or repair it: %s",
-			Command: "df -h", Host: theServer,
-		})
-		w.adviseOnUnusedImages()
+		w.adviseOnServerDisk()
 	default:
 		w.advise(model.Remedy{
 			Title: "Read the log of the server", Text: "wait; if it lasts, read the log of the server: %s",
@@ -127,6 +123,7 @@ func (w answer) brake() {
 		}
 	}
 	w.because("these nodes are silent: %s", some(silent))
+	w.adviseOnServerMove(nil)
 	w.advise(model.Remedy{Title: "Check the network", Text: "restore the network between the server and the nodes"})
 	w.advise(model.Remedy{
 		Title: "Release partition protection", Text: "if the nodes are really gone: %s",

@@ -52,6 +52,10 @@ type Facts interface {
 	UnusedImages() SpareData
 	// KeptVolumesOn returns the previous copies of volumes on a node that are safe to delete.
 	KeptVolumesOn(*model.Node) SpareData
+	// ServerDiskShare and DiskShareOf return the zero value if nothing is measured.
+	ServerDiskShare() DiskShare
+	DiskShareOf(*model.Node) DiskShare
+	ServerMove() ServerMove
 	ListServers() []*model.Server
 	Conditions() []*model.Condition
 	FailedPulls() []FailedPull

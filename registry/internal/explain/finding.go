@@ -39,6 +39,8 @@ type Finding struct {
 	Tolerated bool
 	// Recurs marks a crash loop. The outages that it has caused stay open between the crashes.
 	Recurs bool
+	// Occurrence is that of its symptom, or 0. When it changes, an open alert is sent again.
+	Occurrence int
 
 	// Cause is the key of another problem from which this one follows, or empty.
 	Cause string

@@ -7,7 +7,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// ServiceWarnings names the entries of a service that neither a failure nor a maintenance withdraws.
+// ServiceWarnings names the entries of a service that neither a failure nor a maintenance withdraws, and the apps that
+// cannot do without it.
 func (e Explainer) ServiceWarnings(service *model.Service) (warnings []model.Warning) {
 	if service.Gone() {
 		return nil
@@ -21,7 +22,7 @@ func (e Explainer) ServiceWarnings(service *model.Service) (warnings []model.War
 			Acknowledge: "leave that entry out of --register",
 		})
 	}
-	return warnings
+	return append(warnings, e.warnOfUsers(service)...)
 }
 
 func (w answer) explainManualEntries(service *model.Service) {

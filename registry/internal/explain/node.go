@@ -29,6 +29,9 @@ func (e Explainer) Node(n *model.Node) *model.Why {
 		w.silent(n)
 	default:
 		w.because("%s", n.StatusReason)
+		if n.Status == model.Pruned {
+			w.adviseOnServerMove(n)
+		}
 		if w.adviseNodeRecovery(n) {
 			w.advise(model.Remedy{Title: "Start its agent", Text: "or start its agent again to bring the node back"})
 			break
@@ -115,6 +118,7 @@ func (w answer) silent(n *model.Node) {
 	if names := w.instancesOn(n, "it is unknown whether its instances still run: "); names != "" {
 		w.because("%s", names)
 	}
+	w.adviseOnServerMove(n)
 	w.advise(model.Remedy{
 		Title: "Check its agent", Text: "check its agent on " + n.Hostname + ": %s",
 		Command: "systemctl status muster-agent", Host: n.Hostname,
@@ -186,9 +190,9 @@ func (w answer) instancesOn(n *model.Node, prefix string) string {
 func largeDirectories(full model.Reason) string {
 	switch full.Code {
 	case model.BecauseNoSpace, model.BecauseSpaceExhausted:
-		return "du -xhd3 " + full.Subject + " | sort -h"
+		return phrase.FindLargeDirectories(full.Subject)
 	case model.BecauseNoInodes, model.BecauseInodesExhausted:
-		return "du -x --inodes -d3 " + full.Subject + " | sort -n"
+		return phrase.FindCrowdedDirectories(full.Subject)
 	}
 	return ""
 }
@@ -230,6 +234,7 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 			w.advise(onHost)
 		}
 		if c.Code == model.DiskFull && ofNode { // the key of a project reads the problems of its apps
+			w.explainDiskShare("muster's volumes and instances", w.Facts.DiskShareOf(n), c.Reason())
 			w.adviseOnUnusedImages()
 			w.adviseOnKeptVolumes(n)
 		}

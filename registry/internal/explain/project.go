@@ -30,7 +30,9 @@ func (e Explainer) Project(p *model.Project, id string, apps []*model.App, probl
 		isOfData := f.Code == model.DataNotBackedUp
 		return f.Project != p.Name || !f.Notice || !isOfData && f.Kind != model.KindHost
 	})
+	causes := e.findCausesOfFailing(apps...)
 	if p.Applied == nil {
+		w.leadWithCauses(causes)
 		w.addFindings(notices)
 		return w.withoutRepetitions()
 	}
@@ -48,8 +50,12 @@ func (e Explainer) Project(p *model.Project, id string, apps []*model.App, probl
 	case w.Severity == model.SeverityOK:
 		w.because("all apps of version %d run or have completed", p.Applied.Version)
 	}
-	w.adviseOnUndo(p, apps)
-	w.explainNewerData(p, apps...)
+	w.explainFailedUndo(p)
+	if !isAnyDown(causes) {
+		w.adviseOnUndo(p, apps)
+		w.explainNewerData(p, apps...)
+	}
+	w.leadWithCauses(causes)
 	w.addFindings(notices)
 	return w.withoutRepetitions()
 }
@@ -126,7 +132,7 @@ func (w answer) adviseOnVersion(p *model.Project) {
 	if w.adviseOnBackup(p) {
 		return
 	}
-	if p.Applied.FormerVersion > 0 {
+	if MayAdviseRollback(w.View, p) {
 		w.advise(RollbackRemedy(p))
 	}
 }

@@ -90,13 +90,17 @@ func repeatUndo(project string) model.Remedy {
 	}
 }
 
+func (w answer) explainFailedUndo(p *model.Project) {
+	if undo := p.Applied.Undo; undo != nil && undo.EndedAt != nil && undo.Status == model.UndoFailed {
+		w.because("its rollback with data has failed; %s", undo.StatusReason)
+	}
+}
+
 // adviseOnUndo advises a rollback with data if a project is in trouble after an update that has failed or was rolled
 // back. The remedy has no mutation, because a person has to read its plan.
 func (w answer) adviseOnUndo(p *model.Project, apps []*model.App) {
 	if u := p.Applied.Undo; u != nil && u.EndedAt == nil {
 		return
-	} else if u != nil && u.Status == model.UndoFailed {
-		w.because("its rollback with data has failed; %s", u.StatusReason)
 	}
 	if slices.ContainsFunc(apps, isKept) {
 		w.advise(UndoRemedy(p))
@@ -107,7 +111,10 @@ func (w answer) adviseOnUndo(p *model.Project, apps []*model.App) {
 	retried := slices.ContainsFunc(p.Applied.UndoPoints, func(point model.UndoPoint) bool {
 		return point.Version == p.Applied.UndoVersion && !point.Undone && !version(point.Before).HasWorked()
 	}) && w.Severity.IsProblem()
-	if p.Applied.UndoVersion == 0 || w.Well || !failed && !retried && version(p.Applied.Version).RollbackOf == 0 {
+	latest := version(p.Applied.Version)
+	followsUpdate := (retried || latest.RollbackOf > 0) && w.isRecent(latest.CreatedAt, state.Projects.ID(p.Name))
+	mayBeCause := failed || followsUpdate
+	if p.Applied.UndoVersion == 0 || w.Well || !mayBeCause {
 		return
 	}
 	w.advise(model.Remedy{
@@ -120,15 +127,28 @@ func (w answer) adviseOnUndo(p *model.Project, apps []*model.App) {
 
 // versionOf returns the zero value if a version is not retained.
 func (e Explainer) versionOf(p *model.Project, number int) model.ProjectVersion {
-	for key, o := range state.ProjectVersions.From(e.View, p.Name+"/") {
-		if !strings.HasPrefix(key, p.Name+"/") {
-			break
-		}
-		if o.Number == number {
-			return *o
+	for _, version := range versionsOf(e.View, p) {
+		if version.Number == number {
+			return version
 		}
 	}
 	return model.ProjectVersion{}
+}
+
+func versionsOf(v state.View, p *model.Project) (versions []model.ProjectVersion) {
+	for key, version := range state.ProjectVersions.From(v, p.Name+"/") {
+		if !strings.HasPrefix(key, p.Name+"/") {
+			break
+		}
+		versions = append(versions, *version)
+	}
+	return versions
+}
+
+// MayAdviseRollback reports whether a project has an earlier version that has worked, and that nobody has undone.
+func MayAdviseRollback(v state.View, p *model.Project) bool {
+	former := p.Applied.FormerVersion
+	return former > 0 && !phrase.WasUndone(versionsOf(v, p), former)
 }
 
 // explainNewerData says if a rollback has returned one of some apps to a former image, on data of a newer one.
@@ -136,7 +156,8 @@ func (w answer) explainNewerData(p *model.Project, apps ...*model.App) {
 	if p == nil || p.Applied == nil {
 		return
 	}
-	returned := w.versionOf(p, p.Applied.Version).NewerData
+	latest := w.versionOf(p, p.Applied.Version)
+	returned := latest.NewerData
 	if !slices.ContainsFunc(apps, func(a *model.App) bool { return slices.Contains(returned, a.Name) }) {
 		return
 	}
@@ -145,7 +166,8 @@ func (w answer) explainNewerData(p *model.Project, apps ...*model.App) {
 	remedy := UndoRemedy(p)
 	remedy.Text = "nothing while it works; if it fails on that data, undo the update with its data: %s"
 	isAdvised := slices.ContainsFunc(w.Remedies, func(r *model.Remedy) bool { return r.Command == remedy.Command })
-	if p.Applied.UndoVersion > 0 && !isAdvised {
+	failsMuchLater := !w.Well && !w.isRecent(latest.CreatedAt, state.Projects.ID(p.Name))
+	if p.Applied.UndoVersion > 0 && !isAdvised && !failsMuchLater {
 		w.advise(remedy)
 	}
 }

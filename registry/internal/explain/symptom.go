@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
@@ -62,6 +63,7 @@ func (e Explainer) judgeSymptom(s state.Symptom) *Finding {
 		Notice:    s.Notice,
 		trace:     func(t tracer, f *Finding) { t.traceSymptom(f, s) },
 	}
+	f.Occurrence = s.Occurrence
 	if a := e.View.App(s.App); a != nil {
 		f.Project = strings.ToLower(a.Project)
 	}
@@ -91,9 +93,21 @@ func (e Explainer) judgeSymptom(s state.Symptom) *Finding {
 		w.Summary = s.Summary
 		w.addSymptom(s)
 		w.Evidence = &model.Evidence{Reason: strings.Join(s.Because, "; ")}
+		w.leadWithCauses(e.findCausesOfSymptom(s))
 		return w.Why
 	}
 	return f
+}
+
+// findCausesOfSymptom returns the failed external services behind a domain that fails, or behind a broken version.
+func (e Explainer) findCausesOfSymptom(s state.Symptom) []externalCause {
+	if s.Code == problemcode.VersionBroken {
+		return e.findExternalCauses(slices.Collect(state.AppsIn(e.View, s.Name))...)
+	}
+	if app := e.View.App(s.App); app != nil && failsVisitors(s) {
+		return e.findCausesOfFailing(app)
+	}
+	return nil
 }
 
 func (w answer) addSymptom(s state.Symptom) {
@@ -139,6 +153,7 @@ func (t tracer) traceSymptom(f *Finding, s state.Symptom) {
 		f.Settings = a.AlertSettings
 		t.traceToOwner(f, AppSubject(a))
 		t.setCause(f, keyOf(SubjectOf(f.Key), problemcode.AuthMissing))
+		t.traceExternalCause(f, a)
 		t.traceDependencies(f, a)
 		t.setCause(f, keyOf("project/"+f.Project, problemcode.VersionBroken))
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/externaluse"
 	"github.com/muster-cloud/muster/registry/internal/problemcode"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -15,11 +16,12 @@ type tracer struct {
 	Explainer
 	Problems  map[string]*Finding
 	lacksPath string // the first key of a missing path
+	uses      *externaluse.Index
 }
 
 // Trace returns copies of findings with their causes, by key.
 func (e Explainer) Trace(found []*Finding) map[string]*Finding {
-	t := tracer{Explainer: e, Problems: make(map[string]*Finding, len(found))}
+	t := tracer{Explainer: e, Problems: make(map[string]*Finding, len(found)), uses: externaluse.NewIndex(e.View)}
 	for _, f := range found {
 		// A copy is there to be broken. One that the server has made reports to its owner alone.
 		o := state.CopyNamed(e.View, f.Project)
@@ -122,6 +124,7 @@ func (t tracer) traceApp(f *Finding, a *model.App) {
 	if f.Code == problemcode.AppUnhealthy {
 		t.traceReplicas(f, a)
 	}
+	t.traceExternalCause(f, a)
 	t.traceDependencies(f, a)
 }
 

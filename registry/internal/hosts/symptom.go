@@ -247,6 +247,7 @@ func describeOutages(v View, h *model.Host, all []nodeOutage) state.Symptom {
 		Summary:  fmt.Sprintf("requests to %s fail: %s", keyOf(h), describeCause(v, worst)),
 		Remedies: outageRemedies(h, failing, routing.Cause(worst.Cause)),
 	}
+	s.FailsMostRequests = slices.ContainsFunc(all, nodeOutage.isOfServerErrors)
 	if worst.extent() != failsWholly {
 		s.Severity = model.SeverityWarning
 	}

@@ -103,7 +103,7 @@ func TestDisk_TheAdviceNamesWhatCanBeDeleted(t *testing.T) {
 		p.Has(p.Explain("n1"), "WARNING", "images take 32 MiB", "muster image prune --all",
 			"take at least 7 MiB", "muster volume remove data.a data.b", "!data.newer")
 		report(model.BecauseSpaceExhausted)
-		p.Has(p.Explain("n1"), "CRITICAL", "du -xhd3 /")
+		p.Has(p.Explain("n1"), "CRITICAL", `du -xhd3 "$(stat -Lc %m /)"`)
 		p.Has(p.presentProblems(model.DiskFull)[0].Severity, "CRITICAL")
 
 		p.on.Store(true)

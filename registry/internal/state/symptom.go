@@ -23,6 +23,10 @@ type Symptom struct {
 	NodeCondition string
 	// Cause is the code of a symptom of the cluster from which it follows, if any.
 	Cause string
+	// Occurrence changes when a fault gives way to a newer one of its kind, such as another broken version.
+	Occurrence int
+	// FailsMostRequests marks an outage in which most requests get the app's server errors, even if it is only a WARNING.
+	FailsMostRequests bool
 	// Notice marks a missing precaution. It sends no alert, and changes no status or exit code.
 	Notice   bool
 	Summary  string // one sentence that names the subject, without ages or counters

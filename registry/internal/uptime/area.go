@@ -187,9 +187,13 @@ func (r *Area) markLastPass(ctx context.Context) {
 	}
 }
 
-// Report returns the uptime of a group for some days, or nil. A view with a scope gets only that of its apps, since
-// their creation: an earlier app with the name, and other services with the name of one that it sees, may be foreign.
+// Report returns the uptime of a group for some days, or nil, as for a one-shot. A view with a scope gets only that of
+// its apps, since their creation: an earlier app with the name, and other services with the name of one that it sees,
+// may be foreign.
 func (r *Area) Report(ctx context.Context, v state.View, key model.GroupKey, days int) (*model.Uptime, error) {
+	if key.Kind == model.KindApp && explain.IsOneShot(explain.AppOfGroup(v, key)) {
+		return nil, nil
+	}
 	var hiddenUntil second
 	if !v.Scope.All() {
 		app := explain.AppOfGroup(v, key)

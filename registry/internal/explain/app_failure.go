@@ -1,0 +1,96 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// recentUpdate is the time after an update in which a new failure may come from it.
+const recentUpdate = 24 * time.Hour
+
+// isRecent reports whether an update was made shortly before the present problems of an object began, or later. id is
+// that of the object in the change log.
+func (e Explainer) isRecent(update time.Time, id string) bool {
+	began := e.Now
+	for _, problem := range state.ProblemsOf(e.View, id) {
+		if problem.Since.Before(began) {
+			began = problem.Since
+		}
+	}
+	return began.Sub(update) < recentUpdate
+}
+
+// followsUpdate reports whether the failure of an app may come from its current release. A restart is no update.
+func (e Explainer) followsUpdate(app *model.App) bool {
+	release := e.View.Release(app.ID, app.CurrentRelease)
+	for release != nil && release.RestartOf > 0 {
+		release = e.View.Release(app.ID, release.RestartOf)
+	}
+	return release != nil && release.Number > 1 && e.isRecent(release.CreatedAt, string(app.ID))
+}
+
+// adviseOnFailingReplicas advises on replicas that fail outside of a rollout, with the least destructive remedy first.
+func (w answer) adviseOnFailingReplicas(app *model.App) {
+	log := model.Remedy{Title: "Read the log", Command: "muster logs " + w.Name}
+	log.Text = "read its log with " + log.Command
+	w.Remedies = slices.DeleteFunc(w.Remedies, func(other *model.Remedy) bool { return other.Text == log.Text })
+	afterKnownFixes := slices.IndexFunc(w.Remedies, func(other *model.Remedy) bool { return other.Object != "" })
+	w.Remedies = slices.Insert(w.Remedies, max(afterKnownFixes, 0), &log)
+	w.changeApp(app, "Restart "+w.Name, "restart", "replace its replicas: %s",
+		"the replicas of "+w.Name+" are replaced by identical ones, as in a rollout")
+	hasEarlierRelease := app.PreviousRelease > 0 && app.PreviousRelease < app.CurrentRelease // a later one was rolled back
+	if hasEarlierRelease && w.followsUpdate(app) {
+		w.adviseRollback(app, app.PreviousRelease, "or return to the previous release: %s")
+	}
+}
+
+func (w answer) adviseRollback(app *model.App, release int, text string) {
+	w.changeApp(app, fmt.Sprintf("Roll back to release %d", release), "rollback", text,
+		fmt.Sprintf("the replicas of %s are replaced by those of release %d", w.Name, release))
+}
+
+// adviseOnDamagedData names the newest backups of an app that fails without an update. These remedies have no mutation,
+// because a person has to read the log first.
+func (w answer) adviseOnDamagedData(app *model.App) {
+	if app.RollsOut() || w.followsUpdate(app) || !w.mayHaveDamagedData(app) {
+		return
+	}
+	records := w.Facts.VolumeRecordsOf(app)
+	for _, record := range records[:min(len(records), named)] {
+		k := slices.IndexFunc(record.Backups, func(backup model.VolumeBackup) bool {
+			return !backup.Foreign && !backup.Damaged && !backup.Former
+		})
+		if k < 0 {
+			continue
+		}
+		backup := record.Backups[k]
+		w.advise(model.Remedy{
+			Title: "Restore " + record.Name,
+			Text: fmt.Sprintf("only if the log shows damaged data, restore the newest backup of %s; "+
+				"the app loses what it wrote after %s: %%s", record.Name, backup.At.UTC().Format(time.RFC3339)),
+			Command: "muster volume restore " + record.Name + " --backup " + backup.ID + " --stop-apps",
+		})
+	}
+}
+
+// mayHaveDamagedData reports whether an app crashes, fails its checks or gives server errors, for no known reason.
+func (e Explainer) mayHaveDamagedData(app *model.App) bool {
+	sick, _ := e.sickReplicas(app)
+	hasKnownCause := func(replica *model.Service) bool {
+		node := e.View.NodeByUID(state.NodeOf(e.View.AnyInstance(replica.InstanceID)))
+		return e.ServiceVerdict(replica).Stale || lacksResources(replica, node)
+	}
+	if slices.ContainsFunc(sick, hasKnownCause) {
+		return false
+	}
+	return len(sick) > 0 || e.failsMostRequests(app)
+}
+
+// failsMostRequests reports whether most visitors of one of an app's domains get its server errors.
+func (e Explainer) failsMostRequests(app *model.App) bool {
+	return slices.ContainsFunc(e.Facts.SymptomsOf(app.ID), func(s state.Symptom) bool { return s.FailsMostRequests })
+}

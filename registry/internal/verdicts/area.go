@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/externaluse"
 	"github.com/muster-cloud/muster/registry/internal/history"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
@@ -69,9 +70,10 @@ func (r *Area) startDueTasks(ctx context.Context) time.Duration {
 		}
 	}
 	next := controller.FullPassEvery
+	uses := externaluse.NewIndex(v)
 	for name := range work.Keys {
 		version := history.Latest(v, name)
-		isWatched := r.isWatched(version)
+		isWatched := r.isWatched(version) || isInterrupted(v, uses, version)
 		if !isOpen(version) && !isWatched {
 			continue
 		}

@@ -78,7 +78,7 @@ func (r *Area) recordBaseline(ctx context.Context, v View, version model.Project
 	pages := r.requestPages(ctx, v, version.Project, nil)
 	found := nextBaseline(v, version, pages, version.Pages.KeepsBaseline)
 	found.Baseline = withoutWaived(v, version, found.Baseline)
-	served := r.servedDomains(v, pages)
+	served := r.servedDomains(v, version, pages)
 	r.core.CommitStep(ctx, "record the front pages of "+version.Project, func(v View, w *Writes) error {
 		latest := history.Latest(v, version.Project)
 		if ctx.Err() != nil || latest.Number != version.Number || !latest.Pages.AwaitsBaseline {

@@ -7,6 +7,8 @@
 // For ten minutes after that verdict, it also follows what the ingress reports about the requests of visitors. It never
 // repeats one of these.
 //
+// The outage of an external service that the project uses breaks no version. Its ten minutes begin again afterwards.
+//
 // It never rolls a version back, because that may have migrated data. It sends nothing after a verdict, unless a
 // front page fails.
 package verdicts

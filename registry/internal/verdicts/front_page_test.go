@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/externalcheck"
+	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
@@ -17,6 +19,7 @@ type frontPageShop struct {
 	*fixture.Shop
 	repaired atomic.Bool
 	requests atomic.Int32
+	outside  outside.Hosts
 }
 
 func inFrontPageShop(t *testing.T, test func(*testing.T, *frontPageShop)) {
@@ -30,6 +33,7 @@ func inFrontPageShop(t *testing.T, test func(*testing.T, *frontPageShop)) {
 
 func (f *frontPageShop) restart() {
 	f.RestartServerWith(func(r *registry.Registry) {
+		r.NewChecker = externalcheck.Network(f.outside.Dial).NewChecker
 		r.FetchPage = func(ctx context.Context, request model.PageRequest) (model.PageAnswer, error) {
 			f.requests.Add(1)
 			command := r.View().ServicesOf(request.Instance)[0].Command[0]

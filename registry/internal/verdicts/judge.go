@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/externaluse"
 	"github.com/muster-cloud/muster/registry/internal/history"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
@@ -82,6 +83,7 @@ type failure struct {
 	page      string
 	hasResult bool
 	status    int
+	isExcused bool // by an external service
 }
 
 // finding is the verdict on one page. Its result is empty if the page does not count.
@@ -139,7 +141,7 @@ func (j *judge) judgePage(p *page) finding {
 	case isIdle(p.app):
 		return finding{isUnknown: true}
 	case !p.hasResult:
-		result := j.resultAfter(p, hosts.ShortPatience, model.VersionInconclusive)
+		result := j.resultAfter(failureOf(p), hosts.ShortPatience, model.VersionInconclusive)
 		return finding{result: result, reason: subject + " could not be requested", isUnknown: true}
 	}
 	meaning := pagecheck.Judge(before.Status, p.status)
@@ -153,12 +155,26 @@ func (j *judge) judgePage(p *page) finding {
 		reason = subject + " was not judged, because " + stopped + " does not run"
 		return finding{result: model.VersionInconclusive, reason: reason, isUnknown: true}
 	}
-	return finding{result: j.resultAfter(p, j.patienceFor(p), model.VersionBroken), reason: reason, fails: true}
+	if excuse := findExcuse(externaluse.NewIndex(j.view).Behind(p.app), j.since[failureOf(p)]); excuse != nil {
+		return j.excusePage(p, subject+" was not judged, because "+excuse.Label+" is down")
+	}
+	return finding{result: j.resultAfter(failureOf(p), j.patienceFor(p), model.VersionBroken), reason: reason, fails: true}
+}
+
+func failureOf(p *page) failure {
+	return failure{page: p.name, hasResult: p.hasResult, status: p.status}
+}
+
+// excusePage waits for an external service to return. If it does, the page gets its whole time again.
+func (j *judge) excusePage(p *page, reason string) finding {
+	key := failureOf(p)
+	delete(j.since, key)
+	key.isExcused = true
+	return finding{result: j.resultAfter(key, j.patienceFor(p), model.VersionInconclusive), reason: reason, isUnknown: true}
 }
 
 // resultAfter returns PENDING until a page has failed in the same way for some time.
-func (j *judge) resultAfter(p *page, patience time.Duration, result model.VersionResult) model.VersionResult {
-	key := failure{p.name, p.hasResult, p.status}
+func (j *judge) resultAfter(key failure, patience time.Duration, result model.VersionResult) model.VersionResult {
 	if j.since[key].IsZero() {
 		j.since[key] = time.Now()
 	}

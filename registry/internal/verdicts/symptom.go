@@ -37,8 +37,9 @@ func Symptoms(v View) (found []state.Symptom) {
 			Severity: model.SeverityCritical,
 			Summary:  fmt.Sprintf("version %d of project %s is broken", version.Number, name),
 			Because:  []string{version.Verdict.Reason},
-			Remedies: waysBack(p, version),
+			Remedies: waysBack(v, p, version),
 		}
+		s.Occurrence = version.Number
 		var changed []string
 		for _, a := range changedApps(v, *version) {
 			changed = append(changed, a.Name)
@@ -52,9 +53,9 @@ func Symptoms(v View) (found []state.Symptom) {
 }
 
 // waysBack begins with the remedy that loses least.
-func waysBack(p *model.Project, broken *model.ProjectVersion) []model.Remedy {
+func waysBack(v View, p *model.Project, broken *model.ProjectVersion) []model.Remedy {
 	all := []model.Remedy{{Title: "Deploy again", Text: "correct the cause, and run %s again", Command: "muster up"}}
-	if former := p.Applied.FormerVersion; former > 0 && former != broken.RollbackOf {
+	if explain.MayAdviseRollback(v, p) && p.Applied.FormerVersion != broken.RollbackOf {
 		all = append(all, explain.RollbackRemedy(p))
 	}
 	if p.Applied.UndoVersion > 0 {

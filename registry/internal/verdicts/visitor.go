@@ -1,16 +1,14 @@
 package verdicts
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/net/pagecheck"
-	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/history"
+	"github.com/muster-cloud/muster/registry/internal/externaluse"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -19,8 +17,8 @@ import (
 const (
 	// watchTime is the time after a rollout in which the server errors of visitors break its version.
 	watchTime = 10 * time.Minute
-	// settleTime follows a rollout, a stop or a maintenance. An ingress reports an outage until it has seen it end, so
-	// only later errors prove that this version causes it.
+	// settleTime follows a rollout, a stop, a maintenance or the outage of an external service. An ingress reports an
+	// outage until it has seen it end, so only later errors prove that this version causes it.
 	settleTime = 30 * time.Second
 	watchPause = 2 * time.Second
 )
@@ -40,12 +38,16 @@ func inheritedDomains(previous, next model.ProjectVersion) (names []string) {
 	return core.Sorted(names)
 }
 
-// servedDomains returns the domains at which neither the request for the front page nor visitors find a fault.
-func (r *Area) servedDomains(v View, pages []*page) (names []string) {
-	outages := hosts.Outages(r.hosts, v)
+// servedDomains returns the domains at which neither the request for the front page nor visitors find a fault, and those
+// that have worked until an external service went down.
+func (r *Area) servedDomains(v View, version model.ProjectVersion, pages []*page) (names []string) {
+	outages, uses := hosts.Outages(r.hosts, v), externaluse.NewIndex(v)
 	for _, p := range pages {
 		_, hasOutage := outages[p.name]
-		if !p.isPort && !hasOutage && pagecheck.Classify(p.status) != pagecheck.Broken {
+		_, hasWorked := version.Pages.Baseline[p.name]
+		isServed := !hasOutage && pagecheck.Classify(p.status) != pagecheck.Broken
+		isExcused := hasWorked && findExcuse(uses.Behind(p.app), time.Time{}) != nil
+		if !p.isPort && (isServed || isExcused) {
 			names = append(names, p.name)
 		}
 	}
@@ -66,53 +68,6 @@ func (r *Area) isWatched(version model.ProjectVersion) bool {
 		return true
 	}
 	return !isOpen(version) && r.core.Opts.Now().Before(version.Visitors.Until)
-}
-
-// watchVisitors commits when visitors break a version, and when it recovers. It returns once it is no longer watched.
-func (r *Area) watchVisitors(ctx context.Context, project string, number int) {
-	disturbedAt := r.core.Opts.Now()
-	for delay.Sleep(ctx, watchPause) {
-		v := r.core.View()
-		version := history.Latest(v, project)
-		if version.Number != number || !r.isWatched(version) {
-			return
-		}
-		mayRecover := failsVisitors(version) && hosts.HasAllReports(r.hosts, v) // first: a report may arrive meanwhile
-		outages := hosts.Outages(r.hosts, v)
-		_, stillFails := outages[version.Visitors.Failing]
-		next := version
-		switch {
-		case isDisturbed(v, version, outages):
-			disturbedAt = r.core.Opts.Now()
-		case !failsVisitors(version):
-			next = judgeOutages(v, version, outages, disturbedAt.Add(settleTime))
-		case mayRecover && !stillFails:
-			next.Verdict = version.Visitors.FrontVerdict
-			next.Visitors.Failing, next.Visitors.FrontVerdict = "", nil
-			next = judgeOutages(v, next, outages, disturbedAt.Add(settleTime)) // another domain may fail too
-		}
-		if next.Visitors.Failing != version.Visitors.Failing {
-			r.commitVerdict(ctx, version, next)
-		}
-	}
-}
-
-// judgeOutages returns a version as broken if a domain that it has to serve has given server errors since a time.
-func judgeOutages(
-	v View, version model.ProjectVersion, outages map[string]hosts.Outage, since time.Time,
-) model.ProjectVersion {
-	for _, name := range version.Visitors.Served {
-		outage := outages[name]
-		if outage.ServerErrorAt.After(since) && projects.IsMemberOf(v.App(outage.App), version.Project) {
-			version.Visitors.Failing, version.Visitors.FrontVerdict = name, version.Verdict
-			version.Verdict = &model.VersionVerdict{
-				Result: model.VersionBroken,
-				Reason: name + " used to work, and its visitors now get server errors",
-			}
-			break
-		}
-	}
-	return version
 }
 
 // isDisturbed reports whether visitors say nothing about a version: during a rollout or maintenance, and while one of

@@ -37,6 +37,11 @@ func withVisitedAPI(t *testing.T, test func(*visitedAPI)) {
 // visit reports an outage for 40 seconds, unless it has no cause. errors is the number of 5xx in each report.
 func (f *visitedAPI) visit(outage model.HostOutageInput, errors int64) {
 	f.T.Helper()
+	f.visitFor(outage, errors, 40*time.Second)
+}
+
+func (f *visitedAPI) visitFor(outage model.HostOutageInput, errors int64, duration time.Duration) {
+	f.T.Helper()
 	outage.Host, outage.App = "shop.internal", f.View().AppAt("shop/web").ID
 	f.report.Outages = fixture.When(outage.Cause != "", []model.HostOutageInput{outage})
 	f.report.Requests = []model.RequestCountInput{{
@@ -44,7 +49,7 @@ func (f *visitedAPI) visit(outage model.HostOutageInput, errors int64) {
 		Statuses:  []int64{0, 0, 0, 0, errors},
 		Latencies: make([]int64, len(model.LatencyBounds())+1),
 	}}
-	for range 8 {
+	for range duration / (5 * time.Second) {
 		f.report.Sequence++
 		_, err := f.Hosts().Report(fixture.Ctx, f.report)
 		fixture.WantCode(f.T, err, "")

@@ -104,5 +104,6 @@ type Tests interface {
 	AdvanceCopy(ctx context.Context, id string)
 	NoteEnd(v View, w *Writes, j *model.VolumeJob, interrupted, wasDownloading bool)
 	RemoveCopies(ctx context.Context)
+	ProtectedBackups(v View, volume string) []string
 	HasApps(v View, j *model.VolumeJob) bool
 }

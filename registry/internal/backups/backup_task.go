@@ -21,7 +21,7 @@ func assignPolicy(v View, j *model.VolumeJob, t *model.VolumeTask) {
 }
 
 // assignBackup completes a BackupTask. Older nodes know only one retention, and get the longest.
-func assignBackup(v View, j *model.VolumeJob, t *model.VolumeTask) {
+func (r *Area) assignBackup(v View, j *model.VolumeJob, t *model.VolumeTask) {
 	assignPolicy(v, j, t)
 	ofApps := *t.Policy
 	restoredAs := claims.LocalRestoresAfter(v, j.ID)
@@ -35,6 +35,7 @@ func assignBackup(v View, j *model.VolumeJob, t *model.VolumeTask) {
 		t.Policy.Keep = max(t.Policy.Keep, policy.Keep)
 		t.Policy.KeepDays = max(t.Policy.KeepDays, policy.KeepDays)
 		t.Retain = append(t.Retain, protectedBackups(v, o, &policy)...)
+		t.Retain = append(t.Retain, r.parts.Tests.ProtectedBackups(v, o.Name)...)
 		t.Retain = append(t.Retain, pinnedBackups(v, o.Name)...)
 		t.Retain = append(t.Retain, scheduledHistory(v, o.Name, policy.Keep, j.CreatedAt)...)
 		t.Damaged = append(t.Damaged, damagedBackups(v, o.Name)...)

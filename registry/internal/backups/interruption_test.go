@@ -61,3 +61,38 @@ func TestVerify_AnInterruptionIsNoVerdict(t *testing.T) {
 		})
 	}
 }
+
+func TestBackup_IsRepeatedAfterARestoreOfTheServer(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		every            time.Duration
+		failure, symptom string
+	}{
+		"with a schedule": {every: time.Hour},
+		"without one":     {},
+		"it fails again":  {time.Hour, "no room", "the backup of the volume data has failed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
+				f.Runs(model.DeployAppInput{BackupSettings: model.BackupSettings{BackupEvery: &c.every}})
+				f.Advance(time.Minute)
+				f.Disks.Stalled = model.BackupTask
+				_, _, err := f.BackUpVolume(fixture.Ctx, "data")
+				fixture.WantCode(t, err, "")
+				f.RestoreServer(t)
+				restoredAt := time.Now()
+				f.Advance(30 * time.Second)
+				fixture.Equal(t, "the failure during the repetition", "", f.View().VolumeRecord("data").Failure)
+				f.Disks.Stalled, f.Disks.Failure = "", c.failure
+				f.Advance(30 * time.Second)
+				symptom := ""
+				for _, found := range volumes.BackupSymptoms(f.View(), time.Now(), true) {
+					symptom += found.Summary
+				}
+				fixture.Equal(t, "the symptom", c.symptom, symptom)
+				isRepeated := f.View().VolumeRecord("data").Backups[0].At.After(restoredAt)
+				fixture.Equal(t, "whether there is a new backup", c.failure == "", isRepeated)
+			})
+		})
+	}
+}

@@ -175,6 +175,48 @@ func (r *Area) interrupt(w *Writes, j *model.VolumeJob, cause string) {
 	r.recordEnd(w, j, cause, j.Kind == model.VerifyJob)
 }
 
+// abandonAfterRestore fails a job, which must be a clone, that was running when the server's own backup was made.
+// Nothing is known to be wrong with its volumes, so a backup is repeated, and only that result counts.
+func (r *Area) abandonAfterRestore(w *Writes, j *model.VolumeJob) {
+	const cause = "the server was restored from a backup"
+	if j.Kind != model.BackupJob {
+		r.interrupt(w, j, cause)
+		return
+	}
+	r.recordEnd(w, j, cause, true)
+	w.Then(func(v View, w *Writes) error {
+		var unscheduled volumes.Group
+		for _, o := range j.Volumes {
+			if core.ValueOrZero(v.VolumeRecord(o.Name)).Every == 0 {
+				unscheduled = append(unscheduled, usersOf(v, o.Name)...)
+				continue
+			}
+			volumes.ChangeRecord(v, w, o.Name, "its backup is due again", func(record *model.VolumeRecord) {
+				record.AttemptedAt = nil
+			})
+		}
+		w.Then(func(v View, w *Writes) error {
+			r.repeatBackup(v, w, unscheduled)
+			return nil
+		})
+		return nil
+	})
+}
+
+// repeatBackup starts a backup that no schedule would start again, or records why it cannot.
+func (r *Area) repeatBackup(v View, w *Writes, users volumes.Group) {
+	if len(users) == 0 {
+		return
+	}
+	j, refusal := r.planJointBackup(v, users)
+	if refusal != nil {
+		set := volumes.Set{BackedUp: users.VolumeNames()}
+		NoteRefusal(v, w, set, func(record *model.VolumeRecord) { record.Failure = refusal.Error() })
+		return
+	}
+	r.enqueueBackup(v, w, j)
+}
+
 // recordEnd is Jobs.End, also for a job that a person has cancelled, which says nothing about its volumes.
 func (r *Area) recordEnd(w *Writes, j *model.VolumeJob, failure string, cancelled bool) *model.VolumeJob {
 	isUnreported := j.Task == model.BackupTask
@@ -226,7 +268,7 @@ func (r *Area) Assign(v View, n *model.Node, to *model.Assignments) {
 			t.Images = moves.ImagesOf(v, j)
 		}
 		if j.Task == model.BackupTask {
-			assignBackup(v, j, t)
+			r.assignBackup(v, j, t)
 		}
 	}
 	to.VolumeTasks = tasks

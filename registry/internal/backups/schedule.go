@@ -134,7 +134,7 @@ func (r *Area) advanceJob(ctx context.Context, seen *model.VolumeJob) {
 		case n.Status != model.Healthy:
 			r.interrupt(w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
 		case restored != nil && restored.Status == model.Holds && j.Revision < restored.Revision:
-			r.interrupt(w, j.Clone(), "the server was restored from a backup")
+			r.abandonAfterRestore(w, j.Clone())
 		case endTest != nil:
 			endTest(v, w, j)
 		case blocksRestore(v, j):

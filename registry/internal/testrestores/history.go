@@ -28,6 +28,8 @@ type testHistory struct {
 	RefusedAt map[string]time.Time `json:"refusedAt,omitempty"`
 	// Interrupted has the volumes whose last test has ended without a verdict.
 	Interrupted map[string]interruptions `json:"interrupted,omitempty"`
+	// External has the apps that use external services.
+	External map[model.AppID]externalHistory `json:"external,omitempty"`
 }
 
 func testHistoryOf(v View) testHistory {
@@ -44,11 +46,13 @@ func (r *Area) changeTestHistory(w *Writes, reason string, change func(*testHist
 		maps.Copy(h.RefusedAt, before.RefusedAt)
 		h.Interrupted = map[string]interruptions{}
 		maps.Copy(h.Interrupted, before.Interrupted)
+		h.External = map[model.AppID]externalHistory{}
+		maps.Copy(h.External, before.External)
 		change(&h)
-		isSame := maps.EqualFunc(h.Passed, before.Passed, slices.Equal) && maps.Equal(h.RefusedAt, before.RefusedAt)
-		if isSame && maps.Equal(h.Interrupted, before.Interrupted) {
+		if core.SameJSON(h, before) {
 			return nil
 		}
+		maps.DeleteFunc(h.External, func(id model.AppID, _ externalHistory) bool { return v.App(id) == nil })
 		maps.DeleteFunc(h.Passed, func(id model.AppID, _ []string) bool { return v.App(id) == nil })
 		maps.DeleteFunc(h.RefusedAt, func(_ string, at time.Time) bool {
 			return backups.IsDue(&at, verifyRetry, r.Opts.Now())

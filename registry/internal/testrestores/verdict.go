@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/externaluse"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -20,10 +21,11 @@ import (
 // verdict is the result of one app in the copy of a test restore.
 type verdict struct {
 	original *model.App
-	failure  string         // empty: it has passed
-	output   string         // the part of failure that a program has printed
-	untested bool           // the failure says nothing about the data
-	late     *model.Service // that was not healthy in time; may be nil
+	failure  string            // empty: it has passed
+	output   string            // the part of failure that a program has printed
+	untested bool              // the failure says nothing about the data
+	late     *model.Service    // that was not healthy in time; may be nil
+	uses     []externaluse.Use // of the release that was tested
 }
 
 // judgeCopy returns the results of the tested apps, each after its dependencies, as soon as all have one.
@@ -33,7 +35,7 @@ func (r *Area) judgeCopy(
 	decided = true
 	r.apps.Stopwatches.Observe(model.AppID(j.ID), func(l *core.Laps) {
 		originals := projects.MembersOf(v, c.CopyOf)
-		noRoom := whyCopyHasNoRoom(v, c, l)
+		noRoom, index := whyCopyHasNoRoom(v, c, l), externaluse.NewIndex(v)
 		for _, a := range projects.InOrder(projects.MembersOf(v, c.Name)) {
 			k := slices.IndexFunc(originals, func(o *model.App) bool { return o.Name == a.Name })
 			if k < 0 || !slices.Contains(c.Only, a.Name) {
@@ -44,6 +46,7 @@ func (r *Area) judgeCopy(
 				result.failure, known = noRoom, true
 			}
 			result.original = originals[k]
+			result.uses = index.OfRelease(c.CopyOf, v.Release(a.ID, a.LatestRelease))
 			all = append(all, result)
 			decided = decided && known
 		}
@@ -112,19 +115,22 @@ func isSteady(v View, s *model.Service, l *core.Laps) bool {
 }
 
 // endProjectTest ends the test of a project, which must be a clone. An app that has passed before and no longer does
-// fails it for all volumes, because any of them may be the cause.
+// fails it for all volumes, because any of them may be the cause, unless it lacks an external service.
 func (r *Area) endProjectTest(v View, w *Writes, j *model.VolumeJob, verdicts []verdict) {
-	var passed []model.AppID
+	var passed, excused []model.AppID
 	remark := ""
 	for _, o := range verdicts {
 		if remark == "" {
 			j.ReasonOutput = o.output
 		}
-		switch name := o.original.Name; {
+		switch name, excuse := o.original.Name, findExcuse(v, o.original, o.uses); {
 		case o.failure == "":
 			passed = append(passed, o.original.ID)
 		case o.untested:
 			remark = cmp.Or(remark, name+" could not be tested: "+o.failure)
+		case excuse != "":
+			remark, j.ReasonOutput = excuse+o.failure, o.output
+			excused = append(excused, o.original.ID)
 		case hasPassedWithProject(v, j, o.original):
 			j.ReasonOutput = o.output
 			r.jobs.End(v, w, j, "the app does not run with the restored data: "+name+": "+o.failure)
@@ -143,6 +149,9 @@ func (r *Area) endProjectTest(v View, w *Writes, j *model.VolumeJob, verdicts []
 			remark = cmp.Or(remark, "the app of "+o.Name+" was not started")
 		}
 	}
+	for _, id := range excused {
+		r.protectLastPass(v, w, j, id)
+	}
 	r.endWithFilesOnly(v, w, j, remark)
 	w.Then(func(v View, w *Writes) error {
 		for _, name := range checked {
@@ -151,8 +160,11 @@ func (r *Area) endProjectTest(v View, w *Writes, j *model.VolumeJob, verdicts []
 		return nil
 	})
 	r.changeTestHistory(w, "apps have passed in a copy of their project", func(h *testHistory) {
-		for _, id := range passed {
-			h.Passed[id] = emptyVolumes(v, j, v.App(id))
+		for _, o := range verdicts {
+			if id := o.original.ID; o.failure == "" {
+				h.Passed[id] = emptyVolumes(v, j, v.App(id))
+				h.notePass(id, o.uses)
+			}
 		}
 	})
 }
@@ -194,15 +206,27 @@ func (r *Area) Judge(ctx context.Context, seen *model.VolumeJob) func(View, *Wri
 		switch {
 		case isAbandoned(v, j):
 			r.endWithFilesOnly(v, w, j.Clone(), "the app or the instance for its checks was removed")
-		case decided && failure.Text != "" && !hasPassedAlone(v, j, j.AppID):
-			j = cloneWithOutput(j, failure.Output)
-			r.endWithFilesOnly(v, w, j, "the app has never passed its checks without a network: "+failure.Text)
 		case decided && failure.Text != "":
-			j = cloneWithOutput(j, failure.Output)
-			r.jobs.End(v, w, j, "the app does not run with the restored data: "+failure.Text)
+			r.endFailedReplica(v, w, cloneWithOutput(j, failure.Output), failure.Text)
 		case decided:
 			r.jobs.End(v, w, j.Clone(), "")
-			r.changeTestHistory(w, "an app has passed alone", func(h *testHistory) { delete(h.Passed, j.AppID) })
+			r.changeTestHistory(w, "an app has passed alone", func(h *testHistory) {
+				delete(h.Passed, j.AppID)
+				h.notePass(j.AppID, usesOfReplica(v, j))
+			})
 		}
+	}
+}
+
+// endFailedReplica ends a job, which must be a clone, whose isolated replica has failed.
+func (r *Area) endFailedReplica(v View, w *Writes, j *model.VolumeJob, failure string) {
+	switch excuse := findExcuse(v, v.App(j.AppID), usesOfReplica(v, j)); {
+	case excuse != "":
+		r.protectLastPass(v, w, j, j.AppID)
+		r.endWithFilesOnly(v, w, j, excuse+failure)
+	case !hasPassedAlone(v, j, j.AppID):
+		r.endWithFilesOnly(v, w, j, "the app has never passed its checks without a network: "+failure)
+	default:
+		r.jobs.End(v, w, j, "the app does not run with the restored data: "+failure)
 	}
 }

@@ -29,6 +29,8 @@ type baseline struct {
 	Looping []string `json:"looping"`
 	// Excused has the ways whose front page fails while other pages work.
 	Excused []string `json:"excused"`
+	// Needs has the external services behind the apps of which most pages fail.
+	Needs []externalNeed `json:"needs,omitempty"`
 	// Outside has the addresses that it has tried to reach.
 	Outside    []string `json:"outside"`
 	NotChecked []string `json:"notChecked"`

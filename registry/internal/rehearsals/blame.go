@@ -19,6 +19,10 @@ func (t *trial) assignBlame(ctx context.Context, found *verdict) *verdict {
 		return inconclusive("%s, which may be why %s", t.disturbance, found.reason)
 	}
 	t.pollOutside(ctx, anyApp)
+	found, isExcused := t.excuseFailure(found)
+	if isExcused {
+		return found
+	}
 	if len(t.base.Failures) > 0 {
 		return inconclusive("the old version does not work in the copy, and neither does the update: %s%s",
 			found.reason, t.describeOutside(found.app))

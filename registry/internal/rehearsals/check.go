@@ -93,6 +93,8 @@ func (t *trial) recordFinding(c *model.RehearsalCheck, passed bool, finding stri
 	failure := &verdict{result: model.RehearsalFailed, reason: cmp.Or(c.Host, c.App) + ": " + finding}
 	if c.Host == "" {
 		failure.app = c.App
+	} else {
+		failure.pagesOf = []string{c.App}
 	}
 	isRollout := c.Kind == model.RehearsalReady || c.Kind == model.RehearsalOneShot
 	if t.Status == model.RehearsalTrying || isRollout && !t.mayFail(t.core.View(), c.App) {

@@ -17,6 +17,9 @@ func (t *trial) runControl(ctx context.Context) error {
 	err := t.observeOldVersion(ctx)
 	if found, ok := errors.AsType[*verdict](err); ok {
 		t.pollOutside(ctx, anyApp)
+		if excused, isExcused := t.excuseFailure(found); isExcused {
+			return excused
+		}
 		return inconclusive("the old version does not work in the copy: %s%s", found.reason, t.describeOutside(found.app))
 	}
 	if err != nil {

@@ -73,7 +73,7 @@ func (t *trial) checkFront(ctx context.Context, w way, began time.Time) error {
 	}
 	err = t.recordFinding(c, false, finding)
 	if err != nil && before != 0 && status != 0 {
-		return &verdict{result: result, reason: change}
+		return &verdict{result: result, reason: change, pagesOf: []string{w.app}}
 	}
 	return err
 }

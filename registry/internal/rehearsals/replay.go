@@ -65,7 +65,7 @@ func (t *trial) learnPages(ctx context.Context) error {
 	pages := t.choosePages(ctx, ways)
 	t.judge.Omit(comparison.BehindLogin) // also if the sample has none
 	t.judge.Omit("WebSockets")
-	omitted := make([]string, len(pages))
+	omitted, hasFailed := make([]string, len(pages)), make([]bool, len(pages))
 	asked, err := t.replay(ctx, len(pages), oldReplayTime, func(ctx context.Context, k int) error {
 		p := &pages[k]
 		first, err := t.askCopy(ctx, ways, *p, oldPageTime)
@@ -75,6 +75,7 @@ func (t *trial) learnPages(ctx context.Context) error {
 		began := t.now()
 		second, err := t.askCopy(ctx, ways, *p, oldPageTime)
 		p.IsSlow = t.now().Sub(began) >= slowPage
+		hasFailed[k] = first.HasFailed() && second.HasFailed()
 		p.Old, omitted[k] = comparison.Learn(p.IsFront, first, second)
 		return err
 	})
@@ -88,6 +89,7 @@ func (t *trial) learnPages(ctx context.Context) error {
 			t.judge.Omit(omitted[k])
 		}
 	}
+	t.noteNeedsOfPages(ways, pages[:asked], hasFailed)
 	t.omitLate(len(pages)-asked, comparison.CountPages)
 	if err := t.learnAssets(ctx, ways); err != nil {
 		return err
@@ -120,7 +122,17 @@ func (t *trial) comparePages(ctx context.Context) error {
 	}
 	answered = slices.DeleteFunc(answered, isLimited)
 	t.judge.ComparePages(answered)
+	for _, p := range answered {
+		if way, _ := findWay(ways, p); p.New.HasFailed() {
+			t.failingApps = append(t.failingApps, way.app)
+		}
+	}
 	return t.compareAssets(ctx, ways, answered)
+}
+
+// failureOfPages returns the verdict on an update whose comparison of pages has failed.
+func (t *trial) failureOfPages() *verdict {
+	return &verdict{result: model.RehearsalFailed, reason: t.judge.Failure, pagesOf: core.Sorted(t.failingApps)}
 }
 
 // askUpdate returns pages with the answers of the update, except those for which it has no time.

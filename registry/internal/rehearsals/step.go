@@ -28,6 +28,8 @@ type verdict struct {
 	result model.RehearsalResult
 	reason string
 	app    string // that has failed by itself; empty if another one may be the cause
+	// pagesOf has the apps whose pages have failed, if app is empty.
+	pagesOf []string
 }
 
 func (v *verdict) Error() string { return v.reason }
@@ -62,6 +64,7 @@ type observations struct {
 	disturbance  string   // see noteDisturbance
 	hasNewDenial bool     // a front page has a new 4xx that was not accepted
 	hasCompared  bool
+	failingApps  []string // whose pages have worked, and fail after the update
 }
 
 // continueRehearsal returns nil when the rehearsal has ended. After an error, it has to be called again.
@@ -104,9 +107,10 @@ func (t *trial) reachResult(ctx context.Context) error {
 
 func (t *trial) finishReport() *model.RehearsalReport {
 	if !t.hasCompared {
-		t.judge.Report = model.RehearsalReport{}
+		t.judge.Report = model.RehearsalReport{Acceptable: t.judge.Report.Acceptable}
 		t.omitComparisons()
 	}
+	t.omitExternalData()
 	report := t.judge.Report
 	report.Findings = append([]model.RehearsalFinding{}, report.Findings...)
 	report.NotChecked = append([]string{}, report.NotChecked...)

@@ -72,6 +72,7 @@ func (t *trial) observeUpdate(ctx context.Context, isResumed bool) error {
 	}
 	t.judge.CompareVolumes(t.Work.Replaced)
 	t.objectToSilentNodes()
+	t.objectToUntriedPages()
 	t.omitPorts()
 	t.omitUnreached()
 	t.hasCompared = true
@@ -79,7 +80,7 @@ func (t *trial) observeUpdate(ctx context.Context, isResumed bool) error {
 		return err
 	}
 	if t.judge.Failure != "" {
-		return &verdict{result: model.RehearsalFailed, reason: t.judge.Failure}
+		return t.failureOfPages()
 	}
 	return t.runCommands(ctx, started)
 }

@@ -99,6 +99,9 @@ func (c *change) recordUndoPoints(v View, applied *model.AppliedProject) {
 	if c.failedPoint != nil {
 		points = slices.Insert(points, 0, *c.failedPoint)
 	}
+	if len(core.VersionsOf(v, c.Name)) == 0 { // after muster down, it would be that of an earlier start
+		applied.StartBackup = nil
+	}
 	hasBegun := c.adoptOneOffPoints(v, points, applied.Version+1)
 	switch p := c.point; {
 	case p == nil, !p.Started:

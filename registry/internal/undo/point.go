@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/externaluse"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/swap"
@@ -41,6 +42,7 @@ func (r *Area) PlanPoint(v View, project string) *Point {
 	if p.Version == 0 { // muster down has deleted the versions
 		return p
 	}
+	p.Omitted = externalData(v, project, nil)
 	var names []string
 	for _, a := range projects.MembersOf(v, project) {
 		names = append(names, projects.VolumesOf(v, a)...)
@@ -74,6 +76,22 @@ func writableHostPaths(release *model.Release) (texts []string) {
 	return texts
 }
 
+// externalData names the external services that the apps of a project use now, or in some releases.
+func externalData(v View, project string, releases []*model.Release) (texts []string) {
+	index := externaluse.NewIndex(v)
+	var uses []externaluse.Use
+	for _, app := range projects.MembersOf(v, project) {
+		uses = append(uses, index.OfApp(app)...)
+	}
+	for _, release := range releases {
+		uses = append(uses, index.OfRelease(project, release)...)
+	}
+	for _, use := range uses {
+		texts = append(texts, "the data of "+use.Label)
+	}
+	return texts
+}
+
 // WarnOfOmitted returns a warning with the data that an undo does not restore, if there is any.
 func WarnOfOmitted(omitted []string) []model.Warning {
 	if len(omitted) == 0 {
@@ -82,7 +100,7 @@ func WarnOfOmitted(omitted []string) []model.Warning {
 	return []model.Warning{{
 		Code:        model.WarnNotUndone,
 		Message:     "a rollback with data does not restore " + core.JoinFirst(core.Sorted(omitted), ", "),
-		Avoid:       "keep the data in volumes with backups",
+		Avoid:       "keep the data in volumes with backups, or back it up yourself",
 		Acknowledge: "do nothing",
 	}}
 }

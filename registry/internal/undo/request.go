@@ -49,6 +49,7 @@ func (r *Area) Plan(ctx context.Context, in model.RollbackProjectInput) (*model.
 	for k, name := range omitted {
 		omitted[k] = "the removed value of the secret " + name
 	}
+	omitted = append(omitted, externalData(v, in.Name, releases)...)
 	for _, release := range releases {
 		omitted = append(omitted, writableHostPaths(release)...)
 	}

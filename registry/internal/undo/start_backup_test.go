@@ -75,3 +75,13 @@ func TestStartBackup_WarnsIfItCannotStart(t *testing.T) {
 		s.Reach(model.ProjectRunning, "")
 	})
 }
+
+func TestStartBackup_IsNotNamedAfterTheNextStart(t *testing.T) {
+	withRemovedShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		s.Up(migratingFile())
+		fixture.Equal(t, "the first start has a backup", true, s.Applied().StartBackup != nil)
+		s.Down(false, model.ProjectRemoved)
+		fixture.Equal(t, "the volumes of the second start", 0, len(s.Up(migratingFile()).BacksUp))
+		fixture.Equal(t, "its backup", nil, s.Applied().StartBackup)
+	})
+}

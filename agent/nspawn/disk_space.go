@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/sys/diskreserve"
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -128,9 +129,9 @@ func (s *diskSpace) problems(dir string, fs *unix.Statfs_t) (found []model.NodeC
 	if lack.Code == "" {
 		return found
 	}
-	advice := "free some space there, or enlarge the disk; du -xhd3 " + dir + " | sort -h lists the largest directories"
+	advice := "free some space there, or enlarge the disk; " + phrase.FindLargeDirectories(dir) + " lists the largest directories"
 	if lack.Code == model.BecauseNoInodes {
-		advice = "delete files there; du -x --inodes -d3 " + dir + " | sort -n shows where they are"
+		advice = "delete files there; " + phrase.FindCrowdedDirectories(dir) + " shows where they are"
 	}
 	return append(found, model.NodeConditionInput{
 		Code:          model.DiskFull,

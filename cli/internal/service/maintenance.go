@@ -50,6 +50,8 @@ func NodeMaintenanceCommand(cli *kit.CLI) *cobra.Command {
 func withMaintenance(cli *kit.CLI, c *cobra.Command, setTarget func(*model.SetMaintenanceInput, string)) *cobra.Command {
 	var input model.SetMaintenanceInput
 	var duration time.Duration
+	var yes bool
+	c.Flags().BoolVarP(&yes, "yes", "y", false, yesHelp)
 	c.Flags().StringVar(&input.Reason, "reason", "", "`TEXT` that says why")
 	c.Flags().DurationVar(&duration, "for", 0, "time after which the maintenance ends by itself; if unset, never")
 	c.Flags().BoolVar(&input.End, "end", false, "end the maintenance")
@@ -58,14 +60,18 @@ func withMaintenance(cli *kit.CLI, c *cobra.Command, setTarget func(*model.SetMa
 		if c.Flags().Changed("for") {
 			input.Duration = &duration
 		}
-		return setMaintenance(c.Context(), cli, input)
+		return setMaintenance(c.Context(), cli, input, yes)
 	}
 	return c
 }
 
-func setMaintenance(ctx context.Context, cli *kit.CLI, input model.SetMaintenanceInput) error {
+func setMaintenance(ctx context.Context, cli *kit.CLI, input model.SetMaintenanceInput, yes bool) error {
 	api, err := cli.Connect()
 	if err != nil {
+		return err
+	}
+	guard := useGuard{cli: cli, api: api}
+	if err := guard.confirmMaintenance(ctx, yes, input); err != nil {
 		return err
 	}
 	result, err := api.SetMaintenance(ctx, input)
@@ -76,6 +82,9 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, input model.SetMaintenanc
 		noteWhatStillServes(cli, result, input.NodeID)
 		for _, service := range result.Services {
 			printEntryWarnings(ctx, cli, api, &service)
+			if input.NodeID != "" && service.InstanceID == "" { // the node may have had all services of a name
+				guard.warn(ctx, service.ID)
+			}
 		}
 	}
 	return cli.PrintResult(result, func(w io.Writer) {

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -94,5 +95,5 @@ func printEntryWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, s
 		return
 	}
 	warnings, _ := api.ServiceWarnings(ctx, service.ID) // the change has succeeded in any case
-	volume.PrintWarnings(cli, warnings)
+	volume.PrintWarnings(cli, slices.DeleteFunc(warnings, isAboutUse))
 }

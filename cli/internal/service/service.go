@@ -63,12 +63,19 @@ type serviceVerb struct {
 
 func serviceVerbCommand(cli *kit.CLI, v serviceVerb) *cobra.Command {
 	var w kit.WaitFlags
+	var yes bool
 	c := &cobra.Command{
 		Use: v.use + " SERVICE", Short: v.short, Args: kit.ExactArgs(1, kit.ServiceArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()
 			if err != nil {
 				return err
+			}
+			if v.goal == Removed {
+				guard := useGuard{cli: cli, api: api}
+				if err := guard.confirm(c.Context(), yes, model.ServiceID(args[0])); err != nil {
+					return err
+				}
 			}
 			service, err := v.call(api, c.Context(), model.ServiceID(args[0]))
 			if err != nil {
@@ -78,6 +85,9 @@ func serviceVerbCommand(cli *kit.CLI, v serviceVerb) *cobra.Command {
 		},
 	}
 	w.Declare(c.Flags())
+	if v.goal == Removed {
+		c.Flags().BoolVarP(&yes, "yes", "y", false, yesHelp)
+	}
 	return c
 }
 

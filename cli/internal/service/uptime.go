@@ -123,7 +123,8 @@ func printGroup(cli *kit.CLI, w io.Writer, group client.ServiceGroup) {
 	}
 	uptime := group.Uptime
 	if uptime == nil {
-		const none = "none; it begins with the first result of a check, and a key with a scope may not see it"
+		const none = "none; it begins with the first result of a check, one-shots have none, " +
+			"and a key with a scope may not see it"
 		output.PrintFields(w, cli.Painter(), append(fields, "history", none)...)
 		return
 	}

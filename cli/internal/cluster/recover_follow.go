@@ -42,6 +42,8 @@ type recoveryResult struct {
 	Machines []string `json:"machines,omitempty"`
 	// BackupFailure says why the recovered server cannot be backed up.
 	BackupFailure string `json:"backupFailure,omitempty"`
+	// Problems has the summaries of the CRITICAL problems that are open.
+	Problems []string `json:"problems,omitempty"`
 }
 
 // followServer starts server and agent, and reports the recovery, which the server does by itself.
@@ -67,7 +69,12 @@ func (r *recovery) followServer(ctx context.Context, order *inventory.Recovery) 
 	if err != nil {
 		return err
 	}
+	problems, err := r.listCriticalProblems(ctx)
+	if err != nil {
+		return err
+	}
 	result := recoveryResult{
+		Problems:      problems,
 		Projects:      versions,
 		Drill:         order.Drill,
 		Volumes:       status.Volumes,
@@ -82,6 +89,28 @@ func (r *recovery) followServer(ctx context.Context, order *inventory.Recovery) 
 		return err
 	}
 	return errors.New("not everything has come back: correct the problems above, and run this command again")
+}
+
+func (r *recovery) listCriticalProblems(ctx context.Context) ([]string, error) {
+	api, err := r.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = api.Close() }()
+	why, err := api.Why(ctx, "", 1)
+	if err != nil {
+		return nil, err
+	}
+	return summarizeCritical(why), nil
+}
+
+func summarizeCritical(cluster *client.Why) (summaries []string) {
+	for _, problem := range cluster.Problems {
+		if problem.Severity == model.SeverityCritical {
+			summaries = append(summaries, problem.Summary)
+		}
+	}
+	return summaries
 }
 
 func (r *recovery) awaitRecovery(
@@ -225,10 +254,17 @@ func (r recoveryResult) print(w io.Writer) {
 	for _, caution := range r.Cautions {
 		say("Check %s", caution)
 	}
-	if len(r.Missing)+len(r.Cautions) == 0 {
-		say("Everything is back.")
-	} else if len(r.Missing) == 0 {
+	for _, problem := range r.Problems {
+		say("CRITICAL: %s", problem)
+	}
+	switch {
+	case len(r.Problems) > 0:
+		say("muster why has the causes and the fixes.")
+	case len(r.Missing) > 0:
+	case len(r.Cautions) > 0:
 		say("Everything else is back.")
+	default:
+		say("Everything is back.")
 	}
 	if r.Drill {
 		say("This is a drill: leave DNS as it is, and reach the apps with muster forward and muster exec.")

@@ -95,6 +95,9 @@ func (g *Group) machines() (all []machine) {
 // Current returns the tunnel in use.
 func (g *Group) Current() Tunnel { return g.machines()[0].Tunnel }
 
+// HasSeveral reports whether the cluster is known to have more than one server.
+func (g *Group) HasSeveral() bool { return len(g.machines()) > 1 }
+
 // LogIn logs in to the first machine that has a server of the cluster. ssh may ask on the terminal. UNAVAILABLE: none
 // has; the error names each machine, and wraps its error.
 func (g *Group) LogIn(ctx context.Context, show func(line string)) error {

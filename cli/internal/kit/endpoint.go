@@ -49,6 +49,7 @@ type Endpoint struct {
 	KeySource  string                  // source of the key, for messages
 	ReplaceKey func(text string) error // replaces the key at its source; nil: not possible
 	Roots      []*x509.Certificate     // authorities to verify the server; nil: this machine's
+	lostKey    string                  // the file of the local server's ADMIN key, if that is missing
 	note       string                  // explains why no key was found
 	others     []string                // HOST:PORT of the other servers of the one on this machine
 	machines   *failover.Group         // of a context that uses ssh; nil: there is only Tunnel
@@ -251,12 +252,16 @@ func (t *Endpoint) UseAdminKey(path string) error {
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
 		t.note = fmt.Sprintf("the file %s of the server on this machine does not exist", path)
+		t.lostKey = path
 		return nil
 	case err != nil:
 		return err
 	}
 	t.IsAdminKey, t.ReplaceKey = true, func(text string) error { return keyfile.Replace(path, []byte(text+"\n")) }
-	return t.useKey(string(text), path)
+	if err := t.useKey(string(text), path); err != nil {
+		return model.Errorf(model.CodeOf(err), "%w; %s", err, adviseNewAdminKey(path))
+	}
+	return nil
 }
 
 // useKey uses a key after checking its format, so that other texts are never sent.
@@ -339,9 +344,9 @@ func (cli *CLI) ExplainError(err error) error {
 		return cli.Endpoint.ExplainRefusal(err)
 	case model.CodeOf(err) == model.Unavailable && cli.Endpoint.Tunnel != nil:
 		message := strings.ReplaceAll(err.Error(), tunnelURL, cli.Endpoint.Tunnel.URL())
-		return &model.Error{Code: model.Unavailable, Err: err, Message: message}
+		return cli.adviseOnAbsentServer(&model.Error{Code: model.Unavailable, Err: err, Message: message})
 	case model.CodeOf(err) == model.Unavailable:
-		return cli.Endpoint.explainNoServer(err)
+		return cli.adviseOnAbsentServer(cli.Endpoint.explainNoServer(err))
 	}
 	return err
 }
@@ -355,8 +360,15 @@ func (cli *CLI) keyHasAppeared() bool {
 
 // ExplainRefusal adds the source of the key to an authentication error, or says how to give a key.
 func (t *Endpoint) ExplainRefusal(err error) error {
-	if t.Key != "" {
+	switch {
+	case t.IsAdminKey:
+		return model.Errorf(model.Unauthenticated, "%w (the key is from %s); %s",
+			err, t.KeySource, adviseNewAdminKey(t.KeySource))
+	case t.Key != "":
 		return model.Errorf(model.Unauthenticated, "%w (the key is from %s)", err, t.KeySource)
+	case t.lostKey != "":
+		return model.Errorf(model.Unauthenticated, "%s requires an access key, and none was found (%s); "+
+			"give another one with MUSTER_KEY or --key-file; %s", t.URL, t.note, adviseNewAdminKey(t.lostKey))
 	}
 	note := ""
 	if t.note != "" {

@@ -30,7 +30,7 @@ func isolateCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return cli.PrintResult(p, func(w io.Writer) { printProject(cli, w, p) })
+			return cli.PrintResult(p, func(w io.Writer) { printProject(c.Context(), cli, api, w, p) })
 		},
 	}
 	c.Flags().BoolVar(&remove, "remove", false, "turn the isolation off instead")

@@ -99,7 +99,7 @@ func verbCommand(cli *kit.CLI, verb, short string, call projectCall) *cobra.Comm
 				return err
 			}
 			return cli.PrintResult(p, func(w io.Writer) {
-				printProject(cli, w, withState(p))
+				printProject(c.Context(), cli, api, w, withState(p))
 				if all, err := api.Operations(c.Context(), p.Name); err == nil && len(all) > 0 {
 					_, _ = fmt.Fprintln(w)
 					printOperations(cli, w, all)
@@ -142,7 +142,7 @@ func allowCommand(cli *kit.CLI) *cobra.Command {
 			if !p.Closed && !p.Isolated {
 				cli.Notify("%s is open to every instance; the list applies after muster project close %[1]s", p.Name)
 			}
-			return cli.PrintResult(p, func(w io.Writer) { printProject(cli, w, p) })
+			return cli.PrintResult(p, func(w io.Writer) { printProject(c.Context(), cli, api, w, p) })
 		},
 	}
 	c.Flags().BoolVar(&remove, "remove", false, "remove the callers from the list instead")
@@ -203,9 +203,11 @@ func printAccess(w io.Writer, p *client.Project) {
 	}
 }
 
-func printProject(cli *kit.CLI, w io.Writer, p *client.Project) {
+func printProject(ctx context.Context, cli *kit.CLI, api *client.Client, w io.Writer, p *client.Project) {
 	if p.Applied != nil {
-		printApplied(cli, w, p)
+		shown := *p
+		shown.Applied = WithoutUndoneVersion(ctx, api, p.Name, p.Applied)
+		printApplied(cli, w, &shown)
 	}
 	printAccess(w, p)
 	_, _ = fmt.Fprintln(w)

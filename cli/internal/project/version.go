@@ -2,6 +2,7 @@ package project
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -118,6 +120,25 @@ func compareVersions(before, after []model.VersionApp) string {
 	return strings.Join(marked, " ")
 }
 
+// WithoutUndoneVersion returns the state from which advice is made. It lacks a former version that was rolled back.
+func WithoutUndoneVersion(
+	ctx context.Context, api *client.Client, name string, state *model.AppliedProject,
+) *model.AppliedProject {
+	if state == nil || state.FormerVersion == 0 || !hasFailed(state) {
+		return state
+	}
+	versions, _ := api.ProjectVersions(ctx, name) // the failure itself matters more
+	if phrase.WasUndone(versions, state.FormerVersion) {
+		state = new(*state)
+		state.FormerVersion = 0
+	}
+	return state
+}
+
+func hasFailed(state *model.AppliedProject) bool {
+	return state.Status == model.ProjectFailed || state.Verdict.Is(model.VersionBroken)
+}
+
 func describeApplied(name string, p *model.AppliedProject) string {
 	text := fmt.Sprintf("version %d of %s is %s: %s", p.Version, name, p.Status, p.StatusReason)
 	return strings.TrimSuffix(text, ": ")
@@ -146,8 +167,7 @@ func printApplied(cli *kit.CLI, w io.Writer, p *client.Project) {
 	if u := p.Applied.Undo; u != nil && u.EndedAt != nil {
 		printDetail("rollback with data", fmt.Sprintf("%s; %s", u.Status, u.StatusReason))
 	}
-	hasFailed := p.Applied.Status == model.ProjectFailed || p.Applied.Verdict.Is(model.VersionBroken)
-	if hasFailed && p.Applied.FormerVersion > 0 {
+	if hasFailed(p.Applied) && p.Applied.FormerVersion > 0 {
 		printDetail("do", output.RollbackAdvice(p.Name, p.Applied))
 	}
 	_, _ = fmt.Fprintln(w)

@@ -13,6 +13,11 @@ type StepError struct {
 	Next  string   // advice to the user; empty: none
 }
 
+// FoundNoMachine reports whether ssh could not connect at all.
+func (e *StepError) FoundNoMachine() bool {
+	return strings.Contains(strings.Join(e.Words, "\n"), "ssh: connect to host")
+}
+
 // Error returns the step with the last line and the advice.
 func (e *StepError) Error() string {
 	text := e.Step + ": "

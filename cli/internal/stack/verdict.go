@@ -39,6 +39,7 @@ func (u *up) awaitVerdict(ctx context.Context, deadline time.Time) error {
 		lines, replica := readLogEnd(ctx, u.api, id, plannedRelease(u.result.Plan, app))
 		printLogEnd(u.Std.Err, replica+" | ", u.project.HideSecrets(lines), shownLogLines)
 	}
+	state = project.WithoutUndoneVersion(ctx, u.api, name, state)
 	return &exit.WaitError{Text: fmt.Sprintf("version %d of %s is broken; %s", state.Version, name,
 		output.RollbackAdvice(name, u.withUsefulUndo(state)))}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/app"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/project"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
@@ -111,7 +112,7 @@ func (v *timelineView) awaitRollout(ctx context.Context) (err error) {
 	if !v.hasSucceeded(v.state) {
 		v.printFailure(ctx, v.state)
 	}
-	if err := v.judge(v.state); err != nil {
+	if err := v.judge(project.WithoutUndoneVersion(ctx, v.api, r.Project, v.state)); err != nil {
 		return errors.Join(err, v.checkFills(ctx), v.printResult())
 	}
 	return nil

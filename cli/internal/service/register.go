@@ -93,7 +93,7 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 func printWarnings(ctx context.Context, cli *kit.CLI, api *client.Client, s *client.Service) {
 	if len(s.RegisterWhenStable) > 0 || len(s.Checks) > 0 {
 		warnings, _ := api.ServiceWarnings(ctx, s.ID) // the change has succeeded in any case
-		volume.PrintWarnings(cli, warnings)
+		volume.PrintWarnings(cli, slices.DeleteFunc(warnings, isAboutUse))
 	}
 	if s.InstanceID != "" {
 		volume.PrintInstanceWarnings(ctx, cli, api, s.InstanceID)

@@ -35,6 +35,7 @@ func planSystemImage(r *machine.Record, img image.Image) {
 
 func planContainerImage(r *machine.Record, img image.Image) {
 	c := &img.OCI.Config
+	r.ImageVolumes = c.Volumes
 	r.Lower, r.Command = img.Lower, c.Run(r.Spec.Entrypoint, r.Spec.Command)
 	if r.Boot = img.Boot && model.IsSystemd(r.Command); r.Boot {
 		r.Command = r.Command[1:]

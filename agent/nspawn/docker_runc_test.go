@@ -76,13 +76,12 @@ func dockerBundle(t *testing.T) *bundle {
 	return b
 }
 
-// runWithRunc runs the bundle with these layers and Docker's seccomp profile, and returns its output.
-func (b *bundle) runWithRunc(t *testing.T, name, address string, layers ...[]byte) string {
+// unpack writes the bundle with these layers and Docker's seccomp profile, and returns its directory.
+func (b *bundle) unpack(t *testing.T, layers ...[]byte) string {
 	dir := t.TempDir()
-	root := filepath.Join(dir, "rootfs")
-	noError(t, os.MkdirAll(root+"/etc", 0o755))
+	noError(t, os.Mkdir(dir+"/rootfs", 0o755))
 	for _, layer := range layers {
-		_, err := archive.UnpackLayer(t.Context(), root, bytes.NewReader(layer), archive.Limits{})
+		_, err := archive.UnpackLayer(t.Context(), dir+"/rootfs", bytes.NewReader(layer), archive.Limits{})
 		noError(t, err)
 	}
 	var err error
@@ -91,8 +90,16 @@ func (b *bundle) runWithRunc(t *testing.T, name, address string, layers ...[]byt
 	noError(t, err)
 	config, err := json.Marshal(b.Spec)
 	noError(t, err)
+	noError(t, os.WriteFile(dir+"/config.json", config, 0o644))
+	return dir
+}
+
+// runWithRunc runs the bundle with these layers and the files that Docker adds, and returns its output.
+func (b *bundle) runWithRunc(t *testing.T, name, address string, layers ...[]byte) string {
+	dir := b.unpack(t, layers...)
+	root := filepath.Join(dir, "rootfs")
+	noError(t, os.MkdirAll(root+"/etc", 0o755))
 	for path, text := range map[string]string{
-		"../config.json":  string(config),
 		".dockerenv":      "",
 		"etc/hostname":    b.Hostname + "\n",
 		"etc/hosts":       b.hosts + address + " " + b.Hostname + "\n",
@@ -101,17 +108,23 @@ func (b *bundle) runWithRunc(t *testing.T, name, address string, layers ...[]byt
 		noError(t, os.WriteFile(filepath.Join(root, path), []byte(text), 0o644))
 	}
 	noError(t, os.Symlink("/proc/mounts", root+"/etc/mtab"))
+	out, err := b.tryWithRunc(t, name, dir)
+	if err != nil {
+		t.Fatalf("runc: %v: %s", err, out)
+	}
+	return out
+}
+
+// tryWithRunc runs an unpacked bundle.
+func (b *bundle) tryWithRunc(t *testing.T, name, dir string) (string, error) {
 	line := "runc --root state run " + name
 	if b.Process.Terminal {
 		line = "script -qec '" + line + "' /dev/null"
 	}
 	cmd := exec.CommandContext(t.Context(), "unshare", "--net", "sh", "-c", line)
 	cmd.Dir = dir
-	_, err = cmd.StdinPipe() // script would pass on the end of its input
+	_, err := cmd.StdinPipe() // script would pass on the end of its input
 	noError(t, err)
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("runc: %v: %s", err, out)
-	}
-	return string(out)
+	return string(out), err
 }

@@ -17,7 +17,19 @@ import (
 // Problems implements driver.Health.
 func (d *Driver) Problems(ctx context.Context) []model.NodeConditionInput {
 	return slices.Concat(d.diskProblems(), d.mountProblems(), d.memoryProblems(ctx), unitProblems(), d.net.Problems(),
-		d.slowBoots(ctx), d.processProblems())
+		d.slowBoots(ctx), d.processProblems(), d.startProblems())
+}
+
+// startProblems returns what supervisors have found before the start of the machines that run.
+func (d *Driver) startProblems() (found []model.NodeConditionInput) {
+	for m := range d.runningRecords() {
+		if steady, known := d.steady.Load(m.Name); known {
+			found = append(found, steady.(*steadyMachine).progress.Problems...)
+		} else if p, err := m.Progress(); err == nil {
+			found = append(found, p.Problems...)
+		}
+	}
+	return found
 }
 
 const (

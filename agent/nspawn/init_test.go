@@ -39,15 +39,3 @@ func TestInit_CannotBeReplaced(t *testing.T) {
 		})
 	}
 }
-
-func TestInit_RefusesALinkAtProc(t *testing.T) {
-	h := newHost(t)
-	d := h.open()
-	defer remove(t, d)
-	spec := h.containerSpec(t, "a", ocitest.Layer(t, ocitest.Dir("data/proc"), ocitest.Symlink("proc", "data/proc")))
-	m, err := d.Launch(t.Context(), spec)
-	noError(t, err)
-	if m.State != driver.Exited || !strings.Contains(m.Reason, "remove the link") {
-		t.Errorf("state = %s, reason = %q; want a failed launch that names the link", m.State, m.Reason)
-	}
-}

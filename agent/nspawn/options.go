@@ -68,6 +68,7 @@ type Driver struct {
 
 	mu       sync.Mutex             // held while machines, disks or volumes are added or removed
 	swept    bool                   // leftovers of crashes were removed
+	recorded bool                   // the mounts of an older agent were recorded
 	children map[string]*os.Process // supervisors that are child processes, to be reaped
 }
 

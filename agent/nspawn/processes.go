@@ -75,7 +75,7 @@ func (d *Driver) planService(
 	if err != nil {
 		return machine.ServiceRecord{}, machine.Order{}, err
 	}
-	volumes, err := d.volumeGrants(r, spec.ProcessRef)
+	volumes, err := d.volumeGrants(r, p, spec.ProcessRef)
 	if err != nil {
 		return machine.ServiceRecord{}, machine.Order{}, err
 	}

@@ -1,12 +1,14 @@
 package nspawn
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
 )
 
 const (
@@ -42,6 +44,9 @@ func (d *Driver) sweep() error {
 }
 
 func (d *Driver) sweepLocked() error {
+	if !d.recorded {
+		d.recorded = d.recordOlderMounts() == nil // machines have to stop and start on a full disk too
+	}
 	if d.swept {
 		return nil
 	}
@@ -61,6 +66,23 @@ func (d *Driver) sweepLocked() error {
 	}
 	d.swept = true
 	return nil
+}
+
+// recordOlderMounts notes what an older agent has left, before this one changes any of it.
+func (d *Driver) recordOlderMounts() error {
+	names, err := d.names()
+	if err != nil {
+		return err
+	}
+	volumes, err := d.Volumes(context.Background())
+	if err != nil {
+		return err
+	}
+	var machines []machine.Machine
+	for _, name := range names {
+		machines = append(machines, d.machine(name))
+	}
+	return mounts.RecordOlder(d.opts.StateDir, machines, volumes)
 }
 
 // sweepLocks deletes lock files that belong to no machine.

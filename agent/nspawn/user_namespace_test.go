@@ -35,6 +35,7 @@ func TestUserNamespace_SameTests(t *testing.T) {
 	t.Setenv(userNamespaceVariable, "1")
 	t.Run("conformance", TestDriver_Conforms)
 	t.Run("runc", TestDocker_ShowsTheSame)
+	t.Run("links", TestLinks_StayInTheRoot)
 	t.Run("boot", TestPayload_BootsSystemd)
 	t.Run("system image", TestPayload_OfASystemImage)
 	t.Run("broken image", TestPayload_BrokenImage)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/model"
 )
@@ -53,6 +54,7 @@ func (d *Driver) RemoveVolume(ctx context.Context, name string) error {
 		return err
 	}
 	_ = os.Remove(d.seedMarkOf(name)) // a leftover mark matches no later volume
+	mounts.ForgetVolume(d.opts.StateDir, name)
 
 	return deleteTree(ctx, trash) // without d.mu, because a large volume takes long
 }

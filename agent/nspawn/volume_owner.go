@@ -3,7 +3,9 @@ package nspawn
 import (
 	"context"
 	"io"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
@@ -11,7 +13,9 @@ import (
 )
 
 // volumeGrants returns the grants for a process that starts in a machine.
-func (d *Driver) volumeGrants(r machine.Record, ref driver.ProcessRef) ([]machine.VolumeGrant, error) {
+func (d *Driver) volumeGrants(
+	r machine.Record, p machine.Progress, ref driver.ProcessRef,
+) ([]machine.VolumeGrant, error) {
 	writable := func(v model.VolumeMount) bool { return v.Name != "" && !v.ReadOnly && v.Tmpfs == "" }
 	if !slices.ContainsFunc(r.Spec.Volumes, writable) || len(r.Binds) != len(r.Spec.Volumes) {
 		return nil, nil
@@ -43,7 +47,7 @@ func (d *Driver) volumeGrants(r machine.Record, ref driver.ProcessRef) ([]machin
 			return m.Spec.Machine != ref.Machine && m.State != driver.Exited &&
 				slices.ContainsFunc(m.Spec.Volumes, same)
 		})
-		points := slices.Concat(mounts, subpathsIn(v, r.Spec.Volumes))
+		points := slices.Concat(mounts, subpathsIn(v, r.Spec.Volumes), linkedMountsIn(v, p.MountTargets))
 		grants = append(grants, machine.VolumeGrant{
 			Bind:   r.Binds[n],
 			Image:  machine.Rootfs(r.Root),
@@ -53,6 +57,17 @@ func (d *Driver) volumeGrants(r machine.Record, ref driver.ProcessRef) ([]machin
 		})
 	}
 	return grants, nil
+}
+
+// linkedMountsIn returns the paths at which a mount shows the mount points that links have led into it.
+func linkedMountsIn(outer model.VolumeMount, targets map[string]string) (paths []string) {
+	top, isMounted := targets[outer.Path]
+	for _, target := range targets {
+		if below, found := strings.CutPrefix(target, top+"/"); found && isMounted {
+			paths = append(paths, path.Join(outer.Path, below))
+		}
+	}
+	return paths
 }
 
 // GrantVolumes implements driver.VolumeGrants.

@@ -73,6 +73,8 @@ type Record struct {
 	Dropped model.CapabilitySet `json:"dropped,omitempty"` // from the default of systemd-nspawn
 	Devices []Device            `json:"devices,omitempty"`
 	Gated   bool                `json:"gated,omitempty"` // the agent sends NetworkIsUp; earlier ones do not
+	// ImageVolumes has the paths that its image declares as VOLUME.
+	ImageVolumes []string `json:"imageVolumes,omitempty"`
 	// Standalone reports that its disk has StandaloneFile.
 	Standalone bool `json:"standalone,omitempty"`
 	// AllAddressFamilies turns off the filter of sockets that systemd-nspawn has since version 261.
@@ -89,6 +91,10 @@ type Progress struct {
 	Started    time.Time `json:"started"`
 
 	Capabilities model.CapabilitySet `json:"capabilities,omitempty"`
+	// MountTargets has the path without links of each mount, by its requested path; nil: they are the same.
+	MountTargets map[string]string `json:"mountTargets,omitempty"`
+	// Problems lists what the supervisor has found in the root and the mounts, before the start.
+	Problems []model.NodeConditionInput `json:"problems,omitempty"`
 }
 
 // Ending describes how the payload ended.

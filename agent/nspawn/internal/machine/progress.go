@@ -3,6 +3,7 @@ package machine
 import (
 	"fmt"
 	"os"
+	"reflect"
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/internal/shim"
@@ -14,7 +15,7 @@ const ProgressFile = "state.json"
 // Progress returns what runs of a machine.
 func (m Machine) Progress() (p Progress, err error) {
 	err = m.Read(ProgressFile, &p)
-	if err == nil && p == (Progress{}) {
+	if err == nil && reflect.ValueOf(p).IsZero() {
 		err = fmt.Errorf("%s describes no process", m.Path(ProgressFile))
 	}
 	return p, err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/firstboot"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/internal/sys/thread"
 )
@@ -21,7 +22,8 @@ import (
 const keysReplacedFile = "keys-replaced"
 
 // replaceCopiedKeys replaces the ssh keys in the volumes that come from another instance.
-func replaceCopiedKeys(root machine.Rootfs, r machine.Record) error {
+func replaceCopiedKeys(m machine.Machine, r machine.Record) error {
+	root := machine.Rootfs(m.Path("root"))
 	isClone := len(firstboot.KeysOfClone(root, r.Spec)) > 0
 	copied := copiedVolumes(r, isClone)
 	if len(copied) == 0 {
@@ -31,7 +33,11 @@ func replaceCopiedKeys(root machine.Rootfs, r machine.Record) error {
 	if done, _ := os.ReadFile(mark); string(done) == r.Spec.Machine && !isClone {
 		return nil
 	}
-	if err := thread.Run(func() error { return replaceKeysInVolumes(root, r, copied) }); err != nil {
+	plan, err := mounts.Resolve(m, r, stagedAt)
+	if err != nil {
+		return err
+	}
+	if err := thread.Run(func() error { return replaceKeysInVolumes(root, r, plan, copied) }); err != nil {
 		return err
 	}
 	return replace.File(mark, []byte(r.Spec.Machine))
@@ -59,7 +65,7 @@ func copiedVolumes(r machine.Record, isClone bool) []string {
 
 // replaceKeysInVolumes finds the ssh keys as sshd will: with all volumes mounted. It changes only those in the copied
 // ones, wherever a link leads. The mounts are in a new namespace, so the calling thread has to end afterwards.
-func replaceKeysInVolumes(root machine.Rootfs, r machine.Record, copied []string) error {
+func replaceKeysInVolumes(root machine.Rootfs, r machine.Record, plan *mounts.Plan, copied []string) error {
 	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
 		return err
 	}
@@ -72,9 +78,12 @@ func replaceKeysInVolumes(root machine.Rootfs, r machine.Record, copied []string
 	}
 	keys := r.Spec.FirstBoot.SSHKeys
 	isCopied := map[uint64]bool{id: slices.Contains(copied, r.Spec.Root.Volume)}
-	for _, n := range namedVolumes(r) {
-		name, at := r.Spec.Volumes[n].Name, r.Binds[n].At
-		if err := mountInRoot(root, stagedAt(n), at); err != nil {
+	for _, mount := range plan.Mounts() {
+		name, at := mount.Volume, mount.Target
+		if name == "" {
+			continue
+		}
+		if err := mountInRoot(root, mount.Source, at); err != nil {
 			return fmt.Errorf("mount the volume %s to replace ssh keys: %w", name, err)
 		}
 		if !slices.Contains(copied, name) || !root.Has(at) {
@@ -84,7 +93,7 @@ func replaceKeysInVolumes(root machine.Rootfs, r machine.Record, copied []string
 			return err
 		}
 		isCopied[id] = true
-		if err := firstboot.SetKeysAsideIn(machine.Rootfs(stagedAt(n)), keys); err != nil {
+		if err := firstboot.SetKeysAsideIn(machine.Rootfs(mount.Source), keys); err != nil {
 			return fmt.Errorf("replace the ssh keys in the volume %s: %w", name, err)
 		}
 	}
@@ -92,17 +101,6 @@ func replaceKeysInVolumes(root machine.Rootfs, r machine.Record, copied []string
 		id, err := mountIDOf(root, dir)
 		return isCopied[id], err
 	})
-}
-
-// namedVolumes returns the indexes of the mounts that are not bind mounts, outer mount points first.
-func namedVolumes(r machine.Record) (indexes []int) {
-	for n, v := range r.Spec.Volumes {
-		if v.Name != "" {
-			indexes = append(indexes, n)
-		}
-	}
-	slices.SortFunc(indexes, func(a, b int) int { return strings.Compare(r.Binds[a].At, r.Binds[b].At) })
-	return indexes
 }
 
 // mountIDOf identifies the mount that has a path of a machine, or in which that would be created.

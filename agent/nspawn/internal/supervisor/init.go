@@ -163,7 +163,7 @@ func (s *supervisor) applyContainerSettings(leader machine.Process) error {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "the instance lacks a default of containers:", err)
 	}
-	return applySettings(s.record, leader)
+	return errors.Join(applySettings(s.record, s.mounts, leader), s.mounts.ReleaseTmpfs())
 }
 
 // fillRun copies /run of the image into the file system that systemd-nspawn has mounted over it. Images rely on their

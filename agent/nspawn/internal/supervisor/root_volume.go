@@ -31,11 +31,12 @@ func mountRootVolume(mapping *userns.Mapping, r machine.Record, target string) e
 	return nil
 }
 
-func completeRootVolume(root machine.Rootfs, r machine.Record) error {
+func completeRootVolume(m machine.Machine, r machine.Record) error {
+	root := machine.Rootfs(m.Path("root"))
 	if err := applyFirstBoot(root, r); err != nil {
 		return err
 	}
-	if err := replaceCopiedKeys(root, r); err != nil {
+	if err := replaceCopiedKeys(m, r); err != nil {
 		return err
 	}
 	return firstboot.TakeOver(root, r)

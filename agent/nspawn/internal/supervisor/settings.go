@@ -10,66 +10,49 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/userns"
 	"github.com/muster-cloud/muster/internal/sys/thread"
 	"github.com/muster-cloud/muster/model"
 )
 
-// tmpfsArguments returns the arguments of systemd-nspawn for file systems in memory.
-func tmpfsArguments(r machine.Record, root machine.Rootfs) (args []string) {
-	// No kill frees shared memory, so by default a full one leaves room for process 1.
-	halfKB := r.Spec.MemoryMB * 512
-	shm := fmt.Sprintf("--tmpfs=/dev/shm:nosuid,mode=1777,size=%dk",
-		cmp.Or(machine.OrZero(r.Spec.Runtime.ShmSizeMB)<<10, halfKB))
-	for _, entry := range r.Spec.Runtime.Tmpfs {
-		at, options, _ := model.ParseTmpfs(entry) // validated
-		defaults := []string{"noexec", "nosuid", fmt.Sprintf("mode=%o,size=%dk", root.ModeOf(at, 0o1777), halfKB)}
-		arg := "--tmpfs=" + strings.ReplaceAll(at, `\`, `\\`) + ":" + strings.Join(append(defaults, options...), ",")
-		switch {
-		case at == "/dev/shm":
-			shm = strings.Join(append([]string{shm}, options...), ",")
-		case at != "/run" && !isRun(root, at): // see adjustRun
-			args = append(args, arg)
-		}
-	}
-	return append(args, shm)
+// shmArgument returns the argument of systemd-nspawn for shared memory.
+func shmArgument(r machine.Record, options []string) string {
+	sizeKB := cmp.Or(machine.OrZero(r.Spec.Runtime.ShmSizeMB)<<10, mounts.DefaultTmpfsKB(r))
+	defaults := fmt.Sprintf("--tmpfs=%s:nosuid,mode=1777,size=%dk", mounts.ShmDir, sizeKB)
+	return strings.Join(append([]string{defaults}, options...), ",")
 }
 
 // adjustRun applies size, owner and mode of a tmpfs at /run, which is one already. The thread has to be in the machine.
-func adjustRun(r machine.Record) (err error) {
-	for _, entry := range r.Spec.Runtime.Tmpfs {
-		at, options, _ := model.ParseTmpfs(entry) // validated
-		if !isRun("/", at) {
-			continue
-		}
-		for _, option := range options {
-			var n int
-			has := func(format string) bool { _, err := fmt.Sscanf(option, format, &n); return err == nil }
-			switch {
-			case has("uid=%d"):
-				err = errors.Join(err, os.Chown("/run", r.Shift().OnNode(n), -1))
-			case has("gid=%d"):
-				err = errors.Join(err, os.Chown("/run", -1, r.Shift().OnNode(n)))
-			case has("mode=%o"):
-				err = errors.Join(err, unix.Chmod("/run", uint32(n)))
-			case has("size=%d"), has("nr_inodes=%d"):
-				err = errors.Join(err, unix.Mount("", "/run", "", unix.MS_REMOUNT|unix.MS_NOSUID|unix.MS_NODEV, option))
-			}
+func adjustRun(shift userns.Shift, options []string) (err error) {
+	for _, option := range options {
+		var n int
+		has := func(format string) bool { _, err := fmt.Sscanf(option, format, &n); return err == nil }
+		switch {
+		case has("uid=%d"):
+			err = os.Chown("/run", shift.OnNode(n), -1)
+		case has("gid=%d"):
+			err = os.Chown("/run", -1, shift.OnNode(n))
+		case has("mode=%o"):
+			err = unix.Chmod("/run", uint32(n))
+		case has("size=%d"), has("nr_inodes=%d"):
+			err = unix.Mount("", "/run", "", unix.MS_REMOUNT|unix.MS_NOSUID|unix.MS_NODEV, option)
 		}
 		if err != nil {
-			return fmt.Errorf("apply the options of the tmpfs %s: %w", entry, err)
+			return fmt.Errorf("apply the option %s of the tmpfs /run: %w", option, err)
 		}
 	}
 	return nil
 }
 
 // applySettings completes a machine whose muster-init runs, before anything of the image does.
-func applySettings(r machine.Record, leader machine.Process) error {
+func applySettings(r machine.Record, plan *mounts.Plan, leader machine.Process) error {
 	if err := setSysctls(leader, r.Shift(), r.Spec.Runtime.Sysctls...); err != nil {
 		return err
 	}
 	return insidePrivileged(leader, func() error {
-		err := errors.Join(maskPaths(), createDevices(r.Devices), adjustRun(r), chownTmpfs(r))
+		err := errors.Join(maskPaths(), createDevices(r.Devices),
+			adjustRun(r.Shift(), plan.RunOptions), chownShm(r.Shift(), plan.ShmOptions))
 		if err != nil || !machine.OrZero(r.Spec.Runtime.ReadOnly) {
 			return err
 		}

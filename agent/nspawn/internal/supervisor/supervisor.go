@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
 	"github.com/muster-cloud/muster/internal/sys/thread"
 	"github.com/muster-cloud/muster/model"
 )
@@ -33,6 +34,7 @@ type supervisor struct {
 	lock     shim.FD
 	notices  shim.FD  // socket for messages of systemd-nspawn
 	ready    *os.File // socket to the launching agent
+	mounts   *mounts.Plan
 
 	entrypoint *machine.InitChild // nil: muster-init has started none for this supervisor
 	connected  bool               // the agent has sent NetworkIsUp
@@ -133,6 +135,9 @@ func (s *supervisor) run() (err error) {
 	if err := s.record.Shift().RunAsRoot(s.writeRootFiles); err != nil {
 		return err
 	}
+	if err := s.attachMounts(); err != nil {
+		return err
+	}
 	s.markRoutineBoot()
 	s.ReportStep(failpoint.SuperviseMounted)
 	if s.notices, err = listenForNotices(); err != nil {
@@ -159,7 +164,10 @@ func (s *supervisor) run() (err error) {
 
 func (s *supervisor) writeRootFiles() error {
 	root := machine.Rootfs(s.Path("root"))
-	if err := completeRoot(root, s.record); err != nil {
+	if err := s.secureRoot(root); err != nil {
+		return err
+	}
+	if err := completeRoot(s.Machine, s.record); err != nil {
 		return err
 	}
 	setName := setHostname
@@ -212,7 +220,7 @@ func (s *supervisor) start() error {
 	}
 	defer console.Close()
 	initPath := newInitPath(s.record)
-	s.cmd = exec.Command("systemd-nspawn", nspawnArguments(s.record, s.Path("root"), initPath)...)
+	s.cmd = exec.Command("systemd-nspawn", nspawnArguments(s.record, s.mounts, s.Path("root"), initPath)...)
 	s.cmd.Env = nspawnEnvironment(s.record)
 	s.cmd.Stdout, s.cmd.Stderr = console, console
 	if s.record.Boot {

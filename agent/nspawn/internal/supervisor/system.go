@@ -22,15 +22,12 @@ func completeSystem(r machine.Record, leader machine.Process) error {
 	err := insidePrivileged(leader, func() error {
 		// No kill frees these, so together they leave a quarter of the memory.
 		shmMB, runMB := r.Spec.MemoryMB/2, max(r.Spec.MemoryMB/4, minRunMB)
-		return errors.Join(limitTmpfs(r, "/dev/shm", shmMB), limitTmpfs(r, "/run", runMB))
+		return errors.Join(limitTmpfs("/dev/shm", shmMB), limitTmpfs("/run", runMB))
 	})
 	if err != nil {
 		return err
 	}
 	root := machine.Rootfs(fmt.Sprintf("/proc/%d/root", leader.PID))
-	if hasVolumeAt(r, root, "/run") {
-		return nil
-	}
 	return r.Shift().RunAsRoot(func() (err error) {
 		for dir, text := range systemdDropIns(r) {
 			dir = path.Join("/run/systemd", dir)
@@ -40,20 +37,8 @@ func completeSystem(r machine.Record, leader machine.Process) error {
 	})
 }
 
-func hasVolumeAt(r machine.Record, root machine.Rootfs, at string) bool {
-	for _, b := range r.AllBinds() {
-		if isSameFile(root, b.At, at) {
-			return true
-		}
-	}
-	return false
-}
-
-// limitTmpfs resizes a mount of systemd-nspawn. If a volume covers that, it is the node's file system, and stays as it is.
-func limitTmpfs(r machine.Record, at string, sizeMB int) error {
-	if hasVolumeAt(r, "/", at) {
-		return nil
-	}
+// limitTmpfs resizes a mount of systemd-nspawn.
+func limitTmpfs(at string, sizeMB int) error {
 	err := unix.Mount("", at, "", unix.MS_REMOUNT|unix.MS_NOSUID|unix.MS_NODEV, fmt.Sprintf("size=%dm", sizeMB))
 	if err != nil {
 		return fmt.Errorf("limit the size of its %s: %w", at, err)

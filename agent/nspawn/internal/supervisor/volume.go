@@ -5,11 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
 )
 
 // stagedAt returns where the supervisor mounts a machine's n-th bind, for systemd-nspawn to mount it from there.
@@ -56,15 +56,12 @@ func stageBind(b machine.Bind, target string) error {
 	return unix.Mount("", target, "", unix.MS_PRIVATE, "")
 }
 
-// bindArguments returns the arguments that make systemd-nspawn mount the staged binds.
-func bindArguments(r machine.Record) []string {
-	var args []string
-	for n, b := range r.AllBinds() {
-		flag := "--bind="
-		if b.ReadOnly {
-			flag = "--bind-ro="
-		}
-		args = append(args, flag+stagedAt(n)+":"+strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(b.At))
+// attachMounts prepares the staged binds for systemd-nspawn. Nothing may change the root's links afterwards.
+func (s *supervisor) attachMounts() (err error) {
+	if s.mounts, err = mounts.Resolve(s.Machine, s.record, stagedAt); err != nil {
+		return err
 	}
-	return args
+	s.progress.MountTargets = s.mounts.Targets()
+	s.progress.Problems = append(s.progress.Problems, s.mounts.Problems...)
+	return s.mounts.Attach()
 }

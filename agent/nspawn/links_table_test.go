@@ -108,10 +108,10 @@ func mountRows(outside string) map[string]linkRow {
 		for name, form := range linkForms("/app", outside) {
 			row := linkRow{entries: form.entriesAt("/app"), mounts: []linkMount{m}}
 			row.script, row.want = lookAt(m, form.end+"/new/m")
-			rows[kind+" behind a "+name+" link"] = row
+			rows[kind+" behind a link, "+name] = row
 
 			row.mounts = []linkMount{{"volume", form.end}, m} // its path is later in the alphabet
-			rows[kind+" in a volume behind a "+name+" link"] = row
+			rows[kind+" in a volume behind a link, "+name] = row
 		}
 		inRun := linkMount{kind, "/var/run/app/m"}
 		row := linkRow{entries: []ocitest.Entry{ocitest.Dir("run"), ocitest.Symlink("var/run", "/run")}}
@@ -167,8 +167,8 @@ func forLinkRows(t *testing.T, outside string, run func(t *testing.T, row linkRo
 	rows := otherLinkRows()
 	sample := append(slices.Collect(maps.Keys(rows)),
 		"absolute link at /run", "relative link at /run", "climbing link at /dev", "absolute link at /etc",
-		"volume in a volume behind a absolute link", "secret in a volume behind a relative link",
-		"tmpfs in a volume behind a dangling link", "bind behind a climbing link", "volume at a link to /run/host")
+		"volume in a volume behind a link, absolute", "secret in a volume behind a link, relative",
+		"tmpfs in a volume behind a link, dangling", "bind behind a link, climbing", "volume at a link to /run/host")
 	maps.Copy(rows, reservedPathRows(outside))
 	maps.Copy(rows, mountRows(outside))
 	for _, name := range load.Size(sample, slices.Sorted(maps.Keys(rows))) {

@@ -211,6 +211,13 @@ const (
 	DiskFull = "DISK_FULL"
 	// MountFull: another file system to which an instance writes is full. Object is the instance.
 	MountFull = "MOUNT_FULL"
+	// MountHidden: a mount of an instance is left out, because it would cover files that the app wrote, or another
+	// mount has its target. Object is the instance.
+	MountHidden = "MOUNT_HIDDEN"
+	// DataNotKept: a symbolic link leads a VOLUME of an instance's image out of all volumes. Object is the instance.
+	DataNotKept = "DATA_NOT_KEPT"
+	// LinkRenamed: a rescue has replaced a symbolic link of a persistent root by a directory (notice).
+	LinkRenamed = "LINK_RENAMED"
 	// DiskReadOnly: the disk of the node is read-only (critical). The node gets no new instances.
 	DiskReadOnly = "DISK_READ_ONLY"
 	// OutOfMemory: the kernel killed a process in an instance or service, which continues to run.

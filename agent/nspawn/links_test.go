@@ -122,7 +122,7 @@ func TestLinks_OfAPersistentRootNeedARescue(t *testing.T) {
 	spec.Rescue = true
 	run(t, d, spec)
 	const said = "the symbolic link /run was renamed to /run.link"
-	wantProblem(t, d, "LINK_RENAMED", said)
+	wantProblem(t, d, model.LinkRenamed, said)
 	if log := h.console(spec.Machine); !strings.Contains(log, said) {
 		t.Errorf("log = %q, want %q", log, said)
 	}
@@ -131,7 +131,7 @@ func TestLinks_OfAPersistentRootNeedARescue(t *testing.T) {
 	spec.Rescue = false
 	run(t, d, spec)
 	wantOutputs(t, d, spec.Machine, "0", map[string]string{"stat -c %F /run /run.link": "directory symbolic link"})
-	wantProblem(t, d, "LINK_RENAMED", "")
+	wantProblem(t, d, model.LinkRenamed, "")
 	wantUntouched(t, h.shared()+"/outside")
 	remove(t, d)
 }
@@ -145,12 +145,12 @@ func TestLinks_HiddenMountWaitsForItsFiles(t *testing.T) {
 	const rename = "mv /var/www/uploads /var/www/uploads.old"
 	for _, script := range []string{"cat /app/uploads/photo", "cat /app/uploads/photo; " + rename} {
 		run(t, d, spec)
-		wantProblem(t, d, "MOUNT_HIDDEN", "muster exec i-1 -- "+rename)
+		wantProblem(t, d, model.MountHidden, "muster exec i-1 -- "+rename)
 		wantOutputs(t, d, spec.Machine, "0", map[string]string{script: "old"})
 		remove(t, d)
 	}
 	run(t, d, spec)
-	wantProblem(t, d, "MOUNT_HIDDEN", "")
+	wantProblem(t, d, model.MountHidden, "")
 	within(t, d, spec.Machine, "cp /app/uploads.old/photo /app/uploads")
 	if got := h.shell(t, "volumes", "cat uploads/photo"); got != "old\n" {
 		t.Errorf("the volume has %q", got)

@@ -147,8 +147,8 @@ func (p *Plan) leaveOutHidden(dir marks) error {
 			}
 		}
 		rename := phrase.Words([]string{"mv", m.Target, m.Target + ".old"})
-		p.report(codeMountHidden, fmt.Sprintf("%s is not mounted at %s: an earlier version of muster hid it, so the "+
-			"app wrote to %s, and the mount would cover those files. To move them, run "+
+		p.report(model.MountHidden, fmt.Sprintf("%s is not mounted at %s: an earlier version of muster hid it, "+
+			"so the app wrote to %s, and the mount would cover those files. To move them, run "+
 			"muster exec %s -- %s, restart the app, and copy what you need back to %[2]s",
 			m, m.Path, m.holder, p.record.Spec.Instance, rename))
 		p.tree.remove(m)

@@ -144,7 +144,7 @@ func (p *Plan) reportCovered(m, cover *Mount) {
 	if isSame || isEmpty && cover.keepsWrites() {
 		return
 	}
-	p.report(codeMountHidden, fmt.Sprintf("%s at %s is hidden by %s at %s, because both paths lead to %s; "+
+	p.report(model.MountHidden, fmt.Sprintf("%s at %s is hidden by %s at %s, because both paths lead to %s; "+
 		"leave one of them out", m, m.Path, cover, cover.Path, printable(m.Target)))
 }
 
@@ -173,7 +173,7 @@ func (p *Plan) checkDeclaredVolumes() {
 			continue
 		}
 		if w, err := p.tree.resolve(declared, nil); err == nil && w.visible == p.tree.root {
-			p.report(codeDataNotKept, fmt.Sprintf("the image's VOLUME %s leads to %s, which is in no volume, so a "+
+			p.report(model.DataNotKept, fmt.Sprintf("the image's VOLUME %s leads to %s, which is in no volume, so a "+
 				"new instance starts without its files; save them with muster cp, and mount a volume at %[2]s",
 				declared, printable(w.path)))
 		}

@@ -23,7 +23,7 @@ func (s *supervisor) secureRoot(root machine.Rootfs) error {
 	id := s.record.Spec.Instance
 	message := "in the rescue of instance " + id + ", " + strings.Join(renamed, "; ")
 	s.progress.Problems = append(s.progress.Problems,
-		model.NodeConditionInput{Code: mounts.CodeLinkRenamed, Object: id, Message: message, Notice: true})
+		model.NodeConditionInput{Code: model.LinkRenamed, Object: id, Message: message, Notice: true})
 	if log, err := s.Files().OpenLog(); err == nil {
 		_, _ = fmt.Fprintln(log, "muster:", message) // a machine must start with a full disk too
 		_ = log.Close()

@@ -92,7 +92,7 @@ func (e Explainer) serviceReason(s *model.Service) string {
 	if i := e.View.AnyInstance(s.InstanceID); i != nil && e.liveNode(i) != nil {
 		for _, c := range e.liveNode(i).Conditions {
 			isOwn := c.Object == string(s.ID) && !c.Notice
-			if isOwn || isExhaustion(c, i.ID) {
+			if isOwn || isShortage(c, i.ID) {
 				return c.Message
 			}
 		}

@@ -224,12 +224,13 @@ func (e Explainer) keepsCrashing(s *model.Service) bool { return state.IsInCrash
 // lacksResources is true only for replicas, whose app stands for their instances.
 func lacksResources(s *model.Service, n *model.Node) bool {
 	return s.Replica != nil && n != nil &&
-		slices.ContainsFunc(n.Conditions, func(c model.NodeCondition) bool { return isExhaustion(c, s.InstanceID) })
+		slices.ContainsFunc(n.Conditions, func(c model.NodeCondition) bool { return isShortage(c, s.InstanceID) })
 }
 
-// isExhaustion reports whether a condition says that an instance has no disk space or no processes left.
-func isExhaustion(c model.NodeCondition, id model.InstanceID) bool {
-	return c.Object == string(id) && (c.Code == model.MountFull || c.Code == model.OutOfProcesses)
+// isShortage reports whether a condition says that an instance lacks disk space, processes or a mount.
+func isShortage(c model.NodeCondition, id model.InstanceID) bool {
+	codes := []string{model.MountFull, model.OutOfProcesses, model.MountHidden, model.DataNotKept}
+	return c.Object == string(id) && slices.Contains(codes, c.Code)
 }
 
 // AppVerdict judges an app with its replicas and its hosts.

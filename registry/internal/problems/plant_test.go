@@ -253,8 +253,9 @@ func nodePlants() map[string]faultSwitch {
 	reported(`CANNOT_LAUNCH NETWORK_NOT_REPAIRED PATH_MISSING PATH_NOT_ENCRYPTED FORWARDING_DROPPED DIRECTORY_NOT_APPLIED
 		NAME_SERVICE_FAILED DISK_FULL DISK_READ_ONLY SERVICES_RESTRICTED`, model.NodeConditionInput{})
 	reported("OUT_OF_MEMORY OUT_OF_PROCESSES RECORD_DAMAGED FILES_WITHHELD MOUNT_FULL SLOW_BOOT", model.NodeConditionInput{Object: "i-1"})
+	reported("MOUNT_HIDDEN DATA_NOT_KEPT", model.NodeConditionInput{Object: "i-1"})
 	reported("SIMULATED INGRESS_PORT_IN_USE INGRESS_FAILED RESOLVER_SILENT", model.NodeConditionInput{Notice: true})
-	reported("DNS_FLOOD PORT_UNREACHABLE UNITS_FAILED", model.NodeConditionInput{Object: "i-1", Notice: true})
+	reported("DNS_FLOOD PORT_UNREACHABLE UNITS_FAILED LINK_RENAMED", model.NodeConditionInput{Object: "i-1", Notice: true})
 	return all
 }
 

@@ -94,3 +94,19 @@ func TestWhy_AnAppThatLooksHealthy(t *testing.T) {
 		}
 	})
 }
+
+func TestWhy_AnAppThatLacksAMount(t *testing.T) {
+	t.Parallel()
+	for _, code := range []string{model.MountHidden, model.DataNotKept} {
+		withTrouble(t, func(t *testing.T, p *faultyCluster) {
+			p.runWithVolumes("data")
+			lack := []model.NodeConditionInput{{Code: code, Object: "i-1", Message: "its files are in no volume"}}
+			p.tick = func() {
+				_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &lack})
+				fixture.WantCode(t, err, "")
+			}
+			p.awaitProblems("APP_UNHEALTHY", 1)
+			mentions(p.AlertCluster, p.Explain("web"), "its files are in no volume")
+		})
+	}
+}

@@ -90,6 +90,8 @@ func realPartRules() Table {
 			`agent/nspawn\.TestUserNamespace_(SameTests|OfABootedSystem)`, root, "runc", "gcc"),
 		newRule(All, "the seccomp filters on each Debian", `agent/nspawn\.TestFilter_OnDebian12And13`,
 			root, "mmdebstrap", internet),
+		newRule(All, "symbolic links with the nspawn of each Debian", `agent/nspawn\.TestLinks_OnDebian12And13`,
+			root, "mmdebstrap", internet),
 		newRule(CI, "a comparison with runc", `agent/nspawn\.TestDocker_.*`, root, "runc", "gcc"),
 		newRule(CI, "the advice for a real ufw", `agent/network\.TestWhoReachesWhat_WithUfw`, root, "ufw"),
 		newRule(All, "the other tests of the driver, again with systemd", `agent/nspawn\.TestSystemd_SameTests`, root),

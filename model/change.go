@@ -97,6 +97,23 @@ type Facets struct {
 	Severity Severity `json:"severity,omitempty"`
 	// Maintenance reports that a service was in maintenance.
 	Maintenance bool `json:"maintenance,omitempty"`
+	// Name is the name of an instance; empty if the change has left it as it was.
+	Name string `json:"name,omitempty"`
+	// ExternalNode is the node of an external service, which may be empty; nil if the change has left it as it was.
+	ExternalNode *NodeUID `json:"externalNode,omitempty"`
+	// Owners are those of an entry of the discovery feed; nil if the change has left them as they were.
+	Owners []string `json:"owners,omitempty"`
+	// Instance describes the instance of a service that is removed or deleted, because the change outlasts both.
+	Instance *InstanceFacets `json:"instance,omitempty"`
+}
+
+// InstanceFacets are the properties of an instance by which filters and scopes select its services.
+type InstanceFacets struct {
+	Name    string  `json:"name,omitempty"`
+	NodeUID NodeUID `json:"nodeUid,omitempty"` // or the node that it was pinned to
+	AppPath string  `json:"appPath,omitempty"`
+	// Movable reports that it may have been on other nodes before.
+	Movable bool `json:"movable,omitempty"`
 }
 
 // TableName returns the name of the database table.

@@ -67,10 +67,13 @@ func listedInstances(
 	} else if filter != nil && filter.Name != nil && !naming.IsInstanceID(*filter.Name) {
 		candidates = v.InstancesNamed(*filter.Name)
 	}
+	return state.Where(candidates, func(instance *model.Instance) bool { return ListsInstance(v, filter, instance) })
+}
+
+// ListsInstance reports whether a resolved filter selects an instance. Only a filter by project finds a test restore.
+func ListsInstance(v View, filter *model.InstanceFilter, instance *model.Instance) bool {
 	ofProject := filter != nil && filter.Project != nil
-	return state.Where(candidates, func(instance *model.Instance) bool {
-		return filter.Matches(instance) && (ofProject || !state.IsOfTestRestore(v, instance.AppPath))
-	})
+	return filter.Matches(instance) && (ofProject || !state.IsOfTestRestore(v, instance.AppPath))
 }
 
 // ResolveInstanceFilter replaces the node id of a filter by the node's uid.

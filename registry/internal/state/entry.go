@@ -3,6 +3,7 @@ package state
 import (
 	"iter"
 	"maps"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -39,14 +40,21 @@ func entries() kind[string, model.Entry] {
 	}
 }
 
-// entryFacets returns the previous annotations of an entry, or nil if they stay.
-func entryFacets(before, after *model.Entry) *model.Facets {
-	if maps.Equal(before.Annotations, after.Annotations) {
+// entryFacets returns the previous annotations and owners of an entry, or nil if both stay.
+func entryFacets(_ View, before, after *model.Entry) *model.Facets {
+	facets := &model.Facets{}
+	if !maps.Equal(before.Annotations, after.Annotations) {
+		previous := model.Map{} // a nil map would be stored as null, and read as unchanged
+		maps.Copy(previous, before.Annotations)
+		facets.Annotations = &previous
+	}
+	if !slices.Equal(before.Owners, after.Owners) {
+		facets.Owners = before.Owners
+	}
+	if facets.Annotations == nil && facets.Owners == nil {
 		return nil
 	}
-	previous := model.Map{} // a nil map would be stored as null, and read as unchanged
-	maps.Copy(previous, before.Annotations)
-	return &model.Facets{Annotations: &previous}
+	return facets
 }
 
 func owningServices(e *model.Entry) (ids []string) {

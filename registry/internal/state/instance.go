@@ -31,17 +31,24 @@ func instances() kind[model.InstanceID, model.Instance] {
 		sequence:  model.InstanceSequence,
 		status:    func(i *model.Instance) (string, string) { return string(i.Status), i.StatusReason },
 		mayBecome: mayBecome[model.InstanceStatus],
-		facets: func(i *model.Instance) *model.Facets {
-			return &model.Facets{
-				Labels:   i.Labels,
-				NodeUID:  i.NodeUID,
-				Type:     new(i.Type),
-				Severity: InstanceSeverity(i),
-			}
-		},
-		changed: (*Batch).instanceChanged,
-		uses:    instanceUses,
+		changed:   (*Batch).instanceChanged,
+		uses:      instanceUses,
+
+		changedFacets: instanceFacets,
 	}
+}
+
+func instanceFacets(_ View, before, after *model.Instance) *model.Facets {
+	facets := &model.Facets{
+		Labels:   before.Labels,
+		NodeUID:  before.NodeUID,
+		Type:     new(before.Type),
+		Severity: InstanceSeverity(before),
+	}
+	if before.Name != after.Name {
+		facets.Name = before.Name
+	}
+	return facets
 }
 
 func instanceIndexes() []*tableIndex {

@@ -31,8 +31,8 @@ type kind[K ~string, T any] struct {
 	facets    func(*T) *model.Facets           // of the object before a change, for the filters of subscriptions
 	changed   func(*Batch, change[T])          // updates what depends on the object
 	uses      func(View, *T) *userRow          // its row in the index of users, or nil
-	// changedFacets replaces facets if they are too large to log with every change.
-	changedFacets func(before, after *T) *model.Facets
+	// changedFacets replaces facets if some are logged only with the changes that need them.
+	changedFacets func(v View, before, after *T) *model.Facets
 	// stampDeleted makes the change log show a deleted object with the revision of its deletion. Otherwise it has the
 	// revision of the last change before.
 	stampDeleted bool
@@ -83,7 +83,7 @@ func (e *edit[K, T]) apply(b *Batch, actor model.Actor) {
 			c.Previous = k.facets(before)
 		}
 		if k.changedFacets != nil {
-			c.Previous = k.changedFacets(before, object)
+			c.Previous = k.changedFacets(b.View, before, object)
 		}
 	}
 	b.edits[c.ObjectID] = e

@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/problemcode"
 )
 
 const byTag = "tag"
@@ -34,7 +35,7 @@ const (
 	Broken         Tag = "broken"    // projects with a BrokenVersion that are not STOPPED
 	PinsForUndo    Tag = "undo/"     // projects, by the volumes and the values of secrets of their undo points
 	CopiesPath     Tag = "path/"     // projects, by the locations and the identities of their local paths, and of their checkout
-	concerning     Tag = "about/"    // problems but no notices, by the logged ids of their subject, instance and project
+	concerning     Tag = "about/"    // problems but no notices, by the logged ids of subject, instance, project, condition
 	InPlace        Tag = "in-place"  // projects that have mounted a local path in place
 )
 
@@ -69,6 +70,7 @@ func objectTags(o *model.Object) (keys []string) {
 			add(true, concerning.Is(p.SubjectID))
 			add(p.InstanceID != "" && p.Kind != model.KindInstance, concerning.Is(string(p.InstanceID)))
 			add(p.Project != "" && p.Kind != model.KindProject, concerning.Is(Projects.ID(p.Project)))
+			add(problemcode.Title(p.Code) != "" && p.Code != p.SubjectID, concerning.Is(p.Code))
 		}
 	case model.KindCertificate:
 		add(peek[model.HostCertificate](o).Source == model.CertificateOwn, UsersOwn)

@@ -73,7 +73,7 @@ func SeesProblem(v View, s Scope, p *Problem) bool {
 }
 
 // ProblemsOf returns the stored problems of an object, by its id in the change log, without notices. An instance and a
-// project also have those of their contents.
+// project also have those of their contents, and a condition of the cluster those with its code.
 func ProblemsOf(v View, id string) (found []*Problem) {
 	scope := v.Scope
 	v.Scope = Scope{} // a key for some nodes could not walk the problems

@@ -95,7 +95,7 @@ func (s Scope) SeesChange(v View, c *model.Change) bool {
 	case model.KindInstance:
 		return s.SeesInstance(v, c.Instance)
 	case model.KindService:
-		return c.Service != nil && s.SeesInstance(v, v.AnyInstance(c.Service.InstanceID))
+		return c.Service != nil && s.SeesInstance(v, InstanceOfChanged(v, c))
 	case model.KindCluster:
 		return s.seesCondition(model.ConditionName(c.ObjectID))
 	case model.KindProblem:

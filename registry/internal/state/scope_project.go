@@ -172,7 +172,7 @@ func (s Scope) projectHasChange(v View, c *model.Change) bool {
 	case c.Instance != nil:
 		return s.SeesInstance(v, c.Instance)
 	case c.Service != nil:
-		return s.seesReplica(v, c.Service) || s.SeesInstance(v, v.AnyInstance(c.Service.InstanceID))
+		return s.seesReplica(v, c.Service) || s.SeesInstance(v, InstanceOfChanged(v, c))
 	case c.Image != nil:
 		return s.SeesImage(v, c.Image.Name)
 	case c.VolumeRecord != nil:

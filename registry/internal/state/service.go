@@ -44,9 +44,10 @@ func services() kind[model.ServiceID, model.Service] {
 		sequence:  model.ServiceSequence,
 		status:    func(s *model.Service) (string, string) { return string(s.Status), s.StatusReason },
 		mayBecome: mayBecome[model.ServiceStatus],
-		facets:    serviceFacets,
 		changed:   (*Batch).serviceChanged,
 		uses:      serviceUses,
+
+		changedFacets: serviceFacets,
 	}
 }
 
@@ -56,15 +57,6 @@ func optionalInstance(id model.InstanceID) []byte {
 		return nil
 	}
 	return InstanceNumber(id)
-}
-
-func serviceFacets(s *model.Service) *model.Facets {
-	return &model.Facets{
-		Health:      s.Health,
-		Paused:      IsPaused(s),
-		Severity:    ServiceVerdict(s).Severity,
-		Maintenance: IsInMaintenance(s),
-	}
 }
 
 // serviceChanged raises the desired revision of the service's node when its agent has to apply the change.
@@ -173,7 +165,7 @@ func (b *Batch) follow(c change[model.Instance]) {
 	}
 	for _, s := range b.View.ServicesOf(before.ID) {
 		if after == nil {
-			services().remove(s, "its instance was terminated a while ago").apply(b, c.actor)
+			servicesOfDeleted(before).remove(s, "its instance was terminated a while ago").apply(b, c.actor)
 			continue
 		}
 		next := s.Clone()

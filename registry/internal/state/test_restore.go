@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
@@ -43,4 +44,14 @@ func ChangesTestRestore(v View, c *model.Change) bool {
 	}
 	_, key, _ := strings.Cut(c.ObjectID, ":")
 	return IsOfTestRestore(v, key)
+}
+
+// LeftByTestRestore returns the instances that outlast the record of their test restore, if a change deletes that.
+func LeftByTestRestore(v View, c *model.Change) []*model.Instance {
+	if !c.Deleted || c.VolumeJob == nil || c.VolumeJob.Kind != model.VerifyJob {
+		return nil
+	}
+	prefix := TemporaryPrefix(v) + strings.TrimPrefix(c.VolumeJob.ID, "job-") + "-"
+	isOfJob := func(instance *model.Instance) bool { return strings.HasPrefix(instance.AppPath, prefix) }
+	return slices.Collect(Where(v.Instances(), isOfJob))
 }

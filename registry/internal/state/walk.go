@@ -52,6 +52,11 @@ func PresentApp(v View, a *model.App) *model.Change {
 	return apps().present(a, v.Meta().at)
 }
 
+// PresentCondition returns a generated change that shows a condition of the cluster as it is.
+func PresentCondition(v View, c *model.Condition) *model.Change {
+	return conditions().present(c, v.Meta().at)
+}
+
 // PresentObject returns a generated change that shows a row of the shared table as it is.
 func PresentObject(v View, row *model.Object) *model.Change {
 	return objects(row.Kind).present(row, v.Meta().at)

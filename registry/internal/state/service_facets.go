@@ -1,0 +1,65 @@
+package state
+
+import (
+	"cmp"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+func serviceFacets(v View, before, after *model.Service) *model.Facets {
+	facets := &model.Facets{
+		Health:      before.Health,
+		Paused:      IsPaused(before),
+		Severity:    ServiceVerdict(before).Severity,
+		Maintenance: IsInMaintenance(before),
+	}
+	if before.External != nil && after.External != nil && before.External.NodeUID != after.External.NodeUID {
+		facets.ExternalNode = new(before.External.NodeUID)
+	}
+	if after.Gone() {
+		facets.Instance = facetsForServices(v.AnyInstance(after.InstanceID))
+	}
+	return facets
+}
+
+// servicesOfDeleted is the kind of the services of an instance that the view no longer has.
+func servicesOfDeleted(instance *model.Instance) kind[model.ServiceID, model.Service] {
+	orphans := services()
+	orphans.changedFacets = func(v View, before, after *model.Service) *model.Facets {
+		facets := serviceFacets(v, before, after)
+		facets.Instance = facetsForServices(instance)
+		return facets
+	}
+	return orphans
+}
+
+func facetsForServices(instance *model.Instance) *model.InstanceFacets {
+	if instance == nil {
+		return nil
+	}
+	return &model.InstanceFacets{
+		Name:    instance.Name,
+		NodeUID: cmp.Or(instance.NodeUID, instance.PinnedNode),
+		AppPath: instance.AppPath,
+		Movable: instance.Root != nil,
+	}
+}
+
+// InstanceOfChanged returns the instance of a changed service. Of one that was deleted since, it returns what the
+// change has recorded. It returns nil if that is nothing, and for an external service.
+func InstanceOfChanged(v View, change *model.Change) *model.Instance {
+	instance := v.AnyInstance(change.Service.InstanceID)
+	if instance != nil || change.Previous == nil || change.Previous.Instance == nil {
+		return instance
+	}
+	recorded := change.Previous.Instance
+	return &model.Instance{
+		ID:        change.Service.InstanceID,
+		Name:      recorded.Name,
+		NodeUID:   recorded.NodeUID,
+		AppPath:   recorded.AppPath,
+		Status:    model.Terminated,
+		Desired:   model.WantTerminated,
+		CreatedAt: change.Service.CreatedAt,
+	}
+}

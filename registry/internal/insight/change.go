@@ -1,14 +1,12 @@
 package insight
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/watch"
 )
@@ -135,38 +133,6 @@ func (r *Area) WatchNodes(
 		}),
 		Snapshot: r.ScopedSnapshot(state.ScopeOf(ctx), func(v View) []state.Walk {
 			return []state.Walk{v.WalkNodes(filter.Matches)}
-		}),
-	}, request)
-}
-
-// WatchInstances streams the changes of the instances that match the filter.
-func (r *Area) WatchInstances(
-	ctx context.Context, filter *model.InstanceFilter, request watch.Request,
-) (<-chan *model.Event, error) {
-	if filter != nil && len(filter.Severity) > 0 {
-		return nil, severityNotWatchable()
-	}
-	if _, err := fleet.ResolveInstanceFilter(r.ViewFor(ctx), filter); err != nil {
-		return nil, err
-	}
-	scope := state.ScopeOf(ctx)
-	anywhere := *cmp.Or(filter, &model.InstanceFilter{})
-	node := &watchedNode{area: r, scope: scope, id: anywhere.NodeID}
-	anywhere.NodeID = nil
-	filterOn := func(v View, uid model.NodeUID) model.InstanceFilter {
-		resolved, _ := fleet.ResolveInstanceFilter(v, &anywhere) // cannot fail without a node
-		onNode := *resolved
-		onNode.NodeUID = cmp.Or(uid, onNode.NodeUID)
-		return onNode
-	}
-	return r.Hub.Serve(ctx, watch.Spec{
-		Match: r.ScopedMatch(scope, func(change *model.Change) (bool, bool) {
-			onNode := filterOn(r.ViewOf(scope), node.advanceTo(change))
-			return matchInstance(change, &onNode)
-		}),
-		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
-			onNode := filterOn(v, node.uidIn(v))
-			return []state.Walk{v.WalkInstances(onNode.Matches)}
 		}),
 	}, request)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -145,15 +146,23 @@ func (h *healthWatch) wantsNode(node *model.Node, revision int64) bool {
 func (h *healthWatch) snapshotHasNode(node *model.Node) bool { return h.wantsNode(node, atPresent) }
 
 func (h *healthWatch) wantsInstance(instance *model.Instance, revision int64) bool {
-	if !h.wantsKind(model.KindInstance) || !h.matchesLocation(instance) {
+	return h.matchesNode(instance.NodeUID) && h.wantsInstanceAnywhere(instance, revision)
+}
+
+// wantsInstanceAnywhere is wantsInstance without the node of the filter.
+func (h *healthWatch) wantsInstanceAnywhere(instance *model.Instance, revision int64) bool {
+	if !h.wantsKind(model.KindInstance) || !h.instance.matchesInstance(instance) || h.hides(instance.AppPath) {
+		return false
+	}
+	if h.project != "" && h.project != fleet.ProjectOfInstance(h.area.View(), instance) {
 		return false
 	}
 	return !h.service.isSet() || h.namesInstance(instance.ID, revision)
 }
 
-// matchesLocation reports whether an instance matches the node, the project and the instance of the filter.
-func (h *healthWatch) matchesLocation(instance *model.Instance) bool {
-	return h.instance.matchesInstance(instance) && h.matchesNode(instance.NodeUID) && h.matchesProject(instance.AppPath)
+// hides reports whether [PROJECT/]NAME belongs to a test restore that the filter does not ask for.
+func (h *healthWatch) hides(path string) bool {
+	return h.project == "" && !h.namesObject() && state.IsOfTestRestore(h.area.View(), path)
 }
 
 func (h *healthWatch) snapshotHasInstance(instance *model.Instance) bool {
@@ -165,19 +174,27 @@ func (h *healthWatch) snapshotHasInstance(instance *model.Instance) bool {
 
 func (h *healthWatch) wantsService(service *model.Service) bool {
 	instance := instanceOf(h.area.View(), service)
-	if !h.wantsKind(model.KindService) {
-		return false
-	}
-	matchesName := h.service.matches(string(service.ID), service.Name, instance.AppPath)
-	return matchesName && h.service.matchesEndpoint(service) && h.matchesLocation(instance)
+	return h.matchesNode(instance.NodeUID) && !h.hides(instance.AppPath) && h.wantsServiceIn(instance, service)
 }
 
-// wantsOrphanRemoval matches the removal of a service whose instance was deleted before the watcher caught up, so that
-// its node and its project are no longer known.
-func (h *healthWatch) wantsOrphanRemoval(service *model.Service) bool {
-	isOrphan := service.Gone() && service.InstanceID != "" && h.area.View().AnyInstance(service.InstanceID) == nil
+// wantsServiceIn matches a service in an instance, which may have been deleted, on any node.
+func (h *healthWatch) wantsServiceIn(instance *model.Instance, service *model.Service) bool {
+	if !h.wantsKind(model.KindService) || !h.instance.matchesInstance(instance) {
+		return false
+	}
+	if h.project != "" && h.project != projectOfService(h.area.View(), service, instance) {
+		return false
+	}
+	return h.service.matches(string(service.ID), service.Name, instance.AppPath) && h.service.matchesEndpoint(service)
+}
+
+// wantsOrphanRemoval matches the removal of a service whose instance was deleted before the watcher caught up, if an
+// earlier version has stored it without its node and its project.
+func (h *healthWatch) wantsOrphanRemoval(change *model.Change) bool {
+	service := change.Service
+	isUnknown := service.Gone() && service.External == nil && state.InstanceOfChanged(h.area.View(), change) == nil
 	isByInstanceID := h.instance.isSet() && h.instance.name == ""
-	return isOrphan && h.wantsKind(model.KindService) && !h.service.isSet() && !isByInstanceID
+	return isUnknown && h.wantsKind(model.KindService) && !h.service.isSet() && !isByInstanceID
 }
 
 // wantsCluster reports whether conditions of the cluster match. A filter by node, instance or project excludes them.
@@ -197,7 +214,7 @@ func (h *healthWatch) hasOptedIn() bool { return h.all || h.project != "" }
 func (h *healthWatch) wantsOptInKind(kind model.ChangeKind, path string) bool {
 	isImplied := len(h.kinds) == 0 && h.hasOptedIn()
 	requested := isImplied || slices.Contains(h.kinds, kind)
-	return requested && h.nodeID == nil && !h.namesObject() && h.matchesProject(path)
+	return requested && h.nodeID == nil && !h.namesObject() && h.matchesProject(path) && !h.hides(path)
 }
 
 func (h *healthWatch) wantsApp(app *model.App) bool {
@@ -215,76 +232,6 @@ func (h *healthWatch) wantsProjectOrDomain(change *model.Change) bool {
 }
 
 const storedHosts = state.Kind[model.Host](model.KindHost)
-
-// wantsProblem reports whether a problem matches the filter. Problems must be requested, because earlier clients expect
-// an object in each event.
-func (h *healthWatch) wantsProblem(problem *state.Problem, revision int64) bool {
-	isImplied := h.hasOptedIn() && h.wantsKind(problem.Kind)
-	requested := isImplied || slices.Contains(h.kinds, model.KindProblem)
-	switch problem.Kind {
-	case model.KindNode, model.KindInstance, model.KindService, model.KindCluster, model.KindApp:
-	default:
-		requested = requested || slices.Contains(h.kinds, problem.Kind)
-	}
-	switch {
-	case !requested, !h.matchesNode(problem.NodeUID), h.project != "" && h.project != problem.Project:
-		return false
-	case !h.namesObject():
-		return true
-	case problem.Kind == model.KindNode:
-		return h.namesInstanceOn(problem.NodeUID, revision)
-	case problem.Kind == model.KindService && h.service.isSet():
-		isInInstance := !h.instance.isSet() || h.namesInstance(problem.InstanceID, revision)
-		return isInInstance && h.service.matches(problem.SubjectID, problem.Subject, problem.Project+"/") &&
-			h.service.matchesEndpoint(h.area.View().Service(model.ServiceID(problem.SubjectID)))
-	}
-	return h.namesInstance(problem.InstanceID, revision)
-}
-
-// match reports whether the subscription gets a change, and whether its object leaves the subscription with it.
-func (h *healthWatch) match(change *model.Change) (deliver, left bool) {
-	if change.Kind == model.KindService {
-		return h.matchService(change)
-	}
-	hasNewVerdict := change.Kind == model.KindProject && change.Previous != nil && altersSeverity(change)
-	if change.Status == change.PreviousStatus && !change.Deleted && !hasNewVerdict {
-		return false, false
-	}
-	switch change.Kind {
-	case model.KindNode:
-		return h.wantsNode(change.Node, change.Revision), !change.Node.Live()
-	case model.KindInstance:
-		return h.wantsInstance(change.Instance, change.Revision), change.Deleted
-	case model.KindCluster:
-		return h.wantsCluster(), false
-	case model.KindApp:
-		return h.wantsApp(change.App), change.Deleted
-	case model.KindProject: // one that is no longer applied keeps its other settings, and has no status
-		return h.wantsProjectOrDomain(change), change.Deleted || change.Status == ""
-	case model.KindHost:
-		return h.wantsProjectOrDomain(change), change.Deleted
-	case model.KindProblem: // a problem can end after its subject
-		return h.wantsProblem(state.Problems.Changed(change), 0), false
-	}
-	return false, false
-}
-
-// matchService reports whether the subscription gets the change of a service, and whether the service leaves it. A mere
-// change of status must be requested, because earlier clients count on one event for each change of health.
-func (h *healthWatch) matchService(change *model.Change) (deliver, left bool) {
-	if change.PreviousStatus == string(model.ServiceRemoved) { // it has left already
-		return false, false
-	}
-	left = change.Deleted || change.Service.Gone()
-	newHealth := change.Previous == nil || change.Previous.Health != change.Service.Health
-	isPaused := state.IsPaused(change.Service)
-	pauseHasFailed := !newHealth && change.Previous.Paused && !isPaused && change.Service.Health == model.HealthBad
-	newStatus := (change.Status != change.PreviousStatus || isPaused) && h.hasOptedIn()
-	checkHasFailed := state.HasUnknownCheck(change.Service) && altersSeverity(change)
-	newMaintenance := change.Previous != nil && change.Previous.Maintenance != state.IsInMaintenance(change.Service)
-	isNews := left || newHealth || newStatus || pauseHasFailed || checkHasFailed || newMaintenance
-	return isNews && (h.wantsService(change.Service) || h.wantsOrphanRemoval(change.Service)), left
-}
 
 // snapshot returns the objects with which the subscription begins.
 func (h *healthWatch) snapshot(v View) []state.Walk {
@@ -309,9 +256,4 @@ func (h *healthWatch) filterProjectsOrDomains(all state.Walk) state.Walk {
 			}
 		}
 	}
-}
-
-// altersSeverity reports whether a change gives its record another severity. If the previous one is not known, it may.
-func altersSeverity(change *model.Change) bool {
-	return change.Previous == nil || change.Previous.Severity != explain.ChangeSeverity(change)
 }

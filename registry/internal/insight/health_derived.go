@@ -39,11 +39,12 @@ func (h healthDeriver) HasConsequences(change *model.Change) bool {
 	case model.KindProblem:
 		return !state.Problems.Changed(change).Notice
 	case model.KindNode:
-		return !change.Deleted && (altersSilence(change) || altersSeverity(change))
+		isNews := !change.Deleted && (altersSilence(change) || altersSeverity(change))
+		return isNews || h.node.isReassignedBy(change)
+	case model.KindVolumeJob:
+		return len(state.LeftByTestRestore(h.area.View(), change)) > 0
 	case model.KindInstance, model.KindService, model.KindApp, model.KindProject, model.KindHost:
-		isInstanceUpdate := change.Instance != nil && change.Previous != nil
-		hasMoved := isInstanceUpdate && change.Previous.NodeUID != change.Instance.NodeUID
-		isNews := hasMoved || change.Status != change.PreviousStatus || altersSeverity(change)
+		isNews := hasMoved(change) || isRenamed(change) || change.Status != change.PreviousStatus || altersSeverity(change)
 		isDelivered, _ := h.match(change)
 		return !change.Deleted && (isNews || isDelivered || state.HasProblem(h.area.View(), change.ObjectID))
 	}
@@ -65,7 +66,7 @@ func (h healthDeriver) Consequences(change *model.Change) []watch.Consequence {
 	derived.v = derived.explainer.View
 	derived.v.Scope = state.Scope{} // add applies it
 	switch {
-	case change == nil:
+	case change == nil, change.Kind == model.KindVolumeJob:
 		derived.addEverything()
 	case change.Kind == model.KindNode:
 		derived.followNode(change.Node)
@@ -103,6 +104,9 @@ func (d *derivation) addEverything() {
 // followNode adds the instances and services of a node that has fallen silent or returned. It judges by the node as it
 // was at the change, so that a watcher that catches up learns of a past outage.
 func (d *derivation) followNode(node *model.Node) {
+	if d.node.isReassignedBy(d.cause) {
+		d.followNodeName()
+	}
 	if d.cause.Status == d.cause.PreviousStatus {
 		d.addNode(node)
 	}
@@ -137,6 +141,7 @@ func (d *derivation) severityAfterReturn(object *model.Change, node *model.Node)
 }
 
 func (d *derivation) followInstance(instance *model.Instance) {
+	d.dropPreviousNode()
 	if instance == nil {
 		return
 	}
@@ -146,8 +151,11 @@ func (d *derivation) followInstance(instance *model.Instance) {
 		d.addPresent(contents...)
 		return
 	}
-	if d.instance.name != "" && d.instance.matchesInstance(instance) {
-		d.followName(instance, d.cause.Instance.Status == model.Terminated)
+	if isRenamed(d.cause) && d.instance.name != "" {
+		d.followRename(instance)
+	}
+	if d.cause.Previous == nil && d.instance.name != "" && d.instance.matchesInstance(instance) {
+		d.addNode(d.v.NodeByUID(instance.NodeUID))
 	}
 	d.correctSeverity(contents[0])
 	if d.cause.Status == d.cause.PreviousStatus && !altersSeverity(d.cause) {
@@ -163,70 +171,14 @@ func (d *derivation) followInstance(instance *model.Instance) {
 	}
 }
 
-// hasNewNode reports whether an instance has moved. Its first placement matters only to a filter that depends on nodes.
-func (d *derivation) hasNewNode() bool {
-	cause := d.cause
-	if cause.Previous == nil || cause.Previous.NodeUID == cause.Instance.NodeUID {
-		return false
-	}
-	dependsOnNodes := d.nodeID != nil || d.namesObject() || !d.scope.All()
-	return cause.Previous.NodeUID != "" || dependsOnNodes
-}
-
-// followMove takes an instance out of a filter by its previous node, and exchanges the node in a filter by instance.
-func (d *derivation) followMove(instance *model.Instance) {
-	if d.namesObject() && d.namesInstance(instance.ID, d.cause.Revision) {
-		d.dropNode(d.cause.Previous.NodeUID, "instance "+string(instance.ID)+" has moved to another node")
-		d.addNode(d.v.NodeByUID(instance.NodeUID))
-	}
-	if d.matchesNode(instance.NodeUID) || !d.matchesNode(d.cause.Previous.NodeUID) {
-		return
-	}
-	anywhere := *d.healthWatch
-	anywhere.node = &watchedNode{}
-	for _, object := range d.instanceAndServices(instance) {
-		if anywhere.wantsPresent(object) {
-			d.addLeft(object, "it has moved to another node")
-		}
-	}
-}
-
-// followName brings the instance and the node of a new object with the watched name into the subscription, and takes
-// them out after its end.
-func (d *derivation) followName(instance *model.Instance, hasEnded bool) {
-	const reason = "nothing in it has the watched name any longer"
-	switch {
-	case d.cause.Previous == nil:
-		d.addNode(d.v.NodeByUID(instance.NodeUID))
-		if d.cause.Kind == model.KindService {
-			d.addPresent(state.PresentInstance(d.v, instance))
-		}
-	case hasEnded && !d.namesInstance(instance.ID, atPresent):
-		if d.wantsKind(model.KindInstance) && d.cause.Kind == model.KindService {
-			d.addLeft(state.PresentInstance(d.v, instance), reason)
-		}
-		d.dropNode(instance.NodeUID, reason)
-	}
-}
-
-// dropNode takes a node out of a filter by instance or service, unless that still leads to it.
-func (d *derivation) dropNode(uid model.NodeUID, reason string) {
-	node := d.v.NodeByUID(uid)
-	if node != nil && d.wantsKind(model.KindNode) && d.project == "" && !d.snapshotHasNode(node) {
-		d.addLeft(state.PresentNode(d.v, node), reason)
-	}
-}
-
 func (d *derivation) followService(service *model.Service) {
 	instance := d.v.AnyInstance(d.cause.Service.InstanceID)
 	if service != nil && !service.Gone() {
 		d.correctSeverity(state.PresentService(d.v, service))
 	}
+	d.followServiceName()
 	if instance == nil {
 		return
-	}
-	if d.service.name != "" && d.service.matchesService(d.v, d.cause.Service) {
-		d.followName(instance, d.cause.Service.Gone())
 	}
 	object := state.PresentInstance(d.v, instance)
 	if d.wantsPresent(object) && d.mayAlterInstance(instance) {
@@ -279,6 +231,7 @@ func (d *derivation) hasProblemWithDomains(app *model.App) bool {
 
 // followProblem adds the objects whose severity includes a problem.
 func (d *derivation) followProblem(problem *state.Problem) {
+	d.followCondition(problem)
 	owner := problem.SubjectID
 	if problem.Kind == model.KindHost {
 		owner = string(core.ValueOrZero(storedHosts.Get(d.v, problem.Subject)).AppID)
@@ -303,6 +256,20 @@ func (d *derivation) followProblem(problem *state.Problem) {
 		if d.cause.PreviousStatus != "" || d.area.watchedSeverity(d.explainer, object) != ofRecords {
 			d.addPresent(object)
 		}
+	}
+}
+
+// followCondition adds the condition of the cluster that a problem makes critical, or has made so.
+func (d *derivation) followCondition(problem *state.Problem) {
+	condition := d.v.Condition(model.ConditionName(problem.Code))
+	if condition == nil || condition.Status != model.Holds || condition.Revision > d.cause.Revision {
+		return
+	}
+	critical := string(model.SeverityCritical)
+	altersCritical := (d.cause.Status == critical) != (d.cause.PreviousStatus == critical)
+	object := state.PresentCondition(d.v, condition)
+	if altersCritical && explain.ChangeSeverity(object) != model.SeverityCritical {
+		d.addPresent(object)
 	}
 }
 
@@ -362,6 +329,8 @@ func (h *healthWatch) wantsPresent(object *model.Change) bool {
 		return h.wantsService(object.Service)
 	case model.KindApp:
 		return h.wantsApp(object.App)
+	case model.KindCluster:
+		return h.wantsCluster()
 	}
 	return h.wantsProjectOrDomain(object)
 }

@@ -1,7 +1,11 @@
 package insight
 
 import (
+	"cmp"
+
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // matchNode reports whether a change is delivered to a subscription with this filter, and whether the node no longer
@@ -25,43 +29,62 @@ func matchNode(change *model.Change, filter *model.NodeFilter) (deliver, left bo
 	return matchedBefore, matchedBefore
 }
 
-// matchInstance reports whether a subscription gets a change, and whether the instance stops matching its filter. Only
-// the status, labels, node and type of an instance can change what a filter selects.
-func matchInstance(change *model.Change, filter *model.InstanceFilter) (deliver, left bool) {
-	if change.Kind != model.KindInstance {
-		return false, false
-	}
-	matchesNow := filter.Matches(change.Instance) && !change.Deleted
-	if matchesNow || change.PreviousRevision == 0 {
-		return matchesNow, false
-	}
+// instanceBefore returns a changed instance with the previous values of all fields that filters read.
+func instanceBefore(change *model.Change) *model.Instance {
 	before := *change.Instance
 	before.Status = model.InstanceStatus(change.PreviousStatus)
-	if change.Previous != nil {
-		before.Labels, before.NodeUID = change.Previous.Labels, change.Previous.NodeUID
-		if change.Previous.Type != nil {
-			before.Type = *change.Previous.Type
-		}
+	if previous := change.Previous; previous != nil {
+		before.Name = cmp.Or(previous.Name, before.Name)
+		before.Labels = previous.Labels
+		before.NodeUID = previous.NodeUID
+		before.Type = *cmp.Or(previous.Type, &before.Type)
 	}
-	matchedBefore := filter.Matches(&before)
-	return matchedBefore, matchedBefore
+	return &before
 }
 
-// matchService reports whether a subscription gets a change, and whether the service stops matching its filter. The
-// node and the health of a service are evaluated at delivery.
-func matchService(change *model.Change, matches func(*model.Service) bool) (deliver, left bool) {
-	if change.Kind != model.KindService {
-		return false, false
+// hasMoved reports whether a change gives an instance or an external service another node, or its first one.
+func hasMoved(change *model.Change) bool {
+	if change.Previous == nil {
+		return false
 	}
-	matchesNow := matches(change.Service) && !change.Deleted
-	if matchesNow || change.PreviousRevision == 0 {
-		return matchesNow, false
+	if change.Kind == model.KindInstance {
+		return change.Previous.NodeUID != change.Instance.NodeUID
 	}
-	before := *change.Service
-	before.Status = model.ServiceStatus(change.PreviousStatus)
-	if change.Previous != nil {
-		before.Health = change.Previous.Health
+	return change.Previous.ExternalNode != nil
+}
+
+func isRenamed(change *model.Change) bool {
+	return change.Previous != nil && change.Previous.Name != ""
+}
+
+// instanceBeforeService is instanceOf for the time before the change of a service, as far as the change records that.
+func instanceBeforeService(v View, change *model.Change) *model.Instance {
+	if instance := state.InstanceOfChanged(v, change); instance != nil {
+		return instance
 	}
-	matchedBefore := matches(&before)
-	return matchedBefore, matchedBefore
+	instance := instanceOf(v, change.Service)
+	if hasMoved(change) {
+		instance.NodeUID = *change.Previous.ExternalNode
+	}
+	return instance
+}
+
+// projectOfService is fleet.ProjectOfService, but also knows the project that the removal of a service has recorded.
+func projectOfService(v View, service *model.Service, instance *model.Instance) string {
+	project := fleet.ProjectOfService(v, service)
+	if project == "" && instance.Status == model.Terminated {
+		return fleet.ProjectOfInstance(v, instance)
+	}
+	return project
+}
+
+// isOrphan reports whether the instance of a service was deleted.
+func isOrphan(v View, service *model.Service) bool {
+	return service.External == nil && v.AnyInstance(service.InstanceID) == nil
+}
+
+// mayOutlastMove reports whether a change deletes a service whose instance may have moved. A subscriber that has yet to
+// learn of that move will find no service to take out.
+func mayOutlastMove(change *model.Change) bool {
+	return change.Deleted && change.Previous != nil && change.Previous.Instance != nil && change.Previous.Instance.Movable
 }

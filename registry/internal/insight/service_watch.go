@@ -6,13 +6,16 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
 // serviceWatch selects the events of one subscription to services, by its resolved model.ServiceFilter.
+//
+// A service's health, node and project depend on other objects, which are read in the present state, and nothing
+// remembers what a subscriber has got. So a service that does not match gets left unless recorded facts exclude an
+// earlier match.
 type serviceWatch struct {
 	area     *Area
 	scope    state.Scope
@@ -21,10 +24,8 @@ type serviceWatch struct {
 	others   model.ServiceFilter // without node and instance
 }
 
-var _ watch.Deriver = serviceWatch{}
-
-// WatchServices streams the changes of the services that match the filter. A change of their node causes events only
-// with filter.Derived.
+// WatchServices streams the changes of the services that match the filter. Changes of their nodes, instances and
+// entries cause events only with filter.Derived.
 func (r *Area) WatchServices(
 	ctx context.Context, filter *model.ServiceFilter, request watch.Request,
 ) (<-chan *model.Event, error) {
@@ -50,10 +51,7 @@ func (r *Area) WatchServices(
 	spec := watch.Spec{
 		Match: r.ScopedMatch(scope, watcher.match),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
-			matches := watcher.matcherOn(v, watcher.node.uidIn(v))
-			return []state.Walk{v.WalkServices(func(service *model.Service) bool {
-				return matches(service) && !watcher.instance.isPredecessor(v, instanceOf(v, service))
-			})}
+			return []state.Walk{v.WalkServices(watcher.listMatcher(v, watcher.node.uidIn(v)))}
 		}),
 		CheckStart: func() error { return watcher.instance.checkOneInstance(r.ViewOf(scope)) },
 		Stale:      func() bool { return watchInstance(r.ViewOf(scope), filter.InstanceID) != watcher.instance },
@@ -64,55 +62,110 @@ func (r *Area) WatchServices(
 	return r.Hub.Serve(ctx, spec, request)
 }
 
+// match reports whether the subscription gets a change, and whether the service leaves it.
 func (w serviceWatch) match(change *model.Change) (deliver, left bool) {
 	uid := w.node.advanceTo(change)
 	if change.Kind != model.KindService {
 		return false, false
 	}
-	return matchService(change, w.matcherOn(w.area.ViewOf(w.scope), uid))
+	v := w.area.ViewOf(w.scope)
+	matcher := w.matcherOn
+	if w.others.Derived {
+		matcher = w.listMatcher
+	}
+	matchesNow := !change.Deleted && matcher(v, uid)(change.Service)
+	if matchesNow || change.PreviousRevision == 0 {
+		return matchesNow, false
+	}
+	mayHaveMatched := w.mayHaveMatched(v, change)
+	return mayHaveMatched, mayHaveMatched
 }
 
 // matcherOn returns the filter as a function, for the node with this uid; "": any node.
 func (w serviceWatch) matcherOn(v View, uid model.NodeUID) func(*model.Service) bool {
 	matches, _ := fleet.ServiceMatcher(v, &w.others) // cannot fail without a node
-	if uid == "" && !w.instance.isSet() {
-		return matches
-	}
 	return func(service *model.Service) bool {
+		if !matches(service) {
+			return false
+		}
 		instance := instanceOf(v, service)
 		isOnNode := uid == "" || instance.NodeUID == uid
-		return isOnNode && w.instance.matchesInstance(instance) && matches(service)
+		return isOnNode && w.instance.matchesInstance(instance) && !w.isHidden(v, instance)
 	}
 }
 
-func (w serviceWatch) HasConsequences(change *model.Change) bool { return altersSilence(change) }
+// listMatcher is matcherOn without the instances that have given up the watched name. It selects what the query lists.
+func (w serviceWatch) listMatcher(v View, uid model.NodeUID) func(*model.Service) bool {
+	matches := w.matcherOn(v, uid)
+	return func(service *model.Service) bool {
+		return matches(service) && !w.instance.isPredecessor(v, instanceOf(v, service))
+	}
+}
 
-// Consequences returns the services of a node that has fallen silent or returned.
-func (w serviceWatch) Consequences(cause *model.Change) (found []watch.Consequence) {
-	v := w.area.ViewOf(w.scope)
-	instances := v.Instances()
-	if cause != nil {
-		instances = v.InstancesOn(cause.Node.UID)
+// isHidden reports whether an instance belongs to a test restore that the filter does not ask for.
+func (w serviceWatch) isHidden(v View, instance *model.Instance) bool {
+	return w.others.Project == nil && !w.instance.isSet() && state.IsOfTestRestore(v, instance.AppPath)
+}
+
+// mayHaveMatched reports whether a subscriber may have a service before its change.
+func (w serviceWatch) mayHaveMatched(v View, change *model.Change) bool {
+	instance := instanceBeforeService(v, change)
+	if !w.hasNameAndProject(v, change.Service, instance) || !w.instance.matchesInstance(instance) {
+		return false
 	}
-	healths := w.others.Health
-	wantsHealth := func(health model.ServiceHealth) bool {
-		return len(healths) == 0 || slices.Contains(healths, health)
+	if !w.node.mayHaveBeen(instance.NodeUID) {
+		return w.others.Derived && mayOutlastMove(change)
 	}
-	w.others.Health = nil
-	matches := w.matcherOn(v, w.node.uidIn(v))
-	for instance := range instances {
-		for _, service := range state.LiveServicesOf(v, instance.ID) {
-			mayHaveMatched := wantsHealth(service.Health) || wantsHealth(model.HealthBad)
-			if !mayHaveMatched || !v.SeesService(service) || !matches(service) {
-				continue
-			}
-			change := state.PresentService(v, service)
-			health := fleet.HealthOf(v, service)
-			change.Reason = health.Reason
-			severity := explain.SeverityOn(v, change, v.NodeByUID(instance.NodeUID))
-			hasLeft := !wantsHealth(health.Health)
-			found = append(found, watch.Consequence{Change: change, Severity: severity, Left: hasLeft})
-		}
+	isRemoval := change.Service.Gone() && change.PreviousStatus != change.Status
+	if isRemoval && isOrphan(v, change.Service) { // its earlier changes were judged without its instance
+		return true
 	}
-	return found
+	if w.isHidden(v, instance) {
+		return false
+	}
+	if change.Deleted && w.others.Derived && w.dependsOnInstance() { // earlier consequences may no longer find it
+		return true
+	}
+	return w.wantsStatus(model.ServiceStatus(change.PreviousStatus)) && w.mayHaveHadHealth(v, change)
+}
+
+// hasNameAndProject matches the properties that a service never changes. instance may be one that was deleted.
+func (w serviceWatch) hasNameAndProject(v View, service *model.Service, instance *model.Instance) bool {
+	if w.others.Name != nil && *w.others.Name != service.Name {
+		return false
+	}
+	return w.others.Project == nil || model.ProjectName(*w.others.Project) == projectOfService(v, service, instance)
+}
+
+// dependsOnInstance reports whether the filter or the scope reads more than the record of a service.
+func (w serviceWatch) dependsOnInstance() bool {
+	hasLocation := w.node.id != nil || w.instance.name != "" || w.others.Project != nil
+	return hasLocation || len(w.others.Health) > 0 || !w.scope.All()
+}
+
+func (w serviceWatch) wantsStatus(status model.ServiceStatus) bool {
+	if len(w.others.Status) == 0 {
+		return status != model.ServiceRemoved
+	}
+	return slices.Contains(w.others.Status, status)
+}
+
+func (w serviceWatch) wantsHealth(health model.ServiceHealth) bool {
+	return len(w.others.Health) == 0 || slices.Contains(w.others.Health, health)
+}
+
+// wantsInheritedFailure reports whether a service can match because its instance or its node is down.
+func (w serviceWatch) wantsInheritedFailure(service *model.Service) bool {
+	return w.wantsHealth(model.HealthBad) && service.External == nil && service.StartedAt != nil
+}
+
+// mayHaveHadHealth reports whether a service may have matched by its own previous health, or by an inherited failure.
+func (w serviceWatch) mayHaveHadHealth(v View, change *model.Change) bool {
+	if change.Previous == nil || w.wantsHealth(change.Previous.Health) {
+		return true
+	}
+	instance := instanceOf(v, change.Service)
+	node := v.NodeByUID(instance.NodeUID)
+	isUp := instance.Status == model.Running && node != nil && node.Status == model.Healthy
+	return !isUp && w.wantsInheritedFailure(change.Service)
 }

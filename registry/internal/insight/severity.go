@@ -10,7 +10,8 @@ import (
 )
 
 // EventSeverity returns how well the object of an event of WatchHealth is, or nil if the event has no object. A change
-// of an object is judged by itself, so that it reads the same when it is delivered late.
+// of an object is judged by itself, so that it reads the same when it is delivered late. A condition of the cluster is
+// as severe as its present problems.
 func (r *Area) EventSeverity(ctx context.Context, event *model.Event) *model.Severity {
 	if event.Kind == "" {
 		return nil
@@ -24,10 +25,20 @@ func (r *Area) EventSeverity(ctx context.Context, event *model.Event) *model.Sev
 	if event.PresentSeverity != "" {
 		return &event.PresentSeverity
 	}
+	if event.Kind == model.KindCluster {
+		return new(conditionSeverity(r.ViewFor(ctx), event.Change))
+	}
 	if event.Type == model.EventPresent {
 		return new(explain.PresentSeverity(r.quickExplainer(ctx), event.Change))
 	}
 	return new(explain.ChangeSeverity(event.Change))
+}
+
+func conditionSeverity(v View, change *model.Change) model.Severity {
+	if change.Condition.Status == model.Holds && state.HasCriticalProblem(v, change.ObjectID) {
+		return model.SeverityCritical
+	}
+	return explain.ChangeSeverity(change)
 }
 
 // InstanceVerdict returns the state of an instance in one word.
@@ -61,6 +72,9 @@ func (r *Area) judgeProject(
 // watchedSeverity judges an object of the present state for a watcher of all health. Time and symptoms count only
 // while the object has a stored problem, because the end of that is a change, from which the next event is derived.
 func (r *Area) watchedSeverity(explainer explain.Explainer, object *model.Change) model.Severity {
+	if object.Kind == model.KindCluster {
+		return conditionSeverity(explainer.View, object)
+	}
 	if object.Kind == model.KindHost {
 		return r.hosts.ChangedHost(object).Severity
 	}

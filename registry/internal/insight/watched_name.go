@@ -110,7 +110,7 @@ func (w watchedName) services(v View) []*model.Service {
 // service, it has only the node and the project, and matches no id or name.
 func instanceOf(v View, service *model.Service) *model.Instance {
 	if service.External != nil {
-		return &model.Instance{NodeUID: service.External.NodeUID, AppPath: service.Name}
+		return &model.Instance{NodeUID: service.External.NodeUID, AppPath: model.DefaultProject + "/"}
 	}
 	if instance := v.AnyInstance(service.InstanceID); instance != nil {
 		return instance

@@ -1,6 +1,7 @@
 package insight
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/muster-cloud/muster/model"
@@ -65,4 +66,44 @@ func (w *watchedNode) lastUID() model.NodeUID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.uid
+}
+
+// mayHaveBeen reports whether the filter may have selected a node at some time. The name of a deleted one is not known.
+func (w *watchedNode) mayHaveBeen(uid model.NodeUID) bool {
+	if w.id == nil || string(uid) == *w.id {
+		return true
+	}
+	if uid == "" {
+		return false
+	}
+	node := w.area.View().NodeByUID(uid)
+	return node == nil || string(node.ID) == *w.id
+}
+
+// names reports whether a node has the name or the uid of the filter.
+func (w *watchedNode) names(node *model.Node) bool {
+	return w.id != nil && (string(node.ID) == *w.id || string(node.UID) == *w.id)
+}
+
+// isReassignedBy reports whether the filter may select another node after a change, or none.
+func (w *watchedNode) isReassignedBy(change *model.Change) bool {
+	if change.Kind != model.KindNode || !w.names(change.Node) {
+		return false
+	}
+	keepsRank := change.Node.Live() && change.Status == change.PreviousStatus
+	return change.Deleted || !keepsRank && len(w.namesakes(change)) > 1
+}
+
+// namesakes returns the nodes with the name of the filter, and the node of a change, which may be nil.
+func (w *watchedNode) namesakes(change *model.Change) (uids []model.NodeUID) {
+	if w.id == nil {
+		return nil
+	}
+	for node := range w.area.View().NodesNamed(model.NodeID(*w.id)) {
+		uids = append(uids, node.UID)
+	}
+	if change != nil && !slices.Contains(uids, change.Node.UID) {
+		uids = append(uids, change.Node.UID)
+	}
+	return uids
 }

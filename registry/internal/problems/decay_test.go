@@ -2,6 +2,7 @@ package problems_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
+	"github.com/muster-cloud/muster/registry/watch"
 )
 
 // describeProblems returns a line for each problem that why lists.
@@ -57,7 +59,7 @@ func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
 
 func TestBackups_BecomeCriticalADayAfterTheFirstFailure(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(_ *testing.T, p *faultyCluster) {
+	withTrouble(t, func(t *testing.T, p *faultyCluster) {
 		p.on.Store(true)
 		p.run(time.Second)
 		p.setup.Opts.Now = func() time.Time { return time.Now().Add(time.Duration(p.Ahead.Load())) }
@@ -68,8 +70,22 @@ func TestBackups_BecomeCriticalADayAfterTheFirstFailure(t *testing.T) {
 		p.SkipHours(23)
 		p.Has(p.describeProblems(), "WARNING BACKUP_LATE", "WARNING VOLUME_BACKUP_LATE")
 		reopen(p.AlertCluster, p.setup)
+		conditions := func(filter *model.HealthFilter) func() []string {
+			events := p.Follow(t, fixture.Ctx, filter, watch.Request{Initial: true})
+			isProblem := func(event *model.Event) bool { return event.Problem() != nil }
+			return func() []string {
+				return p.EventSeverities(slices.DeleteFunc(events(), isProblem), model.KindCluster)
+			}
+		}
+		watched := conditions(&model.HealthFilter{All: true})
+		p.Has(watched(), "BACKUP_LATE HOLDS WARNING VOLUME_BACKUP_LATE HOLDS WARNING")
 		p.SkipHours(2)
 		p.Has(p.describeProblems(), "CRITICAL BACKUP_LATE", "CRITICAL VOLUME_BACKUP_LATE", "the server has no backup")
+		for _, events := range [][]string{watched(), conditions(nil)()} {
+			slices.Sort(events)
+			fixture.Equal(t, "the events of conditions",
+				[]string{"BACKUP_LATE HOLDS CRITICAL", "VOLUME_BACKUP_LATE HOLDS CRITICAL"}, events)
+		}
 	})
 }
 

@@ -1,0 +1,398 @@
+package insight_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/vektah/gqlparser/v2/ast"
+	"github.com/vektah/gqlparser/v2/parser"
+
+	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// filterType is an input type of the schema, with values in JSON for each of its fields. UID stands for the uid of n1.
+type filterType struct {
+	name    string
+	empty   func() any
+	samples map[string][]string
+}
+
+func filterTypes() []filterType {
+	nodes, projects := []string{`"n1"`, `"n1"`, `"n2"`, `"UID"`}, []string{`"main"`, `"shop"`}
+	instances, labels := []string{`"box"`, `"dev"`, `"i-1"`}, []string{`{"zone": "a"}`}
+	return []filterType{
+		{"NodeFilter", func() any { return &model.NodeFilter{} }, map[string][]string{
+			"status":      {`["HEALTHY"]`, `["UNHEALTHY"]`},
+			"role":        {`"COMPUTE"`},
+			"schedulable": {`true`, `false`},
+			"labels":      labels,
+		}},
+		{"InstanceFilter", func() any { return &model.InstanceFilter{} }, map[string][]string{
+			"status":    {`["RUNNING"]`, `["LOST", "STOPPED", "TERMINATED"]`},
+			"nodeId":    nodes,
+			"type":      {`"NANO"`, `"SMALL"`},
+			"name":      {`"box"`, `"found"`},
+			"labels":    labels,
+			"project":   projects,
+			"skipEnded": {`true`},
+		}},
+		{"ServiceFilter", func() any { return &model.ServiceFilter{Derived: true} }, map[string][]string{
+			"status":     {`["RUNNING"]`, `["PENDING", "LOST", "REMOVED"]`},
+			"health":     {`["HEALTHY"]`, `["UNHEALTHY"]`, `["WARNING", "UNKNOWN"]`},
+			"name":       {`"api"`, `"db"`},
+			"instanceId": instances,
+			"nodeId":     nodes,
+			"project":    projects,
+		}},
+		{"HealthFilter", func() any { return &model.HealthFilter{All: true} }, map[string][]string{
+			"kinds":      {`["SERVICE"]`, `["NODE", "INSTANCE"]`},
+			"nodeId":     nodes,
+			"instanceId": instances,
+			"serviceId":  {`"svc-1"`, `"svc-3"`, `"db"`},
+			"project":    projects,
+			"skipEnded":  {`true`},
+		}},
+	}
+}
+
+// fieldsInSchema returns the names of the fields of each input type.
+func fieldsInSchema(t *testing.T) map[string][]string {
+	text, err := os.ReadFile("../../../schema.graphqls")
+	fixture.WantCode(t, err, "")
+	schema, err := parser.ParseSchema(&ast.Source{Input: string(text)})
+	fixture.WantCode(t, err, "")
+	fields := map[string][]string{}
+	for _, definition := range schema.Definitions {
+		for _, field := range definition.Fields {
+			fields[definition.Name] = append(fields[definition.Name], field.Name)
+		}
+	}
+	return fields
+}
+
+func (f filterType) parse(t *testing.T, text string) any {
+	filter, decoder := f.empty(), json.NewDecoder(strings.NewReader(text))
+	decoder.DisallowUnknownFields()
+	fixture.WantCode(t, decoder.Decode(filter), "")
+	return filter
+}
+
+// choose returns the empty filter, one for each sample, and two for each pair of fields.
+func (f filterType) choose(random *rand.Rand) []string {
+	filters := []string{"{}"}
+	fields := slices.Sorted(maps.Keys(f.samples))
+	for k, first := range fields {
+		for _, sample := range f.samples[first] {
+			filters = append(filters, fmt.Sprintf(`{%q: %s}`, first, sample))
+		}
+		for _, second := range slices.Repeat(fields[k+1:], 2) {
+			filters = append(filters, fmt.Sprintf(`{%q: %s, %q: %s}`,
+				first, pick(random, f.samples[first]...), second, pick(random, f.samples[second]...)))
+		}
+	}
+	return filters
+}
+
+func TestWatch_EachFieldOfAFilterHasSamplesOrIsRefused(t *testing.T) {
+	t.Parallel()
+	server, inSchema := fixture.Open(t, fixture.Setup{}), fieldsInSchema(t)
+	for _, filterType := range filterTypes() {
+		fields := inSchema[filterType.name]
+		if k := slices.Index(fields, "severity"); k >= 0 {
+			_, err := subscription{server, fixture.Ctx, filterType.parse(t, `{"severity": ["OK"]}`)}.scan()
+			fixture.WantField(t, err, "severity")
+			fields = slices.Delete(fields, k, k+1)
+		}
+		slices.Sort(fields)
+		fixture.Equal(t, "the samples of "+filterType.name, fields, slices.Sorted(maps.Keys(filterType.samples)))
+	}
+}
+
+func TestWatch_ConvergesWhenResumedAtAnyStep(t *testing.T) {
+	t.Parallel()
+	for seed := range load.Size[uint64](2, 24) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				trial := newWatchTrial(t, seed)
+				for range 2 {
+					trial.act(25)
+					trial.settle(2) // what has ended is still listed
+					trial.compare(slices.DeleteFunc(slices.Clone(trial.groups), (*watchGroup).isOfHealth))
+					trial.act(30)
+					trial.settle(35) // the severity of a problem falls after up to 30 s
+					trial.compare(trial.groups)
+				}
+			})
+		})
+	}
+}
+
+// watchTrial follows random acts with many subscriptions.
+type watchTrial struct {
+	*randomActs
+	groups []*watchGroup
+	// outside has the objects that were out of a caller's scope at some time. It gets no left for these.
+	outside map[context.Context]map[string]bool
+}
+
+// watchGroup has the subscribers of one subscription.
+type watchGroup struct {
+	subscription
+	title  string
+	shared *watch.Scan
+	// live and lagging share a scan, so lagging gets early matches with late consequences. late has its own.
+	live, lagging, late, resuming *mirror
+}
+
+func newWatchTrial(t *testing.T, seed uint64) *watchTrial {
+	trial := &watchTrial{randomActs: newRandomActs(t, rand.New(rand.NewPCG(seed, 0)))}
+	viewer := model.Principal{Name: "a key for n1", Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{"n1"}}}
+	deployer := model.Principal{Name: "a key for shop", Role: model.Deployer, Scope: model.KeyScope{Project: "shop"}}
+	scoped := []context.Context{model.WithPrincipal(t.Context(), viewer), model.WithPrincipal(t.Context(), deployer)}
+	trial.outside = map[context.Context]map[string]bool{scoped[0]: {}, scoped[1]: {}}
+	for _, filterType := range filterTypes() {
+		for _, text := range filterType.choose(trial.random) {
+			filter := filterType.parse(t, strings.Replace(text, "UID", string(trial.Machines[0].UID), 1))
+			limited := pick(trial.random, scoped...)
+			if filterType.name == "NodeFilter" { // the key of a project may not watch nodes
+				limited = scoped[0]
+			}
+			for _, caller := range []context.Context{fixture.Ctx, limited} {
+				title := fmt.Sprint(filterType.name, " ", text, " of ", model.PrincipalOf(caller).Name)
+				trial.subscribe(title, subscription{trial.Server, caller, filter})
+			}
+		}
+	}
+	return trial
+}
+
+// subscribe adds a group, unless its filter names what the caller cannot find.
+func (w *watchTrial) subscribe(title string, s subscription) {
+	group := &watchGroup{subscription: s, title: title}
+	shared, err := s.scan()
+	if err == nil {
+		group.live, err = newMirror(s, shared)
+	}
+	if namesNothingOrSeveral(err) {
+		return
+	}
+	fixture.WantCode(w.t, err, "")
+	own, _ := s.scan()
+	group.shared = shared
+	group.lagging, _ = newMirror(s, shared)
+	group.late, _ = newMirror(s, own)
+	group.resuming, _ = newMirror(s, shared)
+	for _, subscriber := range group.mirrors() {
+		w.read(group, subscriber, math.MaxInt)
+	}
+	w.groups = append(w.groups, group)
+}
+
+// namesNothingOrSeveral reports whether a filter is refused because its objects are gone, ambiguous or unrelated.
+func namesNothingOrSeveral(err error) bool {
+	refusal, isRefused := errors.AsType[*model.Error](err)
+	return isRefused && (refusal.Code == model.NotFound || refusal.Code == model.Conflict || refusal.Field == "serviceId")
+}
+
+func (g *watchGroup) mirrors() map[string]*mirror {
+	return map[string]*mirror{"live": g.live, "lagging": g.lagging, "late": g.late, "resuming": g.resuming}
+}
+
+func (w *watchTrial) act(count int) {
+	acts := w.all()
+	names := slices.Sorted(maps.Keys(acts))
+	for range count {
+		name := pick(w.random, names...)
+		err := acts[name]()
+		synctest.Wait()
+		w.log = append(w.log, fmt.Sprint(w.View().Head().Revision, " ", name, fixture.When(err != nil, " (refused)")))
+		w.follow()
+		for range pick(w.random, 0, 0, 1, 2, 8, 25) {
+			w.passSecond()
+			w.follow()
+		}
+	}
+}
+
+// follow lets the live subscribers catch up, and the others read a little now and then.
+func (w *watchTrial) follow() {
+	w.noteOutside()
+	for _, group := range w.groups {
+		w.read(group, group.live, math.MaxInt)
+		switch w.random.IntN(40) {
+		case 0:
+			w.read(group, group.lagging, w.random.IntN(10))
+		case 1:
+			w.read(group, group.late, w.random.IntN(10))
+		case 2, 3, 4:
+			w.read(group, group.resuming, w.random.IntN(6)) // may end amid derived events
+			if scan, err := group.scan(); err == nil {
+				group.resuming.resume(w.t, scan)
+			}
+		}
+	}
+}
+
+// noteOutside records the instances and services that exist outside of each scope. A key for some nodes also cannot
+// tell where those of a deleted node were.
+func (w *watchTrial) noteOutside() {
+	all := w.View()
+	for caller, outside := range w.outside {
+		scoped := all
+		scoped.Scope = state.ScopeOf(caller)
+		isLeaving := func(uid model.NodeUID) bool {
+			node := all.NodeByUID(uid)
+			return scoped.Scope.Project() == "" && node != nil && node.Status == model.Pruned
+		}
+		for instance := range all.Instances() {
+			if scoped.Instance(instance.ID) == nil || isLeaving(instance.NodeUID) {
+				outside[string(instance.ID)] = true
+			}
+		}
+		for service := range all.Services() {
+			if !scoped.SeesService(service) || isLeaving(state.NodeOfService(all, service)) {
+				outside[string(service.ID)] = true
+			}
+		}
+	}
+}
+
+// read also requires that a key for a project gets only its own services, and that a live subscriber gets no service in
+// an instance that its key cannot see.
+func (w *watchTrial) read(group *watchGroup, subscriber *mirror, limit int) {
+	for _, event := range subscriber.read(w.t, limit) {
+		if event.Service == nil {
+			continue
+		}
+		scoped := w.View()
+		scoped.Scope = state.ScopeOf(group.caller)
+		isForeign := scoped.Scope.Project() != "" && w.outside[group.caller][event.ObjectID]
+		isHidden := w.Instance(event.Service.InstanceID) != nil && !scoped.SeesService(event.Service)
+		if isForeign || subscriber == group.live && isHidden {
+			w.t.Fatalf("%s gets %s, which it may not see", group.title, event.ObjectID)
+		}
+	}
+}
+
+// settle waits until nothing has changed for some seconds.
+func (w *watchTrial) settle(seconds int) {
+	for quiet := 0; quiet < seconds; quiet++ {
+		before := w.View().Head()
+		w.passSecond()
+		w.follow()
+		if w.View().Head() != before {
+			quiet = 0
+		}
+	}
+}
+
+func (w *watchTrial) compare(groups []*watchGroup) {
+	compared := 0
+	for _, group := range groups {
+		want, err := w.expect(group)
+		if err != nil && !namesNothingOrSeveral(err) {
+			w.t.Fatalf("%s: %v", group.title, err)
+		}
+		for pace, subscriber := range group.mirrors() {
+			w.read(group, subscriber, math.MaxInt)
+			if err == nil {
+				w.compareLines(group, pace+" subscriber", want, subscriber)
+				w.compareProblems(group, pace+" subscriber", subscriber)
+				compared += len(want)
+			}
+		}
+	}
+	if w.t.Failed() || compared < len(groups) {
+		w.t.Fatalf("%d lines were compared after these revisions and acts: %s", compared, strings.Join(w.log, ", "))
+	}
+}
+
+// expect returns the lines of the query, or for health those of a new subscriber.
+func (w *watchTrial) expect(group *watchGroup) (map[string]string, error) {
+	if !group.isOfHealth() {
+		return group.list()
+	}
+	scan, err := group.scan()
+	if err != nil {
+		return nil, err
+	}
+	fresh, err := newMirror(group.subscription, scan)
+	if err != nil {
+		return nil, err
+	}
+	w.read(group, fresh, math.MaxInt)
+	w.compareWithLists(group, group.filter.(*model.HealthFilter), fresh)
+	return fresh.lines, nil
+}
+
+// compareWithLists requires that health has the instances and services that the lists have for the same filter.
+func (w *watchTrial) compareWithLists(group *watchGroup, filter *model.HealthFilter, fresh *mirror) {
+	hidesProjects := filter.Project != nil && !state.ScopeOf(group.caller).SeesApps()
+	if filter.Kinds != nil || filter.InstanceID != nil || filter.ServiceID != nil || hidesProjects {
+		return
+	}
+	var listed []string
+	for _, same := range []any{
+		&model.InstanceFilter{NodeID: filter.NodeID, Project: filter.Project, SkipEnded: filter.SkipEnded},
+		&model.ServiceFilter{NodeID: filter.NodeID, Project: filter.Project},
+	} {
+		lines, err := subscription{w.Server, group.caller, same}.list()
+		fixture.WantCode(w.t, err, "")
+		listed = slices.AppendSeq(listed, maps.Keys(lines))
+	}
+	watched := state.Where(maps.Keys(fresh.lines), func(id string) bool {
+		return strings.HasPrefix(id, "i-") || strings.HasPrefix(id, "svc-")
+	})
+	slices.Sort(listed)
+	fixture.Equal(w.t, "the present state for "+group.title, listed, slices.Sorted(watched))
+}
+
+func (w *watchTrial) compareLines(group *watchGroup, who string, want map[string]string, subscriber *mirror) {
+	ids := maps.Clone(want)
+	maps.Copy(ids, subscriber.lines)
+	for id := range ids {
+		got := subscriber.lines[id]
+		if got != want[id] && (want[id] != "" || !w.mayKeep(group, id)) {
+			w.t.Errorf("%s, %s: %s is %q, want %q; its events: %q", group.title, who, id, got, want[id], subscriber.history[id])
+		}
+	}
+}
+
+// mayKeep reports whether a subscriber may have an object that a new one would not get.
+func (w *watchTrial) mayKeep(group *watchGroup, id string) bool {
+	if w.outside[group.caller][id] {
+		return true
+	}
+	filter, isOfHealth := group.filter.(*model.HealthFilter)
+	instance := w.Instance(model.InstanceID(id))
+	if !isOfHealth || instance == nil {
+		return false
+	}
+	isPredecessor := filter.InstanceID != nil && instance.Desired == model.WantTerminated
+	return isPredecessor || filter.SkipEnded && instance.HasEnded()
+}
+
+// compareProblems requires that a subscriber keeps no problem that has ended.
+func (w *watchTrial) compareProblems(group *watchGroup, who string, subscriber *mirror) {
+	for id, summary := range subscriber.problems {
+		isOpen := state.Problems.Row(w.View(), strings.TrimPrefix(id, state.Problems.ID(""))) != nil
+		if !isOpen && state.ScopeOf(group.caller).SeesApps() {
+			w.t.Errorf("%s, %s: it keeps the problem %q", group.title, who, summary)
+		}
+	}
+}

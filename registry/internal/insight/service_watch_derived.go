@@ -1,0 +1,161 @@
+package insight
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+var _ watch.Deriver = serviceWatch{}
+
+// HasConsequences reports whether a change of a node, an instance or an entry affects a service that may be watched.
+func (w serviceWatch) HasConsequences(change *model.Change) bool {
+	causes := []model.ChangeKind{model.KindNode, model.KindInstance, model.KindRegistration, model.KindVolumeJob}
+	if !slices.Contains(causes, change.Kind) {
+		return false
+	}
+	v := w.area.View()
+	for service := range w.affectedBy(v, change) {
+		if w.mayConcern(v, change, service) {
+			return true
+		}
+	}
+	return false
+}
+
+// Consequences returns the services that a change affects, as they are now.
+func (w serviceWatch) Consequences(cause *model.Change) (found []watch.Consequence) {
+	v := w.area.ViewOf(w.scope)
+	matches := w.listMatcher(v, w.node.uidIn(v))
+	for service := range w.affectedBy(v, cause) {
+		if !v.SeesService(service) || !w.mayConcern(v, cause, service) {
+			continue
+		}
+		isMatch := matches(service)
+		hasOwnEvent := cause != nil && service.Revision > cause.Revision
+		if isMatch && hasOwnEvent {
+			continue
+		}
+		if !isMatch && !w.mayLeaveBy(cause, service) {
+			continue
+		}
+		change := state.PresentService(v, service)
+		change.Reason = fleet.HealthOf(v, service).Reason
+		severity := explain.SeverityOn(v, change, v.NodeByUID(state.NodeOfService(v, service)))
+		found = append(found, watch.Consequence{Change: change, Severity: severity, Left: !isMatch})
+	}
+	return found
+}
+
+// affectedBy walks the services whose health, location or entries a change may alter, or all for nil. It includes
+// removed ones, because their removal may have been judged by a newer state than the subscriber knows.
+func (w serviceWatch) affectedBy(v View, cause *model.Change) iter.Seq[*model.Service] {
+	switch {
+	case cause == nil:
+		return v.Services()
+	case cause.Kind == model.KindRegistration:
+		return slices.Values(ownersOf(v, cause))
+	case w.node.isReassignedBy(cause):
+		return slices.Values(servicesOn(v, w.node.namesakes(cause)))
+	}
+	return func(yield func(*model.Service) bool) {
+		for _, instance := range w.instancesAffectedBy(v, cause) {
+			for _, service := range v.ServicesOf(instance.ID) {
+				if !yield(service) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (w serviceWatch) instancesAffectedBy(v View, cause *model.Change) []*model.Instance {
+	hasNewStatus := cause.Status != cause.PreviousStatus
+	switch cause.Kind {
+	case model.KindNode:
+		if hasNewStatus && w.node.mayHaveBeen(cause.Node.UID) {
+			return slices.Collect(v.InstancesOn(cause.Node.UID))
+		}
+	case model.KindInstance:
+		if hasNewStatus || hasMoved(cause) || isRenamed(cause) {
+			return w.instanceAndNamesakes(v, cause)
+		}
+	}
+	return state.LeftByTestRestore(v, cause)
+}
+
+// instanceAndNamesakes returns a changed instance if it may be watched, and the others that the watched name may pass
+// to or from.
+func (w serviceWatch) instanceAndNamesakes(v View, cause *model.Change) (instances []*model.Instance) {
+	before, after := instanceBefore(cause), cause.Instance
+	if !w.instance.matchesInstance(before) && !w.instance.matchesInstance(after) {
+		return nil
+	}
+	if w.instance.name != "" {
+		isSame := func(other *model.Instance) bool { return other.ID == after.ID }
+		instances = slices.DeleteFunc(w.instance.instances(v), isSame)
+	}
+	if w.node.mayHaveBeen(before.NodeUID) || w.node.mayHaveBeen(after.NodeUID) {
+		instances = append(instances, after)
+	}
+	return instances
+}
+
+// servicesOn returns the services of some nodes, in instances and external.
+func servicesOn(v View, uids []model.NodeUID) (services []*model.Service) {
+	for _, uid := range uids {
+		for instance := range v.InstancesOn(uid) {
+			services = append(services, v.ServicesOf(instance.ID)...)
+		}
+	}
+	isListedThere := func(service *model.Service) bool {
+		return service.External != nil && slices.Contains(uids, service.External.NodeUID)
+	}
+	services = slices.AppendSeq(services, state.Where(state.ExternalServices(v), isListedThere))
+	return slices.AppendSeq(services, state.Where(state.RemovedServices(v), isListedThere))
+}
+
+// ownersOf returns the services that own an entry before or after its change.
+func ownersOf(v View, change *model.Change) (services []*model.Service) {
+	owners := slices.Concat(change.Entry.Owners, core.ValueOrZero(change.Previous).Owners)
+	slices.Sort(owners)
+	for _, owner := range slices.Compact(owners) {
+		if service := v.Service(model.ServiceID(owner)); service != nil {
+			services = append(services, service)
+		}
+	}
+	return services
+}
+
+// mayConcern reports whether an affected service has the name, the project and the instance of the filter.
+func (w serviceWatch) mayConcern(v View, cause *model.Change, service *model.Service) bool {
+	instance := instanceOf(v, service)
+	isCauseWatched := cause != nil && cause.Kind == model.KindInstance // perhaps by its previous name
+	if !isCauseWatched && !w.instance.matchesInstance(instance) {
+		return false
+	}
+	return w.hasNameAndProject(v, service, instance) && !w.isHidden(v, instance)
+}
+
+// mayLeaveBy reports whether a service that does not match may have matched without a change, which may be nil.
+func (w serviceWatch) mayLeaveBy(cause *model.Change, service *model.Service) bool {
+	switch {
+	case cause == nil:
+		return w.dependsOnInstance()
+	case w.node.isReassignedBy(cause):
+		return true
+	case cause.Kind != model.KindNode && cause.Kind != model.KindInstance:
+		return false
+	case cause.Kind == model.KindInstance && w.instance.name != "":
+		return true
+	case hasMoved(cause) && w.node.id != nil:
+		return cause.Previous.NodeUID != ""
+	}
+	return len(w.others.Health) > 0 && (w.wantsHealth(service.Health) || w.wantsInheritedFailure(service))
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -61,6 +62,7 @@ func (l Listing[T, F]) followChanges(ctx context.Context, cli *CLI, api *client.
 	o := client.WatchOptions{StartOver: true}
 	cli.ReportConnection(&o)
 	complete := false // the current list was printed
+	shown := shownServices{}
 	err := l.Watch(api, ctx, filter, o, func(e client.Event) error {
 		if cli.Format != output.AsTable {
 			return cli.PrintEvent(e)
@@ -71,8 +73,9 @@ func (l Listing[T, F]) followChanges(ctx context.Context, cli *CLI, api *client.
 		case client.EventRestart:
 			complete = false
 			l.Table.DropRows()
+			clear(shown)
 		}
-		if object := l.Object(e); object != nil {
+		if object := l.Object(e); object != nil && shown.update(e, l.rowOf(object)) {
 			l.AddRow(l.Table, object, gone(e))
 		}
 		if complete {
@@ -84,6 +87,32 @@ func (l Listing[T, F]) followChanges(ctx context.Context, cli *CLI, api *client.
 		return nil
 	}
 	return err
+}
+
+func (l Listing[T, F]) rowOf(object *T) string {
+	var table output.Table
+	var text strings.Builder
+	l.AddRow(&table, object, "")
+	table.Print(&text)
+	return text.String()
+}
+
+// shownServices has the last row of each service in a watched list.
+type shownServices map[model.ServiceID]string
+
+// update records an event, and reports whether it is worth a row. The server may repeat a service, and may take out one
+// that it has never sent.
+func (s shownServices) update(event client.Event, row string) bool {
+	if event.Service == nil {
+		return true
+	}
+	last, isShown := s[event.Service.ID]
+	if event.Left {
+		delete(s, event.Service.ID)
+		return isShown
+	}
+	s[event.Service.ID] = row
+	return !event.Derived || row != last
 }
 
 // GoneMark follows the status of an object that has left a watched list.

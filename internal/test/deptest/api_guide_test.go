@@ -95,3 +95,24 @@ func TestExamples_CachesHaveTheSameKeys(t *testing.T) {
 		t.Errorf("Apollo has %q, Relay has %q", apollo, relay)
 	}
 }
+
+// A type with an id that a cache does not know is stored in its parent, where a query of other fields evicts it.
+func TestExamples_CachesKnowEachTypeWithAnID(t *testing.T) {
+	withoutIdentity := map[string]string{
+		"Why":               "it has the id of its subject",
+		"Summary":           "its id is unique only within its kind",
+		"Operation":         "a later operation can have the same id",
+		"LeftoverBackups":   "its id only selects backups for pruneBackups",
+		"Assignment":        "only agents read it",
+		"ServiceAssignment": "only agents read it",
+		"Peer":              "only agents read it",
+	}
+	cache := readText(t, "examples/javascript/apollo-cache.mjs")
+	for name, definition := range own(t) {
+		id := definition.Fields.ForName("id")
+		needsKey := definition.Kind == ast.Object && id != nil && id.Type.Name() == "ID" && withoutIdentity[name] == ""
+		if needsKey && !strings.Contains(cache, "\n  "+name+": '") {
+			t.Errorf("keyFields in apollo-cache.mjs lacks %s", name)
+		}
+	}
+}

@@ -149,6 +149,9 @@ models:
     model: github.com/muster-cloud/muster/model.Published
   PortMappingInput:
     model: github.com/muster-cloud/muster/model.PortMapping
+  Check:
+    fields:
+      json: {resolver: true}
   CheckInput:
     model: github.com/muster-cloud/muster/model.Check
   CheckHeaderInput:

@@ -17,6 +17,9 @@ func (r *Resolver) Node() generated.NodeResolver { return &nodeResolver{r} }
 // Instance returns the resolvers of an instance's computed fields.
 func (r *Resolver) Instance() generated.InstanceResolver { return &instanceResolver{r} }
 
+// Check returns the resolvers of a check's computed fields.
+func (r *Resolver) Check() generated.CheckResolver { return checkResolver{} }
+
 // Service returns the resolvers of a service's computed fields.
 func (r *Resolver) Service() generated.ServiceResolver { return &serviceResolver{r} }
 
@@ -39,6 +42,7 @@ type (
 	nodeResolver         struct{ *Resolver }
 	instanceResolver     struct{ *Resolver }
 	serviceResolver      struct{ *Resolver }
+	checkResolver        struct{}
 	registrationResolver struct{ *Resolver }
 	accessKeyResolver    struct{ *Resolver }
 	joinTokenResolver    struct{ *Resolver }

@@ -200,3 +200,11 @@ func (r *serviceResolver) ResponseTimes(
 ) ([]*model.ResponseTimes, error) {
 	return r.registry.ResponseTimes(service, *cmp.Or(span, new(time.Hour)))
 }
+
+// JSON returns an empty map for a check without fields, because nil would be null.
+func (checkResolver) JSON(_ context.Context, check *model.Check) (model.Map, error) {
+	if check.JSON == nil {
+		return model.Map{}, nil
+	}
+	return check.JSON, nil
+}

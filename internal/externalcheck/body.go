@@ -149,6 +149,9 @@ func hasValue(value json.RawMessage, want string) bool {
 	if err == nil && wantErr == nil && max(len(value), len(want)) <= exactDigits {
 		return got == wanted
 	}
+	if isWord := value[0] >= 'a' && value[0] <= 'z'; isWord { // YAML also writes True
+		return strings.EqualFold(string(value), want)
+	}
 	var compact bytes.Buffer
 	return json.Compact(&compact, value) == nil && compact.String() == want
 }

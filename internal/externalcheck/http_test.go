@@ -55,7 +55,7 @@ func TestHTTP_Conditions(t *testing.T) {
 		"POST follows no redirect":   {model.Check{Path: dead, Method: "POST"}, passes},
 		"a JSON string":              {field("status", "UP"), passes},
 		"another string":             {field("status", "PRIVATE"), lacks},
-		"a boolean":                  {field("ok", "true"), passes},
+		"a boolean":                  {field("ok", "True"), passes},
 		"a number":                   {field("load", "1.5"), passes},
 		"a neighbour of a large one": {field("id", "9007199254740992"), lacks},
 		"null":                       {field("error", "null"), passes},

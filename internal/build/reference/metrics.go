@@ -24,6 +24,7 @@ var declarations = map[string]metric{
 	"byApp":    {kind: "gauge", label: "project, app"},
 	"byServer": {kind: "gauge", label: "server"},
 	"byHost":   {kind: "gauge", label: "host"},
+	"byCheck":  {kind: "gauge", label: "service, address, check"},
 
 	"countByCode":    {kind: "counter", label: "project, app, code"},
 	"histogramByApp": {kind: "histogram", label: "project, app"},

@@ -1,6 +1,7 @@
 package externalcheck
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -29,11 +30,10 @@ func (a *attempt) callGRPC(ctx context.Context) *finding {
 	once := a.check
 	once.Tries = 1
 	outcome := probe.Run(ctx, once)
-	cause := model.CauseAnswer
 	if certificate := leaf.Load(); certificate != nil {
 		a.noteCertificate(certificate)
 	} else if a.check.TLS {
-		cause = model.CauseHandshake
+		return a.explainHandshake(ctx)
 	}
 	switch {
 	case outcome.Status == model.CheckOK:
@@ -41,9 +41,23 @@ func (a *attempt) callGRPC(ctx context.Context) *finding {
 		a.result.text = outcome.Output
 		return nil
 	case ctx.Err() != nil:
-		return a.timedOut(cause, "waiting for the answer")
+		return a.timedOut(model.CauseAnswer, "waiting for the answer")
 	}
-	return failure(cause, "%s", outcome.Output)
+	return failure(model.CauseAnswer, "%s", outcome.Output)
+}
+
+// explainHandshake repeats a handshake that has failed in a probe, whose output has no cause.
+func (a *attempt) explainHandshake(ctx context.Context) *finding {
+	if ctx.Err() != nil {
+		return a.timedOut(model.CauseHandshake, "waiting for the TLS handshake")
+	}
+	conn, failed := a.dialOwn(ctx, a.network, a.port())
+	if failed != nil {
+		return failed
+	}
+	defer conn.Close()
+	_, failed = a.shakeHands(ctx, conn, a.serverName(), "h2")
+	return cmp.Or(failed, failure(model.CauseHandshake, "the TLS handshake has failed"))
 }
 
 // dialOnce hands an open connection to package http, which must not get it a second time.

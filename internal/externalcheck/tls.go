@@ -25,9 +25,8 @@ func (a *attempt) openTCP(ctx context.Context) *finding {
 	defer conn.Close()
 	how := ""
 	if a.check.TLS {
-		name, _, _ := strings.Cut(a.check.Host, ":")
-		_, failed = a.shakeHands(ctx, conn, cmp.Or(name, a.checks.Service.Address()))
-		isLenient := a.checks.Service.AsksForEntries() && name == ""
+		_, failed = a.shakeHands(ctx, conn, a.serverName())
+		isLenient := a.checks.Service.AsksForEntries() && a.check.Host == ""
 		switch {
 		case failed == nil:
 			how = " with TLS"
@@ -39,6 +38,11 @@ func (a *attempt) openTCP(ctx context.Context) *finding {
 	}
 	a.result.text = "connected to " + a.endpoint(a.port()) + how + " in " + a.stopClock().String()
 	return nil
+}
+
+func (a *attempt) serverName() string {
+	name, _, _ := strings.Cut(a.check.Host, ":")
+	return cmp.Or(name, a.checks.Service.Address())
 }
 
 // shakeHands starts TLS on a connection, and offers the protocols.

@@ -38,6 +38,11 @@ func TestTCP_MakesItsHandshake(t *testing.T) {
 	}
 }
 
+func TestGRPC_NamesABadCertificate(t *testing.T) {
+	expired := serve(t, "127.0.0.1", issue(authority, forLoopback(), -90*day, -day), pages())
+	wantResult(t, run(site(expired, model.Check{Kind: model.GRPCCheck, TLS: true})), badCert, "has expired")
+}
+
 func TestTimeout_NamesItsPhase(t *testing.T) {
 	deaf := listen(t, "127.0.0.1").Addr().String()
 	check := model.Check{Kind: model.HTTPCheck, Timeout: 500 * time.Millisecond}

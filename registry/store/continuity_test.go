@@ -180,7 +180,8 @@ func TestOpen_RefusesAnEmptyCopyBesideRemains(t *testing.T) {
 	fill(t, open(t, store.Options{Dir: dir}), 3, 3)
 	alone := copied(t, dir, store.FileName)
 	write(t, filepath.Join(alone, "admin.key"), "x")
-	s, err := store.Open(t.Context(), store.Options{Dir: alone, Remains: []string{"admin.key"}})
+	o := store.Options{Dir: alone, Remains: []string{"admin.key"}, RestoreAdvice: "run muster backup restore"}
+	s, err := store.Open(t.Context(), o)
 	if err == nil {
 		_ = s.Close()
 	}

@@ -177,12 +177,13 @@ func TestBackup_IsWrittenWhenANodeRevealsARestore(t *testing.T) {
 func TestBackup_TheErrorOfALostDatabaseHasTheRestoreCommand(t *testing.T) {
 	t.Parallel()
 	o := server.Options{Listen: "127.0.0.1:0", DataDir: t.TempDir(), Backup: server.BackupOptions{To: t.TempDir()}}
-	stop := run(t, open(t, o))
+	s := open(t, o)
+	stop := run(t, s)
 	eventually(t, "a backup is recorded", func() bool {
 		_, err := os.Stat(filepath.Join(o.DataDir, "newest-backup.json"))
 		return err == nil
 	})
-	if err := errors.Join(stop(), os.Remove(filepath.Join(o.DataDir, "muster.db"))); err != nil {
+	if err := errors.Join(stop(), s.Close(), os.Remove(filepath.Join(o.DataDir, "muster.db"))); err != nil {
 		t.Fatal(err)
 	}
 	written, _ := filepath.Glob(filepath.Join(o.Backup.To, "*.backup"))

@@ -114,7 +114,7 @@ func TestSizes_OutOfMemoryNamesTheRemedy(t *testing.T) {
 		for reason, want := range map[string]string{
 			"out of memory: its last line":        "muster deploy web --memory 512M",
 			model.ReasonNodeOutOfMemory:           "muster instance top",
-			"exited with status 1: out of memory": "muster why svc-1",
+			"exited with status 1: out of memory": "muster logs web",
 		} {
 			f.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
 				s := &m.Services[0]

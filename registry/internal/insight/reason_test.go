@@ -15,8 +15,8 @@ func TestReasons_TheCodeChoosesTheRemedy(t *testing.T) {
 		for reason, want := range map[model.Reason]string{
 			{Code: model.BecauseOutOfMemory, Text: "in new words"}:          "muster deploy web --memory 512M",
 			{Code: model.BecauseNodeOutOfMemory, Text: "in others"}:         "muster instance top",
-			{Code: "OF_A_NEWER_AGENT", Text: "out of memory"}:               "muster why svc-1",
-			{Code: model.BecauseExited, Text: "run muster app recover web"}: "muster why svc-1",
+			{Code: "OF_A_NEWER_AGENT", Text: "out of memory"}:               "muster logs web",
+			{Code: model.BecauseExited, Text: "run muster app recover web"}: "muster logs web",
 		} {
 			f.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
 				s := &m.Services[0]

@@ -39,6 +39,8 @@ const (
 	WarnPortTarget = "PORT_TARGET"
 	// WarnReplicaMayReturn: a recovery gives up a replica that its node can run without the server.
 	WarnReplicaMayReturn = "REPLICA_MAY_RETURN"
+	// WarnServiceInUse: apps use an external service, and no other healthy one would take its place.
+	WarnServiceInUse = "SERVICE_IN_USE"
 	// WarnTagMoved: in its registry, the image's tag no longer names the version that the app runs.
 	WarnTagMoved = "TAG_MOVED"
 	// WarnVolumeShared: a volume has more than one writer, or has the data of another app.

@@ -20,7 +20,7 @@ type useGuard struct {
 	shown []string
 }
 
-func isAboutUse(warning model.Warning) bool { return warning.Code == "SERVICE_IN_USE" }
+func isAboutUse(warning model.Warning) bool { return warning.Code == model.WarnServiceInUse }
 
 // warn prints what is new about some services. A key that cannot read them gets no warning.
 func (g *useGuard) warn(ctx context.Context, ids ...model.ServiceID) {

@@ -108,7 +108,7 @@ func (e Explainer) warnOfUsers(service *model.Service) []model.Warning {
 		return nil
 	}
 	return []model.Warning{{
-		Code: "SERVICE_IN_USE",
+		Code: model.WarnServiceInUse,
 		Message: fmt.Sprintf("%s is used by %s, and no other healthy service takes its place",
 			label(service.ID, service.Name), some(names)),
 		Avoid:       "register its successor first",

@@ -47,11 +47,12 @@ func (*serviceFacts) Symptoms() []state.Symptom                           { retu
 func (c *serviceFacts) ManualEntries(*model.Service) []model.Registration { return nil }
 func (c *serviceFacts) Withheld(*model.Service) string                    { return c.withheld }
 func (*serviceFacts) Conditions() []*model.Condition                      { return nil }
-func (*serviceFacts) DiskShareOf(*model.Node) explain.DiskShare { return explain.DiskShare{} }
+func (*serviceFacts) FailedPulls() []explain.FailedPull                   { return nil }
+func (c *serviceFacts) ChangedAt(string, int64) time.Time                 { return c.changed }
 
-func (*serviceFacts) ServerMove() explain.ServerMove      { return explain.ServerMove{} }
-func (*serviceFacts) FailedPulls() []explain.FailedPull   { return nil }
-func (c *serviceFacts) ChangedAt(string, int64) time.Time { return c.changed }
+func (*serviceFacts) ServerMove() explain.ServerMove { return explain.ServerMove{} }
+
+func (*serviceFacts) DiskShareOf(*model.Node) explain.DiskShare { return explain.DiskShare{} }
 
 func (c *serviceFacts) explainer(t *testing.T) explain.Explainer {
 	commits := state.NewCommitter(state.CommitterOptions{FreeShare: func(*model.Node, model.Capacity) float64 { return 1 }})

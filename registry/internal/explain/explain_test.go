@@ -50,6 +50,10 @@ func (*serviceFacts) Conditions() []*model.Condition                      { retu
 func (*serviceFacts) FailedPulls() []explain.FailedPull                   { return nil }
 func (c *serviceFacts) ChangedAt(string, int64) time.Time                 { return c.changed }
 
+func (*serviceFacts) ServerMove() explain.ServerMove { return explain.ServerMove{} }
+
+func (*serviceFacts) DiskShareOf(*model.Node) explain.DiskShare { return explain.DiskShare{} }
+
 func (c *serviceFacts) explainer(t *testing.T) explain.Explainer {
 	commits := state.NewCommitter(state.CommitterOptions{FreeShare: func(*model.Node, model.Capacity) float64 { return 1 }})
 	s := &model.State{Nodes: []*model.Node{&c.n}, Instances: []*model.Instance{&c.i}, Services: []*model.Service{&c.s}}

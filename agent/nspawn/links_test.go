@@ -20,7 +20,7 @@ func TestLinks_OnDebian12And13(t *testing.T) {
 		t.Run(release, func(t *testing.T) {
 			// With curl, it shares the download of TestFilter_OnDebian12And13.
 			h := bootHost(t, testhost.Options{Release: release, Packages: []string{"curl"}, Unfiltered: true})
-			runInside(t, h, []string{"TestLinks_StayInTheRoot", "TestLinks_KeepTheFlags", "TestLinks_OfAPersistentRoot"})
+			runInside(t, h, []string{"TestLinks_StayInTheRoot", "TestLinks_KeepThe", "TestLinks_OfAPersistentRoot"})
 		})
 	}
 }
@@ -100,8 +100,10 @@ func TestLinks_KeepTheSubmountsOfABindMount(t *testing.T) {
 		{Name: "data", Path: "/var/www"},
 		{HostPath: h.shared() + "/site", Path: "/app/site", ReadOnly: true},
 	}
-	if got := outputOf(t, d, spec); got != "page is read-only\n" {
-		t.Errorf("got %q", got)
+	_, err := d.Launch(t.Context(), spec)
+	noError(t, err)
+	if m := await(t, d, spec.Machine, exited); m.Output != "page is read-only\n" {
+		t.Errorf("output = %q, reason = %q; want the page of a read-only mount", m.Output, m.Reason)
 	}
 	remove(t, d)
 }

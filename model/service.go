@@ -220,8 +220,8 @@ type ServiceFilter struct {
 	// Severity is for lists only. The registry sets HasSeverity from it.
 	Severity    []Severity          `json:"severity,omitempty"`
 	HasSeverity func(*Service) bool `json:"-"`
-	// Derived asks a watch for the services of each node that falls silent or returns. It is an argument of the
-	// subscription.
+	// Derived asks a watch to send a service again when its node, its instance or its entries change. It is an argument
+	// of the subscription.
 	Derived bool `json:"-"`
 }
 

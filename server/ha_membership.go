@@ -146,6 +146,7 @@ func (s *Server) enterGroup(g *quorum.Group) error {
 	calls.Handle("POST "+feedcluster.PlanPath, s.feedHost)
 	calls.HandleFunc("POST "+markerPath, s.serveMarker)
 	calls.HandleFunc("POST "+encryptionPath, s.serveEncryption)
+	calls.Handle("POST "+dnsPath, s.relayedQueryHandler())
 	s.peerCalls = calls
 	err := s.feedHost.Join(g)
 	s.group.Store(g)

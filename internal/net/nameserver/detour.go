@@ -57,8 +57,12 @@ func addressName(query *dns.Msg) string {
 	return strings.ToLower(strings.TrimSuffix(q.Name, "."))
 }
 
-// resolve answers a query for an unknown name: with an ingress if that is the only way to a host, else by forwarding.
+// resolve answers a query for an unknown name: by the relay if there is one, with an ingress if that is the only way to
+// a host, else by forwarding.
 func (s *Server) resolve(ctx context.Context, network string, query *dns.Msg, packet []byte) []byte {
+	if s.o.Relay != nil {
+		return s.relay(ctx, network, query, packet)
+	}
 	ingress := s.findIngress(context.WithoutCancel(ctx), addressName(query))
 	if !ingress.IsValid() {
 		return s.forward(ctx, network, query, packet)

@@ -10,8 +10,8 @@ import (
 const (
 	headerSize  = 12
 	maxDatagram = 4096 // also limits queries over TCP
-	// maxOwnDatagram keeps own replies from being fragmented.
-	maxOwnDatagram = 1232
+	// unfragmentedSize fits into one packet on nearly every network.
+	unfragmentedSize = 1232
 )
 
 func isResponse(packet []byte) bool { return packet[2]&0x80 != 0 }
@@ -42,7 +42,7 @@ func (s *Server) answerLocally(network string, packet []byte) (reply []byte, unk
 		}
 		return reply, nil
 	}
-	if s.o.Resolvers == nil {
+	if s.o.Resolvers == nil && s.o.Relay == nil {
 		return s.packCode(query, dns.RcodeRefused), nil
 	}
 	return nil, query
@@ -63,8 +63,8 @@ func (s *Server) pack(network string, query, reply *dns.Msg, options ...dns.EDNS
 	reply.RecursionAvailable = s.o.Resolvers != nil
 	size := dns.MinMsgSize
 	if offered := query.IsEdns0(); offered != nil {
-		size = min(int(offered.UDPSize()), maxOwnDatagram)
-		reply.SetEdns0(maxOwnDatagram, offered.Do()).IsEdns0().Option = options
+		size = min(int(offered.UDPSize()), s.o.MaxUDPSize)
+		reply.SetEdns0(unfragmentedSize, offered.Do()).IsEdns0().Option = options
 	}
 	if network == "tcp" {
 		size = dns.MaxMsgSize

@@ -21,7 +21,7 @@ import (
 // Limits of one Server.
 const (
 	DefaultRate    = 5000 // queries per second
-	MaxForwarded   = 256  // UDP queries that wait for a resolver
+	MaxForwarded   = 256  // UDP queries that wait for a resolver or a relay
 	MaxConnections = 64   // over TCP
 )
 
@@ -39,6 +39,9 @@ type Options struct {
 	Answer func(query *dns.Msg) *dns.Msg
 	// Resolvers returns the name servers for unknown names, in order. Default: such names are REFUSED.
 	Resolvers func() []netip.AddrPort
+	// Relay returns the reply of another Server's AnswerPacket for an unknown name, or nil to refuse the query. It takes
+	// the place of Resolvers, and must return when ctx ends. Default: none.
+	Relay func(ctx context.Context, network string, packet []byte) []byte
 	// Dial connects to a resolver. Default: from the network namespace of the process.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Detour returns the way to the host with a name, or nil. Default: always nil. It requires DialAsClient.
@@ -47,6 +50,8 @@ type Options struct {
 	DialAsClient func(ctx context.Context, network, address string) (net.Conn, error)
 	// Rate limits the queries per second. Default DefaultRate.
 	Rate int
+	// MaxUDPSize limits its own replies over UDP, in bytes, if a client offers more by EDNS. Default 1,232.
+	MaxUDPSize int
 }
 
 // Server answers queries on one UDP socket and one TCP listener.
@@ -64,6 +69,7 @@ func New(o Options) *Server {
 		o.Dial = new(net.Dialer).DialContext
 	}
 	o.Rate = cmp.Or(o.Rate, DefaultRate)
+	o.MaxUDPSize = cmp.Or(o.MaxUDPSize, unfragmentedSize)
 	return &Server{o: o, limiter: rate.NewLimiter(rate.Limit(o.Rate), o.Rate)}
 }
 

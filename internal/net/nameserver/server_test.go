@@ -68,8 +68,7 @@ type site struct {
 }
 
 func newSite(t *testing.T, behaviours ...uint16) *site {
-	near, far := net.Pipe()
-	s := &site{t: t, udp: &dns.Conn{Conn: datagrams{near}, UDPSize: 9000}, tcp: make(listener)}
+	s := &site{t: t}
 	d := newDirectory()
 	o := nameserver.Options{Dial: s.dialResolver, Rate: 1000}
 	o.Answer = func(q *dns.Msg) *dns.Msg { return nameserver.Answer(d, d.Member("i-3"), q) }
@@ -78,13 +77,21 @@ func newSite(t *testing.T, behaviours ...uint16) *site {
 		resolvers = append(resolvers, resolver(b))
 		o.Resolvers = func() []netip.AddrPort { return resolvers }
 	}
-	s.Server = nameserver.New(o)
-	s.group.Go(func() { s.Run(t.Context(), datagrams{far}, s.tcp) })
-	t.Cleanup(func() {
+	s.run(o)
+	return s
+}
+
+// run starts the server, which ends with the test.
+func (s *site) run(options nameserver.Options) {
+	near, far := net.Pipe()
+	s.udp = &dns.Conn{Conn: datagrams{near}, UDPSize: 9000}
+	s.tcp = make(listener)
+	s.Server = nameserver.New(options)
+	s.group.Go(func() { s.Run(s.t.Context(), datagrams{far}, s.tcp) })
+	s.t.Cleanup(func() {
 		_ = near.Close()
 		s.group.Wait()
 	})
-	return s
 }
 
 // dialResolver connects to a resolver that answers with the name of the protocol.

@@ -99,8 +99,11 @@ func addressRecord(name string, addr netip.Addr) dns.RR {
 
 // authorityRecord returns the record from which clients take the lifetime of a negative answer for a name.
 func authorityRecord(name string) dns.RR {
-	const domain = directory.Domain + "."
-	if strings.HasSuffix(strings.ToLower(name), "."+domain) {
+	const domain, feedDomain = directory.Domain + ".", directory.FeedDomain + "."
+	switch {
+	case dns.IsSubDomain(feedDomain, name): // BIND rejects a record from above the zone that it forwards
+		name = feedDomain
+	case dns.IsSubDomain(domain, name):
 		name = domain
 	}
 	record := &dns.SOA{

@@ -123,3 +123,21 @@ func TestResolvConf_ForInstance(t *testing.T) {
 		}
 	}
 }
+
+func TestReply_EmptyAnswersNameTheirZone(t *testing.T) {
+	for name, want := range map[string]string{
+		"db.prod.feed.internal": "feed.internal.",
+		"DB.Prod.FEED.internal": "feed.internal.",
+		"feed.internal":         "feed.internal.",
+		"db.birdfeed.internal":  "internal.",
+		"db.shop.internal":      "internal.",
+		"db":                    "db.",
+	} {
+		for _, exists := range []bool{true, false} {
+			reply := nameserver.Reply(question(name, dns.TypeAAAA), exists, nil)
+			if got := reply.Ns[0].Header().Name; got != want {
+				t.Errorf("%s has the SOA of %s, want %s", name, got, want)
+			}
+		}
+	}
+}

@@ -6,8 +6,6 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/miekg/dns"
-
 	"github.com/muster-cloud/muster/internal/net/nameserver"
 	"github.com/muster-cloud/muster/model"
 )
@@ -40,9 +38,9 @@ func ListenForDNS(address string) (*DNSSockets, error) {
 		"%v; choose an address of this machine and a free port above 1023", err)
 }
 
-// Serve answers queries until ctx ends. It refuses those for which answer returns nil.
-func (d *DNSSockets) Serve(ctx context.Context, answer func(*dns.Msg) *dns.Msg) {
-	nameserver.New(nameserver.Options{Answer: answer}).Run(ctx, d.udp, d.tcp)
+// Serve runs a name server on the sockets until ctx ends.
+func (d *DNSSockets) Serve(ctx context.Context, names *nameserver.Server) {
+	names.Run(ctx, d.udp, d.tcp)
 }
 
 // Close does nothing for nil. It may follow Serve, which closes the sockets too.

@@ -3,6 +3,7 @@
 package zone
 
 import (
+	"context"
 	"sync"
 
 	"github.com/miekg/dns"
@@ -14,7 +15,10 @@ import (
 
 // Zone has the names. Its methods are safe for concurrent use.
 type Zone struct {
-	feed feedNames
+	feed       feedNames
+	needed     chan struct{} // closed by the first Await
+	markNeeded func()
+	ready      chan struct{} // closed by the first update
 
 	mu        sync.RWMutex
 	directory directory.Directory
@@ -22,14 +26,33 @@ type Zone struct {
 }
 
 // New returns a zone, which refuses queries until its first update. entries returns those of the discovery feed.
-func New(entries func() []*model.Entry) *Zone { return &Zone{feed: feedNames{entries: entries}} }
+func New(entries func() []*model.Entry) *Zone {
+	z := &Zone{feed: feedNames{entries: entries}, needed: make(chan struct{}), ready: make(chan struct{})}
+	z.markNeeded = sync.OnceFunc(func() { close(z.needed) })
+	return z
+}
+
+// Needed returns a channel that the first call of Await closes.
+func (z *Zone) Needed() <-chan struct{} { return z.needed }
+
+// Await waits until the zone has had an update, or ctx ends.
+func (z *Zone) Await(ctx context.Context) {
+	z.markNeeded()
+	select {
+	case <-z.ready:
+	case <-ctx.Done():
+	}
+}
 
 // Apply updates the directory.
 func (z *Zone) Apply(u *directory.Update) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	z.directory.Apply(u)
-	z.loaded = true
+	if !z.loaded {
+		z.loaded = true
+		close(z.ready)
+	}
 }
 
 // Answer returns the reply to a query with one question, or nil if the query is to be refused.

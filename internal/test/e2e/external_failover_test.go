@@ -65,22 +65,21 @@ func TestExternal_LosesMostAndThenAllAcrossAFailover(t *testing.T) {
 	awaitOutput("CRITICAL", "why")
 }
 
-// startThreeServers returns their processes by name, and points the command line at all of them.
+// startThreeServers returns their processes by name. Commands ask the first, and learn of the others from it.
 func (s *bareServer) startThreeServers() map[string]*exec.Cmd {
 	servers := map[string]*exec.Cmd{}
-	var urls []string
 	start := func(number int, args ...string) {
 		name, address := fmt.Sprint("s", number), fmt.Sprint("10.9.1.", number)
 		command(s.t, "ip", "address", "add", address+"/32", "dev", "lo")
 		servers[name] = exec.Command("muster", append([]string{
 			"server", "--listen", address + ":9000", "--server-name", name, "--data-dir", s.dir + "/" + name,
 			"--election-timeout", "3s", "--acme-directory", "none", "--log-level", "ERROR",
+			"--dns-listen", address + ":5353",
 		}, args...)...)
 		servers[name].Env = []string{"HOME=" + s.dir, "MUSTER_RUN_DIR=" + s.dir + "/run-" + name}
 		s.background(servers[name])
-		urls = append(urls, "https://"+address+":9000")
-		s.t.Setenv("MUSTER_SERVER", strings.Join(urls, ","))
 	}
+	s.t.Setenv("MUSTER_SERVER", "https://10.9.1.1:9000")
 	s.t.Setenv("MUSTER_KEY_FILE", s.dir+"/s1/admin.key")
 	s.t.Setenv("MUSTER_CA", s.dir+"/s1/ca/ca.crt")
 	start(1)

@@ -1,4 +1,4 @@
-# All three files: muster render --config render.yaml --watch
+# All four files: muster render --config render.yaml --watch
 quiet: 500ms
 targets:
   - template: nginx.tmpl
@@ -9,6 +9,8 @@ targets:
     output: /etc/haproxy/haproxy.cfg
     check: haproxy -c -f {}
     reload: systemctl reload haproxy
+  - template: traefik.tmpl
+    output: /etc/traefik/muster.yml
   - template: prometheus.tmpl
     output: /etc/prometheus/prometheus.yml
     check: promtool check config {}

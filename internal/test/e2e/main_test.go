@@ -67,7 +67,7 @@ func longTests() []string {
 		"TestServers_LoseTheLeader", "TestApps_BehindLoadBalancers", "TestOCI_PostgreSQLIsRecovered", "TestServices",
 		"TestStack_Prometheus", "TestOCI_Pull", "TestOCI_Built", "TestUpgrade", "TestScripts", "TestConsole_Project",
 		"TestConsole_Actions", "TestLoss_Drain", "TestLoss_Exclusive", "TestBackups_OfBusyVolumes", "TestBackups_OfAVolume",
-		"TestFire_OneMachine", "TestFront", "TestOCI_Runtime",
+		"TestFire_OneMachine", "TestFront", "TestOCI_Runtime", "TestLoadBalancers_FollowTheExamples",
 	}
 }
 

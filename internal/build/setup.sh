@@ -21,7 +21,7 @@ ci_packages=(buildah caddy chromium-headless-shell dbus docker-registry haproxy 
 	nginx openssh-client openssl postgresql prometheus redis-server restic runc skopeo strace systemd-sysv
 	ufw xfsprogs xz-utils)
 all_packages=(default-jdk-headless libapache2-mod-php mariadb-server-core mmdebstrap openssh-server qemu-user-static rpm
-	node-express sudo wordpress wordpress-theme-twentytwentyone)
+	dnsmasq-base node-express sudo unbound wordpress wordpress-theme-twentytwentyone)
 
 installed() {
 	if command -v dpkg-query >/dev/null; then
@@ -44,6 +44,7 @@ program_of() {
 	procps) echo ps ;;
 	xfsprogs) echo mkfs.xfs ;;
 	default-jdk-headless) echo javac ;;
+	dnsmasq-base) echo dnsmasq ;;
 	dbus) echo dbus-daemon ;;
 	systemd-sysv) echo systemctl ;;
 	*) echo "$1" ;;
@@ -144,7 +145,7 @@ disable_servers() {
 	[ ! -d /run/systemd/system ] || now=--now
 	for package; do
 		case $package in
-		caddy | docker-registry | haproxy | nats-server | nginx | postgresql | prometheus | redis-server)
+		caddy | docker-registry | haproxy | nats-server | nginx | postgresql | prometheus | redis-server | unbound)
 			systemctl disable $now "$package.service" >>bin/setup.log 2>&1 || true
 			;;
 		esac

@@ -58,6 +58,8 @@ func scenarioRules() Table {
 		newRule(All, "real programs in a user namespace", e2e+`\.TestOCI_InAUserNamespace`, root),
 		newRule(All, "the cost of 1,000 checks", e2e+`\.TestExternal_ManyChecks`, root),
 		newRule(All, "external services across a failover", e2e+`\.TestExternal_LosesMost.*`, root),
+		newRule(All, "the examples for load balancers", e2e+`\.TestLoadBalancers_.*`,
+			root, "nginx", "haproxy", "traefik", "dnsmasq", "unbound", "prometheus"),
 		newRule(All, "the memory of 50 apps", e2e+`\.TestFootprint`, root),
 		newRule(All, "the remedy for Docker's firewall", e2e+`\.TestSystemd_DockerRemedy`, root, "ufw"), // has iptables
 		newRule(All, "from a laptop to HTTPS", e2e+`\.TestLaptop(_.*)?`, root, "mmdebstrap", "ssh", "skopeo", "weed"),

@@ -13,6 +13,20 @@ import { build } from 'esbuild';
 const here = dirname(fileURLToPath(import.meta.url));
 const out = resolve(process.argv[2] ?? join(here, '../assets'));
 
+// GraphiQL names a tab after the operation that ran last, and has no setting for that. The comments in the tabs refer
+// to their names, so each keeps that of its first operation.
+const keepTabNames = {
+  name: 'keep-tab-names',
+  setup(bundler) {
+    bundler.onLoad({ filter: /@graphiql\/react\/dist\/utility\/tabs\.js$/ }, ({ path }) => {
+      const source = readFileSync(path, 'utf8');
+      const contents = source.replace('title: newTab.operationName || ', 'title: ');
+      if (contents === source) throw new Error(`${path} names its tabs in another way now`);
+      return { contents };
+    });
+  },
+};
+
 const result = await build({
   absWorkingDir: here,
   entryPoints: {
@@ -34,6 +48,7 @@ const result = await build({
   assetNames: '[name]',
   loader: { '.ttf': 'file', '.woff2': 'file', '.graphql': 'text' },
   define: { 'process.env.NODE_ENV': '"production"' },
+  plugins: [keepTabNames],
   legalComments: 'none',
   logLevel: 'warning',
 });

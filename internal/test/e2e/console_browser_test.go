@@ -228,6 +228,20 @@ func (b *tab) toggle(name string) {
 	b.do(chromedp.KeyEvent(" "))
 }
 
+// choose selects an option of a list with the arrow keys.
+func (b *tab) choose(name, option string) {
+	b.t.Helper()
+	b.focus(name)
+	b.do(chromedp.KeyEvent(kb.Home))
+	for range 40 {
+		if evaluate[string](b, `document.activeElement.selectedOptions[0].text`) == option {
+			return
+		}
+		b.do(chromedp.KeyEvent(kb.ArrowDown))
+	}
+	b.giveUp("the list " + name + " lacks " + option)
+}
+
 // search types a text into the search, and chooses the first result, which must have a name.
 func (b *tab) search(text, name string) {
 	b.t.Helper()

@@ -43,6 +43,27 @@ func TestConsole_Instance(t *testing.T) {
 	c.b.press("More actions")
 	c.complete("Volumes", "Save", "Volume to attach", "data", "Path in the instance", "/srv")
 	c.b.shows("main", "data at /srv")
+	c.startWithUnknownMounts()
+}
+
+// startWithUnknownMounts marks the stopped instance as a restored server does if its node has no container of it.
+func (c resourcePages) startWithUnknownMounts() {
+	const warning = "mounts of the server's backup, which may be outdated"
+	c.killServer()
+	command(c.t, "sql", filepath.Join(c.dir, "server", "muster.db"),
+		`UPDATE instances SET root = json_set(root, '$.mountsUnknown', json('true')) WHERE name = 'dev'`)
+	c.startServerAgain()
+	c.b.shows("main", "Mounts unknown", warning)
+	c.b.inspect("unknown-mounts")
+	for _, button := range []string{"Rescue dev", "Move", "Restore"} {
+		c.b.press("More actions", button)
+		c.b.shows(".modal", warning, "data:/srv")
+		c.b.press("Cancel")
+		c.b.lacks(".modal")
+	}
+	c.b.confirm("Start dev", warning, "Start dev")
+	c.b.shows(state("Running"))
+	c.b.await(`!document.querySelector("main").innerText.includes(%q)`, warning)
 }
 
 func (c resourcePages) launchPersistent() {
@@ -73,14 +94,31 @@ func (c resourcePages) publishPort() {
 	c.b.inspect("publish")
 	c.b.press("Publish")
 	c.b.shows(state("Healthy"))
-	c.b.shows("main", "TCP 8088 to 8080", "its settings ask for no entry")
+	c.b.shows("main", "TCP 8088 to 8080")
 
 	c.b.press("Edit site", "Add an entry")
 	c.b.fill("Port of the node", "8089")
 	c.b.press("Save")
 	c.b.shows("[aria-label=entries]", "site.main.feed.internal", ":8089")
+	c.maintainNode()
+	c.b.press("site")
 	c.complete("Maintenance", "Start maintenance")
 	c.b.shows(state("Maintenance"))
 	c.b.confirm("Remove site", "The program keeps running", "Remove")
 	c.b.shows(state("Removed"))
+}
+
+func (c resourcePages) maintainNode() {
+	c.b.press("light1")
+	c.b.shows("h1", "light1")
+	c.b.press("Maintenance")
+	c.b.shows(".modal", "raise no alerts: site")
+	c.b.inspect("node-maintenance")
+	c.b.press("Start maintenance")
+	c.b.shows(".facts", "In maintenance site")
+	c.b.inspect("node-in-maintenance")
+	says(c.t, c.mustCLI("service", "show", "site"), "maintenance")
+	c.complete("End maintenance", "End maintenance")
+	c.b.section("Services")
+	c.b.shows("tr", "site Healthy")
 }

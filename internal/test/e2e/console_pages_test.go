@@ -351,17 +351,10 @@ func TestConsole_Sessions(t *testing.T) {
 	c.step("a viewer", b, func(t *testing.T) { c.asViewer(victim) })
 	c.step("the server restarts", b, func(t *testing.T) {
 		b.visit("instances")
-		must(t, c.server.Process.Kill())
-		_ = c.server.Wait()
+		c.killServer()
 		b.shows(".banner.lost", "connection to the server is lost", "s old")
 		b.inspect("lost")
-		c.server = c.net.command(hostServer, c.serverArgs...)
-		c.server.Stderr = c.log
-		must(t, c.server.Start())
-		c.afterClose = func() {
-			_ = c.server.Process.Kill()
-			_ = c.server.Wait()
-		}
+		c.startServerAgain()
 		c.prints("victim", "instance", "start", "victim", "--wait")
 		b.shows("tr", "victim Running")
 		b.lacks(".banner.lost")

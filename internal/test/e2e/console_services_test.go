@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/chromedp/chromedp/kb"
 
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/model"
@@ -37,7 +36,7 @@ func TestConsole_Services(t *testing.T) {
 	s.edit()
 	s.searchFeed()
 	s.b.press("Services")
-	s.b.shows(".groups tr", "shop", "Up 1 healthy")
+	s.b.shows(".groups tr", "shop", "Healthy")
 	stopShop()
 	s.seeOutage()
 	s.maintain()
@@ -71,6 +70,8 @@ func (s servicePages) followOldLinks() {
 	s.b.shows("main", "There are no services")
 }
 
+const byDefault = "Publish it under its name, if it has an IP address and a port"
+
 func (s servicePages) register() {
 	b := s.b
 	b.search("register", "Register a service")
@@ -79,6 +80,7 @@ func (s servicePages) register() {
 	b.press("Register")
 	b.shows(".modal [role=alert]", "<b>shop</b>")
 	b.fill("Name", "shop")
+	b.toggle(byDefault)
 	b.inspect("register")
 	b.press("Register")
 	b.shows(state("Healthy"))
@@ -89,7 +91,6 @@ func (s servicePages) register() {
 // edit also changes a setting behind the open form, which must stay.
 func (s servicePages) edit() {
 	b := s.b
-	const byDefault = "Publish it under its name, if it has an IP address and a port"
 	b.press("Edit shop")
 	b.fill("Interval", "1s")
 	b.toggle(byDefault)
@@ -97,7 +98,8 @@ func (s servicePages) edit() {
 	b.shoot("edit")
 	b.press("Save")
 	b.shows("[data-title=Interval]", "1s")
-	b.shows("main", "its settings ask for no entry", "Removed after failing for 2h", "HTTP /health")
+	b.shows("main", "Removed after failing for 2h", "HTTP /health")
+	b.lacks("[aria-label=entries]")
 	b.press("Edit shop")
 	b.toggle(byDefault)
 	b.press("Save")
@@ -123,16 +125,15 @@ func (s servicePages) searchFeed() {
 
 func (s servicePages) seeOutage() {
 	b := s.b
-	b.shows(".groups tr", "Down 1 critical", "its check health is critical", "1 outage")
+	b.shows(".groups tr", "Unhealthy", "its check health is failing", "1 outage")
 	b.press("shop")
-	b.shows("[aria-label=checks]", "Critical", "refused")
-	b.shows("[aria-label=outages]", "Still down", "is critical")
+	b.shows("[aria-label=checks]", "Unhealthy", "refused")
+	b.shows("[aria-label=outages]", "Not yet", "is failing")
 	b.shows("main", "It has no entry: it is unhealthy")
 	b.inspect("service-down")
-	b.focus("Uptime by day")
+	b.focus("Uptime by hour")
 	b.shows(".uptime-bar", "down for")
-	b.do(chromedp.KeyEvent(kb.Home))
-	b.shows(".uptime-bar", "No data")
+	b.await(`document.activeElement.ariaValueMax < 2`) // the hour may have just changed
 }
 
 func (s servicePages) maintain() {
@@ -149,7 +150,7 @@ func (s servicePages) maintain() {
 	b.press("Save")
 	b.lacks("[name=duration]")
 	b.shows("main", "new disk", "It has no entry: it is in maintenance")
-	b.shows("[aria-label=outages]", "was critical")
+	b.shows("[aria-label=outages]", "was failing")
 	s.serveShop()
 	b.shows("[aria-label=checks] .state", "OK")
 	b.press("End the maintenance")
@@ -160,7 +161,7 @@ func (s servicePages) maintain() {
 	b.shows("main", "No services yet")
 	b.toggle("Show removed")
 	b.press("shop")
-	b.shows("[aria-label=outages]", "its check health was critical")
+	b.shows("[aria-label=outages]", "its check health was failing")
 }
 
 const serviceMarkup = `<img src=x onerror=window.hacked=1>`
@@ -238,14 +239,14 @@ func (s servicePages) browseManyGroups() {
 	b.press("Services")
 	b.shows(".tools", fmt.Sprint(groups, " groups"), fmt.Sprint("1 of ", groups/25))
 	s.report(last, model.CheckCritical, "out of memory")
-	b.shows(".groups tbody tr:first-child", fmt.Sprintf("worker-%03d", groups-1), "Down")
-	b.shows(".groups tbody tr:nth-child(2)", "Degraded 1 critical 1 healthy")
+	b.shows(".groups tbody tr:first-child", fmt.Sprintf("worker-%03d", groups-1), "Unhealthy")
+	b.shows(".groups tbody tr:nth-child(2)", "Degraded 1 unhealthy 1 healthy")
 	b.inspect("services")
 	b.press("Next")
 	b.shows(".groups tbody tr:first-child", "worker-024")
 	b.fill("Filter by name", "er-01")
 	b.await(`document.querySelectorAll("tbody tr").length === 10`)
-	b.press("1 down")
+	b.press("1 unhealthy")
 	b.shows("main", "Nothing matches the filter")
 }
 
@@ -262,6 +263,7 @@ func (s servicePages) lookAsViewer() {
 	s.b.section("List")
 	s.b.press("wiki-of-the-team")
 	s.b.shows("main", "always counts as healthy")
+	s.b.shows(state("Unchecked"))
 	if actions := s.b.text("main"); strings.Contains(actions, "Remove") {
 		s.t.Errorf("a VIEWER is offered Remove: %s", actions)
 	}

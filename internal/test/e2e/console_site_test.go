@@ -131,6 +131,18 @@ func (c *consoleSite) idOf(name string) string {
 	return answer.Why.ID
 }
 
+func (c *consoleSite) killServer() {
+	_ = c.server.Process.Kill()
+	_ = c.server.Wait()
+}
+
+func (c *consoleSite) startServerAgain() {
+	c.server = c.net.command(hostServer, c.serverArgs...)
+	c.server.Stderr = c.log
+	must(c.t, c.server.Start())
+	c.afterClose = c.killServer
+}
+
 // waits is a command that runs until it is asked to end.
 const waits = `trap 'exit 0' TERM; while :; do sleep 60 & wait $!; done`
 

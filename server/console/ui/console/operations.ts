@@ -449,6 +449,7 @@ export type RegisterServiceInput = {
   address?: InputMaybe<Scalars['String']['input']>;
   nodeId?: InputMaybe<Scalars['ID']['input']>;
   removeAfter?: InputMaybe<Scalars['Duration']['input']>;
+  replace?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type UpdateServiceInput = {
@@ -4372,15 +4373,27 @@ export type GroupFragment = {
   services: { nodes: Array<{ id: string }> };
 };
 
-export type HistoryFragment = {
+export type PeriodsFragment = {
   since: string;
   percent?: number | null;
-  down: string;
   idle: string;
   unobserved: string;
+  unregistered: string;
   outageCount: number;
   days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
+  outages: Array<{ beganAt: string; endedAt?: string | null }>;
+};
+
+export type HistoryFragment = {
+  down: string;
+  since: string;
+  percent?: number | null;
+  idle: string;
+  unobserved: string;
+  unregistered: string;
+  outageCount: number;
   outages: Array<{ beganAt: string; endedAt?: string | null; duration: string; reason: string }>;
+  days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
 };
 
 export type FeedEntryFragment = {
@@ -4417,9 +4430,14 @@ export type ServiceGroupsQuery = {
       reason: string;
       removed: boolean;
       uptime?: {
+        since: string;
         percent?: number | null;
+        idle: string;
+        unobserved: string;
+        unregistered: string;
         outageCount: number;
         days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
+        outages: Array<{ beganAt: string; endedAt?: string | null }>;
       } | null;
       counts: {
         total: number;
@@ -4462,14 +4480,15 @@ export type GroupPageQuery = {
       reason: string;
       removed: boolean;
       uptime?: {
+        down: string;
         since: string;
         percent?: number | null;
-        down: string;
         idle: string;
         unobserved: string;
+        unregistered: string;
         outageCount: number;
-        days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
         outages: Array<{ beganAt: string; endedAt?: string | null; duration: string; reason: string }>;
+        days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
       } | null;
       counts: {
         total: number;
@@ -4599,14 +4618,15 @@ export type ServicePageQuery = {
       reason: string;
       removed: boolean;
       uptime?: {
+        down: string;
         since: string;
         percent?: number | null;
-        down: string;
         idle: string;
         unobserved: string;
+        unregistered: string;
         outageCount: number;
-        days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
         outages: Array<{ beganAt: string; endedAt?: string | null; duration: string; reason: string }>;
+        days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
       } | null;
       counts: {
         total: number;
@@ -4694,7 +4714,7 @@ export type SetMaintenanceMutationVariables = Exact<{
   input: SetMaintenanceInput;
 }>;
 
-export type SetMaintenanceMutation = { setMaintenance?: { revision: number } | null };
+export type SetMaintenanceMutation = { setMaintenance?: { services?: Array<{ id: string }> | null } | null };
 
 export const BackupReport: Operation<BackupReportQuery, BackupReportQueryVariables> = {
   text: 'query BackupReport {\n  backupStatus {\n    place\n    activity\n    failure\n    filesSize\n    room\n    warnings\n    server {\n      at\n      size\n    }\n    volumes {\n      name\n      scheduled\n      at\n      size\n      paused\n      failure\n    }\n  }\n}',
@@ -5492,12 +5512,12 @@ export const ChartReleases: Operation<ChartReleasesQuery, ChartReleasesQueryVari
   role: 'VIEWER',
 };
 export const ServiceGroups: Operation<ServiceGroupsQuery, ServiceGroupsQueryVariables> = {
-  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      uptime(days: $days) {\n        percent\n        outageCount\n        days {\n          ...Day\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}',
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      uptime(days: $days) {\n        ...Periods\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const GroupPage: Operation<GroupPageQuery, GroupPageQueryVariables> = {
-  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment History on Uptime {\n  since\n  percent\n  down\n  idle\n  unobserved\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nquery GroupPage($id: ID!) {\n  serviceGroups(filter: {id: $id, withRemoved: true}, first: 1) {\n    nodes {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n  }\n}',
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nquery GroupPage($id: ID!) {\n  serviceGroups(filter: {id: $id, withRemoved: true}, first: 1) {\n    nodes {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5507,8 +5527,8 @@ export const GroupMembers: Operation<GroupMembersQuery, GroupMembersQueryVariabl
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment History on Uptime {\n  since\n  percent\n  down\n  idle\n  unobserved\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    requireReachable\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment History on Uptime {\n  since\n  percent\n  down\n  idle\n  unobserved\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      requireReachable\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    requireReachable\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      requireReachable\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const Feed: Operation<FeedQuery, FeedQueryVariables> = {
@@ -5527,7 +5547,7 @@ export const UpdateService: Operation<UpdateServiceMutation, UpdateServiceMutati
   role: 'NODE_OR_REGISTRAR',
 };
 export const SetMaintenance: Operation<SetMaintenanceMutation, SetMaintenanceMutationVariables> = {
-  text: 'mutation SetMaintenance($input: SetMaintenanceInput!) {\n  setMaintenance(input: $input) {\n    revision\n  }\n}',
+  text: 'mutation SetMaintenance($input: SetMaintenanceInput!) {\n  setMaintenance(input: $input) {\n    services {\n      id\n    }\n  }\n}',
   past: null,
-  role: 'OPERATOR',
+  role: 'REGISTRAR',
 };

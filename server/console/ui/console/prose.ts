@@ -13,6 +13,7 @@ export const prose = (text: string): string =>
   text.replace(/.*/, (line) =>
     line
       .replace(/\bis (FAILED|COMPLETED|EXITED)\b/g, (_, state: string) => `has ${state.toLowerCase()}`)
+      .replace(/(?<=\bcheck (?:\S+ )?(?:\(.*\) )?(?:is|was|has been) )CRITICAL\b/g, 'failing')
       .replace('is ROLLED_BACK', 'was rolled back')
       .replace(/(-\d+(?: of release \d+)? on [\w.-]+): (?:it )?(?=(?:exited|is|has|was) )/, '$1 ')
       .replace(constant, (words) => words.toLowerCase()),

@@ -29,6 +29,24 @@ export function serviceOf({ service, heartbeatEvery }: AlertTarget): string {
   return Object.keys(forms).find((name) => forms[name]!.startsWith(service.replace(/s$/, ''))) ?? service;
 }
 
+// ntfyURL turns the web address of a topic, which ntfy shows, into the URL that sends to it.
+function ntfyURL(typed: string): string {
+  const [, scheme, rest] = /^(https?):\/\/([^#]*)/i.exec(typed) ?? [];
+  if (!scheme || !rest) return typed;
+  if (scheme.toLowerCase() === 'https') return `ntfy://${rest}`;
+  return `ntfy://${rest}${rest.includes('?') ? '&' : '?'}disabletls=yes`;
+}
+
+// urlFor refuses a web address for another service than a webhook, because that would get JSON which it cannot show.
+function urlFor(service: string, typed: string): string {
+  const url = service === 'ntfy' ? ntfyURL(typed) : typed;
+  const isWebAddress = (text: string): boolean => /^https?:/i.test(text);
+  if (isWebAddress(url) && !isWebAddress(forms[service] ?? url)) {
+    throw new Error(`write the URL of ${service} as ${forms[service]}, or choose Webhook`);
+  }
+  return url;
+}
+
 export function AlertTargetDialog({ target }: { target?: AlertTarget }): ReactNode {
   const { client, say } = useConsole();
   const [service, setService] = useState(target ? serviceOf(target) : 'Webhook');
@@ -38,7 +56,7 @@ export function AlertTargetDialog({ target }: { target?: AlertTarget }): ReactNo
     const name = target?.name ?? textOf(form, 'name');
     const input = {
       name,
-      url: textOf(form, 'url'),
+      url: urlFor(service, textOf(form, 'url')),
       replace: Boolean(target),
       [beats ? 'heartbeatEvery' : 'after']: textOf(form, 'time'),
     };
@@ -68,7 +86,7 @@ export function AlertTargetDialog({ target }: { target?: AlertTarget }): ReactNo
         label="URL"
         name="url"
         required
-        hint={forms[service]}
+        hint={service === 'ntfy' ? `The web address of the topic, or ${forms.ntfy}` : forms[service]}
         placeholder={target && 'It cannot be read back: enter it again'}
       />
       {beats ? (

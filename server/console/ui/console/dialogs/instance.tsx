@@ -4,7 +4,7 @@ import { moment } from '../format';
 import * as api from '../operations';
 import { Ask, Field, numberOf, textOf } from '../parts/dialog';
 import { Check, Input } from '../parts/resource';
-import { warningsDialog } from '../parts/warnings';
+import { Warnings, warningsDialog } from '../parts/warnings';
 import { ofKinds, useQuery } from '../query';
 import { href } from '../route';
 
@@ -15,6 +15,11 @@ export const restartPolicies: Record<api.RestartWhen, string> = {
   ON_FAILURE: 'On failure',
   ALWAYS: 'Always',
 };
+
+// UnknownMounts warns, before an instance starts or moves, that a restored server could not verify its mounts.
+export const UnknownMounts = ({ of }: { of: Instance }): ReactNode => (
+  <Warnings warnings={of.warnings.filter(({ code }) => code === 'MOUNTS_UNKNOWN')} brief />
+);
 
 export function InstanceSettings({ of }: { of: Instance }): ReactNode {
   const { client, say } = useConsole();
@@ -88,6 +93,7 @@ export function MoveDialog({ of }: { of: Instance }): ReactNode {
   return (
     <Ask title={`Move ${of.name}`} submit="Move" onSubmit={submit}>
       <p>Its volumes are copied while it runs. It then shuts down for the last changes, and boots on the new node.</p>
+      <UnknownMounts of={of} />
       <Field label="New node" hint={others.length === 0 ? 'Add a node first.' : undefined}>
         <select name="to" required autoFocus>
           {others.map((n) => (
@@ -145,6 +151,7 @@ export function RestoreInstanceDialog({ of }: { of: Instance }): ReactNode {
         If it runs, it shuts down after the download, and boots from the backup. Its present volumes are kept under
         other names.
       </p>
+      <UnknownMounts of={of} />
       <Field label="Backup" hint={backups.length === 0 ? 'It has no backup yet.' : undefined}>
         <select name="backup" required autoFocus>
           {backups.map((b) => (

@@ -3,14 +3,13 @@ import { type ChangeEvent, type ReactNode, useState } from 'react';
 import { useConsole } from '../context';
 import * as api from '../operations';
 import { Opens } from '../parts/action';
-import { Ask, Field, textOf, useRequestId } from '../parts/dialog';
+import { Ask, Field, useRequestId } from '../parts/dialog';
 import { Advanced, Check, Input } from '../parts/resource';
-import { Time } from '../parts/time';
 import { href } from '../route';
+import { expandAddress } from '../service/address';
 import {
   type Draft,
   draftOf,
-  expandAddress,
   externalChecks,
   lists,
   newDraft,
@@ -65,7 +64,7 @@ export function RegisterDialog({ instanceId, publishes }: { instanceId?: string;
             </select>
           </Field>
         )}
-        <Endpoint {...form} isNew />
+        <Endpoint {...form} />
       </div>
       <Settings {...form} />
     </Ask>
@@ -108,17 +107,23 @@ const bindText = ({ draft, setDraft }: Form, name: TextName): TextBinding => ({
   onChange: (event) => setDraft({ ...draft, [name]: event.target.value }),
 });
 
-function Endpoint({ isNew, ...form }: Form & { isNew?: boolean }): ReactNode {
+function Endpoint(form: Form): ReactNode {
   const { draft, setDraft } = form;
+  const changeAddress = (event: ChangeEvent<HTMLInputElement>): void => {
+    const changed = { ...draft, address: event.target.value };
+    const isPasted = (event.nativeEvent as InputEvent).inputType === 'insertFromPaste';
+    setDraft(isPasted ? expandAddress(changed) : changed);
+  };
   return (
     <>
       {!draft.instanceId && (
         <Input
           label="Address"
           required={!draft.nodeId}
-          hint={isNew ? 'An IP address, a host name or a URL.' : 'An IP address or a host name.'}
+          hint="An IP address, a host name or a URL."
           onBlur={() => setDraft(expandAddress(draft))}
           {...bindText(form, 'address')}
+          onChange={changeAddress}
         />
       )}
       <Input
@@ -168,7 +173,7 @@ function Settings(form: Form): ReactNode {
         <Check
           label="Publish it under its name, if it has an IP address and a port"
           checked={draft.hasDefaultEntry}
-          onChange={(event) => setDraft({ ...draft, hasDefaultEntry: event.target.checked })}
+          onChange={(event) => setDraft({ ...draft, hasDefaultEntry: event.target.checked, isPublishingChosen: true })}
         />
       )}
       <Advanced>
@@ -205,39 +210,5 @@ function Settings(form: Form): ReactNode {
         )}
       </Advanced>
     </>
-  );
-}
-
-export function MaintenanceDialog({ of }: { of: Service }): ReactNode {
-  const { client, say } = useConsole();
-  const { maintenance } = of;
-  const isOpenEnded = maintenance && !maintenance.until;
-  const submit = async (form: FormData): Promise<undefined> => {
-    const input = { serviceId: of.id, reason: textOf(form, 'reason'), duration: textOf(form, 'duration') || undefined };
-    await client.run(api.SetMaintenance, { input });
-    say(`Service ${of.name} is in maintenance.`);
-  };
-  return (
-    <Ask title={`Maintenance of ${of.name}`} submit={maintenance ? 'Save' : 'Start maintenance'} onSubmit={submit}>
-      <p>
-        It leaves the discovery feed and raises no alert. Its checks continue, and the time does not count as downtime.
-        {!of.address && ' Its domains and published ports keep serving.'}
-      </p>
-      {maintenance?.until && (
-        <p>
-          This replaces the maintenance that ends at <Time at={maintenance.until} />.
-        </p>
-      )}
-      <div className="fields">
-        <Input label="Reason" name="reason" autoFocus defaultValue={maintenance?.reason} />
-        <Input
-          label="Ends after"
-          name="duration"
-          defaultValue={isOpenEnded ? '' : '1h'}
-          placeholder="Never"
-          hint="Such as 30m. Empty: when you end it."
-        />
-      </div>
-    </Ask>
   );
 }

@@ -1,10 +1,12 @@
 import type { ReactNode } from 'react';
+import { useCluster } from '../context';
 import { quoted } from '../format';
 import * as api from '../operations';
 import { Card } from '../parts/card';
 import { Counts } from '../parts/counts';
 import { Lines } from '../parts/lines';
 import { Page, Trouble } from '../parts/page';
+import { Problem } from '../parts/why';
 import { prose } from '../prose';
 import { useCostlyQuery, usePages } from '../query';
 import { href } from '../route';
@@ -13,6 +15,7 @@ import { UptimeCard } from '../service/uptime';
 
 // GroupPage shows the replicas of an app, or the services of one name, with their uptime.
 export function GroupPage({ id }: { id: string }): ReactNode {
+  const { why } = useCluster();
   const loaded = useCostlyQuery(api.GroupPage, { id }, concernsGroups, historyEvery);
   const members = usePages(
     api.GroupMembers,
@@ -31,6 +34,14 @@ export function GroupPage({ id }: { id: string }): ReactNode {
   }
   const name = nameOfGroup(group);
   const ids = new Set(members.data?.map(({ node }) => node.id));
+  // An expired lease is no member, but its outage lasts until a service replaces it or it is removed.
+  const lostLeases = (why?.problems ?? []).filter(
+    (problem) =>
+      group.kind === 'SERVICE' &&
+      problem.kind === 'SERVICE' &&
+      problem.name === group.name &&
+      problem.state === 'REMOVED',
+  );
   return (
     <Page
       title={name}
@@ -40,6 +51,10 @@ export function GroupPage({ id }: { id: string }): ReactNode {
       source={{ op: api.GroupPage, variables: { id }, command: `muster service uptime ${quoted(name)}` }}
     >
       <Trouble of={loaded} />
+      {lostLeases.length > 0 && <h2 className="unseen">Problems</h2>}
+      {lostLeases.map((problem) => (
+        <Problem key={problem.id} of={problem} />
+      ))}
       <Card title={group.kind === 'APP' ? 'Replicas' : 'Services'} actions={<Counts of={group.counts} />}>
         <Trouble of={members} />
         {members.data && (

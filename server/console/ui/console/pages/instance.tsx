@@ -9,6 +9,7 @@ import {
   MoveDialog,
   restartPolicies,
   RestoreInstanceDialog,
+  UnknownMounts,
 } from '../dialogs/instance';
 import { RegisterDialog } from '../dialogs/service';
 import { shownCommand, cores, mebibytes, some, word } from '../format';
@@ -149,6 +150,7 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
             op={api.RestartInstance}
             {...common('restart')}
             affects={`${both} is stopped and started again`}
+            details={<UnknownMounts of={of} />}
           />
           <Action
             label="Stop"
@@ -175,6 +177,7 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
             op={api.RescueInstance}
             {...common('rescue')}
             affects={`${both} is stopped, and started once without its init, command and services`}
+            details={<UnknownMounts of={of} />}
           />
         )}
       </More>

@@ -1,5 +1,7 @@
 import type { ReactNode } from 'react';
+import type { Cluster } from '../cluster';
 import { useCluster } from '../context';
+import { EndNodeMaintenanceDialog, NodeMaintenanceDialog } from '../dialogs/maintenance';
 import { cores, mebibytes, quoted, some } from '../format';
 import { Load } from '../overview/nodes';
 import * as api from '../operations';
@@ -21,7 +23,8 @@ import { RecoverDialog } from './node-recover';
 type Node = NonNullable<api.NodePageQuery['node']>;
 
 export function NodePage({ id }: { id: string }): ReactNode {
-  const { at, lines } = useCluster();
+  const cluster = useCluster();
+  const { at, lines } = cluster;
   const line = lines.NODE.get(id);
   const loaded = useQuery(api.NodePage, { id }, about(id));
   const { node, why } = loaded.data ?? {};
@@ -54,6 +57,7 @@ export function NodePage({ id }: { id: string }): ReactNode {
             'CPU reserved': <CPUMeter of={line} />,
             'Memory reserved': <MemoryMeter of={line} />,
             Offers: `${cores(node.cpuCount * 100)}${line.cpuCapacity > node.cpuCount * 100 ? ', overcommitted' : ''}, ${mebibytes(node.memoryMb)}`,
+            'In maintenance': some(namesInMaintenance(cluster, id)),
             Host: node.hostname,
             Address: node.addr,
             Version: node.version,
@@ -77,13 +81,27 @@ export function NodePage({ id }: { id: string }): ReactNode {
   );
 }
 
+const namesInMaintenance = (cluster: Cluster, nodeId: string): string[] =>
+  cluster.all('SERVICE').flatMap((line) => (line.nodeId === nodeId && line.state === 'MAINTENANCE' ? [line.name] : []));
+
 function Actions({ node }: { node: Node }): ReactNode {
-  const here = useCluster()
-    .all('INSTANCE')
-    .flatMap((l) => (l.nodeId === node.id ? [l.name] : []));
+  const cluster = useCluster();
+  const here = cluster.all('INSTANCE').flatMap((l) => (l.nodeId === node.id ? [l.name] : []));
   const of = { about: node.id, variables: { id: node.id } };
   return (
     <>
+      <Opens
+        label="Maintenance"
+        sends={api.SetMaintenance.text}
+        dialog={() => <NodeMaintenanceDialog id={node.id} />}
+      />
+      {namesInMaintenance(cluster, node.id).length > 0 && (
+        <Opens
+          label="End maintenance"
+          sends={api.SetMaintenance.text}
+          dialog={() => <EndNodeMaintenanceDialog id={node.id} />}
+        />
+      )}
       {node.schedulable && !node.drain && <Action label="Cordon" op={api.CordonNode} {...of} />}
       {!node.drain && <Opens label="Drain" sends={api.DrainNode.text} dialog={() => <DrainDialog id={node.id} />} />}
       <Action

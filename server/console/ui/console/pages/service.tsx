@@ -1,7 +1,8 @@
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
-import { EditServiceDialog, MaintenanceDialog } from '../dialogs/service';
-import { audience, shownCommand } from '../format';
+import { MaintenanceDialog } from '../dialogs/maintenance';
+import { EditServiceDialog } from '../dialogs/service';
+import { audience, sentence, shownCommand } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
@@ -11,11 +12,12 @@ import { Logs } from '../parts/logs';
 import { Facts, Page } from '../parts/page';
 import { brief } from '../parts/resource';
 import { Sections } from '../parts/sections';
-import { Name, State } from '../parts/state';
+import { Name, State, Unchecked } from '../parts/state';
 import { Terminal } from '../parts/terminal';
 import { Ago } from '../parts/time';
 import { Timeline } from '../parts/timeline';
 import { Why } from '../parts/why';
+import { prose } from '../prose';
 import { about, useQuery } from '../query';
 import { href } from '../route';
 import type { Service } from '../service/draft';
@@ -35,7 +37,7 @@ export function ServicePage({ id }: { id: string }): ReactNode {
     <Page
       title={s.name}
       above={above}
-      beside={<State of={s.why} />}
+      beside={isUnchecked(s) ? <Unchecked /> : <State of={s.why} />}
       actions={s.desired !== 'TERMINATED' && s.status !== 'REMOVED' && <Actions of={s} replica={Boolean(s.replica)} />}
       source={{ op: api.ServicePage, variables: { id }, command: `muster service show ${s.id}` }}
     >
@@ -50,6 +52,8 @@ export function ServicePage({ id }: { id: string }): ReactNode {
           Address: line?.address ?? s.address,
           Runs: s.address && 'Outside muster',
           'Published ports': s.ports.map((mapping) => describePort(mapping, s.node?.publishAddress)).join('; '),
+          'Not published':
+            s.hasDefaultEntries && s.registerWhenStable.length === 0 && sentence(prose(s.noEntryBecause)),
           Restarts: !s.announced && String(s.restarts),
           Variables: s.envNames.join(', '),
           'Removed after failing for': s.removeAfter !== '0s' && brief(s.removeAfter),
@@ -72,6 +76,9 @@ export function ServicePage({ id }: { id: string }): ReactNode {
     </Page>
   );
 }
+
+const isUnchecked = ({ address, checks, why }: Service): boolean =>
+  address !== '' && checks.length === 0 && why.severity === 'OK';
 
 function describePort(
   { port, target, count, protocol, address }: Service['ports'][number],

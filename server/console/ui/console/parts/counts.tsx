@@ -1,8 +1,20 @@
 import type { ReactNode } from 'react';
 import type { Line } from '../line';
-import type { CountsFragment } from '../operations';
+import type { CountsFragment, Severity } from '../operations';
 
 type Key = Exclude<keyof CountsFragment, 'total'>;
+
+// healthStates names a severity as the state of a service does, so that one state has one word on all pages.
+export const healthStates: Record<Severity, string> = {
+  CRITICAL: 'UNHEALTHY',
+  WARNING: 'DEGRADED',
+  BUSY: 'BUSY',
+  OK: 'HEALTHY',
+  IDLE: 'IDLE',
+};
+
+const nameOf = (key: Key): string =>
+  key === 'unchecked' ? key : healthStates[key.toUpperCase() as Severity].toLowerCase();
 
 const worstFirst: Key[] = ['critical', 'warning', 'busy', 'ok', 'unchecked', 'idle'];
 
@@ -20,7 +32,7 @@ export function Counts({ of }: { of: CountsFragment }): ReactNode {
         .filter((key) => of[key] > 0)
         .map((key) => (
           <span key={key} className={`state ${key}`}>
-            {of[key].toLocaleString()} {key === 'ok' ? 'healthy' : key}
+            {of[key].toLocaleString()} {nameOf(key)}
           </span>
         ))}
     </span>

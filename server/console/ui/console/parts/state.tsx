@@ -19,6 +19,9 @@ export function State({ of }: { of: Verdict }): ReactNode {
   );
 }
 
+// Unchecked is the state of an external service that counts as healthy only because it has no checks.
+export const Unchecked = (): ReactNode => <span className="state">Unchecked</span>;
+
 // Name shows the name of an object, as a link if it has a page.
 export function Name({ kind, id, name = id }: { kind: string; id: string; name?: string }): ReactNode {
   const target = id && hrefOf(kind, id);

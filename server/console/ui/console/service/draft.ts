@@ -5,6 +5,7 @@ import { makeRow, type Row, same, type Values } from '../settings/draft';
 import { parseRow } from '../settings/input';
 import * as rows from '../settings/rows';
 import { choice, list, type Setting } from '../settings/setting';
+import { describeMistake } from './address';
 
 export type Service = NonNullable<api.ServicePageQuery['service']>;
 
@@ -18,6 +19,7 @@ export interface Draft {
   removeAfter: string;
   requireReachable: boolean;
   hasDefaultEntry: boolean; // it applies to an external service without entries
+  isPublishingChosen: boolean; // hasDefaultEntry is stored, or the user has set it
   checks: Row[];
   ports: Row[];
   entries: Row[];
@@ -35,6 +37,7 @@ const checksOfKinds = (kinds: Record<string, string>): Setting =>
       kind: choice('Kind', kinds),
       port: likeService(rows.check.port),
       host: likeService(rows.check.host),
+      body: { ...rows.check.body, rare: false },
     },
     { add: 'Add a check', initial: { name: 'http', kind: 'HTTP' } },
   );
@@ -64,8 +67,6 @@ export const lists = {
   ),
 };
 
-const firstCheck: Row = { key: 'first', cells: { name: 'health', kind: 'TCP' } };
-
 export const newDraft = (instanceId = '', publishes = false): Draft => ({
   name: '',
   instanceId,
@@ -76,7 +77,8 @@ export const newDraft = (instanceId = '', publishes = false): Draft => ({
   removeAfter: '',
   requireReachable: false,
   hasDefaultEntry: true,
-  checks: [firstCheck],
+  isPublishingChosen: false,
+  checks: [{ key: 'first', cells: { name: 'health', kind: 'TCP' } }],
   ports: publishes ? [{ key: 'first', cells: {} }] : [],
   entries: [],
 });
@@ -113,30 +115,11 @@ export const draftOf = (service: Service): Draft => ({
   removeAfter: optionalDuration(service.removeAfter),
   requireReachable: service.requireReachable,
   hasDefaultEntry: service.hasDefaultEntries,
+  isPublishingChosen: true,
   checks: service.checks.map(checkRow),
   ports: portRows(service),
   entries: service.hasDefaultEntries ? [] : service.registerWhenStable.map((entry) => makeRow(lists.entries, entry)),
 });
-
-const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, '');
-
-// expandAddress splits HOST:PORT or a URL in the field of the address. A URL also fills in an untouched first check.
-export function expandAddress(draft: Draft): Draft {
-  if (draft.instanceId) return draft;
-  const address = draft.address.trim();
-  const [, host, port] = /^([\w.-]+|\[.+\]):(\d+)$/.exec(address) ?? [];
-  if (host && port) return { ...draft, address: withoutBrackets(host), port };
-  if (!/^https?:\/\/[^@/]+(\/|$)/i.test(address) || !URL.canParse(address)) return draft;
-  const url = new URL(address);
-  const isSecure = url.protocol === 'https:';
-  const cells = { ...firstCheck.cells, kind: 'HTTP', path: url.pathname + url.search, tls: isSecure ? 'true' : '' };
-  return {
-    ...draft,
-    address: withoutBrackets(url.hostname),
-    port: url.port || (isSecure ? '443' : '80'),
-    checks: draft.checks.map((row) => (row === firstCheck ? { ...row, cells } : row)),
-  };
-}
 
 const noPort = -1;
 
@@ -150,6 +133,8 @@ function settingsOf(draft: Draft): Values {
     removeAfter: draft.removeAfter.trim() || '0s',
   };
   if (draft.instanceId) return { ...common, ports: parse('ports'), requireReachable: draft.requireReachable };
+  const mistake = describeMistake(draft.address.trim());
+  if (mistake) throw new Error(mistake);
   const external = { ...common, address: draft.address.trim(), nodeId: draft.nodeId };
   return draft.hasDefaultEntry && draft.entries.length === 0
     ? { ...external, registerWhenStable: undefined }

@@ -3,25 +3,18 @@ import { type ReactNode, useMemo } from 'react';
 import { useCluster } from '../context';
 import { counted } from '../format';
 import * as api from '../operations';
-import { Counts } from '../parts/counts';
+import { Counts, healthStates } from '../parts/counts';
 import { None, Note, pathOf, Subject } from '../parts/resource';
-import { State } from '../parts/state';
+import { State, Unchecked } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { prose } from '../prose';
 import { type Concerns, type Loaded, useCostlyQuery } from '../query';
 import { href } from '../route';
 import '../styles/services.css';
-import { formatUptime, UptimeBar } from './uptime';
+import { describeLength, formatUptime } from './periods';
+import { UptimeBar, usePeriods } from './uptime';
 
 type Group = NonNullable<api.ServiceGroupsQuery['serviceGroups']>['nodes'][number];
-
-export const groupStates: Record<api.Severity, string> = {
-  CRITICAL: 'DOWN',
-  WARNING: 'DEGRADED',
-  BUSY: 'BUSY',
-  OK: 'UP',
-  IDLE: 'IDLE',
-};
 
 export const concernsGroups: Concerns = ({ updated, removed }) =>
   [...updated, ...removed].some(({ kind }) => kind === 'SERVICE' || kind === 'APP');
@@ -38,14 +31,18 @@ export const nameOfGroup = (group: api.GroupFragment): string => (group.project 
 const onlyService = ({ kind, counts, services }: api.GroupFragment): string | undefined =>
   kind === 'SERVICE' && counts.total === 1 ? services.nodes[0]?.id : undefined;
 
+// GroupState shows the state of the app or the only service of a group, as their own pages do, or else its severity.
 export function GroupState({ of }: { of: api.GroupFragment }): ReactNode {
+  const { lines } = useCluster();
   const { severity, counts, removed } = of;
-  const only = useCluster().lines.SERVICE.get(onlyService(of) ?? '');
   if (removed) return <State of={{ state: 'REMOVED', severity }} />;
-  if (severity === 'IDLE' && only?.severity === severity) return <State of={only} />;
-  const isUnchecked = severity === 'OK' && counts.ok === 0 && counts.unchecked > 0;
-  if (isUnchecked) return <span className="state">Unchecked</span>;
-  return <State of={{ state: groupStates[severity], severity }} />;
+  if (severity === 'OK' && counts.ok === 0 && counts.unchecked > 0) return <Unchecked />;
+  const name = nameOfGroup(of).toLowerCase();
+  const subject =
+    of.kind === 'APP'
+      ? lines.APP.all().find((app) => app.name.toLowerCase() === name)
+      : lines.SERVICE.get(onlyService(of) ?? '');
+  return <State of={subject?.severity === severity ? subject : { state: healthStates[severity], severity }} />;
 }
 
 function GroupName({ of }: { of: Group }): ReactNode {
@@ -63,14 +60,32 @@ function GroupName({ of }: { of: Group }): ReactNode {
   );
 }
 
+function GroupHistory({ of, days }: { of: api.PeriodsFragment; days: number }): ReactNode {
+  const periods = usePeriods(of);
+  const isShorter = periods.unit === 'hour' || periods.all.length < days;
+  return (
+    <>
+      <UptimeBar of={periods} />
+      <Note>{isShorter && describeLength(periods)}</Note>
+    </>
+  );
+}
+
 const columnsFor = (days: number): Column<Group>[] => [
   { title: 'Name', cell: (group) => <GroupName of={group} /> },
-  { title: 'State', cell: (group) => <GroupState of={group} /> },
-  { title: 'Services', cell: (group) => <Counts of={group.counts} /> },
+  {
+    title: 'State',
+    cell: (group) => (
+      <>
+        <GroupState of={group} />
+        <Note>{group.counts.ok < group.counts.total && group.counts.total > 1 && <Counts of={group.counts} />}</Note>
+      </>
+    ),
+  },
   {
     title: `Last ${days} days`,
     long: true,
-    cell: ({ uptime }) => (uptime ? <UptimeBar days={uptime.days} /> : <None text="No history" />),
+    cell: ({ uptime }) => (uptime ? <GroupHistory of={uptime} days={days} /> : <None text="No history" />),
   },
   {
     title: 'Uptime',

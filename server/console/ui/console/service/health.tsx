@@ -3,6 +3,7 @@ import type { ReactNode } from 'react';
 import { sentence, shownCommand } from '../format';
 import type * as api from '../operations';
 import { Card } from '../parts/card';
+import { healthStates } from '../parts/counts';
 import { brief, Note } from '../parts/resource';
 import { State } from '../parts/state';
 import { Table } from '../parts/table';
@@ -11,39 +12,57 @@ import { prose } from '../prose';
 import { href } from '../route';
 import type { Service } from './draft';
 import { ownEntryColumns } from './feed';
-import { nameOfGroup } from './groups';
+import { GroupState, nameOfGroup } from './groups';
 import { UptimeCard } from './uptime';
 
 // Health shows the checks of a service, the uptime of its group, and its entries in the discovery feed.
 export function Health({ of }: { of: Service }): ReactNode {
   const { group } = of;
-  const hasPeers = group && (group.kind === 'APP' || group.counts.total > 1);
-  const hint = hasPeers && (
-    <>
-      Of <a href={href('groups', group.id)}>{nameOfGroup(group)} as a whole</a>, not of this service alone.
-    </>
-  );
+  const isPublished = of.registerWhenStable.length > 0 || of.entries.length > 0;
   return (
     <div className="service-health">
       <Card icon={HeartPulse} title="Checks">
         <Checks of={of} />
       </Card>
-      {group?.uptime && <UptimeCard of={group.uptime} hint={hint} />}
-      <Card icon={Radio} title="Discovery feed">
-        {of.registrationProblems.map((problem, k) => (
-          <p key={k} className="error">
-            {sentence(problem)}
-          </p>
-        ))}
-        <Table
-          label="entries"
-          columns={ownEntryColumns}
-          rows={of.entries}
-          id={(entry) => entry.key}
-          empty={`It has no entry: ${prose(of.noEntryBecause)}.`}
-        />
-      </Card>
+      {group?.uptime && <UptimeCard of={group.uptime} hint={describeGroup(group, of)} />}
+      {isPublished && <Entries of={of} />}
     </div>
+  );
+}
+
+// describeGroup says that the uptime is not that of the service alone, if that matters.
+function describeGroup(group: api.GroupFragment, service: Service): ReactNode {
+  const hasPeers = group.kind === 'APP' || group.counts.total > 1;
+  const hasOtherProblem = group.reason !== '' && group.severity !== service.why.severity;
+  if (!hasPeers && !hasOtherProblem) return undefined;
+  return (
+    <>
+      Of <a href={href('groups', group.id)}>{nameOfGroup(group)} as a whole</a>, not of this service alone.{' '}
+      {hasOtherProblem && (
+        <>
+          <GroupState of={group} /> <bdi>{prose(group.reason)}</bdi>
+        </>
+      )}
+    </>
+  );
+}
+
+function Entries({ of }: { of: Service }): ReactNode {
+  return (
+    <Card icon={Radio} title="Discovery feed">
+      {of.registrationProblems.map((problem, k) => (
+        <p key={k} className="error">
+          {sentence(problem)}
+        </p>
+      ))}
+      <Table
+        label="entries"
+        columns={ownEntryColumns}
+        rows={of.entries}
+        id={(entry) => entry.key}
+        empty={`It has no entry: ${prose(of.noEntryBecause)}.`}
+      />
+    </Card>
   );
 }
 
@@ -61,6 +80,11 @@ function describeCheck(check: Service['checks'][number], servicePort: number): s
     default:
       return `Command: ${shownCommand(check.command)}`;
   }
+}
+
+function stateOf(status?: api.CheckStatus): string {
+  if (!status) return 'NO_RESULT';
+  return status === 'UNKNOWN' ? status : healthStates[status];
 }
 
 function Checks({ of }: { of: Service }): ReactNode {
@@ -89,7 +113,7 @@ function Checks({ of }: { of: Service }): ReactNode {
         {
           title: 'State',
           cell: ({ result }) => (
-            <State of={{ state: result?.status ?? 'NO_RESULT', severity: severityOf(result?.status), stale }} />
+            <State of={{ state: stateOf(result?.status), severity: severityOf(result?.status), stale }} />
           ),
         },
         { title: 'Changed', cell: ({ result }) => result?.since && <Ago at={result.since} /> },

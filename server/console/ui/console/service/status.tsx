@@ -3,15 +3,16 @@ import { type ReactNode, useState } from 'react';
 import { counted, word } from '../format';
 import type { CountsFragment, Severity } from '../operations';
 import { Empty } from '../parts/card';
+import { healthStates } from '../parts/counts';
 import { Trouble } from '../parts/page';
 import { Pager } from '../parts/pager';
 import { Check } from '../parts/resource';
 import { setParam, useRoute, useTypedParam } from '../route';
-import { groupStates, GroupTable, useGroups } from './groups';
+import { GroupTable, useGroups } from './groups';
 
 const pageSize = 25;
 const periods = [90, 30, 7];
-const severities = Object.keys(groupStates) as Severity[];
+const severities = Object.keys(healthStates) as Severity[];
 
 // Status lists the groups of services, the worst first, a page at a time. The address has its filters.
 export function Status(): ReactNode {
@@ -100,7 +101,7 @@ function SeverityFilter({ counts, chosen }: { counts: CountsFragment; chosen?: S
       {offered.map((severity) => (
         <button key={severity} aria-pressed={severity === chosen} onClick={() => setParam('severity', severity)}>
           <span className={`state ${severity.toLowerCase()}`}>
-            {countOf(severity)} {word(groupStates[severity]).toLowerCase()}
+            {countOf(severity)} {word(healthStates[severity]).toLowerCase()}
             {severity === 'OK' && counts.unchecked > 0 && <span className="muted">, {counts.unchecked} unchecked</span>}
           </span>
         </button>

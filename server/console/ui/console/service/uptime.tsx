@@ -1,46 +1,33 @@
 import { CalendarCheck } from 'lucide-react';
-import { type KeyboardEvent, type PointerEvent, type ReactNode, useState } from 'react';
+import { type KeyboardEvent, type PointerEvent, type ReactNode, useMemo, useState } from 'react';
+import { useConsole } from '../context';
 import { counted } from '../format';
-import type { DayFragment, HistoryFragment, Severity } from '../operations';
+import type { HistoryFragment, PeriodsFragment, Severity } from '../operations';
 import { Card } from '../parts/card';
 import { Facts } from '../parts/page';
-import { brief } from '../parts/resource';
 import { State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Time } from '../parts/time';
 import { inPastTense, prose } from '../prose';
+import { describeLength, formatUptime, nonzero, type Period, type Periods, periodsOf } from './periods';
 
-const roundedDown = new Intl.NumberFormat('en', { maximumFractionDigits: 2, roundingMode: 'floor' });
-
-// formatUptime rounds down, so that 100 % means no downtime.
-export const formatUptime = (percent?: number | null): string =>
-  typeof percent === 'number' ? `${roundedDown.format(percent)} %` : 'No data';
-
-const calendarDay = new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', timeZone: 'UTC' });
-
-const nonzero = (duration: string): string => (duration === '0s' ? '' : brief(duration));
-
-function describeDay({ date, percent, down, unobserved }: DayFragment): string {
-  const parts = [
-    `${calendarDay.format(new Date(date))}: ${formatUptime(percent)}`,
-    nonzero(down) && `down for ${brief(down)}`,
-    nonzero(unobserved) && `not observed for ${brief(unobserved)}`,
-  ];
-  return parts.filter(Boolean).join(', ');
+export function usePeriods(uptime: PeriodsFragment): Periods {
+  const { cluster } = useConsole();
+  return useMemo(() => periodsOf(uptime, cluster.now()), [uptime, cluster]);
 }
 
-// The height of a day differs too, for readers who cannot tell the colours.
+// The height of a period differs too, for readers who cannot tell the colours.
 const heights: Record<Severity, number> = { IDLE: 5, BUSY: 5, OK: 7, WARNING: 8.5, CRITICAL: 10 };
 
-// Days draws one path for each severity: a list has thousands of days.
-function Days({ days, chosen }: { days: DayFragment[]; chosen?: number }): ReactNode {
+// Marks draws one path for each severity: a list has thousands of periods.
+function Marks({ periods, chosen }: { periods: Period[]; chosen?: number }): ReactNode {
+  const gap = Math.min(0.28, periods.length / 120);
+  const mark = ({ severity }: Period, k: number): string => `M${k + gap / 2} 10v-${heights[severity]}h${1 - gap}V10z`;
   const outline = (severity: string): string =>
-    days
-      .map((day, k) => (day.severity === severity ? `M${k + 0.14} 10v-${heights[day.severity]}h.72V10z` : ''))
-      .join('');
+    periods.map((period, k) => (period.severity === severity ? mark(period, k) : '')).join('');
   return (
-    <svg viewBox={`0 0 ${days.length} 10`} preserveAspectRatio="none" aria-hidden>
-      {[...new Set(days.map((day) => day.severity))].map((severity) => (
+    <svg viewBox={`0 0 ${periods.length} 10`} preserveAspectRatio="none" aria-hidden>
+      {[...new Set(periods.map((period) => period.severity))].map((severity) => (
         <path key={severity} className={severity.toLowerCase()} d={outline(severity)} />
       ))}
       {chosen !== undefined && <rect x={chosen} width={1} height={10} />}
@@ -48,27 +35,28 @@ function Days({ days, chosen }: { days: DayFragment[]; chosen?: number }): React
   );
 }
 
-// UptimeBar shows each day, and the figures of the one under the pointer. With `focusable`, arrow keys choose one too.
-export function UptimeBar({ days, focusable }: { days: DayFragment[]; focusable?: boolean }): ReactNode {
+// UptimeBar shows each period, and describes the one under the pointer. With `focusable`, arrow keys choose one too.
+export function UptimeBar({ of, focusable }: { of: Periods; focusable?: boolean }): ReactNode {
+  const { all: periods, unit } = of;
   const [chosen, setChosen] = useState<number>();
-  const last = days.length - 1;
+  const last = periods.length - 1;
   const current = Math.min(chosen ?? last, last);
-  const choose = (day: number): void => setChosen(Math.max(0, Math.min(day, last)));
+  const choose = (index: number): void => setChosen(Math.max(0, Math.min(index, last)));
   const chooseByPointer = (event: PointerEvent): void => {
     const { left, width } = event.currentTarget.getBoundingClientRect();
-    choose(Math.floor(((event.clientX - left) / width) * days.length));
+    choose(Math.floor(((event.clientX - left) / width) * periods.length));
   };
   const chooseByKey = (event: KeyboardEvent): void => {
-    const day = { ArrowLeft: current - 1, ArrowRight: current + 1, Home: 0, End: last }[event.key];
-    if (day === undefined || event.altKey) return;
+    const index = { ArrowLeft: current - 1, ArrowRight: current + 1, Home: 0, End: last }[event.key];
+    if (index === undefined || event.altKey) return;
     event.preventDefault();
-    choose(day);
+    choose(index);
   };
-  const text = describeDay(days[current]!);
+  const text = periods[current]!.describe();
   const slider = {
     role: 'slider',
     tabIndex: 0,
-    'aria-label': 'Uptime by day',
+    'aria-label': `Uptime by ${unit}`,
     'aria-valuemin': 0,
     'aria-valuemax': last,
     'aria-valuenow': current,
@@ -77,9 +65,9 @@ export function UptimeBar({ days, focusable }: { days: DayFragment[]; focusable?
     onFocus: () => choose(current),
     onBlur: () => setChosen(undefined),
   };
-  const badDays = days.filter((day) => nonzero(day.down)).length;
-  const image = { role: 'img', 'aria-label': `Downtime on ${badDays} of the last ${days.length} days` };
-  const share = (100 * current) / last;
+  const withDowntime = periods.filter((period) => period.hasDowntime).length;
+  const image = { role: 'img', 'aria-label': `Downtime in ${withDowntime} of ${counted(periods.length, unit)}` };
+  const share = last > 0 ? (100 * current) / last : 50;
   return (
     <div
       className="uptime-bar"
@@ -88,7 +76,7 @@ export function UptimeBar({ days, focusable }: { days: DayFragment[]; focusable?
       onPointerMove={chooseByPointer}
       onPointerLeave={() => setChosen(undefined)}
     >
-      <Days days={days} chosen={chosen} />
+      <Marks periods={periods} chosen={chosen} />
       {chosen !== undefined && <span style={{ left: `${share}%`, translate: `-${share}%` }}>{text}</span>}
     </div>
   );
@@ -99,7 +87,7 @@ const outageColumns: Column<HistoryFragment['outages'][number]>[] = [
   {
     title: 'Ended',
     cell: ({ endedAt }) =>
-      endedAt ? <Time at={endedAt} /> : <State of={{ state: 'STILL_DOWN', severity: 'CRITICAL' }} />,
+      endedAt ? <Time at={endedAt} /> : <State of={{ state: 'NOT_YET', severity: 'CRITICAL' }} />,
   },
   { title: 'Duration', cell: (outage) => nonzero(outage.duration) || 'under 1s' },
   {
@@ -111,10 +99,12 @@ const outageColumns: Column<HistoryFragment['outages'][number]>[] = [
 
 const firstOutages = 5;
 
-// UptimeCard shows the days and the outages of a group.
+// UptimeCard shows the days or hours and the outages of a group.
 export function UptimeCard({ of, hint }: { of: HistoryFragment; hint?: ReactNode }): ReactNode {
   const [showsAll, setShowsAll] = useState(false);
   const outages = showsAll ? of.outages : of.outages.slice(0, firstOutages);
+  const periods = usePeriods(of);
+  const isByDay = periods.unit === 'day';
   const unlisted = of.outageCount - of.outages.length;
   return (
     <Card
@@ -123,10 +113,13 @@ export function UptimeCard({ of, hint }: { of: HistoryFragment; hint?: ReactNode
       hint={hint}
       actions={<b className="uptime-total">{formatUptime(of.percent)}</b>}
     >
-      <UptimeBar days={of.days} focusable />
+      <UptimeBar of={periods} focusable />
       <small className="muted uptime-axis">
-        <span>Last {of.days.length} days, in UTC</span>
-        <span>Today</span>
+        <span>
+          {describeLength(periods)}
+          {isByDay && ', in UTC'}
+        </span>
+        <span>{isByDay ? 'Today' : 'Now'}</span>
       </small>
       <Facts
         of={{

@@ -78,8 +78,10 @@ export function parseRow(setting: Setting, { cells, stored }: Row): Values {
   const values = { ...stored };
   for (const [name, field] of Object.entries(setting.fields!)) {
     if (field.kind === 'content' || field.kind === 'file') continue;
-    if (field.kinds && !field.kinds.includes(cells.kind!)) delete values[name];
-    else if (!before || cells[name] !== before[name]) values[name] = parseValue(field, cells[name] ?? '');
+    const isShown = !field.kinds || field.kinds.includes(cells.kind!);
+    const isEdited = !before || cells[name] !== before[name];
+    if (isShown && isEdited) values[name] = parseValue(field, cells[name] ?? '');
+    if (!isShown && cells.kind !== before?.kind) delete values[name];
   }
   return values;
 }

@@ -102,6 +102,7 @@ export const hook: Fields<api.HookInput, 'envPrefix'> = {
 };
 
 const http = { kinds: ['HTTP'], rare: true };
+const connection = { kinds: ['HTTP', 'TCP', 'GRPC'], rare: true };
 const request = { kinds: ['HTTP', 'GRPC'], rare: true };
 
 export const check: Fields<api.CheckInput> = {
@@ -117,7 +118,7 @@ export const check: Fields<api.CheckInput> = {
   path: text('Path', '/', { kinds: ['HTTP'] }),
   command: command('Check command', '', { kinds: ['EXEC', 'HEALTHCHECK'], required: true }),
   interval: text('Interval', '10s'),
-  port: number('Checked port', 'Same as the app', { kinds: ['HTTP', 'TCP', 'GRPC'], rare: true }),
+  port: number('Checked port', 'Same as the app', connection),
   host: text('Host header', 'Address of the replica', request),
   headers: headers('Request headers', 'NAME=VALUE, or NAME from SECRET', request),
   grpcService: text('gRPC service', 'The whole server', { kinds: ['GRPC'] }),
@@ -130,8 +131,8 @@ export const check: Fields<api.CheckInput> = {
   startPeriod: text('Start period', '0s', rare),
   failAfter: number('Runs until it fails', '1', rare),
   passAfter: number('Runs until it passes', '1', rare),
-  tls: flag('Use HTTPS', request),
-  skipVerify: flag('Accept any certificate', request),
+  tls: flag('Use TLS', connection),
+  skipVerify: flag('Accept any certificate', connection),
 };
 
 export const restart: Fields<api.RestartPolicyInput> = {

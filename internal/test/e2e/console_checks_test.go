@@ -1,12 +1,21 @@
 package e2e_test
 
 import (
+	"crypto/tls"
 	"encoding/json"
+	"io"
 	"net/http"
+	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"github.com/muster-cloud/muster/internal/test/inbox"
+	"github.com/muster-cloud/muster/internal/test/testcert"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestConsole_Checks fills in the form of an external service in the orders that people do, and sets up its alerts.
@@ -25,6 +34,8 @@ func TestConsole_Checks(t *testing.T) {
 	s.editURL()
 	s.addNtfyTarget()
 	s.dismissLostLease()
+	s.registerAPI()
+	s.registerOtherKinds()
 }
 
 // pasteFromClipboard replaces the text of a field with the event that the clipboard causes.
@@ -126,7 +137,95 @@ func (s servicePages) dismissLostLease() {
 	b.press("worker")
 	b.shows(".problem", "has expired")
 	b.inspect("lost-lease")
-	b.confirm("End the outage", "the alert ends", "End the outage")
+	b.confirm("End the outage", "The alert ends", "End the outage")
 	b.shows(state("Removed"))
 	b.lacks(".problem")
+}
+
+// serveSecurely runs an API with a certificate that expires in a day. It passes only a certain POST.
+func (s servicePages) serveSecurely() (url string) {
+	api := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); r.Method == http.MethodPost && string(body) == " ping " {
+			w.WriteHeader(http.StatusUnauthorized)
+			_, _ = io.WriteString(w, `{"db": {"status": "UP"}}`)
+		}
+	}))
+	chain, key := testcert.New(s.t, "api.example")
+	certificate, err := tls.X509KeyPair([]byte(chain), []byte(key))
+	must(s.t, err)
+	api.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
+	api.StartTLS()
+	s.t.Cleanup(api.Close)
+	return api.URL
+}
+
+func (s servicePages) registerAPI() {
+	b := s.b
+	b.press("Services", "Register a service")
+	b.fill("Name", "api")
+	b.pasteFromClipboard("Address", s.serveSecurely()+"/status")
+	b.fill("Interval", "1s")
+	b.press("Options of health")
+	b.fill("Several expected statuses", "201-299\r401")
+	b.fill("Expected JSON fields", "db.status=UP")
+	b.fill("Minimum length in bytes", "10")
+	b.choose("Method", "POST")
+	b.fill("Body of a POST", " ping ")
+	b.fill("Days of warning before the certificate expires", "30")
+	b.toggle("Accept any certificate")
+	b.inspect("register-api")
+	b.press("Register")
+	b.shows("[aria-label=checks]", "HTTPS POST /status", "Healthy", "Certificate valid until", "Warning", "Took")
+	b.shows(".response-times", "Check health", " ms")
+	b.await(`document.querySelector("[aria-label='Time span']").value === "24h" && document.querySelector(".chart canvas")`)
+	b.inspect("api")
+	s.editAnotherKey("api")
+	b.press("Services")
+	b.shows("[data-title=Response]", " ms")
+	b.inspect("response-times")
+}
+
+// editAnotherKey changes the interval of the only check of a service in its open page. All other keys must stay.
+func (s servicePages) editAnotherKey(name model.ServiceID) {
+	before, err := s.api.Service(s.t.Context(), name)
+	must(s.t, err)
+	s.b.press("Edit " + string(name))
+	s.b.fill("Interval", "7s")
+	s.b.press("Save")
+	s.b.shows("[data-title=Interval]", "7s")
+	after, err := s.api.Service(s.t.Context(), name)
+	must(s.t, err)
+	before.Checks[0].Interval = 7 * time.Second
+	if diff := cmp.Diff(before.Checks, after.Checks); diff != "" {
+		s.t.Errorf("Edit has changed other keys of %s (-before +after):\n%s", name, diff)
+	}
+}
+
+func (s servicePages) registerOtherKinds() {
+	b := s.b
+	s.muster("service", "register", "db", "--address", "127.0.0.1", "--port", "5432")
+	b.press("Register a service")
+	b.fill("Name", "names")
+	b.pasteFromClipboard("Address", bareDNS)
+	b.choose("Kind", "DNS lookup")
+	b.fill("Name to look up", "db.main.feed.internal")
+	b.choose("Record", "SRV")
+	b.fill("Expected text", "5432")
+	b.inspect("register-dns")
+	b.press("Register")
+	b.shows("[aria-label=checks]", "DNS SRV of db.main.feed.internal at port 5353", "Healthy")
+	s.editAnotherKey("names")
+
+	// The test has its own network namespace.
+	must(s.t, os.WriteFile("/proc/sys/net/ipv4/ping_group_range", []byte("0 65534"), 0o644))
+	b.press("Edit names")
+	b.choose("Kind", "Ping")
+	b.press("Save")
+	b.shows("[aria-label=checks]", "Ping", "Healthy")
+
+	s.muster("service", "register", "mail", strings.Replace(s.serveSecurely(), "https", "tls", 1),
+		"--check", "skip-verify=true,host=mail.example,cert-days=3,tries=2")
+	b.press("Services", "mail")
+	b.shows("[aria-label=checks]", "TLS at port", "Certificate valid until")
+	s.editAnotherKey("mail")
 }

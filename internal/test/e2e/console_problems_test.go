@@ -120,7 +120,7 @@ func TestConsole_TenProblems(t *testing.T) {
 	for id, texts := range map[string][]string{
 		"light4":           {"last heartbeat was", "still run: far", "systemctl status muster-agent", "Remove light4"},
 		"light2":           {"is full", "du -xhd3", "Drain light2"},
-		ids["cache"]:       {"is failing", "/tmp/wedged", "Restart cache"},
+		ids["cache"]:       {"failing", "/tmp/wedged", "Restart cache"},
 		ids["mailer"]:      {"has restarted it", "Read the output", "Stop mailer"},
 		plantedImage:       {"could not be pulled", "Pull again"},
 		"BRAKE":            {"light3, light4, light5", "Release partition protection"},

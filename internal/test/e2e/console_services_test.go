@@ -131,9 +131,9 @@ func (s servicePages) seeOutage() {
 	b.shows("[aria-label=outages]", "Not yet", "is failing")
 	b.shows("main", "It has no entry: it is unhealthy")
 	b.inspect("service-down")
-	b.focus("Uptime by hour")
+	b.focus("Uptime by minute")
 	b.shows(".uptime-bar", "down for")
-	b.await(`document.activeElement.ariaValueMax < 2`) // the hour may have just changed
+	b.shows(".uptime-axis", "Now")
 }
 
 func (s servicePages) maintain() {
@@ -152,7 +152,7 @@ func (s servicePages) maintain() {
 	b.shows("main", "new disk", "It has no entry: it is in maintenance")
 	b.shows("[aria-label=outages]", "was failing")
 	s.serveShop()
-	b.shows("[aria-label=checks] .state", "OK")
+	b.shows("[aria-label=checks] .state", "Healthy")
 	b.press("End the maintenance")
 	b.shows(state("Healthy"))
 	b.confirm("Remove shop", "The program keeps running", "Remove")

@@ -11,8 +11,26 @@ export function span(milliseconds: number): string {
 export const rounded = (duration: string): string =>
   /^[\d.]+[mµn]s$/.test(duration) ? 'under 1 s' : duration.replace(/\.\d+s$/, 's');
 
+const unitsInMilliseconds: Record<string, number> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1, µs: 1e-3, ns: 1e-6 };
+
+// millisecondsOf reads a duration of the API, such as 1m30s or 12.5ms.
+export const millisecondsOf = (duration: string): number =>
+  [...duration.matchAll(/([\d.]+)([mµn]?s|[hm])/g)].reduce(
+    (sum, [, amount, unit]) => sum + Number(amount) * unitsInMilliseconds[unit!]!,
+    0,
+  );
+
+export function responseTime(milliseconds: number): string {
+  if (milliseconds >= 1000) return `${Number((milliseconds / 1000).toFixed(2))} s`;
+  return `${Number(milliseconds.toFixed(milliseconds < 10 ? 1 : 0))} ms`;
+}
+
 const timeOfDay = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
 const dateAndTime = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+
+const dateAlone = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' });
+
+export const calendarDate = (at: string): string => dateAlone.format(new Date(at));
 
 // moment formats a time in the reader's zone, with its date unless that is today.
 export function moment(at: string | number): string {

@@ -281,7 +281,7 @@ export type PortMappingInput = {
   address?: InputMaybe<Scalars['String']['input']>;
 };
 
-export type CheckKind = 'EXEC' | 'HTTP' | 'TCP' | 'TTL' | 'HEALTHCHECK' | 'GRPC';
+export type CheckKind = 'EXEC' | 'HTTP' | 'TCP' | 'TTL' | 'HEALTHCHECK' | 'GRPC' | 'DNS' | 'PING';
 
 export type CheckStatus = 'OK' | 'WARNING' | 'CRITICAL' | 'UNKNOWN';
 
@@ -306,6 +306,14 @@ export type CheckInput = {
   host?: InputMaybe<Scalars['String']['input']>;
   headers?: InputMaybe<Array<CheckHeaderInput>>;
   grpcService?: InputMaybe<Scalars['String']['input']>;
+  certDays?: InputMaybe<Scalars['Int']['input']>;
+  statuses?: InputMaybe<Array<Scalars['String']['input']>>;
+  method?: InputMaybe<Scalars['String']['input']>;
+  requestBody?: InputMaybe<Scalars['String']['input']>;
+  json?: InputMaybe<Scalars['Map']['input']>;
+  minBytes?: InputMaybe<Scalars['Int']['input']>;
+  query?: InputMaybe<Scalars['String']['input']>;
+  record?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type CheckHeaderInput = {
@@ -4373,6 +4381,13 @@ export type GroupFragment = {
   services: { nodes: Array<{ id: string }> };
 };
 
+export type GroupResponseFragment = {
+  timed: {
+    nodes: Array<{ checkResults: Array<{ status: CheckStatus; duration?: string | null }> }>;
+    pageInfo: { hasNextPage: boolean };
+  };
+};
+
 export type PeriodsFragment = {
   since: string;
   percent?: number | null;
@@ -4449,6 +4464,10 @@ export type ServiceGroupsQuery = {
         unchecked: number;
       };
       services: { nodes: Array<{ id: string }> };
+      timed: {
+        nodes: Array<{ checkResults: Array<{ status: CheckStatus; duration?: string | null }> }>;
+        pageInfo: { hasNextPage: boolean };
+      };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -4576,6 +4595,14 @@ export type ServicePageQuery = {
       startPeriod: string;
       host: string;
       grpcService: string;
+      certDays: number;
+      statuses: Array<string>;
+      method: string;
+      requestBody: string;
+      json: Record<string, string>;
+      minBytes: number;
+      query: string;
+      record: string;
       headers: Array<{ name: string; value: string; secret: string }>;
     }>;
     checkResults: Array<{
@@ -4584,7 +4611,11 @@ export type ServicePageQuery = {
       since?: string | null;
       at?: string | null;
       output: string;
+      duration?: string | null;
+      certificateExpiresAt?: string | null;
+      warning: string;
     }>;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
     registerWhenStable: Array<{
       cluster: string;
       protocol: string;
@@ -4672,6 +4703,17 @@ export type ServicePageQuery = {
         object: string;
       }>;
     };
+  } | null;
+};
+
+export type ResponseTimesQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+  span: Scalars['Duration']['input'];
+}>;
+
+export type ResponseTimesQuery = {
+  service?: {
+    responseTimes: Array<{ check: string; step: string; points: Array<{ at: string; milliseconds: number }> }>;
   } | null;
 };
 
@@ -5512,7 +5554,7 @@ export const ChartReleases: Operation<ChartReleasesQuery, ChartReleasesQueryVari
   role: 'VIEWER',
 };
 export const ServiceGroups: Operation<ServiceGroupsQuery, ServiceGroupsQueryVariables> = {
-  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      uptime(days: $days) {\n        ...Periods\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}',
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment GroupResponse on ServiceGroup {\n  timed: services(first: 5) {\n    nodes {\n      checkResults {\n        status\n        duration\n      }\n    }\n    pageInfo {\n      hasNextPage\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      ...GroupResponse\n      uptime(days: $days) {\n        ...Periods\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5527,8 +5569,13 @@ export const GroupMembers: Operation<GroupMembersQuery, GroupMembersQueryVariabl
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    requireReachable\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      requireReachable\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    requireReachable\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n      duration\n      certificateExpiresAt\n      warning\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      requireReachable\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n        duration\n        certificateExpiresAt\n        warning\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const ResponseTimes: Operation<ResponseTimesQuery, ResponseTimesQueryVariables> = {
+  text: 'query ResponseTimes($id: ID!, $span: Duration!) {\n  service(id: $id) {\n    responseTimes(span: $span) {\n      check\n      step\n      points {\n        at\n        milliseconds\n      }\n    }\n  }\n}',
+  past: 'query ResponseTimes($at: Time!, $id: ID!, $span: Duration!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      responseTimes(span: $span) {\n        check\n        step\n        points {\n          at\n          milliseconds\n        }\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const Feed: Operation<FeedQuery, FeedQueryVariables> = {

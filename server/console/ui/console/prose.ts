@@ -14,6 +14,7 @@ export const prose = (text: string): string =>
     line
       .replace(/\bis (FAILED|COMPLETED|EXITED)\b/g, (_, state: string) => `has ${state.toLowerCase()}`)
       .replace(/(?<=\bcheck (?:\S+ )?(?:\(.*\) )?(?:is|was|has been) )CRITICAL\b/g, 'failing')
+      .replace(' is failing for ', ' has been failing for ')
       .replace('is ROLLED_BACK', 'was rolled back')
       .replace(/(-\d+(?: of release \d+)? on [\w.-]+): (?:it )?(?=(?:exited|is|has|was) )/, '$1 ')
       .replace(constant, (words) => words.toLowerCase()),

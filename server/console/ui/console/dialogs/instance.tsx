@@ -17,9 +17,15 @@ export const restartPolicies: Record<api.RestartWhen, string> = {
 };
 
 // UnknownMounts warns, before an instance starts or moves, that a restored server could not verify its mounts.
-export const UnknownMounts = ({ of }: { of: Instance }): ReactNode => (
-  <Warnings warnings={of.warnings.filter(({ code }) => code === 'MOUNTS_UNKNOWN')} brief />
-);
+export function UnknownMounts({ of, starts }: { of: Instance; starts?: boolean }): ReactNode {
+  const warnings = of.warnings.filter(({ code }) => code === 'MOUNTS_UNKNOWN');
+  return (
+    <>
+      <Warnings warnings={warnings} brief />
+      {starts && warnings.length > 0 && <p>If you continue, it starts with these mounts all the same.</p>}
+    </>
+  );
+}
 
 export function InstanceSettings({ of }: { of: Instance }): ReactNode {
   const { client, say } = useConsole();

@@ -10,8 +10,8 @@ import { expandAddress } from '../service/address';
 import {
   type Draft,
   draftOf,
-  externalChecks,
-  lists,
+  listOf,
+  type lists,
   newDraft,
   registrationOf,
   type Service,
@@ -139,7 +139,7 @@ function Endpoint(form: Form): ReactNode {
 }
 
 function List({ draft, setDraft, name }: Form & { name: keyof typeof lists }): ReactNode {
-  const setting = name === 'checks' && !draft.instanceId ? externalChecks : lists[name];
+  const setting = listOf(name, draft);
   const list = {
     name,
     setting,

@@ -20,7 +20,6 @@ import { Buttons, Note, pollEvery, Subject, Totals, useFilter } from '../parts/r
 import { Name, State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
-import { Warnings } from '../parts/warnings';
 import { ofKinds, usePages, useQuery } from '../query';
 
 type Certificate = NonNullable<api.CertificateListQuery['hostCertificates']>['edges'][number]['node'];
@@ -153,12 +152,10 @@ function Access({ users, allowFrom, allowHttp, forwardAuth, withheld, waived }: 
 // InstanceHosts lists the domains of an instance, and the ways around their restrictions.
 export function InstanceHosts({ id }: { id: string }): ReactNode {
   const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: pollEvery, pages: 100 });
-  const warnings = useQuery(api.InstanceWarnings, { id }, ofKinds('HOST', 'SERVICE')).data?.instance?.warnings ?? [];
   const hosts = loaded.data?.map(({ node }) => node).filter((h) => h.instanceId === id);
   return (
     <>
       <Trouble of={loaded} />
-      <Warnings warnings={warnings} brief />
       {hosts && (
         <Table label="Domains" empty="It has no domains." rows={hosts} columns={columns} id={(h) => h.name + h.path} />
       )}

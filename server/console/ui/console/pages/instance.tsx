@@ -150,7 +150,7 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
             op={api.RestartInstance}
             {...common('restart')}
             affects={`${both} is stopped and started again`}
-            details={<UnknownMounts of={of} />}
+            details={<UnknownMounts of={of} starts />}
           />
           <Action
             label="Stop"
@@ -177,7 +177,7 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
             op={api.RescueInstance}
             {...common('rescue')}
             affects={`${both} is stopped, and started once without its init, command and services`}
-            details={<UnknownMounts of={of} />}
+            details={<UnknownMounts of={of} starts />}
           />
         )}
       </More>

@@ -16,6 +16,7 @@ import { Name, State, Unchecked } from '../parts/state';
 import { Terminal } from '../parts/terminal';
 import { Ago } from '../parts/time';
 import { Timeline } from '../parts/timeline';
+import { Warnings } from '../parts/warnings';
 import { Why } from '../parts/why';
 import { prose } from '../prose';
 import { about, useQuery } from '../query';
@@ -42,6 +43,7 @@ export function ServicePage({ id }: { id: string }): ReactNode {
       source={{ op: api.ServicePage, variables: { id }, command: `muster service show ${s.id}` }}
     >
       <Why of={s.why} />
+      <Warnings warnings={s.warnings} />
       <Facts
         of={{
           Id: s.id,

@@ -4,15 +4,21 @@ import 'uplot/dist/uPlot.min.css';
 import { messageOf } from '../../session';
 import type { Cluster } from '../cluster';
 import { useCluster, useConsole } from '../context';
-import { cores, counted, mebibytes, moment, sentence } from '../format';
+import { cores, counted, mebibytes, millisecondsOf, moment, sentence } from '../format';
 import { ChartReleases, LiveUsage, PastUsage, type UsageFragment } from '../operations';
 import { ofKinds, useQuery } from '../query';
 import '../styles/charts.css';
 
-const spans = { '10m': 600, '1h': 3600, '24h': 86400 };
-type Span = keyof typeof spans;
+export const spans = { '10m': 600, '1h': 3600, '24h': 86400 };
+export type Span = keyof typeof spans;
 
-const secondsOf = (step: string): number => parseInt(step) * (step.includes('m') ? 60 : 1);
+export const SpanChoice = ({ span, onChange }: { span: Span; onChange: (span: Span) => void }): ReactNode => (
+  <select aria-label="Time span" value={span} onChange={(e) => onChange(e.target.value as Span)}>
+    <option value="10m">10 minutes</option>
+    <option value="1h">1 hour</option>
+    <option value="24h">1 day</option>
+  </select>
+);
 
 interface Mark {
   number: number;
@@ -48,31 +54,46 @@ function drawGuides(plot: Plot, limit: number, marks: Mark[] = []): void {
   ctx.restore();
 }
 
-interface ChartProps {
+interface ChartProps<Point> {
   color: string;
   steps: number[]; // between the lines of the grid
-  limit: number; // 0: none
-  limitName: string;
-  zoomed: boolean; // the scale fits the usage, and need not reach the limit
+  limit?: number; // 0: none
+  limitName?: string;
+  zoomed?: boolean; // the scale fits the usage, and need not reach the limit
   marks?: Mark[];
   title: string;
-  usage: UsageFragment;
+  series: { step: string; points: Point[] };
+  measuredEvery?: number; // in seconds; it may be longer than the step
   until: number;
   seconds: number;
-  value: (point: UsageFragment['points'][number]) => number;
+  value: (point: Point) => number;
   format: (value: number) => string;
 }
 
-function Chart(props: ChartProps): ReactNode {
-  const { title, color, steps, usage, until, seconds, value, format, limit, zoomed, marks } = props;
+export function Chart<Point extends { at: string }>(props: ChartProps<Point>): ReactNode {
+  const {
+    title,
+    color,
+    steps,
+    series,
+    measuredEvery = 0,
+    until,
+    seconds,
+    value,
+    format,
+    limit = 0,
+    zoomed,
+    marks,
+  } = props;
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => {
     const element = box.current!;
     const times: number[] = [];
     const values: (number | null)[] = [];
-    for (const point of usage.points) {
+    const longestGap = 2 * Math.max(millisecondsOf(series.step) / 1000, measuredEvery);
+    for (const point of series.points) {
       const at = Date.parse(point.at) / 1000;
-      if (at - (times.at(-1) ?? at) > 2 * secondsOf(usage.step)) {
+      if (at - (times.at(-1) ?? at) > longestGap) {
         times.push(at - 1); // no line across a time without reports
         values.push(null);
       }
@@ -128,8 +149,8 @@ function Chart(props: ChartProps): ReactNode {
       observer.disconnect();
       plot.destroy();
     };
-  }, [title, color, steps, usage, until, seconds, value, format, limit, zoomed, marks]);
-  const values = usage.points.map(value);
+  }, [title, color, steps, series, measuredEvery, until, seconds, value, format, limit, zoomed, marks]);
+  const values = series.points.map(value);
   return (
     <figure className="card usage">
       <figcaption>
@@ -151,7 +172,7 @@ function Chart(props: ChartProps): ReactNode {
 
 const powersOfTwo = Array.from({ length: 24 }, (_, k) => 2 ** k);
 
-const cpu: Pick<ChartProps, 'title' | 'color' | 'steps' | 'value' | 'format'> = {
+const cpu: Pick<ChartProps<UsageFragment['points'][number]>, 'title' | 'color' | 'steps' | 'value' | 'format'> = {
   title: 'CPU',
   color: '#6e79f5',
   steps: [0.5, 1, 2, 5, 10, 25, 50, ...powersOfTwo.map((n) => 100 * n)],
@@ -227,11 +248,7 @@ function UsageCharts({ id, noCPULimit, marks }: Subject & { marks?: Mark[] }): R
   return (
     <>
       <div className="row tools">
-        <select aria-label="Time span" value={span} onChange={(e) => setSpan(e.target.value as Span)}>
-          <option value="10m">10 minutes</option>
-          <option value="1h">1 hour</option>
-          <option value="24h">1 day</option>
-        </select>
+        <SpanChoice span={span} onChange={setSpan} />
         {limits.cpu + limits.memory > 0 && (
           <select aria-label="Scale" value={String(zoomed)} onChange={(e) => setZoomed(e.target.value === 'true')}>
             <option value="false">Up to the {limits.name.toLowerCase()}</option>
@@ -259,8 +276,8 @@ function UsageCharts({ id, noCPULimit, marks }: Subject & { marks?: Mark[] }): R
       )}
       {usage && until && usage.points.length > 0 && (
         <div className="charts">
-          <Chart {...cpu} {...shared} usage={usage} until={until} limit={limits.cpu} />
-          <Chart {...memory} {...shared} usage={usage} until={until} limit={limits.memory} />
+          <Chart {...cpu} {...shared} series={usage} until={until} limit={limits.cpu} />
+          <Chart {...memory} {...shared} series={usage} until={until} limit={limits.memory} />
         </div>
       )}
     </>

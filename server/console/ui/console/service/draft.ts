@@ -29,23 +29,39 @@ const likeService = (field: Setting): Setting => ({ ...field, placeholder: 'Same
 
 const remoteKinds = { HTTP: 'HTTP request', TCP: 'TCP connection', GRPC: 'gRPC health check', TTL: 'Reported (TTL)' };
 
-const checksOfKinds = (kinds: Record<string, string>): Setting =>
-  list(
-    'Health checks',
-    {
-      ...rows.check,
-      kind: choice('Kind', kinds),
-      port: likeService(rows.check.port),
-      host: likeService(rows.check.host),
-      body: { ...rows.check.body, rare: false },
-    },
-    { add: 'Add a check', initial: { name: 'http', kind: 'HTTP' } },
-  );
+const listOfChecks = (fields: Record<string, Setting>): Setting =>
+  list('Health checks', fields, { add: 'Add a check', initial: { name: 'http', kind: 'HTTP' } });
 
-export const externalChecks = checksOfKinds(remoteKinds);
+const checkFields = {
+  ...rows.check,
+  kind: choice('Kind', { ...rows.check.kind.options, ...remoteKinds }),
+  port: likeService(rows.check.port),
+  host: likeService(rows.check.host),
+  body: { ...rows.check.body, rare: false },
+};
+
+const alsoFor = (kind: api.CheckKind, field: Setting): Setting => ({ ...field, kinds: [...field.kinds!, kind] });
+
+function externalCheckFields(): Record<string, Setting> {
+  const { name, kind, path, grpcService, body, interval, status, port, host, headers, tls, skipVerify, ...others } =
+    checkFields;
+  const { query, record, statuses, json, minBytes, method, requestBody, certDays } = rows.externalCheck;
+  const externalKind = { ...kind, options: { ...remoteKinds, DNS: 'DNS lookup', PING: 'Ping' } };
+  const shown = { name, kind: externalKind, path, grpcService, query, record, body: alsoFor('DNS', body), interval };
+  const expected = { status, statuses, json, minBytes };
+  const request = { port: alsoFor('DNS', port), host: alsoFor('TCP', host), headers, method, requestBody };
+  const certificate = { certDays, tls: alsoFor('TCP', tls), skipVerify: alsoFor('TCP', skipVerify) };
+  return { ...shown, ...expected, ...request, ...certificate, ...others };
+}
+
+const externalChecks = listOfChecks(externalCheckFields());
+
+// listOf returns how a list of the form is edited, which depends on where the service runs.
+export const listOf = (name: keyof typeof lists, { instanceId }: { instanceId: string }): Setting =>
+  name === 'checks' && !instanceId ? externalChecks : lists[name];
 
 export const lists = {
-  checks: checksOfKinds({ ...rows.check.kind.options, ...remoteKinds }),
+  checks: listOfChecks(checkFields),
   ports: list(
     'Published ports',
     { ...rows.port, target: { ...likeService(rows.port.target), label: 'Port in the instance' } },
@@ -86,11 +102,13 @@ export const newDraft = (instanceId = '', publishes = false): Draft => ({
 const optionalDuration = (duration: string): string => (duration === '0s' ? '' : brief(duration));
 
 // checkRow leaves out a default timeout, so that it follows a shorter interval.
-const checkRow = (check: Service['checks'][number]): Row =>
-  makeRow(lists.checks, {
+const checkRow = (check: Service['checks'][number], service: Service): Row =>
+  makeRow(listOf('checks', service), {
     ...check,
     port: check.port || undefined,
     status: check.status || undefined,
+    minBytes: check.minBytes || undefined,
+    certDays: check.certDays || undefined,
     timeout: check.timeout === rows.check.timeout.placeholder ? undefined : check.timeout,
   });
 
@@ -116,7 +134,7 @@ export const draftOf = (service: Service): Draft => ({
   requireReachable: service.requireReachable,
   hasDefaultEntry: service.hasDefaultEntries,
   isPublishingChosen: true,
-  checks: service.checks.map(checkRow),
+  checks: service.checks.map((check) => checkRow(check, service)),
   ports: portRows(service),
   entries: service.hasDefaultEntries ? [] : service.registerWhenStable.map((entry) => makeRow(lists.entries, entry)),
 });
@@ -124,7 +142,7 @@ export const draftOf = (service: Service): Draft => ({
 const noPort = -1;
 
 function settingsOf(draft: Draft): Values {
-  const parse = (name: keyof typeof lists): Values[] => draft[name].map((row) => parseRow(lists[name], row));
+  const parse = (name: keyof typeof lists): Values[] => draft[name].map((row) => parseRow(listOf(name, draft), row));
   const common = {
     port: Number(draft.port) || noPort,
     checks: parse('checks'),

@@ -12,6 +12,7 @@ import { type Concerns, type Loaded, useCostlyQuery } from '../query';
 import { href } from '../route';
 import '../styles/services.css';
 import { describeLength, formatUptime } from './periods';
+import { GroupResponseTime } from './response';
 import { UptimeBar, usePeriods } from './uptime';
 
 type Group = NonNullable<api.ServiceGroupsQuery['serviceGroups']>['nodes'][number];
@@ -62,7 +63,7 @@ function GroupName({ of }: { of: Group }): ReactNode {
 
 function GroupHistory({ of, days }: { of: api.PeriodsFragment; days: number }): ReactNode {
   const periods = usePeriods(of);
-  const isShorter = periods.unit === 'hour' || periods.all.length < days;
+  const isShorter = periods.unit !== 'day' || periods.all.length < days;
   return (
     <>
       <UptimeBar of={periods} />
@@ -70,6 +71,8 @@ function GroupHistory({ of, days }: { of: api.PeriodsFragment; days: number }): 
     </>
   );
 }
+
+const response: Column<Group> = { title: 'Response', cell: (group) => <GroupResponseTime of={group.timed} /> };
 
 const columnsFor = (days: number): Column<Group>[] => [
   { title: 'Name', cell: (group) => <GroupName of={group} /> },
@@ -82,6 +85,7 @@ const columnsFor = (days: number): Column<Group>[] => [
       </>
     ),
   },
+  response,
   {
     title: `Last ${days} days`,
     long: true,
@@ -100,7 +104,10 @@ const columnsFor = (days: number): Column<Group>[] => [
 ];
 
 export function GroupTable({ rows, days, empty }: { rows: Group[]; days: number; empty: ReactNode }): ReactNode {
-  const columns = useMemo(() => columnsFor(days), [days]);
+  const isTimed = rows.some(({ timed }) =>
+    timed.nodes.some(({ checkResults }) => checkResults.some((r) => r.duration)),
+  );
+  const columns = useMemo(() => columnsFor(days).filter((column) => isTimed || column !== response), [days, isTimed]);
   return (
     <Table
       label="groups of services"

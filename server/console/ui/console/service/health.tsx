@@ -1,6 +1,7 @@
 import { HeartPulse, Radio } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { sentence, shownCommand } from '../format';
+import { useConsole } from '../context';
+import { calendarDate, millisecondsOf, responseTime, sentence, shownCommand } from '../format';
 import type * as api from '../operations';
 import { Card } from '../parts/card';
 import { healthStates } from '../parts/counts';
@@ -13,11 +14,14 @@ import { href } from '../route';
 import type { Service } from './draft';
 import { ownEntryColumns } from './feed';
 import { GroupState, nameOfGroup } from './groups';
+import { ResponseTimes } from './response';
 import { UptimeCard } from './uptime';
 
 // Health shows the checks of a service, the uptime of its group, and its entries in the discovery feed.
 export function Health({ of }: { of: Service }): ReactNode {
   const { group } = of;
+  const { at } = useConsole();
+  const isTimed = !at && of.address !== '' && of.status !== 'REMOVED' && of.checks.some(({ kind }) => kind !== 'TTL');
   const isPublished = of.registerWhenStable.length > 0 || of.entries.length > 0;
   return (
     <div className="service-health">
@@ -25,6 +29,7 @@ export function Health({ of }: { of: Service }): ReactNode {
         <Checks of={of} />
       </Card>
       {group?.uptime && <UptimeCard of={group.uptime} hint={describeGroup(group, of)} />}
+      {isTimed && <ResponseTimes of={of} />}
       {isPublished && <Entries of={of} />}
     </div>
   );
@@ -66,21 +71,31 @@ function Entries({ of }: { of: Service }): ReactNode {
   );
 }
 
-function describeCheck(check: Service['checks'][number], servicePort: number): string {
+function describeCheck(check: Service['checks'][number], { address, port: servicePort }: Service): string {
   const port = `port ${check.port || servicePort}`;
   switch (check.kind) {
     case 'HTTP':
-      return `${check.tls ? 'HTTPS' : 'HTTP'} ${check.path || '/'} at ${port}`;
+      return `${check.tls ? 'HTTPS' : 'HTTP'} ${check.method && `${check.method} `}${check.path || '/'} at ${port}`;
     case 'GRPC':
       return `gRPC ${check.grpcService} at ${port}`;
     case 'TCP':
-      return `TCP at ${port}`;
+      return `${check.tls && address ? 'TLS' : 'TCP'} at ${port}`;
+    case 'DNS':
+      return `DNS ${check.record || 'A'} of ${check.query} at port ${check.port || servicePort || 53}`;
+    case 'PING':
+      return 'Ping';
     case 'TTL':
       return 'TTL: the service reports';
     default:
       return `Command: ${shownCommand(check.command)}`;
   }
 }
+
+const Expiry = ({ at }: { at: string }): ReactNode => (
+  <>
+    Certificate valid until <time dateTime={at}>{calendarDate(at)}</time>
+  </>
+);
 
 function stateOf(status?: api.CheckStatus): string {
   if (!status) return 'NO_RESULT';
@@ -101,12 +116,13 @@ function Checks({ of }: { of: Service }): ReactNode {
       columns={[
         {
           title: 'Check',
-          cell: ({ check }) => (
+          cell: ({ check, result }) => (
             <>
               <b>
                 <bdi>{check.name}</bdi>
               </b>
-              <Note>{describeCheck(check, of.port)}</Note>
+              <Note>{describeCheck(check, of)}</Note>
+              <Note>{result?.certificateExpiresAt && <Expiry at={result.certificateExpiresAt} />}</Note>
             </>
           ),
         },
@@ -118,8 +134,29 @@ function Checks({ of }: { of: Service }): ReactNode {
         },
         { title: 'Changed', cell: ({ result }) => result?.since && <Ago at={result.since} /> },
         { title: 'Interval', cell: ({ check }) => brief(check.interval) },
-        { title: 'Last run', cell: ({ result }) => result?.at && <Ago at={result.at} /> },
-        { title: 'Last output', long: true, cell: ({ result }) => result?.output && <pre>{result.output}</pre> },
+        {
+          title: 'Last run',
+          cell: ({ result }) => (
+            <>
+              {result?.at && <Ago at={result.at} />}
+              <Note>{result?.duration && `Took ${responseTime(millisecondsOf(result.duration))}`}</Note>
+            </>
+          ),
+        },
+        {
+          title: 'Last output',
+          long: true,
+          cell: ({ result }) => (
+            <>
+              {result?.warning && (
+                <p>
+                  <State of={{ state: 'WARNING', severity: 'WARNING' }} /> <bdi>{result.warning}</bdi>
+                </p>
+              )}
+              {result?.output && <pre>{result.output}</pre>}
+            </>
+          ),
+        },
       ]}
     />
   );

@@ -1,5 +1,5 @@
-// Divides the history of a group into the days or hours that its bar shows.
-import { counted, span } from '../format';
+// Divides the history of a group into the days, hours or minutes that its bar shows.
+import { counted, millisecondsOf, span } from '../format';
 import type { DayFragment, PeriodsFragment, Severity } from '../operations';
 import { brief } from '../parts/resource';
 
@@ -10,7 +10,7 @@ export interface Period {
 }
 
 export interface Periods {
-  unit: 'day' | 'hour';
+  unit: 'day' | 'hour' | 'minute';
   all: Period[];
 }
 
@@ -23,10 +23,10 @@ export const formatUptime = (percent?: number | null): string =>
 export const nonzero = (duration: string): string => (duration === '0s' ? '' : brief(duration));
 
 export const describeLength = ({ unit, all }: Periods): string =>
-  all.length === 1 ? { day: 'First day', hour: 'First hour' }[unit] : `Last ${counted(all.length, unit)}`;
+  all.length === 1 ? `First ${unit}` : `Last ${counted(all.length, unit)}`;
 
 const calendarDay = new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', timeZone: 'UTC' });
-const dayAndHour = new Intl.DateTimeFormat(undefined, { weekday: 'short', hour: 'numeric', minute: '2-digit' });
+const dayAndTime = new Intl.DateTimeFormat(undefined, { weekday: 'short', hour: 'numeric', minute: '2-digit' });
 
 function describeDay({ date, percent, down, unobserved }: DayFragment): string {
   const parts = [
@@ -44,8 +44,8 @@ function daysOf({ days, since }: PeriodsFragment): Period[] {
     .map((day) => ({ severity: day.severity, hasDowntime: day.down !== '0s', describe: () => describeDay(day) }));
 }
 
-const hour = 3_600_000;
-const mostHours = 72;
+const lengths = { minute: 60_000, hour: 3_600_000 };
+const mostPeriods = 90;
 
 // As for a day, less than 99 % is critical.
 function severityOf(downtime: number, length: number): Severity {
@@ -53,38 +53,38 @@ function severityOf(downtime: number, length: number): Severity {
   return downtime > length / 100 ? 'CRITICAL' : 'WARNING';
 }
 
-function hoursOf({ since, outages }: PeriodsFragment, now: number): Period[] {
+function divideOutages({ since, outages }: PeriodsFragment, length: number, now: number): Period[] {
   const first = Date.parse(since);
   const times = outages.map(({ beganAt, endedAt }) => {
     const began = Date.parse(beganAt);
     return { began, ended: Math.max(endedAt ? Date.parse(endedAt) : now, began + 1) };
   });
   const last = Math.max(now, first + 1, ...times.map(({ ended }) => ended));
-  const hours: Period[] = [];
-  for (let start = first - (first % hour); start < last; start += hour) {
-    const [from, to] = [Math.max(start, first), Math.min(start + hour, last)];
+  const periods: Period[] = [];
+  for (let start = first - (first % length); start < last; start += length) {
+    const [from, to] = [Math.max(start, first), Math.min(start + length, last)];
     const overlaps = times.map(({ began, ended }) => Math.max(0, Math.min(ended, to) - Math.max(began, from)));
     const downtime = overlaps.reduce((sum, overlap) => sum + overlap, 0);
     const outcome = downtime > 0 ? `down for ${span(Math.max(downtime, 1000))}` : 'no outage';
-    hours.push({
+    periods.push({
       severity: severityOf(downtime, to - from),
       hasDowntime: downtime > 0,
-      describe: () => `${dayAndHour.format(from)}: ${outcome}`,
+      describe: () => `${dayAndTime.format(from)}: ${outcome}`,
     });
   }
-  return hours;
+  return periods;
 }
 
-const isUnderHalfAnHour = (duration: string): boolean => !/h|[3-5]\dm(?!s)/.test(duration);
-
-// periodsOf returns the hours of a young group, or the days since it began. Hours are computed from the outages, so
-// they would show an unlisted outage, a maintenance or an unobserved time as up. Days know those.
+// periodsOf returns the minutes or hours of a young group, or else the days since it began. Only days know when the
+// group was neither up nor down, so a shorter unit is used only if it is longer than that time.
 export function periodsOf(uptime: PeriodsFragment, now: number): Periods {
-  const isYoung = now - Date.parse(uptime.since) < (mostHours - 1) * hour;
+  const { idle, unobserved, unregistered } = uptime;
+  const neither = millisecondsOf(idle) + millisecondsOf(unobserved) + millisecondsOf(unregistered);
+  const age = now - Date.parse(uptime.since);
+  const unit = (['minute', 'hour'] as const).find(
+    (each) => age < mostPeriods * lengths[each] && neither < lengths[each],
+  );
   const hasAllOutages = uptime.outages.length === uptime.outageCount;
-  const wasUpOrDown =
-    typeof uptime.percent === 'number' &&
-    [uptime.idle, uptime.unobserved, uptime.unregistered].every(isUnderHalfAnHour);
-  if (isYoung && hasAllOutages && wasUpOrDown) return { unit: 'hour', all: hoursOf(uptime, now) };
-  return { unit: 'day', all: daysOf(uptime) };
+  if (!unit || !hasAllOutages || typeof uptime.percent !== 'number') return { unit: 'day', all: daysOf(uptime) };
+  return { unit, all: divideOutages(uptime, lengths[unit], now) };
 }

@@ -99,7 +99,7 @@ const outageColumns: Column<HistoryFragment['outages'][number]>[] = [
 
 const firstOutages = 5;
 
-// UptimeCard shows the days or hours and the outages of a group.
+// UptimeCard shows the periods and the outages of a group.
 export function UptimeCard({ of, hint }: { of: HistoryFragment; hint?: ReactNode }): ReactNode {
   const [showsAll, setShowsAll] = useState(false);
   const outages = showsAll ? of.outages : of.outages.slice(0, firstOutages);

@@ -59,6 +59,8 @@ function parseValue({ kind, label, required }: Setting, typed: string): unknown 
     case 'flag':
     case 'choice':
       return text === 'true' || text === 'false' ? text === 'true' : text;
+    case 'verbatim':
+      return typed;
     case 'command':
       return splitWords(text);
     case 'lines':

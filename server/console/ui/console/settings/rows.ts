@@ -1,6 +1,19 @@
 // The fields of the settings that are lists. Their types make the compiler refuse a field of the schema that is missing.
 import type * as api from '../operations';
-import { choice, command, content, flag, headers, limit, lines, map, number, type Setting, text } from './setting';
+import {
+  choice,
+  command,
+  content,
+  flag,
+  headers,
+  limit,
+  lines,
+  map,
+  number,
+  type Setting,
+  text,
+  verbatim,
+} from './setting';
 
 type Fields<Input, Without = never, With extends string = never> = Record<
   Exclude<keyof Input, Without> | With,
@@ -105,7 +118,36 @@ const http = { kinds: ['HTTP'], rare: true };
 const connection = { kinds: ['HTTP', 'TCP', 'GRPC'], rare: true };
 const request = { kinds: ['HTTP', 'GRPC'], rare: true };
 
-export const check: Fields<api.CheckInput> = {
+const dns = { kinds: ['DNS'] };
+
+// externalCheck has the fields that only the check of an external service can have.
+export const externalCheck = {
+  query: text('Name to look up', 'shop.example', { ...dns, ...required }),
+  record: choice(
+    'Record',
+    {
+      '': 'A',
+      AAAA: 'AAAA',
+      CAA: 'CAA',
+      CNAME: 'CNAME',
+      MX: 'MX',
+      NS: 'NS',
+      PTR: 'PTR',
+      SOA: 'SOA',
+      SRV: 'SRV',
+      TXT: 'TXT',
+    },
+    dns,
+  ),
+  statuses: lines('Several expected statuses', 'None', { ...http, hint: 'One per line, such as 200-299 or 401.' }),
+  json: map('Expected JSON fields', 'None', { ...http, hint: 'One PATH=VALUE per line, such as db.status=UP.' }),
+  minBytes: number('Minimum length in bytes', '0', http),
+  method: choice('Method', { '': 'GET', HEAD: 'HEAD', POST: 'POST' }, http),
+  requestBody: verbatim('Body of a POST', 'None', { ...http, hint: 'Every VIEWER can read it.' }),
+  certDays: number('Days of warning before the certificate expires', 'Up to 14', connection),
+};
+
+export const check: Fields<api.CheckInput, keyof typeof externalCheck> = {
   name: text('Name of the check', '', required),
   kind: choice('Kind', {
     HTTP: 'HTTP request',
@@ -131,8 +173,8 @@ export const check: Fields<api.CheckInput> = {
   startPeriod: text('Start period', '0s', rare),
   failAfter: number('Runs until it fails', '1', rare),
   passAfter: number('Runs until it passes', '1', rare),
-  tls: flag('Use TLS', connection),
-  skipVerify: flag('Accept any certificate', connection),
+  tls: flag('Use TLS', request),
+  skipVerify: flag('Accept any certificate', request),
 };
 
 export const restart: Fields<api.RestartPolicyInput> = {

@@ -8,7 +8,8 @@ export type Kind =
   | 'lines'
   | 'map'
   | 'headers' // of a check, one in each line
-  | 'content' // text that is sent with its blanks and line breaks
+  | 'verbatim' // text that keeps its blanks and line breaks
+  | 'content' // verbatim text that cannot be read back
   | 'file' // as base64
   | 'list'
   | 'object'; // edited as a list of at most one row
@@ -46,6 +47,7 @@ export const command = maker('command');
 export const lines = maker('lines');
 export const map = maker('map');
 export const headers = maker('headers');
+export const verbatim = maker('verbatim');
 export const content = maker('content');
 
 export const flag = (label: string, more?: Partial<Setting>): Setting => ({ kind: 'flag', label, ...more });

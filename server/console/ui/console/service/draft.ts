@@ -5,6 +5,7 @@ import { makeRow, type Row, same, type Values } from '../settings/draft';
 import { parseRow } from '../settings/input';
 import * as rows from '../settings/rows';
 import { choice, list, type Setting } from '../settings/setting';
+import { describeMistake } from './address';
 
 export type Service = NonNullable<api.ServicePageQuery['service']>;
 
@@ -18,6 +19,7 @@ export interface Draft {
   removeAfter: string;
   requireReachable: boolean;
   hasDefaultEntry: boolean; // it applies to an external service without entries
+  isPublishingChosen: boolean; // hasDefaultEntry is stored, or the user has set it
   checks: Row[];
   ports: Row[];
   entries: Row[];
@@ -27,22 +29,39 @@ const likeService = (field: Setting): Setting => ({ ...field, placeholder: 'Same
 
 const remoteKinds = { HTTP: 'HTTP request', TCP: 'TCP connection', GRPC: 'gRPC health check', TTL: 'Reported (TTL)' };
 
-const checksOfKinds = (kinds: Record<string, string>): Setting =>
-  list(
-    'Health checks',
-    {
-      ...rows.check,
-      kind: choice('Kind', kinds),
-      port: likeService(rows.check.port),
-      host: likeService(rows.check.host),
-    },
-    { add: 'Add a check', initial: { name: 'http', kind: 'HTTP' } },
-  );
+const listOfChecks = (fields: Record<string, Setting>): Setting =>
+  list('Health checks', fields, { add: 'Add a check', initial: { name: 'http', kind: 'HTTP' } });
 
-export const externalChecks = checksOfKinds(remoteKinds);
+const checkFields = {
+  ...rows.check,
+  kind: choice('Kind', { ...rows.check.kind.options, ...remoteKinds }),
+  port: likeService(rows.check.port),
+  host: likeService(rows.check.host),
+  body: { ...rows.check.body, rare: false },
+};
+
+const alsoFor = (kind: api.CheckKind, field: Setting): Setting => ({ ...field, kinds: [...field.kinds!, kind] });
+
+function externalCheckFields(): Record<string, Setting> {
+  const { name, kind, path, grpcService, body, interval, status, port, host, headers, tls, skipVerify, ...others } =
+    checkFields;
+  const { query, record, statuses, json, minBytes, method, requestBody, certDays } = rows.externalCheck;
+  const externalKind = { ...kind, options: { ...remoteKinds, DNS: 'DNS lookup', PING: 'Ping' } };
+  const shown = { name, kind: externalKind, path, grpcService, query, record, body: alsoFor('DNS', body), interval };
+  const expected = { status, statuses, json, minBytes };
+  const request = { port: alsoFor('DNS', port), host: alsoFor('TCP', host), headers, method, requestBody };
+  const certificate = { certDays, tls: alsoFor('TCP', tls), skipVerify: alsoFor('TCP', skipVerify) };
+  return { ...shown, ...expected, ...request, ...certificate, ...others };
+}
+
+const externalChecks = listOfChecks(externalCheckFields());
+
+// listOf returns how a list of the form is edited, which depends on where the service runs.
+export const listOf = (name: keyof typeof lists, { instanceId }: { instanceId: string }): Setting =>
+  name === 'checks' && !instanceId ? externalChecks : lists[name];
 
 export const lists = {
-  checks: checksOfKinds({ ...rows.check.kind.options, ...remoteKinds }),
+  checks: listOfChecks(checkFields),
   ports: list(
     'Published ports',
     { ...rows.port, target: { ...likeService(rows.port.target), label: 'Port in the instance' } },
@@ -64,8 +83,6 @@ export const lists = {
   ),
 };
 
-const firstCheck: Row = { key: 'first', cells: { name: 'health', kind: 'TCP' } };
-
 export const newDraft = (instanceId = '', publishes = false): Draft => ({
   name: '',
   instanceId,
@@ -76,7 +93,8 @@ export const newDraft = (instanceId = '', publishes = false): Draft => ({
   removeAfter: '',
   requireReachable: false,
   hasDefaultEntry: true,
-  checks: [firstCheck],
+  isPublishingChosen: false,
+  checks: [{ key: 'first', cells: { name: 'health', kind: 'TCP' } }],
   ports: publishes ? [{ key: 'first', cells: {} }] : [],
   entries: [],
 });
@@ -84,11 +102,13 @@ export const newDraft = (instanceId = '', publishes = false): Draft => ({
 const optionalDuration = (duration: string): string => (duration === '0s' ? '' : brief(duration));
 
 // checkRow leaves out a default timeout, so that it follows a shorter interval.
-const checkRow = (check: Service['checks'][number]): Row =>
-  makeRow(lists.checks, {
+const checkRow = (check: Service['checks'][number], service: Service): Row =>
+  makeRow(listOf('checks', service), {
     ...check,
     port: check.port || undefined,
     status: check.status || undefined,
+    minBytes: check.minBytes || undefined,
+    certDays: check.certDays || undefined,
     timeout: check.timeout === rows.check.timeout.placeholder ? undefined : check.timeout,
   });
 
@@ -113,35 +133,16 @@ export const draftOf = (service: Service): Draft => ({
   removeAfter: optionalDuration(service.removeAfter),
   requireReachable: service.requireReachable,
   hasDefaultEntry: service.hasDefaultEntries,
-  checks: service.checks.map(checkRow),
+  isPublishingChosen: true,
+  checks: service.checks.map((check) => checkRow(check, service)),
   ports: portRows(service),
   entries: service.hasDefaultEntries ? [] : service.registerWhenStable.map((entry) => makeRow(lists.entries, entry)),
 });
 
-const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, '');
-
-// expandAddress splits HOST:PORT or a URL in the field of the address. A URL also fills in an untouched first check.
-export function expandAddress(draft: Draft): Draft {
-  if (draft.instanceId) return draft;
-  const address = draft.address.trim();
-  const [, host, port] = /^([\w.-]+|\[.+\]):(\d+)$/.exec(address) ?? [];
-  if (host && port) return { ...draft, address: withoutBrackets(host), port };
-  if (!/^https?:\/\/[^@/]+(\/|$)/i.test(address) || !URL.canParse(address)) return draft;
-  const url = new URL(address);
-  const isSecure = url.protocol === 'https:';
-  const cells = { ...firstCheck.cells, kind: 'HTTP', path: url.pathname + url.search, tls: isSecure ? 'true' : '' };
-  return {
-    ...draft,
-    address: withoutBrackets(url.hostname),
-    port: url.port || (isSecure ? '443' : '80'),
-    checks: draft.checks.map((row) => (row === firstCheck ? { ...row, cells } : row)),
-  };
-}
-
 const noPort = -1;
 
 function settingsOf(draft: Draft): Values {
-  const parse = (name: keyof typeof lists): Values[] => draft[name].map((row) => parseRow(lists[name], row));
+  const parse = (name: keyof typeof lists): Values[] => draft[name].map((row) => parseRow(listOf(name, draft), row));
   const common = {
     port: Number(draft.port) || noPort,
     checks: parse('checks'),
@@ -150,6 +151,8 @@ function settingsOf(draft: Draft): Values {
     removeAfter: draft.removeAfter.trim() || '0s',
   };
   if (draft.instanceId) return { ...common, ports: parse('ports'), requireReachable: draft.requireReachable };
+  const mistake = describeMistake(draft.address.trim());
+  if (mistake) throw new Error(mistake);
   const external = { ...common, address: draft.address.trim(), nodeId: draft.nodeId };
   return draft.hasDefaultEntry && draft.entries.length === 0
     ? { ...external, registerWhenStable: undefined }

@@ -101,6 +101,7 @@ func certificateTargets(t *testing.T, plain string) map[string]target {
 	return map[string]target{
 		"a valid certificate":     {secure, passes, passes, ""},
 		"by name":                 {strings.Replace(secure, "127.0.0.1", "localhost", 1), passes, passes, ""},
+		"a name below localhost":  {strings.Replace(secure, "127.0.0.1", "shop.localhost", 1), passes, passes, ""},
 		"one that expires soon":   {https(issue(authority, forLoopback(), -89*day, day)), passes, passes, ""},
 		"an expired one":          {expired, badCert, badCert, ""},
 		"one of tomorrow":         {https(issue(authority, forLoopback(), day, 90*day)), badCert, badCert, ""},

@@ -63,7 +63,7 @@ func issue(parent *tls.Certificate, template *x509.Certificate, from, until time
 func forLoopback() *x509.Certificate {
 	return &x509.Certificate{
 		Subject:     pkix.Name{CommonName: "loopback"},
-		DNSNames:    []string{"localhost", "shop.example"},
+		DNSNames:    []string{"localhost", "shop.localhost", "shop.example"},
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
 	}
 }

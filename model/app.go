@@ -49,7 +49,7 @@ type App struct {
 	Paused   bool          `gorm:"column:paused" json:"paused"`
 	// Address is the stable address that leads to its replicas; empty if none was free.
 	Address string `gorm:"column:address" json:"address,omitempty"`
-	// Member is nil unless the app was applied with its project. It is shared between clones: see EditMember.
+	// Member is nil unless the app was applied with its project. It is shared between copies: see EditMember.
 	Member *Member `gorm:"column:member;serializer:json" json:"member,omitempty"`
 
 	// TargetRelease is the release that all replicas should run; 0 if the only releases have failed.

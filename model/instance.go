@@ -94,7 +94,7 @@ type Instance struct {
 	Env Map `gorm:"column:env;serializer:json" json:"-"`
 	// Output is the end of the console output, after the instance has ended; not in the change log.
 	Output string `gorm:"column:output" json:"-"`
-	// Root is nil unless the instance is persistent. It is shared between clones.
+	// Root is nil unless the instance is persistent. It is shared between copies.
 	Root *InstanceRoot `gorm:"column:root;serializer:json" json:"root,omitempty"`
 	// LeftOutMounts has the previous mounts of its root that its launch has not mounted again.
 	LeftOutMounts []VolumeMount `gorm:"column:left_out_mounts;serializer:json" json:"leftOutMounts,omitempty"`
@@ -117,9 +117,9 @@ type Instance struct {
 	Protected bool `gorm:"column:protected" json:"protected,omitempty"`
 	// Rescue reports that this generation runs neither the instance's command or init, nor its services.
 	Rescue bool `gorm:"column:rescue" json:"rescue,omitempty"`
-	// NextSize replaces the limits at the next start; nil: they stay. It is shared between clones.
+	// NextSize replaces the limits at the next start; nil: they stay. It is shared between copies.
 	NextSize *InstanceTypeInfo `gorm:"column:next_size;serializer:json" json:"nextSize,omitempty"`
-	// FirstBoot is nil for an instance without ssh keys and user data. It is shared between clones.
+	// FirstBoot is nil for an instance without ssh keys and user data. It is shared between copies.
 	FirstBoot *FirstBoot `gorm:"column:first_boot;serializer:json" json:"firstBoot,omitempty"`
 	// Nesting reports that the instance can run containers. A change applies at its next start.
 	Nesting bool `gorm:"column:nesting" json:"nesting,omitempty"`

@@ -141,7 +141,7 @@ func (a *App) HasCompleted() bool {
 	return a.Member != nil && a.TargetRelease > 0 && a.Member.CompletedRelease == a.TargetRelease
 }
 
-// EditMember gives a clone of an app its own copy of Member, and returns that.
+// EditMember gives a copy of an app its own copy of Member, and returns that.
 func (a *App) EditMember() *Member {
 	a.Member = new(valueOr(a.Member, Member{}))
 	return a.Member

@@ -79,7 +79,7 @@ type Service struct {
 	StopSignal string  `gorm:"column:stop_signal" json:"stopSignal,omitempty"`
 	Runtime    Runtime `gorm:"column:runtime;serializer:json" json:"runtime,omitzero"`
 	// Replica is the place of the service in an app; nil for a service that was deployed directly. It is shared between
-	// clones: replace it instead of changing it.
+	// copies: replace it instead of changing it.
 	Replica *Replica `gorm:"column:replica;serializer:json" json:"replica,omitempty"`
 	// Env can contain secrets. It is sent only to the node and is not in the change log.
 	Env Map `gorm:"column:env;serializer:json" json:"-"`
@@ -87,11 +87,11 @@ type Service struct {
 	StoredCode *StoredCode `gorm:"column:stored_code;serializer:json" json:"storedCode,omitempty"`
 	// Registrant is the NODE key that has registered the service; nil for all other services.
 	Registrant *Registrant `gorm:"column:registrant;serializer:json" json:"registrant,omitempty"`
-	// External is set for a service that runs outside muster. Its InstanceID is empty. It is shared between clones.
+	// External is set for a service that runs outside muster. Its InstanceID is empty. It is shared between copies.
 	External *External `gorm:"column:external;serializer:json" json:"external,omitempty"`
 	// RemoveAfter is how long a check may be CRITICAL before the service is removed; 0: no limit.
 	RemoveAfter time.Duration `gorm:"column:remove_after" json:"removeAfter,omitempty"`
-	// Maintenance is nil unless the service is in maintenance. It is shared between clones.
+	// Maintenance is nil unless the service is in maintenance. It is shared between copies.
 	Maintenance *Maintenance `gorm:"column:maintenance;serializer:json" json:"maintenance,omitempty"`
 	// LeftOutage reports that its lease has expired, and that nothing serves a name in RegisterWhenStable since.
 	LeftOutage bool `gorm:"column:left_outage" json:"leftOutage,omitempty"`

@@ -177,7 +177,7 @@ func (r *Area) ResumeRollout(ctx context.Context, id model.AppID) (*model.App, i
 	})
 }
 
-// changeApp runs a mutation of one app. change modifies a clone, and returns the reason, or "" if it changed nothing.
+// changeApp runs a mutation of one app. change modifies a copy, and returns the reason, or "" if it changed nothing.
 func (r *Area) changeApp(
 	ctx context.Context, id model.AppID, change func(*model.App) (reason string, err error),
 ) (*model.App, int64, error) {

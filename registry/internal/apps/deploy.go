@@ -187,7 +187,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	return out, nil
 }
 
-// beginDeployment checks that an app may be deployed. It returns a clone of before and the release into which the
+// beginDeployment checks that an app may be deployed. It returns a copy of before and the release into which the
 // input is merged. If before is nil, it returns a new app and an empty release.
 func (r *Area) beginDeployment(
 	v View, before *model.App, in *model.DeployAppInput, from origin,

@@ -49,7 +49,7 @@ func findUnexamined(v View, a *model.App) *model.Service {
 }
 
 // waiveFronts lets a rollback complete without working front pages, with two exceptions: the restored release is known
-// to have served them all, or the current release was kept although it broke them. a must be a clone that has its new
+// to have served them all, or the current release was kept although it broke them. a must be a copy that has its new
 // target.
 func waiveFronts(v View, a *model.App, restored int) {
 	if a.Member == nil || !a.RollsOut() {

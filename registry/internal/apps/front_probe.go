@@ -193,7 +193,7 @@ func (r *Area) examineWrites(ctx context.Context, s *model.Service) {
 	})
 }
 
-// commitProbe calls write with clones of a replica and its app, as they are now. If the commit fails, a later pass
+// commitProbe calls write with copies of a replica and its app, as they are now. If the commit fails, a later pass
 // repeats the probe.
 func (r *Area) commitProbe(ctx context.Context, s *model.Service, write func(*Writes, *model.App, *model.Service)) {
 	r.CommitStep(ctx, "record the front page of "+s.Name, func(v View, w *Writes) error {

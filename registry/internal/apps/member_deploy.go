@@ -86,7 +86,7 @@ func (r *Area) returnToCurrent(v View, w *Writes, a *model.App, release *model.R
 	return current
 }
 
-// RepeatRelease rolls out the target of a again under a new number, and returns that release. a must be a clone.
+// RepeatRelease rolls out the target of a again under a new number, and returns that release. a must be a copy.
 func (r *Area) RepeatRelease(v View, w *Writes, a *model.App, actor string) *model.Release {
 	release := v.Release(a.ID, a.TargetRelease).Clone()
 	release.RestartOf = release.Number

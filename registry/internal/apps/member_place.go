@@ -70,7 +70,7 @@ func whyPathIsElsewhere(v View, a *model.App, i *model.Instance) string {
 	return ""
 }
 
-// followFirstReplica sets Member.Node of a, which must be a clone, to the node of its first replica.
+// followFirstReplica sets Member.Node of a, which must be a copy, to the node of its first replica.
 func (o *observedApp) followFirstReplica(v View, a *model.App) {
 	if a.Member == nil {
 		return

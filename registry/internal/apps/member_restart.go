@@ -48,7 +48,7 @@ func PostponeResumption(w *Writes, a *model.App, resumeAt time.Time) {
 	}
 }
 
-// forgetStop clears what the record of an app says about a stop that is over. a must be a clone.
+// forgetStop clears what the record of an app says about a stop that is over. a must be a copy.
 func forgetStop(a *model.App) {
 	if a.Desired != model.WantStopped && a.Member != nil {
 		m := a.EditMember()
@@ -93,7 +93,7 @@ func (r *Area) RestartMember(v View, w *Writes, a *model.App, grace *time.Durati
 	return r.runMember(v, w, a.Clone(), actor, reason)
 }
 
-// runMember lets an app start its missing replicas. a must be a clone.
+// runMember lets an app start its missing replicas. a must be a copy.
 func (r *Area) runMember(v View, w *Writes, a *model.App, actor, reason string) error {
 	switch {
 	case a.TargetRelease == 0:

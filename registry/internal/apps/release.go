@@ -118,7 +118,7 @@ func (r *Area) addRelease(v View, w *Writes, a *model.App, release *model.Releas
 	}
 }
 
-// setTargetRelease makes a release, which must be a clone, the target of a. A rollout in progress is superseded, with
+// setTargetRelease makes a release, which must be a copy, the target of a. A rollout in progress is superseded, with
 // cause as its reason.
 func (r *Area) setTargetRelease(v View, w *Writes, a *model.App, release *model.Release, cause string) {
 	if a.RollsOut() {

@@ -137,7 +137,7 @@ func (o *observedApp) failsOnlyUnproven(v View, s *model.Service) bool {
 	return current == nil || !slices.ContainsFunc(failing, counts)
 }
 
-// recordChecks sets Member.Checks in a clone of an app whose rollout completes.
+// recordChecks sets Member.Checks in a copy of an app whose rollout completes.
 func (o *observedApp) recordChecks(a *model.App) {
 	if a.Member == nil {
 		return
@@ -153,7 +153,7 @@ func (o *observedApp) recordChecks(a *model.App) {
 	a.EditMember().Checks = checks
 }
 
-// recordPasses updates Member.Checks in a clone of an app when a check passes for the first time.
+// recordPasses updates Member.Checks in a copy of an app when a check passes for the first time.
 func (o *observedApp) recordPasses(a *model.App) {
 	if a.Member == nil {
 		return

@@ -182,7 +182,7 @@ func (r *Area) redeploy(
 	})
 }
 
-// releaseChooser makes a release the target of an app. It gets a clone of the app.
+// releaseChooser makes a release the target of an app. It gets a copy of the app.
 type releaseChooser func(View, *Writes, *model.App) (*model.Release, error)
 
 func switchRelease(v View, w *Writes, id model.AppID, choose releaseChooser) (*Deployment, error) {

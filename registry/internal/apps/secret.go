@@ -99,7 +99,7 @@ func hasBegunMigration(v View, a *model.App) bool {
 }
 
 // rollOutMissedSecrets rolls out the secrets that an app has missed because they were set during a rollout that then
-// failed or was undone. It tries each value once, and reports whether it has written the app. a must be a clone.
+// failed or was undone. It tries each value once, and reports whether it has written the app. a must be a copy.
 func (r *Area) rollOutMissedSecrets(v View, w *Writes, a *model.App) bool {
 	if len(catalog.MissedSecrets(v, a)) == 0 || claims.Holder(v, claims.Change, claims.Apps(a)) != nil {
 		return false

@@ -115,7 +115,7 @@ func hookService(v View, j *model.VolumeJob) model.ServiceID {
 	return found.ID
 }
 
-// noteResult records the backups that a task has found, in the records and in the job, which must be a clone.
+// noteResult records the backups that a task has found, in the records and in the job, which must be a copy.
 func noteResult(v View, w *Writes, j *model.VolumeJob, result *model.VolumeTaskResult) {
 	j.Paused += time.Duration(result.PausedMs) * time.Millisecond
 	for k := range j.Volumes {

@@ -89,7 +89,7 @@ func (r *Area) mayRetryApart(v View, j *model.VolumeJob) bool {
 	return lacksBackup && len(relatedVolumes(v, volumeNamesOf(j))) > 1
 }
 
-// retryApart ends such a backup, which must be a clone, and begins one for each group of its volumes.
+// retryApart ends such a backup, which must be a copy, and begins one for each group of its volumes.
 func (r *Area) retryApart(v View, w *Writes, j *model.VolumeJob, failure string) {
 	r.recordEnd(w, j, failure, true)
 	for _, names := range relatedVolumes(v, volumeNamesOf(j)) {

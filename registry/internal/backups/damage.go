@@ -120,7 +120,7 @@ func keepMissingBackup(record *model.VolumeRecord, known []model.VolumeBackup) {
 	record.Failure = "its newest backup, " + newest.ID + ", is missing or damaged at the destination"
 }
 
-// planExaminations decides how closely a backup that begins examines each repository. j must be a clone. An older node
+// planExaminations decides how closely a backup that begins examines each repository. j must be a copy. An older node
 // examines nothing, and does not report whether it has paused the writers either.
 func (r *Area) planExaminations(v View, j *model.VolumeJob) {
 	n := v.NodeByUID(j.NodeUID)

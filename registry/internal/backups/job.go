@@ -139,7 +139,7 @@ func usesRepositories(j *model.VolumeJob) bool {
 
 const renamingReason = "renaming, when the node answers and no instance uses the volume"
 
-// Start assigns the first task of a job, which must be a clone.
+// Start assigns the first task of a job, which must be a copy.
 func (r Jobs) Start(v View, w *Writes, j *model.VolumeJob) {
 	j.Status, j.StartedAt = model.JobRunning, new(state.Stamp(r.Opts.Now()))
 	switch j.Kind {
@@ -164,18 +164,18 @@ func (r Jobs) Start(v View, w *Writes, j *model.VolumeJob) {
 	w.VolumeJob(j, j.StatusReason)
 }
 
-// End ends a job, which must be a clone, and records the outcome. failure is empty if it has succeeded.
+// End ends a job, which must be a copy, and records the outcome. failure is empty if it has succeeded.
 func (r Jobs) End(_ View, w *Writes, j *model.VolumeJob, failure string) {
 	r.recordEnd(w, j, failure, false)
 }
 
-// interrupt fails a job, which must be a clone, for a cause outside of it. A test restore then has no verdict, but a
+// interrupt fails a job, which must be a copy, for a cause outside of it. A test restore then has no verdict, but a
 // backup is still missing.
 func (r *Area) interrupt(w *Writes, j *model.VolumeJob, cause string) {
 	r.recordEnd(w, j, cause, j.Kind == model.VerifyJob)
 }
 
-// abandonAfterRestore fails a job, which must be a clone, that was running when the server's own backup was made.
+// abandonAfterRestore fails a job, which must be a copy, that was running when the server's own backup was made.
 // Nothing is known to be wrong with its volumes, so a backup is repeated, and only that result counts.
 func (r *Area) abandonAfterRestore(w *Writes, j *model.VolumeJob) {
 	const cause = "the server was restored from a backup"

@@ -113,7 +113,7 @@ func (r Jobs) KeptName(name, job string) string {
 	return name[:min(len(name), model.MaxNameBytes-len(suffix))] + suffix
 }
 
-// Install gives the downloaded volumes of a job, which must be a clone, their names. From now on they are the only ones
+// Install gives the downloaded volumes of a job, which must be a copy, their names. From now on they are the only ones
 // with these names.
 func (r Jobs) Install(v View, w *Writes, j *model.VolumeJob) {
 	j.Task, j.StatusReason = model.RenameTask, "putting the volume in place"

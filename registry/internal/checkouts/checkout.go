@@ -75,7 +75,7 @@ func (r *Area) compareCheckout(ctx context.Context, in *Request) error {
 	return nil
 }
 
-// withKeyedChecksums returns a clone with keyed checksums, so that nobody can use them to test a guessed password. The
+// withKeyedChecksums returns a copy with keyed checksums, so that nobody can use them to test a guessed password. The
 // ids of mounted files are keyed too.
 func (r *Area) withKeyedChecksums(ctx context.Context, c model.Checkout) (_ model.Checkout, err error) {
 	const short, whole = 16, 64

@@ -86,7 +86,7 @@ func (r Rewrite) resolveInput(in *model.DeployAppInput) *model.DeployServiceInpu
 	return &model.DeployServiceInput{Port: release.Spec.Port} // an input must not choose the values of secrets
 }
 
-// Release rewrites a release, which must be a clone, and returns it.
+// Release rewrites a release, which must be a copy, and returns it.
 func (r Rewrite) Release(release *model.Release) *model.Release {
 	release.Settings = r.rewriteSettings(release.Settings, &release.Spec)
 	release.Env = r.rewriteEnv(release.Env)

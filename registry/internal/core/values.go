@@ -94,7 +94,7 @@ func SameJSON(a, b any) bool {
 	return bytes.Equal(x, y)
 }
 
-// Edited returns a clone of a list in which edit has changed each element.
+// Edited returns a copy of a list in which edit has changed each element.
 func Edited[T any](list []T, edit func(*T)) []T {
 	list = slices.Clone(list)
 	for k := range list {

@@ -18,7 +18,7 @@ const (
 	longestRestartPause = 5 * time.Minute
 )
 
-// PlanRestart sets the time at which an instance that has just ended starts again, if it does. i must be a clone.
+// PlanRestart sets the time at which an instance that has just ended starts again, if it does. i must be a copy.
 func PlanRestart(i *model.Instance, now time.Time) {
 	if !restartsByItself(i) {
 		return
@@ -47,7 +47,7 @@ func restartsByItself(i *model.Instance) bool {
 	return i.Restart() == model.RestartAlways
 }
 
-// cancelRestart releases the capacity that an instance has kept for its restart. i must be a clone.
+// cancelRestart releases the capacity that an instance has kept for its restart. i must be a copy.
 func cancelRestart(i *model.Instance) {
 	if i.RestartAt != nil {
 		i.RestartAt, i.Reserved = nil, false

@@ -93,13 +93,13 @@ func checkRootVolume(v View, root *model.InstanceRoot) error {
 	return nil
 }
 
-// editRoot returns the root of a clone of an instance, which may then be modified.
+// editRoot returns the root of a copy of an instance, which may then be modified.
 func editRoot(i *model.Instance) *model.InstanceRoot {
 	i.Root = new(*i.Root)
 	return i.Root
 }
 
-// NoteRun records in the clone of a reported instance that its root is complete, if its system has started.
+// NoteRun records in the copy of a reported instance that its root is complete, if its system has started.
 func NoteRun(i *model.Instance) {
 	hasRun := i.Status == model.Running || i.IsBooting() || i.ExitCode != nil
 	if i.Root != nil && i.Root.New && hasRun && !i.Rescue {

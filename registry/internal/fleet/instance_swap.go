@@ -50,7 +50,7 @@ func (r *Area) Detach(v View, w *Writes, i *model.Instance, uid model.NodeUID) {
 	r.relocate(v, w, next, uid)
 }
 
-// relocate writes the clone of an instance that does not run, with another node.
+// relocate writes the copy of an instance that does not run, with another node.
 func (r *Area) relocate(v View, w *Writes, next *model.Instance, uid model.NodeUID) {
 	before, n := v.AnyInstance(next.ID), v.NodeByUID(uid)
 	need := needOnArrival(v, before, volumes.NamesOf(before.Volumes))
@@ -70,7 +70,7 @@ func (r *Area) relocate(v View, w *Writes, next *model.Instance, uid model.NodeU
 	}
 }
 
-// withoutAssignedPorts returns a clone of a service that gets new ports at the next start of its instance.
+// withoutAssignedPorts returns a copy of a service that gets new ports at the next start of its instance.
 func withoutAssignedPorts(s *model.Service) *model.Service {
 	s = s.Clone()
 	ports := slices.Clone(s.Ports())
@@ -188,7 +188,7 @@ func (r *Area) Resume(v View, w *Writes, i *model.Instance) {
 	}
 }
 
-// attach prepares the clone of a persistent instance for its next generation. After Detach it gets a new name on its
+// attach prepares the copy of a persistent instance for its next generation. After Detach it gets a new name on its
 // node, which may still be removing the previous one.
 func attach(v View, i *model.Instance) {
 	editRoot(i).Resume = false

@@ -94,7 +94,7 @@ func checkUnprotected(i *model.Instance) error {
 		"to allow that, run muster instance update %[1]s --protected=false", i.ID)
 }
 
-// withSettings returns a clone with all changes but those of the size.
+// withSettings returns a copy with all changes but those of the size.
 func withSettings(i *model.Instance, in model.UpdateInstanceInput) (*model.Instance, error) {
 	next := i.Clone()
 	next.Labels = i.Labels.Edited(edits(model.LabelInput{Set: in.SetLabels, Remove: in.RemoveLabels}))
@@ -115,7 +115,7 @@ func withSettings(i *model.Instance, in model.UpdateInstanceInput) (*model.Insta
 	return next, model.CheckMap("setLabels", next.Labels)
 }
 
-// resize gives a clone its new size, or notes that for its next start if it runs.
+// resize gives a copy its new size, or notes that for its next start if it runs.
 func (r *Area) resize(v View, i *model.Instance, in model.UpdateInstanceInput) error {
 	present := model.InstanceTypeInfo{Type: i.Type, CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB}
 	planned := *cmp.Or(i.NextSize, &present)
@@ -161,7 +161,7 @@ func (r *Area) checkRoom(v View, i *model.Instance, size model.InstanceTypeInfo)
 		"choose a smaller size, or stop other instances there", n.ID, i.ID, cpu, memory)
 }
 
-// applyNextSize replaces the limits of a clone by those that it was waiting for.
+// applyNextSize replaces the limits of a copy by those that it was waiting for.
 func applyNextSize(i *model.Instance) {
 	if size := i.NextSize; size != nil {
 		i.Type, i.CPULimit, i.MemLimitMB = size.Type, size.CPULimit, size.MemLimitMB

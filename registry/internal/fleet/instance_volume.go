@@ -62,7 +62,7 @@ func remountVolumes(v View, i *model.Instance, removed []string) error {
 	return cmp.Or(checkRemoved(removed, all), model.CheckVolumeMounts("volumes", i.Volumes[1:]))
 }
 
-// editMounts attaches and detaches volumes in i, which must be a clone.
+// editMounts attaches and detaches volumes in i, which must be a copy.
 func editMounts(i *model.Instance, in model.UpdateInstanceInput) error {
 	if err := checkRemoved(in.RemoveVolumes, slices.Concat(i.Volumes, i.LeftOutMounts)); err != nil {
 		return err

@@ -146,7 +146,7 @@ func retarget(ports []model.PortMapping, previous, next int) []model.PortMapping
 	return ports
 }
 
-// withExposure returns a clone of a registered service with the settings of a new one.
+// withExposure returns a copy of a registered service with the settings of a new one.
 func withExposure(s, settings *model.Service) *model.Service {
 	next := s.Clone()
 	next.Port, next.Publish, next.Runtime.Ports = settings.Port, settings.Publish, settings.Runtime.Ports

@@ -127,7 +127,7 @@ func (r *runner) startSearch(ctx context.Context, name string, f *state.Followin
 	})
 }
 
-// step changes a clone of a record, and writes it if it differs.
+// step changes a copy of a record, and writes it if it differs.
 type step func(View, *Writes, *state.Following) error
 
 // commitStep takes a step, unless the look has gone on since it was seen.

@@ -31,7 +31,7 @@ type Areas struct {
 	Jobs    Jobs
 }
 
-// Jobs writes the volume jobs that send and receive the files. A job that a method changes must be a clone.
+// Jobs writes the volume jobs that send and receive the files. A job that a method changes must be a copy.
 type Jobs interface {
 	// New returns a job without volumes. offset is the number of jobs that the mutation has written before it.
 	New(v View, kind model.VolumeJobKind, n *model.Node, offset int) *model.VolumeJob

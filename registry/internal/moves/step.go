@@ -16,7 +16,7 @@ import (
 )
 
 // One commit, in switchVolumes, decides which copy of the volumes counts. Any failure before it returns to the
-// originals, and none after it does. The functions in this file get a clone of the move.
+// originals, and none after it does. The functions in this file get a copy of the move.
 
 // Advance takes the next step of each move, and reports whether there is any.
 func (r *Area) Advance(ctx context.Context) (busy bool) {

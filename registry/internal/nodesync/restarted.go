@@ -61,7 +61,7 @@ func reportsMounts(instance *model.Instance, machine *model.InstanceReportInput)
 	return isKnown && root == instance.RootVolume() && model.CheckVolumeMounts("volumes", others) == nil
 }
 
-// adoptMounts gives a clone the reported mounts. One that needs the word of an operator is noted as left out.
+// adoptMounts gives a copy of an instance the reported mounts. One that needs the word of an operator is noted as left out.
 func adoptMounts(v View, instance *model.Instance, reported []model.VolumeMount) {
 	mounts := []model.VolumeMount{}
 	leftOut := slices.Clone(instance.LeftOutMounts)

@@ -21,7 +21,7 @@ func checkMigrationMode(mode model.MigrationMode) error {
 	return nil
 }
 
-// linkMigrations stores how a member treats migrations, in the clone of its app. That is no part of its release.
+// linkMigrations stores how a member treats migrations, in the copy of its app. That is no part of its release.
 func (c *change) linkMigrations(v View, a *model.App, m *member, out *model.PlannedApp) {
 	link := a.Member
 	if m.restores == nil && link.Migrations != m.Migrations {

@@ -91,7 +91,7 @@ func (c *change) rememberInput(v View, applied *model.AppliedProject) error {
 	return core.CheckCount("binds", len(applied.Binds), model.MaxProjectBinds)
 }
 
-// RememberNodes adds the nodes of the apps that are being removed to a clone of the project's Nodes.
+// RememberNodes adds the nodes of the apps that are being removed to a copy of the project's Nodes.
 func RememberNodes(applied *model.AppliedProject, removed []*model.App) {
 	nodes := map[string]model.NodeUID{}
 	maps.Copy(nodes, applied.Nodes)

@@ -67,7 +67,7 @@ func (r *Area) Advance(ctx context.Context) (busy bool) {
 	return busy
 }
 
-// advanceRestoreInPlace takes a step between the download and the switch. j is a clone.
+// advanceRestoreInPlace takes a step between the download and the switch. j is a copy.
 func (r *Area) advanceRestoreInPlace(v View, w *Writes, j *model.VolumeJob) {
 	action := swap.Next(v, swapOfRestore(v, j))
 	switch action.Kind {

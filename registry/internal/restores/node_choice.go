@@ -246,7 +246,7 @@ func lossOf(v View, j *model.VolumeJob) loss {
 }
 
 // RetryElsewhere passes a restore that lacks disk space to the next node, or fails it. The job keeps its id, for which
-// clients wait. j must be a clone.
+// clients wait. j must be a copy.
 func (r *Area) RetryElsewhere(v View, w *Writes, j *model.VolumeJob, failure string) {
 	if !claims.RecoveryOf(j).MayChangeNode {
 		r.jobs.End(v, w, j, failure)

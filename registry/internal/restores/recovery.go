@@ -193,7 +193,7 @@ func (r *Area) abandonReplicas(v View, w *Writes, replicas []*model.Service) {
 	}
 }
 
-// Install puts the downloads of a restore or an import in place. j must be a clone.
+// Install puts the downloads of a restore or an import in place. j must be a copy.
 func (r *Area) Install(v View, w *Writes, j *model.VolumeJob) {
 	if n := returnedNode(v, j); n != nil {
 		r.withdraw(v, w, j, n)
@@ -213,7 +213,7 @@ func (r *Area) Install(v View, w *Writes, j *model.VolumeJob) {
 	}
 }
 
-// editRecovery gives the clone of a job its own JobRecovery, and returns that.
+// editRecovery gives the copy of a job its own JobRecovery, and returns that.
 func editRecovery(j *model.VolumeJob) *model.JobRecovery {
 	j.Volumes[0].Recovery = new(claims.RecoveryOf(j))
 	return j.Volumes[0].Recovery

@@ -53,7 +53,7 @@ func (r *Area) withdrawIfReturned(ctx context.Context, id string) {
 	})
 }
 
-// withdraw ends a recovery whose node has returned, and lets its apps continue there. j is a clone.
+// withdraw ends a recovery whose node has returned, and lets its apps continue there. j is a copy.
 func (r *Area) withdraw(v View, w *Writes, j *model.VolumeJob, n *model.Node) {
 	reason := "node " + string(n.ID) + " has returned with its data, so no backup was needed"
 	if !n.Schedulable {

@@ -56,7 +56,7 @@ func hasFailedVerdict(record *model.VolumeRecord) bool {
 	return test != nil && !test.Restorable && !volumes.IsUntested(test)
 }
 
-// markUntested records in a clone why its backup gets no verdict.
+// markUntested records in a copy of a job why its backup gets no verdict.
 func markUntested(record *model.VolumeRecord, at time.Time, reason string) {
 	record.Verification = &model.Verification{
 		At: at, Reason: "not tested: " + reason, NeverPassed: !hasEverPassed(record),

@@ -84,7 +84,7 @@ func (r *Area) addProjectVolumes(v View, j *model.VolumeJob) {
 	r.ChooseBackups(v, j)
 }
 
-// ChooseBackups sets the backups in the test of a project, which must be a clone. The node would choose the last
+// ChooseBackups sets the backups in the test of a project, which must be a copy. The node would choose the last
 // moment that all volumes have, and with different schedules that is long ago.
 func (r *Area) ChooseBackups(v View, j *model.VolumeJob) {
 	for k, o := range j.Volumes {
@@ -150,7 +150,7 @@ func (r *Area) orderTestCopy(ctx context.Context, v View, j *model.VolumeJob) er
 	return r.copier.StartTestCopy(ctx, in, j, names)
 }
 
-// testAlone narrows the test of a project, which must be a clone, to the replica for which it was begun.
+// testAlone narrows the test of a project, which must be a copy, to the replica for which it was begun.
 func (r *Area) testAlone(v View, w *Writes, j *model.VolumeJob, reason string) {
 	for k := range j.Volumes {
 		j.Volumes[k].Joint = false

@@ -114,7 +114,7 @@ func isSteady(v View, s *model.Service, l *core.Laps) bool {
 		l.Elapsed(string(s.ID), apps.HealthySince(s), min(s.StableFor, longestSteady))
 }
 
-// endProjectTest ends the test of a project, which must be a clone. An app that has passed before and no longer does
+// endProjectTest ends the test of a project, which must be a copy. An app that has passed before and no longer does
 // fails it for all volumes, because any of them may be the cause, unless it lacks an external service.
 func (r *Area) endProjectTest(v View, w *Writes, j *model.VolumeJob, verdicts []verdict) {
 	var passed, excused []model.AppID
@@ -188,7 +188,7 @@ func describeTestFailure(v View, s *model.Service, failure, printed string) mode
 	return model.Reason{Text: core.HideOutput(v, own, i) + output, Output: output}
 }
 
-// cloneWithOutput returns a clone of a job whose next reason quotes the output of a program.
+// cloneWithOutput returns a copy of a job whose next reason quotes the output of a program.
 func cloneWithOutput(j *model.VolumeJob, output string) *model.VolumeJob {
 	j = j.Clone()
 	j.ReasonOutput = output
@@ -218,7 +218,7 @@ func (r *Area) Judge(ctx context.Context, seen *model.VolumeJob) func(View, *Wri
 	}
 }
 
-// endFailedReplica ends a job, which must be a clone, whose isolated replica has failed.
+// endFailedReplica ends a job, which must be a copy, whose isolated replica has failed.
 func (r *Area) endFailedReplica(v View, w *Writes, j *model.VolumeJob, failure string) {
 	switch excuse := findExcuse(v, v.App(j.AppID), usesOfReplica(v, j)); {
 	case excuse != "":

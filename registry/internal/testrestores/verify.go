@@ -135,7 +135,7 @@ func (r *Area) isolatedReplica(
 	return s, i, nil
 }
 
-// StartChecks continues a verification, which must be a clone, after its backups were downloaded.
+// StartChecks continues a verification, which must be a copy, after its backups were downloaded.
 func (r *Area) StartChecks(v View, w *Writes, j *model.VolumeJob) {
 	n := v.NodeByUID(j.NodeUID)
 	full := n == nil || slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return !n.HasVolume(o.Temporary) })
@@ -228,7 +228,7 @@ func isAbandoned(v View, j *model.VolumeJob) bool {
 	return v.App(j.AppID) == nil || s == nil || core.IsEnding(s, v.AnyInstance(s.InstanceID))
 }
 
-// endWithFilesOnly lets a verification, which must be a clone, succeed without the checks of its app.
+// endWithFilesOnly lets a verification, which must be a copy, succeed without the checks of its app.
 func (r *Area) endWithFilesOnly(v View, w *Writes, j *model.VolumeJob, reason string) {
 	r.jobs.End(v, w, j, "")
 	j.StatusReason = model.Printable(reason, model.MaxReasonBytes) // the writes are applied later

@@ -12,7 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// CopyToProject gives a project the verdict on its latest version. applied must be a clone.
+// CopyToProject gives a project the verdict on its latest version. applied must be a copy.
 func CopyToProject(applied *model.AppliedProject, latest *model.ProjectVersion) {
 	applied.Verdict = latest.Verdict
 	if latest.Verdict.Is(model.VersionBroken) {

@@ -140,7 +140,7 @@ func reviewExposure(v View, removed []*model.App, plan *model.ProjectPlan) error
 	return err
 }
 
-// chooseVolumes records which volumes a removal deletes: in the plan, and in p.Applied, which must be a clone.
+// chooseVolumes records which volumes a removal deletes: in the plan, and in p.Applied, which must be a copy.
 func chooseVolumes(v View, p *model.Project, in model.RemoveProjectInput, plan *model.ProjectPlan) error {
 	applied := p.Applied
 	names := projects.ExistingVolumes(v, projects.MembersOf(v, in.Name), projects.RememberedVolumes(applied)...)

@@ -37,7 +37,7 @@ func fillsOf(r *model.Release) []model.VolumeFill {
 	return r.Spec.Runtime.VolumeFills
 }
 
-// ChooseFills records in a clone of an app that its fills change from those of one release to those of another. Either
+// ChooseFills records in a copy of an app that its fills change from those of one release to those of another. Either
 // release may be nil.
 func ChooseFills(v View, a *model.App, from, to *model.Release) {
 	if a.Member == nil || len(fillsOf(to)) == 0 {

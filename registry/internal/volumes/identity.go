@@ -146,7 +146,7 @@ func WriteNode(v View, w *Writes, n *model.Node, reason string) {
 	}
 }
 
-// UpdateHome sets the node and the id in the record of a volume, which must be a clone.
+// UpdateHome sets the node and the id in the record of a volume, which must be a copy.
 func UpdateHome(v View, o *model.VolumeRecord) {
 	if claims.RestoreOf(v, o.Name) != nil {
 		return

@@ -27,7 +27,7 @@ func JobSetsOf(v View, project string) (sets []Set) {
 	return sets
 }
 
-// NoteJobVolume sets the node and the owner in the record of a job's volume, which must be a clone. From then on, no run
+// NoteJobVolume sets the node and the owner in the record of a job's volume, which must be a copy. From then on, no run
 // gets an empty volume in its place.
 func NoteJobVolume(v View, o *model.VolumeRecord) {
 	UpdateHome(v, o)

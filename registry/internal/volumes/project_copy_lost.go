@@ -31,7 +31,7 @@ func GiveUpCopies(v View, w *Writes, now time.Time) error {
 	return nil
 }
 
-// dropLostVolume takes a volume from the clone of a node. An order to delete it would not outlast the next restore of
+// dropLostVolume takes a volume from the copy of a node. An order to delete it would not outlast the next restore of
 // the server.
 func dropLostVolume(v View, w *Writes, n *model.Node, name string) {
 	n.Volumes = slices.DeleteFunc(slices.Clone(n.Volumes), func(other string) bool { return other == name })

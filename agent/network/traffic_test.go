@@ -164,3 +164,19 @@ func TestAppAddress_CostOfAChangeDoesNotGrow(t *testing.T) {
 		t.Errorf("the kernel knows %d instances, want 10001", got)
 	}
 }
+
+func TestApplyDirectory_NamesOfTheFeedAloneSkipTheRules(t *testing.T) {
+	s := newSite(t)
+	db, web := s.launch("shop", "10.213.0.2"), s.launch("shop", "10.213.0.3")
+	s.list(db, web)
+	names := map[string]directory.FeedRecord{"key": {Name: "api.prod", Address: netip.MustParseAddr("10.213.0.9")}}
+	allocations := func(update *directory.Update) float64 { return testing.AllocsPerRun(3, func() { s.apply(update) }) }
+	ofMember := allocations(&directory.Update{Members: []*directory.Member{web}})
+	for _, update := range []*directory.Update{{Feed: names}, {GoneFeed: []string{"key"}}} {
+		if ofFeed := allocations(update); ofFeed > ofMember/4 {
+			t.Errorf("%.0f allocations for %+v, and %.0f for an instance", ofFeed, update, ofMember)
+		}
+	}
+	s.apply(&directory.Update{Feed: names, Members: []*directory.Member{replica(db, directory.Published)}})
+	s.wantReached(web.Machine, appAddr, "10.213.0.2 from 10.213.0.3")
+}

@@ -996,7 +996,7 @@ type Mutation {
 
   """
   Removes a service, and its instance if that was launched for the service. A NODE key removes only what its node has
-  registered. The id of an expired lease ends the outage that it has left.
+  registered. Removing an expired lease ends the outage that it has left.
   """
   removeService(
     "The service."
@@ -1802,8 +1802,8 @@ type Subscription {
   # --- services ---------------------------------------------------------------
 
   """
-  Streams every change of services. Their health is the one that their agents report: a node that becomes UNHEALTHY
-  causes an event in ` + "`" + `nodeChanges` + "`" + `, and only with ` + "`" + `derived` + "`" + ` one for each of its services.
+  Streams every change of services. A node that falls silent, or an entry that is published, is no change of a service:
+  pass ` + "`" + `derived` + "`" + ` to follow those too.
   """
   serviceChanges(
     "Resume after this cursor: first the changes since then, then new ones."
@@ -1812,7 +1812,10 @@ type Subscription {
     initial: Boolean = true
     "Deliver only changes of services that match every given field."
     filter: ServiceFilter
-    "Also deliver the services of each node that falls silent or returns."
+    """
+    Also deliver a service when its node or instance gets another status, when it moves, and when its entries change.
+    Once changes stop, the last events equal the query ` + "`" + `services` + "`" + ` with the same filter.
+    """
     derived: Boolean = false
   ): ServiceChange @auth(requires: VIEWER)
 
@@ -2384,7 +2387,11 @@ type NodeChange implements ChangeEvent {
   status: String!
   "Whether the object was deleted or no longer matches the filter. Delivered once."
   left: Boolean!
-  "The node at this revision; null on SYNCED and PROGRESS."
+  """
+  The node at this revision; null on SYNCED and PROGRESS. These fields show the present instead: ` + "`" + `lastSeen` + "`" + `,
+  ` + "`" + `allocated` + "`" + `, ` + "`" + `free` + "`" + `, ` + "`" + `usage` + "`" + `, ` + "`" + `paths` + "`" + `, ` + "`" + `desiredRevision` + "`" + `, ` + "`" + `unhealthyBecause` + "`" + `, ` + "`" + `severity` + "`" + `, ` + "`" + `why` + "`" + `, ` + "`" + `changes` + "`" + ` and linked
+  objects.
+  """
   node: Node
 }
 
@@ -2928,9 +2935,12 @@ type InstanceChange implements ChangeEvent {
   previousStatus: String!
   "The status after the change."
   status: String!
-  "Whether the object was deleted or no longer matches the filter. Delivered once."
+  "Whether the instance was deleted or no longer matches the filter, as when another node gets the filter's name."
   left: Boolean!
-  "The instance at this revision; null on SYNCED and PROGRESS."
+  """
+  The instance at this revision; null on SYNCED and PROGRESS. These fields show the present instead: ` + "`" + `usage` + "`" + `,
+  ` + "`" + `pendingBecause` + "`" + `, ` + "`" + `unhealthyBecause` + "`" + `, ` + "`" + `ownedVolumeNames` + "`" + `, ` + "`" + `warnings` + "`" + `, ` + "`" + `severity` + "`" + `, ` + "`" + `why` + "`" + `, ` + "`" + `changes` + "`" + ` and linked objects.
+  """
   instance: Instance
 }
 
@@ -3508,7 +3518,10 @@ type Service {
   maintenance: Maintenance
   "Its group; null for a one-off service, and for a replica whose app the key cannot see."
   group: ServiceGroup @backLink
-  "Warnings about its checks, and about entries that were also added by hand and so outlast failures and maintenance."
+  """
+  Warnings about its checks, about entries that were also added by hand and so outlast failures and maintenance, and
+  about the apps that have no other service in its place.
+  """
   warnings: [Warning!]!
   """
   The response times of each check that the server runs; empty for a service in an instance. The server keeps them in
@@ -4197,11 +4210,19 @@ type ServiceChange implements ChangeEvent {
   previousStatus: String!
   "The status after the change."
   status: String!
-  "Whether the object was deleted or no longer matches the filter. Delivered once."
+  "Whether the service was deleted or no longer matches the filter. It may repeat, or name one that was not sent."
   left: Boolean!
-  "The service at this revision; null on SYNCED and PROGRESS."
+  """
+  The service at this revision, or as it is now if ` + "`" + `derived` + "`" + `; null on SYNCED and PROGRESS. ` + "`" + `health` + "`" + ` combines its
+  ` + "`" + `reportedHealth` + "`" + ` with its present instance and node. These fields show the present: ` + "`" + `entries` + "`" + `, ` + "`" + `noEntryBecause` + "`" + `,
+  ` + "`" + `notRegisteredBecause` + "`" + `, ` + "`" + `withheld` + "`" + `, ` + "`" + `registrationProblems` + "`" + `, ` + "`" + `unhealthyBecause` + "`" + `, ` + "`" + `warnings` + "`" + `, ` + "`" + `severity` + "`" + `, ` + "`" + `why` + "`" + `,
+  ` + "`" + `changes` + "`" + `, linked objects, and the output of checks.
+  """
   service: Service
-  "Whether this CHANGE follows from one of the node. It has the cursor of that change, and may repeat."
+  """
+  Whether this CHANGE follows from a change of the service's node, instance or entries. It has the cursor of that
+  change, and may repeat.
+  """
   derived: Boolean!
 }
 
@@ -4872,7 +4893,7 @@ type HealthChange implements ChangeEvent {
   status and health that it brought. PRESENT and ` + "`" + `derived` + "`" + ` events also count a silent node, and with ` + "`" + `all` + "`" + ` the object's
   problems and an instance's services. The event of a problem counts the other problems of its subject. With ` + "`" + `all` + "`" + `, the
   last event without ` + "`" + `problem` + "`" + ` of each node, instance and service has the severity that a new subscription would begin
-  with.
+  with. A condition of the cluster is CRITICAL while one of its problems is.
   """
   severity: Severity
   """
@@ -4893,13 +4914,13 @@ type HealthChange implements ChangeEvent {
   previousStatus: String!
   "The status after the change, in the words of its kind. A RUNNING service can be unhealthy: see ` + "`" + `severity` + "`" + `."
   status: String!
-  "Whether the object was deleted or no longer matches the filter. Delivered once."
+  "Whether the object was deleted or no longer matches the filter. It may repeat, or name one that was not sent."
   left: Boolean!
-  "The node at this revision; null for other kinds."
+  "The node at this revision, as in ` + "`" + `NodeChange` + "`" + `; null for other kinds."
   node: Node
-  "The instance at this revision; null for other kinds."
+  "The instance at this revision, as in ` + "`" + `InstanceChange` + "`" + `; null for other kinds, and if ` + "`" + `derived` + "`" + ` after its deletion."
   instance: Instance
-  "The service at this revision; null for other kinds."
+  "The service at this revision, as in ` + "`" + `ServiceChange` + "`" + `; null for other kinds."
   service: Service
   "The cluster condition at this revision; null for other kinds."
   condition: Condition
@@ -4929,7 +4950,10 @@ input HealthFilter {
   ambiguous at the start gives CONFLICT, unless only external services share it, or ` + "`" + `instanceId` + "`" + ` is given too.
   """
   serviceId: ID
-  "Match this project with its apps, replicas, domains, jobs and volumes, and their problems."
+  """
+  Match this project with its apps, replicas, domains, jobs and volumes, and their problems. Launched instances and
+  external services are in the project ` + "`" + `main` + "`" + `.
+  """
   project: String
   "Send no PRESENT event for STOPPED, FAILED and TERMINATED instances. Their changes and problems are still sent."
   skipEnded: Boolean = false
@@ -5336,7 +5360,12 @@ type UsagePoint {
 
 # --- health: changes and history ----------------------------------------------
 
-"The fields that the events of all ` + "`" + `…Changes` + "`" + ` subscriptions share, so that one fragment serves them all."
+"""
+The fields that the events of all ` + "`" + `…Changes` + "`" + ` subscriptions share, so that one fragment serves them all. The stored
+fields of an event's object, such as its settings and its ` + "`" + `status` + "`" + `, are of the event's revision. Fields that the server
+computes show the present, and their changes cause no event: linked objects, ` + "`" + `severity` + "`" + `, ` + "`" + `why` + "`" + `, ` + "`" + `changes` + "`" + ` and
+measurements.
+"""
 interface ChangeEvent {
   "The type of the event."
   type: EventType!

@@ -1,6 +1,15 @@
 // Spreads what was typed into the field of the address over the form of an external service.
 import type { Row } from '../settings/draft';
-import type { Draft } from './draft';
+
+// Target is the part of the form that an address can change.
+export interface Target {
+  instanceId: string; // empty for an external service
+  address: string;
+  port: string;
+  checks: Row[];
+  hasDefaultEntry: boolean; // it applies to an external service without entries
+  isPublishingChosen: boolean; // hasDefaultEntry is stored, or the user has set it
+}
 
 interface Scheme {
   kind: 'HTTP' | 'TCP';
@@ -60,7 +69,7 @@ function applyURL(checks: Row[], url: URL, { kind, hasTLS }: Scheme): Row[] {
 }
 
 // expandAddress splits HOST:PORT or a URL into the address, the port and a check. It leaves a mistake as it is.
-export function expandAddress(draft: Draft): Draft {
+export function expandAddress<Draft extends Target>(draft: Draft): Draft {
   if (draft.instanceId) return draft;
   const address = draft.address.trim();
   const [, host, port] = /^([\w.-]+|\[.+\]):(\d+)$/.exec(address) ?? [];

@@ -5,22 +5,16 @@ import { makeRow, type Row, same, type Values } from '../settings/draft';
 import { parseRow } from '../settings/input';
 import * as rows from '../settings/rows';
 import { choice, list, type Setting } from '../settings/setting';
-import { describeMistake } from './address';
+import { describeMistake, type Target } from './address';
 
 export type Service = NonNullable<api.ServicePageQuery['service']>;
 
-export interface Draft {
+export interface Draft extends Target {
   name: string;
-  instanceId: string; // empty for an external service
-  address: string;
   nodeId: string;
-  port: string;
   stableFor: string;
   removeAfter: string;
   requireReachable: boolean;
-  hasDefaultEntry: boolean; // it applies to an external service without entries
-  isPublishingChosen: boolean; // hasDefaultEntry is stored, or the user has set it
-  checks: Row[];
   ports: Row[];
   entries: Row[];
 }

@@ -24,7 +24,7 @@ import (
 )
 
 func main() {
-	address := flag.String("address", "127.0.0.1", "the IP address at which others reach this program")
+	address := flag.String("address", "127.0.0.1", "the IP address at which others reach this web server")
 	port := flag.Int("port", 8001, "its port")
 	flag.Parse()
 	if err := run(*address, *port); err != nil {

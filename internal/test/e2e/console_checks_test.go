@@ -224,7 +224,7 @@ func (s servicePages) registerOtherKinds() {
 	b.shows("[aria-label=checks]", "Ping", "Healthy")
 
 	s.muster("service", "register", "mail", strings.Replace(s.serveSecurely(), "https", "tls", 1),
-		"--check", "skip-verify=true,host=mail.example,cert-days=3,tries=2")
+		"--check", "kind=tcp,skip-verify=true,host=mail.example,cert-days=3,tries=2")
 	b.press("Services", "mail")
 	b.shows("[aria-label=checks]", "TLS at port", "Certificate valid until")
 	s.editAnotherKey("mail")

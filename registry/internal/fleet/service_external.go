@@ -203,7 +203,7 @@ func (r *Area) requireExternalSupport() error {
 	if r.NewChecker == nil {
 		return model.Errorf(model.Conflict, "this server runs no checks: register the service in an instance")
 	}
-	return r.RequireFormat(core.FormatExternalServices, "an external service")
+	return core.RequireFormat(r.Core, core.FormatExternalServices, "an external service")
 }
 
 // requireCheckSupport refuses new checks that another server would misread, or that this one cannot run.
@@ -212,7 +212,7 @@ func (r *Area) requireCheckSupport(before, next *model.Service) error {
 		if !check.IsExternalOnly() || hasCheck(before, check) {
 			continue
 		}
-		if err := r.RequireFormat(core.FormatExternalChecks, "the settings of the check "+check.Name); err != nil {
+		if err := core.RequireFormat(r.Core, core.FormatExternalChecks, "the settings of the check "+check.Name); err != nil {
 			return err
 		}
 		if check.Kind == model.PingCheck && !r.canPing(next) {

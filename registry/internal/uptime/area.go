@@ -167,7 +167,7 @@ func (r *Area) save(ctx context.Context) error {
 		r.markedAt = ledger.now
 		return r.store.MarkObserved(ctx, ledger.now.time())
 	}
-	if r.core.ServerBelow(core.FormatUptime) != nil {
+	if core.ServerBelow(r.core, core.FormatUptime) != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveWithin)

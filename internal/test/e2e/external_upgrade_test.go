@@ -31,7 +31,7 @@ func TestExternal_APublishedRedirectOutlastsTheUpgrade(t *testing.T) {
 	register := []string{"service", "register", "--address", "127.1.0.1", "--port", "8080", "--wait"}
 	command(t, released, append(register, "web", "--check", "kind=http,interval=1s,path=/published")...)
 	command(t, released, append(register, "site", "--check", "kind=http,interval=1s", "--register", "none")...)
-	until(t, "it is published", func() bool { return strings.Contains(s.muster("registration", "list"), "web") })
+	until(t, "it is published", func() bool { return strings.Contains(s.muster("registration", "query"), "web") })
 	revision := func() string {
 		_, rest, _ := strings.Cut(s.muster("service", "show", "web"), "revision:")
 		return strings.Fields(rest)[0]
@@ -43,7 +43,7 @@ func TestExternal_APublishedRedirectOutlastsTheUpgrade(t *testing.T) {
 	goal := runs.Load() + 3
 	until(t, "the new server checks it", func() bool { return runs.Load() >= goal })
 	until(t, "the site fails", func() bool { return strings.Contains(s.muster("service", "show", "site"), "502 Bad Gateway") })
-	says(t, s.muster("registration", "list"), "web")
+	says(t, s.muster("registration", "query"), "web")
 	says(t, s.muster("why", "web"), "--register none")
 	if after := revision(); after != before {
 		t.Errorf("the published service has changed from revision %s to %s", before, after)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"strings"
 
 	"github.com/miekg/dns"
@@ -53,11 +54,16 @@ func (a *attempt) askDNS(ctx context.Context) *finding {
 	return nil
 }
 
+// containsText takes an IP address only as a whole, so that 10.0.0.25 does not pass for 10.0.0.2.
 func containsText(record dns.RR, text string) bool {
 	if parts, isText := record.(*dns.TXT); isText {
 		return strings.Contains(strings.Join(parts.Txt, ""), text)
 	}
 	data := strings.TrimPrefix(record.String(), record.Header().String())
+	found, _ := netip.ParseAddr(data) // invalid for other kinds of records
+	if wanted, err := netip.ParseAddr(text); err == nil && found.IsValid() {
+		return found == wanted
+	}
 	return strings.Contains(strings.ToLower(data), strings.ToLower(text))
 }
 

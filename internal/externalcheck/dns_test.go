@@ -25,7 +25,7 @@ func startDnsmasq(t *testing.T) string {
 		"--no-daemon", "--conf-file=" + os.DevNull, "--no-resolv", "--no-hosts", "--bind-interfaces",
 		"--listen-address=" + host, "--port=" + port, "--local=/example/",
 		"--host-record=shop.example,198.51.100.1", "--mx-host=shop.example,Mail.example,10", "--cname=www.example,shop.example",
-		"--txt-record=large.example,last",
+		"--host-record=far.example,198.51.100.25", "--txt-record=large.example,last",
 	}
 	for range 8 {
 		arguments = append(arguments, "--txt-record=large.example,"+strings.Repeat("x", 250))
@@ -53,6 +53,7 @@ func TestDNS_AsksDnsmasq(t *testing.T) {
 	for name, c := range map[string]struct{ query, record, body, want, output string }{
 		"an address":         {"shop.example", "", "198.51.100.1", passes, "answered in"},
 		"another address":    {"shop.example", "", "198.51.100.2", lacks, "no A record contains"},
+		"a longer address":   {"far.example", "", "198.51.100.2", lacks, "no A record contains"},
 		"only in its name":   {"shop.example", "", "shop", lacks, "no A record contains"},
 		"through an alias":   {"www.example", "A", "", passes, ""},
 		"a mail server":      {"shop.example.", "MX", "MAIL.example", passes, ""},

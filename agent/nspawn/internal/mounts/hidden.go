@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/internal/text/phrase"
@@ -30,10 +32,30 @@ func (dir marks) ofHidden(m *Mount) string {
 // ofUnused returns the mark of a volume that no machine had, as that of a stopped app, and none has mounted since.
 func (dir marks) ofUnused(volume string) string { return filepath.Join(string(dir), "unused-"+volume) }
 
+// hiddenAttribute returns the extended attribute that repeats the mark of a hidden mount on the volume that hid it.
+// Moves and backups carry it to other nodes. Only root on a node can set it.
+func hiddenAttribute(m *Mount) string {
+	return fmt.Sprintf("trusted.muster.hidden-%x", sha256.Sum256([]byte(m.Path)))
+}
+
+// markHolder ignores errors: on a file system without attributes, the mark of the node still counts.
+func markHolder(m *Mount) {
+	if m.holder.role == namedVolume {
+		_ = unix.Lsetxattr(m.holder.Source, hiddenAttribute(m), []byte("1"), 0)
+	}
+}
+
+// isMarkedHidden reports whether this node or the volume that holds a mount has its mark.
+func (dir marks) isMarkedHidden(m *Mount) bool {
+	_, err := unix.Lgetxattr(m.holder.Source, hiddenAttribute(m), nil)
+	return err == nil || machine.Exists(dir.ofHidden(m))
+}
+
 // noteVisible keeps a mount from ever being left out.
 func (dir marks) noteVisible(m *Mount) {
 	if m.holder.keepsWrites() {
 		_ = os.Remove(dir.ofHidden(m))
+		_ = unix.Lremovexattr(m.holder.Source, hiddenAttribute(m))
 	}
 	if m.role == namedVolume {
 		_ = os.Remove(dir.ofUnused(m.Volume))
@@ -62,6 +84,7 @@ func RecordOlder(state string, machines []machine.Machine, volumes []string) err
 		}
 		volumes = slices.DeleteFunc(slices.Clone(volumes), r.Spec.Uses)
 		for _, hidden := range findHiddenIn(m, r) {
+			markHolder(hidden)
 			names = append(names, unfinished.ofHidden(hidden))
 		}
 	}
@@ -137,10 +160,11 @@ func (p *Plan) leaveOutHidden(dir marks) error {
 		hasPath := func(hidden *Mount) bool { return hidden.Path == m.Path }
 		isUnrecorded := slices.ContainsFunc(wouldBeHidden, hasPath) && p.isOfOlderAgent(dir, m)
 		// This mark is read last, because another replica writes it before it deletes that of the volume.
-		wasHidden := isUnrecorded || machine.Exists(dir.ofHidden(m))
+		wasHidden := isUnrecorded || dir.isMarkedHidden(m)
 		if !wasHidden || !p.hasOwnFiles(m.holder, m.Target) {
 			continue
 		}
+		markHolder(m)
 		if machine.Exists(string(dir)) && !machine.Exists(dir.ofHidden(m)) {
 			if err := replace.File(dir.ofHidden(m), nil); err != nil {
 				return err

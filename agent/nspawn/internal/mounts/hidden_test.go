@@ -82,3 +82,15 @@ func TestResolve_LeavesOutTheMountsInAHiddenOne(t *testing.T) {
 	n.upgrade()
 	n.want(leftOut)
 }
+
+func TestResolve_AHiddenMountStaysOutOnAnotherNode(t *testing.T) {
+	first := newNode(t, site+"echo mine >$V/www/up/b", "www:/www", "up:/app/up")
+	first.upgrade()
+	moved := newNode(t, site+"rm -r $V/www; cp -a "+first.machine.State+"/volumes/www $V/", "www:/www", "up:/app/up")
+	moved.check(mounts.RecordOlder(moved.machine.State, nil, nil))
+	moved.want(leftOut)
+	moved.shell("mv $V/www/up $V/www/up.old")
+	moved.want(visible)
+	moved.shell("mkdir -p $V/www/up; echo later >$V/www/up/b")
+	moved.want(visible)
+}

@@ -177,7 +177,7 @@ func TestVolumesOfInstances(t *testing.T) {
 		{"restore", "without backups", "saved new NOT_RESTORED", "saved old MOMENTS"},
 		{"restore", "taken over", "saved saved", ""},
 		{"restore", "taken later", "saved new NOT_RESTORED", "saved saved"},
-		{"restore", "handed away", "saved new NOT_RESTORED", "saved saved"},
+		{"restore", "handed away", "saved new NOT_RESTORED", ""},
 		{"clone", "owned", "new new", ""},
 		{"clone", "shared", "new none LEFT_BEHIND", ""},
 		{"clone", "detached", "new none", ""},

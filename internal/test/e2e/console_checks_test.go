@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/muster-cloud/muster/internal/test/inbox"
@@ -32,6 +33,7 @@ func TestConsole_Checks(t *testing.T) {
 	s.refuseBadURLs()
 	s.registerDeadPage()
 	s.editURL()
+	s.registerByMouse()
 	s.addNtfyTarget()
 	s.dismissLostLease()
 	s.registerAPI()
@@ -102,6 +104,18 @@ func (s servicePages) editURL() {
 		b.await(`document.querySelectorAll("[aria-label=checks] tbody tr").length === 1`)
 	}
 	s.muster("service", "remove", "shop")
+}
+
+// registerByMouse clicks right after typing a URL, whose check must not move the button away.
+func (s servicePages) registerByMouse() {
+	b := s.b
+	b.visit("services")
+	b.press("Register a service")
+	b.fill("Name", "blog")
+	b.fill("Address", "https://127.0.0.1:8081/news")
+	b.do(chromedp.Click(`//button[normalize-space()="Register"]`))
+	b.shows("[aria-label=checks]", "HTTPS /news at port 8081")
+	s.muster("service", "remove", "blog")
 }
 
 func (s servicePages) addNtfyTarget() {

@@ -1,5 +1,5 @@
 import { Plus } from 'lucide-react';
-import { type ChangeEvent, type ReactNode, useState } from 'react';
+import { type ChangeEvent, type FocusEvent, type ReactNode, useState } from 'react';
 import { useConsole } from '../context';
 import * as api from '../operations';
 import { Opens } from '../parts/action';
@@ -114,6 +114,10 @@ function Endpoint(form: Form): ReactNode {
     const isPasted = (event.nativeEvent as InputEvent).inputType === 'insertFromPaste';
     setDraft(isPasted ? expandAddress(changed) : changed);
   };
+  const leaveAddress = (event: FocusEvent): void => {
+    // A new row would move a button away from its click. Submitting expands the address too.
+    if (!(event.relatedTarget instanceof HTMLButtonElement)) setDraft(expandAddress(draft));
+  };
   return (
     <>
       {!draft.instanceId && (
@@ -121,7 +125,7 @@ function Endpoint(form: Form): ReactNode {
           label="Address"
           required={!draft.nodeId}
           hint="An IP address, a host name or a URL."
-          onBlur={() => setDraft(expandAddress(draft))}
+          onBlur={leaveAddress}
           {...bindText(form, 'address')}
           onChange={changeAddress}
         />

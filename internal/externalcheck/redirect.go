@@ -95,7 +95,12 @@ func (r *route) follow(ctx context.Context, redirect answer) (answer, *finding) 
 	for _, cookie := range r.cookies.Cookies(target) {
 		request.AddCookie(cookie)
 	}
-	return r.exchange(conn, request, true)
+	previous := r.warning
+	got, failed := r.exchange(conn, request, true)
+	if r.warning != previous && !r.isOwnHost(target) {
+		r.warning.text = "after a redirect to another host, " + r.warning.text
+	}
+	return got, failed
 }
 
 // portOf returns 0 unless a URL is one of HTTP or HTTPS with a valid port.

@@ -2,6 +2,7 @@ package externalcheck_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -83,5 +84,14 @@ func TestCertificate_WarnsBeforeItExpires(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestCertificate_OfAnotherHostIsNamedSo(t *testing.T) {
+	_, port, _ := strings.Cut(serve(t, "127.0.0.1", issue(authority, forLoopback(), -89*day, day), pages()), ":")
+	check := model.Check{Kind: model.HTTPCheck, Path: "/to?url=https://localhost:" + port}
+	result := run(site(serve(t, "127.0.0.1", nil, pages()), check))
+	if !strings.HasPrefix(result.Warning, "after a redirect to another host, the certificate expires") {
+		t.Errorf("the warning is %q", result.Warning)
 	}
 }

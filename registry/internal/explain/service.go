@@ -273,12 +273,15 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 		w.adviseOnCause(s, c, r.Cause)
 		return
 	}
-	if last := lastLines(r.Output); last != "" {
+	isMissed := w.hasMissedReport(s, c, r)
+	if isMissed {
+		text += ": no status reported for " + phrase.Span(c.Interval) // alerts lack the output, which a report may write
+	} else if last := lastLines(r.Output); last != "" {
 		text += CheckOutputIntro + "\n" + last
 		w.noteOutputs(last)
 	}
 	w.because("%s", text)
-	if r.ReportedAt != nil {
+	if isMissed && r.ReportedAt != nil {
 		w.because("its last known report was at %s", r.ReportedAt.UTC().Format(time.RFC3339))
 	}
 	w.logs(s)

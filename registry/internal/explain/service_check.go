@@ -40,6 +40,15 @@ func (w answer) adviseOnCause(s *model.Service, c model.Check, cause model.Check
 	}
 }
 
+// hasMissedReport reports whether the TTL check of an external service has expired, rather than got a bad report.
+func (w answer) hasMissedReport(s *model.Service, c model.Check, result model.CheckResult) bool {
+	if s.External == nil || c.Kind != model.TTLCheck || result.Status != model.CheckCritical {
+		return false
+	}
+	isOverdue := result.ReportedAt != nil && w.Now.Sub(*result.ReportedAt) > c.Interval
+	return isOverdue || !s.External.SilentSince.IsZero()
+}
+
 func hasOwnWarning(result model.CheckResult) bool {
 	return result.Warning != "" && result.WarningCause != model.CauseCannotPing // that is a problem of the server
 }

@@ -107,7 +107,9 @@ func TestLongTTL_OutlastsRestarts(t *testing.T) {
 		fixture.Equal(t, "the time of its last report", reported, *s.result().At)
 		s.wantHealth(8*time.Minute, model.HealthOK)
 		s.wantHealth(2*time.Minute, model.HealthBad)
-		fixture.WantText(t, fmt.Errorf("%s", s.WhyService(fixture.Ctx, s.Service("svc-1")).Because), "last known report")
+		causes := fmt.Errorf("%s", s.WhyService(fixture.Ctx, s.Service("svc-1")).Because)
+		fixture.WantText(t, causes, ": no status reported for")
+		fixture.WantText(t, causes, "last known report")
 
 		s.renewAs(fixture.Ctx, "backup", "")
 		s.restartAfter(30 * time.Hour)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -115,7 +116,9 @@ func (w *watcher) take(ctx context.Context, e *model.Event) error {
 	w.events++
 	switch e.Type {
 	case model.EventPresent:
-		w.objects[e.ObjectID] = encoded(e.Instance)
+		if !isOfTestRestore(e.Instance) {
+			w.objects[e.ObjectID] = encoded(e.Instance)
+		}
 		if w.cursor != nil || e.Resume != nil {
 			w.c.fault("%s: PRESENT after it had a place", w.name)
 		}
@@ -129,7 +132,11 @@ func (w *watcher) take(ctx context.Context, e *model.Event) error {
 	case model.EventProgress:
 		w.skip(e)
 	case model.EventChange:
-		w.change(e)
+		if isOfTestRestore(e.Instance) {
+			w.skip(e)
+		} else {
+			w.change(e)
+		}
 	}
 	if e.Resume != nil {
 		w.cursor = e.Resume
@@ -180,7 +187,12 @@ func (w *watcher) due() *model.Change {
 	return nil
 }
 
-func (w *watcher) wants(i *model.Instance) bool { return w.filter.Matches(i) }
+func (w *watcher) wants(i *model.Instance) bool { return w.filter.Matches(i) && !isOfTestRestore(i) }
+
+// isOfTestRestore reports whether lists hide an instance for as long as its job has a record. The log does not say when.
+func isOfTestRestore(i *model.Instance) bool {
+	return i != nil && strings.HasPrefix(i.AppPath, "muster-")
+}
 
 // verifyState checks that what was delivered makes up the state at a revision.
 func (w *watcher) verifyState(revision int64) {

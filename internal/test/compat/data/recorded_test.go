@@ -194,7 +194,8 @@ func (r release) compare(t *testing.T, dir, name string, said any) {
 	}
 }
 
-// expire changes the recorded status of each access key that has expired since it was recorded.
+// expire changes the recorded status of each access key that has expired since it was recorded. It also drops the
+// revision of the service with a long TTL, in which the upgrade stores when it begins to wait for a report.
 func expire(recorded any, now time.Time) {
 	switch v := recorded.(type) {
 	case []any:
@@ -206,6 +207,9 @@ func expire(recorded any, now time.Time) {
 		at, err := time.Parse(time.RFC3339Nano, text)
 		if err == nil && at.Before(now) && v["status"] == "ACTIVE" {
 			v["status"] = "EXPIRED"
+		}
+		if v["name"] == "recovered" && v["checks"] != nil {
+			delete(v, "revision")
 		}
 		for _, field := range v {
 			expire(field, now)

@@ -19,7 +19,7 @@ const registerLong = `Register a program that already runs as a service. muster 
 the discovery feed, but never starts or stops it.
 
 With a URL (http, https, tcp or tls), the server checks it as a visitor would, and does
-not publish it. A --check of the URL's kind adds settings to that check.
+not publish it. A --check without a kind adds settings to that check.
 
 With --address and --port, the server checks it and publishes it in the cluster main,
 unless --register names other entries or none. The feed takes only IP addresses. Several
@@ -78,12 +78,14 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 	if err != nil {
 		return err
 	}
+	previous := readReplaced(ctx, api, one)
 	service, err := api.RegisterService(ctx, one.Input)
 	if err != nil {
 		return one.Origin.ExplainError(err)
 	}
 	awaitFirstAnswer(ctx, api, service)
 	printWarnings(ctx, cli, api, service)
+	noteChanges(cli, one.Input, previous[service.ID], service)
 	noteSettings(cli, one.Input, service)
 	noteName(ctx, cli, api, service)
 	return finishService(ctx, cli, api, service, wait)

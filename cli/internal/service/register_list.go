@@ -24,6 +24,7 @@ func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, wa
 	if err != nil {
 		return err
 	}
+	previous := readReplaced(ctx, api, all...)
 	applied := []*client.Service{}
 	var failures []error
 	for _, one := range all {
@@ -31,6 +32,7 @@ func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, wa
 		if err == nil {
 			applied = append(applied, service)
 			printWarnings(ctx, cli, api, service)
+			noteChanges(cli, one.Input, previous[service.ID], service)
 			noteSettings(cli, one.Input, service)
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/spec"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/model"
@@ -18,7 +19,7 @@ import (
 
 // noteSettings says if a registered service has no check, or other settings than were asked for.
 func noteSettings(cli *kit.CLI, input model.RegisterServiceInput, service *client.Service) {
-	if ignored := ignoredSettings(input, service); input.IfMissing && len(ignored) > 0 {
+	if ignored := differingSettings(input, service); input.IfMissing && len(ignored) > 0 {
 		cli.Notify("%s (%s) is already registered, and keeps its previous %s; --replace applies the new settings",
 			service.Name, service.ID, output.JoinWords(ignored, "and"))
 	}
@@ -27,8 +28,54 @@ func noteSettings(cli *kit.CLI, input model.RegisterServiceInput, service *clien
 	}
 }
 
-// ignoredSettings names the settings in which a service differs from an input.
-func ignoredSettings(input model.RegisterServiceInput, service *client.Service) (names []string) {
+// readReplaced returns the services that some registrations may replace, by id. A REGISTRAR gets none.
+func readReplaced(ctx context.Context, api *client.Client, all ...spec.Registration) map[model.ServiceID]*client.Service {
+	if !slices.ContainsFunc(all, func(one spec.Registration) bool { return one.Input.Replace }) {
+		return nil
+	}
+	filter := &model.ServiceFilter{}
+	if len(all) == 1 {
+		filter.Name = &all[0].Input.Name
+	}
+	found := map[model.ServiceID]*client.Service{}
+	for service, err := range api.AllServices(ctx, filter) {
+		if err != nil { // only the notes depend on them
+			return nil
+		}
+		found[service.ID] = service
+	}
+	return found
+}
+
+// noteChanges says which settings a registration has replaced. before is nil for a new service.
+func noteChanges(cli *kit.CLI, input model.RegisterServiceInput, before, after *client.Service) {
+	if before == nil {
+		return
+	}
+	if changed := differingSettings(input, before); len(changed) > 0 {
+		cli.Notify("changed the %s of %s (%s)", output.JoinWords(changed, "and"), after.Name, after.ID)
+	}
+	if input.RegisterWhenStable == nil {
+		noteNewProtocol(cli, before, after)
+	}
+}
+
+// noteNewProtocol warns if new checks have changed the protocol of a default entry, because clients look that up.
+func noteNewProtocol(cli *kit.CLI, before, after *client.Service) {
+	if len(before.RegisterWhenStable) != 1 || len(after.RegisterWhenStable) != 1 {
+		return
+	}
+	previous, entry := before.RegisterWhenStable[0], after.RegisterWhenStable[0]
+	if previous.Protocol == entry.Protocol {
+		return
+	}
+	cli.Notify("%s is now published as %s, so lookups of %s no longer find it; to go back: "+
+		"muster service update %s --register cluster=%s,protocol=%[3]s",
+		after.Name, entry.Protocol, previous.Protocol, after.ID, previous.Cluster)
+}
+
+// differingSettings names the settings in which a service differs from an input.
+func differingSettings(input model.RegisterServiceInput, service *client.Service) (names []string) {
 	add := func(name string, isSame bool) {
 		if !isSame {
 			names = append(names, name)

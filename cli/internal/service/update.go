@@ -99,7 +99,19 @@ func (u serviceUpdate) send(ctx context.Context, cli *kit.CLI, api *client.Clien
 	default:
 		u.input.ID = model.ServiceID(u.file.Name)
 	}
-	return api.UpdateService(ctx, u.input)
+	before, _ := api.Service(ctx, u.input.ID) // a REGISTRAR cannot read it
+	return u.sendTo(ctx, cli, api, before)
+}
+
+// sendTo changes the service that the input names. before is its present state, or nil if that is unknown.
+func (u serviceUpdate) sendTo(
+	ctx context.Context, cli *kit.CLI, api *client.Client, before *client.Service,
+) (*client.Service, error) {
+	after, err := api.UpdateService(ctx, u.input)
+	if err == nil && before != nil && len(u.input.RegisterWhenStable) == 0 {
+		noteNewProtocol(cli, before, after)
+	}
+	return after, err
 }
 
 // sendToExternal changes the closest match, because the port or the address may be what has changed in the file.
@@ -107,7 +119,7 @@ func (u serviceUpdate) sendToExternal(ctx context.Context, cli *kit.CLI, api *cl
 	for _, endpoint := range []string{naming.Endpoint(u.file.Address, u.file.Port), u.file.Address, ""} {
 		u.input.ID = model.ServiceID(u.file.Name + "@" + endpoint)
 		before, unread := api.Service(ctx, u.input.ID) // a REGISTRAR cannot read it
-		after, err := api.UpdateService(ctx, u.input)
+		after, err := u.sendTo(ctx, cli, api, before)
 		if unread != nil && model.CodeOf(err) == model.NotFound {
 			continue
 		}

@@ -18,6 +18,16 @@ import (
 
 // ParseCheck reads the value of --check, such as `kind=http path=/healthz interval=5s`.
 func ParseCheck(text string) (model.Check, error) {
+	check, err := parseCheckKeys(text)
+	if err == nil && check.Kind == "" {
+		return check, exit.UsageError("--check %s: kind is missing; use kind=%s",
+			output.Quote(text), output.JoinWords(flagvalue.LowerWords(checkKinds()), "or"))
+	}
+	return check, err
+}
+
+// parseCheckKeys reads the value of --check, which may lack a kind.
+func parseCheckKeys(text string) (model.Check, error) {
 	var c model.Check
 	keys := []flagvalue.Key{{Name: "kind", Set: flagvalue.WordKey(&c.Kind, checkKinds()...)}}
 	for _, rule := range model.CheckKeys() {
@@ -26,15 +36,8 @@ func ParseCheck(text string) (model.Check, error) {
 		}
 	}
 	err := flagvalue.ParseKeyValues("--check", text, keys, func(key, value string) bool { return addNamed(&c, key, value) })
-	switch {
-	case err != nil:
-		return c, err
-	case c.Kind == "":
-		return c, exit.UsageError("--check %s: kind is missing; use kind=%s",
-			output.Quote(text), output.JoinWords(flagvalue.LowerWords(checkKinds()), "or"))
-	}
 	completeCheck(&c)
-	return c, nil
+	return c, err
 }
 
 // completeCheck gives a check its default name, and the spellings of the API.

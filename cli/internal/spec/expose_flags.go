@@ -20,6 +20,8 @@ type ExposeFlags struct {
 	RequireReachable          bool
 	Wait                      kit.WaitFlags
 	Origin                    InputOrigin
+
+	hasURL bool // a check without a kind gets that of the URL
 }
 
 // Declare adds the flags to f.
@@ -61,8 +63,12 @@ func (x *ExposeFlags) ApplyTo(f *pflag.FlagSet, in *model.DeployServiceInput) er
 	if _, err := x.ApplyPorts(&in.Publish, &in.Runtime.Ports); err != nil {
 		return err
 	}
+	parse := ParseCheck
+	if x.hasURL {
+		parse = parseCheckKeys
+	}
 	for _, text := range x.Checks {
-		check, err := ParseCheck(text)
+		check, err := parse(text)
 		if err != nil {
 			return err
 		}

@@ -45,6 +45,7 @@ func (x *RegisterFlags) ReadRegistrations(
 		if dropsEntries {
 			one.Input.RegisterWhenStable = []model.RegistrationSpec{}
 		}
+		x.hasURL = len(args) > 1 || item.Value.URL != ""
 		if err := x.applyFlags(f, &one.Input); err != nil {
 			return nil, false, err
 		}

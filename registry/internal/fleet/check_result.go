@@ -111,9 +111,12 @@ func keepResults(before, next *model.Service, now time.Time) {
 		hasMoved := check.Connects() && !hasSameEndpoint(before, next)
 		isAddedQuietly := check.Connects() && !hasMoved && before.Health == model.HealthOK
 		isStillValid := !hasMoved && result.Name != "" && slices.ContainsFunc(before.Checks, isAlike)
-		if isStillValid {
+		switch {
+		case isStillValid:
 			results = append(results, result)
-		} else if !isAddedQuietly {
+		case !check.Connects():
+			results = append(results, firstResultOfTTL(before, next, check.Name))
+		case !isAddedQuietly:
 			results = append(results, model.CheckResult{Name: check.Name, Status: model.CheckUnknown})
 		}
 	}
@@ -125,6 +128,20 @@ func keepResults(before, next *model.Service, now time.Time) {
 	if next.Health != model.HealthBad {
 		feedname.EndSilence(next.External, next.Health)
 	}
+}
+
+// firstResultOfTTL returns the result of a new TTL check. If that replaces a failed one, it fails until its first
+// report, which may be a month away. Otherwise a new name would hide the outage.
+func firstResultOfTTL(before, next *model.Service, name string) model.CheckResult {
+	for _, old := range before.Checks {
+		isKept := slices.ContainsFunc(next.Checks, func(check model.Check) bool { return check.Name == old.Name })
+		result := resultOf(before.CheckResults, old.Name)
+		if !isKept && !old.Connects() && result.Status == model.CheckCritical {
+			result.Name = name
+			return result
+		}
+	}
+	return model.CheckResult{Name: name, Status: model.CheckUnknown}
 }
 
 // dateLongTTLs gives each result of a long TTL a time from which it expires, and takes that from all others.

@@ -129,6 +129,20 @@ func TestLongTTL_CountsMissedIntervalsFromItsCreation(t *testing.T) {
 	})
 }
 
+func TestLongTTL_ANewNameEndsNoOutage(t *testing.T) {
+	withExternals(t, func(t *testing.T, s *externalSite) {
+		job := withChecks(nightlyJob(oneDay, 1), model.Check{Kind: model.TTLCheck, Interval: oneDay})
+		s.add(job)
+		s.wantHealth(25*time.Hour, model.HealthBad)
+
+		job.Checks, job.Replace = nightlyJob(oneDay, 1).Checks, true
+		s.add(job)
+		s.wantHealth(time.Hour, model.HealthBad)
+		s.renewAs(fixture.Ctx, "backup", "")
+		s.wantHealth(time.Second, model.HealthOK)
+	})
+}
+
 func TestLongTTL_CountsFromTheUpgradeOnce(t *testing.T) {
 	withExternals(t, func(t *testing.T, s *externalSite) {
 		s.add(nightlyJob(oneDay, 1))

@@ -110,3 +110,27 @@ func TestWhy_AnAppThatLacksAMount(t *testing.T) {
 		})
 	}
 }
+
+func TestUptime_AnOutageBesideAHiddenMount(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+		p.keepHost(true, model.HostInput{Host: "a.localhost"})
+		hidden := []model.NodeConditionInput{{Code: model.MountHidden, Object: "i-1", Message: "a mount is hidden"}}
+		cause := ""
+		p.tick = func() {
+			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &hidden})
+			fixture.WantCode(t, err, "")
+			p.reportOutage(cause)
+		}
+		p.run(5 * time.Minute)
+		alertsBefore := len(p.Hook.Accepted())
+		cause = "frozen"
+		p.run(2 * time.Minute)
+
+		reason := p.GroupOf(fixture.Ctx, p.View().Service("svc-1")).Reason
+		if !strings.HasPrefix(reason, "requests to a.localhost fail") || !strings.HasSuffix(reason, "a mount is hidden") {
+			t.Errorf("reason = %q, want the domain first, and then the mount", reason)
+		}
+		mentions(p.AlertCluster, fmt.Sprint(p.Decode(p.Hook.Accepted()[alertsBefore:])), "a.localhost")
+	})
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -114,7 +115,8 @@ func predecessorWarnings(v View, job *model.VolumeJob) []model.Warning {
 		if instance == nil || instance.Root.Identity == "" || volume.Name != volume.As {
 			continue
 		}
-		source := volumes.ProvenanceOf(expectedBackup(v, volume)).Machine
+		backup := expectedBackup(v, volume)
+		source := volumes.ProvenanceOf(backup).Machine
 		if source.ID == "" || source.ID == instance.Root.Identity || source == volumes.OwningMachine(v, volume.As) {
 			continue
 		}
@@ -122,10 +124,14 @@ func predecessorWarnings(v View, job *model.VolumeJob) []model.Warning {
 		if source == volumes.TakeoverOf(v, volume.As).From {
 			data, event = "that "+volume.As+" had before it was taken over from "+source.Name, "the takeover"
 		}
+		advice := "choose a backup from after " + event + ": see muster volume list-backups " + volume.Name
+		if newest := findBackup(v, volume.Name, ""); newest != nil && newest.ID == backup.ID {
+			advice = alternativeTo(job) + ": there is no backup from after " + event
+		}
 		return []model.Warning{{
 			Code:        model.WarnVolumeMoments,
 			Message:     instance.Name + " gets the data " + data,
-			Avoid:       "choose a backup from after " + event + ": see muster volume list-backups " + volume.Name,
+			Avoid:       advice,
 			Acknowledge: "do nothing",
 		}}
 	}
@@ -263,9 +269,31 @@ func (r instanceRestore) otherTimeWarnings(v View) (warnings []model.Warning) {
 			Code: model.WarnVolumeMoments,
 			Message: fmt.Sprintf("the volume %s gets the data of %s, and %s that of %s", volume.As,
 				backup.At.UTC().Format(time.RFC3339), r.lead.As, r.backup.At.UTC().Format(time.RFC3339)),
-			Avoid:       "restore a time that both have with --backup: see muster volume list-backups " + r.lead.Name,
+			Avoid:       r.commonTimeAdvice(v, volume.Name),
 			Acknowledge: "do nothing",
 		})
 	}
 	return warnings
+}
+
+// commonTimeAdvice says how a volume and the lead get the data of one time.
+func (r instanceRestore) commonTimeAdvice(v View, name string) string {
+	for _, backup := range backups.Of(v, r.lead.Name) {
+		if backupAt(v, name, backup.At) == nil {
+			continue
+		}
+		if r.job.Volumes[0].Recovery != nil { // the recovery of a node has no --backup
+			return "run muster instance recover " + r.instance.Name + " --backup " + backup.ID + " instead"
+		}
+		return "restore a time that both have, such as --backup " + backup.ID
+	}
+	return alternativeTo(r.job) + ": no backup has both at one time"
+}
+
+// alternativeTo says what a person can do instead of a job for which no backup fits.
+func alternativeTo(job *model.VolumeJob) string {
+	if job.Volumes[0].Recovery != nil {
+		return "bring the lost node back"
+	}
+	return "keep the present data"
 }

@@ -138,8 +138,9 @@ func TestTakeover_LeavesTheNewestBackupToARecovery(t *testing.T) {
 		s.want("bob", "RUNNING bob.root=second home=second")
 
 		s.Lose(0)
-		_, err := s.RecoverInstance(fixture.Ctx, model.RecoverInstanceInput{ID: "bob"})
+		begun, err := s.RecoverInstance(fixture.Ctx, model.RecoverInstanceInput{ID: "bob"})
 		s.must(nil, 0, err)
+		s.Has(begun.Warnings, "there is no backup from after the takeover", "no backup has both at one time", "!--backup")
 		s.want("bob", "RUNNING bob.root=empty home=first")
 		s.wantOwner("home", "bob")
 	})

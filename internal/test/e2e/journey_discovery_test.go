@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"syscall"
@@ -43,10 +44,32 @@ func (j *journey) followPrimary() {
 	says(j.t, j.muster("service", "maintenance", "ledger@"+first), "also added by hand")
 	j.muster("registration", "remove", "prod", "tcp", "ledger", first, "--port", "5432")
 	j.muster("service", "remove", "ledger@"+first)
+	says(j.t, j.muster("service", "maintenance", "ledger"), "is used by", j.shop.web, j.blog.web)
+	j.muster("service", "maintenance", "ledger", "--end")
 	until(j.t, "the shop resolves the primary", func() bool {
 		out, _ := j.try("why", j.shop.web, "--to", "ledger.prod.feed.internal:5432")
 		return strings.Contains(out, "resolves ledger.prod.feed.internal to "+second)
 	})
+}
+
+// checkSites checks both projects by their URLs, and then expects the shop's text from the blog.
+func (j *journey) checkSites() {
+	file := j.t.TempDir() + "/services.yaml"
+	register := func(blogText string, flags ...string) string {
+		const item = "- {name: %s-site, url: 'http://%s:%s/', checks: [{body: %s, statuses: [200-299], interval: 1s}]}\n"
+		host := addressOf(j.second.number)
+		text := fmt.Sprintf(item, "shop", host, j.shop.webPort, "shop") + fmt.Sprintf(item, "blog", host, j.blog.webPort, blogText)
+		check(j.t, os.WriteFile(file, []byte(text), 0o644))
+		return j.muster(append([]string{"service", "register", "--file", file, "--replace"}, flags...)...)
+	}
+	register("blog", "--wait")
+	says(j.t, register("shop"), "changed the checks of blog-site")
+	until(j.t, "the blog's site is critical", func() bool {
+		return strings.Contains(j.muster("service", "list", "--filter", "severity=critical"), "blog-site")
+	})
+	says(j.t, j.muster("why", "shop-site"), "HEALTHY")
+	j.muster("service", "remove", "shop-site")
+	j.muster("service", "remove", "blog-site")
 }
 
 // resolvePrimaryOffline asks the name server of an instance on a machine. It needs no server.

@@ -221,12 +221,13 @@ func (j *journey) projectWithDatabaseOn(m *machine) *project {
 	return j.projects()[i]
 }
 
-// guestbookLayout returns an OCI layout with testdata/guestbook.
+// guestbookLayout returns an OCI layout with testdata/guestbook, and the link at /var/run that most images have.
 func guestbookLayout(t *testing.T) string {
 	program, err := os.ReadFile(buildWorkload(t, "guestbook"))
 	check(t, err)
+	layer := ocitest.Layer(t, ocitest.File("guestbook", string(program)), ocitest.Symlink("var/run", "/run"))
 	dir, _ := ocitest.Layout(t, ocitest.Image{
-		Layers: [][]byte{ocitest.Layer(t, ocitest.File("guestbook", string(program)))},
+		Layers: [][]byte{layer},
 		Config: map[string]any{"Cmd": []string{"/guestbook"}, "ExposedPorts": map[string]any{"8080/tcp": nil}},
 	})
 	return dir

@@ -29,6 +29,7 @@ func (j *journey) runSteps() {
 	j.step("a Compose file", j.tryComposeFile)
 	j.step("Prometheus finds a Compose service", j.discoverByLabels)
 	j.step("render follows an external primary", j.followPrimary)
+	j.step("check the sites from a file", j.checkSites)
 	j.step("an update breaks the front page", j.breakFrontPage)
 	j.step("a clone without .env", j.deployFromClone)
 	j.step("local paths, import and export", j.protectLocalPath)
@@ -77,6 +78,7 @@ func (j *journey) deployProjects() {
 		j.awaitApp(p.db, model.AppRunning)
 		j.muster("deploy", p.web, "--image", "guestbook", "--replicas", "2", "--publish", p.webPort,
 			"--env", "PROJECT="+p.name, "--env", "VERSION="+p.version, "--env", "DB=db",
+			"--env", "LEDGER=ledger.prod.feed.internal",
 			"--before-deploy", "/guestbook migrate", "--stable-for", "1s", "--drain-for", "1s")
 	}
 	for _, p := range j.projects() {

@@ -73,7 +73,7 @@ func (c *cluster) verifyExternal(s *model.Service) {
 	}
 }
 
-// useExternal takes an external service through a maintenance, a failure and the end of its lease.
+// useExternal takes an external service through a maintenance, a wrong answer, a failure and the end of its lease.
 func (w *world) useExternal(*project, string) {
 	if w.demand == nil {
 		return
@@ -109,6 +109,13 @@ func (w *world) useExternal(*project, string) {
 		}
 		return errors.New("it has no entry")
 	})
+	w.externalHosts.Answer(address, "HTTP/1.0 202 Accepted\r\n\r\n"+`{"state":"up"}`)
+	expecting := func(state string) fields {
+		check := fields{"name": "up", "kind": model.HTTPCheck, "statuses": []string{"200-204"}, "json": fields{"state": state}}
+		return fields{"id": name, "checks": []fields{check}}
+	}
+	w.demandEffect("updateService", expecting("ready"), is("UNHEALTHY, published: false"))
+	w.demandEffect("updateService", expecting("up"), is("HEALTHY, published: true"))
 	w.externalHosts.Set(outside.Refuses, address)
 	w.demandEffect("updateService", fields{"id": name, "removeAfter": "5s"}, is("removed"))
 	w.demandEffect("removeService", fields{"id": string(id)}, func() error {

@@ -154,7 +154,10 @@ func askThrice(ctx context.Context, conn interface{ SetDeadline(time.Time) error
 	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
 	deadline, _ := ctx.Deadline()
 	for left := time.Duration(3); ; left-- {
-		if err := cmp.Or(conn.SetDeadline(time.Now().Add(time.Until(deadline)/left)), ctx.Err()); err != nil {
+		if err := conn.SetDeadline(time.Now().Add(time.Until(deadline) / left)); err != nil {
+			return err
+		}
+		if err := ctx.Err(); err != nil { // the new deadline may have replaced that of a cancellation
 			return err
 		}
 		if err := ask(); left == 1 || !errors.Is(err, os.ErrDeadlineExceeded) {

@@ -49,7 +49,9 @@ func (h *healthWatch) matchNode(change *model.Change) (deliver, left bool) {
 }
 
 func (h *healthWatch) matchInstance(change *model.Change) (deliver, left bool) {
-	isRelocated := hasMoved(change) && h.nodeID != nil || isRenamed(change) && h.instance.name != ""
+	changesNode := h.nodeID != nil && hasMoved(change)
+	changesName := h.instance.name != "" && isRenamed(change)
+	isRelocated := changesNode || changesName
 	if change.Status == change.PreviousStatus && !change.Deleted && !isRelocated {
 		return false, false
 	}

@@ -20,7 +20,8 @@ func (h *healthWatch) wantsProblem(problem *state.Problem, revision int64) bool 
 		requested = requested || slices.Contains(h.kinds, problem.Kind)
 	}
 	hasEnded := problem.EndedAt != nil
-	isOnNode := h.matchesNode(problem.NodeUID) || hasEnded && h.node.mayHaveBeen(problem.NodeUID)
+	wasOnNode := hasEnded && h.node.mayHaveBeen(problem.NodeUID)
+	isOnNode := h.matchesNode(problem.NodeUID) || wasOnNode
 	switch {
 	case !requested, !isOnNode, h.project != "" && h.project != h.projectOfProblem(problem):
 		return false
@@ -50,7 +51,10 @@ func (h *healthWatch) mayHaveNamedSubject(problem *state.Problem) bool {
 			return instance.Root != nil && !hasRunThroughout
 		}
 		hasName := h.instance.name != "" || h.service.name != ""
-		return hasName && outlastsRecords || slices.ContainsFunc(h.namedInstances(0), mayHaveMoved)
+		if hasName && outlastsRecords {
+			return true
+		}
+		return slices.ContainsFunc(h.namedInstances(0), mayHaveMoved)
 	case !outlastsRecords, problem.InstanceID == "":
 		return false
 	case h.service.name != "" && problem.Kind == model.KindInstance:

@@ -90,8 +90,11 @@ func (w *watchedNode) isReassignedBy(change *model.Change) bool {
 	if change.Kind != model.KindNode || !w.names(change.Node) {
 		return false
 	}
+	if change.Deleted {
+		return true
+	}
 	keepsRank := change.Node.Live() && change.Status == change.PreviousStatus
-	return change.Deleted || !keepsRank && len(w.namesakes(change)) > 1
+	return !keepsRank && len(w.namesakes(change)) > 1
 }
 
 // namesakes returns the nodes with the name of the filter, and the node of a change, which may be nil.

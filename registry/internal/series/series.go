@@ -24,7 +24,8 @@ type point struct {
 	cpu, memory float32
 }
 
-// Series is the usage of one object, or the response times of one check. The zero value is empty. It is not safe for concurrent use.
+// Series is the usage of one object, or the response times of one check. The zero value is empty. It is not safe for
+// concurrent use.
 type Series struct {
 	points  [len(tiers)][]point // oldest first
 	samples [len(tiers)]int     // in the newest point

@@ -141,7 +141,8 @@ func (p *Plan) reportCovered(m, cover *Mount) {
 	isSame := m.role == cover.role && m.origin() == cover.origin() && m.bind.ReadOnly == cover.bind.ReadOnly
 	isForImage := m.role == namedVolume && slices.Contains(p.record.ImageVolumes, m.Path)
 	isEmpty := isForImage && !p.hasOwnFiles(m, m.Target)
-	if isSame || isEmpty && cover.keepsWrites() {
+	losesNothing := isEmpty && cover.keepsWrites()
+	if isSame || losesNothing {
 		return
 	}
 	p.report(model.MountHidden, fmt.Sprintf("%s at %s is hidden by %s at %s, because both paths lead to %s; "+

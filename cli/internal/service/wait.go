@@ -178,6 +178,10 @@ func (w *Wait) Run(
 			Text: fmt.Sprintf("%s is %s instead of %s: %s; see muster why %s", s.ID, s.Status, w.Goal, watch.reason(),
 				s.ID),
 		}
+	case errors.Is(err, context.DeadlineExceeded) && s.Address != "" && s.Health == model.HealthOK:
+		return s, &exit.WaitError{Text: fmt.Sprintf(
+			"the new checks of %s have not passed after %s, so it is HEALTHY only by the old ones; see muster why %[1]s",
+			s.ID, output.FormatDuration(w.Timeout))}
 	case errors.Is(err, context.DeadlineExceeded):
 		text := fmt.Sprintf("%s is still %s after %s instead of %s",
 			s.ID, serviceState(s), output.FormatDuration(w.Timeout), w.Goal)

@@ -133,11 +133,12 @@ func TestLongTTL_ANewNameEndsNoOutage(t *testing.T) {
 	withExternals(t, func(t *testing.T, s *externalSite) {
 		job := withChecks(nightlyJob(oneDay, 1), model.Check{Kind: model.TTLCheck, Interval: oneDay})
 		s.add(job)
-		s.wantHealth(25*time.Hour, model.HealthBad)
+		s.restartAfter(25 * time.Hour)
+		s.wantHealth(6*time.Minute, model.HealthBad)
 
 		job.Checks, job.Replace = nightlyJob(oneDay, 1).Checks, true
 		s.add(job)
-		s.wantHealth(time.Hour, model.HealthBad)
+		s.wantHealth(time.Minute, model.HealthBad)
 		s.renewAs(fixture.Ctx, "backup", "")
 		s.wantHealth(time.Second, model.HealthOK)
 	})

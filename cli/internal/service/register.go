@@ -78,7 +78,10 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 	if err != nil {
 		return err
 	}
-	previous := readReplaced(ctx, api, one)
+	previous, err := readReplaced(ctx, api, one)
+	if err != nil {
+		return err
+	}
 	service, err := api.RegisterService(ctx, one.Input)
 	if err != nil {
 		return one.Origin.ExplainError(err)

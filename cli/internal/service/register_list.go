@@ -24,7 +24,10 @@ func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, wa
 	if err != nil {
 		return err
 	}
-	previous := readReplaced(ctx, api, all...)
+	previous, err := readReplaced(ctx, api, all...)
+	if err != nil {
+		return err
+	}
 	applied := []*client.Service{}
 	var failures []error
 	for _, one := range all {

@@ -28,10 +28,13 @@ func noteSettings(cli *kit.CLI, input model.RegisterServiceInput, service *clien
 	}
 }
 
-// readReplaced returns the services that some registrations may replace, by id. A REGISTRAR gets none.
-func readReplaced(ctx context.Context, api *client.Client, all ...spec.Registration) map[model.ServiceID]*client.Service {
+// readReplaced returns the services that some registrations may replace, by id. A REGISTRAR gets none. It fails only
+// with UNAVAILABLE, so that the command waits for the server once.
+func readReplaced(
+	ctx context.Context, api *client.Client, all ...spec.Registration,
+) (map[model.ServiceID]*client.Service, error) {
 	if !slices.ContainsFunc(all, func(one spec.Registration) bool { return one.Input.Replace }) {
-		return nil
+		return nil, nil
 	}
 	filter := &model.ServiceFilter{}
 	if len(all) == 1 {
@@ -39,12 +42,15 @@ func readReplaced(ctx context.Context, api *client.Client, all ...spec.Registrat
 	}
 	found := map[model.ServiceID]*client.Service{}
 	for service, err := range api.AllServices(ctx, filter) {
+		if model.CodeOf(err) == model.Unavailable {
+			return nil, err
+		}
 		if err != nil { // only the notes depend on them
-			return nil
+			return nil, nil
 		}
 		found[service.ID] = service
 	}
-	return found
+	return found, nil
 }
 
 // noteChanges says which settings a registration has replaced. before is nil for a new service.
@@ -66,7 +72,8 @@ func noteNewProtocol(cli *kit.CLI, before, after *client.Service) {
 		return
 	}
 	previous, entry := before.RegisterWhenStable[0], after.RegisterWhenStable[0]
-	if previous.Protocol == entry.Protocol {
+	isSameEntry := previous.Cluster == entry.Cluster && previous.Service == entry.Service
+	if !isSameEntry || previous.Protocol == entry.Protocol {
 		return
 	}
 	cli.Notify("%s is now published as %s, so lookups of %s no longer find it; to go back: "+

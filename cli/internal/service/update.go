@@ -99,7 +99,10 @@ func (u serviceUpdate) send(ctx context.Context, cli *kit.CLI, api *client.Clien
 	default:
 		u.input.ID = model.ServiceID(u.file.Name)
 	}
-	before, _ := api.Service(ctx, u.input.ID) // a REGISTRAR cannot read it
+	before, unread := api.Service(ctx, u.input.ID) // a REGISTRAR cannot read it
+	if model.CodeOf(unread) == model.Unavailable {
+		return nil, unread
+	}
 	return u.sendTo(ctx, cli, api, before)
 }
 
@@ -119,6 +122,9 @@ func (u serviceUpdate) sendToExternal(ctx context.Context, cli *kit.CLI, api *cl
 	for _, endpoint := range []string{naming.Endpoint(u.file.Address, u.file.Port), u.file.Address, ""} {
 		u.input.ID = model.ServiceID(u.file.Name + "@" + endpoint)
 		before, unread := api.Service(ctx, u.input.ID) // a REGISTRAR cannot read it
+		if model.CodeOf(unread) == model.Unavailable {
+			return nil, unread
+		}
 		after, err := u.sendTo(ctx, cli, api, before)
 		if unread != nil && model.CodeOf(err) == model.NotFound {
 			continue

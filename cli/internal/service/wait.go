@@ -170,6 +170,7 @@ func (w *Wait) Run(
 	watch.mu.Lock()
 	defer watch.mu.Unlock()
 	s = watch.service
+	isUnconfirmed := w.Goal == Healthy && s.Address != "" && s.Health == model.HealthOK
 	switch {
 	case watch.outcome == kit.Reached:
 		return s, nil
@@ -178,7 +179,7 @@ func (w *Wait) Run(
 			Text: fmt.Sprintf("%s is %s instead of %s: %s; see muster why %s", s.ID, s.Status, w.Goal, watch.reason(),
 				s.ID),
 		}
-	case errors.Is(err, context.DeadlineExceeded) && s.Address != "" && s.Health == model.HealthOK:
+	case errors.Is(err, context.DeadlineExceeded) && isUnconfirmed:
 		return s, &exit.WaitError{Text: fmt.Sprintf(
 			"the new checks of %s have not passed after %s, so it is HEALTHY only by the old ones; see muster why %[1]s",
 			s.ID, output.FormatDuration(w.Timeout))}

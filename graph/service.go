@@ -147,6 +147,15 @@ func (r *serviceResolver) Instance(ctx context.Context, service *model.Service) 
 }
 
 // Node returns null while the instance is PENDING, and after its node was pruned or removed.
+// NodeID returns null whenever Node does.
+func (r *serviceResolver) NodeID(ctx context.Context, service *model.Service) (*string, error) {
+	node, err := r.Node(ctx, service)
+	if node == nil {
+		return nil, err
+	}
+	return new(string(node.ID)), nil
+}
+
 func (r *serviceResolver) Node(ctx context.Context, service *model.Service) (*model.Node, error) {
 	if service.External != nil && service.External.NodeUID != "" {
 		return r.at(ctx).Seen(ctx).Node(string(service.External.NodeUID)), nil

@@ -1313,8 +1313,8 @@ type StopServicePayload struct {
 	Revision int64 `json:"revision"`
 }
 
-// Streams events. Start with `healthChanges(all: true) { type kind name severity reason cursor }`. The `…Changes` streams
-// send the present state and then each change exactly once, and resume from a cursor.
+// Streams events. Start with `healthChanges { type kind name severity reason cursor }`. The `…Changes` streams send the
+// present state and then each change exactly once, and resume from a cursor. Only `derived` events may repeat.
 type Subscription struct {
 }
 

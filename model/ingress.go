@@ -3,6 +3,7 @@ package model
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // IngressLabel is the label of nodes whose value IngressOff makes a node free the ports of its ingress.
@@ -95,6 +96,10 @@ type HostOutageInput struct {
 	Partial bool   `json:"partial"` // other replicas still answer
 	// Paths is the number of paths that fail while most requests succeed; 0 for any other outage.
 	Paths int `json:"paths,omitempty"`
+	// Status is the server error with which the replica answers the front page; 0 if that is not the cause.
+	Status int `json:"status,omitempty"`
+	// Since is when the first failed request began, by the node's clock; zero if that is unknown.
+	Since time.Time `json:"since,omitzero"`
 }
 
 // RequestCountInput counts the requests to an app.

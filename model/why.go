@@ -88,6 +88,8 @@ type Summary struct {
 	Release    int
 	Ready      int
 	Count      int
+	// Unchecked reports that a service is OK only because it has no checks. It is false for a replica.
+	Unchecked bool
 
 	CPUPercent, CPUCapacity    int
 	MemoryMB, MemoryCapacityMB int

@@ -105,6 +105,10 @@ type Facets struct {
 	Owners []string `json:"owners,omitempty"`
 	// Instance describes the instance of a service that is removed or deleted, because the change outlasts both.
 	Instance *InstanceFacets `json:"instance,omitempty"`
+	// MovedInstance and MovedService are the whole record from before a change that takes an instance or an external
+	// service away from its node. A key that is limited to that node gets this record instead of the new one.
+	MovedInstance *Instance `json:"movedInstance,omitempty"`
+	MovedService  *Service  `json:"movedService,omitempty"`
 }
 
 // InstanceFacets are the properties of an instance by which filters and scopes select its services.

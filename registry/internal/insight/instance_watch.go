@@ -40,8 +40,9 @@ func (r *Area) WatchInstances(
 		others: *filter,
 	}
 	watcher.others.NodeID = nil
+	isInstance := func(object *model.Change) bool { return object.Kind == model.KindInstance }
 	return r.Hub.Serve(ctx, watch.Spec{
-		Deriver: watcher,
+		Deriver: r.withScopeExits(scope, watcher, isInstance),
 		Match:   r.ScopedMatch(scope, watcher.match),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
 			return []state.Walk{v.WalkInstances(watcher.matcherOn(v, watcher.node.uidIn(v)))}

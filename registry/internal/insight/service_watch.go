@@ -59,7 +59,14 @@ func (r *Area) WatchServices(
 	if filter.Derived {
 		spec.Deriver = watcher
 	}
+	spec.Deriver = r.withScopeExits(scope, spec.Deriver, watcher.followsMovesOf)
 	return r.Hub.Serve(ctx, spec, request)
+}
+
+// followsMovesOf reports whether the subscription learns that an object has another node. The move of an instance is
+// no change of its services, so it counts only with Derived.
+func (w serviceWatch) followsMovesOf(object *model.Change) bool {
+	return object.Service != nil && (object.Service.External != nil || w.others.Derived)
 }
 
 // match reports whether the subscription gets a change, and whether the service leaves it.

@@ -48,6 +48,9 @@ func instanceFacets(_ View, before, after *model.Instance) *model.Facets {
 	if before.Name != after.Name {
 		facets.Name = before.Name
 	}
+	if before.NodeUID != "" && before.NodeUID != after.NodeUID {
+		facets.MovedInstance = before
+	}
 	return facets
 }
 

@@ -95,7 +95,7 @@ func (s Scope) SeesChange(v View, c *model.Change) bool {
 	case model.KindInstance:
 		return s.SeesInstance(v, c.Instance)
 	case model.KindService:
-		return c.Service != nil && s.SeesInstance(v, InstanceOfChanged(v, c))
+		return c.Service != nil && (s.SeesInstance(v, InstanceOfChanged(v, c)) || s.seesNodeOfRemoval(v, c))
 	case model.KindCluster:
 		return s.seesCondition(model.ConditionName(c.ObjectID))
 	case model.KindProblem:
@@ -104,6 +104,12 @@ func (s Scope) SeesChange(v View, c *model.Change) bool {
 		return true
 	}
 	return false
+}
+
+// seesNodeOfRemoval reports whether a change removes or deletes a service while its instance is on a node of the scope.
+// The instance may have moved since, and a subscriber that catches up must still learn of the removal.
+func (s Scope) seesNodeOfRemoval(v View, c *model.Change) bool {
+	return c.Previous != nil && c.Previous.Instance != nil && s.SeesNode(v.NodeByUID(c.Previous.Instance.NodeUID))
 }
 
 // seen drops the instances outside of the scope.

@@ -15,6 +15,7 @@ func serviceFacets(v View, before, after *model.Service) *model.Facets {
 	}
 	if before.External != nil && after.External != nil && before.External.NodeUID != after.External.NodeUID {
 		facets.ExternalNode = new(before.External.NodeUID)
+		facets.MovedService = before
 	}
 	if after.Gone() {
 		facets.Instance = facetsForServices(v.AnyInstance(after.InstanceID))

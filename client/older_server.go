@@ -82,12 +82,12 @@ func (a adapting) MakeRequest(ctx context.Context, req *graphql.Request, resp *g
 	}
 }
 
-// nameUnknownInputs completes the message with which an older server refuses a newer field of an input.
+// nameUnknownInputs rewrites the message with which an older server refuses a newer field of an input.
 func nameUnknownInputs(answer gqlerror.List) {
 	for _, e := range answer {
 		if e != nil && model.IsUnknownInput(e.Message) && text(e.Extensions["field"]) != "" {
-			e.Message += " " + text(e.Extensions["field"]) + ": the server is older than this client; upgrade the " +
-				"server, or omit the setting"
+			e.Message = "unknown field " + text(e.Extensions["field"]) + ": the server is older than this client; " +
+				"upgrade the server, or omit the setting"
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/protocol/grant"
+	"github.com/muster-cloud/muster/internal/text/keyname"
 )
 
 // MaxGrants is the number of grants that an ADMIN can give to a key.
@@ -85,6 +86,6 @@ func (s KeyScope) OwnsName(name string) bool {
 
 // BeyondProject returns the FORBIDDEN of a DEPLOYER. The text continues the words "and cannot".
 func (p Principal) BeyondProject(format string, args ...any) *Error {
-	return Errorf(Forbidden, "the key %s is for the project %s, and cannot "+format,
-		append([]any{p.Name, p.Scope.Project}, args...)...)
+	return Errorf(Forbidden, "%s is for the project %s, and cannot "+format,
+		append([]any{keyname.Of(p.Name), p.Scope.Project}, args...)...)
 }

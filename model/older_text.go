@@ -156,8 +156,11 @@ func ServerLacksSelection(message string) bool {
 // ServerLacksInput reports whether an error says that the server does not know a field of an input.
 func ServerLacksInput(message string) bool { return strings.Contains(message, "unknown field") }
 
-// IsUnknownInput reports whether a GraphQL error refuses a field of an input without naming it.
-func IsUnknownInput(message string) bool { return message == "unknown field" }
+// IsUnknownInput reports whether a GraphQL error refuses a field of an input in a variable.
+func IsUnknownInput(message string) bool {
+	namesVariable := strings.HasPrefix(message, "variable $") && strings.Contains(message, ": unknown field")
+	return namesVariable || message == "unknown field" // before 0.10.0
+}
 
 // ServerLacksRoute reports whether an error of a call between servers says that the other does not know the route.
 func ServerLacksRoute(message string) bool { return strings.HasPrefix(message, "404 ") }

@@ -3,6 +3,8 @@ package model
 import (
 	"context"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/text/keyname"
 )
 
 // Role is the role of an access key, which determines what it allows.
@@ -130,7 +132,7 @@ func (p Principal) Check(a Access) error {
 		return Errorf(Forbidden,
 			"%s is an access key, but machines join with a token: make one with muster token create", p.Name)
 	}
-	return Errorf(Forbidden, "the key %s has the role %s; this needs %s", p.Name, p.Role, a)
+	return Errorf(Forbidden, "%s has the role %s; this needs %s", keyname.Of(p.Name), p.Role, a)
 }
 
 type principalKey struct{}

@@ -36,8 +36,7 @@ func (h *Handler) present(ctx context.Context, err error) *gqlerror.Error {
 		return fill(shown,
 			&model.Error{Code: model.Invalid, Message: shorten(from.Message), Field: variableOf(from.Path)})
 	case isGQL && inArguments(ctx):
-		return fill(shown,
-			&model.Error{Code: model.Invalid, Message: shorten(from.Message), Field: argumentOf(ctx, from.Path)})
+		return fill(shown, invalidArgument(argumentOf(ctx, from.Path), shorten(from.Message)))
 	case errors.Is(err, context.DeadlineExceeded):
 		return fill(shown, model.Errorf(model.Unavailable,
 			"the operation was aborted after %s; a mutation may still have happened: retry it with the same requestId",
@@ -89,6 +88,14 @@ func inArguments(ctx context.Context) bool {
 	fc := graphql.GetFieldContext(ctx)
 	return fc != nil && fc.Args == nil && fc.Field.Field != nil && fc.Field.Definition != nil &&
 		len(fc.Field.Definition.Arguments) > 0
+}
+
+// invalidArgument returns the error for a value that a scalar refuses. Its message begins with the field, if known.
+func invalidArgument(field, message string) *model.Error {
+	if field == "" {
+		return model.Errorf(model.Invalid, "%s", message)
+	}
+	return model.InvalidField(field, "%s", message)
 }
 
 // variableOf returns the field in a path such as variable.input.type.

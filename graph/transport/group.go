@@ -197,9 +197,10 @@ func scopeOf(p model.Principal) string {
 	return string(p.Role) + string(p.NodeUID) + string(b)
 }
 
-// anyOf returns a principal that represents all callers with the same access rights.
+// anyOf returns a principal that represents all callers with the same access rights. It has no name, so a refusal
+// says "this key" to each of them.
 func anyOf(p model.Principal) model.Principal {
-	return model.Principal{Name: "shared", Role: p.Role, Scope: p.Scope, NodeUID: p.NodeUID, HasCopy: p.HasCopy}
+	return model.Principal{Role: p.Role, Scope: p.Scope, NodeUID: p.NodeUID, HasCopy: p.HasCopy}
 }
 
 type callerKey struct{}

@@ -81,8 +81,8 @@ func New(es graphql.ExecutableSchema, hub *watch.Hub, options Options) *Handler 
 	h.exec.SetQueryCache(h.documents)
 	h.exec.SetErrorPresenter(h.present)
 	h.exec.SetRecoverFunc(recovered)
-	h.exec.SetDisableSuggestion(true)
-	h.exec.SetDefaultRulesFn(validationRules)
+	h.exec.SetDisableSuggestion(true) // withSuggestions adds them where they cost little
+	h.exec.SetDefaultRulesFn(rulesWithoutSuggestions)
 	h.exec.Use(h.guard)
 	for _, middleware := range options.AroundOperations {
 		h.exec.AroundOperations(middleware)

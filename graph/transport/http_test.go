@@ -191,28 +191,6 @@ func TestErrors_InternalsStayInside(t *testing.T) {
 	}
 }
 
-func TestErrors_SuggestNothing(t *testing.T) {
-	for _, tc := range []struct {
-		query     string
-		variables map[string]any
-	}{
-		{`{ serverInf { version } }`, nil},
-		{`{ serverInfo { versio } }`, nil},
-		{`{ nodes(firs: 1) { totalCount } }`, nil},
-		{`{ nodes(filter: {rol: COMPUTE}) { totalCount } }`, nil},
-		{`{ nodes(filter: {role: COMPUT}) { totalCount } }`, nil},
-		{`query($f: NodeFilte) { nodes(filter: $f) { totalCount } }`, nil},
-		{`{ serverInfo }`, nil},
-		{`query($f: NodeFilter) { nodes(filter: $f) { totalCount } }`, map[string]any{"f": map[string]any{"rol": "COMPUTE"}}},
-		{`query($f: NodeFilter) { nodes(filter: $f) { totalCount } }`, map[string]any{"f": map[string]any{"role": "COMPUT"}}},
-	} {
-		got := newFixture(t, transport.Options{}).query(tc.query, tc.variables)
-		if strings.Contains(got, "mean") || strings.Contains(got, "{ ... }") || !strings.Contains(got, `"code":"INVALID"`) {
-			t.Errorf("%s: %s", tc.query, got)
-		}
-	}
-}
-
 func TestHTTP_SharesItsAnswersWithAllowedOriginsAlone(t *testing.T) {
 	f := newFixture(t, transport.Options{Origins: []string{"https://console.example"}})
 	for _, tc := range []struct {

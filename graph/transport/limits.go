@@ -2,15 +2,12 @@ package transport
 
 import (
 	"context"
-	"strings"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 	"github.com/vektah/gqlparser/v2/lexer"
 	"github.com/vektah/gqlparser/v2/parser"
-	"github.com/vektah/gqlparser/v2/validator/core"
-	"github.com/vektah/gqlparser/v2/validator/rules"
 )
 
 // guard enforces the limits of documents and operations: on the text before gqlgen parses it, and on the operation
@@ -151,20 +148,4 @@ func (m *measurer) fragment(name string) measure {
 		*size = m.selections(definition.SelectionSet)
 	}
 	return *size
-}
-
-// validationRules returns the standard rules without suggestions of names.
-func validationRules() *rules.Rules {
-	r := rules.NewDefaultRules()
-	for _, silent := range []core.Rule{
-		rules.FieldsOnCorrectTypeRuleWithoutSuggestions,
-		rules.KnownArgumentNamesRuleWithoutSuggestions,
-		rules.KnownTypeNamesRuleWithoutSuggestions,
-		rules.ScalarLeafsRuleWithoutSuggestions,
-		rules.ValuesOfCorrectTypeRuleWithoutSuggestions,
-	} {
-		r.RemoveRule(strings.TrimSuffix(silent.Name, "WithoutSuggestions"))
-		r.AddRule(silent.Name, silent.RuleFunc)
-	}
-	return r
 }

@@ -62,7 +62,7 @@ func (h *Handler) prepare(ctx context.Context, r rawRequest) (_ *graphql.Operati
 	}
 	operation, found := h.exec.CreateOperationContext(ctx, &params)
 	if found != nil {
-		return nil, nil, h.rejected(ctx, operation, found)
+		return nil, nil, h.rejected(ctx, operation, h.withSuggestions(operation, params.Variables, found))
 	}
 	if e := h.guard.checkPlan(operation); e != nil {
 		return nil, nil, h.rejected(ctx, operation, gqlerror.List{e})
@@ -163,7 +163,7 @@ func (h *Handler) readDocument(ctx context.Context, text []byte) (*graphql.Opera
 	params := graphql.RawParams{Query: head.Query, OperationName: head.OperationName}
 	operation, found := h.exec.CreateOperationContext(ctx, &params)
 	if operation.Operation == nil { // any other error is about the missing variables
-		return nil, h.rejected(ctx, operation, found)
+		return nil, h.rejected(ctx, operation, h.withSuggestions(operation, nil, found))
 	}
 	return operation, nil
 }

@@ -37,7 +37,8 @@ import (
 
 const agentLong = `Run the agent of this machine. The agent registers the machine as a node, runs the
 instances that the server assigns to it, and sends heartbeats. It needs root. Instances
-continue to run when the agent stops, and the next agent takes them over.
+continue to run when the agent stops, and the next agent takes them over. On a node
+without images, the agent builds the default image, minimal, if it finds a static busybox.
 
 A new machine joins with a token: run muster token create with an ADMIN key, then muster
 agent --join TOKEN@HOST on the new machine. The agent saves its credentials in
@@ -99,6 +100,7 @@ func AgentCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			buildFirstImage(c.Context(), flags.stateDir, log)
 			err = portInUse(flags.run(c.Context(), api, log), flags.address(), "--listen")
 			return endUnitIfRemoved(cli, flags.explain(err))
 		},
@@ -117,6 +119,18 @@ func AgentCommand(cli *kit.CLI) *cobra.Command {
 	})
 	kit.AddVariable(c.Flags().Lookup("advertise-addr"), "AGENT_ADVERTISE_ADDR")
 	return c
+}
+
+// buildFirstImage gives a node without images the default image. The agent also works without it, so a failure is only
+// logged.
+func buildFirstImage(ctx context.Context, stateDir string, log *slog.Logger) {
+	wasBuilt, err := image.BuildFirstImage(ctx, stateDir)
+	switch {
+	case err != nil:
+		log.Info("this node has no image yet, and the default image minimal cannot be built", "err", err)
+	case wasBuilt:
+		log.Info("built the default image", "image", model.DefaultImage)
+	}
 }
 
 // addressFlags declares the addresses on which the agent listens and with which it registers.

@@ -14,7 +14,10 @@ const summary = `muster is the control plane of a small cloud: nodes, instances 
 Usage:
   muster COMMAND
 
-Commands to launch, register and watch:
+Commands to run a cluster, and to launch, register and watch:
+  dev         Run a server and an agent on this machine, to try muster
+  server      Run the server, which stores the state and answers the API
+  agent       Run the agent, which makes this machine a node
   node        List and drain the machines of the cluster
   instance    Launch and manage containers on the nodes
   service     Register services, and check their health
@@ -26,13 +29,11 @@ Commands for apps:
   ps          List apps
   logs        Print the log of an app
   why         Explain why something is not healthy, and what to do
-  exec        Run a command in a running app
   project     History, rollback, variables and copies of a project
   backup      Back up and recover the whole cluster
   console     Print a link to the web console
 
-Start a cluster with muster init, or use an existing one with muster login.
-All commands and shared flags: muster help all. Details: muster help COMMAND.
+Begin with muster init or muster login. All other commands: muster help all.
 `
 
 // Shorten makes the help of the root command a summary, and adds the topic all with its whole help.

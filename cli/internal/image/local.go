@@ -48,7 +48,7 @@ func buildMinimalCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.UsesOnly("output"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			made, err := OpenStore(dir).BuildMinimal(c.Context(), busybox)
+			made, err := buildMinimal(c.Context(), dir, busybox)
 			if err != nil {
 				return err
 			}

@@ -127,7 +127,7 @@ func followInstallPage(t *testing.T, release, packages string) {
 	first.Run(t, "sh", "-exc", "test ! -e /usr/bin/muster; test -s /var/lib/muster-server/muster.db")
 	first.follow(t, "Install the package", 0)
 	first.follow(t, "Start a server", 0)
-	first.follow(t, "Start an agent", 0, "muster image build-minimal\n", "") // it is still there
+	first.follow(t, "Start an agent", 0)
 	first.awaitUse(t, second)
 
 	first.purge(t)

@@ -76,8 +76,8 @@ func CheckImage(v View, in *model.LaunchInstanceInput) error {
 		return nil
 	}
 	if in.Image == model.DefaultImage {
-		return model.InvalidField("image", "%s; use one of these, or run muster image build-minimal on a node",
-			noImage(v, in.Image))
+		return model.InvalidField("image", "%s; to build it, install a static busybox on a node (on Debian: apt-get "+
+			"install busybox-static), and run muster image build-minimal there as root", noImage(v, in.Image))
 	}
 	return model.InvalidField("image", "%s; use one of these, or import it", noImage(v, in.Image))
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 
+	"github.com/muster-cloud/muster/internal/text/keyname"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -25,8 +26,8 @@ func RequireAllNodes(ctx context.Context) error {
 	}
 	p := model.PrincipalOf(ctx)
 	return model.Errorf(model.Forbidden,
-		"the key %s (%s) is limited to a part of the cluster, but this operation affects all of it: "+
-			"use a key without a scope", p.Key, p.Name)
+		"%s is limited to a part of the cluster, but this operation affects all of it: use a key without a scope",
+		keyname.WithID(string(p.Key), p.Name))
 }
 
 // CallingNode returns the node of a calling agent. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it must
@@ -58,8 +59,8 @@ func RequireOwnNode(ctx context.Context, id model.NodeID, uid model.NodeUID) err
 	}
 	if p.NodeUID != "" && uid != "" && p.NodeUID != uid || id != "" && !p.Scope.HasNode(id) {
 		return model.Errorf(model.Forbidden,
-			"the key %s (%s) belongs to another node: to give this machine its own key, run muster token create, "+
-				"and then muster agent --join TOKEN@HOST on this machine", p.Key, p.Name)
+			"%s belongs to another node: to give this machine its own key, run muster token create, "+
+				"and then muster agent --join TOKEN@HOST on this machine", keyname.WithID(string(p.Key), p.Name))
 	}
 	return nil
 }

@@ -144,9 +144,12 @@ func hasSameEndpoint(a, b *model.Service) bool { return a.Address() == b.Address
 // admit checks the new settings of a service. before is empty for a new one.
 func (c externalChange) admit(principal model.Principal, v View, before, next *model.Service) error {
 	if duplicate := findDuplicate(v, next); duplicate != nil {
-		return model.Errorf(model.AlreadyExists,
-			"%s is already registered at %s: change it with muster service update %s",
-			duplicate.Name, naming.Endpoint(duplicate.Address(), duplicate.Port), duplicate.ID)
+		advice := "run muster service update"
+		if before.ID == "" {
+			advice = "register with replace, or " + advice
+		}
+		return model.Errorf(model.AlreadyExists, "%s is already registered at %s: to change it, %s %s",
+			duplicate.Name, naming.Endpoint(duplicate.Address(), duplicate.Port), advice, duplicate.ID)
 	}
 	if principal.Role != model.Admin && redirectsSecret(before, next) {
 		return model.Errorf(model.Forbidden,

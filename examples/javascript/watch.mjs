@@ -18,9 +18,8 @@ const { values: options } = parseArgs({
 });
 
 const query = `subscription Health($since: Cursor) {
-  healthChanges(all: true, since: $since) {
-    type cursor revision kind objectId name severity previousStatus status reason left
-    problem { id code subject severity notice since endedAt summary remedies { text command } }
+  healthChanges(since: $since) {
+    type cursor revision kind objectId name severity previousStatus status reason left derived
   }
 }`;
 

@@ -49,8 +49,7 @@ func newCloud(t *testing.T) *cloud {
 	t.Cleanup(c.close)
 	command(t, "ip", "-n", c.netns, "link", "set", "lo", "up")
 	c.startServer()
-	c.muster("image", "build-minimal", "--state-dir", filepath.Join(c.dir, "agent"))
-	c.startAgent()
+	c.startAgent() // which builds the image minimal
 	return c
 }
 
@@ -317,12 +316,21 @@ func TestCloud(t *testing.T) {
 		c.t = t
 	}
 	run("every type runs", c.everyTypeRuns)
+	run("build-minimal accepts the agent's image once", c.buildMinimalAfterAgent)
 	run("the CPU quota binds", c.cpuBinds)
 	run("the memory limit binds", c.memoryBinds)
 	run("a payload that ends leaves status and output", c.payloadEnds)
 	run("instances reach each other and the node", c.reach)
 	run("the agent is killed and the instances run on", c.agentKilled)
 	run("launches and terminations leave nothing", c.leaveNothing)
+}
+
+func (c *cloud) buildMinimalAfterAgent(t *testing.T) {
+	build := []string{"image", "build-minimal", "--state-dir", filepath.Join(c.dir, "agent")}
+	says(t, c.muster(build...), "minimal")
+	if _, err := c.try(build...); err == nil || !strings.Contains(err.Error(), "already exists") {
+		t.Errorf("the second build has ended with %v, want that the image already exists", err)
+	}
 }
 
 func (c *cloud) everyTypeRuns(t *testing.T) {

@@ -51,7 +51,7 @@ func TestExternal_ProgramsRegisterThemselves(t *testing.T) {
 
 func TestExternal_ReplaceOnAnOlderServer(t *testing.T) {
 	s, data := &bareServer{t: t}, t.TempDir()
-	s.background(exec.Command(releasedProgram(t, "3d51939"), "server", "--data-dir", data, "--acme-directory", "none"))
+	s.background(exec.Command(releasedProgram(t, eighthRelease), "server", "--data-dir", data, "--acme-directory", "none"))
 	until(t, "the server is ready", func() bool { status, _ := fetchOnce(bareURL + "/readyz"); return status == http.StatusOK })
 	t.Setenv("MUSTER_SERVER", bareURL)
 	t.Setenv("MUSTER_KEY", firstKey(t, data))

@@ -24,7 +24,7 @@ func TestExternal_APublishedRedirectOutlastsTheUpgrade(t *testing.T) {
 	})
 	serveAt(t, "127.1.0.1:80", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
 
-	released := releasedProgram(t, "3d51939")
+	released := releasedProgram(t, eighthRelease)
 	stop := serve(released)
 	t.Setenv("MUSTER_SERVER", bareURL)
 	t.Setenv("MUSTER_KEY", firstKey(t, data))

@@ -123,7 +123,7 @@ func (c *checkout) runBlocks(page string) {
 			c.post(body)
 		case language == "json":
 			for event := range strings.Lines(body) {
-				c.events.Await(strings.Split(strings.TrimSpace(event), "…")...)
+				c.expectEvent(strings.TrimSpace(event))
 			}
 		case language == "yaml":
 			name := regexp.MustCompile("Write `(.*?)`").FindStringSubmatch(page)[1]
@@ -131,6 +131,18 @@ func (c *checkout) runBlocks(page string) {
 		case language == "ini": // see runUnit
 		default:
 			c.t.Fatalf("the test cannot run this block:\n%s", body)
+		}
+	}
+}
+
+var nameInEvent = regexp.MustCompile(`"name":"[^"]*"`)
+
+// expectEvent requires that the next event about the same object is the one that a page shows. "…" stands for any text.
+func (c *checkout) expectEvent(shown string) {
+	got := c.events.Await(nameInEvent.FindString(shown)).Data
+	for part := range strings.SplitSeq(shown, "…") {
+		if !strings.Contains(got, part) {
+			c.t.Fatalf("the next event is %s, but the page shows %s", got, shown)
 		}
 	}
 }

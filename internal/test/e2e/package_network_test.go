@@ -9,6 +9,6 @@ func downloadingTests() []string {
 		"TestUpgrade", "TestUpgrade_FromFirstRelease", "TestUpgrade_FromSecondRelease", "TestUpgrade_ThreeServers",
 		"TestUpgrade_AgentsFirst", "TestUpgrade_FromThirdRelease", "TestUpgrade_FromFourthRelease",
 		"TestUpgrade_FromFifthRelease", "TestUpgrade_FromSixthRelease", "TestUpgrade_FromSeventhRelease",
-		"TestNesting_Docker",
+		"TestUpgrade_FromEighthRelease", "TestNesting_Docker",
 	}
 }

@@ -285,7 +285,7 @@ type event struct {
 	Type, Cursor, Kind, Reason, Actor, PreviousStatus, Status string
 	Revision                                                  int64
 	At                                                        time.Time
-	Left                                                      bool
+	Left, Derived                                             bool
 	Node                                                      *struct {
 		ID, UID, Status string
 		Schedulable     bool
@@ -327,13 +327,15 @@ func (s *stream) event(t *testing.T, payload json.RawMessage) {
 			p.from = e.Revision
 		}
 	case "CHANGE":
-		_, line, _ := e.about()
-		p.changes = append(p.changes, receivedChange{e.Revision, line})
+		if _, line, _ := e.about(); !e.Derived { // a derived event is no row of the log, and may repeat
+			p.changes = append(p.changes, receivedChange{e.Revision, line})
+		}
 	case "PROGRESS":
 	default:
 		t.Errorf("%s: an event of the type %q", s.watched, e.Type)
 	}
-	if p.from < 0 || e.Revision < s.at || e.Type == "CHANGE" && e.Revision == s.at || e.Cursor == "" {
+	isRepeated := e.Type == "CHANGE" && !e.Derived && e.Revision == s.at
+	if p.from < 0 || e.Revision < s.at || isRepeated || e.Cursor == "" {
 		t.Errorf("%s: after revision %d came %s", s.watched, s.at, payload)
 	}
 	s.cursor, s.at, p.upTo = e.Cursor, e.Revision, e.Revision

@@ -34,6 +34,9 @@ const sixthRelease = "7cbf217"
 // seventhRelease has no external services.
 const seventhRelease = "0892b60"
 
+// eighthRelease has neither checks by DNS or ping, nor a memory of expired leases.
+const eighthRelease = "3d51939"
+
 // lastRelease stands for the commit of the baseline of internal/test/compat.
 const lastRelease = ""
 
@@ -59,6 +62,13 @@ type upgrade struct {
 func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease, "server first") }
 
 func TestUpgrade_AgentsFirst(t *testing.T) { upgradeWithProject(t, lastRelease, "agents first") }
+
+// TestUpgrade_FromEighthRelease skips the later releases, in both orders.
+func TestUpgrade_FromEighthRelease(t *testing.T) {
+	for _, order := range []string{"agents first", "server first"} {
+		t.Run(order, func(t *testing.T) { upgradeWithProject(t, eighthRelease, order) })
+	}
+}
 
 // TestUpgrade_FromSeventhRelease skips the later releases, in both orders.
 func TestUpgrade_FromSeventhRelease(t *testing.T) {

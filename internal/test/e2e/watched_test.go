@@ -52,7 +52,7 @@ func (w watched) document() string {
 	case "instanceChanges":
 		object, input = "instance { id status generation revision }", "InstanceFilter"
 	case "healthChanges":
-		object += " instance { id status generation revision } condition { name status }"
+		object += " instance { id status generation revision } condition { name status } derived"
 		input = "HealthFilter"
 	}
 	return fmt.Sprintf(`subscription Watch($since: Cursor, $initial: Boolean, $filter: %s) { %s(since: $since, initial: $initial, filter: $filter) { type cursor revision at kind reason actor previousStatus status left %s } }`,

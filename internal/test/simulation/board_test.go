@@ -14,8 +14,8 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// board is a status board that keeps the last severity of each node, instance and service from healthChanges(all: true).
-// It has a random filter, and loses its connection at random events.
+// board is a status board that keeps the last severity of each node, instance and service from healthChanges.
+// It has a random filter, with or without all, and loses its connection at random events.
 type board struct {
 	c      *cluster
 	random *random
@@ -36,7 +36,7 @@ func (c *cluster) startBoards(count int) {
 }
 
 func (b *board) chooseFilter(l *serverRun) {
-	b.filter, b.cursor = model.HealthFilter{All: true}, nil
+	b.filter, b.cursor = model.HealthFilter{All: b.random.chance(0.5)}, nil
 	kinds := []model.ChangeKind{model.KindNode, model.KindInstance, model.KindService}
 	b.filter.Kinds = some(b.random, kinds, b.random.below(len(kinds)))
 	nodes, instances := slices.Collect(l.View().LiveNodes()), slices.Collect(l.View().Instances())

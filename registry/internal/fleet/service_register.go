@@ -95,7 +95,7 @@ func setRegistrant(ctx context.Context, v View, service *model.Service, instance
 func nameTakenError(other *model.Service) error {
 	advice := "remove that service"
 	if other.Announced {
-		advice = "change that service: register with replace, or run muster service update " + string(other.ID)
+		advice = "register with replace to change that service"
 	}
 	return model.Errorf(model.AlreadyExists,
 		"instance %s already has a service named %s, %s: choose another name, or %s",

@@ -26,3 +26,31 @@ func TestServer_Outages(t *testing.T) {
 		r.compare(t, o.dir, "outages", outages)
 	})
 }
+
+// TestServer_ExternalChecks finds the checks that only external services have, and a job that is not due yet.
+func TestServer_ExternalChecks(t *testing.T) {
+	since(t, withChecks, func(t *testing.T, r release) {
+		o := openServer(t, r)
+		const fields = "checks { name kind interval port path query record body statuses json minBytes method requestBody certDays }"
+		services := map[string]any{}
+		for _, name := range []string{"resolver", "router", "api", "weekly"} {
+			services[name] = o.named("services", name, fields)
+		}
+		r.compare(t, o.dir, "checks", services)
+		if health := field(o.named("services", "weekly", "health"), "health"); health != "HEALTHY" {
+			t.Errorf("health of weekly = %v, want HEALTHY", health)
+		}
+	})
+}
+
+// TestServer_ExpiredLease finds that the name of an expired lease is still down.
+func TestServer_ExpiredLease(t *testing.T) {
+	since(t, withChecks, func(t *testing.T, r release) {
+		o := openServer(t, r)
+		outages := field(o.named("serviceGroups", "consumer", "uptime { outages { beganAt endedAt reason } }"), "uptime", "outages")
+		if field(outages, 0, "beganAt") == nil || field(outages, 0, "endedAt") != nil {
+			t.Errorf("the outages of consumer are %v, want one that lasts", outages)
+		}
+		r.compare(t, o.dir, "lease", outages)
+	})
+}

@@ -111,6 +111,7 @@ graphql() { # prints the answer to an operation
 # A scenario that builds on an earlier one replaces these.
 extend_single_server() { :; }
 extend_instances() { :; }
+extend_external() { :; }
 extend_projects() { :; }
 extend_updates() { :; }
 extend_without_agent() { :; }

@@ -45,15 +45,18 @@ const (
 	withRoot     release = "7cbf217"
 	withClone    release = "0892b60"
 	withExternal release = "3d51939"
+	withChecks   release = "3186de8"
 )
 
 // releases returns all data sets, oldest first.
 func releases() []release {
-	return []release{first, withApps, withProjects, withUndo, withDisk, withRoot, withClone, withExternal}
+	return []release{first, withApps, withProjects, withUndo, withDisk, withRoot, withClone, withExternal, withChecks}
 }
 
 // isSmall reports whether a data set leaves apps and projects to the earlier ones.
-func (r release) isSmall() bool { return r == withRoot || r == withClone || r == withExternal }
+func (r release) isSmall() bool {
+	return slices.Contains([]release{withRoot, withClone, withExternal, withChecks}, r)
+}
 
 // since runs a test for the data of a release and of each later one that builds on it.
 func since(t *testing.T, oldest release, test func(*testing.T, release)) {

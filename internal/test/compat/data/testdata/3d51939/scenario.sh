@@ -31,6 +31,7 @@ extend_instances() {
 	muster service check recovered alive ok
 	wait_for "the outage ends" has_outage recovered true
 	wait_for "recovered is published again" is_published recovered
+	extend_external
 }
 
 . "$set/../7cbf217/scenario.sh"

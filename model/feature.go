@@ -34,6 +34,8 @@ const (
 	FeatureNames = "names"
 	// FeatureFeedNames means that instances on the node resolve the names of external services below feed.internal.
 	FeatureFeedNames = "feed-names"
+	// FeatureFeedNamesOfApps means that those instances also resolve a name that only the replicas of an app have.
+	FeatureFeedNamesOfApps = "feed-names-of-apps"
 	// FeatureFilter is advertised by agents that protect the instances of closed projects.
 	FeatureFilter = "filter"
 	// FeatureFirstBoot is advertised by agents that apply Assignment.FirstBoot.

@@ -13,6 +13,8 @@ type FirstBoot struct {
 	SSHKeys []string `json:"sshKeys,omitempty"`
 	// UserDataID is the id under which the node fetches the user data, like a secret; empty: there is none.
 	UserDataID string `json:"userDataId,omitempty"`
+	// UserDataKeys is a digest of the public ssh keys in the user data; empty: it has none. It is not part of the API.
+	UserDataKeys string `json:"userDataKeys,omitempty"`
 	// CopiedVolumes names the volumes that come from another instance, and whose ssh keys SSHKeys replace. It is set
 	// only in assignments, and nil in those of a server before 0.8.0.
 	CopiedVolumes []string `json:"copiedVolumes,omitzero"`

@@ -7,6 +7,9 @@ import (
 // FeatureVolumeKeys is advertised by agents that apply FirstBoot.CopiedVolumes and FirstBoot.NewVolumes.
 const FeatureVolumeKeys = "volume-keys"
 
+// FeatureKeysAside is advertised by agents that apply FirstBoot.CopiedVolumes also to an instance without ssh keys.
+const FeatureKeysAside = "keys-aside"
+
 // The codes of warnings about the volumes of persistent instances.
 const (
 	// WarnVolumeMoments: the volumes of an instance have data from different times.
@@ -44,6 +47,11 @@ type VolumeOrigin struct {
 	KeysDigest string `json:"keysDigest,omitempty"`
 	// Takeover is the last change of its owner. Like KeysDigest, it outlasts restores and imports.
 	Takeover VolumeTakeover `json:"takeover,omitzero"`
+	// InheritedFrom is set in a root. It is the instance that ran on the root before, if the present one was launched
+	// without ssh keys and has therefore kept the keys of that instance.
+	InheritedFrom MachineIdentity `json:"inheritedFrom,omitzero"`
+	// HasKeysOfFormerOwner reports that the backup was made after a takeover, but before the ssh keys were set aside.
+	HasKeysOfFormerOwner bool `json:"hasKeysOfFormerOwner,omitempty"`
 }
 
 // VolumeTakeover records that a persistent instance has become the owner of another's volume. It is not part of the API.

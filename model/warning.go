@@ -80,7 +80,7 @@ func WarningCodes() []string {
 	return []string{
 		WarnFeedPrivate, WarnFileUnmounted, WarnNoAddress, WarnPathOpened, WarnPortPublic, WarnPortTarget, WarnTagMoved,
 		WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotBackedUp, WarnVolumeNotMigrated,
-		WarnVolumeShared, WarnCopyEnded, WarnPathPublic, WarnFeedNameShared,
+		WarnVolumeShared, WarnCopyEnded, WarnPathPublic, WarnFeedNameShared, WarnSecretChangesBack,
 	}
 }
 

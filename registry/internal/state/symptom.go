@@ -27,6 +27,10 @@ type Symptom struct {
 	Occurrence int
 	// FailsMostRequests marks an outage in which most requests get the app's server errors, even if it is only a WARNING.
 	FailsMostRequests bool
+	// IsDowntime marks a fault that keeps most visitors from App, so that it counts in the uptime whatever its severity.
+	IsDowntime bool
+	// DownSince is when that began; zero if it is unknown.
+	DownSince time.Time
 	// Notice marks a missing precaution. It sends no alert, and changes no status or exit code.
 	Notice   bool
 	Summary  string // one sentence that names the subject, without ages or counters

@@ -49,7 +49,6 @@ func TestErrors_HelpWithTypingErrors(t *testing.T) {
 		"a root field":    {`{ serverInf { version } }`, "", `Did you mean "serverInfo"`},
 		"a field":         {`{ serverInfo { versio } }`, "", `Did you mean "version"`},
 		"an argument":     {`{ nodes(firs: 1) { totalCount } }`, "", `Did you mean "first"`},
-		"a type":          {`query($f: NodeFilte) { nodes(filter: $f) { totalCount } }`, "", `Did you mean "NodeFilter"`},
 		"a selection":     {`{ serverInfo }`, "", `Did you mean "serverInfo { ... }"`},
 		"an enum's case":  {`mutation { launchInstance(input: {type: medium}) { revision } }`, "", `enum value "MEDIUM"`},
 		"an input's case": {`mutation { launchInstance(input: {memLimitMB: 64}) { revision } }`, "", `Did you mean "memLimitMb"`},

@@ -43,7 +43,8 @@ type fixture struct {
 	handler  *transport.Handler
 	server   *httptest.Server
 	log      *memory
-	resolved atomic.Int64 // subscriptions
+	resolved atomic.Int64  // subscriptions
+	deriver  watch.Deriver // of nodeChanges; nil: none
 	producers
 	release chan struct{}
 }
@@ -227,6 +228,7 @@ func (s subscriptions) NodeChanges(ctx context.Context, _ *model.Cursor, _ *bool
 			}
 		},
 	}
+	spec.Deriver = s.f.deriver
 	return s.f.hub.Serve(ctx, spec, watch.Request{})
 }
 

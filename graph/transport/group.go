@@ -33,6 +33,7 @@ type payloadKey struct {
 	at     model.Position // includes the tag, because another history can have the same revisions
 	second int64
 	object string
+	serial int64 // tells apart the derived events of one change
 }
 
 // payloadOverhead is the estimated memory of a cached payload in addition to its bytes.
@@ -140,7 +141,7 @@ func (g *groups) enter(ctx context.Context, operation *graphql.OperationContext)
 		operation: operation.OperationName,
 		scope:     scopeOf(model.PrincipalOf(ctx)),
 	}
-	if shared, ok := g.h.documents.get(operation.RawQuery); ok {
+	if shared, ok := g.h.documents.cache.Get(operation.RawQuery); ok {
 		key.document = shared // two clients may have parsed the same text concurrently
 	}
 	if len(operation.Variables) > 0 {
@@ -292,7 +293,7 @@ func (g *group) setCancel(cancel context.CancelFunc) {
 }
 
 func (g *group) keyOf(item watch.Item, now time.Time) payloadKey {
-	key := payloadKey{group: g.id, kind: item.Type, at: item.Position}
+	key := payloadKey{group: g.id, kind: item.Type, at: item.Position, serial: item.Serial}
 	if item.Type != model.EventChange {
 		key.second = now.Unix()
 	}
@@ -302,11 +303,15 @@ func (g *group) keyOf(item watch.Item, now time.Time) payloadKey {
 	return key
 }
 
+// isShareable reports whether a payloadKey can identify an event. It cannot for a change that the server has failed to
+// store, because that change has the position of the one before it.
+func isShareable(item watch.Item) bool { return item.Source != watch.FromMemory || item.Serial != 0 }
+
 // payload returns the encoded event, or errNoMemory. The first member that needs it executes the subscription, the others
 // use the cache.
 func (g *group) payload(item watch.Item, now time.Time) (answer, error) {
-	if item.Source != watch.FromMemory {
-		if b, ok := g.h.payloads.get(g.keyOf(item, now)); ok && len(b) <= trivialAnswer {
+	if isShareable(item) {
+		if b, ok := g.h.payloads.Get(g.keyOf(item, now)); ok && len(b) <= trivialAnswer {
 			g.h.count.fromCache.Add(1)
 			return answer{text: b}, nil
 		}
@@ -326,11 +331,11 @@ func (g *group) awaitPayload(ctx context.Context, item watch.Item, now time.Time
 func (g *group) buildPayload(d *draft, item watch.Item, now time.Time) (answer, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if item.Source == watch.FromMemory { // it has no position of its own
+	if !isShareable(item) {
 		return g.execute(d, item.Event(now))
 	}
 	key := g.keyOf(item, now)
-	if b, ok := g.h.payloads.get(key); ok {
+	if b, ok := g.h.payloads.Get(key); ok {
 		cached, err := d.adopt(b) // a slow client keeps it for longer than the cache
 		if err == nil {
 			g.h.count.fromCache.Add(1)
@@ -347,7 +352,7 @@ func (g *group) buildPayload(d *draft, item watch.Item, now time.Time) (answer, 
 	case watch.FromLog:
 		g.h.count.fromLog.Add(1)
 	}
-	g.h.payloads.put(key, built.text, cap(built.text)+payloadOverhead)
+	g.h.payloads.Put(key, built.text, cap(built.text)+payloadOverhead)
 	return built, nil
 }
 

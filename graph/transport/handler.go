@@ -16,6 +16,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/internal/sys/lru"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
@@ -28,11 +29,12 @@ type Handler struct {
 	schema    *ast.Schema
 	hub       *watch.Hub
 	documents documents
-	payloads  *cache[payloadKey, []byte]
-	parts     *cache[partKey, *encodedPart]
-	shortcuts *cache[string, *Shortcut]
+	payloads  *lru.Cache[payloadKey, []byte]
+	parts     *lru.Cache[partKey, *encodedPart]
+	shortcuts *lru.Cache[string, *Shortcut]
 	scratches sync.Pool // of *scratch
 	buffers   sync.Pool // of *bytes.Buffer, for bodies
+	frames    sync.Pool // of *bytes.Buffer, for steadyConn
 	groups    *groups
 	guard     *guard
 	crossSite *http.CrossOriginProtection
@@ -59,12 +61,13 @@ func New(es graphql.ExecutableSchema, hub *watch.Hub, options Options) *Handler 
 		exec:       executor.New(es),
 		schema:     es.Schema(),
 		hub:        hub,
-		documents:  documents{newCache[string, *ast.QueryDocument](options.DocumentCache)},
-		payloads:   newCache[payloadKey, []byte](options.PayloadCache),
-		parts:      newCache[partKey, *encodedPart](partCache),
-		shortcuts:  newCache[string, *Shortcut](maxShortcuts),
+		documents:  documents{lru.New[string, *ast.QueryDocument](options.DocumentCache)},
+		payloads:   lru.New[payloadKey, []byte](options.PayloadCache),
+		parts:      lru.New[partKey, *encodedPart](partCache),
+		shortcuts:  lru.New[string, *Shortcut](maxShortcuts),
 		scratches:  sync.Pool{New: func() any { return new(scratch) }},
 		buffers:    sync.Pool{New: func() any { return new(bytes.Buffer) }},
+		frames:     sync.Pool{New: func() any { return bytes.NewBuffer(make([]byte, 0, chunk)) }},
 		crossSite:  http.NewCrossOriginProtection(),
 		originKey:  []byte(rand.Text()),
 		budget:     newBudget(options.Limits.AgentBodies, options.Memory),

@@ -6,6 +6,8 @@ import (
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/gqlerror"
+
+	"github.com/muster-cloud/muster/internal/sys/lru"
 	"github.com/vektah/gqlparser/v2/lexer"
 	"github.com/vektah/gqlparser/v2/parser"
 )
@@ -15,14 +17,14 @@ import (
 type guard struct {
 	handler *Handler
 	limits  Limits
-	plans   *cache[*ast.OperationDefinition, *plan]
+	plans   *lru.Cache[*ast.OperationDefinition, *plan]
 }
 
 // maxPlans is the number of cached plans.
 const maxPlans = 1024
 
 func newGuard(h *Handler) *guard {
-	return &guard{handler: h, limits: h.options.Limits, plans: newCache[*ast.OperationDefinition, *plan](maxPlans)}
+	return &guard{handler: h, limits: h.options.Limits, plans: lru.New[*ast.OperationDefinition, *plan](maxPlans)}
 }
 
 // ExtensionName implements gqlgen's HandlerExtension.
@@ -33,7 +35,7 @@ func (*guard) Validate(graphql.ExecutableSchema) error { return nil }
 
 // MutateOperationParameters refuses a document that exceeds a limit. Cached documents have passed this check before.
 func (g *guard) MutateOperationParameters(_ context.Context, p *graphql.RawParams) *gqlerror.Error {
-	if _, ok := g.handler.documents.get(p.Query); ok {
+	if _, ok := g.handler.documents.cache.Get(p.Query); ok {
 		return nil
 	}
 	source := &ast.Source{Input: p.Query}

@@ -69,7 +69,7 @@ func (s *partSender) handOver(ctx context.Context, body answer) {
 func (s *partSender) encodeOnce(ctx context.Context, part *model.DirectoryPart, resolve func() error) (answer, error) {
 	key := partKey{s.operation.RawQuery, s.operation.OperationName, string(part.Data), part.More}
 	const copies = 3 // the key, and base64 in the event
-	shared := s.h.parts.put(key, &encodedPart{}, len(key.query)+copies*len(key.data)+payloadOverhead)
+	shared := s.h.parts.Put(key, &encodedPart{}, len(key.query)+copies*len(key.data)+payloadOverhead)
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.body != nil {

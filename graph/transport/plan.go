@@ -55,7 +55,7 @@ func (g *guard) tooCostly(cost int) *gqlerror.Error {
 }
 
 func (g *guard) planOf(operation *graphql.OperationContext) *plan {
-	if known, ok := g.plans.get(operation.Operation); ok {
+	if known, ok := g.plans.Get(operation.Operation); ok {
 		return known
 	}
 	cost := costOf(operation.Operation, operation.Variables)
@@ -66,7 +66,7 @@ func (g *guard) planOf(operation *graphql.OperationContext) *plan {
 		p.produced = p.root != nil && !takesCursor(p.root)
 	}
 	if len(operation.RawQuery) <= maxCachedText { // the key keeps the whole text in memory
-		g.plans.put(operation.Operation, p, 1)
+		g.plans.Put(operation.Operation, p, 1)
 	}
 	return p
 }

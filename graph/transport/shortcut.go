@@ -74,11 +74,11 @@ func (h *Handler) learn(key string, operation *graphql.OperationContext) {
 	if key == "" || !h.guard.planOf(operation).fixed {
 		return
 	}
-	if _, known := h.shortcuts.get(key); known {
+	if _, known := h.shortcuts.Get(key); known {
 		return
 	}
 	if s := h.options.Shortcuts(operation); s != nil {
-		h.shortcuts.put(key, s, 1)
+		h.shortcuts.Put(key, s, 1)
 	}
 }
 
@@ -150,7 +150,7 @@ func (x *exchange) shortcut(p model.Principal, body []byte) (a attempt, answered
 		return a, false
 	}
 	a.key = request.key()
-	shortcut, ok := x.h.shortcuts.get(a.key)
+	shortcut, ok := x.h.shortcuts.Get(a.key)
 	if !ok {
 		return a, false
 	}
@@ -176,7 +176,7 @@ func (c *conn) shortcut(ctx context.Context, text []byte) (a attempt, handled bo
 		return a, false
 	}
 	a.key = request.key()
-	shortcut, ok := c.h.shortcuts.get(a.key)
+	shortcut, ok := c.h.shortcuts.Get(a.key)
 	if !ok || !isPlainID(id) || !c.hasRoomFor(id) || c.h.ready() != nil {
 		return a, false
 	}

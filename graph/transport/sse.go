@@ -128,7 +128,7 @@ func (s *eventStream) followLog(ctx context.Context, m *member) error {
 		default:
 			select {
 			case <-s.wake:
-			case <-time.After(m.follower.Due().Sub(now)):
+			case <-time.After(s.h.untilProgress(m.follower, now)):
 			case <-ctx.Done():
 			}
 		}
@@ -168,9 +168,9 @@ func (s *eventStream) writeEvent(response answer, id string) {
 
 // sendPings keeps proxies from closing a quiet stream, and lets the kernel notice a client that has vanished.
 func (s *eventStream) sendPings(ctx context.Context) {
-	for ticks := time.Tick(s.h.options.Ping); ; {
+	for {
 		select {
-		case <-ticks:
+		case <-time.After(s.h.untilPing(time.Now())):
 			s.out.write([]byte(":\n\n"))
 		case <-ctx.Done():
 			return

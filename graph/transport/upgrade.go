@@ -61,7 +61,7 @@ func (h *Handler) upgrade(w http.ResponseWriter, r *http.Request) {
 		refuseUpgrade(w, r, http.StatusServiceUnavailable, refusal)
 		return
 	}
-	hijacker := &steadyHijacker{ResponseWriter: w, stall: h.options.WriteStall}
+	hijacker := &steadyHijacker{ResponseWriter: w, stall: h.options.WriteStall, buffers: &h.frames}
 	header := http.Header{} // Upgrade ignores w.Header()
 	takeover.SetReplaced(header, takeover.Replaced(w.Header()))
 	socket, err := h.upgrader.Upgrade(hijacker, r, header)

@@ -17,9 +17,48 @@ type Deriver interface {
 
 // Consequence is an event that is derived from a change.
 type Consequence struct {
-	Change   *model.Change // generated for one follower
+	Change   *model.Change // generated for the followers of one scan
 	Severity model.Severity
 	Left     bool
+}
+
+// derivation holds the consequences of one change.
+type derivation struct {
+	events []Consequence
+	serial int64 // the Item.Serial of events[0]; the others follow
+}
+
+// derivationKey identifies the consequences of one change for one scan.
+type derivationKey struct {
+	scan  int64
+	cause model.Position
+}
+
+// maxSharedConsequences limits the derived events that the hub keeps for all scans together, and so their memory.
+const maxSharedConsequences = 32_768
+
+// sharedDerivation returns the consequences of a change, and computes them only for the first follower that asks. A
+// later follower therefore gets objects as they were at that time. That is safe, because every later change follows
+// with its own consequences.
+func (s *Scan) sharedDerivation(cause *model.Change) derivation {
+	key := derivationKey{scan: s.id, cause: model.Position{Revision: cause.Revision, Tag: cause.Batch}}
+	s.deriving.Lock()
+	defer s.deriving.Unlock()
+	if known, ok := s.hub.derivations.Get(key); ok {
+		return known
+	}
+	derived := s.derive(cause, cause.Revision)
+	return s.hub.derivations.Put(key, derived, 1+len(derived.events))
+}
+
+// derive computes the consequences of a change, which is nil if it is unknown, and gives them a revision.
+func (s *Scan) derive(cause *model.Change, revision int64) derivation {
+	events := s.spec.Deriver.Consequences(cause)
+	for _, event := range events {
+		event.Change.Revision = revision
+	}
+	count := int64(len(events))
+	return derivation{events: events, serial: s.hub.lastSerial.Add(count) - count + 1}
 }
 
 // evaluate returns what a change means to followers; false: nothing.
@@ -41,21 +80,20 @@ func (f *Follower) deriveAgain(ctx context.Context) error {
 	case err != nil && model.CodeOf(err) != model.Compacted:
 		return err
 	case len(changes) == 0: // the log begins after it, or the hub has not published it yet
-		f.derived = deriver.Consequences(nil)
+		f.derived = f.scan.derive(nil, f.pos.Revision)
 	case deriver.HasConsequences(changes[0]):
-		f.derived = deriver.Consequences(changes[0])
+		f.derived = f.scan.sharedDerivation(changes[0])
 	}
 	return nil
 }
 
 // takeDerived returns the first of the queued consequences.
 func (f *Follower) takeDerived(epoch string) Item {
-	next := f.derived[0]
-	f.derived = f.derived[1:]
-	if len(f.derived) == 0 {
-		f.derived = nil
+	next, serial := f.derived.events[0], f.derived.serial
+	f.derived = derivation{events: f.derived.events[1:], serial: serial + 1}
+	if len(f.derived.events) == 0 {
+		f.derived = derivation{} // an idle follower must not keep the events alive
 	}
-	next.Change.Revision = f.pos.Revision
 	return Item{
 		Type:     model.EventChange,
 		Change:   next.Change,
@@ -63,6 +101,7 @@ func (f *Follower) takeDerived(epoch string) Item {
 		Position: f.pos,
 		Source:   FromMemory,
 		Epoch:    epoch,
+		Serial:   serial,
 		severity: next.Severity,
 	}
 }

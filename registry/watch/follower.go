@@ -20,6 +20,9 @@ type Item struct {
 	Position model.Position // position after the item; for PRESENT, the position of the snapshot
 	Source   Source         // only for CHANGE
 	Epoch    string
+	// Serial identifies a derived event. Followers of one scan that get the same event get the same number, so that they
+	// can share its encoding. It is 0 for all other items.
+	Serial int64
 
 	severity model.Severity // only of a Consequence
 }
@@ -61,7 +64,7 @@ type Follower struct {
 
 	unstored int             // the number of the next such change to examine
 	early    []*model.Change // those that it has delivered, until the log has them
-	derived  []Consequence   // those of the change at pos that it has yet to deliver
+	derived  derivation      // the consequences of the change at pos that it has yet to deliver
 }
 
 // Follow begins a subscription on a shared scan: after the cursor r.Since, with the present state, or now. COMPACTED:
@@ -118,7 +121,7 @@ func (f *Follower) Next(now time.Time) (Item, error) {
 
 // step moves on by at most one match. isSkipped: that is not to be delivered, but more may be due.
 func (f *Follower) step(at state, now time.Time) (_ Item, isSkipped bool, _ error) {
-	if len(f.derived) > 0 {
+	if len(f.derived.events) > 0 {
 		f.last = now
 		return f.takeDerived(at.epoch), false, nil
 	}
@@ -136,7 +139,7 @@ func (f *Follower) step(at state, now time.Time) (_ Item, isSkipped bool, _ erro
 	}
 	f.pos = upTo
 	if found.derives {
-		f.derived = f.scan.spec.Deriver.Consequences(found.change)
+		f.derived = f.scan.sharedDerivation(found.change)
 	}
 	if found.change == nil {
 		found.change, source = f.nextUnstored(at.unstored), FromMemory

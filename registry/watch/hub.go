@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/sys/lru"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -50,6 +51,9 @@ type Hub struct {
 	options Options
 	blocks  *blocks
 
+	derivations          *lru.Cache[derivationKey, derivation]
+	lastScan, lastSerial atomic.Int64
+
 	mu      sync.RWMutex
 	state   state
 	ring    ring
@@ -79,6 +83,8 @@ func New(log Log, options Options) *Hub {
 		ring:    make(ring, options.RingSize),
 		state:   state{oldest: 1},
 		changed: make(chan struct{}),
+
+		derivations: lru.New[derivationKey, derivation](maxSharedConsequences),
 	}
 }
 

@@ -11,7 +11,10 @@ import (
 // the changes in the ring.
 type Scan struct {
 	hub  *Hub
+	id   int64
 	spec Spec
+
+	deriving sync.Mutex // held while the consequences of a change are computed, so that followers wait and share them
 
 	mu       sync.Mutex
 	history  uint64
@@ -34,7 +37,15 @@ type hit struct {
 // Scan returns a scan that followers of the same Spec can share.
 func (h *Hub) Scan(spec Spec) *Scan {
 	s := h.snapshot()
-	return &Scan{hub: h, spec: spec, history: s.history, from: s.head.Revision, to: s.head, complete: s.head.Revision}
+	return &Scan{
+		hub:      h,
+		id:       h.lastScan.Add(1),
+		spec:     spec,
+		history:  s.history,
+		from:     s.head.Revision,
+		to:       s.head,
+		complete: s.head.Revision,
+	}
 }
 
 // Advance evaluates the newest changes. It reports whether followers may have an item or an error that they did not

@@ -1,0 +1,102 @@
+package transport_test
+
+import (
+	"fmt"
+	"net"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// neighbours derives an event for each of three other nodes from every change.
+type neighbours struct{}
+
+func (neighbours) HasConsequences(c *model.Change) bool { return c.Kind == model.KindNode }
+
+func (neighbours) Consequences(*model.Change) (derived []watch.Consequence) {
+	for k := range 3 {
+		id := fmt.Sprint("neighbour", k)
+		derived = append(derived, watch.Consequence{Change: &model.Change{
+			At: time.Unix(1, 0), Kind: model.KindNode, ObjectID: id,
+			Node: &model.Node{ID: model.NodeID(id), Status: model.Healthy, Labels: model.Map{}},
+		}})
+	}
+	return derived
+}
+
+func TestDelivery_SharesDerivedEvents(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, transport.Options{})
+	f.deriver = neighbours{}
+	var clients []*client
+	for range 20 {
+		c := f.connect()
+		c.watch("w", map[string]any{"initial": false})
+		c.event()
+		clients = append(clients, c)
+	}
+	before := f.handler.Stats().Executions
+	f.change(1)
+	for _, c := range clients {
+		for _, id := range []string{"n1", "neighbour0", "neighbour1", "neighbour2"} {
+			if got := c.receive(); !strings.Contains(got, `"id":"`+id+`"`) {
+				t.Fatalf("got %s, want the node %s", got, id)
+			}
+		}
+	}
+	if got := f.handler.Stats().Executions - before; got != 4 {
+		t.Errorf("%d executions for a change and its three derived events, want 4", got)
+	}
+}
+
+// countingListener counts the writes to all of its connections.
+type countingListener struct {
+	net.Listener
+	writes *atomic.Int64
+}
+
+func (l countingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return countingConn{conn, l.writes}, err
+}
+
+type countingConn struct {
+	net.Conn
+	writes *atomic.Int64
+}
+
+func (c countingConn) Write(b []byte) (int, error) {
+	c.writes.Add(1)
+	return c.Conn.Write(b)
+}
+
+func TestDelivery_ABurstSharesSystemCalls(t *testing.T) {
+	t.Parallel()
+	const changes = 200
+	f := newFixture(t, transport.Options{})
+	var writes atomic.Int64
+	f.server.Close()
+	f.server = httptest.NewUnstartedServer(f.handler)
+	f.server.Listener = countingListener{f.server.Listener, &writes}
+	f.server.Start()
+	c := f.connect()
+	c.watch("w", map[string]any{"initial": false})
+	c.event()
+
+	before := writes.Load()
+	f.change(changes)
+	for revision := int64(1); revision <= changes; revision++ {
+		if e := c.event(); e.event.Revision != revision {
+			t.Fatalf("got revision %d, want %d", e.event.Revision, revision)
+		}
+	}
+	if got := writes.Load() - before; got > changes/10 {
+		t.Errorf("%d writes for %d events that were due together, want at most a tenth", got, changes)
+	}
+}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the programs that tests need and Debian doesn't have, from conda-forge into the user's cache directory.
-# A program that is in PATH is used instead.
+# A program that is in PATH is used instead. With the argument consul, it installs only Consul, for the benchmarks.
 set -euo pipefail
 
 install() { # package, version, program, what needs it
@@ -20,5 +20,9 @@ install() { # package, version, program, what needs it
 	mv "$to.part" "$to"
 }
 
+if [ "${1:-}" = consul ]; then
+	install consul 1.7.3 consul "the benchmarks beside Consul"
+	exit
+fi
 install seaweedfs 4.18 weed "the tests of backups in S3"
 install traefik 3.7.1 traefik "the tests behind reverse proxies"

@@ -15,29 +15,38 @@ import (
 
 // settings are the flags.
 type settings struct {
-	bin     string
-	jobs    *regexp.Regexp
-	systems *regexp.Regexp
-	conns   []int
-	rounds  int
-	lasts   time.Duration
-	profile string
+	bin       string
+	jobs      *regexp.Regexp
+	systems   *regexp.Regexp
+	conns     []int
+	audiences []int
+	rest      time.Duration
+	rounds    int
+	lasts     time.Duration
+	profile   string
 }
 
 func parseFlags() (s settings) {
-	flag.StringVar(&s.bin, "bin", "bin", "directory with the programs muster, etcd and nats-server")
+	flag.StringVar(&s.bin, "bin", "bin", "directory with the programs muster, etcd, nats-server and consul")
 	flag.IntVar(&s.rounds, "rounds", 3, "number of turns of each server; the table has the medians")
 	flag.DurationVar(&s.lasts, "for", 2*time.Second, "duration of each measurement")
 	flag.StringVar(&s.profile, "profile", "", "directory for CPU profiles of muster, which then runs slower")
 	jobs := flag.String("jobs", "", "regular expression that selects jobs")
 	systems := flag.String("systems", "", "regular expression that selects servers")
 	conns := flag.String("connections", "1,16,64", "numbers of connections")
+	audiences := flag.String("watchers", "1000,10000", "numbers of watchers")
+	flag.DurationVar(&s.rest, "rest", time.Minute, "how long 1,000 idle watchers are measured; 0 skips that")
 	flag.Parse()
 	s.jobs, s.systems = regexp.MustCompile(*jobs), regexp.MustCompile(*systems)
-	for text := range strings.SplitSeq(*conns, ",") {
-		s.conns = append(s.conns, must(strconv.Atoi(text)))
-	}
+	s.conns, s.audiences = parseNumbers(*conns), parseNumbers(*audiences)
 	return s
+}
+
+func parseNumbers(list string) (numbers []int) {
+	for text := range strings.SplitSeq(list, ",") {
+		numbers = append(numbers, must(strconv.Atoi(text)))
+	}
+	return numbers
 }
 
 // must ends the measurement at the first error: a figure of a run with errors means nothing.
@@ -61,7 +70,7 @@ func main() {
 	}
 	results := &table{}
 	for round := range s.rounds {
-		for _, sys := range []system{&muster{}, &muster{overHTTP: true}, &etcd{}, &nats{}} {
+		for _, sys := range []system{&muster{}, &muster{overHTTP: true}, &etcd{}, &nats{}, &consul{}} {
 			if !s.systems.MatchString(sys.name()) {
 				continue
 			}

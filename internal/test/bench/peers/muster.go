@@ -25,10 +25,20 @@ const (
 	entryFields      = `{ key cluster protocol service address port priority revision }`
 	lookUpDocument   = `query ($service: String) {
 		registrations(service: $service) { revision entries ` + entryFields + ` } }`
+	// A second root field keeps the server from using its shortcut.
+	slowLookUpDocument = `query ($service: String) {
+		registrations(service: $service) { revision entries ` + entryFields + ` } __typename }`
 	watchDocument = `subscription ($service: String) {
 		registrationChanges(initial: false, filter: {service: $service}) {
 			type cursor registration ` + entryFields + ` } }`
 	membersDocument = `subscription { nodeChanges(initial: false) { type status node { id } } }`
+
+	checkedDocument = `mutation { registerService(input: {name: "checked", address: "127.0.0.2", port: 8080,
+		checks: [{name: "alive", kind: TTL, interval: "1h"}]}) { revision } }`
+	reportDocument = `mutation ($status: CheckStatus!) {
+		reportCheck(input: {serviceId: "checked", check: "alive", status: $status}) { service { id } } }`
+	healthDocument = `subscription { healthChanges(%s) { type cursor kind objectId name status severity reason derived } }`
+	cursorDocument = `{ serverInfo { cursor } }`
 )
 
 // muster runs with access keys and with its discovery feed, as by default.
@@ -48,6 +58,7 @@ func (m *muster) command(bin, dir string, ports [2]int, silence time.Duration) *
 	m.address, m.dir = loopback(ports[0]), filepath.Join(dir, "data")
 	cmd := exec.Command(filepath.Join(bin, "muster"), "server", "--data-dir", m.dir, "--listen", m.address,
 		"--default-registry", "none", "--acme-directory", "none",
+		"--max-websockets", "20000", "--max-websockets-each", "20000",
 		"--heartbeat-interval", (silence / 3).String(), "--unhealthy-after", silence.String(), "--prune-after", "2h")
 	cmd.Env = append(os.Environ(), "MUSTER_RUN_DIR="+filepath.Join(dir, "run"))
 	return cmd
@@ -69,6 +80,7 @@ func (m *muster) profile(d time.Duration) []byte {
 
 type musterConnection struct {
 	url, authorization string
+	lookUpDocument     string
 	http               *http.Transport // or
 	socket             *websocket.Conn
 	quoted             map[string][]byte // documents as JSON
@@ -79,7 +91,12 @@ func (m *muster) connect() (connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &musterConnection{url: m.address + "/graphql", authorization: authorization, quoted: map[string][]byte{}}
+	c := &musterConnection{
+		url:            m.address + "/graphql",
+		authorization:  authorization,
+		lookUpDocument: lookUpDocument,
+		quoted:         map[string][]byte{},
+	}
 	if m.overHTTP {
 		c.http = &http.Transport{}
 		return c, nil
@@ -156,22 +173,19 @@ func (c *musterConnection) register(e entry) {
 }
 
 func (c *musterConnection) lookUp(service string) (int, error) {
-	answer, err := c.call(lookUpDocument, `{"service":"`+service+`"}`)
+	answer, err := c.call(c.lookUpDocument, `{"service":"`+service+`"}`)
 	return bytes.Count(answer, []byte(`"address"`)), err
 }
 
-// follow calls each with the events of a subscription after SYNCED.
+// follow calls each with the changes of a subscription. It returns when the first event has arrived.
 func (c *musterConnection) follow(document, variables string, each func(event []byte)) {
 	check(c.subscribe(document, variables))
-	if _, first, err := c.socket.ReadMessage(); valueOf(first, "type") != "next" {
-		check(fmt.Errorf("muster answers %s: %w", first, err))
+	_, event, err := c.socket.ReadMessage()
+	if valueOf(event, "type") != "next" {
+		check(fmt.Errorf("muster answers %s: %w", event, err))
 	}
 	go func() {
-		for {
-			_, event, err := c.socket.ReadMessage()
-			if err != nil {
-				return
-			}
+		for ; err == nil; _, event, err = c.socket.ReadMessage() {
 			if bytes.Contains(event, []byte(`"CHANGE"`)) {
 				each(event)
 			}
@@ -181,6 +195,19 @@ func (c *musterConnection) follow(document, variables string, each func(event []
 
 func (c *musterConnection) watch(service string, changed func()) {
 	c.follow(watchDocument, `{"service":"`+service+`"}`, func([]byte) { changed() })
+}
+
+func (c *musterConnection) checkService() func(ok bool) {
+	must(c.call(checkedDocument, "{}"))
+	report := func(ok bool) {
+		must(c.call(reportDocument, map[bool]string{true: `{"status":"OK"}`, false: `{"status":"CRITICAL"}`}[ok]))
+	}
+	report(true)
+	return report
+}
+
+func (c *musterConnection) watchHealth(arguments string, changed func()) {
+	c.follow(fmt.Sprintf(healthDocument, arguments), "{}", func([]byte) { changed() })
 }
 
 func (c *musterConnection) watchMembers(silent func(int)) bool {

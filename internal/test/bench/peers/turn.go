@@ -34,13 +34,19 @@ func (t *turn) run() {
 	evict(t.command(t.bin, t.dir, freePorts(), time.Hour).Path)
 	t.start(time.Hour, 0)
 	t.measure("heartbeat", func(c connection) func() { return c.join(int(t.numbers.Add(1))) })
-	if t.jobs.MatchString("look-up") || t.jobs.MatchString("start") {
+	if t.jobs.MatchString("look-up through gqlgen") || t.jobs.MatchString("start") {
 		t.fill()
 	}
 	t.measure("look-up", func(c connection) func() {
 		return func() { t.wantEntries(c, int(t.numbers.Add(1)%services)) }
 	})
 	m, isMuster := t.system.(*muster)
+	if isMuster {
+		t.measure("look-up through gqlgen", func(c connection) func() {
+			c.(*musterConnection).lookUpDocument = slowLookUpDocument
+			return func() { t.wantEntries(c, int(t.numbers.Add(1)%services)) }
+		})
+	}
 	onlyRequests := isMuster && m.overHTTP
 	if t.jobs.MatchString("start") && !onlyRequests {
 		t.restart()
@@ -57,6 +63,9 @@ func (t *turn) run() {
 	t.server.stop()
 	if t.jobs.MatchString("silence") && !onlyRequests {
 		t.silence()
+	}
+	if t.jobs.MatchString("watchers") && !onlyRequests {
+		t.watchers()
 	}
 }
 

@@ -17,9 +17,10 @@ export const addressOf = ({ address, audience }: Line): string => (audience ? `$
 const ranks = { CRITICAL: 0, WARNING: 1, BUSY: 2, OK: 3, IDLE: 4 };
 
 function lineOf(summary: LineFragment): Line {
-  const { id, name, state, nodeId, image, address, audience, severity } = summary;
+  const { id, name, state, nodeId, image, address, audience, severity, unchecked } = summary;
   const order = `${name} ${id}`.toLowerCase().replace(/\d+/g, (digits) => digits.padStart(10, '0'));
-  const text = [id, name, state.replace('_', ' '), nodeId, image, address, audience].join(' ').toLowerCase();
+  const shownState = unchecked ? 'unchecked' : state.replace('_', ' ');
+  const text = [id, name, shownState, nodeId, image, address, audience].join(' ').toLowerCase();
   return Object.assign(summary, { order: ranks[severity] + order, text });
 }
 

@@ -1928,6 +1928,7 @@ export type LineFragment = {
   image: string;
   address: string;
   audience: string;
+  unchecked: boolean;
   release: number;
   ready: number;
   count: number;
@@ -2014,6 +2015,7 @@ export type OverviewSubscription = {
       image: string;
       address: string;
       audience: string;
+      unchecked: boolean;
       release: number;
       ready: number;
       count: number;
@@ -4381,11 +4383,20 @@ export type GroupFragment = {
   services: { nodes: Array<{ id: string }> };
 };
 
-export type GroupResponseFragment = {
-  timed: {
-    nodes: Array<{ checkResults: Array<{ status: CheckStatus; duration?: string | null }> }>;
-    pageInfo: { hasNextPage: boolean };
-  };
+export type ProbedFragment = {
+  id: string;
+  address: string;
+  port: number;
+  checks: Array<{ name: string; kind: CheckKind; port: number; path: string; tls: boolean; host: string }>;
+  checkResults: Array<{
+    name: string;
+    status: CheckStatus;
+    at?: string | null;
+    reportedAt?: string | null;
+    duration?: string | null;
+    certificateExpiresAt?: string | null;
+    warning: string;
+  }>;
 };
 
 export type PeriodsFragment = {
@@ -4444,6 +4455,23 @@ export type ServiceGroupsQuery = {
       severity: Severity;
       reason: string;
       removed: boolean;
+      services: {
+        nodes: Array<{
+          id: string;
+          address: string;
+          port: number;
+          checks: Array<{ name: string; kind: CheckKind; port: number; path: string; tls: boolean; host: string }>;
+          checkResults: Array<{
+            name: string;
+            status: CheckStatus;
+            at?: string | null;
+            reportedAt?: string | null;
+            duration?: string | null;
+            certificateExpiresAt?: string | null;
+            warning: string;
+          }>;
+        }>;
+      };
       uptime?: {
         since: string;
         percent?: number | null;
@@ -4462,11 +4490,6 @@ export type ServiceGroupsQuery = {
         warning: number;
         critical: number;
         unchecked: number;
-      };
-      services: { nodes: Array<{ id: string }> };
-      timed: {
-        nodes: Array<{ checkResults: Array<{ status: CheckStatus; duration?: string | null }> }>;
-        pageInfo: { hasNextPage: boolean };
       };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
@@ -4614,6 +4637,7 @@ export type ServicePageQuery = {
       duration?: string | null;
       certificateExpiresAt?: string | null;
       warning: string;
+      reportedAt?: string | null;
     }>;
     warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
     registerWhenStable: Array<{
@@ -4774,7 +4798,7 @@ export const RootBackups: Operation<RootBackupsQuery, RootBackupsQueryVariables>
   role: 'VIEWER',
 };
 export const Overview: Operation<OverviewSubscription, OverviewSubscriptionVariables> = {
-  text: 'fragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  instanceId\n  appId\n  image\n  address\n  audience\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
+  text: 'fragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  instanceId\n  appId\n  image\n  address\n  audience\n  unchecked\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5554,12 +5578,12 @@ export const ChartReleases: Operation<ChartReleasesQuery, ChartReleasesQueryVari
   role: 'VIEWER',
 };
 export const ServiceGroups: Operation<ServiceGroupsQuery, ServiceGroupsQueryVariables> = {
-  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment GroupResponse on ServiceGroup {\n  timed: services(first: 5) {\n    nodes {\n      checkResults {\n        status\n        duration\n      }\n    }\n    pageInfo {\n      hasNextPage\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      ...GroupResponse\n      uptime(days: $days) {\n        ...Periods\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}',
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      services(first: 5) {\n        nodes {\n          ...Probed\n        }\n      }\n      uptime(days: $days) {\n        ...Periods\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const GroupPage: Operation<GroupPageQuery, GroupPageQueryVariables> = {
-  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nquery GroupPage($id: ID!) {\n  serviceGroups(filter: {id: $id, withRemoved: true}, first: 1) {\n    nodes {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n  }\n}',
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nquery GroupPage($id: ID!) {\n  serviceGroups(filter: {id: $id, withRemoved: true}, first: 1) {\n    nodes {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5569,8 +5593,8 @@ export const GroupMembers: Operation<GroupMembersQuery, GroupMembersQueryVariabl
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    requireReachable\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n      duration\n      certificateExpiresAt\n      warning\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 2) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      requireReachable\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n        duration\n        certificateExpiresAt\n        warning\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    ...Probed\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    requireReachable\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n      duration\n      certificateExpiresAt\n      warning\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      ...Probed\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      requireReachable\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n        duration\n        certificateExpiresAt\n        warning\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const ResponseTimes: Operation<ResponseTimesQuery, ResponseTimesQueryVariables> = {

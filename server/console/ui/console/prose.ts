@@ -71,6 +71,10 @@ const repeats = (reason: string, other: string): boolean =>
 export const distinct = (reasons: string[]): string[] =>
   [...new Set(reasons)].filter((reason) => !reasons.some((other) => other !== reason && repeats(reason, other)));
 
+// saysOnlyHealthy reports whether a reason adds nothing to the state of a healthy service.
+export const saysOnlyHealthy = (reason: string): boolean =>
+  /^(its process runs, and )?all of its checks are OK$/.test(reason);
+
 // withoutRepetition replaces the end of "subject: cause: detail" that an earlier reason has too.
 export function withoutRepetition(reason: string, earlier: string[]): string {
   const shortestCause = 20;

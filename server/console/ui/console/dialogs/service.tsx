@@ -10,12 +10,15 @@ import { expandAddress } from '../service/address';
 import {
   type Draft,
   draftOf,
+  kindsOf,
   listOf,
   type lists,
   newDraft,
   registrationOf,
   type Service,
   updateOf,
+  withInstance,
+  withKind,
 } from '../service/draft';
 import { AddRow, Rows } from '../settings/controls';
 
@@ -50,11 +53,21 @@ export function RegisterDialog({ instanceId, publishes }: { instanceId?: string;
       large
       onSubmit={submit}
     >
+      {!publishes && <Kind {...form} />}
       <div className="fields service-fields">
-        <Input label="Name" required autoFocus hint="Services of one name form a group." {...bindText(form, 'name')} />
+        <Input
+          label="Name"
+          required
+          autoFocus={publishes}
+          hint="Services of one name form a group."
+          {...bindText(form, 'name')}
+        />
         {!instanceId && instances.length > 0 && (
           <Field label="It runs">
-            <select {...bindText(form, 'instanceId')}>
+            <select
+              {...bindText(form, 'instanceId')}
+              onChange={(event) => setDraft(withInstance(draft, event.target.value))}
+            >
               <option value="">Outside muster</option>
               {instances.map(({ id, name }) => (
                 <option key={id} value={id}>
@@ -66,7 +79,7 @@ export function RegisterDialog({ instanceId, publishes }: { instanceId?: string;
         )}
         <Endpoint {...form} />
       </div>
-      <Settings {...form} />
+      <Settings {...form} omit={publishes ? undefined : firstKind} />
     </Ask>
   );
 }
@@ -107,6 +120,48 @@ const bindText = ({ draft, setDraft }: Form, name: TextName): TextBinding => ({
   onChange: (event) => setDraft({ ...draft, [name]: event.target.value }),
 });
 
+const firstKind = 'checks.0.kind';
+
+const kindHints: Record<string, string> = {
+  HTTP: 'For a site or an API. muster requests a URL.',
+  TCP: 'For a database, a mail server or any other port. muster opens a connection.',
+  GRPC: 'muster calls the standard health service of gRPC.',
+  TTL: 'For a cron job or a worker. It reports to muster, and fails if no report arrives within the interval.',
+  DNS: 'For a DNS server. muster asks it for a record.',
+  PING: 'For a machine. muster sends it an ICMP echo.',
+  HEALTHCHECK: 'muster runs a command in the instance. Exit code 0 passes.',
+  EXEC: 'muster runs a command in the instance. Exit code 0 passes, 1 warns and 2 fails.',
+  '': 'muster lists the service, but cannot tell whether it works.',
+};
+
+const addressHints: Record<string, string> = {
+  HTTP: 'A URL, or a host with a port.',
+  TTL: 'The machine on which the job runs.',
+  DNS: 'The DNS server to ask.',
+};
+
+const kindOf = ({ checks }: Draft): string => checks[0]?.cells.kind ?? '';
+
+// Kind chooses the kind of the first check, on which the other fields depend.
+function Kind({ draft, setDraft }: Form): ReactNode {
+  return (
+    <Field label="Kind of check" hint={kindHints[kindOf(draft)]}>
+      <select
+        name={firstKind}
+        autoFocus
+        value={kindOf(draft)}
+        onChange={(event) => setDraft(withKind(draft, event.target.value))}
+      >
+        {Object.entries({ ...kindsOf(draft), '': 'No check' }).map(([kind, label]) => (
+          <option key={kind} value={kind}>
+            {label}
+          </option>
+        ))}
+      </select>
+    </Field>
+  );
+}
+
 function Endpoint(form: Form): ReactNode {
   const { draft, setDraft } = form;
   const changeAddress = (event: ChangeEvent<HTMLInputElement>): void => {
@@ -124,7 +179,8 @@ function Endpoint(form: Form): ReactNode {
         <Input
           label="Address"
           required={!draft.nodeId}
-          hint="An IP address, a host name or a URL."
+          placeholder={kindOf(draft) === 'HTTP' ? 'https://shop.example/' : undefined}
+          hint={addressHints[kindOf(draft)] ?? 'An IP address or a host name.'}
           onBlur={leaveAddress}
           {...bindText(form, 'address')}
           onChange={changeAddress}
@@ -142,7 +198,7 @@ function Endpoint(form: Form): ReactNode {
   );
 }
 
-function List({ draft, setDraft, name }: Form & { name: keyof typeof lists }): ReactNode {
+function List({ draft, setDraft, name, omit }: Form & { name: keyof typeof lists; omit?: string }): ReactNode {
   const setting = listOf(name, draft);
   const list = {
     name,
@@ -159,19 +215,19 @@ function List({ draft, setDraft, name }: Form & { name: keyof typeof lists }): R
         </div>
         <AddRow {...list} />
       </div>
-      <Rows {...list} />
+      <Rows {...list} omit={omit} />
     </section>
   );
 }
 
-function Settings(form: Form): ReactNode {
+function Settings({ omit, ...form }: Form & { omit?: string }): ReactNode {
   const { draft, setDraft } = form;
   const nodes = useConsole().cluster.all('NODE');
   const isExternal = !draft.instanceId;
   return (
     <>
       {!isExternal && <List {...form} name="ports" />}
-      <List {...form} name="checks" />
+      <List {...form} name="checks" omit={omit} />
       <List {...form} name="entries" />
       {isExternal && draft.entries.length === 0 && (
         <Check

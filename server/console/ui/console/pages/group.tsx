@@ -10,12 +10,12 @@ import { Problem } from '../parts/why';
 import { prose } from '../prose';
 import { useCostlyQuery, usePages } from '../query';
 import { href } from '../route';
-import { concernsGroups, GroupState, historyEvery, nameOfGroup } from '../service/groups';
+import { concernsGroups, countsOf, GroupState, historyEvery, nameOfGroup } from '../service/groups';
 import { UptimeCard } from '../service/uptime';
 
 // GroupPage shows the replicas of an app, or the services of one name, with their uptime.
 export function GroupPage({ id }: { id: string }): ReactNode {
-  const { why } = useCluster();
+  const cluster = useCluster();
   const loaded = useCostlyQuery(api.GroupPage, { id }, concernsGroups, historyEvery);
   const members = usePages(
     api.GroupMembers,
@@ -35,7 +35,7 @@ export function GroupPage({ id }: { id: string }): ReactNode {
   const name = nameOfGroup(group);
   const ids = new Set(members.data?.map(({ node }) => node.id));
   // An expired lease is no member, but its outage lasts until a service replaces it or it is removed.
-  const lostLeases = (why?.problems ?? []).filter(
+  const lostLeases = (cluster.why?.problems ?? []).filter(
     (problem) =>
       group.kind === 'SERVICE' &&
       problem.kind === 'SERVICE' &&
@@ -55,7 +55,10 @@ export function GroupPage({ id }: { id: string }): ReactNode {
       {lostLeases.map((problem) => (
         <Problem key={problem.id} of={problem} />
       ))}
-      <Card title={group.kind === 'APP' ? 'Replicas' : 'Services'} actions={<Counts of={group.counts} />}>
+      <Card
+        title={group.kind === 'APP' ? 'Replicas' : 'Services'}
+        actions={<Counts of={countsOf(group, [...ids], cluster)} />}
+      >
         <Trouble of={members} />
         {members.data && (
           <Lines kind="SERVICE" noun="service" where={(line) => ids.has(line.id)} empty="It has none now." />

@@ -12,16 +12,18 @@ import { Logs } from '../parts/logs';
 import { Facts, Page } from '../parts/page';
 import { brief } from '../parts/resource';
 import { Sections } from '../parts/sections';
-import { Name, State, Unchecked } from '../parts/state';
+import { Name, State } from '../parts/state';
 import { Terminal } from '../parts/terminal';
 import { Ago } from '../parts/time';
 import { Timeline } from '../parts/timeline';
 import { Warnings } from '../parts/warnings';
-import { Why } from '../parts/why';
+import { Remarks, Why } from '../parts/why';
 import { prose } from '../prose';
 import { about, useQuery } from '../query';
 import { href } from '../route';
+import { urlOf } from '../service/checks';
 import type { Service } from '../service/draft';
+import { Figures } from '../service/figures';
 import { Health } from '../service/health';
 
 // The output of checks is not in the change log, so it is read at this interval, in milliseconds.
@@ -34,15 +36,25 @@ export function ServicePage({ id }: { id: string }): ReactNode {
   const s = loaded.data?.service;
   const above = <a href={href('services')}>Services</a>;
   if (!s) return <Missing id={id} above={above} of={loaded} />;
+  const url = urlOf(s);
+  const isOK = s.why.severity === 'OK';
   return (
     <Page
       title={s.name}
       above={above}
-      beside={isUnchecked(s) ? <Unchecked /> : <State of={s.why} />}
+      beside={<State of={{ ...s.why, unchecked: isOK && line?.unchecked }} />}
+      below={
+        url && (
+          <a className="service-url" href={url} target="_blank" rel="noreferrer">
+            <bdi>{url}</bdi>
+          </a>
+        )
+      }
       actions={s.desired !== 'TERMINATED' && s.status !== 'REMOVED' && <Actions of={s} replica={Boolean(s.replica)} />}
       source={{ op: api.ServicePage, variables: { id }, command: `muster service show ${s.id}` }}
     >
-      <Why of={s.why} />
+      <Figures of={s} />
+      {isOK ? <Remarks of={s.why} /> : <Why of={s.why} />}
       <Warnings warnings={s.warnings} />
       <Facts
         of={{
@@ -78,9 +90,6 @@ export function ServicePage({ id }: { id: string }): ReactNode {
     </Page>
   );
 }
-
-const isUnchecked = ({ address, checks, why }: Service): boolean =>
-  address !== '' && checks.length === 0 && why.severity === 'OK';
 
 function describePort(
   { port, target, count, protocol, address }: Service['ports'][number],

@@ -29,6 +29,7 @@ interface Mark {
 const grey = '#7b8494';
 const red = '#e5484d';
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' });
+const exactClock = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
 
 // drawGuides draws the limit across a plot, and a line with the number of each release, newest first.
 function drawGuides(plot: Plot, limit: number, marks: Mark[] = []): void {
@@ -70,6 +71,16 @@ interface ChartProps<Point> {
   format: (value: number) => string;
 }
 
+type Range = [from: number, until: number];
+
+// timeRange returns the part of a span that has points or releases, so that a short history fills the chart. If the
+// points have ceased, the range includes the time since then. All times are in seconds.
+function timeRange(times: number[], [from, until]: Range, longestGap: number): Range {
+  const [first, last] = [Math.max(Math.min(...times), from), Math.max(...times)];
+  const end = until - last > longestGap ? until : last;
+  return first < end ? [first, end] : [end - longestGap / 2, end + longestGap / 2];
+}
+
 export function Chart<Point extends { at: string }>(props: ChartProps<Point>): ReactNode {
   const {
     title,
@@ -100,6 +111,9 @@ export function Chart<Point extends { at: string }>(props: ChartProps<Point>): R
       times.push(at);
       values.push(value(point));
     }
+    const from = until / 1000 - seconds;
+    const releases = (marks ?? []).map((mark) => Date.parse(mark.createdAt) / 1000).filter((at) => at > from);
+    const range = timeRange([...times, ...releases], [from, until / 1000], longestGap);
     const axis = {
       stroke: grey,
       font: `11px ${getComputedStyle(element).fontFamily}`,
@@ -110,21 +124,21 @@ export function Chart<Point extends { at: string }>(props: ChartProps<Point>): R
     const plot = new Plot(
       {
         ...size(),
-        padding: [18, 20, 0, 0],
+        padding: [18, 34, 0, 0],
         hooks: { draw: [(drawn) => drawGuides(drawn, limit, marks)] },
         cursor: { drag: { x: false }, y: false },
         scales: {
-          x: { range: [until / 1000 - seconds, until / 1000] },
+          x: { range: () => range },
           y: { range: (_, __, most) => [0, Math.max(most * 1.15, zoomed ? 0 : limit * 1.08, 2)] },
         },
         axes: [
           {
             ...axis,
             size: 28,
-            space: 80,
-            incrs: [60, 120, 300, 600, 1800, 7200, 14400, 43200],
+            space: 90,
+            incrs: [5, 10, 30, 60, 120, 300, 600, 1800, 7200, 14400, 43200],
             grid: { show: false },
-            values: (_, ticks) => ticks.map((at) => clock.format(at * 1000)),
+            values: (_, ticks, __, ___, step) => ticks.map((at) => (step < 60 ? exactClock : clock).format(at * 1000)),
           },
           { ...axis, size: 76, incrs: steps, values: (_, ticks) => ticks.map(format) },
         ],

@@ -20,7 +20,7 @@ const worstFirst: Key[] = ['critical', 'warning', 'busy', 'ok', 'unchecked', 'id
 
 export function countLines(lines: readonly Line[]): CountsFragment {
   const counts = { total: lines.length, critical: 0, warning: 0, busy: 0, ok: 0, unchecked: 0, idle: 0 };
-  for (const line of lines) counts[line.severity.toLowerCase() as Key]++;
+  for (const line of lines) counts[line.unchecked ? 'unchecked' : (line.severity.toLowerCase() as Key)]++;
   return counts;
 }
 

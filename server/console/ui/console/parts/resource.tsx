@@ -43,17 +43,17 @@ export function PresentOnly({ title, children }: { title: string; children: Reac
   );
 }
 
-interface Total {
+export interface Total {
   label: string;
   value: ReactNode;
   icon: LucideIcon;
   severity?: Severity | false;
 }
 
-// Totals is the row of figures above a list.
-export function Totals({ of }: { of: Total[] }): ReactNode {
+// Totals is the row of figures above a list, or at the top of a page.
+export function Totals({ of, look = '' }: { of: Total[]; look?: string }): ReactNode {
   return (
-    <dl className="res-totals">
+    <dl className={`res-totals ${look}`}>
       {of.map((total) => (
         <div key={total.label} className="card" data-severity={total.severity || undefined}>
           <dt>

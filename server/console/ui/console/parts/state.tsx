@@ -7,10 +7,12 @@ export interface Verdict {
   state: string;
   severity: Severity;
   stale?: boolean;
+  unchecked?: boolean;
 }
 
 // State shows the one word for status and health. Its shape differs too, for readers who cannot tell the colours.
 export function State({ of }: { of: Verdict }): ReactNode {
+  if (of.unchecked) return <Unchecked />;
   return (
     <span className={`state ${of.severity.toLowerCase()}`}>
       {word(of.state)}
@@ -19,7 +21,7 @@ export function State({ of }: { of: Verdict }): ReactNode {
   );
 }
 
-// Unchecked is the state of an external service that counts as healthy only because it has no checks.
+// Unchecked is the state of a service that counts as healthy only because it has no checks.
 export const Unchecked = (): ReactNode => <span className="state">Unchecked</span>;
 
 // Name shows the name of an object, as a link if it has a page.

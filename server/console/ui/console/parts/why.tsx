@@ -3,7 +3,7 @@ import { type ReactNode, useMemo } from 'react';
 import { useConsole, useMay } from '../context';
 import { sentence } from '../format';
 import type { AccountFragment, ExplanationFragment } from '../operations';
-import { beginsWithWord, distinct, hasAge, headline, prose } from '../prose';
+import { beginsWithWord, distinct, hasAge, headline, prose, saysOnlyHealthy } from '../prose';
 import { href, hrefOf, kindOf } from '../route';
 import { RawAction, WhoCan } from './action';
 import { Code } from './copy';
@@ -134,6 +134,22 @@ export function Notice({ of }: { of: ExplanationFragment }): ReactNode {
       </ul>
       <Remedies of={of} />
     </details>
+  );
+}
+
+// Remarks stands in the place of Why on the page of a healthy service. It shows only what the state does not say.
+export function Remarks({ of }: { of: ExplanationFragment }): ReactNode {
+  const reasons = distinct(of.because).filter((reason) => !saysOnlyHealthy(reason));
+  if (reasons.length + of.remedies.length === 0) return null;
+  return (
+    <section className="card remarks" aria-label="Remarks">
+      <ul className="reasons">
+        {reasons.map((text) => (
+          <Reason key={text} text={text} />
+        ))}
+      </ul>
+      <Remedies of={of} />
+    </section>
   );
 }
 

@@ -41,7 +41,7 @@ function externalCheckFields(): Record<string, Setting> {
     checkFields;
   const { query, record, statuses, json, minBytes, method, requestBody, certDays } = rows.externalCheck;
   const externalKind = { ...kind, options: { ...remoteKinds, DNS: 'DNS lookup', PING: 'Ping' } };
-  const shown = { name, kind: externalKind, path, grpcService, query, record, body: alsoFor('DNS', body), interval };
+  const shown = { kind: externalKind, name, path, grpcService, query, record, body: alsoFor('DNS', body), interval };
   const expected = { status, statuses, json, minBytes };
   const request = { port: alsoFor('DNS', port), host: alsoFor('TCP', host), headers, method, requestBody };
   const certificate = { certDays, tls: alsoFor('TCP', tls), skipVerify: alsoFor('TCP', skipVerify) };
@@ -77,6 +77,8 @@ export const lists = {
   ),
 };
 
+const firstCheck = (kind: string): Row => ({ key: 'first', cells: { name: 'health', kind } });
+
 export const newDraft = (instanceId = '', publishes = false): Draft => ({
   name: '',
   instanceId,
@@ -88,10 +90,29 @@ export const newDraft = (instanceId = '', publishes = false): Draft => ({
   requireReachable: false,
   hasDefaultEntry: true,
   isPublishingChosen: false,
-  checks: [{ key: 'first', cells: { name: 'health', kind: 'TCP' } }],
+  checks: [firstCheck(instanceId ? 'TCP' : 'HTTP')],
   ports: publishes ? [{ key: 'first', cells: {} }] : [],
   entries: [],
 });
+
+// kindsOf returns the labels of the kinds of check that a service can have, which depend on where it runs.
+export const kindsOf = (draft: Draft): Record<string, string> => listOf('checks', draft).fields!.kind!.options!;
+
+// withKind sets the kind of the first check. An empty kind removes all checks.
+export function withKind(draft: Draft, kind: string): Draft {
+  if (!kind) return { ...draft, checks: [] };
+  const [first = firstCheck(kind), ...others] = draft.checks;
+  return { ...draft, checks: [{ ...first, cells: { ...first.cells, kind } }, ...others] };
+}
+
+// withInstance sets where the service runs. A check of a kind that cannot run there becomes a TCP check.
+export function withInstance(draft: Draft, instanceId: string): Draft {
+  const kinds = kindsOf({ ...draft, instanceId });
+  const checks = draft.checks.map((row) =>
+    row.cells.kind! in kinds ? row : { ...row, cells: { ...row.cells, kind: 'TCP' } },
+  );
+  return { ...draft, instanceId, checks };
+}
 
 const optionalDuration = (duration: string): string => (duration === '0s' ? '' : brief(duration));
 

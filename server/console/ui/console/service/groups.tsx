@@ -1,6 +1,7 @@
 import { Activity, Box } from 'lucide-react';
 import { type ReactNode, useMemo } from 'react';
-import { useCluster } from '../context';
+import type { Cluster } from '../cluster';
+import { useCluster, useConsole } from '../context';
 import { counted } from '../format';
 import * as api from '../operations';
 import { Counts, healthStates } from '../parts/counts';
@@ -11,8 +12,10 @@ import { prose } from '../prose';
 import { type Concerns, type Loaded, useCostlyQuery } from '../query';
 import { href } from '../route';
 import '../styles/services.css';
+import { describePlaces, firstCertificate, lastReport, passingTimes } from './checks';
+import { describeExpiry } from './figures';
 import { describeLength, formatUptime } from './periods';
-import { GroupResponseTime } from './response';
+import { GroupResponse } from './response';
 import { UptimeBar, usePeriods } from './uptime';
 
 type Group = NonNullable<api.ServiceGroupsQuery['serviceGroups']>['nodes'][number];
@@ -32,10 +35,22 @@ export const nameOfGroup = (group: api.GroupFragment): string => (group.project 
 const onlyService = ({ kind, counts, services }: api.GroupFragment): string | undefined =>
   kind === 'SERVICE' && counts.total === 1 ? services.nodes[0]?.id : undefined;
 
+// countsOf returns the counts of a group, in which a service without checks is unchecked also in an instance. The
+// server counts only external services as unchecked. members are the ids of the group's services.
+export function countsOf({ counts }: api.GroupFragment, members: string[], { lines }: Cluster): api.CountsFragment {
+  const inInstances = members.map((id) => lines.SERVICE.get(id)).filter((line) => line?.unchecked && line.instanceId);
+  const moved = Math.min(inInstances.length, counts.ok);
+  return { ...counts, ok: counts.ok - moved, unchecked: counts.unchecked + moved };
+}
+
+const idsOf = ({ services }: api.GroupFragment): string[] => services.nodes.map(({ id }) => id);
+
 // GroupState shows the state of the app or the only service of a group, as their own pages do, or else its severity.
 export function GroupState({ of }: { of: api.GroupFragment }): ReactNode {
-  const { lines } = useCluster();
-  const { severity, counts, removed } = of;
+  const cluster = useCluster();
+  const { lines } = cluster;
+  const { severity, removed } = of;
+  const counts = countsOf(of, idsOf(of), cluster);
   if (removed) return <State of={{ state: 'REMOVED', severity }} />;
   if (severity === 'OK' && counts.ok === 0 && counts.unchecked > 0) return <Unchecked />;
   const name = nameOfGroup(of).toLowerCase();
@@ -47,18 +62,42 @@ export function GroupState({ of }: { of: api.GroupFragment }): ReactNode {
 }
 
 function GroupName({ of }: { of: Group }): ReactNode {
-  const { lines } = useCluster();
+  const cluster = useCluster();
   const only = onlyService(of);
-  const addresses = of.services.nodes.map(({ id }) => lines.SERVICE.get(id)?.address).filter(Boolean);
-  const places = addresses.length === of.counts.total ? addresses.join(', ') : counted(of.counts.total, 'service');
-  const note = of.kind === 'APP' ? `App with ${counted(of.counts.total, 'replica')}` : places;
+  const reason = prose(of.reason);
   return (
     <Subject
       icon={of.kind === 'APP' ? Box : Activity}
       name={<a href={only ? href('services', only) : href('groups', of.id)}>{nameOfGroup(of)}</a>}
-      note={<span className="clamp">{prose(of.reason) || note}</span>}
+      note={
+        <>
+          <bdi className="clamp">{describeMembers(of, cluster)}</bdi>
+          {reason && <bdi className="clamp group-reason">{reason}</bdi>}
+          <CertificateMark of={of} />
+        </>
+      }
     />
   );
+}
+
+function describeMembers({ kind, counts: { total }, services }: Group, { lines }: Cluster): string {
+  if (kind === 'APP') return `App with ${counted(total, 'replica')}`;
+  const endpointOf = ({ id }: { id: string }): string => lines.SERVICE.get(id)?.address ?? '';
+  const isListed = total <= 2 && services.nodes.filter(endpointOf).length === total;
+  return isListed ? describePlaces(services.nodes, endpointOf) : counted(total, 'service');
+}
+
+// CertificateMark shows a certificate of which the server warns. Such a warning leaves the group healthy.
+function CertificateMark({ of }: { of: Group }): ReactNode {
+  const { cluster } = useConsole();
+  const certificate = firstCertificate(of.services.nodes);
+  if (!certificate?.hasWarning) return null;
+  return <span className="state warning certificate">Certificate {describeExpiry(certificate, cluster.now())}</span>;
+}
+
+function GroupCounts({ of }: { of: Group }): ReactNode {
+  const counts = countsOf(of, idsOf(of), useCluster());
+  return <Note>{counts.ok < counts.total && counts.total > 1 && <Counts of={counts} />}</Note>;
 }
 
 function GroupHistory({ of, days }: { of: api.PeriodsFragment; days: number }): ReactNode {
@@ -72,7 +111,11 @@ function GroupHistory({ of, days }: { of: api.PeriodsFragment; days: number }): 
   );
 }
 
-const response: Column<Group> = { title: 'Response', cell: (group) => <GroupResponseTime of={group.timed} /> };
+// allServices returns the services of a group, or none if the query has only some of them.
+const allServices = ({ services, counts }: Group): api.ProbedFragment[] =>
+  services.nodes.length < counts.total ? [] : services.nodes;
+
+const response: Column<Group> = { title: 'Response', cell: (group) => <GroupResponse of={allServices(group)} /> };
 
 const columnsFor = (days: number): Column<Group>[] => [
   { title: 'Name', cell: (group) => <GroupName of={group} /> },
@@ -81,7 +124,7 @@ const columnsFor = (days: number): Column<Group>[] => [
     cell: (group) => (
       <>
         <GroupState of={group} />
-        <Note>{group.counts.ok < group.counts.total && group.counts.total > 1 && <Counts of={group.counts} />}</Note>
+        <GroupCounts of={group} />
       </>
     ),
   },
@@ -104,10 +147,12 @@ const columnsFor = (days: number): Column<Group>[] => [
 ];
 
 export function GroupTable({ rows, days, empty }: { rows: Group[]; days: number; empty: ReactNode }): ReactNode {
-  const isTimed = rows.some(({ timed }) =>
-    timed.nodes.some(({ checkResults }) => checkResults.some((r) => r.duration)),
+  const services = rows.flatMap(allServices);
+  const hasResponse = passingTimes(services).length > 0 || lastReport(services) !== undefined;
+  const columns = useMemo(
+    () => columnsFor(days).filter((column) => hasResponse || column !== response),
+    [days, hasResponse],
   );
-  const columns = useMemo(() => columnsFor(days).filter((column) => isTimed || column !== response), [days, isTimed]);
   return (
     <Table
       label="groups of services"

@@ -1,16 +1,16 @@
 import { HeartPulse, Radio } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useConsole } from '../context';
-import { calendarDate, millisecondsOf, responseTime, sentence, shownCommand } from '../format';
+import { calendarDate, millisecondsOf, responseTime, sentence } from '../format';
 import type * as api from '../operations';
 import { Card } from '../parts/card';
-import { healthStates } from '../parts/counts';
 import { brief, Note } from '../parts/resource';
 import { State } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago } from '../parts/time';
 import { prose } from '../prose';
 import { href } from '../route';
+import { conditionsOf, describeCheck, isTimed } from './checks';
 import type { Service } from './draft';
 import { ownEntryColumns } from './feed';
 import { GroupState, nameOfGroup } from './groups';
@@ -21,7 +21,7 @@ import { UptimeCard } from './uptime';
 export function Health({ of }: { of: Service }): ReactNode {
   const { group } = of;
   const { at } = useConsole();
-  const isTimed = !at && of.address !== '' && of.status !== 'REMOVED' && of.checks.some(({ kind }) => kind !== 'TTL');
+  const hasChart = !at && of.status !== 'REMOVED' && isTimed(of);
   const isPublished = of.registerWhenStable.length > 0 || of.entries.length > 0;
   return (
     <div className="service-health">
@@ -29,7 +29,7 @@ export function Health({ of }: { of: Service }): ReactNode {
         <Checks of={of} />
       </Card>
       {group?.uptime && <UptimeCard of={group.uptime} hint={describeGroup(group, of)} />}
-      {isTimed && <ResponseTimes of={of} />}
+      {hasChart && <ResponseTimes of={of} />}
       {isPublished && <Entries of={of} />}
     </div>
   );
@@ -71,24 +71,25 @@ function Entries({ of }: { of: Service }): ReactNode {
   );
 }
 
-function describeCheck(check: Service['checks'][number], { address, port: servicePort }: Service): string {
-  const port = `port ${check.port || servicePort}`;
-  switch (check.kind) {
-    case 'HTTP':
-      return `${check.tls ? 'HTTPS' : 'HTTP'} ${check.method && `${check.method} `}${check.path || '/'} at ${port}`;
-    case 'GRPC':
-      return `gRPC ${check.grpcService} at ${port}`;
-    case 'TCP':
-      return `${check.tls && address ? 'TLS' : 'TCP'} at ${port}`;
-    case 'DNS':
-      return `DNS ${check.record || 'A'} of ${check.query} at port ${check.port || servicePort || 53}`;
-    case 'PING':
-      return 'Ping';
-    case 'TTL':
-      return 'TTL: the service reports';
-    default:
-      return `Command: ${shownCommand(check.command)}`;
-  }
+// A check has other words than a service, so that the page has only one verdict on the service.
+const checkStates: Record<api.CheckStatus, string> = {
+  OK: 'PASSING',
+  WARNING: 'WARNING',
+  CRITICAL: 'FAILING',
+  UNKNOWN: 'UNKNOWN',
+};
+
+const stateOf = (status?: api.CheckStatus): string => (status ? checkStates[status] : 'NO_RESULT');
+
+function Conditions({ of }: { of: Service['checks'][number] }): ReactNode {
+  return conditionsOf(of).map(([label, value]) => (
+    <Note key={label + value}>
+      Expects {label}{' '}
+      <code>
+        <bdi>{value}</bdi>
+      </code>
+    </Note>
+  ));
 }
 
 const Expiry = ({ at }: { at: string }): ReactNode => (
@@ -96,11 +97,6 @@ const Expiry = ({ at }: { at: string }): ReactNode => (
     Certificate valid until <time dateTime={at}>{calendarDate(at)}</time>
   </>
 );
-
-function stateOf(status?: api.CheckStatus): string {
-  if (!status) return 'NO_RESULT';
-  return status === 'UNKNOWN' ? status : healthStates[status];
-}
 
 function Checks({ of }: { of: Service }): ReactNode {
   const { stale } = of.why;
@@ -112,7 +108,7 @@ function Checks({ of }: { of: Service }): ReactNode {
       label="checks"
       rows={of.checks.map((check) => ({ check, result: of.checkResults.find(({ name }) => name === check.name) }))}
       id={({ check }) => check.name}
-      empty={of.address ? 'It has no checks, so muster cannot tell whether it works.' : 'It has no checks.'}
+      empty={of.replica ? 'It has no checks.' : 'It has no checks, so muster cannot tell whether it works.'}
       columns={[
         {
           title: 'Check',
@@ -122,6 +118,7 @@ function Checks({ of }: { of: Service }): ReactNode {
                 <bdi>{check.name}</bdi>
               </b>
               <Note>{describeCheck(check, of)}</Note>
+              <Conditions of={check} />
               <Note>{result?.certificateExpiresAt && <Expiry at={result.certificateExpiresAt} />}</Note>
             </>
           ),

@@ -8,22 +8,25 @@ import { Card } from '../parts/card';
 import { Chart, type Span, SpanChoice, spans } from '../parts/charts';
 import { Trouble } from '../parts/page';
 import { Note } from '../parts/resource';
+import { Ago } from '../parts/time';
 import { useQuery } from '../query';
+import { lastReport, passingTimes } from './checks';
 import type { Service } from './draft';
 
-type Members = api.GroupResponseFragment['timed'];
-
-// GroupResponseTime shows the slowest passing check of a group, if the query has all of its services.
-export function GroupResponseTime({ of }: { of: Members }): ReactNode {
-  const results = of.nodes.flatMap((service) => service.checkResults);
-  const times = results.flatMap(({ status, duration }) =>
-    status === 'OK' && duration ? millisecondsOf(duration) : [],
-  );
-  if (times.length === 0 || of.pageInfo.hasNextPage) return null;
+// GroupResponse shows the slowest passing check of some services, and their last report.
+export function GroupResponse({ of }: { of: api.ProbedFragment[] }): ReactNode {
+  const times = passingTimes(of);
+  const reportedAt = lastReport(of);
   return (
     <>
-      {responseTime(Math.max(...times))}
+      {times.length > 0 && responseTime(Math.max(...times))}
       <Note>{times.length > 1 && `Slowest of ${times.length}`}</Note>
+      {reportedAt && (
+        <div>
+          <Ago at={reportedAt} />
+          <Note>Last report</Note>
+        </div>
+      )}
     </>
   );
 }
@@ -37,10 +40,14 @@ const look = {
 
 const reloadEvery = 10_000;
 
+// spanFor returns the shortest span that covers an age in milliseconds, because a shorter span has finer points.
+const spanFor = (age: number): Span => (['10m', '1h'] as const).find((span) => age < spans[span] * 1000) ?? '24h';
+
 // ResponseTimes draws a chart for each check that has had an answer.
 export function ResponseTimes({ of }: { of: Service }): ReactNode {
   const { cluster } = useConsole();
-  const [span, setSpan] = useState<Span>('24h');
+  const [chosen, setSpan] = useState<Span>();
+  const span = chosen ?? spanFor(cluster.now() - Date.parse(of.createdAt));
   const loaded = useQuery(api.ResponseTimes, { id: of.id, span }, undefined, reloadEvery);
   const answered = loaded.data?.service?.responseTimes.filter(({ points }) => points.length > 0);
   const intervalOf = (name: string): number =>

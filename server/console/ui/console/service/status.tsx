@@ -1,5 +1,6 @@
 import { Activity } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
+import { useCluster } from '../context';
 import { counted, word } from '../format';
 import type { CountsFragment, Severity } from '../operations';
 import { Empty } from '../parts/card';
@@ -91,7 +92,11 @@ const noServices = (
 );
 
 function SeverityFilter({ counts, chosen }: { counts: CountsFragment; chosen?: Severity }): ReactNode {
-  const countOf = (severity: Severity): number => counts[severity.toLowerCase() as Lowercase<Severity>];
+  const countOf = (severity: Severity): number =>
+    severity === 'OK' ? counts.ok + counts.unchecked : counts[severity.toLowerCase() as Lowercase<Severity>];
+  const hasUnchecked = useCluster()
+    .all('SERVICE')
+    .some((line) => line.unchecked);
   const offered = severities.filter((severity) => severity === chosen || countOf(severity) > 0);
   return (
     <div className="row severity-filter" role="group" aria-label="Filter by state">
@@ -102,7 +107,7 @@ function SeverityFilter({ counts, chosen }: { counts: CountsFragment; chosen?: S
         <button key={severity} aria-pressed={severity === chosen} onClick={() => setParam('severity', severity)}>
           <span className={`state ${severity.toLowerCase()}`}>
             {countOf(severity)} {word(healthStates[severity]).toLowerCase()}
-            {severity === 'OK' && counts.unchecked > 0 && <span className="muted">, {counts.unchecked} unchecked</span>}
+            {severity === 'OK' && hasUnchecked && ' or unchecked'}
           </span>
         </button>
       ))}

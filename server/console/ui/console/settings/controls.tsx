@@ -114,20 +114,26 @@ interface RowProps {
   setting: Setting;
   row: Row;
   onChange: (row?: Row) => void; // without a row, it is removed
+  omit?: string;
 }
 
-function RowEditor({ name, setting, row, onChange }: RowProps): ReactNode {
+// namesRow reports whether the text of a cell can serve as the name of its row.
+const namesRow = (cell: string, { kind, rare }: Setting): boolean =>
+  cell !== 'kind' && kind !== 'content' && kind !== 'file' && !rare;
+
+function RowEditor({ name, setting, row, onChange, omit }: RowProps): ReactNode {
   const readOnly = use(ReadOnly);
   const [open, setOpen] = useState(readOnly);
   const { cells, stored } = row;
-  const fields = Object.entries(setting.fields!).filter(([, f]) => !f.kinds || f.kinds.includes(cells.kind!));
+  const fields = Object.entries(setting.fields!)
+    .filter(([cell]) => `${name}.${cell}` !== omit)
+    .filter(([, f]) => !f.kinds || f.kinds.includes(cells.kind!));
   const rare = fields.filter(([, field]) => field.rare);
   const unusual = rare.filter(
     ([cell, field]) => cells[cell] && cells[cell] !== field.placeholder && cells[cell] !== setting.initial?.[cell],
   );
   const title =
-    (setting.kind === 'list' &&
-      fields.map(([cell, f]) => f.kind !== 'content' && f.kind !== 'file' && !f.rare && cells[cell]).find(Boolean)) ||
+    (setting.kind === 'list' && fields.map(([cell, field]) => namesRow(cell, field) && cells[cell]).find(Boolean)) ||
     'this row';
   const control = ([cell, field]: [string, Setting]): ReactNode => (
     <Control
@@ -199,15 +205,17 @@ interface ListProps {
   setting: Setting;
   rows: Row[];
   onChange: (rows: Row[]) => void;
+  omit?: string; // the name of a control that the form shows in another place, such as checks.0.kind
 }
 
-export function Rows({ name, setting, rows, onChange }: ListProps): ReactNode {
+export function Rows({ name, setting, rows, onChange, omit }: ListProps): ReactNode {
   return rows.map((row, k) => (
     <RowEditor
       key={row.key + rows.slice(0, k).filter((other) => other.key === row.key).length}
       name={`${name}.${k}`}
       setting={setting}
       row={row}
+      omit={omit}
       onChange={(next) => onChange(rows.flatMap((other) => (other === row ? (next ?? []) : other)))}
     />
   ));

@@ -148,7 +148,6 @@ export const externalCheck = {
 };
 
 export const check: Fields<api.CheckInput, keyof typeof externalCheck> = {
-  name: text('Name of the check', '', required),
   kind: choice('Kind', {
     HTTP: 'HTTP request',
     TCP: 'TCP connection',
@@ -157,6 +156,7 @@ export const check: Fields<api.CheckInput, keyof typeof externalCheck> = {
     EXEC: 'Command, 1 is a warning',
     TTL: 'Reported by the app',
   }),
+  name: text('Name of the check', '', required),
   path: text('Path', '/', { kinds: ['HTTP'] }),
   command: command('Check command', '', { kinds: ['EXEC', 'HEALTHCHECK'], required: true }),
   interval: text('Interval', '10s'),

@@ -13,19 +13,31 @@ import { build } from 'esbuild';
 const here = dirname(fileURLToPath(import.meta.url));
 const out = resolve(process.argv[2] ?? join(here, '../assets'));
 
-// GraphiQL names a tab after the operation that ran last, and has no setting for that. The comments in the tabs refer
-// to their names, so each keeps that of its first operation.
-const keepTabNames = {
-  name: 'keep-tab-names',
-  setup(bundler) {
-    bundler.onLoad({ filter: /@graphiql\/react\/dist\/utility\/tabs\.js$/ }, ({ path }) => {
-      const source = readFileSync(path, 'utf8');
-      const contents = source.replace('title: newTab.operationName || ', 'title: ');
-      if (contents === source) throw new Error(`${path} names its tabs in another way now`);
-      return { contents };
-    });
-  },
-};
+// rewrite returns a plugin that replaces a text in a file of GraphiQL, for a change that GraphiQL has no setting for.
+function rewrite(name, filter, text, replacement) {
+  const load = ({ path }) => {
+    const source = readFileSync(path, 'utf8');
+    if (!source.includes(text)) throw new Error(`${path} lacks the text that ${name} replaces: ${text}`);
+    return { contents: source.replace(text, () => replacement) };
+  };
+  return { name, setup: (bundler) => bundler.onLoad({ filter }, load) };
+}
+
+// GraphiQL names a tab after the operation that ran last. The comments in the tabs refer to their names, so each keeps
+// that of its first operation.
+const keepTabNames = rewrite(
+  'keep-tab-names',
+  /@graphiql\/react\/dist\/utility\/tabs\.js$/,
+  'title: newTab.operationName || ',
+  'title: ',
+);
+
+const linkCoreTypes = rewrite(
+  'link-core-types',
+  /@graphiql\/plugin-doc-explorer\/dist\/components\/doc-explorer\.js$/,
+  '"./schema-documentation.js"',
+  JSON.stringify(join(here, 'docs.tsx')),
+);
 
 const result = await build({
   absWorkingDir: here,
@@ -48,7 +60,7 @@ const result = await build({
   assetNames: '[name]',
   loader: { '.ttf': 'file', '.woff2': 'file', '.graphql': 'text' },
   define: { 'process.env.NODE_ENV': '"production"' },
-  plugins: [keepTabNames],
+  plugins: [keepTabNames, linkCoreTypes],
   legalComments: 'none',
   logLevel: 'warning',
 });

@@ -38,6 +38,8 @@ func TestConsole_Checks(t *testing.T) {
 	s.dismissLostLease()
 	s.registerAPI()
 	s.registerOtherKinds()
+	s.registerJob()
+	s.seeFilledChart()
 }
 
 // pasteFromClipboard replaces the text of a field with the event that the clipboard causes.
@@ -81,7 +83,7 @@ func (s servicePages) registerDeadPage() {
 	b.inspect("register-url")
 	b.press("Register")
 	b.shows(state("Unhealthy"))
-	b.shows("[aria-label=checks]", "HTTP /dead at port 8081", "1s", "502")
+	b.shows("[aria-label=checks]", "HTTP /dead at port 8081", "Expects text UP", "1s", "502")
 	if page := b.text("main"); strings.Contains(page, "Discovery feed") {
 		s.t.Errorf("a site that is not published has a card of the feed: %s", page)
 	}
@@ -175,9 +177,10 @@ func (s servicePages) serveSecurely() (url string) {
 
 func (s servicePages) registerAPI() {
 	b := s.b
+	url := s.serveSecurely() + "/status"
 	b.press("Services", "Register a service")
 	b.fill("Name", "api")
-	b.pasteFromClipboard("Address", s.serveSecurely()+"/status")
+	b.pasteFromClipboard("Address", url)
 	b.fill("Interval", "1s")
 	b.press("Options of health")
 	b.fill("Several expected statuses", "201-299\r401")
@@ -189,13 +192,15 @@ func (s servicePages) registerAPI() {
 	b.toggle("Accept any certificate")
 	b.inspect("register-api")
 	b.press("Register")
-	b.shows("[aria-label=checks]", "HTTPS POST /status", "Healthy", "Certificate valid until", "Warning", "Took")
+	b.shows("[aria-label=checks]", "HTTPS POST /status", "Passing", "Certificate valid until", "Warning", "Took")
 	b.shows(".response-times", "Check health", " ms")
-	b.await(`document.querySelector("[aria-label='Time span']").value === "24h" && document.querySelector(".chart canvas")`)
+	b.await(`document.querySelector("[aria-label='Time span']").value === "10m" && document.querySelector(".chart canvas")`)
+	s.seeSitePage(url)
 	b.inspect("api")
 	s.editAnotherKey("api")
 	b.press("Services")
 	b.shows("[data-title=Response]", " ms")
+	b.shows(rowOf("api"), url, "Healthy", "Certificate expires in")
 	b.inspect("response-times")
 }
 
@@ -221,13 +226,13 @@ func (s servicePages) registerOtherKinds() {
 	b.press("Register a service")
 	b.fill("Name", "names")
 	b.pasteFromClipboard("Address", bareDNS)
-	b.choose("Kind", "DNS lookup")
+	b.choose("Kind of check", "DNS lookup")
 	b.fill("Name to look up", "db.main.feed.internal")
 	b.choose("Record", "SRV")
 	b.fill("Expected text", "5432")
 	b.inspect("register-dns")
 	b.press("Register")
-	b.shows("[aria-label=checks]", "DNS SRV of db.main.feed.internal at port 5353", "Healthy")
+	b.shows("[aria-label=checks]", "DNS SRV of db.main.feed.internal at port 5353", "Passing")
 	s.editAnotherKey("names")
 
 	// The test has its own network namespace.
@@ -235,7 +240,7 @@ func (s servicePages) registerOtherKinds() {
 	b.press("Edit names")
 	b.choose("Kind", "Ping")
 	b.press("Save")
-	b.shows("[aria-label=checks]", "Ping", "Healthy")
+	b.shows("[aria-label=checks]", "Ping", "Passing")
 
 	s.muster("service", "register", "mail", strings.Replace(s.serveSecurely(), "https", "tls", 1),
 		"--check", "kind=tcp,skip-verify=true,host=mail.example,cert-days=3,tries=2")

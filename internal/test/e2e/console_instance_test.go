@@ -15,6 +15,7 @@ func TestConsole_Instance(t *testing.T) {
 	c.b.do(chromedp.Navigate(c.link()))
 	c.launchPersistent()
 	c.publishPort()
+	c.registerUnchecked()
 	c.mustCLI("exec", "dev", "--", "sh", "-c", "echo saved >/note")
 	c.mustCLI("backup", "setup", filepath.Join(c.dir, "backups"))
 	c.b.visit("hosts")

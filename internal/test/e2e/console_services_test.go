@@ -36,7 +36,8 @@ func TestConsole_Services(t *testing.T) {
 	s.edit()
 	s.searchFeed()
 	s.b.press("Services")
-	s.b.shows(".groups tr", "shop", "Healthy")
+	s.b.shows(".groups tr", "shop", "http://127.0.0.1:8081/health", "Healthy")
+	s.b.lacks(".groups .certificate")
 	stopShop()
 	s.seeOutage()
 	s.maintain()
@@ -125,9 +126,9 @@ func (s servicePages) searchFeed() {
 
 func (s servicePages) seeOutage() {
 	b := s.b
-	b.shows(".groups tr", "Unhealthy", "its check health is failing", "1 outage")
+	b.shows(".groups tr", "Unhealthy", "http://127.0.0.1:8081/health", "its check health is failing", "1 outage")
 	b.press("shop")
-	b.shows("[aria-label=checks]", "Unhealthy", "refused")
+	b.shows("[aria-label=checks]", "Failing", "refused")
 	b.shows("[aria-label=outages]", "Not yet", "is failing")
 	b.shows("main", "It has no entry: it is unhealthy")
 	b.inspect("service-down")
@@ -152,7 +153,7 @@ func (s servicePages) maintain() {
 	b.shows("main", "new disk", "It has no entry: it is in maintenance")
 	b.shows("[aria-label=outages]", "was failing")
 	s.serveShop()
-	b.shows("[aria-label=checks] .state", "Healthy")
+	b.shows("[aria-label=checks] .state", "Passing")
 	b.press("End the maintenance")
 	b.shows(state("Healthy"))
 	b.confirm("Remove shop", "The program keeps running", "Remove")

@@ -1775,6 +1775,8 @@ export type HostOutageInput = {
   replica: Scalars['String']['input'];
   partial: Scalars['Boolean']['input'];
   paths?: InputMaybe<Scalars['Int']['input']>;
+  status?: InputMaybe<Scalars['Int']['input']>;
+  since?: InputMaybe<Scalars['Time']['input']>;
 };
 
 export type VolumeBackupInput = {

@@ -2,10 +2,13 @@ package browsertest_test
 
 import (
 	"context"
+	"os"
 	"slices"
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/vektah/gqlparser/v2"
+	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/server"
 )
@@ -29,13 +32,28 @@ func TestPlayground_BeginsWithTheCore(t *testing.T) {
 
 	do(t, ctx, chromedp.Click(".graphiql-tab-add"), chromedp.Click(".graphiql-query-editor .view-lines"),
 		chromedp.KeyEvent("a", chromedp.KeyModifiers(chromedp.ModifierCtrl)))
-	mutations := suggestionsAfter(t, ctx, "mutation { ", "cordonNode")
-	if !slices.Contains(mutations, "launchInstance") {
-		t.Errorf("the first mutations are %q, want launchInstance among them", mutations)
+	for _, step := range []struct{ typed, awaited, typeName string }{
+		{"mutation { ", "launchInstance", "Mutation"},
+		{"launchInstance(input: { ", "cpuLimit", "LaunchInstanceInput"},
+	} {
+		got, fields := suggestionsAfter(t, ctx, step.typed, step.awaited), fieldsOf(t, step.typeName)
+		if want := fields[:len(got)]; !slices.Equal(got, want) {
+			t.Errorf("after %q the editor suggests %q, want %q", step.typed, got, want)
+		}
 	}
-	if fields := suggestionsAfter(t, ctx, "launchInstance(input: { ", "cpuLimit"); fields[0] != "type" {
-		t.Errorf("the first fields of the input are %q, want type first, as in the schema", fields)
+}
+
+// fieldsOf returns the names of a type's fields in the order of the schema, with those of its extensions.
+func fieldsOf(t *testing.T, typeName string) (names []string) {
+	t.Helper()
+	source, err := os.ReadFile("../../../schema.graphqls")
+	if err != nil {
+		t.Fatal(err)
 	}
+	for _, field := range gqlparser.MustLoadSchema(&ast.Source{Input: string(source)}).Types[typeName].Fields {
+		names = append(names, field.Name)
+	}
+	return names
 }
 
 // suggestionsAfter types a text, waits until the editor suggests a name, and returns the visible suggestions.

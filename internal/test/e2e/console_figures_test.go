@@ -58,6 +58,8 @@ func (c resourcePages) registerUnchecked() {
 	b.choose("Kind of check", "No check")
 	c.submit("Register", "Name", "cache", "Port", "6379")
 	b.shows(state("Unchecked"))
+	b.shows("main", "100 %")
+	b.lacks(".service-figures")
 	b.visit("instances/i-1")
 	b.shows("tr", "cache Unchecked")
 	b.visit("services")

@@ -126,7 +126,7 @@ const kindHints: Record<string, string> = {
   HTTP: 'For a site or an API. muster requests a URL.',
   TCP: 'For a database, a mail server or any other port. muster opens a connection.',
   GRPC: 'muster calls the standard health service of gRPC.',
-  TTL: 'For a cron job or a worker. It reports to muster, and fails if no report arrives within the interval.',
+  TTL: 'For a cron job or a worker. The check fails if muster gets no report within the interval.',
   DNS: 'For a DNS server. muster asks it for a record.',
   PING: 'For a machine. muster sends it an ICMP echo.',
   HEALTHCHECK: 'muster runs a command in the instance. Exit code 0 passes.',
@@ -138,6 +138,13 @@ const addressHints: Record<string, string> = {
   HTTP: 'A URL, or a host with a port.',
   TTL: 'The machine on which the job runs.',
   DNS: 'The DNS server to ask.',
+};
+
+const portHints: Record<string, string> = {
+  HTTP: 'A URL fills it in.',
+  TTL: 'A job needs none.',
+  DNS: 'If it is not 53.',
+  PING: 'A ping needs none.',
 };
 
 const kindOf = ({ checks }: Draft): string => checks[0]?.cells.kind ?? '';
@@ -191,7 +198,7 @@ function Endpoint(form: Form): ReactNode {
         type="number"
         min={1}
         max={65535}
-        hint="Where the program listens."
+        hint={(!draft.instanceId && portHints[kindOf(draft)]) || 'Where the program listens.'}
         {...bindText(form, 'port')}
       />
     </>

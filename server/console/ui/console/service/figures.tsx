@@ -56,6 +56,7 @@ function certificateFigure(service: Service, now: number): Total[] {
 export function Figures({ of }: { of: Service }): ReactNode {
   const { cluster, at } = useConsole();
   if (at || of.status === 'REMOVED') return null; // the server keeps these figures only for the present
+  if (of.checks.length === 0) return null; // an uptime of 100 % would claim more than muster knows
   const now = cluster.now();
   const figures = [...responseFigure(of), ...reportFigure(of), ...uptimeFigure(of, now), ...certificateFigure(of, now)];
   return figures.length > 0 && <Totals of={figures} look="service-figures" />;

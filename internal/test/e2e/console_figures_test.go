@@ -8,7 +8,8 @@ func (s servicePages) seeSitePage(url string) {
 	b := s.b
 	b.await(`document.querySelector(".title a[target]")?.href === %q`, url)
 	b.shows(".title + .service-figures", "Response time", " ms", "Uptime", "Certificate Expires in")
-	b.shows("[aria-label=checks]", "Expects status 201-299, 401", "Expects JSON db.status=UP", "Expects at least 10 bytes")
+	b.shows("[aria-label=checks]", "Expects status 201-299, 401",
+		"Expects JSON db.status=UP", "Expects at least 10 bytes")
 	b.shows("[aria-label=Remarks]", "Renew the certificate")
 	b.await(`document.querySelector("main").innerText.match(/healthy|checks are OK/gi).length === 1`)
 }

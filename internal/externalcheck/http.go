@@ -27,9 +27,15 @@ func (r answer) status() string {
 	return strings.TrimSpace(fmt.Sprint(r.StatusCode, " ", http.StatusText(r.StatusCode)))
 }
 
+// isRedirect reports whether an answer sends its client elsewhere. Only 300 may leave that choice to the visitor.
 func (r answer) isRedirect() bool {
-	return r.StatusCode/100 == 3 && r.StatusCode != http.StatusNotModified && r.Header.Get("Location") != ""
+	if r.StatusCode == http.StatusMultipleChoices {
+		return r.location() != ""
+	}
+	return r.StatusCode/100 == 3 && r.StatusCode != http.StatusNotModified
 }
+
+func (r answer) location() string { return r.Header.Get("Location") }
 
 // firstURL returns the URL as a visitor would write it: with the check's host, and without a default port.
 func (a *attempt) firstURL() (*url.URL, error) {
@@ -41,16 +47,17 @@ func (a *attempt) firstURL() (*url.URL, error) {
 	return url.Parse(scheme + "://" + authority + a.check.Path)
 }
 
-// newRequest returns a request that has the check's headers only if isTrusted.
-func (a *attempt) newRequest(ctx context.Context, target *url.URL, isTrusted bool) *http.Request {
-	request := &http.Request{Method: cmp.Or(a.check.Method, http.MethodGet), URL: target, Header: http.Header{}}
-	if isTrusted {
-		for _, header := range a.check.Headers {
+// newRequest returns the request for the current URL. It has the check's headers and body until the route has left
+// the first origin.
+func (r *route) newRequest(ctx context.Context) *http.Request {
+	request := &http.Request{Method: r.method, URL: r.current, Header: http.Header{}}
+	if !r.hasLeft {
+		for _, header := range r.check.Headers {
 			request.Header.Add(header.Name, header.Value)
 		}
 	}
 	request.Header.Set("User-Agent", cmp.Or(request.UserAgent(), "muster-check"))
-	if body := a.check.RequestBody; body != "" {
+	if body := r.check.RequestBody; body != "" && r.method == http.MethodPost && !r.hasLeft {
 		contentType := "application/x-www-form-urlencoded"
 		if json.Valid([]byte(body)) {
 			contentType = "application/json"
@@ -62,7 +69,7 @@ func (a *attempt) newRequest(ctx context.Context, target *url.URL, isTrusted boo
 }
 
 // exchange sends one request on a connection, and closes that. It reads the body unless the status decides alone.
-func (a *attempt) exchange(conn net.Conn, request *http.Request, isHop bool) (answer, *finding) {
+func (r *route) exchange(conn net.Conn, request *http.Request) (answer, *finding) {
 	defer conn.Close()
 	ctx := request.Context()
 	transport := &http.Transport{
@@ -73,10 +80,10 @@ func (a *attempt) exchange(conn net.Conn, request *http.Request, isHop bool) (an
 	transport.DialContext = dialOnce(conn)
 	if request.URL.Scheme == "https" {
 		var protocols []string
-		if !a.checks.Service.AsksForEntries() {
+		if !r.isPublished() {
 			transport.ForceAttemptHTTP2, protocols = true, []string{"h2", "http/1.1"}
 		}
-		secured, failed := a.shakeHands(ctx, conn, request.URL.Hostname(), protocols...)
+		secured, failed := r.shakeHands(ctx, conn, request.URL.Hostname(), protocols...)
 		if failed != nil {
 			return answer{}, failed
 		}
@@ -86,7 +93,7 @@ func (a *attempt) exchange(conn net.Conn, request *http.Request, isHop bool) (an
 	switch {
 	case err == nil:
 	case ctx.Err() != nil:
-		return answer{}, a.timedOut(model.CauseAnswer, "waiting for the answer")
+		return answer{}, r.timedOut(model.CauseAnswer, "waiting for the answer")
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return answer{}, failure(model.CauseAnswer, "the connection was closed without an answer")
 	default:
@@ -94,16 +101,22 @@ func (a *attempt) exchange(conn net.Conn, request *http.Request, isHop bool) (an
 	}
 	defer response.Body.Close()
 	got := answer{Response: response}
-	isPassedOver := got.isRedirect() && a.followsRedirects() && !a.expectsContent()
-	isRejected := !a.check.AcceptsStatus(got.StatusCode) && !(isHop && a.expectsContent())
-	if !isPassedOver && !isRejected {
-		got.lack = a.judgeBody(ctx, response)
+	if r.needsBody(got) {
+		got.lack = r.judgeBody(ctx, response)
 	}
 	return got, nil
 }
 
-func (a *attempt) followsRedirects() bool {
-	return a.check.Status == 0 && len(a.check.Statuses) == 0 && a.check.Method != http.MethodPost
+// needsBody reports whether the body of an answer can decide the run. The body of a redirect decides if the next hop
+// turns out to be forbidden, and that of an unexpected status if the status passes as a login.
+func (r *route) needsBody(got answer) bool {
+	switch {
+	case r.follows(got):
+		return r.expectsContent()
+	case r.check.AcceptsStatus(got.StatusCode):
+		return true
+	}
+	return r.hops > 0 && r.expectsContent()
 }
 
 func (a *attempt) expectsContent() bool {

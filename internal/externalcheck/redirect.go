@@ -10,6 +10,7 @@ import (
 	"net/http/cookiejar"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -27,8 +28,9 @@ type route struct {
 	first, current *url.URL
 	origin         netip.AddrPort // that has answered first
 	previous       netip.Addr     // that has sent the last redirect
+	method         string         // of the current request
 	hops           int
-	hasLeft        bool // the first origin and its HTTPS upgrade, which alone get the check's headers
+	hasLeft        bool // the first origin and its HTTPS upgrade, which alone get the check's headers and body
 	cookies        http.CookieJar
 }
 
@@ -44,11 +46,12 @@ func (a *attempt) visit(ctx context.Context) *finding {
 	}
 	r := &route{attempt: a, first: first, current: first, previous: remoteAddr(conn)}
 	r.origin = netip.AddrPortFrom(r.previous, uint16(a.port()))
-	got, failed := a.exchange(conn, a.newRequest(ctx, first, true), false)
+	r.method = cmp.Or(a.check.Method, http.MethodGet)
+	got, failed := r.exchange(conn, r.newRequest(ctx))
 	if failed != nil {
 		return failed
 	}
-	for r.leadsOn(got) {
+	for r.follows(got) && !r.endsAtKeyword(got) {
 		next, failed := r.follow(ctx, got)
 		if failed != nil {
 			return r.judgeBrokenRedirect(got, failed)
@@ -63,21 +66,69 @@ func remoteAddr(conn net.Conn) netip.Addr {
 	return remote.Addr()
 }
 
-// leadsOn reports whether an answer is a redirect that the run goes on from.
-func (r *route) leadsOn(got answer) bool {
-	hasKeyword := r.check.Body != "" && got.lack == nil
-	return got.isRedirect() && r.followsRedirects() && !hasKeyword
+func (r *route) isPublished() bool { return r.checks.Service.AsksForEntries() }
+
+// follows reports whether an answer is a redirect that the check follows.
+//
+// An unpublished service's check follows a first redirect whose status it accepts, and then every further one. If
+// the check expects nothing but redirects, it judges the first answer itself. A published service's check follows
+// only if it names no status and sends no POST.
+func (r *route) follows(got answer) bool {
+	switch {
+	case !got.isRedirect():
+		return false
+	case r.isPublished():
+		return got.location() != "" && len(r.namedStatuses()) == 0 && r.method != http.MethodPost
+	case r.hops > 0:
+		return true
+	}
+	return r.check.AcceptsStatus(got.StatusCode) && !r.expectsOnlyRedirects()
+}
+
+// endsAtKeyword reports whether a published service has the keyword in the body of a redirect, which is enough for it.
+func (r *route) endsAtKeyword(redirect answer) bool {
+	return r.isPublished() && r.check.Body != "" && redirect.lack == nil
+}
+
+// namedStatuses returns the codes and ranges of status or statuses. It returns none for the default.
+func (r *route) namedStatuses() []string {
+	if r.check.Status != 0 {
+		return []string{strconv.Itoa(r.check.Status)}
+	}
+	return r.check.Statuses
+}
+
+func (r *route) expectsOnlyRedirects() bool {
+	named := r.namedStatuses()
+	for _, codes := range named {
+		from, to, _ := strings.Cut(codes, "-")
+		if !strings.HasPrefix(from, "3") || !strings.HasPrefix(cmp.Or(to, from), "3") {
+			return false
+		}
+	}
+	return len(named) > 0
+}
+
+// methodAfter returns the method of the request that follows a redirect, as curl -L chooses it.
+func methodAfter(method string, code int) string {
+	dropsPost := code == http.StatusMovedPermanently || code == http.StatusFound || code == http.StatusSeeOther
+	if method == http.MethodPost && dropsPost {
+		return http.MethodGet
+	}
+	return method
 }
 
 // follow makes the request that a redirect asks for.
 func (r *route) follow(ctx context.Context, redirect answer) (answer, *finding) {
-	target, err := r.current.Parse(strings.ReplaceAll(redirect.Header.Get("Location"), " ", "%20"))
+	target, err := r.current.Parse(strings.ReplaceAll(redirect.location(), " ", "%20"))
 	switch {
+	case redirect.location() == "":
+		return answer{}, failure(model.CauseRedirect, "its target is missing, because it has no Location header")
 	case err != nil, target.Hostname() == "", portOf(target) == 0:
 		return answer{}, failure(model.CauseRedirect, "its target is not a URL of HTTP or HTTPS")
 	case r.hops == maxRedirects:
 		return answer{}, failure(model.CauseRedirect, "it still redirects after %d times, probably in a loop", maxRedirects)
-	case r.checks.Service.AsksForEntries() && !r.isOwn(target):
+	case r.isPublished() && !r.isOwn(target):
 		return answer{}, failure(model.CauseUncheckedRedirect, "it leaves the service")
 	}
 	conn, failed := r.dialHop(ctx, target)
@@ -90,13 +141,14 @@ func (r *route) follow(ctx context.Context, redirect answer) (answer, *finding) 
 	r.cookies.SetCookies(r.current, redirect.Cookies())
 	r.hasLeft = r.hasLeft || !r.mayGetHeaders(target)
 	r.current, r.previous = target, remoteAddr(conn)
+	r.method = methodAfter(r.method, redirect.StatusCode)
 	r.hops++
-	request := r.newRequest(ctx, target, !r.hasLeft)
+	request := r.newRequest(ctx)
 	for _, cookie := range r.cookies.Cookies(target) {
 		request.AddCookie(cookie)
 	}
 	previous := r.warning
-	got, failed := r.exchange(conn, request, true)
+	got, failed := r.exchange(conn, request)
 	if r.warning != previous && !r.isOwnHost(target) {
 		r.warning.text = "after a redirect to another host, " + r.warning.text
 	}
@@ -155,13 +207,12 @@ func (r *route) dialHop(ctx context.Context, target *url.URL) (net.Conn, *findin
 
 // judgeBrokenRedirect judges a run whose last answer is a redirect that could not be followed.
 func (r *route) judgeBrokenRedirect(redirect answer, failed *finding) *finding {
-	isPublished := r.checks.Service.AsksForEntries()
 	switch {
-	case !isPublished && failed.cause != model.CauseForbidden:
+	case !r.isPublished() && failed.cause != model.CauseForbidden:
 		return failure(failed.cause, "%s, but after that redirect: %s", redirect.status(), failed.text)
 	case redirect.lack != nil:
 		return failure(redirect.lack.cause, "%s, which is not followed, and %s", redirect.status(), redirect.lack.text)
-	case isPublished:
+	case r.isPublished():
 		r.passUnchecked(redirect)
 		return nil
 	}
@@ -192,14 +243,13 @@ func (r *route) judgeEnd(got answer) *finding {
 	code := got.StatusCode
 	isExpected := r.check.AcceptsStatus(code)
 	// A balancer may route or strip the path that a published service redirects to.
-	isLenient := r.hops > 0 && r.checks.Service.AsksForEntries() && code < http.StatusInternalServerError
-	isLogin := code == http.StatusUnauthorized || (code == http.StatusForbidden && r.hasChangedPath())
+	isLenient := r.hops > 0 && r.isPublished() && code < http.StatusInternalServerError
 	switch {
 	case isLenient && !r.expectsContent() && (!isExpected || got.lack != nil):
 		r.passUnchecked(got)
 		return nil
-	case !isExpected && !isLenient && !(isLogin && r.hops > 0):
-		return failure(model.CauseStatus, "%s%s%s", r.expectation(), r.describe(got), r.hostAdvice(code))
+	case !isExpected && !isLenient && !r.isLogin(code):
+		return failure(model.CauseStatus, "%s%s%s", r.expectation(), r.describe(got), r.adviseOnStatus(got))
 	case got.lack != nil && got.lack.cause == model.CauseAnswer:
 		return failure(got.lack.cause, "%s, but %s", got.status(), got.lack.text)
 	case got.lack != nil:
@@ -209,22 +259,53 @@ func (r *route) judgeEnd(got answer) *finding {
 	return nil
 }
 
+// isLogin reports whether redirects have led to a page that asks a visitor to log in, which shows that the site works.
+// A 401 for the check's own path and credentials is no such page: the service has rejected those credentials.
+func (r *route) isLogin(code int) bool {
+	switch {
+	case r.hops == 0:
+		return false
+	case code == http.StatusUnauthorized:
+		return r.hasChangedPath() || !r.hasSentCredentials()
+	}
+	return code == http.StatusForbidden && r.hasChangedPath()
+}
+
+func (r *route) hasSentCredentials() bool {
+	return !r.hasLeft && slices.ContainsFunc(r.check.Headers, mayBeCredential)
+}
+
+// mayBeCredential reports whether a header could identify the check. An API can give its key any name, so only the
+// usual headers that describe a request are ruled out.
+func mayBeCredential(header model.CheckHeader) bool {
+	describing := []string{"Accept", "Accept-Encoding", "Accept-Language", "Cache-Control", "Content-Type", "User-Agent"}
+	return !slices.Contains(describing, http.CanonicalHeaderKey(header.Name))
+}
+
 func (r *route) hasChangedPath() bool {
 	return strings.TrimSuffix(r.current.Path, "/") != strings.TrimSuffix(r.first.Path, "/")
 }
 
 func (r *route) expectation() string {
-	switch {
-	case r.check.Status != 0:
-		return fmt.Sprintf("expected status %d, got ", r.check.Status)
-	case len(r.check.Statuses) > 0:
-		return "expected status " + strings.Join(r.check.Statuses, " or ") + ", got "
+	if named := r.namedStatuses(); len(named) > 0 {
+		return "expected status " + strings.Join(named, " or ") + ", got "
 	}
 	return ""
 }
 
-func (r *route) hostAdvice(code int) string {
-	if r.hops == 0 && r.check.Host == "" && (code == http.StatusBadRequest || code == http.StatusForbidden) {
+// adviseOnStatus returns the end of the output for an unexpected status, or nothing.
+func (r *route) adviseOnStatus(got answer) string {
+	code := got.StatusCode
+	isRefusal := code == http.StatusBadRequest || code == http.StatusForbidden
+	couldFollow := got.isRedirect() && got.location() != "" && !r.isPublished() && !r.expectsOnlyRedirects()
+	switch {
+	case r.hops > 0 && code == http.StatusUnauthorized:
+		return "; the service has rejected the credentials in the check's headers"
+	case r.hops > 0:
+		return ""
+	case couldFollow:
+		return fmt.Sprintf("; to follow this redirect, expect statuses=%s,%d", strings.Join(r.namedStatuses(), ","), code)
+	case isRefusal && r.check.Host == "":
 		return "; the check was refused: if the app answers only under its own name, give the check host=NAME"
 	}
 	return ""

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"net"
 	"sync/atomic"
 
@@ -19,19 +18,19 @@ func (a *attempt) callGRPC(ctx context.Context) *finding {
 		return failed
 	}
 	defer conn.Close()
-	var leaf atomic.Pointer[x509.Certificate]
+	var handshake atomic.Pointer[tls.ConnectionState]
 	probe := check.Probe{
 		HostName:     a.checks.Service.Address(),
 		Port:         a.port(),
 		OmitsAnswers: true,
 		Dial:         dialOnce(conn),
-		OnHandshake:  func(state tls.ConnectionState) { leaf.Store(state.PeerCertificates[0]) },
+		OnHandshake:  func(state tls.ConnectionState) { handshake.Store(&state) },
 	}
 	once := a.check
 	once.Tries = 1
 	outcome := probe.Run(ctx, once)
-	if certificate := leaf.Load(); certificate != nil {
-		a.noteCertificate(certificate)
+	if state := handshake.Load(); state != nil {
+		a.noteChain(longestLastingChain(*state))
 	} else if a.check.TLS {
 		return a.explainHandshake(ctx)
 	}

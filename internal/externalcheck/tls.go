@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,11 +51,11 @@ func (a *attempt) shakeHands(ctx context.Context, conn net.Conn, name string, pr
 	secured := tls.Client(conn, &tls.Config{ServerName: name, InsecureSkipVerify: a.check.SkipVerify, NextProtos: protocols})
 	err := secured.HandshakeContext(ctx)
 	if err == nil {
-		a.noteCertificate(secured.ConnectionState().PeerCertificates[0])
+		a.noteChain(longestLastingChain(secured.ConnectionState()))
 		return secured, nil
 	}
 	if refusal, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		a.noteCertificate(refusal.UnverifiedCertificates[0])
+		a.noteChain(refusal.UnverifiedCertificates[:1])
 		return nil, failure(model.CauseCertificate, "the certificate %s", describeRefusal(refusal))
 	}
 	if _, isPlain := errors.AsType[tls.RecordHeaderError](err); isPlain {
@@ -74,32 +75,61 @@ func describeRefusal(refusal *tls.CertificateVerificationError) string {
 	if _, ok := errors.AsType[x509.HostnameError](refusal.Err); ok {
 		return "is not valid for this host"
 	}
-	for _, certificate := range refusal.UnverifiedCertificates {
-		switch {
-		case time.Now().After(certificate.NotAfter):
-			return "has expired on " + formatDate(certificate.NotAfter)
-		case time.Now().Before(certificate.NotBefore):
-			return "is not valid before " + formatDate(certificate.NotBefore)
-		}
-		if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](refusal.Err); isUnknown {
-			return "is signed by an unknown authority, or its chain is incomplete"
-		}
+	if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](refusal.Err); isUnknown {
+		return "is signed by an unknown authority, or its chain is incomplete"
 	}
-	return "is not valid for a server"
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](refusal.Err)
+	if !isInvalid || invalid.Reason != x509.Expired {
+		return "is not valid for a server"
+	}
+	problem := "has expired on " + formatDate(invalid.Cert.NotAfter)
+	if time.Now().Before(invalid.Cert.NotBefore) {
+		problem = "is not valid before " + formatDate(invalid.Cert.NotBefore)
+	}
+	if invalid.Cert.Equal(refusal.UnverifiedCertificates[0]) {
+		return problem
+	}
+	return "depends on an authority's certificate that " + problem
 }
 
-// noteCertificate keeps the earliest expiry of a run, and warns of one that is near.
-func (a *attempt) noteCertificate(leaf *x509.Certificate) {
-	if a.expiry == nil || leaf.NotAfter.Before(*a.expiry) {
-		a.expiry = new(leaf.NotAfter)
+// longestLastingChain returns the verified chain that stays valid longest, from the leaf to the root, because a
+// visitor needs only one valid chain. Without a verified chain, it returns only the leaf.
+func longestLastingChain(state tls.ConnectionState) []*x509.Certificate {
+	if len(state.VerifiedChains) == 0 {
+		return state.PeerCertificates[:1]
+	}
+	return slices.MaxFunc(state.VerifiedChains, func(a, b []*x509.Certificate) int {
+		return compareExpiry(firstToExpire(a), firstToExpire(b))
+	})
+}
+
+func firstToExpire(chain []*x509.Certificate) *x509.Certificate {
+	return slices.MinFunc(chain, compareExpiry)
+}
+
+func compareExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+// noteChain keeps the earliest expiry of a run, and warns if the first certificate of a chain to expire does so soon.
+func (a *attempt) noteChain(chain []*x509.Certificate) {
+	first := firstToExpire(chain)
+	if a.expiry == nil || first.NotAfter.Before(*a.expiry) {
+		a.expiry = new(first.NotAfter)
 	}
 	notice := time.Duration(a.check.CertDays) * 24 * time.Hour
 	if notice == 0 && !a.check.SkipVerify {
-		notice = min(defaultCertWarning, leaf.NotAfter.Sub(leaf.NotBefore)/10)
+		notice = min(defaultCertWarning, first.NotAfter.Sub(first.NotBefore)/10)
 	}
-	if notice > 0 && time.Until(leaf.NotAfter) < notice {
-		a.warning = finding{model.CauseExpiry, "the certificate expires on " + formatDate(leaf.NotAfter)}
+	if notice == 0 || time.Until(first.NotAfter) >= notice {
+		return
 	}
+	subject := "an intermediate certificate"
+	switch first {
+	case chain[0]:
+		subject = "the certificate"
+	case chain[len(chain)-1]:
+		subject = "the root certificate"
+	}
+	a.warning = finding{model.CauseExpiry, subject + " expires on " + formatDate(first.NotAfter)}
 }
 
 func formatDate(at time.Time) string { return at.UTC().Format("2006-01-02 15:04 UTC") }

@@ -53,10 +53,6 @@ func TestTimeout_NamesItsPhase(t *testing.T) {
 }
 
 func TestCertificate_WarnsBeforeItExpires(t *testing.T) {
-	serving := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Grpc-Status", "0")
-		_, _ = w.Write([]byte{0, 0, 0, 0, 2, 8, 1})
-	})
 	for name, c := range map[string]struct {
 		lifetime, left time.Duration
 		check          model.Check
@@ -74,7 +70,7 @@ func TestCertificate_WarnsBeforeItExpires(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			certificate := issue(authority, forLoopback(), c.left-c.lifetime, c.left)
-			endpoint, expiry := serve(t, "127.0.0.1", certificate, serving), certificate.Leaf.NotAfter
+			endpoint, expiry := serve(t, "127.0.0.1", certificate, http.HandlerFunc(serving)), certificate.Leaf.NotAfter
 			for _, kind := range []model.CheckKind{model.HTTPCheck, model.TCPCheck, model.GRPCCheck} {
 				c.check.Kind, c.check.TLS = kind, true
 				result := run(published(site(endpoint, c.check)))

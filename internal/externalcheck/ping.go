@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"time"
 
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv4"
@@ -48,7 +49,7 @@ func (c *checker) CanPing() bool {
 	return !errors.Is(err, os.ErrPermission)
 }
 
-// ping passes at the first answer to three echoes.
+// ping passes at the first answer to three echoes. Its duration is the round trip of the echo that was answered.
 func (a *attempt) ping(ctx context.Context) *finding {
 	const anyPort = 9
 	route, failed := a.dialOwn(ctx, dialer("udp"), anyPort) // it picks a permitted address with a route, and sends nothing
@@ -67,13 +68,19 @@ func (a *attempt) ping(ctx context.Context) *finding {
 	}
 	defer conn.Close()
 	family, echo := familyOf(address), &icmp.Echo{Data: []byte(rand.Text())}
+	sentAt := map[int]time.Time{} // by sequence number
 	err = askThrice(ctx, conn, func() error {
 		echo.Seq++
+		sentAt[echo.Seq] = time.Now()
 		packet, _ := (&icmp.Message{Type: family.request, Body: echo}).Marshal(nil) // an echo always encodes
 		if _, err := conn.WriteTo(packet, target); err != nil {
 			return err
 		}
-		return awaitEcho(conn, family, echo.Data)
+		answered, err := awaitEcho(conn, family, echo)
+		if err == nil {
+			a.began = sentAt[answered]
+		}
+		return err
 	})
 	if err != nil {
 		return a.connectionFailure(err, "waiting for an answer to three echoes")
@@ -83,20 +90,22 @@ func (a *attempt) ping(ctx context.Context) *finding {
 	return nil
 }
 
-// awaitEcho waits for a reply with some data. A raw socket also gets the replies to other programs.
-func awaitEcho(conn *icmp.PacketConn, family echoFamily, data []byte) error {
+// awaitEcho waits for the reply to the last echo or to an earlier one, and returns its sequence number. A raw socket
+// also gets the replies to other programs, which have other data.
+func awaitEcho(conn *icmp.PacketConn, family echoFamily, last *icmp.Echo) (int, error) {
 	packet := make([]byte, 256)
 	for {
 		n, _, err := conn.ReadFrom(packet)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		message, err := icmp.ParseMessage(family.reply.Protocol(), packet[:n])
 		if err != nil || message.Type != family.reply {
 			continue
 		}
-		if echo, ok := message.Body.(*icmp.Echo); ok && bytes.Equal(echo.Data, data) {
-			return nil
+		reply, isEcho := message.Body.(*icmp.Echo)
+		if isEcho && bytes.Equal(reply.Data, last.Data) && reply.Seq >= 1 && reply.Seq <= last.Seq {
+			return reply.Seq, nil
 		}
 	}
 }

@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/net/icmp"
+	"golang.org/x/net/ipv4"
+
 	"github.com/muster-cloud/muster/internal/externalcheck"
 	"github.com/muster-cloud/muster/model"
 )
@@ -82,5 +85,40 @@ func TestPing_WithAndWithoutRoot(t *testing.T) {
 				t.Error("a host that does not answer is not silent")
 			}
 		})
+	}
+}
+
+// answerAfterSecondEcho waits for the second echo of a check, and then answers the echo with some sequence number.
+func answerAfterSecondEcho(conn *icmp.PacketConn, answered int) {
+	packet := make([]byte, 256)
+	for {
+		n, from, err := conn.ReadFrom(packet)
+		if err != nil {
+			return
+		}
+		message := must(icmp.ParseMessage(ipv4.ICMPTypeEcho.Protocol(), packet[:n]))
+		if echo, isEcho := message.Body.(*icmp.Echo); isEcho && echo.Seq == 2 {
+			message.Type, echo.Seq = ipv4.ICMPTypeEchoReply, answered
+			must(conn.WriteTo(must(message.Marshal(nil)), from))
+			return
+		}
+	}
+}
+
+func TestPing_TimesTheEchoThatWasAnswered(t *testing.T) {
+	if !inOwnNetwork(t) {
+		return
+	}
+	must(0, exec.Command("ip", "link", "set", "lo", "up").Run())
+	must(0, os.WriteFile("/proc/sys/net/ipv4/icmp_echo_ignore_all", []byte("1"), 0))
+	const betweenEchoes = 2 * time.Second
+	for answered, isLate := range map[int]bool{1: true, 2: false} {
+		conn := must(icmp.ListenPacket("ip4:icmp", "127.0.0.1"))
+		go answerAfterSecondEcho(conn, answered)
+		result := run(ping("127.0.0.1", 3*betweenEchoes))
+		_ = conn.Close()
+		if result.Duration == nil || (*result.Duration > betweenEchoes/2) != isLate {
+			t.Errorf("after an answer to echo %d, the output is %q; want a long time: %t", answered, result.Output, isLate)
+		}
 	}
 }

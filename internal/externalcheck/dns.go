@@ -6,6 +6,9 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/miekg/dns"
@@ -45,6 +48,11 @@ func (a *attempt) askDNS(ctx context.Context) *finding {
 		}
 	}
 	switch {
+	case !hasRecord && endsAtAlias(reply):
+		if a.check.Body != "" {
+			return failure(model.CauseContent, "the answer has only a CNAME record, so the %s record cannot be compared; "+
+				"check record=CNAME, or ask a resolver", a.check.Record)
+		}
 	case !hasRecord:
 		return failure(model.CauseContent, "the answer has no %s record", a.check.Record)
 	case !hasMatch:
@@ -54,10 +62,34 @@ func (a *attempt) askDNS(ctx context.Context) *finding {
 	return nil
 }
 
+// endsAtAlias reports whether a name server has answered with a CNAME record whose target it cannot look up, because
+// it serves only its own zones. From a resolver, a lone CNAME means that the target lacks the record. So does one
+// that comes with the SOA record of the target's zone.
+func endsAtAlias(reply *dns.Msg) bool {
+	isOnlyAuthority := reply.Authoritative && !reply.RecursionAvailable
+	return isOnlyAuthority && hasType(reply.Answer, dns.TypeCNAME) && !hasType(reply.Ns, dns.TypeSOA)
+}
+
+func hasType(records []dns.RR, wanted uint16) bool {
+	return slices.ContainsFunc(records, func(record dns.RR) bool { return record.Header().Rrtype == wanted })
+}
+
+var escapePattern = regexp.MustCompile(`\\(\d{3}|.)`)
+
+// unescape returns the bytes of a TXT value. Package dns writes them as a zone file does, with \" and \195.
+func unescape(text string) string {
+	return escapePattern.ReplaceAllStringFunc(text, func(escape string) string {
+		if number, err := strconv.ParseUint(escape[1:], 10, 8); err == nil {
+			return string([]byte{byte(number)})
+		}
+		return escape[1:]
+	})
+}
+
 // containsText takes an IP address only as a whole, so that 10.0.0.25 does not pass for 10.0.0.2.
 func containsText(record dns.RR, text string) bool {
 	if parts, isText := record.(*dns.TXT); isText {
-		return strings.Contains(strings.Join(parts.Txt, ""), text)
+		return strings.Contains(unescape(strings.Join(parts.Txt, "")), text)
 	}
 	data := strings.TrimPrefix(record.String(), record.Header().String())
 	found, _ := netip.ParseAddr(data) // invalid for other kinds of records

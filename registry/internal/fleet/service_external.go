@@ -95,8 +95,8 @@ func (c externalChange) update(ctx context.Context, v View, w *Writes, service *
 	return next, nil
 }
 
-// locate gives a service its address, node and entries, and records the caller's rights in it. before is empty
-// for a new service.
+// locate gives a service its address, node, entries and the ports of its DNS checks, and records the caller's rights
+// in it. before is empty for a new service.
 func (c externalChange) locate(principal model.Principal, v View, before, service *model.Service) error {
 	if principal.Role == model.Registrar && c.input.NodeID != "" {
 		return refuseRegistrar(principal, "not name a node: give an address")
@@ -114,6 +114,7 @@ func (c externalChange) locate(principal model.Principal, v View, before, servic
 		address = cmp.Or(address, node.Addr)
 	}
 	service.External.Address = naming.CanonicalAddress(address)
+	service.Checks = withDNSPorts(before, service)
 	service.External.DefaultEntries = c.input.RegisterWhenStable == nil
 	if service.External.DefaultEntries {
 		service.RegisterWhenStable = defaultEntries(v, before, service)
@@ -155,6 +156,9 @@ func (c externalChange) admit(principal model.Principal, v View, before, next *m
 		return model.Errorf(model.Forbidden,
 			"the server would send a secret to %s: only an ADMIN key may add or change "+
 				"such a check, or the address and port of its service", next.Address())
+	}
+	if err := checkNewJSONConditions(before, next); err != nil {
+		return err
 	}
 	if err := c.area.checkTarget(next); err != nil {
 		return err

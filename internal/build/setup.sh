@@ -21,7 +21,7 @@ ci_packages=(buildah caddy chromium-headless-shell dbus dnsmasq-base docker-regi
 	nats-server nginx openssh-client openssl postgresql prometheus redis-server restic runc skopeo strace systemd-sysv
 	ufw xfsprogs xz-utils)
 all_packages=(default-jdk-headless libapache2-mod-php mariadb-server-core mmdebstrap openssh-server qemu-user-static rpm
-	dnsmasq-base node-express sudo unbound wordpress wordpress-theme-twentytwentyone)
+	dnsmasq-base node-express prometheus-blackbox-exporter sudo unbound wordpress wordpress-theme-twentytwentyone)
 
 installed() {
 	if command -v dpkg-query >/dev/null; then
@@ -146,7 +146,7 @@ disable_servers() {
 	[ ! -d /run/systemd/system ] || now=--now
 	for package; do
 		case $package in
-		caddy | docker-registry | haproxy | nats-server | nginx | postgresql | prometheus | redis-server | unbound)
+		caddy | docker-registry | haproxy | nats-server | nginx | postgresql | prometheus* | redis-server | unbound)
 			systemctl disable $now "$package.service" >>bin/setup.log 2>&1 || true
 			;;
 		esac

@@ -253,7 +253,7 @@ func TestExternal_WarnsOfChecksThatMisleadOrHarm(t *testing.T) {
 func TestExternal_KeepsResponseTimesOutOfTheState(t *testing.T) {
 	withExternals(t, func(t *testing.T, s *externalSite) {
 		s.add(database(1))
-		time.Sleep(55 * time.Second)
+		time.Sleep(time.Minute - time.Millisecond) // each of six steps has a run, whichever slot the service has
 		s.hosts.Set(outside.Silent, hostAt(1))
 		time.Sleep(time.Minute)
 		times, err := s.ResponseTimes(s.Service("svc-1"), 10*time.Minute)

@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -79,9 +80,25 @@ func sortedKeys(m map[string]any) []string { return slices.Sorted(maps.Keys(m)) 
 
 // lookups has the template functions of one run.
 type lookups struct {
-	answer *Answer
+	index  entryIndex
 	calls  Calls
 	holder *holder
+}
+
+func newLookups(answer *Answer) *lookups {
+	if answer == nil { // for a template without lookups
+		answer = &Answer{}
+	}
+	holder := answer.holder
+	if holder == nil {
+		holder = newHolder(&Target{}, state{}, answer)
+	}
+	tables := map[indexFields]map[indexKey][]*model.Entry{}
+	return &lookups{
+		index:  entryIndex{entries: answer.Entries, tables: tables, steps: &holder.steps},
+		calls:  Calls{},
+		holder: holder,
+	}
 }
 
 // lookup has the arguments of the function registrations.
@@ -103,7 +120,34 @@ func (l lookup) key() string {
 }
 
 func (l *lookups) functions() template.FuncMap {
-	return template.FuncMap{"registrations": l.registrations, "services": l.services}
+	return template.FuncMap{"registrations": l.registrations, "services": l.services, "uniq": l.uniq, "mustUniq": l.uniq}
+}
+
+// uniq returns a list without repeated items, as sprig's uniq does. Sprig compares all pairs, which takes seconds for
+// 10,000 names, so this function finds repeated texts and integers with a map.
+func (l *lookups) uniq(list any) ([]any, error) {
+	items := reflect.ValueOf(list)
+	if items.Kind() != reflect.Slice && items.Kind() != reflect.Array {
+		return nil, fmt.Errorf("it takes a list, not %T", list)
+	}
+	kept, seen := []any{}, map[any]bool{}
+	for i := range items.Len() {
+		item := items.Index(i).Interface()
+		isRepeated := false
+		switch item.(type) {
+		case string, int, int64:
+			l.holder.steps++
+			isRepeated = seen[item]
+			seen[item] = true
+		default:
+			l.holder.steps += len(kept)
+			isRepeated = slices.ContainsFunc(kept, func(other any) bool { return reflect.DeepEqual(item, other) })
+		}
+		if !isRepeated {
+			kept = append(kept, item)
+		}
+	}
+	return kept, nil
 }
 
 // registrations returns matching entries. Annotations and the options preferred and optional can follow the address.
@@ -159,10 +203,11 @@ func (l *lookups) services(args ...string) ([]string, error) {
 }
 
 func (l *lookups) find(f model.RegistrationFilter, optional bool) ([]*model.Entry, error) {
-	found, err := l.answer.Select(f)
-	if err != nil {
+	normalised := f // the state file has lookups as the template spells them
+	if err := normalised.Normalise(); err != nil {
 		return nil, err
 	}
+	found := l.index.find(normalised)
 	if !optional {
 		l.calls.Note(f, len(found))
 	}

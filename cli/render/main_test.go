@@ -100,7 +100,7 @@ const line = `{{ range registrations "prod" "http" "web" "*" }}{{ .HostPort }}
 
 // kept is a file that a test keeps, and what it is from.
 type kept struct {
-	t      *testing.T
+	t      testing.TB
 	dir    string
 	path   string
 	source *source
@@ -108,7 +108,7 @@ type kept struct {
 	opts   render.Options
 }
 
-func keep(t *testing.T, template string) *kept {
+func keep(t testing.TB, template string) *kept {
 	t.Helper()
 	dir := t.TempDir()
 	k := &kept{t: t, dir: dir, path: filepath.Join(dir, "out.conf"), source: &source{}}
@@ -165,7 +165,7 @@ func (k *kept) read() string {
 }
 
 // refused wants a kind of failure, with words in its text.
-func refused(t *testing.T, err error, kind render.Kind, words ...string) {
+func refused(t testing.TB, err error, kind render.Kind, words ...string) {
 	t.Helper()
 	e, ok := errors.AsType[*render.Error](err)
 	if !ok || e.Kind != kind {

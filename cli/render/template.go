@@ -26,10 +26,7 @@ func ReadTemplate(path string) (Content, error) {
 		return nil, failure(BadTemplate, path, err, "the template cannot be parsed: %s", err)
 	}
 	return func(a *Answer) ([]byte, Calls, error) {
-		l := &lookups{answer: a, calls: Calls{}, holder: newHolder(&Target{}, state{}, a)}
-		if a != nil && a.holder != nil {
-			l.holder = a.holder
-		}
+		l := newLookups(a)
 		run, err := parsed.Clone() // several files can use one template
 		if err != nil {
 			return nil, nil, err

@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/synadia-io/orbit.go/natscontext"
 
+	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -29,6 +30,7 @@ type ConnectOptions struct {
 	// URL contains one or more URLs, separated by commas. It may include a token or a user name with a password.
 	URL         string
 	Credentials string      // file with a user's JWT and seed; "": none
+	Token       string      // token of the NATS server, in place of one in the URL; "": none
 	TLS         *tls.Config // nil: as in the URL
 	Domain      string      // JetStream domain; "": that of the context, or else the server's own
 	// OnChange is called with the reason when the connection is lost, and with nil when it is restored. It must not
@@ -147,6 +149,21 @@ func Connect(opts ConnectOptions) (*Conn, error) {
 	return c, nil
 }
 
+// awaitFirstAttempt waits until the connection works, or until the reason why it does not is known. The NATS client
+// reports that reason a moment after Connect has returned, and an error without it would not say what to correct.
+func (c *Conn) awaitFirstAttempt(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	for !c.now().IsConnected() && !c.now().IsClosed() {
+		c.mu.Lock()
+		isKnown := c.why != nil
+		c.mu.Unlock()
+		if isKnown || !delay.Sleep(ctx, 10*time.Millisecond) {
+			return
+		}
+	}
+}
+
 // Close closes the connection.
 func (c *Conn) Close() {
 	c.mu.Lock()
@@ -243,6 +260,9 @@ func (c *Conn) given() []nats.Option {
 	}
 	if c.opts.Credentials != "" {
 		given = append(given, credentialsFile(c.opts.Credentials))
+	}
+	if c.opts.Token != "" {
+		given = append(given, nats.Token(c.opts.Token))
 	}
 	if c.opts.TLS != nil {
 		given = append(given, nats.Secure(c.opts.TLS))

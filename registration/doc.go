@@ -1,11 +1,15 @@
 // Package registration implements the discovery feed: entries of services in a JetStream stream, one message per
 // subject, in the format of choria-io/ccm.
 //
+// To find services, a program needs only NATS, and no muster server. Call [Connect] and [NewStream], and then [Lookup]
+// for the present entries or [Watch] for their changes. Both have an example. The rest of the package publishes
+// entries, which muster's server does.
+//
 // The files: subject.go, entry.go and ttl.go have the formats, and message.go parses messages of the stream. stream.go
 // creates and repairs the stream. publish.go sends the messages that publish and remove entries. publish_loop.go
 // decides when to send them: at a change, to refresh an entry, and again after an error. watch.go follows the stream,
-// and lookup.go reads its present content. refill.go restores the entries of a lost stream. prometheus.go writes
-// targets. embedded.go runs a NATS server in this process, and connect.go connects to one.
+// lookup.go reads its messages, and find.go builds Lookup and Watch on both. refill.go restores the entries of a lost
+// stream. prometheus.go writes targets. embedded.go runs a NATS server in this process, and connect.go connects to one.
 //
 // Guarantees: entries that a Keeper should publish are in the stream, or will be as soon as the server can be reached.
 // Entries that it should no longer publish are removed at once, and a late retry cannot bring them back. A Mirror

@@ -11,6 +11,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
+// allSubjects matches every subject of the feed.
+const allSubjects = Prefix + ".>"
+
 // Settings for reading a stream. Few messages are requested at once, because one may have a megabyte.
 const (
 	readAhead     = 32
@@ -21,11 +24,11 @@ const (
 )
 
 // Held returns the last message of each subject in the stream, including markers, in order of their sequence. It
-// returns ErrUnavailable when it could not read the whole stream, never a partial result.
+// returns ErrUnavailable when it could not read the whole stream, never a partial result. To find entries, use Lookup.
 func Held(ctx context.Context, s *Stream) ([]Message, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	r, err := s.openReader(ctx, "muster-lookup-"+rand.Text())
+	r, err := s.openReader(ctx, "muster-lookup-"+rand.Text(), allSubjects)
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +73,7 @@ func present(held []Message) []Message {
 type reader struct {
 	stream   *Stream
 	name     string
+	subjects string  // pattern of the subjects that are read
 	author   *Keeper // recognises its own messages; may be nil
 	ahead    int     // messages of one fetch
 	consumer jetstream.Consumer
@@ -84,7 +88,7 @@ type reader struct {
 }
 
 // openReader creates the consumer. It replaces one of the same name that an earlier reader left behind.
-func (s *Stream) openReader(ctx context.Context, name string) (*reader, error) {
+func (s *Stream) openReader(ctx context.Context, name, subjects string) (*reader, error) {
 	info, err := s.info(ctx)
 	if err != nil {
 		return nil, err
@@ -96,7 +100,7 @@ func (s *Stream) openReader(ctx context.Context, name string) (*reader, error) {
 		return nil, classify(because(asking, err))
 	}
 	consumer, err := js.CreateConsumer(asking, s.opts.Name, jetstream.ConsumerConfig{
-		Name: name, FilterSubject: Prefix + ".>",
+		Name: name, FilterSubject: subjects,
 		DeliverPolicy: jetstream.DeliverAllPolicy, AckPolicy: jetstream.AckNonePolicy,
 		MemoryStorage: true, Replicas: 1, InactiveThreshold: idleThreshold,
 	})
@@ -104,7 +108,7 @@ func (s *Stream) openReader(ctx context.Context, name string) (*reader, error) {
 		return nil, classify(because(asking, err))
 	}
 	return &reader{
-		stream: s, name: name, consumer: consumer, stop: func() {}, ahead: readAhead,
+		stream: s, name: name, subjects: subjects, consumer: consumer, stop: func() {}, ahead: readAhead,
 		created: info.Created, opened: info.TimeStamp, last: consumer.CachedInfo().NumPending == 0,
 	}, nil
 }
@@ -186,7 +190,7 @@ func (r *reader) accept(msg jetstream.Msg) (*Message, error) {
 // ask reports whether the stream has no message after the last one read. Every message that exists at that moment has
 // then been read.
 func (r *reader) ask(ctx context.Context) (bool, error) {
-	behind, err := r.stream.has(ctx, Prefix+".>", r.seq+1)
+	behind, err := r.stream.has(ctx, r.subjects, r.seq+1)
 	r.settled = err == nil && !behind
 	return r.settled, err
 }

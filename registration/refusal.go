@@ -87,6 +87,8 @@ func identity(o ConnectOptions, settings natscontext.Settings) string {
 		return "the server in this process"
 	case o.Credentials != "":
 		return fmt.Sprintf("nats-creds (%.200s)", o.Credentials)
+	case o.Token != "":
+		return "the token in nats-token-file"
 	case o.Context != "" && settings.User != "":
 		return "user and password" + at
 	case o.Context != "" && settings.Creds != "":

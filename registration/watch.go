@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -70,10 +69,13 @@ type Mirror struct {
 	keeper *Keeper // the Keeper of the same feed, or nil
 	ahead  int     // messages of one fetch; 0: readAhead
 
+	subjects string // pattern of the subjects that are followed
+
 	// The following fields are used only by Run.
 	known   map[string]sight
 	round   int32     // incremented each time the stream is read from its beginning
 	created time.Time // creation time of the stream that known refers to
+	opened  time.Time // when the round began, by the stream's clock
 
 	mu     sync.Mutex
 	counts MirrorCounts
@@ -99,7 +101,7 @@ func NewMirror(stream *Stream, follow Follower, opts MirrorOptions) *Mirror {
 	}
 	return &Mirror{
 		stream: stream, follow: follow, opts: opts, log: opts.Logger,
-		name: "muster-mirror-" + rand.Text(), known: map[string]sight{},
+		name: "muster-mirror-" + rand.Text(), subjects: allSubjects, known: map[string]sight{},
 	}
 }
 
@@ -136,12 +138,9 @@ func (m *Mirror) Run(ctx context.Context) error {
 	}
 }
 
-// errAnother ends a session when the stream was replaced by a new one.
-var errAnother = errors.New("the stream was recreated")
-
 // session reads the stream from its beginning and then follows it. synced reports whether it has read the whole stream.
 func (m *Mirror) session(ctx context.Context) (synced bool, err error) {
-	r, err := m.stream.openReader(ctx, m.name)
+	r, err := m.stream.openReader(ctx, m.name, m.subjects)
 	if err != nil {
 		return false, err
 	}
@@ -176,6 +175,7 @@ func (m *Mirror) session(ctx context.Context) (synced bool, err error) {
 // begin starts a round. If the stream is a new one, the known sequences are reset.
 func (m *Mirror) begin(r *reader) {
 	m.round++
+	m.opened = r.opened
 	m.count(func(c *MirrorCounts) { c.Resyncs++ })
 	if !r.created.Equal(m.created) {
 		for subject, s := range m.known {
@@ -285,7 +285,7 @@ func (m *Mirror) beyond(msg Message) {
 	}
 }
 
-// check compares the known subjects with the stream, because a purge sends no messages. It returns errAnother if the
+// check compares the known subjects with the stream, because a purge sends no messages. It returns ErrRecreated if the
 // stream was replaced by a new one.
 func (m *Mirror) check(ctx context.Context, r *reader) error {
 	info, err := m.stream.info(ctx)
@@ -293,12 +293,13 @@ func (m *Mirror) check(ctx context.Context, r *reader) error {
 	case err != nil:
 		return err
 	case !info.Created.Equal(m.created) || info.State.LastSeq < r.seq:
-		return errAnother
+		return ErrRecreated
 	}
 	if err := m.expireOverdue(ctx, info.TimeStamp); err != nil {
 		return err
 	}
 	switch {
+	case m.subjects != allSubjects: // the stream's counts include other subjects
 	case info.State.Msgs == uint64(len(m.known)) || len(m.known) >= m.opts.MaxEntries:
 		return nil
 	case info.State.Msgs > uint64(len(m.known)) && info.State.LastSeq > r.seq:
@@ -310,7 +311,7 @@ func (m *Mirror) check(ctx context.Context, r *reader) error {
 // missing reports subjects that are no longer in the stream. It requests the complete list, so that messages not read
 // yet do not count as missing.
 func (m *Mirror) missing(ctx context.Context) error {
-	info, err := m.stream.info(ctx, jetstream.WithSubjectFilter(Prefix+".>"))
+	info, err := m.stream.info(ctx, jetstream.WithSubjectFilter(m.subjects))
 	if err != nil {
 		return err
 	}

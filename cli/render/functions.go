@@ -120,7 +120,12 @@ func (l lookup) key() string {
 }
 
 func (l *lookups) functions() template.FuncMap {
-	return template.FuncMap{"registrations": l.registrations, "services": l.services, "uniq": l.uniq, "mustUniq": l.uniq}
+	return template.FuncMap{
+		"registrations": l.registrations,
+		"services":      l.services,
+		"uniq":          l.uniq,
+		"mustUniq":      l.uniq,
+	}
 }
 
 // uniq returns a list without repeated items, as sprig's uniq does. Sprig compares all pairs, which takes seconds for

@@ -36,8 +36,6 @@ type Listing struct {
 	// Only a muster server knows the rest: Own is false, Owners is empty, Revision is 0, and Status is always
 	// REGISTERED, never STALE. [model.PreferredEntries] selects the entries with the best priority.
 	Entries []*model.Entry
-	// AsOf is the time at which the lookup began, by the clock of NATS.
-	AsOf time.Time
 	// StreamCreated identifies the stream. If it differs between two lookups, the stream was recreated, and entries can
 	// be missing only because their publishers have not sent them again yet.
 	StreamCreated time.Time
@@ -194,7 +192,7 @@ func (w *watcher) Put(m Message) {
 		RegisteredAt: m.At.UTC(),
 	}
 	w.entries[m.Subject] = entry
-	isRefresh := known != nil && known.Origin == entry.Origin && reflect.DeepEqual(known.Registration, entry.Registration)
+	isRefresh := known != nil && known.Origin == m.Origin && reflect.DeepEqual(&known.Registration, m.Entry)
 	if !isRefresh {
 		w.send(Event{Type: EventRegister, Entry: entry, At: entry.RegisteredAt})
 	}
@@ -259,5 +257,5 @@ func (w *watcher) listing() *Listing {
 	entries = slices.DeleteFunc(entries, func(entry *model.Entry) bool {
 		return w.mirror.known[entry.Subject].isOverdue(now.Add(expiryGrace))
 	})
-	return &Listing{Entries: model.DistinctEntries(entries), AsOf: now.UTC(), StreamCreated: w.mirror.created}
+	return &Listing{Entries: model.DistinctEntries(entries), StreamCreated: w.mirror.created}
 }

@@ -107,33 +107,47 @@ func startWatch(t *testing.T, s *registration.Stream, filter model.RegistrationF
 			if event.Entry != nil {
 				text += " " + describeEntry(event.Entry) + " " + event.Entry.Annotations["role"]
 			}
-			if isInterrupted := event.Type == registration.EventInterrupted; isInterrupted != errors.Is(event.Err, registration.ErrUnavailable) {
+			isInterrupted := event.Type == registration.EventInterrupted
+			if isInterrupted != errors.Is(event.Err, registration.ErrUnavailable) {
 				t.Errorf("%s has the error %v", event.Type, event.Err)
 			}
 			w.events <- strings.TrimSpace(text + " " + string(event.Reason))
 			return nil
 		})
-		for name, known := range map[string]error{"ErrNoStream": registration.ErrNoStream, "ErrRecreated": registration.ErrRecreated} {
-			if errors.Is(err, known) {
-				w.events <- name
-				return context.Canceled
-			}
+		switch {
+		case errors.Is(err, registration.ErrNoStream):
+			w.events <- "ErrNoStream"
+		case errors.Is(err, registration.ErrRecreated):
+			w.events <- "ErrRecreated"
+		default:
+			return err
 		}
-		return err
+		return context.Canceled
 	})
 	return w
 }
 
-// wantAfter lets time pass, and compares the events since the last call. Successive interruptions count as one.
+// eventsAfter lets time pass, and returns the events since the last call. Successive interruptions count as one.
+func (w testWatch) eventsAfter(span time.Duration) (events []string) {
+	time.Sleep(span)
+	for len(w.events) > 0 {
+		events = append(events, <-w.events)
+	}
+	return slices.CompactFunc(events, func(a, b string) bool { return a == b && a == "INTERRUPTED" })
+}
+
 func (w testWatch) wantAfter(span time.Duration, want ...string) {
 	w.t.Helper()
-	time.Sleep(span)
-	var got []string
-	for len(w.events) > 0 {
-		got = append(got, <-w.events)
+	if got := w.eventsAfter(span); !slices.Equal(got, want) {
+		w.t.Fatalf("events = %q, want %q", got, want)
 	}
-	got = slices.CompactFunc(got, func(a, b string) bool { return a == b && a == "INTERRUPTED" })
-	if !slices.Equal(got, want) {
+}
+
+// wantAfterInterruptions compares the events of the next 20 s. Failed attempts may come before them.
+func (w testWatch) wantAfterInterruptions(want ...string) {
+	w.t.Helper()
+	got := w.eventsAfter(20 * time.Second)
+	if !slices.Equal(got, want) && !slices.Equal(got, append([]string{"INTERRUPTED"}, want...)) {
 		w.t.Fatalf("events = %q, want %q", got, want)
 	}
 }
@@ -173,7 +187,8 @@ func TestFeed_LookupReturnsLiveEntriesInOrder(t *testing.T) {
 		if _, err := registration.Lookup(t.Context(), s, filter{Service: "a.>"}); model.CodeOf(err) != model.Invalid {
 			t.Errorf("a wildcard of NATS as the service gives %v, want INVALID", err)
 		}
-		if left := mustStream(t, other.conn.JetStream()).CachedInfo(); left.State.Consumers != 0 || left.Config.AllowDirect {
+		left := mustStream(t, other.conn.JetStream()).CachedInfo()
+		if left.State.Consumers != 0 || left.Config.AllowDirect {
 			t.Errorf("lookups have left consumers or repaired the stream: %+v", left)
 		}
 	})
@@ -196,7 +211,8 @@ func TestFeed_LookupFailsWithoutAStream(t *testing.T) {
 		s, other := readerAndPublisher(t, e)
 		wantError := func(ctx context.Context, want error) {
 			t.Helper()
-			if found, err := registration.Lookup(ctx, s, model.RegistrationFilter{}); found != nil || !errors.Is(err, want) {
+			found, err := registration.Lookup(ctx, s, model.RegistrationFilter{})
+			if found != nil || !errors.Is(err, want) {
 				t.Errorf("lookup = %v, %v; want %v", found, err, want)
 			}
 		}
@@ -263,21 +279,10 @@ func TestFeed_WatchOutlastsAReconnect(t *testing.T) {
 		if err := e.Heal(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(15 * time.Second)
-		w.events = withoutInterruptions(w.events)
-		w.wantAfter(0, "REMOVE web 10.0.0.2 80 expires MaxAge", "SYNCED")
+		w.wantAfterInterruptions("REMOVE web 10.0.0.2 80 expires MaxAge", "SYNCED")
+		other.register("prod.http.web", "10.0.0.3", 80, "new")
+		w.wantAfter(time.Second, "REGISTER web 10.0.0.3 80 new")
 	})
-}
-
-// withoutInterruptions returns the waiting events, except interruptions.
-func withoutInterruptions(events chan string) chan string {
-	kept := make(chan string, len(events))
-	for len(events) > 0 {
-		if event := <-events; event != "INTERRUPTED" {
-			kept <- event
-		}
-	}
-	return kept
 }
 
 func TestFeed_WatchEndsWithItsStream(t *testing.T) {
@@ -295,9 +300,7 @@ func TestFeed_WatchEndsWithItsStream(t *testing.T) {
 					other.createStream()
 					other.register("prod.http.web", "10.0.0.2", 80, "new")
 				}
-				time.Sleep(20 * time.Second)
-				w.events = withoutInterruptions(w.events)
-				w.wantAfter(0, want)
+				w.wantAfterInterruptions(want)
 			})
 		})
 	}

@@ -34,7 +34,8 @@ func (r *Renderer) Run(ctx context.Context, o client.WatchOptions) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
-	f := newFeed()
+	f := newFeed(r.source)
+	r.whole = r.whole || f.stream != nil
 	o.Since, o.FromNow, o.StartOver = "", false, true
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return r.source.WatchRegistrations(ctx, nil, o, f.take) })

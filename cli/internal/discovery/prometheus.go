@@ -19,7 +19,9 @@ prometheus.io/scrape is true. If that annotation has another value, the entry is
 out. Replicas with the label prometheus.io/scrape=true are included too.
 
 The file is replaced atomically, with the same guard and exit codes as in muster render.
-The guard keeps the targets of the services that have shrunk; the others stay current.`
+The guard keeps the targets of the services that have shrunk; the others stay current.` + natsLong + `
+
+The targets from labels of apps are not in the feed, so they need a server.`
 
 func registrationPrometheusCommand(cli *kit.CLI) *cobra.Command {
 	which := newFilterFlags()

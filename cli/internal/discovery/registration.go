@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/render"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/feed/entryfilter"
 	"github.com/muster-cloud/muster/internal/text/phrase"
@@ -68,15 +69,17 @@ const registrationQueryLong = `List entries of the discovery feed, sorted by add
 clusters that use the same feed. A filter value of * matches anything.
 
 If the server cannot reach the feed, entries from other publishers may be outdated. The
-command then prints when they were last updated.`
+command then prints when they were last updated.` + natsLong
 
 const registrationQueryExamples = `  muster registration query --cluster prod --service web
   muster registration query --filter protocol=http,address=10.0.0.5 -o json
   muster registration query --service db --preferred
-  muster registration query --service db --annotation role=primary`
+  muster registration query --service db --annotation role=primary
+  muster registration query --nats-url nats://10.0.0.1:4222 --nats-token-file nats.token`
 
 func registrationQueryCommand(cli *kit.CLI) *cobra.Command {
 	which, preferred := newFilterFlags(), false
+	var nats natsFlags
 	c := &cobra.Command{
 		Use: "query", Short: "List entries", Long: registrationQueryLong, Example: registrationQueryExamples,
 		Args: kit.ExactArgs(0, "no arguments"),
@@ -85,21 +88,25 @@ func registrationQueryCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return queryRegistrations(c.Context(), cli, *filter, preferred)
+			source, closeSource, err := nats.openSource(cli, newWarningLog(cli))
+			if err != nil {
+				return err
+			}
+			defer closeSource()
+			return queryRegistrations(c.Context(), cli, source, *filter, preferred)
 		},
 	}
 	which.Declare(c.Flags())
+	nats.declare(c.Flags())
 	c.Flags().BoolVar(&preferred, "preferred", false,
 		"only entries of the best priority level that has healthy entries")
 	return c
 }
 
-func queryRegistrations(ctx context.Context, cli *kit.CLI, f model.RegistrationFilter, preferred bool) error {
-	api, err := cli.Connect()
-	if err != nil {
-		return err
-	}
-	found, err := api.Registrations(ctx, f, preferred)
+func queryRegistrations(
+	ctx context.Context, cli *kit.CLI, source render.Source, f model.RegistrationFilter, preferred bool,
+) error {
+	found, err := source.Registrations(ctx, f, preferred)
 	if err != nil {
 		return err
 	}

@@ -8,8 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/render"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
@@ -21,11 +23,15 @@ the reason and the last content. Refreshes of unchanged entries are not printed.
 
 After a lost connection, the watch resumes without missing or repeating an event. On
 exit, it prints a cursor; --since CURSOR continues there. With -o json each event is one
-line of JSON; with -o yaml, one document.`
+line of JSON; with -o yaml, one document.` + natsLong + `
+
+NATS has no cursors, so --since needs a server. If the stream is recreated, the watch
+begins again.`
 
 func registrationWatchCommand(cli *kit.CLI) *cobra.Command {
 	which := newFilterFlags()
 	var o client.WatchOptions
+	var nats natsFlags
 	c := &cobra.Command{
 		Use:     "watch",
 		Short:   "Follow new, changed and removed entries",
@@ -37,10 +43,19 @@ func registrationWatchCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return watchRegistrations(c.Context(), cli, filter, o)
+			if o.Since != "" && nats.isSelected() {
+				return exit.UsageError("--since needs a muster server, because NATS has no cursors; leave it out")
+			}
+			source, closeSource, err := nats.openSource(cli, newWarningLog(cli))
+			if err != nil {
+				return err
+			}
+			defer closeSource()
+			return watchRegistrations(c.Context(), cli, source, filter, o)
 		},
 	}
 	which.Declare(c.Flags())
+	nats.declare(c.Flags())
 	c.Flags().StringVar(&o.Since, "since", "", "continue after this `CURSOR`")
 	c.Flags().BoolVar(&o.FromNow, "from-now", false, "print only changes, not the existing entries")
 	return c
@@ -48,15 +63,20 @@ func registrationWatchCommand(cli *kit.CLI) *cobra.Command {
 
 // watchRegistrations prints events until ctx ends, then the cursor.
 func watchRegistrations(
-	ctx context.Context, cli *kit.CLI, filter *model.RegistrationFilter, o client.WatchOptions,
+	ctx context.Context, cli *kit.CLI, source render.Source, filter *model.RegistrationFilter, o client.WatchOptions,
 ) error {
-	api, err := cli.Connect()
-	if err != nil {
-		return err
+	_, isStream := source.(render.StreamSource)
+	printEvent := func(e client.Event) error {
+		if !isStream || e.Registration != nil || cli.Format != output.AsTable {
+			return printFeedEvent(cli, e)
+		}
+		if e.Type == model.EventSynced { // a stream has no revision, and its source explains a restart
+			cli.Notify("up to date; following")
+		}
+		return nil
 	}
-	printEvent := func(e client.Event) error { return printFeedEvent(cli, e) }
 	return cli.PrintEvents(ctx, o, printEvent, func(o client.WatchOptions, each func(client.Event) error) error {
-		return api.WatchRegistrations(ctx, filter, o, each)
+		return source.WatchRegistrations(ctx, filter, o, each)
 	})
 }
 

@@ -68,6 +68,8 @@ func groupFlags(c *cobra.Command) []flagGroup {
 		}
 	case "run":
 		subjects = []subject{localPaths, questions}
+	case "render", "prometheus":
+		subjects = []subject{{"reading from NATS", "nats-* registration-stream"}}
 	case "server", "agent", "dev":
 		subjects = daemonSubjects()
 	}

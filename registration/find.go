@@ -123,7 +123,8 @@ type Event struct {
 
 // Watch follows the entries that match a filter, directly in NATS. It needs no muster server, and only reads, as Lookup
 // does. It calls each with an EventRegister for every existing entry, then with an EventSynced, and then with every
-// change. The calls come one at a time from the caller's goroutine, and nothing is read while one runs.
+// change. The calls come one at a time from the caller's goroutine, and nothing is read while one runs. Watch needs
+// NATS 2.11 or later.
 //
 // If NATS is unreachable, even at the start, Watch sends EventInterrupted and tries again after pauses of up to 5 s.
 // Afterwards it sends only what has changed meanwhile, and another EventSynced. The stream keeps only the last message

@@ -11,19 +11,21 @@ import (
 const maxPathBytes = 200 << 20
 
 // checkParentKeys estimates the size of all paths. It assumes that the key of a list or mapping is above everything
-// after it, because the parser also nests some values that are not indented.
-func (d *decoder) checkParentKeys(tokens token.Tokens) error {
+// after it in its item of the file, because the parser also nests some values that are not indented.
+func (d *decoder) checkParentKeys(items []token.Tokens) error {
 	total := 0
-	explicit := false // between ? and the colon
-	for k, t := range tokens {
-		explicit = t.Type == token.MappingKeyType || explicit && t.Type != token.MappingValueType
-		isKey := k+1 < len(tokens) && tokens[k+1].Type == token.MappingValueType
-		if !isKey && !explicit || isKey && hasSingleValue(tokens[k+2:]) {
-			continue
-		}
-		total += (len(t.Value) + len(".''")) * (len(tokens) - k)
-		if total > maxPathBytes {
-			return d.errorAt(t.Position.Line, "", errors.New("the keys are too long for the number of values below"))
+	for _, tokens := range items {
+		explicit := false // between ? and the colon
+		for k, t := range tokens {
+			explicit = t.Type == token.MappingKeyType || explicit && t.Type != token.MappingValueType
+			isKey := k+1 < len(tokens) && tokens[k+1].Type == token.MappingValueType
+			if !isKey && !explicit || isKey && hasSingleValue(tokens[k+2:]) {
+				continue
+			}
+			total += (len(t.Value) + len(".''")) * (len(tokens) - k)
+			if total > maxPathBytes {
+				return d.errorAt(t.Position.Line, "", errors.New("the keys are too long for the number of values below"))
+			}
 		}
 	}
 	return nil

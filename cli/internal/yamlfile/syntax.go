@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -19,8 +20,12 @@ import (
 // The parser's time grows with the square of both numbers.
 const (
 	maxDepth  = 32
-	maxTokens = 20_000
+	maxTokens = 20_000 // of a file, or of each item if the file is a list
 )
+
+// maxListTokens limits a file that is a list. It leaves 50 tokens for each of 2,000 items, and a service with one check
+// needs about 26.
+const maxListTokens = 100_000
 
 var innerTab = lazy.Regexp(`\S *\t[ \t]*\S`)
 
@@ -28,7 +33,8 @@ var innerTab = lazy.Regexp(`\S *\t[ \t]*\S`)
 func (d *decoder) parse(text string) (body ast.Node, err error) {
 	d.text, d.legacy = text, !utf8.ValidString(text)
 	tokens := tokenize(text)
-	if err := cmp.Or(d.checkTokens(tokens), d.checkParentKeys(tokens)); err != nil {
+	items := splitItems(tokens)
+	if err := cmp.Or(d.checkSize(items), d.checkTokens(tokens), d.checkParentKeys(items)); err != nil {
 		return nil, err
 	}
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
@@ -69,20 +75,64 @@ func tokenize(text string) (tokens token.Tokens) {
 	return tokens
 }
 
-func (d *decoder) checkTokens(tokens token.Tokens) error {
-	if len(tokens) > maxTokens {
-		return fmt.Errorf("%s has more than %d keys, values and punctuation marks", d.name, maxTokens)
+// splitItems divides the tokens of a file that is a list into those of its items. Any other file is one item. The
+// parser's costly work stays within an item, so a long list of small items is cheap.
+func splitItems(tokens token.Tokens) (items []token.Tokens) {
+	first := slices.IndexFunc(tokens, func(t *token.Token) bool { return t.Type != token.DocumentHeaderType })
+	if first < 0 {
+		return []token.Tokens{tokens}
 	}
+	opening, start, depth := tokens[first], 0, 0
+	for k, t := range tokens {
+		depth += nestingOf(t)
+		isDash := t.Type == token.SequenceEntryType && depth == 0 && t.Position.Column == opening.Position.Column
+		isComma := t.Type == token.CollectEntryType && depth == 1
+		beginsBlockItem := opening.Type == token.SequenceEntryType && isDash && k > first
+		beginsFlowItem := opening.Type == token.SequenceStartType && isComma
+		if beginsBlockItem || beginsFlowItem {
+			items = append(items, tokens[start:k])
+			start = k
+		}
+	}
+	return append(items, tokens[start:])
+}
+
+// nestingOf returns 1 for an opening bracket or brace, -1 for a closing one, and otherwise 0.
+func nestingOf(t *token.Token) int {
+	switch t.Type {
+	case token.SequenceStartType, token.MappingStartType:
+		return 1
+	case token.SequenceEndType, token.MappingEndType:
+		return -1
+	}
+	return 0
+}
+
+func (d *decoder) checkSize(items []token.Tokens) error {
+	const tooMany = "has more than %d keys, values and punctuation marks"
+	total := 0
+	for _, item := range items {
+		total += len(item)
+		switch {
+		case len(item) > maxTokens && len(items) == 1:
+			return fmt.Errorf("%s "+tooMany, d.name, maxTokens)
+		case len(item) > maxTokens:
+			return d.errorAt(item[0].Position.Line, "", fmt.Errorf("this item "+tooMany, maxTokens))
+		case total > maxListTokens:
+			return fmt.Errorf("%s "+tooMany+"; divide the list into several files", d.name, maxListTokens)
+		}
+	}
+	return nil
+}
+
+func (d *decoder) checkTokens(tokens token.Tokens) error {
 	depth, dashes := 0, 0
 	for _, t := range tokens {
 		if dashes++; t.Type != token.SequenceEntryType {
 			dashes = 0
 		}
+		depth += nestingOf(t)
 		switch t.Type {
-		case token.SequenceStartType, token.MappingStartType:
-			depth++
-		case token.SequenceEndType, token.MappingEndType:
-			depth--
 		case token.DoubleQuoteType: // for each tab, the library skips a character after the closing quote
 			if strings.Contains(t.Value, "\t") && strings.Contains(strings.TrimSpace(t.Origin), "\t") {
 				return d.errorAt(t.Position.Line, "", errors.New(`write a tab within "…" as \t`))

@@ -32,6 +32,8 @@ type Message struct {
 	Affected []string       `json:"affected,omitempty"`
 	Since    time.Time      `json:"since"`
 	At       time.Time      `json:"timestamp"`
+	// Removed marks a message of the type Resolved whose subject did not recover, but was removed.
+	Removed bool `json:"removed,omitempty"`
 }
 
 // Title returns the message in one line.
@@ -39,6 +41,9 @@ func (m *Message) Title() string {
 	label := strings.ToUpper(m.Type)
 	if m.Type == Problem {
 		label = string(m.Severity)
+	}
+	if m.Removed {
+		label = "REMOVED"
 	}
 	return "[muster] " + label + ": " + model.Printable(m.Summary, maxSummaryBytes)
 }

@@ -63,13 +63,22 @@ func (r *round) problemMessage(key string, o *record, why *model.Why) notify.Mes
 			break
 		}
 	}
-	if o.Flapping {
-		m.Because = append(m.Because, "the problem has returned, so its all-clear follows after 10 minutes without it")
+	if earlier := len(r.recentEnds[key]); o.Flapping && earlier > 0 {
+		m.Because = append(m.Because, describeRepetition(earlier+1))
 	}
 	for _, remedy := range why.Remedies {
 		m.Remedies = append(m.Remedies, remedy.Text)
 	}
 	return withoutOutput(m, why.Outputs)
+}
+
+// describeRepetition says how often a problem has occurred within flapWindow. count is at least 2.
+func describeRepetition(count int) string {
+	ordinals := map[int]string{2: "second", 3: "third", 4: "fourth", 5: "fifth"}
+	if ordinal, exists := ordinals[count]; exists {
+		return ordinal + " time in ten minutes"
+	}
+	return fmt.Sprintf("%d times in ten minutes", count)
 }
 
 func (r *round) allClear(key string, o *record) notify.Message {
@@ -95,6 +104,11 @@ func (r *round) allClear(key string, o *record) notify.Message {
 		m.Because = nil
 	case exists:
 		m.Summary = fmt.Sprintf("%s %s is %s", kind, name, verdict.State)
+	case kind == "service" && r.wasRemovedWhileFailing(key, o, service):
+		m.Summary = fmt.Sprintf("service %s was removed while it was still failing", name) +
+			describeLastingOutage(r.view, service)
+		othersServe := len(service.RegisterWhenStable) > 0 && len(feedname.Unserved(r.view, service)) == 0
+		m.Removed = !othersServe
 	case kind == "service":
 		m.Summary = fmt.Sprintf("service %s was removed", name) + describeLastingOutage(r.view, service)
 	case kind == "node", kind == "app", kind == "instance":
@@ -105,6 +119,16 @@ func (r *round) allClear(key string, o *record) notify.Message {
 		m.Summary = fmt.Sprintf("%s %s is no longer listed as a problem", kind, name)
 	}
 	return m
+}
+
+// wasRemovedWhileFailing reports whether the critical problem of a service, which may be nil, lasted until its removal.
+// A service can also recover, and be removed before its all-clear is due.
+func (r *round) wasRemovedWhileFailing(key string, o *record, service *model.Service) bool {
+	if service == nil || service.RemovedAt == nil || o.Severity != model.SeverityCritical {
+		return false
+	}
+	const betweenSurveys = longestRest + passEvery
+	return r.wellFor(key) <= r.now.Sub(*service.RemovedAt)+betweenSurveys
 }
 
 func testMessage(v View, t *target, now time.Time) *notify.Message {

@@ -38,6 +38,8 @@ type tracker struct {
 	tracedAt map[string]time.Time // when the state last showed the cause of a problem, by key
 	// shortOutages has the critical episodes of the last flapWindow that ended before their alert, by key.
 	shortOutages map[string][]*episode
+	// recentEnds has the times at which the episodes of the last flapWindow ended, by key.
+	recentEnds map[string][]time.Time
 	// postponement is how long EXPIRY_POSTPONED outlasts its cause.
 	postponement time.Duration
 }
@@ -49,6 +51,8 @@ type episode struct {
 	critical    time.Time // since when; zero: it is a warning
 	warning     time.Time // the reverse
 	eased       time.Time // when it last had been only a warning for flapWindow
+	// told has the uids of the targets that this leader has told during the episode.
+	told map[string]bool
 }
 
 // round is the evaluation of one survey.
@@ -72,6 +76,7 @@ func newTracker(l *ledger, postponement time.Duration) *tracker {
 		unwellAt:     map[string]time.Time{},
 		tracedAt:     map[string]time.Time{},
 		shortOutages: map[string][]*episode{},
+		recentEnds:   map[string][]time.Time{},
 		postponement: postponement,
 	}
 }
@@ -80,6 +85,7 @@ func (t *tracker) forgetAll() {
 	clear(t.episodes)
 	clear(t.unwellAt)
 	clear(t.shortOutages)
+	clear(t.recentEnds)
 	for key := range t.records {
 		t.deleteRecord(key)
 	}
@@ -128,7 +134,7 @@ func (t *tracker) endEpisodes() {
 		if time.Since(e.seen) <= longestGap {
 			continue
 		}
-		delete(t.episodes, key)
+		t.endEpisode(key)
 		if !e.critical.IsZero() {
 			t.shortOutages[key] = append(t.shortOutages[key], e)
 		}
@@ -138,6 +144,19 @@ func (t *tracker) endEpisodes() {
 		if len(t.shortOutages[key]) == 0 || t.records[key].isOpen() {
 			delete(t.shortOutages, key)
 		}
+	}
+	for key, ends := range t.recentEnds {
+		t.recentEnds[key] = slices.DeleteFunc(ends, func(end time.Time) bool { return time.Since(end) > flapWindow })
+		if len(t.recentEnds[key]) == 0 {
+			delete(t.recentEnds, key)
+		}
+	}
+}
+
+func (t *tracker) endEpisode(key string) {
+	if e := t.episodes[key]; e != nil {
+		t.recentEnds[key] = append(t.recentEnds[key], e.seen)
+		delete(t.episodes, key)
 	}
 }
 
@@ -157,7 +176,7 @@ func isNode(key string) bool { return strings.HasPrefix(key, "node/") }
 func (r *round) extendEpisode(key string) *episode {
 	e := r.episodes[key]
 	if e == nil {
-		e = &episode{id: newID(), began: time.Now().Add(-r.recentDowntime(key))}
+		e = &episode{id: newID(), began: time.Now().Add(-r.recentDowntime(key)), told: map[string]bool{}}
 		r.episodes[key] = e
 	}
 	e.seen = time.Now()
@@ -205,13 +224,14 @@ func (r *round) reportProblem(key string, e *episode) {
 		o.Told[t.UID] = notice{Alert: o.ID, Severity: o.Severity, At: r.now, Occurrence: r.Problems[key].Occurrence}
 		r.queueMessage(t, r.problemMessage(key, o, why))
 		r.waiting[t]++
+		e.told[t.UID] = true
 	}
 	r.unwellAt[key] = time.Now()
 	r.putRecord(key, o)
 }
 
 // isDue reports whether a target is to be told now. It is told again when the problem becomes critical, and while it is:
-// daily, and for each new occurrence.
+// daily, for each new occurrence, and when a later outage of a flapping problem has lasted for flapWindow.
 func (r *round) isDue(key string, e *episode, t *target) bool {
 	o := r.records[key]
 	last := core.ValueOrZero(o).Told[t.UID]
@@ -220,10 +240,11 @@ func (r *round) isDue(key string, e *episode, t *target) bool {
 	if o.awaitsAllClear(t) {
 		began = e.critical
 		isNewOccurrence := last.Occurrence != 0 && last.Occurrence != r.Problems[key].Occurrence
+		isLastingReturn := o.Flapping && !e.told[t.UID] && time.Since(e.critical) >= flapWindow
 		switch {
 		case e.critical.IsZero():
 			return false
-		case last.Severity != model.SeverityCritical, isNewOccurrence:
+		case last.Severity != model.SeverityCritical, isNewOccurrence, isLastingReturn:
 			rest = 0
 		case e.eased.IsZero() || time.Since(e.eased) > age:
 			rest = repeatEvery
@@ -270,7 +291,7 @@ func (r *round) updateRecord(key string) {
 		o.Closed = true
 		o.Summary = m.Summary
 		r.unwellAt[key] = time.Now()
-		delete(r.episodes, key)
+		r.endEpisode(key)
 	}
 	r.putRecord(key, o)
 }

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -115,7 +116,7 @@ func keepResults(before, next *model.Service, now time.Time) {
 		case isStillValid:
 			results = append(results, result)
 		case !check.Connects():
-			results = append(results, firstResultOfTTL(before, next, check.Name))
+			results = append(results, firstResultOfTTL(before, next, check))
 		case !isAddedQuietly:
 			results = append(results, model.CheckResult{Name: check.Name, Status: model.CheckUnknown})
 		}
@@ -130,18 +131,36 @@ func keepResults(before, next *model.Service, now time.Time) {
 	}
 }
 
-// firstResultOfTTL returns the result of a new TTL check. If that replaces a failed one, it fails until its first
-// report, which may be a month away. Otherwise a new name would hide the outage.
-func firstResultOfTTL(before, next *model.Service, name string) model.CheckResult {
-	for _, old := range before.Checks {
-		isKept := slices.ContainsFunc(next.Checks, func(check model.Check) bool { return check.Name == old.Name })
-		result := resultOf(before.CheckResults, old.Name)
-		if !isKept && !old.Connects() && result.Status == model.CheckCritical {
-			result.Name = name
-			return result
+// firstResultOfTTL returns the result of a new TTL check. Its first report may be a month away, so a new name must not
+// hide an outage or postpone a deadline. A check that replaces a failed one therefore fails until its first report. A
+// long TTL that replaces another one takes over its result, with the time of the last report. If an update renames
+// several checks, they are paired in their order.
+func firstResultOfTTL(before, next *model.Service, check model.Check) model.CheckResult {
+	dropped, added := ttlsMissingFrom(next, before), ttlsMissingFrom(before, next)
+	hasFailed := func(old model.Check) bool {
+		return resultOf(before.CheckResults, old.Name).Status == model.CheckCritical
+	}
+	position := slices.IndexFunc(added, func(other model.Check) bool { return other.Name == check.Name })
+	hasPredecessor := position >= 0 && position < len(dropped)
+	result := model.CheckResult{}
+	if failed := slices.IndexFunc(dropped, hasFailed); failed >= 0 {
+		result = resultOf(before.CheckResults, dropped[failed].Name)
+	} else if hasPredecessor && before.IsLongTTL(dropped[position]) && next.IsLongTTL(check) {
+		result = resultOf(before.CheckResults, dropped[position].Name)
+	}
+	result.Name, result.Status = check.Name, cmp.Or(result.Status, model.CheckUnknown)
+	return result
+}
+
+// ttlsMissingFrom returns the TTL checks of source whose names the service lacks.
+func ttlsMissingFrom(service, source *model.Service) (missing []model.Check) {
+	for _, check := range source.Checks {
+		hasName := func(other model.Check) bool { return other.Name == check.Name }
+		if !check.Connects() && !slices.ContainsFunc(service.Checks, hasName) {
+			missing = append(missing, check)
 		}
 	}
-	return model.CheckResult{Name: name, Status: model.CheckUnknown}
+	return missing
 }
 
 // dateLongTTLs gives each result of a long TTL a time from which it expires, and takes that from all others.

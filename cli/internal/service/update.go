@@ -14,19 +14,25 @@ import (
 )
 
 const updateLong = `Change the ports, checks or feed entries of a registered service. It keeps its id, and
-settings without a flag stay. --publish, --check and --register each replace the whole
-list, and none empties it. For their keys, see muster service register --help.
+settings without a flag stay. --publish and --register each replace the whole list, and
+none empties it. For the keys, see muster service register --help.
+
+--check without a kind changes only the keys that you give. If the service has several
+checks, name selects one. With a kind, --check replaces all checks; it names the keys
+that this drops, and asks on a terminal. --check none removes all checks.
 
 --file applies a changed file of muster service register. Settings that it lacks return
 to their defaults. Without SERVICE, it changes the service that the file names.`
 
 const updateExamples = `  muster service update web --port 3000
+  muster service update web --check interval=30s
   muster service update web --publish 8080 --check kind=http,path=/health
   muster service update web --register none
   muster service update -f db.yaml`
 
 func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 	var x spec.RegisterFlags
+	var yes bool
 	c := &cobra.Command{
 		Use:     "update [SERVICE]",
 		Short:   "Change the ports, checks or entries of a registered service",
@@ -44,6 +50,7 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			update.yes = yes
 			api, err := cli.Connect()
 			if err != nil {
 				return err
@@ -58,6 +65,7 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	x.DeclareForUpdate(c.Flags())
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if --check drops settings")
 	return c
 }
 
@@ -65,11 +73,15 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 type serviceUpdate struct {
 	input model.UpdateServiceInput
 	file  model.RegisterServiceInput
+
+	checkFlags []string // the values of --check; empty with a file, which is the whole description
+	yes        bool
 }
 
 func readUpdate(cli *kit.CLI, c *cobra.Command, x *spec.RegisterFlags, args []string) (u serviceUpdate, err error) {
 	if x.File == "" {
 		u.input, err = x.BuildUpdateInput(c.Flags(), model.ServiceID(args[0]))
+		u.checkFlags = x.Checks
 		return u, err
 	}
 	all, isList, err := x.ReadRegistrations(cli, c.Flags(), nil)
@@ -89,7 +101,7 @@ func readUpdate(cli *kit.CLI, c *cobra.Command, x *spec.RegisterFlags, args []st
 	return u, nil
 }
 
-func (u serviceUpdate) send(ctx context.Context, cli *kit.CLI, api *client.Client) (*client.Service, error) {
+func (u *serviceUpdate) send(ctx context.Context, cli *kit.CLI, api *client.Client) (*client.Service, error) {
 	switch {
 	case u.input.ID != "":
 	case u.file.IsExternal():
@@ -103,22 +115,29 @@ func (u serviceUpdate) send(ctx context.Context, cli *kit.CLI, api *client.Clien
 	if model.CodeOf(unread) == model.Unavailable {
 		return nil, unread
 	}
+	if err := u.applyCheckFlags(ctx, cli, before, unread); err != nil {
+		return nil, err
+	}
 	return u.sendTo(ctx, cli, api, before)
 }
 
 // sendTo changes the service that the input names. before is its present state, or nil if that is unknown.
-func (u serviceUpdate) sendTo(
+func (u *serviceUpdate) sendTo(
 	ctx context.Context, cli *kit.CLI, api *client.Client, before *client.Service,
 ) (*client.Service, error) {
 	after, err := api.UpdateService(ctx, u.input)
-	if err == nil && before != nil && len(u.input.RegisterWhenStable) == 0 {
+	if err != nil || before == nil {
+		return after, err
+	}
+	u.noteRenamedCheck(cli, before, after)
+	if len(u.input.RegisterWhenStable) == 0 {
 		noteNewProtocol(cli, before, after)
 	}
-	return after, err
+	return after, nil
 }
 
 // sendToExternal changes the closest match, because the port or the address may be what has changed in the file.
-func (u serviceUpdate) sendToExternal(ctx context.Context, cli *kit.CLI, api *client.Client) (*client.Service, error) {
+func (u *serviceUpdate) sendToExternal(ctx context.Context, cli *kit.CLI, api *client.Client) (*client.Service, error) {
 	for _, endpoint := range []string{naming.Endpoint(u.file.Address, u.file.Port), u.file.Address, ""} {
 		u.input.ID = model.ServiceID(u.file.Name + "@" + endpoint)
 		before, unread := api.Service(ctx, u.input.ID) // a REGISTRAR cannot read it
@@ -139,7 +158,7 @@ func (u serviceUpdate) sendToExternal(ctx context.Context, cli *kit.CLI, api *cl
 		"there is no external service %q: add it with muster service register -f", u.file.Name)
 }
 
-func (u serviceUpdate) sendToInstance(ctx context.Context, api *client.Client) (*client.Service, error) {
+func (u *serviceUpdate) sendToInstance(ctx context.Context, api *client.Client) (*client.Service, error) {
 	for s, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &u.file.Name, InstanceID: &u.file.InstanceID}) {
 		if err != nil {
 			return nil, err

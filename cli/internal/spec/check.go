@@ -29,15 +29,22 @@ func ParseCheck(text string) (model.Check, error) {
 // parseCheckKeys reads the value of --check, which may lack a kind.
 func parseCheckKeys(text string) (model.Check, error) {
 	var c model.Check
+	err := readCheckKeys(&c, text)
+	return c, err
+}
+
+// readCheckKeys sets the keys of a value of --check in c, and leaves the other settings as they are.
+func readCheckKeys(c *model.Check, text string) error {
 	keys := []flagvalue.Key{{Name: "kind", Set: flagvalue.WordKey(&c.Kind, checkKinds()...)}}
 	for _, rule := range model.CheckKeys() {
 		if !strings.HasSuffix(rule.Key, ".") {
-			keys = append(keys, checkKey(&c, rule))
+			keys = append(keys, checkKey(c, rule))
 		}
 	}
-	err := flagvalue.ParseKeyValues("--check", text, keys, func(key, value string) bool { return addNamed(&c, key, value) })
-	completeCheck(&c)
-	return c, err
+	setNamed := func(key, value string) bool { return addNamed(c, key, value) }
+	err := flagvalue.ParseKeyValues("--check", text, keys, setNamed)
+	completeCheck(c)
+	return err
 }
 
 // completeCheck gives a check its default name, and the spellings of the API.
@@ -53,11 +60,16 @@ func checkKinds() (kinds []model.CheckKind) {
 	return kinds
 }
 
+// checkField returns a pointer to the field of a setting.
+func checkField(c *model.Check, rule model.CheckKeyRule) any {
+	isField := func(name string) bool { return strings.EqualFold(name, rule.Field) }
+	return reflect.ValueOf(c).Elem().FieldByNameFunc(isField).Addr().Interface()
+}
+
 // checkKey returns the parser of a setting, which follows from the type of its field.
 func checkKey(c *model.Check, rule model.CheckKeyRule) flagvalue.Key {
 	key := flagvalue.Key{Name: rule.Key}
-	isField := func(name string) bool { return strings.EqualFold(name, rule.Field) }
-	switch field := reflect.ValueOf(c).Elem().FieldByNameFunc(isField).Addr().Interface().(type) {
+	switch field := checkField(c, rule).(type) {
 	case *string:
 		key.Set = flagvalue.TextKey(field)
 	case *int:

@@ -21,7 +21,7 @@ type ExposeFlags struct {
 	Wait                      kit.WaitFlags
 	Origin                    InputOrigin
 
-	hasURL bool // a check without a kind gets that of the URL
+	isKindOptional bool // a check without a kind gets that of the URL, or of the stored check
 }
 
 // Declare adds the flags to f.
@@ -64,7 +64,7 @@ func (x *ExposeFlags) ApplyTo(f *pflag.FlagSet, in *model.DeployServiceInput) er
 		return err
 	}
 	parse := ParseCheck
-	if x.hasURL {
+	if x.isKindOptional {
 		parse = parseCheckKeys
 	}
 	for _, text := range x.Checks {

@@ -45,12 +45,21 @@ func (x *RegisterFlags) declareShared(f *pflag.FlagSet) {
 func isNone(text string) bool { return strings.EqualFold(text, "none") }
 
 // BuildUpdateInput returns an input with the settings whose flags were given. The value none empties a list.
+// If the checks of the result lack a kind, the caller has to replace them by the result of EditChecks.
 func (x *RegisterFlags) BuildUpdateInput(f *pflag.FlagSet, id model.ServiceID) (model.UpdateServiceInput, error) {
+	emptiesChecks := slices.ContainsFunc(x.Checks, isNone)
 	x.Checks, x.Entries = slices.DeleteFunc(x.Checks, isNone), slices.DeleteFunc(x.Entries, isNone)
 	in := model.UpdateServiceInput{ID: id}
 	var given model.DeployServiceInput
+	x.isKindOptional = true
 	if err := x.ApplyTo(f, &given); err != nil {
 		return in, err
+	}
+	hasKind := func(check model.Check) bool { return !LacksKind(check) }
+	replacesChecks := emptiesChecks || slices.ContainsFunc(given.Checks, hasKind)
+	if replacesChecks && slices.ContainsFunc(given.Checks, LacksKind) {
+		return in, exit.UsageError("--check: kind is missing; give each --check a kind to replace all checks, " +
+			"or give no kind to change single keys")
 	}
 	x.Origin = InputOrigin{Flags: f, Service: given}
 	in.Publish, in.Ports = given.Publish, given.Runtime.Ports

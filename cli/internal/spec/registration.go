@@ -45,7 +45,7 @@ func (x *RegisterFlags) ReadRegistrations(
 		if dropsEntries {
 			one.Input.RegisterWhenStable = []model.RegistrationSpec{}
 		}
-		x.hasURL = len(args) > 1 || item.Value.URL != ""
+		x.isKindOptional = len(args) > 1 || item.Value.URL != ""
 		if err := x.applyFlags(f, &one.Input); err != nil {
 			return nil, false, err
 		}
@@ -67,7 +67,8 @@ func readRegisterFile(stdin io.Reader, name string) (items []yamlfile.Item[regis
 	if err != nil {
 		return nil, false, err
 	}
-	items, isList, err = yamlfile.DecodeItems[registerFile]("--file "+name, text, yamlfile.Options{Fields: InputFileRules()})
+	format := yamlfile.Options{Fields: InputFileRules(), Aliases: true}
+	items, isList, err = yamlfile.DecodeItems[registerFile]("--file "+name, text, format)
 	return items, isList, explainDecodeError(name, text, err)
 }
 

@@ -1,0 +1,71 @@
+package service
+
+import (
+	"context"
+	"slices"
+
+	"github.com/muster-cloud/muster/cli/internal/access"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/spec"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+// applyCheckFlags completes the checks of an update from the stored service, or asks before it drops some of their
+// settings. before is nil if the service could not be read, and unread is then the reason.
+func (u *serviceUpdate) applyCheckFlags(ctx context.Context, cli *kit.CLI, before *client.Service, unread error) error {
+	if len(u.checkFlags) == 0 {
+		return nil
+	}
+	if slices.ContainsFunc(u.input.Checks, spec.LacksKind) {
+		return u.editChecks(before, unread)
+	}
+	if before == nil {
+		return nil
+	}
+	return u.confirmDroppedKeys(ctx, cli, before)
+}
+
+func (u *serviceUpdate) editChecks(before *client.Service, unread error) (err error) {
+	if model.CodeOf(unread) == model.Forbidden {
+		return model.Errorf(model.Forbidden, "this key cannot read the checks of %s, so it cannot change single keys: "+
+			"give the whole check, with its kind", u.input.ID)
+	}
+	if unread != nil {
+		return unread
+	}
+	u.input.ID = before.ID // the name could belong to another service by now
+	u.input.Checks, err = spec.EditChecks(before.Checks, u.checkFlags)
+	return err
+}
+
+// confirmDroppedKeys names the settings that a new list of checks lacks, and asks on a terminal. A check without its
+// path or keyword could pass although the service is down.
+func (u *serviceUpdate) confirmDroppedKeys(ctx context.Context, cli *kit.CLI, before *client.Service) error {
+	if before.Replica != nil || !before.Announced { // the server refuses the update, and says why
+		return nil
+	}
+	dropped, err := spec.DescribeDropped(before.Checks, u.checkFlags)
+	if err != nil || len(dropped) == 0 {
+		return err
+	}
+	for _, phrase := range dropped {
+		cli.Notify("warning: this update drops %s", phrase)
+	}
+	cli.Notify("a --check with a kind replaces all checks; without a kind, it changes only the keys that you give")
+	if u.yes {
+		return nil
+	}
+	return access.AskOnTerminal(ctx, cli, "Continue?")
+}
+
+// noteRenamedCheck says that an edit has renamed a check, because reports to a TTL check use its name.
+func (u *serviceUpdate) noteRenamedCheck(cli *kit.CLI, before, after *client.Service) {
+	if len(u.checkFlags) == 0 || len(before.Checks) != 1 || len(after.Checks) != 1 {
+		return
+	}
+	previous, check := before.Checks[0], after.Checks[0]
+	if previous.Kind == check.Kind && previous.Name != check.Name {
+		cli.Notify("renamed the check %s to %s", previous.Name, check.Name)
+	}
+}

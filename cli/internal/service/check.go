@@ -1,6 +1,8 @@
 package service
 
 import (
+	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,7 +16,8 @@ import (
 
 const checkLong = `Report the result of a service's check of kind TTL. If no report arrives within the
 check's interval, the check becomes CRITICAL. STATUS is ok, warning, critical or
-unknown, or the exit code of a Nagios plugin, 0 to 3.
+unknown, or an exit code. As in Nagios plugins, 0 is OK, 1 is WARNING, 2 is CRITICAL and
+3 is UNKNOWN. All higher codes are CRITICAL.
 
 With --every, it runs a command again and again, as you and on this machine, and reports
 each result. Exit code 0 is OK. Any other is CRITICAL, and so is a run that lasts until
@@ -52,6 +55,9 @@ func serviceCheckCommand(cli *kit.CLI) *cobra.Command {
 				return err
 			}
 			report.Status = status
+			if code, isCode := parseExitCode(args[2]); isCode && code > highestNagiosCode && message == "" {
+				report.Output = fmt.Sprint("exit code ", code)
+			}
 			_, err = api.ReportCheck(c.Context(), report)
 			return err
 		},
@@ -77,15 +83,26 @@ func checkArguments(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// checkStatus parses a status or the exit code of a Nagios plugin.
+// highestNagiosCode is the last of the exit codes that stand for a status of their own.
+const highestNagiosCode = 3
+
+func parseExitCode(word string) (code uint64, isCode bool) {
+	code, err := strconv.ParseUint(word, 10, 8)
+	return code, err == nil
+}
+
+// checkStatus parses a status or an exit code.
 func checkStatus(word string) (model.CheckStatus, error) {
 	statuses := []model.CheckStatus{model.CheckOK, model.CheckWarning, model.CheckCritical, model.CheckUnknown}
-	if len(word) == 1 && word[0] >= '0' && int(word[0]-'0') < len(statuses) {
-		return statuses[word[0]-'0'], nil
+	if code, isCode := parseExitCode(word); isCode {
+		if code > highestNagiosCode {
+			return model.CheckCritical, nil
+		}
+		return statuses[code], nil
 	}
 	status, ok := flagvalue.MatchWord(word, statuses)
 	if !ok {
-		return "", exit.UsageError("%s is not a status; use %s, or 0 to 3",
+		return "", exit.UsageError("%s is not a status; use %s, or an exit code from 0 to 255",
 			output.Quote(word), output.JoinWords(flagvalue.LowerWords(statuses), "or"))
 	}
 	return status, nil

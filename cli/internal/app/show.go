@@ -241,11 +241,11 @@ func releaseFields(r *client.Release) []string {
 
 func printReplicas(cli *kit.CLI, w io.Writer, services []*client.Service) {
 	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2, 3, 4, 6}}
-	t.AddRow("REPLICA", "ID", "RELEASE", "STATUS", "HEALTH", "NODE", "PUBLISHED", "AGE", "REASON")
+	t.AddRow("REPLICA", "ID", "RELEASE", "STATUS", "HEALTH", "NODE", "ADDRESS", "FEED", "AGE", "REASON")
 	for _, s := range services {
 		t.AddRow(s.Name, string(s.ID), strconv.Itoa(s.Replica.Release), string(s.Status), string(s.Health),
 			service.NodeOf(s),
-			service.PublishedAddress(cli, s), phrase.Ago(time.Now(), s.CreatedAt),
+			service.PublishedAddress(cli, s), service.FeedState(s), phrase.Ago(time.Now(), s.CreatedAt),
 			cmp.Or(service.ReasonOf(s), s.NotRegisteredBecause))
 	}
 	t.Print(w)

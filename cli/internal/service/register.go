@@ -32,16 +32,22 @@ instance, see muster service deploy --help. Those of other services are:
 ` + registerKeys + `
 
 --file reads one service or a list from YAML, with the fields of RegisterServiceInput and
-url. Add --replace to apply a changed file; that removes no service.`
+url. The file may use anchors. Add --replace to apply a changed file.
+
+A changed address or port makes a new service. --prune removes the old one, and any other
+external service that has the name of an item and is not in the file, except leases. A
+published service is removed only when a service of the file with its name is in the
+discovery feed. --prune waits 10 s for that, or with --wait until --wait-timeout.`
 
 const registerExamples = `  muster service register shop https://shop.example/health
   muster service register db --address 10.0.0.6 --port 5432 --check kind=tcp
-  muster service register -f services.yaml --replace
+  muster service register -f services.yaml --replace --prune
   muster service register batch --address 10.0.0.7 --check name=alive,kind=ttl,interval=30s --remove-after 10m
   muster service register db --instance i-7 --port 5432 --publish any --check kind=tcp,interval=5s --wait`
 
 func serviceRegisterCommand(cli *kit.CLI) *cobra.Command {
 	var x spec.RegisterFlags
+	var list listOptions
 	c := &cobra.Command{
 		Use:     "register [NAME] [URL]",
 		Short:   "Register a program that already runs, anywhere",
@@ -57,13 +63,21 @@ func serviceRegisterCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if isList {
-				return registerList(c.Context(), cli, all, newWait(x.Wait, Healthy))
+			keepsSettings := func(one spec.Registration) bool { return !one.Input.Replace }
+			appliesFile := x.File != "" && !slices.ContainsFunc(all, keepsSettings)
+			if list.prune && !appliesFile {
+				return exit.UsageError("--prune needs a file and --replace; write -f FILE --replace --prune")
+			}
+			if isList || list.prune {
+				list.wait = newWait(x.Wait, Healthy)
+				return registerList(c.Context(), cli, all, list)
 			}
 			return registerService(c.Context(), cli, all[0], newWait(x.Wait, Healthy))
 		},
 	}
 	x.DeclareForRegister(c.Flags())
+	c.Flags().BoolVar(&list.prune, "prune", false, "remove the services that have a name of the file, but are not in it")
+	c.Flags().BoolVarP(&list.yes, "yes", "y", false, "do not ask if apps use a service that --prune removes")
 	return c
 }
 
@@ -90,7 +104,7 @@ func registerService(ctx context.Context, cli *kit.CLI, one spec.Registration, w
 	printWarnings(ctx, cli, api, service)
 	noteChanges(cli, one.Input, previous[service.ID], service)
 	noteSettings(cli, one.Input, service)
-	noteName(ctx, cli, api, service)
+	noteName(ctx, cli, api, one.Input, service)
 	return finishService(ctx, cli, api, service, wait)
 }
 

@@ -15,8 +15,14 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// listOptions are the flags that apply to a whole file.
+type listOptions struct {
+	prune, yes bool
+	wait       *Wait // nil without --wait
+}
+
 // registerList registers the services of a file. A malformed item stops all of them, and a refusal only its own.
-func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, wait *Wait) error {
+func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, o listOptions) error {
 	if err := validateList(all); err != nil {
 		return err
 	}
@@ -27,6 +33,9 @@ func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, wa
 	previous, err := readReplaced(ctx, api, all...)
 	if err != nil {
 		return err
+	}
+	if o.prune && len(all) > 0 && previous == nil {
+		return model.Errorf(model.Forbidden, "--prune has to list services, and this key cannot: use an OPERATOR key")
 	}
 	applied := []*client.Service{}
 	var failures []error
@@ -45,13 +54,28 @@ func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, wa
 		}
 		cli.Notify("%s", explainItemError(one, err))
 	}
-	noteUnlisted(ctx, cli, api, all, applied)
-	waitErr := awaitAll(ctx, api, applied, wait)
+	deadline := time.Now().Add(successorTime)
+	if o.wait != nil {
+		deadline = time.Now().Add(o.wait.Timeout)
+	}
+	var pruneErr error
+	unlisted, unread := findUnlisted(ctx, api, all, applied)
+	switch {
+	case !o.prune:
+		noteUnlisted(cli, unlisted) // a REGISTRAR cannot list services, and gets no note
+	case len(failures) > 0:
+		cli.Notify("--prune has removed nothing, because not all services were applied")
+	case unread != nil:
+		pruneErr = unread
+	default:
+		pruneErr = pruner{cli: cli, api: api, yes: o.yes, listed: applied, deadline: deadline}.prune(ctx, unlisted)
+	}
+	waitErr := awaitAll(ctx, api, applied, o.wait, deadline)
 	if err := cli.PrintResult(applied, func(out io.Writer) { printServices(cli, out, applied) }); err != nil {
 		return err
 	}
 	if len(failures) == 0 {
-		return waitErr
+		return cmp.Or(pruneErr, waitErr)
 	}
 	return summarizeFailures(failures[len(failures)-1], len(applied), len(all))
 }
@@ -112,33 +136,14 @@ func explainItemError(one spec.Registration, err error) error {
 	return one.Origin.File.Errorf("", "%w", err)
 }
 
-// noteUnlisted names the services that share a name with the file and are not in it, as after a change of an address.
-func noteUnlisted(ctx context.Context, cli *kit.CLI, api *client.Client, all []spec.Registration, applied []*client.Service) {
-	if len(applied) == 0 {
-		return
-	}
-	names, listed := map[string]bool{}, map[string]bool{}
-	for _, one := range all {
-		listed[identityOf(one.Input.Name, one.Input.Address, one.Input.Port)] = true
-	}
-	for _, service := range applied {
-		names[service.Name] = true
-		listed[identityOf(service.Name, service.Address, service.Port)] = true
-	}
-	for _, other := range externalsNamed(ctx, api, nil) {
-		if identity := identityOf(other.Name, other.Address, other.Port); names[other.Name] && !listed[identity] {
-			cli.Notify("%s is not in the file, and stays registered: muster service remove %s", identity, other.ID)
-		}
-	}
-}
-
-// awaitAll waits for services within one timeout, and replaces each by its last known state. wait may be nil.
-func awaitAll(ctx context.Context, api *client.Client, services []*client.Service, wait *Wait) error {
+// awaitAll waits for services until a deadline, and replaces each by its last known state. wait may be nil.
+func awaitAll(
+	ctx context.Context, api *client.Client, services []*client.Service, wait *Wait, deadline time.Time,
+) error {
 	if wait == nil {
 		return nil
 	}
-	const lastLook = 2 * time.Second // for each service after the timeout
-	deadline := time.Now().Add(wait.Timeout)
+	const lastLook = 2 * time.Second // for each service after the deadline
 	var failures []error
 	for k, service := range services {
 		timed, cancel := context.WithTimeout(ctx, max(time.Until(deadline), lastLook))

@@ -127,23 +127,26 @@ func isSameJSON(a, b any) bool {
 }
 
 // noteName says how clients find a service, and how many addresses its name has.
-func noteName(ctx context.Context, cli *kit.CLI, api *client.Client, service *client.Service) {
+func noteName(
+	ctx context.Context, cli *kit.CLI, api *client.Client, input model.RegisterServiceInput, service *client.Service,
+) {
+	wantsNoEntries := input.RegisterWhenStable != nil && len(input.RegisterWhenStable) == 0 // a URL, or --register none
 	if names := dnsNames(service); names != "" {
 		cli.Notify("%s is published as %s while it is healthy", service.Name, names)
-	} else if service.NoEntryBecause != "" {
+	} else if service.NoEntryBecause != "" && !wantsNoEntries {
 		cli.Notify("%s is not published: %s", service.Name, service.NoEntryBecause)
 	}
 	if service.Address == "" {
 		return
 	}
-	if count := len(externalsNamed(ctx, api, &service.Name)); count > 1 {
+	if count := len(externalsNamed(ctx, api, service.Name)); count > 1 {
 		cli.Notify("%s now has %d addresses: see muster service list --name %[1]s", service.Name, count)
 	}
 }
 
-// externalsNamed returns the external services with a name, or all for nil. A REGISTRAR gets none.
-func externalsNamed(ctx context.Context, api *client.Client, name *string) (found []*client.Service) {
-	for service, err := range api.AllServices(ctx, &model.ServiceFilter{Name: name}) {
+// externalsNamed returns the external services with a name. A REGISTRAR gets none.
+func externalsNamed(ctx context.Context, api *client.Client, name string) (found []*client.Service) {
+	for service, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &name}) {
 		if err != nil { // the registration has succeeded in any case
 			return nil
 		}

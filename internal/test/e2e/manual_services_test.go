@@ -32,7 +32,11 @@ func TestManual_Services(t *testing.T) {
 	c.runBlocks(strings.ReplaceAll(fencedBlock.FindString(lease), "10.0.0.8", "10.0.0.18"))
 	c.runUnit(page)
 	until(t, "all services of the guide are healthy", func() bool {
-		return strings.Count(command(t, "muster", "service", "list"), " HEALTHY ") == 8
+		return strings.Count(command(t, "muster", "service", "list"), " HEALTHY ") == 9
+	})
+	until(t, "only the promoted database is published", func() bool {
+		entries := command(t, "muster", "registration", "query", "--service", "db-primary")
+		return strings.Contains(entries, "10.0.0.7") && !strings.Contains(entries, "10.0.0.6")
 	})
 	until(t, "both workers are published", func() bool {
 		return strings.Count(command(t, "muster", "registration", "query", "--service", "worker"), "REGISTERED") == 2

@@ -123,8 +123,7 @@ type Event struct {
 
 // Watch follows the entries that match a filter, directly in NATS. It needs no muster server, and only reads, as Lookup
 // does. It calls each with an EventRegister for every existing entry, then with an EventSynced, and then with every
-// change. The calls come one at a time from the caller's goroutine, and nothing is read while one runs. Watch needs
-// NATS 2.11 or later.
+// change. The calls come one at a time from the caller's goroutine, and nothing is read while one runs.
 //
 // If NATS is unreachable, even at the start, Watch sends EventInterrupted and tries again after pauses of up to 5 s.
 // Afterwards it sends only what has changed meanwhile, and another EventSynced. The stream keeps only the last message
@@ -135,14 +134,31 @@ type Event struct {
 //
 //   - that of ctx when it ends, or the first one that each returns
 //   - a [model.Error] with the code INVALID if the filter is invalid
+//   - an error in place of the first EventSynced if NATS is older than 2.11
 //   - ErrNoStream if the stream does not exist or is deleted
 //   - ErrRecreated if a new stream has replaced it
 //
 // The last two come without any EventRemove, because a lost stream says nothing about the services. To go on, call
 // Watch again, and replace your entries at its EventSynced. A new stream is empty until its publishers have filled it.
 func Watch(ctx context.Context, stream *Stream, filter model.RegistrationFilter, each func(Event) error) error {
-	w := &watcher{filter: filter, each: each}
+	w := &watcher{filter: filter, each: func(event Event) error {
+		if version := stream.conn.serverVersion(); event.Type == EventSynced && isTooOldToWatch(version) {
+			return fmt.Errorf("the NATS server has the version %s, with which a watch can miss changes: "+
+				"use NATS 2.11 or later", version)
+		}
+		return each(event)
+	}}
 	return w.run(ctx, stream)
+}
+
+// isTooOldToWatch reports whether a version of NATS is below 2.11. Those versions send no marker when an entry expires,
+// and 2.9 drops most changes of a burst. The version is empty while the connection is down.
+func isTooOldToWatch(version string) bool {
+	var major, minor int
+	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
+		return false
+	}
+	return major < 2 || (major == 2 && minor < 11)
 }
 
 // watcher is the Follower that turns the reports of a Mirror into the events of Watch.

@@ -2,6 +2,7 @@ package natstest_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -133,5 +134,25 @@ func TestStream_DoesNotRepeatWhatTheServerIgnores(t *testing.T) {
 	})
 	if repairs, again := s.Ensure(t.Context()); len(repairs) != 0 || fmt.Sprint(again) != fmt.Sprint(first) {
 		t.Errorf("the second check changed %q and said %v, after %v", repairs, again, first)
+	}
+}
+
+func TestWatch_RefusesAServerThatWouldHideChanges(t *testing.T) {
+	url, version := startNATS(t)
+	conn, err := registration.Connect(registration.ConnectOptions{URL: url, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	s := registration.NewStream(conn, registration.StreamOptions{Logger: slog.New(slog.DiscardHandler)})
+	eventually(t, "the stream is there", func() bool {
+		repairs, _ := s.Ensure(t.Context())
+		return len(repairs) == 1
+	})
+	synced := errors.New("synced")
+	err = registration.Watch(t.Context(), s, model.RegistrationFilter{}, func(registration.Event) error { return synced })
+	isOld := strings.HasPrefix(version, "2.9.") || strings.HasPrefix(version, "2.10.")
+	if isRefused := strings.Contains(err.Error(), "use NATS 2.11 or later"); isRefused != isOld {
+		t.Errorf("with NATS %s, the watch ends with: %v", version, err)
 	}
 }

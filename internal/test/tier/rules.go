@@ -80,6 +80,7 @@ func realPartRules() Table {
 		newRule(CI, "reverse proxies", `internal/test/proxytest\..*`, "nginx", "haproxy", "caddy", "traefik", browser),
 		newRule(CI, "templates in real programs", `cli/render/tooltest\..*`, "nginx", "haproxy", "promtool"),
 		newRule(CI, "backups in S3", `internal/backup/targettest\..*`, "weed"),
+		newRule(CI, "commands against a NATS server, in real time", `cli\.TestNATS_.*`),
 		newRule(CI, "the feed in Debian's NATS", `registration/natstest\..*`, "nats-server"),
 		newRule(CI, "builds of Compose services", `cli/internal/stack\.TestBuild_.*`, root, "buildah"),
 		newRule(All, "Relay and GraphQL Code Generator", `graph/transport/audit\.TestExample_TypeScript`,

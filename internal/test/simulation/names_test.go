@@ -305,6 +305,12 @@ func (w *namesWorld) isolateServer() {
 	w.kill()
 	w.start()
 	w.verifyFilledFor(time.Minute)
+	if lucky := w.backends[:1]; lucky[0].kind == dialledHost && w.random.chance(0.5) { // a few checks get through
+		w.repair(lucky)
+		w.verifyFilledFor(detectionTime)
+		w.fail(lucky, true, false)
+		w.verifyFilledFor(detectionTime)
+	}
 	if w.random.chance(0.5) {
 		w.repair(w.backends)
 		w.verifyFilledFor(detectionTime)

@@ -23,7 +23,8 @@ func (e Explainer) ServiceWarnings(service *model.Service) (warnings []model.War
 			Acknowledge: "leave that entry out of --register",
 		})
 	}
-	return append(warnings, e.warnOfUsers(service)...)
+	warnings = append(warnings, e.warnOfUsers(service)...)
+	return append(warnings, e.warnOfLostNames(service)...)
 }
 
 func (w answer) explainManualEntries(service *model.Service) {

@@ -8,7 +8,7 @@ func (p *Part) DirectoryFeatures() (features []string) {
 		features = append(features, model.FeatureForwarding)
 	}
 	if _, ok := p.o.Driver.(DirectoryConsumer); ok {
-		features = append(features, model.FeatureFeedNames)
+		features = append(features, model.FeatureFeedNames, model.FeatureFeedNamesOfApps)
 	}
 	if _, ok := p.o.Registry.(directoryReporter); ok && len(p.directory.consumers) > 0 {
 		features = append(features, model.FeatureDirectoryReports)

@@ -18,11 +18,9 @@ import (
 
 // docs/api/graphql.md shows some of the functions up to TestExamples; internal/test/deptest compares them.
 
-func connect(url string) (*client.Client, error) {
-	return client.New(client.Options{
-		URL: url, // such as https://ops.example:9000; http://127.0.0.1:9000 by default
-		Key: os.Getenv("MUSTER_KEY"),
-	})
+// connect reads MUSTER_SERVER, MUSTER_KEY or MUSTER_KEY_FILE, and MUSTER_CA, as the command line does.
+func connect() (*client.Client, error) {
+	return client.FromEnv()
 }
 
 // launch launches an instance and returns when it runs.
@@ -87,7 +85,8 @@ func follow(ctx context.Context, c *client.Client, file string, handle func(clie
 }
 
 func TestExamples(t *testing.T) {
-	c, err := connect(cluster(t))
+	setEnvironment(t, map[string]string{"MUSTER_SERVER": cluster(t)})
+	c, err := connect()
 	if err != nil {
 		t.Fatal(err)
 	}

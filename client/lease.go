@@ -27,6 +27,9 @@ type Lease struct {
 	Check func(context.Context) error
 	// OnError is called for each failed request that HoldLease retries. Default: no call.
 	OnError func(error)
+	// RetryRefusedKey makes HoldLease also retry after FORBIDDEN and UNAUTHENTICATED. Set it in a program that has to
+	// keep serving while its key is refused, as by a new server that is not restored yet. Default: HoldLease returns.
+	RetryRefusedKey bool
 }
 
 // HoldLease registers a service and reports its health until ctx ends: at once, and then at every third of its TTL.
@@ -34,7 +37,10 @@ type Lease struct {
 //
 // When ctx ends, it removes the service and returns the error of that removal. The service stays if its last check has
 // failed, so that its alert continues, or if an operator has set a maintenance. HoldLease returns early only for
-// INVALID, FORBIDDEN and UNAUTHENTICATED.
+// INVALID, FORBIDDEN and UNAUTHENTICATED; with Lease.RetryRefusedKey, only for INVALID.
+//
+// Two processes that register the same name, address and port share one service, as an old and a new process do during
+// a restart without downtime. The first one to exit removes the service, until the other's next report restores it.
 func (c *Client) HoldLease(ctx context.Context, lease Lease) error {
 	if lease.Input == nil {
 		return model.InvalidField("input", "it is missing; return the settings of the service from Lease.Input")
@@ -44,9 +50,9 @@ func (c *Client) HoldLease(ctx context.Context, lease Lease) error {
 		input, ttl := completeLease(lease.Input())
 		next := time.After(ttl.Interval / 3)
 		err := holder.renew(ctx, input, ttl)
-		switch code := model.CodeOf(err); {
+		switch {
 		case err == nil, ctx.Err() != nil:
-		case code == model.Invalid, code == model.Forbidden, code == model.Unauthenticated:
+		case lease.isEndedBy(err):
 			return err
 		default:
 			if lease.OnError != nil {
@@ -60,6 +66,15 @@ func (c *Client) HoldLease(ctx context.Context, lease Lease) error {
 		}
 	}
 	return holder.release(context.WithoutCancel(ctx))
+}
+
+// isEndedBy reports whether HoldLease returns an error instead of trying again.
+func (l Lease) isEndedBy(err error) bool {
+	code := model.CodeOf(err)
+	if code == model.Forbidden || code == model.Unauthenticated {
+		return !l.RetryRefusedKey
+	}
+	return code == model.Invalid
 }
 
 // completeLease returns the input of a registration, and the check that gets the reports.

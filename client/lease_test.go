@@ -11,7 +11,7 @@ import (
 )
 
 func TestHoldLease(t *testing.T) {
-	api, err := connect(cluster(t))
+	api, err := client.New(client.Options{URL: cluster(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,21 +1,38 @@
 // A web server that registers itself as the service greeter, and answers with the addresses of all greeters.
-// It deregisters on SIGTERM, and needs no package.
+// It keeps serving while muster is down or refuses its key, deregisters on SIGTERM, and needs no package.
 //
-//   MUSTER_SERVER=http://127.0.0.1:9000 MUSTER_KEY=... node lease.mjs 127.0.0.1 8002
+//   export MUSTER_SERVER=https://10.0.0.1:9000 MUSTER_CA=ca.crt MUSTER_KEY=...
+//   node lease.mjs 127.0.0.1 8002
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { readFileSync } from 'node:fs';
+import http from 'node:http';
+import https from 'node:https';
+import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const [address = '127.0.0.1', port = '8002'] = process.argv.slice(2);
+const { MUSTER_SERVER, MUSTER_KEY, MUSTER_KEY_FILE, MUSTER_CA } = process.env;
+const url = `${MUSTER_SERVER || 'http://127.0.0.1:9000'}/graphql`;
+const key = MUSTER_KEY || (MUSTER_KEY_FILE && readFileSync(MUSTER_KEY_FILE, 'utf8').trim());
+const trust = MUSTER_CA ? readTrust(MUSTER_CA) : {};
 
-async function send(query, variables) {
-  const response = await fetch(`${process.env.MUSTER_SERVER ?? 'http://127.0.0.1:9000'}/graphql`, {
-    method: 'POST',
-    headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${process.env.MUSTER_KEY}` },
-    body: JSON.stringify({ query, variables }),
-    signal: AbortSignal.timeout(10_000),
+// A cluster's own authority certifies each of its servers under one fixed name, which holds at any address.
+function readTrust(file) {
+  const ca = readFileSync(file, 'utf8').trim();
+  const isOfCluster = new X509Certificate(ca).subjectAltName?.startsWith('URI:muster://');
+  return isOfCluster ? { ca, servername: 'server.muster.internal' } : { ca };
+}
+
+// fetch takes no certificate authority, so this uses the modules http and https.
+async function send(query, variables, timeout = 10_000) {
+  const response = await new Promise((resolve, reject) => {
+    const headers = { 'Content-Type': 'application/json', ...(key && { Authorization: `Bearer ${key}` }) };
+    const options = { ...trust, method: 'POST', headers, signal: AbortSignal.timeout(timeout) };
+    const request = (url.startsWith('https:') ? https : http).request(url, options, resolve);
+    request.on('error', reject).end(JSON.stringify({ query, variables }));
   });
-  const { data, errors } = await response.json();
+  const { data, errors } = await json(response);
   if (errors) throw Object.assign(new Error(errors[0].message), { code: errors[0].extensions?.code });
   return data;
 }
@@ -54,14 +71,15 @@ async function holdLease(signal) {
   }
 }
 
-const server = createServer(async (_request, response) => {
+let greeters = []; // the last known ones, for the time in which muster cannot be asked
+const server = http.createServer(async (_request, response) => {
   try {
     const query = '{ registrations(cluster: "main", service: "greeter", preferred: true) { entries { address port } } }';
-    const { entries } = (await send(query)).registrations;
-    response.end(entries.map((entry) => `${entry.address}:${entry.port}\n`).join(''));
+    greeters = (await send(query, {}, 3000)).registrations.entries;
   } catch (error) {
-    response.writeHead(502).end(error.message);
+    console.error(error.message);
   }
+  response.end(greeters.map((entry) => `${entry.address}:${entry.port}\n`).join(''));
 });
 await once(server.listen(Number(port), address), 'listening');
 

@@ -1,7 +1,8 @@
 // Command lease is a web server that registers itself as the service greeter, and answers with the addresses of all
-// greeters. It deregisters on SIGTERM.
+// greeters. It keeps serving while muster is down or refuses its key, and deregisters on SIGTERM.
 //
-//	MUSTER_SERVER=http://127.0.0.1:9000 MUSTER_KEY=... go run ./examples/lease -address 127.0.0.1 -port 8001
+//	export MUSTER_SERVER=https://10.0.0.1:9000 MUSTER_CA=ca.crt MUSTER_KEY=...
+//	go run ./examples/lease -address 127.0.0.1 -port 8001
 package main
 
 import (
@@ -15,7 +16,10 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"strings"
+	"sync/atomic"
 	"syscall"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -38,14 +42,15 @@ func register(ctx context.Context, api *client.Client, address string, port int)
 		Input: func() model.RegisterServiceInput {
 			return model.RegisterServiceInput{Name: "greeter", Address: address, Port: port}
 		},
-		OnError: func(err error) { log.Print(err) },
+		OnError:         func(err error) { log.Print(err) },
+		RetryRefusedKey: true,
 	})
 }
 
 func run(address string, port int) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
-	api, err := client.New(client.Options{URL: os.Getenv("MUSTER_SERVER"), Key: os.Getenv("MUSTER_KEY")})
+	api, err := client.FromEnv()
 	if err != nil {
 		return err
 	}
@@ -66,17 +71,33 @@ func run(address string, port int) error {
 	return errors.Join(err, server.Shutdown(context.Background()), tasks.Wait())
 }
 
+// listGreeters answers with the last known greeters if muster cannot be asked.
 func listGreeters(api *client.Client) http.HandlerFunc {
+	var known atomic.Value
+	known.Store("")
 	return func(w http.ResponseWriter, r *http.Request) {
-		found, err := api.Registrations(r.Context(), model.RegistrationFilter{Cluster: "main", Service: "greeter"}, true)
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusBadGateway)
-			return
+		if found, err := findGreeters(r.Context(), api); err != nil {
+			log.Print(err)
+		} else {
+			known.Store(found)
 		}
-		for _, entry := range found.Entries {
-			if entry.Port != nil {
-				fmt.Fprintln(w, net.JoinHostPort(entry.Address, strconv.Itoa(*entry.Port)))
-			}
+		fmt.Fprint(w, known.Load())
+	}
+}
+
+// findGreeters returns a line for each greeter.
+func findGreeters(ctx context.Context, api *client.Client) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // a visitor is waiting
+	defer cancel()
+	found, err := api.Registrations(ctx, model.RegistrationFilter{Cluster: "main", Service: "greeter"}, true)
+	if err != nil {
+		return "", err
+	}
+	var lines strings.Builder
+	for _, entry := range found.Entries {
+		if entry.Port != nil {
+			fmt.Fprintln(&lines, net.JoinHostPort(entry.Address, strconv.Itoa(*entry.Port)))
 		}
 	}
+	return lines.String(), nil
 }

@@ -110,7 +110,7 @@ func mutate(random *rand.Rand, n int, text string) string {
 		{`\n  (\w+: [\w\[\]]+)\n`, "\n  $1!\n"},                              // a field is required
 		{`\n  (\w+): (Int|String)`, "\n  $1: Boolean"},                       // a field of another type
 		{`\n  (\w+): (\w+)!`, "\n  $1: [$2]!"},                               // a field that is a list now
-		{`\n(type|input) (\w+) \{`, "\n$1 $2 {\n  added: Int"},               // an optional field
+		{`\n(extend type|type|input) (\w+) \{`, "\n$1 $2 {\n  added: Int"},   // an optional field
 		{`\ninput (\w+) \{`, "\ninput $1 {\n  added: Int!"},                  // a required one
 		{`\n  [A-Z_]+\n`, "\n"},                                              // an enum value is gone
 		{`\nenum (\w+) \{`, "\nenum $1 {\n  ADDED"},                          // and one is new

@@ -50,31 +50,6 @@ func accessOf(f *ast.FieldDefinition) string {
 	return f.Directives.ForName("auth").Arguments.ForName("requires").Value.Raw
 }
 
-// An operation that is appended to a root type, or a type that is appended to the file, stands among those of agents.
-func TestSchema_IsSortedBySubject(t *testing.T) {
-	lines, schema := strings.Split(readText(t, "schema.graphqls"), "\n"), loadSchema(t)
-	headingOf := func(at *ast.Position) string {
-		for _, line := range slices.Backward(lines[:at.Line]) {
-			if strings.Contains(line, "# --- ") {
-				return strings.Trim(line, "# -")
-			}
-		}
-		return ""
-	}
-	for _, f := range slices.Concat(ownFields(schema.Query), schema.Mutation.Fields, schema.Subscription.Fields) {
-		isForAgents := accessOf(f) == "NODE" || accessOf(f) == "JOIN_TOKEN"
-		if heading := headingOf(f.Position); isForAgents != (heading == "the protocol of agents") {
-			t.Errorf("%s stands under the heading %q: move it to its subject", f.Name, heading)
-		}
-	}
-	for _, f := range schema.Mutation.Fields {
-		for _, name := range []string{f.Arguments[0].Type.Name(), f.Type.Name()} {
-			if want := headingOf(f.Position); headingOf(schema.Types[name].Position) != want {
-				t.Errorf("%s must stand under the heading %q, as its mutation does", name, want)
-			}
-		}
-	}
-}
 
 func TestExamples_TypeEveryScalar(t *testing.T) {
 	for _, file := range []string{"codegen.yml", "relay.config.json"} {

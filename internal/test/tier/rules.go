@@ -155,6 +155,8 @@ func inProcessRules() Table {
 		newRule(CI, "the feed with a NATS server for each test", `registration\.Test(Feed|Keeper|Mirror|Connect)_.*`),
 		newRule(CI, "commands against a whole server, in real time",
 			`cli\.TestBackup(Recover|Setup_SendsEachImageOnce)|cli/(internal/stack|sim)\..*`, "git"),
+		newRule(CI, "commands that edit external services, in real time",
+			`cli\.TestService(Update_KeepsOrNames|Check_TakesAny|Register_Prunes).*`),
 
 		newRule(Quick, "the configuration of ssh", `cli/internal/remote\.TestTunnel_SharesALogin.*`, "ssh"),
 		newRule(Quick, "connections by IPv6", `.*\.Test.*ByIPv6`, ipv6),

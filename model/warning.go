@@ -57,7 +57,8 @@ const (
 	WarnVolumeHidden = "VOLUME_HIDDEN"
 	// WarnVolumeNotMigrated: beforeDeploy runs without the separate volumes of the replicas.
 	WarnVolumeNotMigrated = "VOLUME_NOT_MIGRATED"
-	// WarnVolumeNotRestored: a restore of an instance leaves one of its volumes as it is.
+	// WarnVolumeNotRestored: a restore of an instance leaves one of its volumes as it is, or a new volume starts empty
+	// although it has backups.
 	WarnVolumeNotRestored = "VOLUME_NOT_RESTORED"
 	// WarnVolumeAtTmp: replicas stop before their replacements start, only because /tmp is a volume.
 	WarnVolumeAtTmp = "VOLUME_AT_TMP"

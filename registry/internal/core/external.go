@@ -2,6 +2,7 @@ package core
 
 import (
 	"iter"
+	"net"
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/text/naming"
@@ -12,9 +13,22 @@ import (
 // ExternalsNamed walks the external services that [main/]NAME[@ADDRESS[:PORT]] matches, without removed ones.
 func ExternalsNamed(v View, given string) iter.Seq[*model.Service] {
 	name, endpoint, _ := strings.Cut(strings.TrimPrefix(given, model.DefaultProject+"/"), "@")
-	return state.Where(v.ServicesNamed(name), func(s *model.Service) bool {
+	return state.Where(candidatesAt(v, name, endpoint), func(s *model.Service) bool {
 		return s.External != nil && !s.Gone() && naming.SelectsEndpoint(endpoint, s.Address(), s.Port)
 	})
+}
+
+// candidatesAt walks the services of a name that ADDRESS[:PORT] may match. Thousands can share a name, and each of them
+// renews its lease by NAME@ADDRESS.
+func candidatesAt(v View, name, endpoint string) iter.Seq[*model.Service] {
+	if endpoint == "" {
+		return v.ServicesNamed(name)
+	}
+	host, port, err := net.SplitHostPort(endpoint)
+	if err != nil {
+		host = strings.Trim(endpoint, "[]")
+	}
+	return state.ExternalServicesAt(v, name, naming.CanonicalAddress(host), port)
 }
 
 // ResolveExternal resolves the name of an external service, or returns it unchanged. With a registrar, only the services

@@ -29,6 +29,7 @@ func entries() kind[string, model.Entry] {
 			return []*tableIndex{
 				index(byName, func(e *model.Entry) string { return e.Service }, text),
 				index(byFreshName, freshName, optional),
+				index(byStaleName, staleName, optional),
 				listIndex(byOwner, owningServices),
 			}
 		},

@@ -24,6 +24,11 @@ func (v View) ServicesNamed(name string) iter.Seq[*model.Service] {
 	return Where(named(v, tableService, name, serviceName), v.SeesService)
 }
 
+// ServicesFromName walks the services of the scope in order of their names, from a name on.
+func ServicesFromName(v View, name string) iter.Seq[*model.Service] {
+	return Where(tableService.from(v, byName, name), v.SeesService)
+}
+
 // KeysNamed walks the access keys of a name in order of their number.
 func (v View) KeysNamed(name string) iter.Seq[*model.AccessKey] {
 	return named(v, tableKey, name, keyName)

@@ -36,6 +36,8 @@ func services() kind[model.ServiceID, model.Service] {
 				index(byExpiry, expiryOf, optional),
 				index(byRegistrant, registrantOf, optional),
 				index(byAwaitedCheck, awaitedCheckKey, optional),
+				listIndex(byEndpoint, endpointKeys),
+				listIndex(bySilentName, silentNames),
 				listIndex(byTrait, serviceTraits),
 				listIndex(byFailedName, failedNames),
 				listIndex(byFeedName, nodeServiceFeedNames),
@@ -106,6 +108,11 @@ func (v View) Services() iter.Seq[*model.Service] {
 		return all
 	}
 	return Where(all, v.SeesService)
+}
+
+// ServicesInInstances walks the services of the scope that are not external, including the removed ones.
+func ServicesInInstances(v View) iter.Seq[*model.Service] {
+	return Where(tableService.all(v, byInstance), v.SeesService)
 }
 
 // The keys of byExpiry.

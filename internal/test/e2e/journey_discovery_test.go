@@ -55,9 +55,9 @@ func (j *journey) followPrimary() {
 // checkSites checks both projects by their URLs, and then expects the shop's text from the blog.
 func (j *journey) checkSites() {
 	file := j.t.TempDir() + "/services.yaml"
+	host := addressOf(j.second.number)
 	register := func(blogText string, flags ...string) string {
 		const item = "- {name: %s-site, url: 'http://%s:%s/', checks: [{body: %s, statuses: [200-299], interval: 1s}]}\n"
-		host := addressOf(j.second.number)
 		text := fmt.Sprintf(item, "shop", host, j.shop.webPort, "shop") + fmt.Sprintf(item, "blog", host, j.blog.webPort, blogText)
 		check(j.t, os.WriteFile(file, []byte(text), 0o644))
 		return j.muster(append([]string{"service", "register", "--file", file, "--replace"}, flags...)...)
@@ -68,6 +68,15 @@ func (j *journey) checkSites() {
 		return strings.Contains(j.muster("service", "list", "--filter", "severity=critical"), "blog-site")
 	})
 	says(j.t, j.muster("why", "shop-site"), "HEALTHY")
+
+	j.muster("service", "update", "blog-site", "--check", "interval=2s")
+	says(j.t, j.muster("service", "show", "blog-site", "-o", "json"), `"shop"`, "200-299")
+
+	host = addressOf(j.first.number)
+	register("blog", "--prune", "--yes", "--wait")
+	if list := j.muster("service", "list"); strings.Count(list, "shop-site") != 1 {
+		j.t.Errorf("the service at the old address was not pruned:\n%s", list)
+	}
 	j.muster("service", "remove", "shop-site")
 	j.muster("service", "remove", "blog-site")
 }

@@ -507,7 +507,8 @@ type MoveProjectPayload struct {
 }
 
 // Changes the cluster. Start with `launchInstance`, `deployService` and `registerService`, or with `deployApp` for
-// replicas and updates. Each takes one `input` and returns when the change is stored: subscribe to see it take effect.
+// replicas and updates. Each mutation takes one `input`, and returns when the server has stored the change. The nodes
+// carry the change out afterwards, so subscribe to `healthChanges` to see the result.
 type Mutation struct {
 }
 
@@ -569,8 +570,9 @@ type PullImagePayload struct {
 	Revision int64 `json:"revision"`
 }
 
-// Reads the cluster. Start with `nodes`, `instances`, `services` and `clusterHealth`; `why` explains what is wrong. Long
-// lists have pages of `first` objects. A query named `plan…` shows what a mutation would do.
+// Reads the cluster. Start with `nodes`, `instances`, `services` and `clusterHealth`, and ask `why` what is wrong. Long
+// lists come in pages of `first` objects. A query whose name begins with `plan` shows what a mutation would do, and
+// changes nothing.
 type Query struct {
 }
 
@@ -1313,8 +1315,9 @@ type StopServicePayload struct {
 	Revision int64 `json:"revision"`
 }
 
-// Streams events. Start with `healthChanges { type kind name severity reason cursor }`. The `…Changes` streams send the
-// present state and then each change exactly once, and resume from a cursor. Only `derived` events may repeat.
+// Streams events. Start with `healthChanges { type kind name severity reason cursor }`. A subscription whose name ends in
+// `Changes` first sends the present state, and then each change once and in order. After a lost connection, pass the last
+// `cursor` as `since` to continue without a gap. Only `derived` events can arrive twice.
 type Subscription struct {
 }
 

@@ -159,12 +159,14 @@ func (r Rootfs) Remove(path string) error {
 }
 
 // ViewImage returns the files of an image, and the function that ends their use. The layers of an OCI image are mounted
-// in a namespace that ends at once, so that only a descriptor holds the mount.
+// in a namespace that ends at once, and a descriptor holds a detached copy of that mount. A descriptor of the mount
+// itself would not do: once its namespace has ended, leaving a link in it counts as a change of mounts, and openat2
+// refuses each ".." after that with EAGAIN.
 func ViewImage(image, lower string) (view Rootfs, done func(), err error) {
 	if !strings.Contains(lower, ":") { // an overlay without an upper layer needs two
 		return Rootfs(image + "/" + lower), func() {}, nil
 	}
-	var root *os.File
+	var root int
 	err = thread.Run(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
 			return err
@@ -178,11 +180,11 @@ func ViewImage(image, lower string) (view Rootfs, done func(), err error) {
 		if err := unix.Mount("muster", image, "overlay", unix.MS_RDONLY|unix.MS_NODEV, "lowerdir="+lower); err != nil {
 			return err
 		}
-		root, err = os.Open(image)
+		root, err = unix.OpenTree(unix.AT_FDCWD, image, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
 		return err
 	})
 	if err != nil {
 		return "", nil, fmt.Errorf("mount the layers of the image: %w", err)
 	}
-	return Rootfs(DescriptorPath(int(root.Fd()))), func() { _ = root.Close() }, nil
+	return Rootfs(DescriptorPath(root)), func() { _ = unix.Close(root) }, nil
 }

@@ -61,7 +61,14 @@ func (h *host) removeAll() {
 
 // open returns a driver on the host's state, as a restarted agent has it.
 func (h *host) open() *nspawn.Driver {
-	return nspawn.New(nspawn.Options{StateDir: h.state, CgroupPrefix: h.prefix + "group", Launcher: testLauncher(), HostPaths: h.hostPaths()})
+	return nspawn.New(nspawn.Options{
+		StateDir:     h.state,
+		CgroupPrefix: h.prefix + "group",
+		Launcher:     testLauncher(),
+		HostPaths:    h.hostPaths(),
+		// In the emulator of make test-v2, a system image with a quarter of a core can take longer than the default.
+		StartTimeout: 3 * time.Minute,
+	})
 }
 
 // shared is the directory of the host's own that machines are allowed.

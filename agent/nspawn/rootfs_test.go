@@ -29,7 +29,9 @@ func outputOf(t *testing.T, d *nspawn.Driver, spec driver.Spec) string {
 	if _, err := d.Launch(t.Context(), spec); err != nil {
 		t.Fatal(err)
 	}
-	return await(t, d, spec.Machine, exited).Output
+	m := await(t, d, spec.Machine, exited)
+	t.Logf("%s: %s", spec.Hostname, m.Reason) // a start that fails has no output
+	return m.Output
 }
 
 func TestHostname_IsSetAndResolves(t *testing.T) {

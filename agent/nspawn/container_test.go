@@ -43,7 +43,12 @@ func (h *host) busyboxLayer(t testing.TB) []byte {
 
 // containerSpec stores an OCI image with busybox and these layers, and returns an idle machine of it.
 func (h *host) containerSpec(t testing.TB, name string, layers ...[]byte) driver.Spec {
-	from, platform := blobs{}, model.ImagePlatform{Architecture: runtime.GOARCH}
+	return h.configuredSpec(t, name, model.ImageConfig{}, layers...)
+}
+
+// configuredSpec is containerSpec for an image with a configuration.
+func (h *host) configuredSpec(t testing.TB, name string, config model.ImageConfig, layers ...[]byte) driver.Spec {
+	from, platform := blobs{}, model.ImagePlatform{Architecture: runtime.GOARCH, Config: config}
 	for _, layer := range append([][]byte{h.busyboxLayer(t)}, layers...) {
 		digest := ocitest.Digest(layer)
 		from[digest] = layer

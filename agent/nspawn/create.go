@@ -96,7 +96,9 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (m
 	if err := d.planSettings(&r); err != nil {
 		return machine.Record{}, err
 	}
-	if spec.FirstBoot != nil && !r.Boot && !spec.Rescue {
+	first := machine.OrZero(spec.FirstBoot)
+	needsBoot := len(first.SSHKeys) > 0 || first.UserDataID != ""
+	if needsBoot && !r.Boot && !spec.Rescue {
 		return machine.Record{}, model.Errorf(model.Invalid,
 			"the image %s does not boot systemd, so it takes no ssh keys or user data: "+
 				"launch without them, or use an image of muster image build-debian", cmp.Or(spec.Image, "in its root"))

@@ -24,13 +24,15 @@ const refused = "refused"
 type linkRow struct {
 	entries []ocitest.Entry
 	mounts  []linkMount // outer ones first
+	reader  []linkMount // of a container without the entries, which starts first and has the first one read-only
+	volumes []string    // the VOLUME paths of the image, for each of which the engine adds an empty volume
 	script  string
 	want    string // the words that the script prints under muster
 	differs string // why runc has another result, as a row of the manual begins; empty: it has the same
 }
 
 // linkMount is a volume, bind, secret or tmpfs. A volume and a bind have a file "marker" with their kind, and a secret
-// is such a file.
+// is such a file. The kind "new" is an empty volume, which gets the files of the image.
 type linkMount struct{ kind, at string }
 
 // Reasons for differences.
@@ -152,6 +154,30 @@ func otherLinkRows() map[string]linkRow {
 			script:  "cat /run/secrets/key /var/run/secrets/key",
 			want:    "secret secret",
 		},
+		"volume at a link to a VOLUME": {
+			entries: []ocitest.Entry{ocitest.File("data/marker", "image\n"), ocitest.Symlink("app/data", "/data")},
+			mounts:  []linkMount{{"volume", "/app/data"}},
+			volumes: []string{"/data"},
+			script:  "cat /data/marker /app/data/marker",
+			want:    "volume volume",
+		},
+		"new volume after a reader with a mount in it": {
+			entries: []ocitest.Entry{ocitest.File("app/index", "index\n"), ocitest.File("app/uploads/logo", "logo\n")},
+			reader:  []linkMount{{"new", "/var/www"}, {"volume", "/var/www/uploads"}},
+			mounts:  []linkMount{{"new", "/app"}},
+			script:  "cat /app/index /app/uploads/logo",
+			want:    "index logo",
+		},
+		"new volume behind a link that climbs": {
+			entries: []ocitest.Entry{
+				ocitest.File("srv/shared/marker", "image\n"),
+				ocitest.Symlink("srv/app/storage", "../shared"),
+				ocitest.Symlink("app", "srv/app"),
+			},
+			mounts: []linkMount{{"new", "/app/storage"}},
+			script: "cat /app/storage/marker; grep -c ' /srv/shared ' /proc/mounts",
+			want:   "image 1",
+		},
 		"volume on the way to /run": {
 			entries: runInVar,
 			mounts:  []linkMount{{"volume", "/var"}},
@@ -210,6 +236,8 @@ func (h *host) addLinkMounts(t *testing.T, spec *driver.Spec, mounts []linkMount
 		case "volume":
 			m.putMarker(t, h.state+"/volumes/"+name)
 			spec.Volumes = append(spec.Volumes, model.VolumeMount{Name: name, Path: m.at})
+		case "new":
+			spec.Volumes = append(spec.Volumes, model.VolumeMount{Name: name, Path: m.at})
 		case "bind":
 			spec.Volumes = append(spec.Volumes, model.VolumeMount{HostPath: m.putMarker(t, h.shared()+"/"+name), Path: m.at})
 		case "secret":
@@ -225,8 +253,19 @@ func TestLinks_StayInTheRoot(t *testing.T) {
 	d, outside, images := h.openWithSettings(t), h.shared()+"/outside", 0
 	forLinkRows(t, outside, func(t *testing.T, row linkRow) {
 		images++
-		spec := h.containerSpec(t, fmt.Sprint("a", images), ocitest.Layer(t, row.entries...))
+		noError(t, os.RemoveAll(h.state+"/volumes"))
+		if row.reader != nil {
+			reader := h.containerSpec(t, fmt.Sprint("r", images))
+			h.addLinkMounts(t, &reader, row.reader)
+			reader.Volumes[0].ReadOnly = true
+			run(t, d, reader)
+		}
+		config := model.ImageConfig{Volumes: row.volumes}
+		spec := h.configuredSpec(t, fmt.Sprint("a", images), config, ocitest.Layer(t, row.entries...))
 		h.addLinkMounts(t, &spec, row.mounts)
+		for _, at := range row.volumes {
+			spec.Volumes = append(spec.Volumes, model.VolumeMount{Name: model.ImageVolume(spec.Hostname, at), Path: at})
+		}
 		if testsUserNamespace() && slices.ContainsFunc(row.mounts, func(m linkMount) bool { return m.kind == "bind" }) {
 			spec.Runtime.UserNamespace = nil // it would refuse the bind
 		}
@@ -253,17 +292,7 @@ func TestDocker_FollowsLinksTheSame(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/reference/docker.md")
 	noError(t, err)
 	forLinkRows(t, h.shared()+"/outside", func(t *testing.T, row linkRow) {
-		b := dockerBundle(t)
-		b.Process.Args = []string{"/bin/sh", "-c", row.script + "; true"}
-		for n, m := range row.mounts {
-			if m.kind == "tmpfs" {
-				b.mount("tmpfs", m.at, "nosuid,noexec,nodev")
-				continue
-			}
-			source := m.putMarker(t, fmt.Sprint(h.shared(), "/v", n))
-			b.Mounts = append(b.Mounts, specs.Mount{Type: "bind", Source: source, Destination: m.at, Options: []string{"rbind"}})
-		}
-		out, err := b.tryWithRunc(t, h.prefix+"runc", b.unpack(t, h.busyboxLayer(t), ocitest.Layer(t, row.entries...)))
+		out, err := h.runRowWithRunc(t, row)
 		got := strings.Join(strings.Fields(out), " ")
 		if err != nil {
 			got = refused
@@ -275,4 +304,53 @@ func TestDocker_FollowsLinksTheSame(t *testing.T) {
 			t.Errorf("docs/reference/docker.md has no row that begins with %q", row.differs)
 		}
 	})
+}
+
+// runRowWithRunc does what an engine does around runc: it adds the volumes of the image behind the other mounts, as
+// podman does, and copies the files of the image to each empty volume.
+func (h *host) runRowWithRunc(t *testing.T, row linkRow) (string, error) {
+	volumes := t.TempDir()
+	try := func(script string, mounts []specs.Mount, entries ...ocitest.Entry) (string, error) {
+		b := dockerBundle(t)
+		b.Process.Args, b.Mounts = []string{"/bin/sh", "-c", script + "; true"}, append(b.Mounts, mounts...)
+		return b.tryWithRunc(t, h.prefix+"runc", b.unpack(t, h.busyboxLayer(t), ocitest.Layer(t, entries...)))
+	}
+	if row.reader != nil {
+		mounts := mountsForRunc(t, volumes, row.reader)
+		mounts[0].Options = append(mounts[0].Options, "ro")
+		_, _ = try("true", mounts) // runc refuses it until the volume has the mount point
+	}
+	var added []linkMount
+	for _, at := range row.volumes {
+		added = append(added, linkMount{"new", at})
+	}
+	mounts := append(mountsForRunc(t, t.TempDir(), added), mountsForRunc(t, volumes, row.mounts)...)
+	for _, m := range mounts {
+		if entries, err := os.ReadDir(m.Source); err != nil || len(entries) > 0 {
+			continue
+		}
+		script := "cp -a " + m.Destination + "/. /seed"
+		m.Destination = "/seed"
+		_, err := try(script, []specs.Mount{m}, row.entries...)
+		noError(t, err)
+	}
+	return try(row.script, mounts, row.entries...)
+}
+
+// mountsForRunc creates the sources of mounts in a directory.
+func mountsForRunc(t *testing.T, dir string, mounts []linkMount) (all []specs.Mount) {
+	for n, m := range mounts {
+		source := fmt.Sprint(dir, "/v", n)
+		mount := specs.Mount{Type: "bind", Source: source, Destination: m.at, Options: []string{"rbind"}}
+		switch m.kind {
+		case "tmpfs":
+			mount.Type, mount.Source, mount.Options = "tmpfs", "tmpfs", []string{"nosuid", "noexec", "nodev"}
+		case "new":
+			noError(t, os.MkdirAll(mount.Source, 0o755))
+		default:
+			m.putMarker(t, mount.Source)
+		}
+		all = append(all, mount)
+	}
+	return all
 }

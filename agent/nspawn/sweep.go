@@ -82,6 +82,7 @@ func (d *Driver) recordOlderMounts() error {
 	for _, name := range names {
 		machines = append(machines, d.machine(name))
 	}
+	mounts.NoteOlderImageVolumes(machines)
 	return mounts.RecordOlder(d.opts.StateDir, machines, volumes)
 }
 

@@ -34,9 +34,7 @@ func (d *Driver) refreshVolume(
 			return err
 		}
 	}
-	isData := func(name string) bool { return name != machine.LostAndFound && name != machine.SeedPartial }
-	names, err := machine.NamesIn(volume, ".", 3)
-	if err != nil || slices.ContainsFunc(names, isData) || d.hasOtherWriter(spec, v.Name) {
+	if isUnused, _ := machine.IsUnused(volume, "."); !isUnused || d.hasOtherWriter(spec, v.Name) {
 		return seed()
 	}
 	if err := seed(); err != nil {

@@ -14,11 +14,13 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/userns"
 	"github.com/muster-cloud/muster/model"
 )
 
-// seedVolumes seeds the empty named volumes of a machine.
+// seedVolumes seeds the empty named volumes of a machine. It skips a volume that was added for the image but is going
+// to be hidden: the next image would take those copies for files of the app.
 func (d *Driver) seedVolumes(ctx context.Context, r machine.Record) error {
 	if len(r.Spec.Volumes) == 0 {
 		return nil
@@ -28,8 +30,22 @@ func (d *Driver) seedVolumes(ctx context.Context, r machine.Record) error {
 		return err
 	}
 	defer done()
+	var added []int
 	for _, n := range outermostFirst(r.Spec.Volumes) {
-		if v := r.Spec.Volumes[n]; v.Name != "" {
+		if v := r.Spec.Volumes[n]; mounts.IsAddedForImage(r, v.Name, v.Path) {
+			added = append(added, n)
+		} else if v.Name != "" {
+			if err := d.seedVolume(ctx, r.Spec, v, r.Binds[n], image); err != nil {
+				return err
+			}
+		}
+	}
+	if len(added) == 0 {
+		return nil
+	}
+	hidden := mounts.HiddenImageVolumes(r, image)
+	for _, n := range added {
+		if v := r.Spec.Volumes[n]; !slices.Contains(hidden, v.Name) {
 			if err := d.seedVolume(ctx, r.Spec, v, r.Binds[n], image); err != nil {
 				return err
 			}
@@ -48,7 +64,8 @@ func (d *Driver) seedVolume(
 	}
 	defer unlock()
 	if v.Subpath != "" {
-		if err := (machine.Bind{Root: b.Root, Rel: v.Name}).CreateDirs(v.Subpath); err != nil {
+		whole := machine.Bind{Root: b.Root, Rel: v.Name, ReadOnly: v.ReadOnly}
+		if err := whole.CreateDirs(v.Subpath); err != nil {
 			return fmt.Errorf("the subpath %s of the volume %s: %w", v.Subpath, v.Name, err)
 		}
 	}
@@ -117,8 +134,7 @@ func resumeSeed(volume *os.Root) (isEmpty bool, err error) {
 			return false, err
 		}
 	}
-	names, err := machine.NamesIn(volume, ".", 2)
-	return !slices.ContainsFunc(names, func(name string) bool { return name != machine.LostAndFound }), err
+	return machine.IsUnused(volume, ".")
 }
 
 // copySeed creates SeedComplete.
@@ -150,17 +166,8 @@ func copySeed(ctx context.Context, source, volume *os.Root) error {
 // finishSeed moves the entries of SeedComplete into the volume, without replacing any. A volume that still has the
 // owner and mode of a new one gets those of the image's directory.
 func finishSeed(volume *os.Root) error {
-	names, err := machine.NamesIn(volume, machine.SeedComplete, -1)
-	if err != nil {
+	if err := machine.MoveSeeds(volume, "."); err != nil {
 		return err
-	}
-	for _, name := range names {
-		if _, err = volume.Lstat(name); errors.Is(err, fs.ErrNotExist) {
-			err = volume.Rename(machine.SeedComplete+"/"+name, name)
-		}
-		if err != nil {
-			return err
-		}
 	}
 	seed, err := volume.Lstat(machine.SeedComplete)
 	if err != nil {

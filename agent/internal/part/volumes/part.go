@@ -109,7 +109,7 @@ func (p *Part) Features() []string {
 	}
 	features := []string{model.FeatureVolumeIDs, model.FeatureProjectData, model.FeatureVolumeFiles}
 	if _, hasRoots := p.o.Driver.(driver.Roots); hasRoots {
-		features = append(features, model.FeatureRootVolumes)
+		features = append(features, model.FeatureRootVolumes, model.FeatureKeysAside)
 	}
 	if _, hasRepositories := p.o.Registry.(snapshot.Opener); hasRepositories || restic.Installed() {
 		features = append(features, model.FeatureRestic, model.FeatureBackupRepair)

@@ -94,7 +94,8 @@ func NamesIn(root *os.Root, name string, limit int) ([]string, error) {
 }
 
 // CreateDirs creates the missing directories of a path below a bind, each with the owner of its parent. The last
-// element may exist as a file. It follows no link, because machines can create links in volumes.
+// element may exist as a file. It follows no link, because machines can create links in volumes. The directories of a
+// read-only bind are placeholders.
 func (b Bind) CreateDirs(below string) error {
 	for name := range strings.SplitSeq(below, "/") {
 		err := b.createDir(name)
@@ -124,7 +125,11 @@ func (b Bind) createDir(name string) error {
 	if err := unix.Fstat(parent, &owner); err != nil {
 		return err
 	}
-	if err := unix.Mkdirat(parent, name, 0o755); err != nil {
+	mode := uint32(0o755)
+	if b.ReadOnly {
+		mode = PlaceholderDir
+	}
+	if err := unix.Mkdirat(parent, name, mode); err != nil {
 		return err
 	}
 	how.Flags = unix.O_DIRECTORY | unix.O_CLOEXEC
@@ -136,5 +141,5 @@ func (b Bind) createDir(name string) error {
 	if err := unix.Fchown(dir, int(owner.Uid), int(owner.Gid)); err != nil {
 		return err
 	}
-	return unix.Fchmod(dir, 0o755) // regardless of the umask
+	return unix.Fchmod(dir, mode) // regardless of the umask
 }

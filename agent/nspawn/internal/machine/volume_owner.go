@@ -162,6 +162,7 @@ func (s *volumeScan) entry(name string, depth int) error {
 	}
 	at := path.Join(s.grant.Bind.At, name)
 	leadsToMount := slices.ContainsFunc(s.grant.Mounts, func(mount string) bool { return model.Within(mount, at) })
+	isMountPoint := leadsToMount || IsPlaceholder(info)
 	switch owner := StatOf(info).Uid; {
 	case owner == s.uid:
 	case at == driver.ArtifactsDir && owner == 0 && info.IsDir(): // artifacts stay root's
@@ -169,9 +170,9 @@ func (s *volumeScan) entry(name string, depth int) error {
 	case s.isSeeded(name, info):
 		s.seeded = append(s.seeded, name)
 	case name == LostAndFound && info.IsDir():
-	case leadsToMount && info.IsDir(): // created by systemd-nspawn
+	case isMountPoint && info.IsDir():
 		s.made = append(s.made, name)
-	case leadsToMount && info.Size() == 0: // the mount point of a file
+	case isMountPoint && info.Size() == 0: // the mount point of a file
 	default:
 		return fmt.Errorf("%.200q belongs to user %d; to write there, run the service as that user or use chown",
 			at, owner)

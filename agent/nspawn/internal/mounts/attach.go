@@ -24,7 +24,7 @@ func (p *Plan) Attach() error {
 		if err := unix.Unshare(unix.CLONE_FS); err != nil { // threads share their umask by default
 			return err
 		}
-		unix.Umask(0o022)
+		unix.Umask(0)
 		if err := p.record.Shift().BecomeRoot(); err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func createMountPoint(m *Mount) (int, error) {
 	for n, name := range names {
 		next, err := openBeneath(at, name, 0)
 		if errors.Is(err, unix.ENOENT) && m.beneath == missing {
-			next, err = createEntry(at, name, m.isDir || n < len(names)-1, m.holder)
+			next, err = createEntry(at, name, modeOfEntry(m, n == len(names)-1), m.holder)
 		}
 		_ = unix.Close(at)
 		if errors.Is(err, unix.ELOOP) {
@@ -97,11 +97,28 @@ func createMountPoint(m *Mount) (int, error) {
 	return at, nil
 }
 
-func createEntry(dir int, name string, isDir bool, holder *Mount) (fd int, err error) {
-	if isDir {
-		err = unix.Mkdirat(dir, name, 0o755)
+// modeOfEntry returns the type and mode of a new mount point, or of a directory on the way to it.
+func modeOfEntry(m *Mount, isMountPoint bool) uint32 {
+	isFile := isMountPoint && !m.isDir
+	isOfReader := m.holder.role == namedVolume && m.holder.bind.ReadOnly
+	switch {
+	case isOfReader && isFile:
+		return unix.S_IFREG | machine.PlaceholderFile
+	case isOfReader:
+		return unix.S_IFDIR | machine.PlaceholderDir
+	case isFile:
+		return unix.S_IFREG | 0o644
+	case isMountPoint && m.role == tmpfs && m.holder.role == rootFiles: // the next start takes it for the image's
+		return unix.S_IFDIR | defaultTmpfsMode
+	}
+	return unix.S_IFDIR | 0o755
+}
+
+func createEntry(dir int, name string, mode uint32, holder *Mount) (fd int, err error) {
+	if mode&unix.S_IFMT == unix.S_IFDIR {
+		err = unix.Mkdirat(dir, name, mode&^unix.S_IFMT)
 	} else {
-		err = unix.Mknodat(dir, name, unix.S_IFREG|0o644, 0)
+		err = unix.Mknodat(dir, name, mode, 0)
 	}
 	if err != nil && !errors.Is(err, unix.EEXIST) { // another machine with the same volume may have been faster
 		return -1, err
@@ -154,10 +171,14 @@ var tmpfsFlags = map[string]struct{ set, clear uintptr }{
 	"nodiratime":  {set: unix.MS_NODIRATIME},
 }
 
+// defaultTmpfsMode is the mode of a tmpfs at a path that the image lacks.
+const defaultTmpfsMode = 0o1777
+
 // tmpfsOptions returns the arguments of mount(2). By default, a tmpfs has the mode of the image's directory.
 func (p *Plan) tmpfsOptions(m *Mount) (flags uintptr, data string) {
 	flags = unix.MS_NOEXEC | unix.MS_NOSUID | unix.MS_NODEV | unix.MS_STRICTATIME
-	options := []string{fmt.Sprintf("mode=%o,size=%dk", p.root.ModeOf(m.Path, 0o1777), DefaultTmpfsKB(p.record))}
+	mode := p.root.ModeOf(m.Path, defaultTmpfsMode)
+	options := []string{fmt.Sprintf("mode=%o,size=%dk", mode, DefaultTmpfsKB(p.record))}
 	for _, option := range m.options {
 		if flag, isFlag := tmpfsFlags[option]; isFlag {
 			flags = flags&^flag.clear | flag.set

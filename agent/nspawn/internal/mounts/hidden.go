@@ -107,8 +107,7 @@ func RecordOlder(state string, machines []machine.Machine, volumes []string) err
 
 // findHiddenIn returns the mounts that were hidden in a machine of an older agent.
 func findHiddenIn(m machine.Machine, r machine.Record) []*Mount {
-	binds := r.AllBinds()
-	if len(r.Binds) == 0 || len(binds)+len(r.Spec.Runtime.Tmpfs) < 2 {
+	if len(r.Binds) == 0 || len(r.AllBinds())+len(r.Spec.Runtime.Tmpfs) < 2 {
 		return nil
 	}
 	image, done, err := machine.ViewImage(r.Root, r.Lower)
@@ -116,7 +115,7 @@ func findHiddenIn(m machine.Machine, r machine.Record) []*Mount {
 		return nil
 	}
 	defer done()
-	t := newPlan(image, r, func(n int) string { return filepath.Join(binds[n].Root, binds[n].Rel) }).tree
+	t := planOnImage(image, r).tree
 	if t.placeMounts() != nil {
 		return nil
 	}

@@ -12,6 +12,8 @@ const (
 	site    = "mkdir -p www/up; echo image >www/up/a; ln -s a www/up/l; ln -s /www app; cp -R www/up $V/www; "
 	visible = "www:/www up:/www/up"
 	leftOut = "www:/www MOUNT_HIDDEN"
+	// covering is a visible mount over files of the app.
+	covering = visible + " MOUNT_HIDDEN"
 )
 
 // upgrade starts the first newer agent, which finds the machine's record.
@@ -45,29 +47,29 @@ func TestResolve_NeedsAnOlderAgentToLeaveOutAMount(t *testing.T) {
 		n := start(t, written)
 		n.check(mounts.RecordOlder(n.machine.State, nil, nil))
 		n.upgrade() // only the first call counts
-		n.want(visible)
+		n.want(covering)
 	})
 	t.Run("a mount that is added later", func(t *testing.T) {
 		n := newNode(t, written, "www:/www")
 		n.check(n.machine.Write("machine.json", n.record))
 		n.check(mounts.RecordOlder(n.machine.State, []machine.Machine{n.machine}, []string{"www"}))
 		n.add("up:/app/up")
-		n.want(visible)
+		n.want(covering)
 	})
 	t.Run("a link that comes with a later image", func(t *testing.T) {
 		n := start(t, written+"rm app")
 		n.upgrade()
 		n.shell("ln -s /www app")
-		n.want(visible)
+		n.want(covering)
 	})
 	t.Run("a mount that has been visible", func(t *testing.T) {
 		n := start(t, site)
 		n.upgrade()
 		n.want(visible)
 		n.shell("echo mine >$V/www/up/b")
-		n.want(visible)
+		n.want(covering)
 	})
-	for script, want := range map[string]string{written: leftOut, written + ": >$V/up/photo": visible} {
+	for script, want := range map[string]string{written: leftOut, written + ": >$V/up/photo": covering} {
 		t.Run("a stopped app", func(t *testing.T) {
 			n := start(t, script)
 			n.check(mounts.RecordOlder(n.machine.State, nil, []string{"www", "up"}))
@@ -92,5 +94,5 @@ func TestResolve_AHiddenMountStaysOutOnAnotherNode(t *testing.T) {
 	moved.shell("mv $V/www/up $V/www/up.old")
 	moved.want(visible)
 	moved.shell("mkdir -p $V/www/up; echo later >$V/www/up/b")
-	moved.want(visible)
+	moved.want(covering)
 }

@@ -35,6 +35,9 @@ type Mount struct {
 	isDir   bool
 	options []string // of a tmpfs
 
+	isForImage bool // see IsAddedForImage
+	isInFront  bool // it was added for the image, and covers a mount of the owner
+
 	holder  *Mount // has the mount point
 	beneath entryKind
 	failure error // why Path leads nowhere
@@ -54,6 +57,7 @@ func listMounts(r machine.Record, sourceOf func(n int) string) (all []*Mount) {
 		default:
 			m.role = hostPath
 		}
+		m.isForImage = IsAddedForImage(r, m.Volume, m.Path)
 		info, err := os.Stat(m.Source)
 		m.isDir = err == nil && info.IsDir()
 		all = append(all, m)
@@ -64,6 +68,12 @@ func listMounts(r machine.Record, sourceOf func(n int) string) (all []*Mount) {
 	}
 	slices.SortStableFunc(all, func(a, b *Mount) int { return comparePaths(a.Path, b.Path) })
 	return all
+}
+
+// sourcesOnNode locates the binds of a machine outside of its supervisor.
+func sourcesOnNode(r machine.Record) func(n int) string {
+	binds := r.AllBinds()
+	return func(n int) string { return filepath.Join(binds[n].Root, binds[n].Rel) }
 }
 
 // comparePaths sorts as systemd-nspawn does: a directory comes right before its content.
@@ -94,6 +104,11 @@ func (m *Mount) origin() string { return filepath.Join(m.bind.Root, m.bind.Rel) 
 // keepsWrites reports whether files that are written to the mount outlive the machine.
 func (m *Mount) keepsWrites() bool {
 	return !m.bind.ReadOnly && (m.role == namedVolume || m.role == hostPath)
+}
+
+// isOwnersData reports whether the mount is a volume or bind mount that the owner of the machine has named.
+func (m *Mount) isOwnersData() bool {
+	return m.role == hostPath || m.role == namedVolume && !m.isForImage
 }
 
 // isRequested reports whether the mount comes from the machine's specification.

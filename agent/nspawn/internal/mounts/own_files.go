@@ -27,7 +27,7 @@ func (p *Plan) hasOwnFiles(m *Mount, at string) bool {
 		return len(at) > model.MaxPathBytes || p.hasOwnFilesIn(m, at, entry)
 	case info.Mode().Type()&^fs.ModeSymlink != 0: // sockets and pipes hold no data
 		return false
-	case isMountPoint && info.Size() == 0:
+	case (isMountPoint || machine.IsPlaceholder(info)) && info.Size() == 0:
 		return false
 	}
 	original, originalInfo, err := locate(p.tree.root, at)

@@ -37,6 +37,10 @@ func Resolve(m machine.Machine, r machine.Record, stagedAt func(n int) string) (
 	if err := p.tree.placeMounts(); err != nil {
 		return nil, err
 	}
+	requested := p.Mounts()
+	if err := p.preferOwnersMounts(); err != nil {
+		return nil, err
+	}
 	if err := p.mergeSameTargets(); err != nil {
 		return nil, err
 	}
@@ -51,7 +55,9 @@ func Resolve(m machine.Machine, r machine.Record, stagedAt func(n int) string) (
 	}
 	for _, mount := range p.tree.mounts {
 		marks.noteVisible(mount)
+		p.reportCoveredFiles(mount)
 	}
+	recordPositions(m.State, r, requested, writePosition)
 	p.checkDeclaredVolumes()
 	return p, nil
 }
@@ -64,6 +70,11 @@ func newPlan(root machine.Rootfs, r machine.Record, stagedAt func(n int) string)
 	p.tree.coverAsNspawn("/run")
 	p.tree.mounts = listMounts(r, stagedAt)
 	return p
+}
+
+// planOnImage returns an unresolved plan for a machine whose root is not mounted.
+func planOnImage(image machine.Rootfs, r machine.Record) *Plan {
+	return newPlan(image, r, sourcesOnNode(r))
 }
 
 // checkRoot looks again at what SecureRoot has repaired, because files and links were written since.
@@ -139,14 +150,31 @@ func (p *Plan) mergeSameTargets() error {
 // reportCovered adds a problem for a mount with the target of another, unless that one serves the same purpose.
 func (p *Plan) reportCovered(m, cover *Mount) {
 	isSame := m.role == cover.role && m.origin() == cover.origin() && m.bind.ReadOnly == cover.bind.ReadOnly
-	isForImage := m.role == namedVolume && slices.Contains(p.record.ImageVolumes, m.Path)
-	isEmpty := isForImage && !p.hasOwnFiles(m, m.Target)
+	isEmpty := m.isForImage && !p.hasOwnFiles(m, m.Target)
 	losesNothing := isEmpty && cover.keepsWrites()
 	if isSame || losesNothing {
 		return
 	}
 	p.report(model.MountHidden, fmt.Sprintf("%s at %s is hidden by %s at %s, because both paths lead to %s; "+
 		"leave one of them out", m, m.Path, cover, cover.Path, printable(m.Target)))
+}
+
+// reportCoveredFiles adds a problem if a link leads a mount over files that the app wrote to another mount. That
+// happens when a new image brings the link, or when the app comes from a node whose agent hid the mount. If the paths
+// alone put one mount inside the other, the owner has asked for that.
+func (p *Plan) reportCoveredFiles(m *Mount) {
+	holder, below := m.holder, m.holder.relative(m.Target)
+	if m.isForImage || !holder.keepsWrites() { // preferOwnersMounts reports the former
+		return
+	}
+	isAsWritten := m.Path == path.Join(holder.Path, below)
+	showsSameFiles := m.origin() == path.Join(holder.origin(), below)
+	if isAsWritten || showsSameFiles || !p.hasOwnFiles(holder, m.Target) {
+		return
+	}
+	p.report(model.MountHidden, fmt.Sprintf("a symbolic link leads %s at %s to %s, where it covers files that the app "+
+		"wrote to %s. To reach them, start the app once with that mount at another path, and move the files out of "+
+		"%[3]s", m, m.Path, printable(m.Target), holder))
 }
 
 // report adds a problem. An instance has one condition for each code.

@@ -151,17 +151,20 @@ func TestResolve_Refuses(t *testing.T) {
 
 func TestResolve_ReportsDeclaredVolumesOutsideOfMounts(t *testing.T) {
 	for name, c := range map[string]struct{ script, mounts, want string }{
-		"a link to the root":     {"ln -s /mnt/data $V/a/data", "a:/app", "a:/app DATA_NOT_KEPT"},
-		"a link to a volume":     {"ln -s /mnt/data $V/a/data", "a:/app b:/mnt", "a:/app b:/mnt"},
-		"a link to /run":         {"ln -s /run/data $V/a/data", "a:/app", "a:/app"},
-		"no link":                {"true", "a:/app", "a:/app"},
-		"temporary on purpose":   {"true", "", ""},
-		"its own, empty volume":  {"mkdir app; ln -s /mnt app/data", "a:/app/data b:/mnt", "b:/mnt"},
-		"its own volume, in use": {"mkdir app; ln -s /mnt app/data; : >$V/a/x", "a:/app/data b:/mnt", "b:/mnt MOUNT_HIDDEN"},
+		"a link to the root":    {"ln -s /mnt/data $V/a/data", "a:/app", "a:/app DATA_NOT_KEPT"},
+		"a link to a volume":    {"ln -s /mnt/data $V/a/data", "a:/app b:/mnt", "a:/app b:/mnt"},
+		"a link to /run":        {"ln -s /run/data $V/a/data", "a:/app", "a:/app"},
+		"no link":               {"true", "a:/app", "a:/app"},
+		"temporary on purpose":  {"true", "", ""},
+		"its own, empty volume": {"mkdir app; ln -s /mnt app/data", "a-app-data:/app/data b:/mnt", "b:/mnt"},
+		"its own volume, in use": {
+			"mkdir app; ln -s /mnt app/data; : >$V/a-app-data/x", "a-app-data:/app/data b:/mnt",
+			"a-app-data:/mnt MOUNT_HIDDEN",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t, c.script, strings.Fields(c.mounts)...)
-			n.record.ImageVolumes = []string{"/app/data"}
+			n.record.Spec.Hostname, n.record.ImageVolumes = "a", []string{"/app/data"}
 			n.want(c.want)
 		})
 	}

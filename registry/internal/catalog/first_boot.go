@@ -1,7 +1,9 @@
 package catalog
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -10,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/sshkeys"
 	"github.com/muster-cloud/muster/internal/text/textfile"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 // SealFirstBoot gives a new instance the ssh keys and the user data of its launch. It stores the user data like a secret.
@@ -40,8 +43,22 @@ func SealFirstBoot(w *Writes, i *model.Instance, in *model.LaunchInstanceInput) 
 		return model.InvalidField("userData", "%v", err)
 	}
 	i.UserDataStatus = new(model.UserDataPending)
+	i.FirstBoot.UserDataKeys = digestKeysIn(string(data))
 	i.FirstBoot.UserDataID, err = storeValue(w, "", data, "stored as the user data of "+string(i.ID))
 	return err
+}
+
+// keyInUserData matches the encoded part of a public ssh key, and an account whose keys ssh_import_id fetches.
+var keyInUserData = lazy.Regexp(`\bAAAA[A-Za-z0-9+/]{60,}|\b(gh|lp):[\w.-]+`)
+
+// digestKeysIn returns a digest of the public ssh keys in user data, or "" if it has none. It searches the text,
+// because a script can authorize keys as well as any module of cloud-init.
+func digestKeysIn(userData string) string {
+	keys := core.Sorted(keyInUserData().FindAllString(userData, -1))
+	if len(keys) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(keys, "\n"))))
 }
 
 // userDataStart matches the beginnings by which cloud-init recognises a text format.

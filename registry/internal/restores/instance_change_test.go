@@ -28,7 +28,7 @@ func withDev(t *testing.T, test func(*testing.T, devSite)) {
 			in.HostPaths = []string{"/srv"}
 			in.Features = append(model.Features(),
 				model.FeatureRestic, model.FeatureVolumeIDs, model.FeatureProjectData, model.FeatureRootVolumes,
-				model.FeatureNesting, model.FeatureVolumeFiles)
+				model.FeatureNesting, model.FeatureVolumeFiles, model.FeatureKeysAside)
 			out, err := s.RegisterNode(fixture.Ctx, in)
 			fixture.WantCode(t, err, "")
 			s.Machines = append(s.Machines, out.Node)

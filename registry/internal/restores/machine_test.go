@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/restores"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
@@ -108,7 +109,7 @@ func (s devSite) wantKeysReplaced(want string) {
 	wanted, err := s.Assignments(fixture.Ctx, s.Machines[0].UID, s.Machines[0].Incarnation)
 	s.must(nil, 0, err)
 	k := slices.IndexFunc(wanted.Instances, func(a *model.Assignment) bool { return a.Name == "test" })
-	first := wanted.Instances[k].FirstBoot
+	first := core.ValueOrZero(wanted.Instances[k].FirstBoot)
 	fixture.Equal(s.t, "the copied and the new volumes", want, fmt.Sprint(first.CopiedVolumes, first.NewVolumes))
 	s.must(s.StopInstance(fixture.Ctx, "test"))
 }
@@ -193,5 +194,21 @@ func TestMachine_IsWarnedOfItsPredecessorsBackup(t *testing.T) {
 		job, _, err := s.RestoreInstance(fixture.Ctx, in)
 		fixture.WantCode(s.t, err, "")
 		s.Has(fmt.Sprint(restores.RestoreWarnings(s.View(), job)), "the data of an earlier instance dev")
+	})
+}
+
+func TestMachine_RestoresItsOwnBackupAfterARebuild(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		s.backUp()
+		s.must(s.TerminateInstance(fixture.Ctx, "dev"))
+		s.must(s.remove("dev.root"))
+		s.launchMachine("dev", "home:/home")
+		s.write("dev", "rebuilt")
+		s.backUp()
+		s.write("dev", "broken")
+		root := model.RestoreVolumeInput{Name: "dev.root", StopApps: true}
+		fixture.WantText(t, s.try(s.RestoreVolume(fixture.Ctx, root)), "two volumes have had the name dev.root")
+		s.must(s.RestoreInstance(fixture.Ctx, model.RestoreInstanceInput{ID: "dev", IfSameInstance: true}))
+		s.want("dev", "RUNNING dev.root=rebuilt home=rebuilt")
 	})
 }

@@ -78,6 +78,7 @@ func NoteInstanceVolumes(w *Writes, i *model.Instance) {
 		for _, name := range NamesOf(i.Volumes) {
 			ChangeRecord(v, w, name, "a persistent instance uses it", func(record *model.VolumeRecord) {
 				if name == i.Root.Volume {
+					noteInheritedKeys(record, i, MachineOf(v, i))
 					record.Owner = state.InstancePrefix + i.Name
 				}
 				if name == i.Root.Volume || isFirstWriter(v, i, name) {

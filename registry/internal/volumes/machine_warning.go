@@ -19,9 +19,7 @@ func PlanMounts(v View, in model.PlanMountsInput) ([]model.Warning, error) {
 	var warnings []model.Warning
 	for _, m := range in.Volumes {
 		if mayChange && takesOver(v, self, m) {
-			warning := takeoverWarning(v, self.Name, OwningMachine(v, m.Name), m.Name)
-			warning.Message += ". If it has other ssh keys, they replace those in the volume"
-			warnings = append(warnings, warning)
+			warnings = append(warnings, plannedTakeoverWarning(v, in, self.Name, m))
 		} else if warning, applies := otherMachineWarning(v, self, m); applies {
 			warnings = append(warnings, warning)
 		}
@@ -29,15 +27,44 @@ func PlanMounts(v View, in model.PlanMountsInput) ([]model.Warning, error) {
 	return warnings, nil
 }
 
+// plannedTakeoverWarning also says what happens to the ssh keys. A plan lacks those of a launch, so the warning for a
+// new instance states the condition.
+func plannedTakeoverWarning(v View, in model.PlanMountsInput, name string, m model.VolumeMount) model.Warning {
+	warning := takeoverWarning(v, name, OwningMachine(v, m.Name), m.Name)
+	v.Scope = state.Scope{}
+	record := v.VolumeRecord(m.Name)
+	withoutKeys := &model.Instance{Root: &model.InstanceRoot{Volume: in.RootVolume, Fill: !Exists(v, in.RootVolume)}}
+	switch i := plannedInstance(v, in); {
+	case i != nil && keepsKeys(v, record, i):
+	case i != nil:
+		addKeyChange(&warning, i, m.Path)
+	case hasRootOf(v, withoutKeys, holderAtTakeover(record)):
+		warning.Message += ". If it has other ssh keys, they replace those in the volume"
+	default:
+		warning.Message += ". Unless it has the same ssh keys, it sets those in the volume aside, " +
+			"which can lock out a user who has no other key"
+		warning.Acknowledge += ". " + describeKeyReturn(name, m.Path)
+	}
+	return warning
+}
+
+// plannedInstance returns the persistent instance of a plan, or nil if the plan is for a launch.
+func plannedInstance(v View, in model.PlanMountsInput) *model.Instance {
+	for i := range v.InstancesNamed(in.Name) {
+		if state.IsPersistent(i) && i.Root.Volume == in.RootVolume {
+			return i
+		}
+	}
+	return nil
+}
+
 // plannedMachine returns the identity of the instance of a plan, and whether its mounts may change now.
 func plannedMachine(v View, in model.PlanMountsInput) (_ model.MachineIdentity, mayChange bool) {
 	if in.RootVolume == "" {
 		return model.MachineIdentity{}, true
 	}
-	for i := range v.InstancesNamed(in.Name) {
-		if state.IsPersistent(i) && i.Root.Volume == in.RootVolume {
-			return MachineOf(v, i), state.IsAtRest(i)
-		}
+	if i := plannedInstance(v, in); i != nil {
+		return MachineOf(v, i), state.IsAtRest(i)
 	}
 	if continued := ContinuedMachine(v, in.RootVolume, in.Name); continued.ID != "" && Exists(v, in.RootVolume) {
 		return continued, true

@@ -26,6 +26,9 @@ func NoteRun(w *Writes, before, i *model.Instance) {
 					record.Moment = fmt.Sprintf("run %d of %s", i.Generation, i.ID)
 				}
 				if hasReplacedKeys && isCopyOfOther(v, i, name, sourceOf(v, name)) {
+					if name == i.Root.Volume {
+						noteInheritedKeys(record, i, machine)
+					}
 					record.Origin.TakenOverBy = machine
 				}
 			})

@@ -136,9 +136,11 @@ func NoteOrigin(w *Writes, job *model.VolumeJob, volume model.JobVolume, now tim
 			if job.Kind != model.RestoreJob || source.ID == "" || backup == nil {
 				return
 			}
+			p := ProvenanceOf(backup)
 			setOrigin(record, model.VolumeOrigin{Volume: volume.Name, At: backup.At, Machine: source})
+			record.Origin.HasKeysOfFormerOwner = p.KeysOf.ID != "" && !p.TakenOverAt.IsZero()
 			record.Moment = "backup of " + backup.At.UTC().Format(time.RFC3339Nano)
-			restoreOwner(v, record, ProvenanceOf(backup))
+			restoreOwner(v, record, p)
 		})
 		return nil
 	})

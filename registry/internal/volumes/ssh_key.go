@@ -29,14 +29,26 @@ func keysDigest(holder model.MachineIdentity, keys []string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
+// knownKeys returns the ssh keys of an instance's launch, and the digest of those in its user data. An instance for
+// which it returns none may still admit keys, such as those that an existing root has.
+func knownKeys(i *model.Instance) []string {
+	if digest := core.ValueOrZero(i.FirstBoot).UserDataKeys; digest != "" {
+		return append(slices.Clone(i.SSHKeys()), digest)
+	}
+	return i.SSHKeys()
+}
+
 // noteKeysDigests records the ssh keys of a persistent instance in those of its volumes that have them.
 func noteKeysDigests(v View, w *Writes, i *model.Instance) {
+	if len(knownKeys(i)) == 0 { // after a launch from its root, the digest of the earlier launch stays true
+		return
+	}
 	self := MachineOf(v, i)
 	_, mounts := model.SplitRoot(i.Volumes)
 	for _, name := range NamesOf(mounts) {
 		ChangeRecord(v, w, name, "it records the ssh keys of its instance", func(record *model.VolumeRecord) {
 			if record.Machine == self && hasKeysOfOwner(record) {
-				record.Origin.KeysDigest = keysDigest(self, i.SSHKeys())
+				record.Origin.KeysDigest = keysDigest(self, knownKeys(i))
 			}
 		})
 	}
@@ -48,11 +60,33 @@ func hasSameKeys(v View, record *model.VolumeRecord, holder model.MachineIdentit
 	if recorded == "" { // release 0.8.0 has recorded none
 		for i := range v.InstancesNamed(holder.Name) {
 			if MachineOf(v, i) == holder {
-				recorded = keysDigest(holder, i.SSHKeys())
+				recorded = keysDigest(holder, knownKeys(i))
 			}
 		}
 	}
-	return recorded == keysDigest(holder, keys)
+	return len(keys) > 0 && recorded == keysDigest(holder, keys)
+}
+
+// hasRootOf reports whether an instance runs on the root of holder, or on a copy of that root, and has kept the ssh
+// keys in it.
+func hasRootOf(v View, i *model.Instance, holder model.MachineIdentity) bool {
+	root := v.VolumeRecord(i.Root.Volume)
+	if root == nil || i.Root.Fill || len(i.SSHKeys()) > 0 {
+		return false
+	}
+	return holder == keyHolder(root) || holder == root.Origin.InheritedFrom
+}
+
+// noteInheritedKeys records whose ssh keys a root keeps when it passes to another instance. It has to run before the
+// record names that instance. root must be a copy.
+func noteInheritedKeys(root *model.VolumeRecord, i *model.Instance, self model.MachineIdentity) {
+	switch previous := keyHolder(root); {
+	case previous == self:
+	case len(i.SSHKeys()) == 0:
+		root.Origin.InheritedFrom = previous
+	default:
+		root.Origin.InheritedFrom = model.MachineIdentity{}
+	}
 }
 
 // sourceOf returns the persistent instance whose ssh keys a volume has that was restored, imported or taken over. It
@@ -83,19 +117,30 @@ func isCopyOfOther(v View, i *model.Instance, name string, source model.MachineI
 }
 
 // needsKeys reports whether the node has to be told to replace the ssh keys of source in a volume. It recognises the
-// root of an instance with another name by itself.
+// root of an instance with another name by itself. An instance without ssh keys keeps those of a copy, because its user
+// needs them to log in, but not those of a volume's previous owner.
 func needsKeys(v View, i *model.Instance, name string, source model.MachineIdentity) bool {
+	if len(i.SSHKeys()) == 0 {
+		origin := core.ValueOrZero(v.VolumeRecord(name)).Origin
+		isHandedOver := !origin.Takeover.At.IsZero() || origin.HasKeysOfFormerOwner
+		return isHandedOver && isCopyOfOther(v, i, name, source)
+	}
 	isRecognised := name == i.Root.Volume && source.Name != i.Name
-	return len(i.SSHKeys()) > 0 && !isRecognised && isCopyOfOther(v, i, name, source)
+	return !isRecognised && isCopyOfOther(v, i, name, source)
+}
+
+// whyAgentKeepsKeys returns why the agent of a node cannot replace the ssh keys in the volumes of an instance, or "".
+func whyAgentKeepsKeys(n *model.Node, i *model.Instance) string {
+	if len(i.SSHKeys()) == 0 {
+		return core.MissingFeature(n, []string{model.FeatureKeysAside})
+	}
+	return core.MissingFeature(n, []string{model.FeatureVolumeKeys})
 }
 
 // assignedFirstBoot returns what a persistent instance needs before its next boot, or nil. It has the ssh keys at each
 // start, because the node may find another instance's system in the root.
 func assignedFirstBoot(v View, i *model.Instance) *model.FirstBoot {
 	hasUserData := i.Root.New && i.HasUserData()
-	if len(i.SSHKeys()) == 0 && !hasUserData {
-		return nil
-	}
 	first := &model.FirstBoot{SSHKeys: i.SSHKeys(), CopiedVolumes: []string{}}
 	if hasUserData {
 		first.UserDataID = i.FirstBoot.UserDataID
@@ -108,6 +153,9 @@ func assignedFirstBoot(v View, i *model.Instance) *model.FirstBoot {
 		} else if isNew && isPrivate(v, i, name) {
 			first.NewVolumes = append(first.NewVolumes, name)
 		}
+	}
+	if len(first.SSHKeys)+len(first.CopiedVolumes) == 0 && !hasUserData {
+		return nil
 	}
 	return first
 }
@@ -127,7 +175,7 @@ func WhyKeysStay(v View, n *model.Node, i *model.Instance) string {
 
 // WhyKeysStayIn is WhyKeysStay for one volume of a persistent instance, if that had the ssh keys of source.
 func WhyKeysStayIn(v View, n *model.Node, i *model.Instance, name string, source model.MachineIdentity) string {
-	lack := core.MissingFeature(n, []string{model.FeatureVolumeKeys})
+	lack := whyAgentKeepsKeys(n, i)
 	if lack == "" || !needsKeys(v, i, name, source) || replacesKeysByName(v, n, i, name) {
 		return ""
 	}
@@ -142,7 +190,7 @@ func describeStayingKeys(name, lack string) string {
 // does so at the first boot of a clone, in the volumes that are named after it.
 func replacesKeysByName(v View, n *model.Node, i *model.Instance, name string) bool {
 	original := sourceOf(v, i.Root.Volume).Name
-	isNewClone := i.Root.New && original != "" && original != i.Name
+	isNewClone := i.Root.New && len(i.SSHKeys()) > 0 && original != "" && original != i.Name
 	isNamedAfterIt := strings.HasPrefix(name, strings.ReplaceAll(i.Name, ".", "-")+"-")
 	return isNewClone && isNamedAfterIt && slices.Contains(n.Features, model.FeatureCloneKeys)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -44,9 +45,9 @@ func TakeOver(v View, w *Writes, i *model.Instance, named []model.VolumeMount, n
 	v.Scope = state.Scope{}
 	for _, name := range names {
 		record := withNewOwner(v, v.VolumeRecord(name), i, state.Stamp(now))
-		needsOtherKeys := len(i.SSHKeys()) > 0 && keyHolder(record) != record.Machine
+		needsOtherKeys := keyHolder(record) != record.Machine
 		if n := v.NodeByUID(i.NodeUID); n != nil && needsOtherKeys {
-			if lack := core.MissingFeature(n, []string{model.FeatureVolumeKeys}); lack != "" {
+			if lack := whyAgentKeepsKeys(n, i); lack != "" {
 				return model.Errorf(model.Conflict, "node %s: %s", n.ID, describeStayingKeys(name, lack))
 			}
 		}
@@ -55,12 +56,25 @@ func TakeOver(v View, w *Writes, i *model.Instance, named []model.VolumeMount, n
 	return nil
 }
 
+// holderAtTakeover returns the instance whose ssh keys a new owner finds in the volume of a record.
+func holderAtTakeover(record *model.VolumeRecord) model.MachineIdentity {
+	if hasKeysOfOwner(record) {
+		return record.Machine
+	}
+	return keyHolder(record)
+}
+
+// keepsKeys reports whether the ssh keys in a volume stay valid if an instance takes it over. They do if the instance
+// is known to admit the same keys anyway.
+func keepsKeys(v View, record *model.VolumeRecord, i *model.Instance) bool {
+	holder := holderAtTakeover(record)
+	isOwn := holder == MachineOf(v, i) // the volume returns before its next owner has started with it
+	return isOwn || hasSameKeys(v, record, holder, knownKeys(i)) || hasRootOf(v, i, holder)
+}
+
 // withNewOwner returns a copy of a record in which an instance has taken the volume over.
 func withNewOwner(v View, record *model.VolumeRecord, i *model.Instance, now time.Time) *model.VolumeRecord {
-	holder := keyHolder(record)
-	if hasKeysOfOwner(record) {
-		holder = record.Machine
-	}
+	holder := holderAtTakeover(record)
 	next := record.Clone()
 	next.Machine = MachineOf(v, i)
 	next.Origin.Machine, next.Origin.TakenOverBy = holder, model.MachineIdentity{}
@@ -69,7 +83,7 @@ func withNewOwner(v View, record *model.VolumeRecord, i *model.Instance, now tim
 	if i.Status != model.Provisioning {
 		takeover.Generation++
 	}
-	if hasSameKeys(v, record, holder, i.SSHKeys()) {
+	if keepsKeys(v, record, i) {
 		takeover.SameKeysAs = holder
 		next.Origin.Machine = next.Machine
 	}
@@ -100,11 +114,35 @@ func takeoverWarnings(v View, i *model.Instance) (warnings []model.Warning) {
 		}
 		warning := takeoverWarning(v, i.Name, takeover.From, name)
 		if needsKeys(v, i, name, sourceOf(v, name)) {
-			warning.Message += ", and replaces the ssh keys in it at its start"
+			addKeyChange(&warning, i, i.Volumes[slices.IndexFunc(i.Volumes, isOfVolume(name))].Path)
 		}
 		warnings = append(warnings, warning)
 	}
 	return warnings
+}
+
+func isOfVolume(name string) func(model.VolumeMount) bool {
+	return func(m model.VolumeMount) bool { return m.Name == name }
+}
+
+// addKeyChange says in the warning of a takeover what happens to the ssh keys in a volume that is mounted at a path.
+func addKeyChange(warning *model.Warning, i *model.Instance, path string) {
+	if len(i.SSHKeys()) > 0 {
+		warning.Message += ", and replaces the ssh keys in it at its start"
+		return
+	}
+	warning.Message += ", and sets the ssh keys in it aside at its start, which can lock out a user who has no other " +
+		"key. " + describeKeyReturn(i.Name, path)
+}
+
+// describeKeyReturn has the command that undoes the renaming of the authorized_keys files below a path. The command
+// keeps the keys that were added since.
+func describeKeyReturn(instance, path string) string {
+	const merge = `cat "${0%.*}" >>"$0" 2>/dev/null; mv "$0" "${0%.*}"`
+	find := []string{"find", path + "/", "-type", "f", "-name", "authorized_keys*.before-clone"}
+	find = append(find, "-exec", "sh", "-c", merge, "{}", ";")
+	return fmt.Sprintf("To bring the keys back after the start, run muster exec %s --tools -- %s",
+		instance, phrase.Words(find))
 }
 
 func takeoverWarning(v View, instance string, from model.MachineIdentity, volume string) model.Warning {

@@ -36,8 +36,24 @@ func (r *Area) RestoreInstance(ctx context.Context, in model.RestoreInstanceInpu
 		}
 		restore := model.RestoreVolumeInput{Name: i.Root.Volume, Backup: in.Backup, StopApps: true}
 		restore.IfSameInstance = in.IfSameInstance
+		if in.Backup == "" && backups.CheckUnambiguous(v, i.Root.Volume) != nil { // the instance was rebuilt
+			restore.Backup = newestBackupOfPresent(v, i.Root.Volume)
+		}
 		return r.enqueueRestore(v, w, restore, volumes.Set{BackedUp: own})
 	})
+}
+
+// newestBackupOfPresent returns the id of the newest backup that is not of an earlier volume with the same name, or "".
+func newestBackupOfPresent(v View, name string) string {
+	if complete := newestCompleteBackup(v, name); complete != "" {
+		return complete
+	}
+	for _, backup := range backups.Of(v, name) {
+		if !backup.Former {
+			return backup.ID
+		}
+	}
+	return ""
 }
 
 // InstanceRecovery is the result of RecoverInstance.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/cli/internal/access"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/migration"
@@ -76,7 +77,7 @@ func rollbackCommand(cli *kit.CLI) *cobra.Command {
 		"with --with-data: restore this shared or external `VOLUME` too; may be repeated")
 	f.StringArrayVar(&r.decisions.Keep, "keep-volume", nil,
 		"with --with-data: leave this `VOLUME` as it is; may be repeated")
-	f.BoolVarP(&r.yes, "yes", "y", false, "with --with-data: do not ask")
+	f.BoolVarP(&r.yes, "yes", "y", false, "do not ask")
 	f.BoolVar(&r.planOnly, "plan", false, "only show what would change")
 	f.BoolVar(&r.wait.Wanted, "wait", false, "show each step until the project runs, or a release has failed")
 	f.DurationVar(&r.wait.Timeout, "wait-timeout", waitTimeout, "maximum time for --wait")
@@ -109,10 +110,12 @@ func (r *rollback) send(ctx context.Context, api *client.Client) (plan *model.Pr
 	if r.planOnly {
 		return api.PlanProjectRollback(ctx, r.input)
 	}
+	confirm := r.confirmSecrets
 	if r.withData {
-		if err := r.confirmUndo(ctx, api); err != nil {
-			return nil, err
-		}
+		confirm = r.confirmUndo
+	}
+	if err := confirm(ctx, api); err != nil {
+		return nil, err
 	}
 	err = r.interruption.Send(ctx, r.CLI, func(interrupts bool) error {
 		r.input.InterruptMigration = interrupts
@@ -122,14 +125,40 @@ func (r *rollback) send(ctx context.Context, api *client.Client) (plan *model.Pr
 	return plan, err
 }
 
+// confirmSecrets asks on a terminal before restored data gets the newer value of a secret.
+func (r *rollback) confirmSecrets(ctx context.Context, api *client.Client) error {
+	if r.yes || !output.IsTerminal(r.Std.In) {
+		return nil
+	}
+	plan, err := api.PlanProjectRollback(ctx, r.input)
+	if err != nil {
+		return nil // the rollback reports the error, or asks its own question
+	}
+	var lines []string
+	for _, w := range warningsOf(plan) {
+		if w.Code == model.WarnSecretChangesBack {
+			lines = append(lines, output.OneLine(w.Message))
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return access.AskOnTerminal(ctx, r.CLI, strings.Join(append(lines, "Continue?"), "\n"))
+}
+
 func (r *rollback) printWarnings(plan *model.ProjectPlan) {
+	volume.PrintWarnings(r.CLI, warningsOf(plan))
+}
+
+// warningsOf returns the warnings of a project, and of its apps that change.
+func warningsOf(plan *model.ProjectPlan) []model.Warning {
 	warnings := slices.Clone(plan.Warnings)
 	for _, a := range plan.Apps {
 		if a.Plan != nil && a.Action != model.ActionKeep {
 			warnings = append(warnings, a.Plan.Warnings...)
 		}
 	}
-	volume.PrintWarnings(r.CLI, warnings)
+	return warnings
 }
 
 func (r *rollback) printPlan(w io.Writer, plan *model.ProjectPlan) {

@@ -129,7 +129,8 @@ func (r *rollback) printUndo(w io.Writer, u *model.ProjectUndo) {
 	printKeptAdvice(w, r.input.Name, kept)
 	if len(u.ChangedSecrets) > 0 {
 		_, _ = fmt.Fprintf(w, "Secrets have changed since: %s. Until the next deployment, the apps get the earlier "+
-			"values.\n", strings.Join(u.ChangedSecrets, ", "))
+			"values. The next deployment or rollback changes them back to the newer ones.\n",
+			strings.Join(u.ChangedSecrets, ", "))
 	}
 }
 

@@ -56,7 +56,7 @@ func askedWarnings() []string {
 
 // doubtfulWarnings returns the codes of the warnings that are questions only on a terminal, and without --yes.
 func doubtfulWarnings() []string {
-	return []string{model.WarnMountChanged, model.WarnOtherInputs, model.WarnCommitMissing}
+	return []string{model.WarnMountChanged, model.WarnOtherInputs, model.WarnCommitMissing, model.WarnSecretChangesBack}
 }
 
 // consent has the answers that were given as flags.
@@ -162,7 +162,13 @@ func (u *up) questions(plan *model.ProjectPlan) (all []Question) {
 
 // doubts returns the effects of a plan about which a person at a terminal is asked.
 func doubts(plan *model.ProjectPlan) (all []Question) {
-	for _, w := range plan.Warnings {
+	warnings := slices.Clone(plan.Warnings)
+	for _, a := range plan.Apps {
+		if a.Plan != nil {
+			warnings = append(warnings, a.Plan.Warnings...)
+		}
+	}
+	for _, w := range warnings {
 		if slices.Contains(doubtfulWarnings(), w.Code) {
 			all = append(all, Question{w.Code, w.Message})
 		}

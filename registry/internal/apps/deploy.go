@@ -170,6 +170,9 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	review.Warnings = append(review.Warnings, networkWarnings(v, a, base, release, from.project)...)
 	review.Warnings = append(review.Warnings, r.followWarnings(v, a, in, release)...)
 	review.Warnings = append(review.Warnings, reviewExposure(v, hosts.AppSite(a, base, release), in, from).Warnings()...)
+	if from.undo == nil {
+		review.Warnings = append(review.Warnings, catalog.WarnOfUndoneSecrets(v, a, release)...)
+	}
 	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
 	if !isNew {
 		release.Actor = from.actor

@@ -201,6 +201,7 @@ func switchRelease(v View, w *Writes, id model.AppID, choose releaseChooser) (*D
 	base := baseRelease(v, before)
 	out := &Deployment{App: a, Release: release, Changes: releaseChanges(base, release)}
 	review := volumes.ReviewChange(v, before, a, release)
-	out.Volumes, out.Warnings = review.Volumes, review.Warnings
+	out.Volumes = review.Volumes
+	out.Warnings = append(review.Warnings, catalog.WarnOfUndoneSecrets(v, before, release)...)
 	return out, review.Refusal
 }

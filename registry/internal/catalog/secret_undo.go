@@ -1,8 +1,10 @@
 package catalog
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -38,6 +40,42 @@ func ChangedSecrets(v View, ids model.Map) (changed, lost []string) {
 		}
 	}
 	return changed, lost
+}
+
+// WarnOfUndoneSecrets names the secrets whose earlier value an undo has given an app, and whose newer value the next
+// release brings back. The restored data may accept only the earlier one, as a database does with its password.
+func WarnOfUndoneSecrets(v View, a *model.App, next *model.Release) (warnings []model.Warning) {
+	current := v.Release(a.ID, a.CurrentRelease)
+	if current == nil || a.HasCompleted() {
+		return nil
+	}
+	running, coming := model.Map{}, model.Map{}
+	NoteSecrets(v, a.Project, current.Spec.Runtime, running)
+	NoteSecrets(v, a.Project, next.Spec.Runtime, coming)
+	for _, key := range slices.Sorted(maps.Keys(running)) {
+		s := secrets.Get(v, key)
+		changes := coming[key] != "" && coming[key] != running[key]
+		// Only an undo makes a release with a value that had been replaced by then.
+		if s == nil || !changes || !s.UpdatedAt.Before(firstCreated(v, current)) {
+			continue
+		}
+		warnings = append(warnings, model.Warning{
+			Code: model.WarnSecretChangesBack,
+			Message: fmt.Sprintf("the secret %s changes back to its newer value in %s, whose data was restored from "+
+				"before that value was set. If it is a password, change it in that data first", s.Path(), a.Name),
+			Avoid:       "set the earlier value again with muster secret set " + s.Path(),
+			Acknowledge: "do nothing",
+		})
+	}
+	return warnings
+}
+
+// firstCreated returns when a release was created, or the original release if it is a restart.
+func firstCreated(v View, release *model.Release) time.Time {
+	for release.RestartOf > 0 && v.Release(release.AppID, release.RestartOf) != nil {
+		release = v.Release(release.AppID, release.RestartOf)
+	}
+	return release.CreatedAt
 }
 
 func isInUndoPoint(v View, secret, id string) bool {

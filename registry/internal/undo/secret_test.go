@@ -1,0 +1,64 @@
+package undo_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+)
+
+func TestUndo_WarnsBeforeASecretChangesBack(t *testing.T) {
+	const said, unsaid = "the secret shop/pw changes back", "!changes back"
+	file := func(command string) model.ApplyProjectInput {
+		in := fixture.ShopFile("db=" + command + " @data")
+		in.Prune, in.Backup = true, new(true)
+		in.Apps[0].App.Runtime.SecretEnv = []model.SecretVariable{{Variable: "PW", Name: "pw"}}
+		return in
+	}
+	for title, c := range map[string]struct {
+		next func(*fixture.UndoShop) any
+		want string
+	}{
+		"up": {func(s *fixture.UndoShop) any { return fixture.WarningsOfProject(s.Up(file("db1"))) }, said},
+		"up after a restart": {func(s *fixture.UndoShop) any {
+			_, err := s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: s.View().AppAt("shop/db").ID})
+			fixture.WantCode(s.T, err, "")
+			s.Advance(time.Minute)
+			return fixture.WarningsOfProject(s.Up(file("db1")))
+		}, said},
+		"a second up": {func(s *fixture.UndoShop) any {
+			s.Up(file("db1"))
+			return fixture.WarningsOfProject(s.Up(file("db3")))
+		}, unsaid},
+		"up after the advice": {func(s *fixture.UndoShop) any {
+			fixture.SetSecret(s.T, s.Registry, "shop/pw", "old")
+			return fixture.WarningsOfProject(s.Up(file("db1")))
+		}, unsaid},
+		"a rollback of the project": {func(s *fixture.UndoShop) any {
+			plan, _, err := s.Versions().Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop", Version: 2})
+			fixture.WantCode(s.T, err, "")
+			return fixture.WarningsOfProject(plan)
+		}, said},
+		"the plan of an app's rollback": {func(s *fixture.UndoShop) any {
+			in := model.RollbackAppInput{ID: s.View().AppAt("shop/db").ID, Release: 2}
+			plan, err := s.PlanRollback(fixture.Ctx, in)
+			fixture.WantCode(s.T, err, "")
+			return plan.Warnings
+		}, said},
+	} {
+		t.Run(title, func(t *testing.T) {
+			t.Parallel()
+			fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+				fixture.SetSecret(t, s.Registry, "shop/pw", "old")
+				s.Up(file("db1"))
+				s.Up(file("db2"))
+				fixture.SetSecret(t, s.Registry, "shop/pw", "new")
+				s.Advance(time.Second)
+				s.Has(fixture.WarningsOfProject(s.Undo(0)), unsaid)
+				s.Reach(model.ProjectRunning, "")
+				s.Has(c.next(s), c.want)
+			})
+		})
+	}
+}

@@ -2,6 +2,8 @@ package externaluse
 
 import (
 	"cmp"
+	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -64,15 +66,54 @@ func feedNameOf(service *model.Service, spec model.RegistrationSpec) string {
 }
 
 // OfRelease returns the uses of a release in a project, each once. release may be nil.
-func (x *Index) OfRelease(project string, release *model.Release) (uses []Use) {
-	if release == nil || len(release.Env) == 0 {
+func (x *Index) OfRelease(project string, release *model.Release) []Use {
+	if release == nil {
+		return nil
+	}
+	env := maps.Clone(release.Env)
+	maps.DeleteFunc(env, func(name, _ string) bool { return slices.Contains(release.Spec.Runtime.UnsetEnv, name) })
+	owner := project
+	if app := x.view.App(release.AppID); app != nil { // it may be in a copy, which has its own stored values
+		owner = app.Project
+	}
+	return x.ofVariables(project, owner, env)
+}
+
+// OfJob returns the uses of a job's own variables, and those behind its app.
+func (x *Index) OfJob(job *state.Job) []Use {
+	var env model.Map
+	if row := state.Jobs.Row(x.view, job.Key()); row != nil {
+		_ = json.Unmarshal(row.Sealed, &env) // variables that were lost with the encryption key name no service
+	}
+	return appendNew(x.ofVariables(job.Project, job.Project, env), x.Behind(x.view.App(job.AppID))...)
+}
+
+// ofVariables returns the uses of some variables in a project. owner is the project whose stored values they may have.
+func (x *Index) ofVariables(project, owner string, env model.Map) (uses []Use) {
+	if len(env) == 0 {
 		return nil
 	}
 	x.load()
 	if len(x.byAddress) == 0 {
 		return nil
 	}
-	mentions, numbers := findMentions(release)
+	plain := x.match(project, env)
+	filled, hasStoredValues := withStoredValues(x.view, model.ProjectName(owner), env)
+	if !hasStoredValues {
+		return plain
+	}
+	for _, use := range x.match(project, filled) {
+		if !hasTarget(plain, use.Target) {
+			use.conceal()
+		}
+		uses = appendNew(uses, use)
+	}
+	return uses
+}
+
+// match returns the uses that the text of some variables names.
+func (x *Index) match(project string, env model.Map) (uses []Use) {
+	mentions, numbers := findMentions(env)
 	for _, found := range mentions {
 		if name := directory.FeedNameIn(found.host); len(x.byFeedName[name]) > 0 {
 			uses = appendNew(uses, x.useOfName(name))
@@ -81,7 +122,8 @@ func (x *Index) OfRelease(project string, release *model.Release) (uses []Use) {
 			uses = appendNew(uses, x.useOfAddress(project, services))
 		}
 	}
-	return uses
+	monitorsOwnSite := func(service *model.Service) bool { return x.monitorsOwnSite(project, service) }
+	return slices.DeleteFunc(uses, func(use Use) bool { return slices.ContainsFunc(use.services, monitorsOwnSite) })
 }
 
 // findAtAddress returns the services that a mention means, grouped by their port.
@@ -124,9 +166,13 @@ func (x *Index) useOfAddress(project string, services []*model.Service) Use {
 	return use
 }
 
+func hasTarget(uses []Use, target string) bool {
+	return slices.ContainsFunc(uses, func(use Use) bool { return use.Target == target })
+}
+
 func appendNew(uses []Use, more ...Use) []Use {
 	for _, use := range more {
-		if !slices.ContainsFunc(uses, func(known Use) bool { return known.Target == use.Target }) {
+		if !hasTarget(uses, use.Target) {
 			uses = append(uses, use)
 		}
 	}
@@ -202,7 +248,8 @@ func AppsRelyingOn(v state.View, service *model.Service) (apps []*model.App) {
 // hasAnyWord is much cheaper than parsing the variables of an app.
 func hasAnyWord(v state.View, app *model.App, words []string) bool {
 	for _, release := range activeReleases(v, app) {
-		for _, value := range release.Env {
+		env, _ := withStoredValues(v, model.ProjectName(app.Project), release.Env)
+		for _, value := range env {
 			lower := strings.ToLower(value)
 			if slices.ContainsFunc(words, func(word string) bool { return strings.Contains(lower, word) }) {
 				return true

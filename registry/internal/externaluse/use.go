@@ -12,9 +12,11 @@ import (
 
 // Use is a feed name or an address of external services in the variables of an app.
 type Use struct {
-	// Target is the whole feed name, or the address with its port.
+	// Target is the whole feed name, or the address with its port. If only a stored value has those, it is the id of the
+	// first service.
 	Target string
-	// Label is the subject for a sentence, such as "the external service db". Every key that sees the app may read it.
+	// Label is the subject for a sentence, such as "the external service db". Every key that sees the app may read it,
+	// and the change log may have it.
 	Label string
 	// IsDown reports that none of its services is healthy, and that this is more than silence.
 	IsDown bool
@@ -25,19 +27,46 @@ type Use struct {
 	// TimeToNotice is the longest time that the checks of its services need to find a failure.
 	TimeToNotice time.Duration
 
-	feedName string // SERVICE.CLUSTER; empty for an address
-	services []*model.Service
+	feedName    string // SERVICE.CLUSTER; empty for an address
+	services    []*model.Service
+	isConcealed bool
+}
+
+// proofTime is the time for which an app has to serve its visitors while a service is silent, to show that it still
+// reaches the service. An ingress needs that long to notice that pages fail.
+const proofTime = time.Minute
+
+// conceal removes all from Target and Label that could be a part of a stored value.
+func (u *Use) conceal() {
+	u.isConcealed = true
+	u.Target = string(u.services[0].ID)
+	u.Label = "an external service (" + u.Target + ")"
+}
+
+// LabelFor is Label, with the name of a concealed service if the view may see that service. The name may be a part of a
+// stored value, so the result must not be stored.
+func (u Use) LabelFor(v state.View) string {
+	if u.isConcealed && v.SeesService(u.services[0]) {
+		return "the external service " + u.services[0].Name
+	}
+	return u.Label
 }
 
 // Services returns the services of the use, including an expired lease whose name is down. There is at least one.
 // The caller may not be allowed to see them.
 func (u Use) Services() []*model.Service { return u.services }
 
-// Excuses reports whether the use is down, and errors that were first seen at a time did not clearly begin earlier.
-// The zero time stands for errors that have not been seen yet.
-func (u Use) Excuses(errorsSince time.Time) bool {
+// IsOut reports whether an app has to do without the use. servedAt is when the app last served its visitors well. A
+// silent service counts until the app has done so during the silence, which shows that only the server is cut off.
+func (u Use) IsOut(servedAt time.Time) bool {
+	return u.IsDown || u.IsSilent && servedAt.Before(u.NoticedAt.Add(proofTime))
+}
+
+// Excuses reports whether the use IsOut, and errors that were first seen at a time did not clearly begin earlier. The
+// zero time stands for errors that have not been seen yet.
+func (u Use) Excuses(errorsSince, servedAt time.Time) bool {
 	beganEarlier := !errorsSince.IsZero() && errorsSince.Before(u.NoticedAt.Add(-u.TimeToNotice))
-	return u.IsDown && !beganEarlier
+	return u.IsOut(servedAt) && !beganEarlier
 }
 
 // IsReachedAt reports whether a domain name, or an IP address with its port, leads to a service of the use.

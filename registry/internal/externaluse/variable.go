@@ -21,18 +21,15 @@ type mention struct {
 	port int    // 0: none belongs to it
 }
 
-// findMentions returns the possible hosts in the variables of a release, and the numbers that stand alone.
-func findMentions(release *model.Release) (mentions []mention, numbers []int) {
-	for _, name := range slices.Sorted(maps.Keys(release.Env)) {
-		if slices.Contains(release.Spec.Runtime.UnsetEnv, name) {
-			continue
-		}
-		for _, found := range parseMentions(release.Env[name]) {
+// findMentions returns the possible hosts in some variables, and the numbers that stand alone.
+func findMentions(env model.Map) (mentions []mention, numbers []int) {
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		for _, found := range parseMentions(env[name]) {
 			if number, err := strconv.Atoi(found.host); err == nil {
 				numbers = append(numbers, number)
 				continue
 			}
-			found.port = cmp.Or(found.port, portBeside(release.Env, name))
+			found.port = cmp.Or(found.port, portBeside(env, name))
 			mentions = append(mentions, found)
 		}
 	}

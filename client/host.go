@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/Khan/genqlient/graphql"
 
@@ -125,10 +126,17 @@ func (c *Client) SetConsoleHost(ctx context.Context, name string, allowFrom []st
 func (c *Client) ReportIngress(ctx context.Context, input model.ReportIngressInput) error {
 	whole := func(r *operations.ReportIngressResponse) *operations.ReportIngressResponse { return r }
 	_, err := once(ctx, c, newCall(operations.ReportIngress, input, whole))
-	if lacksField(err) && len(input.Outages) > 0 {
+	newestFieldsFirst := []func(*model.HostOutageInput){
+		func(outage *model.HostOutageInput) { outage.Status, outage.Since = 0, time.Time{} },
+		func(outage *model.HostOutageInput) { outage.Paths = 0 },
+	}
+	for _, clearFields := range newestFieldsFirst {
+		if !lacksField(err) || len(input.Outages) == 0 {
+			break
+		}
 		input.Outages = slices.Clone(input.Outages)
 		for k := range input.Outages {
-			input.Outages[k].Paths = 0
+			clearFields(&input.Outages[k])
 		}
 		_, err = once(ctx, c, newCall(operations.ReportIngress, input, whole))
 	}

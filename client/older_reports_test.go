@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
@@ -87,4 +88,31 @@ func TestClient_OlderServersGetNoResultsOfUserDataAndNoCodesOfTasks(t *testing.T
 			t.Errorf("%d requests: %v, %v, %v", len(server.asked), registered, reported, ended)
 		}
 	})
+}
+
+func TestClient_OlderServersGetTheFieldsOfOutagesThatTheyKnow(t *testing.T) {
+	for kept, unknown := range map[string][]string{
+		`"paths":5`:       {`"status"`, `"since"`},
+		`"cause":"pages"`: {`"status"`, `"since"`, `"paths"`},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server := &scripted{t: t, answer: func(_ int, r request) (int, string) {
+				text, _ := json.Marshal(r.Variables)
+				for _, field := range unknown {
+					if strings.Contains(string(text), field) {
+						return 200, `{"errors":[{"message":"unknown field","extensions":{"code":"INVALID"}}]}`
+					}
+				}
+				if !strings.Contains(string(text), kept) {
+					t.Errorf("the report lacks %s: %s", kept, text)
+				}
+				return 200, `{"data":{"reportIngress":{}}}`
+			}}
+			outages := []model.HostOutageInput{{Cause: "pages", Paths: 5, Status: 500, Since: time.Now()}}
+			err := serve(t, server, client.Options{}).ReportIngress(t.Context(), model.ReportIngressInput{Outages: outages})
+			if err != nil || outages[0].Status != 500 {
+				t.Errorf("without %s: %v, and the caller's outage is %+v", unknown, err, outages[0])
+			}
+		})
+	}
 }

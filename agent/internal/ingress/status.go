@@ -69,6 +69,8 @@ func outageInputs(all []routing.Outage) (inputs []model.HostOutageInput) {
 			Replica: o.Replica,
 			Partial: o.Partial,
 			Paths:   o.Paths,
+			Status:  o.Status,
+			Since:   o.Since,
 		})
 	}
 	return inputs

@@ -2,6 +2,7 @@ package outage
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -35,6 +36,10 @@ type Monitor struct {
 	reported routing.Fault
 	seen     time.Time // when reported last held
 	explains bool      // reported has begun before the tally showed a failure
+
+	status int           // of the front page of the replica in fault
+	result routing.Fault // of the last Check
+	onset  routing.Onset // of result
 }
 
 // SetRoute tells the monitor where its probes may follow redirects.
@@ -48,6 +53,44 @@ func (m *Monitor) SetRoute(r Route) {
 func (m *Monitor) Check(now time.Time, replicas func() []Replica) routing.Fault {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	fault := m.findFault(now, replicas)
+	if fault != m.result {
+		m.onset = m.findOnset(now, fault)
+		m.result = fault
+	}
+	return fault
+}
+
+// Onset returns how the fault of the last Check has begun.
+func (m *Monitor) Onset() routing.Onset {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.onset
+}
+
+// findOnset dates a new fault. One that follows another begins now, because the earlier failures belong to the other,
+// which may have been a maintenance.
+func (m *Monitor) findOnset(now time.Time, fault routing.Fault) (onset routing.Onset) {
+	since := now
+	switch {
+	case m.result.Cause != "":
+	case fault == m.reported: // the requests that have prompted the first failed probe come before it
+		prompting := m.visits.tally.sumOfLast(now.Sub(m.since) + restPause + slotTime)
+		since = m.since
+		if prompting.failed > 0 && prompting.firstSent.Before(since) {
+			since = prompting.firstSent
+		}
+	case m.visits.tally.showsFailure():
+		since = m.visits.tally.began
+	}
+	onset.Since = since.UTC().Truncate(time.Second)
+	if fault.Cause == routing.Errors && m.status >= http.StatusInternalServerError {
+		onset.Status = m.status
+	}
+	return onset
+}
+
+func (m *Monitor) findFault(now time.Time, replicas func() []Replica) routing.Fault {
 	for _, v := range m.open {
 		v.sampleProgress(time.Now())
 	}
@@ -165,6 +208,7 @@ func (m *Monitor) judgeRound(replicas []Replica, findings []finding) routing.Fau
 		failing++
 		if fault.Cause == "" || replicas[k].Name() < fault.Replica {
 			fault = routing.Fault{Cause: found.cause, Replica: replicas[k].Name()}
+			m.status = found.status
 		}
 	}
 	if failing == 0 && inMaintenance {

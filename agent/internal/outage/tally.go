@@ -56,6 +56,7 @@ type tally struct {
 
 	fault    routing.Cause
 	provenAt time.Time
+	began    time.Time // of the first request that has shown the fault
 }
 
 // currentSlot returns the slot for a result.
@@ -101,8 +102,8 @@ func (t *tally) sumOfLast(span time.Duration) (sum slot) {
 	return sum
 }
 
-// findFault judges the shortest recent time that has enough failures.
-func (t *tally) findFault() routing.Cause {
+// findFault judges the shortest recent time that has enough failures. It also returns when the first of them was sent.
+func (t *tally) findFault() (cause routing.Cause, began time.Time) {
 	var sum slot
 	failing := 0
 	for _, s := range slices.Backward(t.slots) {
@@ -117,13 +118,13 @@ func (t *tally) findFault() routing.Cause {
 		isWidespread := len(sum.keys) == manyAddresses && sum.failed > sum.served
 		switch {
 		case sum.failed < nearlyAll*sum.served && !isWidespread:
-			return ""
+			return "", began
 		case 2*sum.announced > sum.failed:
-			return routing.Maintenance
+			return routing.Maintenance, sum.firstSent
 		}
-		return t.lastCause
+		return t.lastCause, sum.firstSent
 	}
-	return ""
+	return "", began
 }
 
 // hasRecovered reports whether an address that has failed works again, and others no longer outweigh it.
@@ -143,11 +144,12 @@ func (t *tally) updateFault(probeFails bool) {
 		*t = tally{}
 		return
 	}
-	found, recent := t.findFault(), t.sumOfLast(failTime)
+	found, began := t.findFault()
+	recent := t.sumOfLast(failTime)
 	changesKind := (found == routing.Maintenance) != (t.fault == routing.Maintenance)
 	switch {
 	case found != "" && (!t.showsFailure() || changesKind):
-		t.fault, t.provenAt = found, t.failedAt
+		t.fault, t.provenAt, t.began = found, t.failedAt, began
 	case t.fault == "":
 	case t.showsFailure() && (probeFails || recent.failed > recent.served):
 		t.provenAt = time.Now()

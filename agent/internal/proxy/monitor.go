@@ -87,7 +87,7 @@ func (p *Proxy) CheckHosts(now time.Time) (found []routing.Outage) {
 			continue
 		}
 		if fault := m.Check(now, t.poolOf(r).listReplicas); fault.Cause != "" {
-			found = append(found, routing.Outage{Host: m.host, App: m.app, Fault: fault})
+			found = append(found, routing.Outage{Host: m.host, App: m.app, Fault: fault, Onset: m.Onset()})
 		}
 	}
 	slices.SortFunc(found, func(a, b routing.Outage) int {

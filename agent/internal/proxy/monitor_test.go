@@ -29,13 +29,21 @@ func TestCheckHosts_FollowsTheReplicas(t *testing.T) {
 	route := routing.Route{App: "app-1", Path: "/api"}
 	s.setRoutes(route)
 	now := time.Now()
+	check := func() string {
+		outages := s.CheckHosts(now)
+		var found []string
+		for _, o := range outages {
+			found = append(found, fmt.Sprint(o.Host, " ", o.App, " ", o.Fault, " ", o.Status))
+		}
+		return fmt.Sprint(found)
+	}
 	await := func(want string) {
 		t.Helper()
 		deadline := time.Now().Add(time.Minute)
-		for tick := time.Tick(time.Millisecond); fmt.Sprint(s.CheckHosts(now)) != want; <-tick {
+		for tick := time.Tick(time.Millisecond); check() != want; <-tick {
 			now = now.Add(time.Second)
 			if time.Now().After(deadline) {
-				t.Fatalf("got %v, want %s", s.CheckHosts(now), want)
+				t.Fatalf("got %v, want %s", check(), want)
 			}
 		}
 	}
@@ -45,7 +53,7 @@ func TestCheckHosts_FollowsTheReplicas(t *testing.T) {
 		for range 2 {
 			expect(t, "a request", s.get(home+"/api/pay?all", "Cookie", "secret"), "500")
 		}
-		await("[{shop.internal/api app-1 {errors app-1-1 false 0}}]")
+		await("[shop.internal/api app-1 {errors app-1-1 false 0} 500]")
 	}
 	fail()
 	broken.Store(false)
@@ -54,9 +62,9 @@ func TestCheckHosts_FollowsTheReplicas(t *testing.T) {
 	fail()
 	s.setRoutes(route)
 	s.setReplica(1, s.closedPort(), directory.Published)
-	await("[{shop.internal/api app-1 {no-connection app-1-1 false 0}}]")
+	await("[shop.internal/api app-1 {no-connection app-1-1 false 0} 0]")
 	s.setReplica(1, s.closedPort(), directory.Down)
-	await("[{shop.internal/api app-1 {no-replica  false 0}}]")
+	await("[shop.internal/api app-1 {no-replica  false 0} 0]")
 	route.Stopped = true
 	s.setRoutes(route)
 	await("[]")

@@ -1,5 +1,7 @@
 package routing
 
+import "time"
+
 // MaxOutages limits the outages in the report of one node.
 const MaxOutages = 1000
 
@@ -8,6 +10,13 @@ type Outage struct {
 	Host string `json:"host"` // NAME[/PATH]
 	App  string `json:"app"`  // that of the route, or of its forward authentication
 	Fault
+	Onset
+}
+
+// Onset says how a fault has begun. It stays the same while the fault does.
+type Onset struct {
+	Since  time.Time `json:"since,omitzero"`   // when the first failed request began; zero: unknown
+	Status int       `json:"status,omitempty"` // the server error of the front page, for Errors; 0: it has given none
 }
 
 // Fault says how the requests of a route fail. The zero value means that they don't.

@@ -169,10 +169,11 @@ func (r *Registry) connectProjectAreas(c *core.Core) {
 		Versions:   r.versions,
 	})
 	tests := testrestores.New(c, testrestores.Areas{
-		Jobs:   backups.JobsOf(r.backups),
-		Fleet:  r.fleet,
-		Apps:   r.apps,
-		Copier: versions.Copies(r.versions),
+		Jobs:       backups.JobsOf(r.backups),
+		Fleet:      r.fleet,
+		Apps:       r.apps,
+		Copier:     versions.Copies(r.versions),
+		AgentCalls: r.agentcalls,
 	})
 	backups.Connect(r.backups, backups.Parts{Moves: r.moves, Restores: r.restores, Tests: tests})
 	r.following = following.New(c, following.Areas{Catalog: r.catalog, Backups: r.backups, Rehearsals: r.rehearsals})

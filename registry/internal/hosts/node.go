@@ -152,7 +152,7 @@ func (r *Area) Report(ctx context.Context, in model.ReportIngressInput) (int64, 
 	in.Unreachable = in.Unreachable[:min(len(in.Unreachable), maxUnreachable)]
 	in.Outages = in.Outages[:min(len(in.Outages), routing.MaxOutages)]
 	if r.feed.storeReport(&in, r.now()) {
-		r.requests.add(v, r.now(), requests)
+		r.requests.add(v, r.now(), requests, in.Outages)
 	}
 	published, _ := r.feed.current()
 	return published.table.Revision, nil

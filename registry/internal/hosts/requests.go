@@ -17,6 +17,9 @@ const (
 	statusClasses = 5
 )
 
+// errorFreeTime is the time after a server error in which an ingress may not have reported the outage yet.
+const errorFreeTime = time.Minute
+
 type requestCounts struct {
 	mu    sync.Mutex
 	byApp map[model.AppID]*appCounts
@@ -28,6 +31,7 @@ type appCounts struct {
 	history  series.Requests
 	servedAt time.Time // of the last report of a status 2xx
 	failedAt time.Time // of the last report of a status 5xx
+	wellAt   time.Time // see ServedWellAt
 }
 
 func newCounts() *model.RequestCountInput {
@@ -59,7 +63,8 @@ func checkCounts(all []model.RequestCountInput) error {
 	return nil
 }
 
-func (c *requestCounts) add(v View, now time.Time, all []model.RequestCountInput) {
+// add counts the requests of a report, which has some outages.
+func (c *requestCounts) add(v View, now time.Time, all []model.RequestCountInput, outages []model.HostOutageInput) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	slot := now.Unix() / slotSeconds
@@ -79,11 +84,16 @@ func (c *requestCounts) add(v View, now time.Time, all []model.RequestCountInput
 		addCounts(a.total, &more)
 		a.history.Add(now, total(more.Statuses), more.Statuses[4])
 		addCounts(a.recent[slot], &more)
-		if more.Statuses[1] > 0 {
-			a.servedAt = now
-		}
 		if more.Statuses[4] > 0 {
 			a.failedAt = now
+		}
+		if more.Statuses[1] == 0 {
+			continue
+		}
+		a.servedAt = now
+		hasOutage := slices.ContainsFunc(outages, func(o model.HostOutageInput) bool { return o.App == more.App })
+		if !hasOutage && now.Sub(a.failedAt) >= errorFreeTime {
+			a.wellAt = now
 		}
 	}
 }
@@ -94,6 +104,17 @@ func ServedAt(r *Area, id model.AppID) time.Time {
 	defer r.requests.mu.Unlock()
 	if a := r.requests.byApp[id]; a != nil {
 		return a.servedAt
+	}
+	return time.Time{}
+}
+
+// ServedWellAt returns when an ingress last reported a successful request to an app without an outage, and after a
+// minute without server errors; zero: not since this server began to lead.
+func ServedWellAt(r *Area, id model.AppID) time.Time {
+	r.requests.mu.Lock()
+	defer r.requests.mu.Unlock()
+	if a := r.requests.byApp[id]; a != nil {
+		return a.wellAt
 	}
 	return time.Time{}
 }

@@ -3,12 +3,12 @@ package rehearsals
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/comparison"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 )
@@ -111,17 +111,8 @@ func (t *trial) pollOutside(ctx context.Context, choose func(*model.App) bool) {
 }
 
 func (t *trial) pollInstance(ctx context.Context, app string, i *model.Instance) {
-	answer := t.askNode(ctx, i.NodeUID, model.ProbeRequest{Kind: model.LinkDNS, Machine: i.Machine, Target: i.Addr})
-	for line := range strings.Lines(answer.lines) {
-		var seconds float64
-		var address string
-		if _, err := fmt.Sscan(line, &seconds, &address); err != nil {
-			continue
-		}
-		at := t.now().Add(-time.Duration(seconds * float64(time.Second)))
-		if at.After(i.CreatedAt) { // otherwise an earlier instance had its address
-			t.outside.record(attemptKey{app, address}, at)
-		}
+	for address, at := range agentcalls.ListOutsideAttempts(ctx, t.uses.AgentCalls, i) {
+		t.outside.record(attemptKey{app, address}, at)
 	}
 }
 

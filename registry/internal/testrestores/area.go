@@ -1,6 +1,7 @@
 package testrestores
 
 import (
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -21,14 +22,16 @@ type Area struct {
 	fleet  *fleet.Area
 	apps   *apps.Area
 	copier Copier
+	agents *agentcalls.Area
 }
 
 // Areas are the other areas that this one calls.
 type Areas struct {
-	Jobs   backups.Jobs
-	Fleet  *fleet.Area
-	Apps   *apps.Area
-	Copier Copier
+	Jobs       backups.Jobs
+	Fleet      *fleet.Area
+	Apps       *apps.Area
+	Copier     Copier
+	AgentCalls *agentcalls.Area
 }
 
 // New returns the area. It starts nothing.
@@ -39,5 +42,6 @@ func New(c *core.Core, uses Areas) *Area {
 		fleet:  uses.Fleet,
 		apps:   uses.Apps,
 		copier: uses.Copier,
+		agents: uses.AgentCalls,
 	}
 }

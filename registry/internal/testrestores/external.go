@@ -1,10 +1,12 @@
 package testrestores
 
 import (
+	"context"
 	"maps"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/externaluse"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -14,22 +16,73 @@ import (
 type externalHistory struct {
 	// PassedUsing has the targets of the uses with which it has last passed.
 	PassedUsing []string `json:"passedUsing,omitempty"`
+	// PassedRelease is the release that has last passed; 0 if a server before 0.10.0 has tested it.
+	PassedRelease int `json:"passedRelease,omitempty"`
 	// Protected has the backups with which it has last passed, by volume, while it fails without these services.
 	Protected model.Map `json:"protected,omitempty"`
 }
 
-// usesOfReplica returns the external services of the release that a job tests without its project.
-func usesOfReplica(v View, j *model.VolumeJob) []externaluse.Use {
-	app := v.App(j.AppID)
-	return externaluse.NewIndex(v).OfRelease(app.Project, volumes.ReplicaSetOf(v, app, j.Replica).Release)
+// testedRelease is what decides whether external services excuse the failure of an app in a test.
+type testedRelease struct {
+	number int // in the original; see withoutRestarts
+	uses   []externaluse.Use
+	// isOffline reports that the app was tested alone, and so without a network.
+	isOffline bool
+	// tried has the addresses that it has tried to reach from the copy of its project. It is only set after a failure.
+	tried []string
 }
 
-// findExcuse returns the beginning of a remark if an app uses an external service with which it has never passed.
-// Otherwise it returns "".
-func findExcuse(v View, app *model.App, uses []externaluse.Use) string {
-	passedUsing := testHistoryOf(v).External[app.ID].PassedUsing
-	for _, use := range uses {
-		if !slices.Contains(passedUsing, use.Target) {
+// releaseOfReplica returns the release that a job tests without its project.
+func releaseOfReplica(v View, j *model.VolumeJob) testedRelease {
+	app := v.App(j.AppID)
+	release := volumes.ReplicaSetOf(v, app, j.Replica).Release
+	return testedRelease{
+		number:    withoutRestarts(v, app.ID, release.Number),
+		uses:      externaluse.NewIndex(v).OfRelease(app.Project, release),
+		isOffline: true,
+	}
+}
+
+// releaseInCopy returns the release that an app runs in the copy of a test, which has the version of the backups.
+func releaseInCopy(v View, index *externaluse.Index, c *model.ProjectCopy, app *model.App) testedRelease {
+	tested := testedRelease{uses: index.OfRelease(c.CopyOf, v.Release(app.ID, app.LatestRelease))}
+	version := core.ValueOrZero(core.ProjectVersions.Get(v, core.VersionKey(c.CopyOf, c.Version)))
+	for _, original := range version.Apps {
+		if original.Name == app.Name {
+			tested.number = withoutRestarts(v, original.AppID, original.Release)
+		}
+	}
+	return tested
+}
+
+// withoutRestarts returns the number of the deployed release of which a release is a restart, or else its own.
+func withoutRestarts(v View, app model.AppID, number int) int {
+	for release := v.Release(app, number); release != nil && release.RestartOf > 0; release = v.Release(app, number) {
+		number = release.RestartOf
+	}
+	return number
+}
+
+// listAttempts returns the addresses outside of its copy that the replicas of an app have tried.
+func (r *Area) listAttempts(ctx context.Context, v View, app model.AppID) (addresses []string) {
+	for replica := range v.ReplicasOf(app) {
+		if instance := v.AnyInstance(replica.InstanceID); instance != nil {
+			addresses = slices.AppendSeq(addresses, maps.Keys(agentcalls.ListOutsideAttempts(ctx, r.agents, instance)))
+		}
+	}
+	return addresses
+}
+
+// findExcuse returns the beginning of a remark if an app may have failed because it lacks an external service, and
+// otherwise "". An app that has passed without the service does not need it to start, so its failure blames the backup.
+// That proof ends with the release: the next one may have a health check that asks the database.
+func findExcuse(v View, app *model.App, tested testedRelease) string {
+	passed := testHistoryOf(v).External[app.ID]
+	hasChanged := passed.PassedRelease != 0 && tested.number != 0 && passed.PassedRelease != tested.number
+	for _, use := range tested.uses {
+		hasMissedIt := tested.isOffline || slices.ContainsFunc(tested.tried, use.IsReachedAt)
+		mayNeedItNow := hasChanged && hasMissedIt
+		if mayNeedItNow || !slices.Contains(passed.PassedUsing, use.Target) {
 			return app.Name + " uses " + use.Label + ", which a test restore cannot reach: "
 		}
 	}
@@ -37,14 +90,14 @@ func findExcuse(v View, app *model.App, uses []externaluse.Use) string {
 }
 
 // notePass records with which external services an app has passed, and ends the protection of its earlier backups.
-func (h *testHistory) notePass(app model.AppID, uses []externaluse.Use) {
+func (h *testHistory) notePass(app model.AppID, tested testedRelease) {
 	delete(h.External, app)
 	var targets []string
-	for _, use := range uses {
+	for _, use := range tested.uses {
 		targets = append(targets, use.Target)
 	}
 	if len(targets) > 0 {
-		h.External[app] = externalHistory{PassedUsing: targets}
+		h.External[app] = externalHistory{PassedUsing: targets, PassedRelease: tested.number}
 	}
 }
 

@@ -21,11 +21,12 @@ import (
 // verdict is the result of one app in the copy of a test restore.
 type verdict struct {
 	original *model.App
-	failure  string            // empty: it has passed
-	output   string            // the part of failure that a program has printed
-	untested bool              // the failure says nothing about the data
-	late     *model.Service    // that was not healthy in time; may be nil
-	uses     []externaluse.Use // of the release that was tested
+	failure  string         // empty: it has passed
+	output   string         // the part of failure that a program has printed
+	untested bool           // the failure says nothing about the data
+	late     *model.Service // that was not healthy in time; may be nil
+	copied   model.AppID
+	release  testedRelease
 }
 
 // judgeCopy returns the results of the tested apps, each after its dependencies, as soon as all have one.
@@ -45,13 +46,16 @@ func (r *Area) judgeCopy(
 			if !known && result.untested && noRoom != "" {
 				result.failure, known = noRoom, true
 			}
-			result.original = originals[k]
-			result.uses = index.OfRelease(c.CopyOf, v.Release(a.ID, a.LatestRelease))
+			result.original, result.copied = originals[k], a.ID
+			result.release = releaseInCopy(v, index, c, a)
 			all = append(all, result)
 			decided = decided && known
 		}
 	})
 	for k, result := range all {
+		if decided && result.failure != "" && len(result.release.uses) > 0 {
+			all[k].release.tried = r.listAttempts(ctx, v, result.copied)
+		}
 		if decided && result.late != nil {
 			failure := describeTestFailure(v, result.late, result.failure, r.apps.LastOutputOf(ctx, result.late))
 			all[k].failure, all[k].output = failure.Text, failure.Output
@@ -123,7 +127,7 @@ func (r *Area) endProjectTest(v View, w *Writes, j *model.VolumeJob, verdicts []
 		if remark == "" {
 			j.ReasonOutput = o.output
 		}
-		switch name, excuse := o.original.Name, findExcuse(v, o.original, o.uses); {
+		switch name, excuse := o.original.Name, findExcuse(v, o.original, o.release); {
 		case o.failure == "":
 			passed = append(passed, o.original.ID)
 		case o.untested:
@@ -163,7 +167,7 @@ func (r *Area) endProjectTest(v View, w *Writes, j *model.VolumeJob, verdicts []
 		for _, o := range verdicts {
 			if id := o.original.ID; o.failure == "" {
 				h.Passed[id] = emptyVolumes(v, j, v.App(id))
-				h.notePass(id, o.uses)
+				h.notePass(id, o.release)
 			}
 		}
 	})
@@ -212,7 +216,7 @@ func (r *Area) Judge(ctx context.Context, seen *model.VolumeJob) func(View, *Wri
 			r.jobs.End(v, w, j.Clone(), "")
 			r.changeTestHistory(w, "an app has passed alone", func(h *testHistory) {
 				delete(h.Passed, j.AppID)
-				h.notePass(j.AppID, usesOfReplica(v, j))
+				h.notePass(j.AppID, releaseOfReplica(v, j))
 			})
 		}
 	}
@@ -220,7 +224,7 @@ func (r *Area) Judge(ctx context.Context, seen *model.VolumeJob) func(View, *Wri
 
 // endFailedReplica ends a job, which must be a copy, whose isolated replica has failed.
 func (r *Area) endFailedReplica(v View, w *Writes, j *model.VolumeJob, failure string) {
-	switch excuse := findExcuse(v, v.App(j.AppID), usesOfReplica(v, j)); {
+	switch excuse := findExcuse(v, v.App(j.AppID), releaseOfReplica(v, j)); {
 	case excuse != "":
 		r.protectLastPass(v, w, j, j.AppID)
 		r.endWithFilesOnly(v, w, j, excuse+failure)

@@ -73,7 +73,7 @@ func (r *Area) startDueTasks(ctx context.Context) time.Duration {
 	uses := externaluse.NewIndex(v)
 	for name := range work.Keys {
 		version := history.Latest(v, name)
-		isWatched := r.isWatched(version) || isInterrupted(v, uses, version)
+		isWatched := r.isWatched(version) || isInterrupted(v, uses, version, isDown)
 		if !isOpen(version) && !isWatched {
 			continue
 		}

@@ -8,6 +8,8 @@
 // repeats one of these.
 //
 // The outage of an external service that the project uses breaks no version. Its ten minutes begin again afterwards.
+// A service that only times out may still answer the app, so it counts as down until the app has served its visitors
+// for a minute of that silence.
 //
 // It never rolls a version back, because that may have migrated data. It sends nothing after a verdict, unless a
 // front page fails.

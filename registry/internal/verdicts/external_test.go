@@ -75,10 +75,55 @@ func TestExternal_ExcusesNoErrorsThatClearlyBeganEarlier(t *testing.T) {
 	})
 }
 
-func TestExternal_ASilentOneExcusesNothing(t *testing.T) {
+// serveVisitors reports successful requests, and no outage, for a time.
+func (f *visitedAPI) serveVisitors(duration time.Duration) {
+	f.successes = 5
+	f.visitFor(model.HostOutageInput{}, 0, duration)
+	f.successes = 0
+}
+
+func TestExternal_ASilentOneExcusesErrors(t *testing.T) {
+	withLedgerAPI(t, func(f *visitedAPI) {
+		f.serveVisitors(2 * time.Minute)
+		f.setLedger(outside.Silent)
+		f.serveVisitors(45 * time.Second) // the requests that hang have not failed yet
+		f.successes = 1                   // the front page needs no database
+		f.visitFor(failingCalls(), 5, 11*time.Minute)
+		f.wantVerdicts("WORKED WORKED", false)
+
+		f.setLedger(outside.Accepts)
+		f.visitFor(failingCalls(), 5, 2*time.Minute)
+		f.wantVerdicts("WORKED BROKEN", true)
+	})
+}
+
+func TestExternal_ALongSilenceBeginsNoWatchAfterARestart(t *testing.T) {
 	withLedgerAPI(t, func(f *visitedAPI) {
 		f.setLedger(outside.Silent)
-		f.Advance(30 * time.Second)
+		f.serveVisitors(13 * time.Minute)
+		f.restart()
+		f.serveVisitors(2 * time.Minute)
+		f.visitFor(failingCalls(), 5, 2*time.Minute)
+		f.wantVerdicts("WORKED WORKED", false)
+	})
+}
+
+func TestExternal_TheCheckOfTheSiteItselfExcusesNothing(t *testing.T) {
+	withVisitedAPI(t, func(f *visitedAPI) {
+		site := fixture.CheckedLedger()
+		site.Port, site.Checks = 443, []model.Check{{Name: "http", Kind: model.HTTPCheck, Host: "shop.internal"}}
+		f.Must(f.RegisterService(fixture.Ctx, site))
+		f.Up(fixture.UsingLedger(apiFile("next"), 0))
+		f.setLedger(outside.Refuses)
+		f.visitFor(failingCalls(), 5, 2*time.Minute)
+		f.wantVerdicts("WORKED BROKEN", true)
+	})
+}
+
+func TestExternal_ASilentOneExcusesNothingOnceVisitorsWereServed(t *testing.T) {
+	withLedgerAPI(t, func(f *visitedAPI) {
+		f.setLedger(outside.Silent)
+		f.serveVisitors(2 * time.Minute)
 		f.visit(failingCalls(), 5)
 		f.wantVerdicts("WORKED BROKEN", true)
 		f.Has(f.Explain("shop"), "uses the external service ledger, which does not answer the server; that may be the cause")

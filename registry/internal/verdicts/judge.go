@@ -25,7 +25,7 @@ const (
 
 // judgeVersion requests the pages of a version until it needs no further verdict, or a rollout begins.
 func (r *Area) judgeVersion(ctx context.Context, project string, number int) {
-	j := judge{since: map[failure]time.Time{}}
+	j := judge{hosts: r.hosts, since: map[failure]time.Time{}}
 	for {
 		j.view = r.core.View()
 		j.version = history.Latest(j.view, project)
@@ -73,6 +73,7 @@ func Describe(verdict model.VersionVerdict) string {
 
 // judge compares the pages of one version with its baseline.
 type judge struct {
+	hosts   *hosts.Area
 	view    View
 	version model.ProjectVersion
 	since   map[failure]time.Time
@@ -155,8 +156,9 @@ func (j *judge) judgePage(p *page) finding {
 		reason = subject + " was not judged, because " + stopped + " does not run"
 		return finding{result: model.VersionInconclusive, reason: reason, isUnknown: true}
 	}
-	if excuse := findExcuse(externaluse.NewIndex(j.view).Behind(p.app), j.since[failureOf(p)]); excuse != nil {
-		return j.excusePage(p, subject+" was not judged, because "+excuse.Label+" is down")
+	uses := externaluse.NewIndex(j.view).Behind(p.app)
+	if excuse := findExcuse(j.hosts, p.app, uses, j.since[failureOf(p)]); excuse != nil {
+		return j.excusePage(p, subject+" was not judged, because "+describeExcuse(excuse))
 	}
 	return finding{result: j.resultAfter(failureOf(p), j.patienceFor(p), model.VersionBroken), reason: reason, fails: true}
 }

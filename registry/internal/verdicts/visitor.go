@@ -46,7 +46,7 @@ func (r *Area) servedDomains(v View, version model.ProjectVersion, pages []*page
 		_, hasOutage := outages[p.name]
 		_, hasWorked := version.Pages.Baseline[p.name]
 		isServed := !hasOutage && pagecheck.Classify(p.status) != pagecheck.Broken
-		isExcused := hasWorked && findExcuse(uses.Behind(p.app), time.Time{}) != nil
+		isExcused := hasWorked && findExcuse(r.hosts, p.app, uses.Behind(p.app), time.Time{}) != nil
 		if !p.isPort && (isServed || isExcused) {
 			names = append(names, p.name)
 		}

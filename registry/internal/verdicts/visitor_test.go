@@ -12,7 +12,8 @@ import (
 // visitedAPI is a shop whose front page gives 401, and whose ingress runs on another node.
 type visitedAPI struct {
 	*frontPageShop
-	report model.ReportIngressInput
+	report    model.ReportIngressInput
+	successes int64 // in each report
 }
 
 func apiFile(code string) model.ApplyProjectInput {
@@ -30,7 +31,7 @@ func withVisitedAPI(t *testing.T, test func(*visitedAPI)) {
 		edge, err := f.RegisterNode(fixture.Ctx, in)
 		fixture.WantCode(t, err, "")
 		f.Machines = append(f.Machines, edge.Node)
-		test(&visitedAPI{f, model.ReportIngressInput{UID: edge.Node.UID, Incarnation: edge.Node.Incarnation, Applied: 1}})
+		test(&visitedAPI{f, model.ReportIngressInput{UID: edge.Node.UID, Incarnation: edge.Node.Incarnation, Applied: 1}, 0})
 	})
 }
 
@@ -46,7 +47,7 @@ func (f *visitedAPI) visitFor(outage model.HostOutageInput, errors int64, durati
 	f.report.Outages = fixture.When(outage.Cause != "", []model.HostOutageInput{outage})
 	f.report.Requests = []model.RequestCountInput{{
 		App:       outage.App,
-		Statuses:  []int64{0, 0, 0, 0, errors},
+		Statuses:  []int64{0, f.successes, 0, 0, errors},
 		Latencies: make([]int64, len(model.LatencyBounds())+1),
 	}}
 	for range duration / (5 * time.Second) {

@@ -15,9 +15,10 @@ import (
 
 // visitorWatch is what the server has seen of the visitors of one version.
 type visitorWatch struct {
-	view View
-	now  time.Time
-	uses *externaluse.Index
+	hosts *hosts.Area
+	view  View
+	now   time.Time
+	uses  *externaluse.Index
 
 	disturbedAt time.Time
 	excusedAt   map[string]time.Time // when an external service last explained the errors of a domain
@@ -30,6 +31,7 @@ type visitorWatch struct {
 // watchVisitors commits when visitors break a version, and when it recovers. It returns once it is no longer watched.
 func (r *Area) watchVisitors(ctx context.Context, project string, number int) {
 	watch := visitorWatch{
+		hosts:       r.hosts,
 		disturbedAt: r.core.Opts.Now(),
 		excusedAt:   map[string]time.Time{},
 		errorsSince: map[string]time.Time{},
@@ -57,7 +59,11 @@ func (r *Area) watchVisitors(ctx context.Context, project string, number int) {
 // back.
 func (w *visitorWatch) followInterruption(version model.ProjectVersion) model.ProjectVersion {
 	wasInterrupted := w.isInterrupted
-	w.isInterrupted = isInterrupted(w.view, w.uses, version)
+	isOut := isDown
+	if wasInterrupted || w.now.Before(version.Visitors.Until) {
+		isOut = func(app *model.App, use externaluse.Use) bool { return use.IsOut(hosts.ServedWellAt(w.hosts, app.ID)) }
+	}
+	w.isInterrupted = isInterrupted(w.view, w.uses, version, isOut)
 	if wasInterrupted && !w.isInterrupted {
 		w.resumedUntil = state.Stamp(w.now).Add(watchTime)
 	}
@@ -104,7 +110,7 @@ func (w *visitorWatch) judgeDomain(version model.ProjectVersion, domain string, 
 		return false
 	}
 	uses := w.uses.Behind(app)
-	if findExcuse(uses, w.errorsSince[domain]) != nil {
+	if findExcuse(w.hosts, app, uses, w.errorsSince[domain]) != nil {
 		w.excusedAt[domain] = w.now
 	}
 	hasNewErrors := outage.ServerErrorAt.After(w.disturbedAt) &&

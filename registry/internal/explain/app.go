@@ -67,6 +67,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 	} else {
 		w.adviseOnCodeAndData(a, sick, isAnyDown(causes))
 	}
+	w.adviseOnLostConnections(a)
 	w.leadWithCauses(causes)
 	return w.withoutRepetitions()
 }

@@ -15,13 +15,18 @@ const recentUpdate = 24 * time.Hour
 // isRecent reports whether an update was made shortly before the present problems of an object began, or later. id is
 // that of the object in the change log.
 func (e Explainer) isRecent(update time.Time, id string) bool {
+	return e.problemsBegan(id).Sub(update) < recentUpdate
+}
+
+// problemsBegan returns when the oldest present problem of an object began, or else the present time.
+func (e Explainer) problemsBegan(id string) time.Time {
 	began := e.Now
 	for _, problem := range state.ProblemsOf(e.View, id) {
 		if problem.Since.Before(began) {
 			began = problem.Since
 		}
 	}
-	return began.Sub(update) < recentUpdate
+	return began
 }
 
 // followsUpdate reports whether the failure of an app may come from its current release. A restart is no update.
@@ -48,7 +53,29 @@ func (w answer) adviseOnFailingReplicas(app *model.App) {
 	}
 }
 
+// isOfBrokenVersion reports whether a release was part of a broken version, and of none that has worked.
+func (e Explainer) isOfBrokenVersion(app *model.App, release int) (isBroken bool) {
+	if app.Member == nil {
+		return false
+	}
+	isIt := func(entry model.VersionApp) bool { return entry.AppID == app.ID && entry.Release == release }
+	for _, version := range versionsOf(e.View, e.Facts.ProjectOf(app)) {
+		if !slices.ContainsFunc(version.Apps, isIt) {
+			continue
+		}
+		if version.HasWorked() {
+			return false
+		}
+		isBroken = isBroken || version.Verdict.Is(model.VersionBroken)
+	}
+	return isBroken
+}
+
+// adviseRollback advises the return to a release, unless that is known to be broken.
 func (w answer) adviseRollback(app *model.App, release int, text string) {
+	if w.isOfBrokenVersion(app, release) {
+		return
+	}
 	w.changeApp(app, fmt.Sprintf("Roll back to release %d", release), "rollback", text,
 		fmt.Sprintf("the replicas of %s are replaced by those of release %d", w.Name, release))
 }

@@ -80,6 +80,14 @@ type Explainer struct {
 	Facts Facts
 	Now   time.Time
 	Until int64 // for Why.Until
+
+	isForProblem bool // the explanation is stored in the change log, and sent in alerts
+}
+
+// forProblem returns an explainer whose texts have no part of a stored variable.
+func (e Explainer) forProblem() Explainer {
+	e.isForProblem = true
+	return e
 }
 
 // answer is an explanation in the making.

@@ -7,12 +7,13 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/externaluse"
 	"github.com/muster-cloud/muster/registry/internal/problemcode"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// externalCause is a failed external service that may explain the problem of an app.
+// externalCause is a failed external service that may explain the problem of an app or a job.
 type externalCause struct {
 	externaluse.Use
-	app *model.App
+	user string // the path of the app or the job
 }
 
 // findExternalCauses returns the failed external services behind some apps, those that are only silent last.
@@ -25,9 +26,9 @@ func (e Explainer) findExternalCauses(apps ...*model.App) []externalCause {
 				switch {
 				case seen[use.Target]:
 				case use.IsDown:
-					down = append(down, externalCause{use, user})
+					down = append(down, externalCause{use, model.AppPath(user.Project, user.Name)})
 				case use.IsSilent:
-					silent = append(silent, externalCause{use, user})
+					silent = append(silent, externalCause{use, model.AppPath(user.Project, user.Name)})
 				}
 				seen[use.Target] = true
 			}
@@ -48,34 +49,61 @@ func lacksNode(app *model.App) bool {
 
 func isAnyDown(causes []externalCause) bool { return len(causes) > 0 && causes[0].IsDown }
 
-func (c externalCause) describe() string {
-	user := model.AppPath(c.app.Project, c.app.Name)
+// findCausesOfJob returns the failed external services that a job uses.
+func (e Explainer) findCausesOfJob(job *state.Job) (causes []externalCause) {
+	for _, use := range externaluse.NewIndex(e.View).OfJob(job) {
+		if use.IsDown || use.IsSilent {
+			causes = append(causes, externalCause{use, "the job " + job.Path()})
+		}
+	}
+	return causes
+}
+
+// labelOf returns the name of a use in a sentence.
+func (e Explainer) labelOf(use externaluse.Use) string {
+	if e.isForProblem {
+		return use.Label
+	}
+	return use.LabelFor(e.View)
+}
+
+// describe returns the reason and the beginning of the advice, with a label for the service.
+func (c externalCause) describe(label string) (reason, advice string) {
 	if c.IsSilent {
-		return fmt.Sprintf("%s uses %s, which does not answer the server; that may be the cause", user, c.Label)
+		return fmt.Sprintf("%s uses %s, which does not answer the server; that may be the cause", c.user, label),
+			"check " + label + " first"
 	}
-	isInMaintenance := func(service *model.Service) bool { return service.Maintenance != nil }
-	if slices.ContainsFunc(c.Services(), isInMaintenance) {
-		return fmt.Sprintf("%s uses %s, which is in maintenance", user, c.Label)
+	condition := "down"
+	if slices.ContainsFunc(c.Services(), func(service *model.Service) bool { return service.Maintenance != nil }) {
+		condition = "in maintenance"
 	}
-	return fmt.Sprintf("%s uses %s, which is down", user, c.Label)
+	return fmt.Sprintf("%s uses %s, which is %s", c.user, label, condition), "bring " + label + " back first"
+}
+
+// leadWith puts a reason and a remedy before all others. It removes the copies of both that the problems of an object
+// have added already; concealed is the reason as a problem has it.
+func (w answer) leadWith(reason, concealed string, remedy model.Remedy) {
+	w.Because = slices.DeleteFunc(w.Because, func(other string) bool { return other == reason || other == concealed })
+	w.Because = slices.Insert(w.Because, 0, reason)
+	w.Remedies = slices.DeleteFunc(w.Remedies, func(other *model.Remedy) bool {
+		isSameCommand := remedy.Command != "" && other.Command == remedy.Command
+		return isSameCommand || other.Text == remedy.Text
+	})
+	w.Remedies = slices.Insert(w.Remedies, 0, &remedy)
 }
 
 // leadWithCauses puts failed external services before all other reasons and remedies.
 func (w answer) leadWithCauses(causes []externalCause) {
 	for _, cause := range slices.Backward(causes[:min(len(causes), named)]) {
-		line, service := cause.describe(), cause.Services()[0]
-		w.Because = slices.DeleteFunc(w.Because, func(other string) bool { return other == line })
-		w.Because = slices.Insert(w.Because, 0, line)
-		remedy := model.Remedy{Title: "Look at the external service", Text: "bring " + cause.Label + " back first"}
-		if cause.IsSilent {
-			remedy.Text = "check " + cause.Label + " first"
-		}
+		reason, advice := cause.describe(w.labelOf(cause.Use))
+		concealed, _ := cause.describe(cause.Label)
+		service := cause.Services()[0]
+		remedy := model.Remedy{Title: "Look at the external service", Text: advice}
 		if w.View.SeesService(service) {
 			remedy.Command, remedy.Object = "muster why "+string(service.ID), string(service.ID)
 			remedy.Text += ": " + remedy.Command
 		}
-		w.Remedies = slices.DeleteFunc(w.Remedies, func(other *model.Remedy) bool { return other.Text == remedy.Text })
-		w.Remedies = slices.Insert(w.Remedies, 0, &remedy)
+		w.leadWith(reason, concealed, remedy)
 		if cause.IsDown && w.View.SeesService(service) {
 			w.CauseID = string(service.ID)
 		}

@@ -23,6 +23,9 @@ func (e Explainer) Job(j *state.Job) *model.Why {
 		w.adviseRun(j, "if the clock is right now, run the job to resume its schedule: %s")
 	case problem != nil:
 		w.explainRun(j, runs, problem)
+		if problem.Status == model.RunFailed && !hasSucceededSince(runs, problem) {
+			w.leadWithCauses(e.findCausesOfJob(j))
+		}
 	default:
 		w.Well = true
 		w.Summary = "nothing is wrong with the job " + j.Path()

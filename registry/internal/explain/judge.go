@@ -131,7 +131,7 @@ func (e Explainer) judgeApp(a *model.App) (found []*Finding) {
 			Project:   strings.ToLower(a.Project),
 			Severity:  severity,
 			Summary:   summary,
-			Explain:   func() *model.Why { return e.App(a) },
+			Explain:   func() *model.Why { return e.forProblem().App(a) },
 			Covered:   len(found) > 0 && !found[0].Tolerated,
 			Settings:  a.AlertSettings,
 			trace:     func(t tracer, f *Finding) { t.traceApp(f, a) },
@@ -283,7 +283,7 @@ func (e Explainer) judgeJob(j *state.Job) []*Finding {
 		Name:      j.Path(),
 		Project:   ProjectOfPath(j.Path()),
 		Severity:  model.SeverityWarning,
-		Explain:   func() *model.Why { return e.Job(j) },
+		Explain:   func() *model.Why { return e.forProblem().Job(j) },
 		trace:     func(t tracer, f *Finding) { t.traceJob(f, j) },
 	}}
 }

@@ -31,6 +31,7 @@ func (e Explainer) Project(p *model.Project, id string, apps []*model.App, probl
 		return f.Project != p.Name || !f.Notice || !isOfData && f.Kind != model.KindHost
 	})
 	causes := e.findCausesOfFailing(apps...)
+	w.adviseOnLostConnections(apps...)
 	if p.Applied == nil {
 		w.leadWithCauses(causes)
 		w.addFindings(notices)

@@ -57,3 +57,21 @@ func leftServiceAt(service *model.Service) (left, turned time.Time) {
 	}
 	return left, turned
 }
+
+// longestDelay is the longest time that an ingress needs to notice an outage. It limits what a node with a wrong clock
+// can add to the downtime.
+const longestDelay = 6 * time.Minute
+
+// findDowntime returns a fault that keeps most visitors from an app, or nil.
+func (e Explainer) findDowntime(app *model.App) *state.Symptom {
+	for _, symptom := range e.Facts.SymptomsOf(app.ID) {
+		if !symptom.IsDowntime {
+			continue
+		}
+		if earliest := e.Now.Add(-longestDelay); !symptom.DownSince.IsZero() && symptom.DownSince.Before(earliest) {
+			symptom.DownSince = earliest
+		}
+		return &symptom
+	}
+	return nil
+}

@@ -88,11 +88,14 @@ func (e Explainer) judgeSymptom(s state.Symptom) *Finding {
 		kind, id = model.KindCluster, s.Code
 	}
 	f.Explain = func() *model.Why {
-		w := e.begin(kind, id, cmp.Or(s.Name, s.Code), is(s.Code, s.Severity))
+		w := e.forProblem().begin(kind, id, cmp.Or(s.Name, s.Code), is(s.Code, s.Severity))
 		w.LogID, w.CauseID = f.SubjectID, f.SubjectID
 		w.Summary = s.Summary
 		w.addSymptom(s)
 		w.Evidence = &model.Evidence{Reason: strings.Join(s.Because, "; ")}
+		if app := e.View.App(s.App); app != nil && failsVisitors(s) {
+			w.adviseOnLostConnections(app)
+		}
 		w.leadWithCauses(e.findCausesOfSymptom(s))
 		return w.Why
 	}

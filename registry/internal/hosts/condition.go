@@ -75,6 +75,7 @@ func (r *Area) certificateSymptoms(s stock) (found []state.Symptom) {
 		} else if c != nil && c.NotAfter != nil {
 			symptom.Summary = "the certificate of the domain " + h.Name + " has expired"
 			symptom.Severity = model.SeverityCritical
+			symptom.IsDowntime, symptom.DownSince = true, *c.NotAfter
 		}
 		found = append(found, symptom)
 	}

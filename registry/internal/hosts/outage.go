@@ -6,6 +6,8 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/claims"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -44,6 +46,60 @@ func (o nodeOutage) isOfServerErrors() bool {
 		return o.Paths == 0
 	}
 	return false
+}
+
+// isDowntime reports whether most requests fail or hang. Verdicts count only isOfServerErrors, because pages also hang
+// under load, whatever the version.
+func (o nodeOutage) isDowntime() bool {
+	cause := routing.Cause(o.Cause)
+	hangsBehindFront := cause == routing.HangingPages || cause == routing.StalledPages
+	return o.extent() == failsWholly || o.isOfServerErrors() || hangsBehindFront
+}
+
+// hangs reports whether requests wait for the app in vain.
+func (o nodeOutage) hangs() bool {
+	causes := []routing.Cause{routing.Frozen, routing.Slow, routing.Stalled, routing.HangingPages, routing.StalledPages}
+	return slices.Contains(causes, routing.Cause(o.Cause))
+}
+
+// findDowntime reports whether one of some outages is downtime, and returns the earliest known beginning.
+func findDowntime(all []nodeOutage) (isDowntime bool, since time.Time) {
+	for _, o := range all {
+		if !o.isDowntime() {
+			continue
+		}
+		isDowntime = true
+		if isEarlier := since.IsZero() || o.Since.Before(since); isEarlier && !o.Since.IsZero() {
+			since = o.Since
+		}
+	}
+	return isDowntime, since
+}
+
+// blameMigration puts a running migration of an app's project before the other reasons for pages that hang. It replaces
+// the remedies, because a restart would not help: the new replicas would wait for the same locks. app may be nil.
+func blameMigration(v View, app *model.App, s *state.Symptom) {
+	if app == nil {
+		return
+	}
+	candidates := []*model.App{app}
+	if app.Member != nil {
+		candidates = slices.Collect(state.AppsIn(v, app.Project))
+	}
+	for _, other := range candidates {
+		if len(claims.Migrations(v, other)) == 0 {
+			continue
+		}
+		path := core.AppPath(other)
+		s.Because = slices.Insert(s.Because, 0,
+			"the migration of "+path+" is running and may lock the data, which is the likely cause")
+		s.Remedies = []model.Remedy{{
+			Title:   "Follow the migration",
+			Text:    "wait for the migration while it makes progress, which %s shows",
+			Command: "muster logs " + path + " --follow",
+		}}
+		return
+	}
 }
 
 // denials has the time since which a node reports routing.DeniedPages, by NAME[/PATH].

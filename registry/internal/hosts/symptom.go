@@ -248,6 +248,7 @@ func describeOutages(v View, h *model.Host, all []nodeOutage) state.Symptom {
 		Remedies: outageRemedies(h, failing, routing.Cause(worst.Cause)),
 	}
 	s.FailsMostRequests = slices.ContainsFunc(all, nodeOutage.isOfServerErrors)
+	s.IsDowntime, s.DownSince = findDowntime(all)
 	if worst.extent() != failsWholly {
 		s.Severity = model.SeverityWarning
 	}
@@ -268,6 +269,9 @@ func describeOutages(v View, h *model.Host, all []nodeOutage) state.Symptom {
 	}
 	for _, o := range all[:min(len(all), namedAtMost)] {
 		s.Because = append(s.Because, fmt.Sprintf("the ingress of %s reports that %s", o.node, describeCause(v, o)))
+	}
+	if worst.hangs() {
+		blameMigration(v, failing.app, &s)
 	}
 	return s
 }
@@ -292,6 +296,9 @@ func describeCause(v View, o nodeOutage) string {
 	case routing.Slow:
 		return replica + " no longer answers the front page in time"
 	case routing.Errors:
+		if o.Status != 0 {
+			return fmt.Sprintf("%s answers with %d", replica, o.Status)
+		}
 		return replica + " answers with server errors, or in another protocol"
 	case routing.Rejected:
 		return replica + " now rejects its visitors with status 400 or 421 (" + pagecheck.RejectionAdvice + ")"

@@ -68,7 +68,9 @@ func TestExternalUse_IsTheFirstCauseOfAnApp(t *testing.T) {
 
 		hosts.Set(outside.Accepts, fixture.LedgerAddress)
 		s.wantAlerts(5*time.Minute, "resolved service/"+s.ledgerID(), "problem app/shop/web")
-		s.Has(s.Explain("shop/web"), "!ledger", "rollback")
+		s.Has(s.Explain("shop/web"), "ledger is back, but shop/web still fails", "rollback")
+		why, _ := s.Why(fixture.Ctx, "shop", false)
+		fixture.Equal(s.T, "the first remedy", "muster app restart shop/web", why.Remedies[0].Command)
 	})
 }
 

@@ -8,8 +8,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/protocol/checkhealth"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -168,4 +170,28 @@ func (o *observedApp) recordPasses(a *model.App) {
 			a.EditMember().Checks = checks
 		}
 	}
+}
+
+// NotListening is the reason of a replica for which AwaitsListener holds.
+const NotListening = "not listening yet"
+
+// AwaitsListener reports whether a new replica of a DEPLOYING app fails only the checks of addHostChecks, as each does
+// until its program has opened the port. It is false if the agent has more to say, such as that the program listens on
+// another port.
+func AwaitsListener(v View, s *model.Service) bool {
+	if s.Replica == nil || s.Health != model.HealthBad || s.Restarts > 0 {
+		return false
+	}
+	app, release := v.App(s.Replica.AppID), v.Release(s.Replica.AppID, s.Replica.Release)
+	if app == nil || release == nil || app.Status != model.AppDeploying {
+		return false
+	}
+	hasListened := s.Replica.Serving && app.CurrentRelease > 0 // the first rollout admits replicas that fail checks
+	failing := failingChecks(s)
+	isOwnCheck := func(c model.Check) bool { return checkNamed(release, c.Name) != nil }
+	if hasListened || len(failing) == 0 || slices.ContainsFunc(failing, isOwnCheck) {
+		return false
+	}
+	_, plainReason, _ := checkhealth.Worst(s.CheckResults)
+	return fleet.HealthOf(v, s).Reason == plainReason
 }

@@ -25,6 +25,7 @@ type observedApp struct {
 	services       map[string]*model.Service // by id
 	failures       map[string]string         // why a replica has failed, by id
 	tolerated      map[string]bool           // by id: see tolerateChecks and observeFronts
+	opensPort      map[string]bool           // by id: AwaitsListener holds, and the deadline has not passed
 	refusals       map[int]model.Reason      // why a replica has no room, by number
 	expired        []*model.Instance         // of removed replicas whose lease has expired
 	placer         *Placer                   // nil until it is needed
@@ -45,6 +46,7 @@ func (r *Area) observeApp(v View, a *model.App) *observedApp {
 		services:  map[string]*model.Service{},
 		failures:  map[string]string{},
 		tolerated: map[string]bool{},
+		opensPort: map[string]bool{},
 		refusals:  map[int]model.Reason{},
 		state: rollout.App{
 			Replicas:      a.Replicas,
@@ -129,6 +131,9 @@ func (r *Area) addReplica(v View, o *observedApp, s *model.Service, l *core.Laps
 		}
 		replica.Failed = true
 		o.failures[replica.ID] = why
+	}
+	if AwaitsListener(v, s) && !l.Elapsed("port of "+replica.ID, s.CreatedAt, o.app.Rollout.Deadline) {
+		o.opensPort[replica.ID] = true
 	}
 	o.services[replica.ID] = s
 	o.state.Have = append(o.state.Have, replica)

@@ -18,6 +18,7 @@ func TestServed_AReleaseMustListenAtThePortOfItsHost(t *testing.T) {
 		s.FailChecks()
 		s.Up(fixture.HostedAt(80, fixture.ShopFile("web")))
 		s.Apply(fixture.HostedAt(81, fixture.ShopFile("web=no-host-port-81")))
+		s.Reach(model.ProjectDeploying, "not listening yet")
 		s.Reach(model.ProjectFailed, "host-port-81 is CRITICAL")
 		s.Started("web no-host-port-81")
 		s.Running("web n1")
@@ -25,6 +26,31 @@ func TestServed_AReleaseMustListenAtThePortOfItsHost(t *testing.T) {
 
 		s.Up(fixture.HostedAt(82, fixture.ShopFile("web=web2")))
 		fixture.Equal(t, "changed", false, s.Apply(fixture.HostedAt(82, fixture.ShopFile("web=web2"))).Changed)
+	})
+}
+
+func TestServed_AProgramHasTimeToOpenItsPort(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(_ *testing.T, s *fixture.Shop) {
+		const command = "slow-host-port-80"
+		listens := s.FailChecks()
+		wantSlowStart := func() {
+			s.Advance(10 * time.Second)
+			s.Reach(model.ProjectDeploying, "not listening yet")
+			s.Has(s.Explain("shop/web"), "not listening yet", "!host-port-80")
+		}
+		s.Apply(fixture.HostedAt(80, fixture.ShopFile("web="+command)))
+		wantSlowStart()
+		listens[command] = true
+		s.Reach(model.ProjectRunning, "")
+
+		s.Must(s.StopApp(fixture.Ctx, "shop/web"))
+		s.Advance(time.Minute)
+		listens[command] = false
+		s.Must(s.StartApp(fixture.Ctx, "shop/web")) // this is no rollout
+		wantSlowStart()
+		s.Advance(s.View().AppAt("shop/web").Rollout.Deadline)
+		s.Reach(model.ProjectDegraded, "host-port-80 is CRITICAL")
 	})
 }
 

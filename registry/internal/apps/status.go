@@ -139,7 +139,7 @@ func (o *observedApp) inTransit(r rollout.Replica) bool {
 		return false
 	}
 	if !r.Serving {
-		return s.Health != model.HealthBad
+		return s.Health != model.HealthBad || o.opensPort[r.ID]
 	}
 	isHealthyService := s.Status == model.ServiceRunning && s.Health == model.HealthOK
 	return isHealthyService && !r.Ready // it is being published
@@ -175,6 +175,9 @@ func (o *observedApp) awaited(v View, stopFirst string) model.Reason {
 	}
 	pending := o.pending()
 	if pending != nil && pending.Replica.Release == o.app.TargetRelease {
+		if o.opensPort[string(pending.ID)] && !o.state.Overdue {
+			return describe(pending, NotListening)
+		}
 		return about(pending, WhyNotReady(v, pending))
 	}
 	ending := slices.IndexFunc(o.state.Have, func(r rollout.Replica) bool { return r.Ending && !r.Unreachable })

@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -64,6 +65,9 @@ func (r *Area) explainerOf(source facts) explain.Explainer {
 
 func (f facts) Health(service *model.Service) (model.ServiceHealth, string) {
 	health := fleet.HealthOf(f.v, service)
+	if apps.AwaitsListener(f.v, service) {
+		return health.Health, apps.NotListening
+	}
 	return health.Health, health.Reason
 }
 

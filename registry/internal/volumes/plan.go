@@ -135,6 +135,7 @@ func (c *Review) reviewMount(m replicaMount) {
 	switch {
 	case !c.exists(m) && len(users) == 0:
 		c.addVolume(m, model.UseNew, nil)
+		c.warnOfUnusedBackups(m.Name)
 	case len(users) > 0 || severalReplicas:
 		c.addVolume(m, model.UseShared, users)
 	default:

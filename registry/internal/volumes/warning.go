@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -200,6 +201,23 @@ func (c *Review) warnOfUnmountedFiles() {
 			Avoid:   "deploy with all files, because --mount-file replaces the whole list",
 		})
 	}
+}
+
+// warnOfUnusedBackups warns of a new volume if a deleted volume of its name has left backups.
+func (c *Review) warnOfUnusedBackups(name string) {
+	record := core.ValueOrZero(c.v.VolumeRecord(name))
+	k := slices.IndexFunc(record.Backups, func(backup model.VolumeBackup) bool { return !backup.Foreign && !backup.Damaged })
+	if isDeleted := record.App == ""; !isDeleted || k < 0 {
+		return
+	}
+	backup := record.Backups[k]
+	c.warn(model.Warning{
+		Code: model.WarnVolumeNotRestored,
+		Message: fmt.Sprintf("%s starts empty, but the deleted volume of that name has a backup from %s",
+			name, backup.At.UTC().Format(time.RFC3339)),
+		Avoid:       "restore it afterwards: muster volume restore " + name + " --backup " + backup.ID + " --stop-apps",
+		Acknowledge: "do nothing",
+	})
 }
 
 // warnOfPredecessor warns a new app that starts with an empty volume, while a removed app of its name has left others.

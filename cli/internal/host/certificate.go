@@ -40,8 +40,7 @@ func CertCommand(cli *kit.CLI) *cobra.Command {
 		addCommand(cli),
 		verbCommand(cli, "renew", "Order a certificate now, with a new key", "is being ordered; see muster cert list",
 			(*client.Client).RenewHostCertificate),
-		verbCommand(cli, "remove", "Delete a certificate; domains that used it get another one", "was removed",
-			(*client.Client).RemoveHostCertificate),
+		removeCommand(cli),
 		&cobra.Command{
 			Use:         "root",
 			Annotations: kit.Ignores("no-color"),

@@ -22,7 +22,11 @@ func (s *Store) Load(ctx context.Context) (*model.State, error) {
 	if err != nil {
 		return nil, s.refused("load", err)
 	}
-	if found, self := (identity{state.Epoch, state.Term}), *s.self.Load(); found != self {
+	found, self := identity{state.Epoch, state.Term}, *s.self.Load()
+	if found != self && s.Applied() > 0 { // the database is replicated, so this is a failover
+		return nil, model.Errorf(model.Conflict, "another server leads the cluster now")
+	}
+	if found != self {
 		return nil, model.Errorf(model.Conflict,
 			"another server took over the data directory %s (term %d, this one's is %d): stop one of them",
 			s.o.Dir, found.term, self.term)

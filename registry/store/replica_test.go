@@ -181,6 +181,19 @@ func TestReplica_AppliesOnlyWhatFits(t *testing.T) {
 	}
 }
 
+func TestReplica_AFormerLeaderSaysThatAnotherLeads(t *testing.T) {
+	former := open(t, store.Options{Dir: t.TempDir()})
+	successor := replicaOf(t, former, store.Options{Dir: t.TempDir()})
+	successor.Replicate(&sharedLog{stores: []*store.Store{former, successor}})
+	if err := successor.TakeOver(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	const want = "another server leads the cluster now"
+	if _, err := former.Load(t.Context()); model.CodeOf(err) != model.Conflict || err.Error() != want {
+		t.Errorf("load: %v, want %s", err, want)
+	}
+}
+
 // A replica that is killed after an Install has a write-ahead log that belongs to its database.
 func TestReplica_OpensAfterAnInstall(t *testing.T) {
 	ctx, leader := t.Context(), open(t, store.Options{Dir: t.TempDir()})

@@ -244,7 +244,7 @@ func printAnswer(cli *kit.CLI, w io.Writer, said *answer) {
 		}
 		return
 	}
-	for _, text := range said.Because {
+	for _, text := range withoutEchoes(said) {
 		for n, line := range strings.Split(text, "\n") {
 			indent := "  because "
 			if n > 0 {
@@ -256,32 +256,61 @@ func printAnswer(cli *kit.CLI, w io.Writer, said *answer) {
 	for _, text := range said.Advice {
 		_, _ = fmt.Fprintln(w, "  do:     "+output.OneLine(text))
 	}
-	if len(said.Changes) == 0 {
+	changes := relevantChanges(said)
+	if len(changes) == 0 {
 		return
 	}
 	_, _ = fmt.Fprintln(w, "\nits last changes, newest first:")
 	t := &output.Table{Paint: color, Whole: []int{0, 1, 2}}
 	t.AddRow("AT", "FROM", "TO", "BY", "REASON")
-	for _, c := range distinctChanges(said) {
+	for _, c := range changes {
 		t.AddRow(output.FormatTime(c.At), c.PreviousStatus, c.Status, c.Actor, c.Reason)
 	}
 	t.Print(w)
 }
 
-// distinctChanges returns the changes without the causes that were stated. Those of apps and projects quote the same
-// one at each step of a rollout.
-func distinctChanges(said *answer) (all []client.Change) {
-	if kind := model.ChangeKind(strings.ToUpper(said.Kind)); kind != model.KindApp && kind != model.KindProject {
+// withoutEchoes returns the reasons without those that only name who has reported an earlier line, as in "the ingress
+// of n1 reports that web-1 answers with 500" after "requests to shop.example fail: web-1 answers with 500".
+func withoutEchoes(said *answer) (lines []string) {
+	stated := []string{said.Summary}
+	for _, line := range said.Because {
+		isEchoOf := func(earlier string) bool {
+			_, cause, hasCause := strings.Cut(earlier, ": ")
+			reporter, repeats := strings.CutSuffix(line, " "+cause)
+			return hasCause && repeats && !strings.Contains(reporter, ":")
+		}
+		if !slices.ContainsFunc(stated, isEchoOf) {
+			lines = append(lines, line)
+			stated = append(stated, line)
+		}
+	}
+	return lines
+}
+
+// relevantChanges returns the history that bears on the present state: the changes of status since the object last
+// began to run, and the change that the server names as the cause. An object that is gone has nothing but its history.
+func relevantChanges(said *answer) (all []client.Change) {
+	if isGone := said.Severity == ""; isGone {
 		return said.Changes
 	}
+	if said.Well && said.Severity == model.SeverityOK {
+		return nil
+	}
+	kind := model.ChangeKind(strings.ToUpper(said.Kind))
+	hasRollouts := kind == model.KindApp || kind == model.KindProject // each step of one is a change
 	var causes phrase.Causes
 	causes.Shorten(strings.Join(said.Because, "\n"))
-	for k, c := range said.Changes {
-		if reason := causes.Shorten(c.Reason); reason != c.Reason {
-			if k > 0 && c.Status == c.PreviousStatus {
-				continue
-			}
-			c.Reason = cmp.Or(reason, "as above")
+	for _, c := range said.Changes {
+		changesStatus := c.Status != c.PreviousStatus
+		if changesStatus && (c.Status == string(model.Running) || c.Status == string(model.Healthy)) {
+			break
+		}
+		isCause := said.Cause != nil && said.Cause.Revision == c.Revision && !hasRollouts
+		if !changesStatus && !isCause {
+			continue
+		}
+		if hasRollouts {
+			c.Reason = cmp.Or(causes.Shorten(c.Reason), "as above")
 		}
 		all = append(all, c)
 	}

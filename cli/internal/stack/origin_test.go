@@ -132,6 +132,11 @@ func TestUp_WarnsOfOtherInputsOnlyIfTheyMayBeASlip(t *testing.T) {
 	const plan, more, quiet = " --plan -o json", "up -f compose.yaml -f more.yaml", "not " + model.WarnOtherInputs
 	c.muster(0, "up")
 	c.muster(0, "up -f compose.yaml -f staging.yaml"+plan, model.WarnOtherInputs)
+	c.write("staging.env", "MODE=other")
+	c.muster(0, "up --env-file staging.env"+plan, model.WarnOtherInputs)
+	c.write(".env", "MODE=other")
+	c.muster(0, "up"+plan, quiet)
+	c.sh("rm .env staging.env")
 	c.muster(0, "up --profile debug -o json", quiet)
 	c.muster(0, more+" -o json", quiet)
 	c.muster(0, "up"+plan, model.WarnOtherInputs)

@@ -241,7 +241,8 @@ func (c originReview) warnOfOtherInputs(live *model.Origin) {
 		compare("Compose files", former, now)
 	}
 	former, now = namesOfKind(live, model.InputVariables), namesOfKind(c.Origin, model.InputVariables)
-	if slices.ContainsFunc(now, func(name string) bool { return !slices.Contains(former, name) }) {
+	isFirstDotEnv := len(former) == 0 && slices.Equal(now, []string{".env"}) // nobody has selected it by mistake
+	if !isFirstDotEnv && slices.ContainsFunc(now, func(name string) bool { return !slices.Contains(former, name) }) {
 		compare("env files", former, now)
 	}
 	// The services of a profile that is left out stay as they are.

@@ -122,5 +122,11 @@ func (r *Area) StartStoppedApps(v View, w *Writes, j *model.VolumeJob) {
 	if claims.IsStaged(j) { // only rollouts have waited
 		apps = slices.DeleteFunc(apps, func(a *model.App) bool { return !a.RollsOut() })
 	}
-	swap.StartApps(w, apps, *j.EndedAt, j.ID+" has ended")
+	reason := core.JoinFunc(j.Volumes, ", ", func(o model.JobVolume) string { return o.As })
+	if len(j.Volumes) == 1 {
+		reason += " was being restored"
+	} else {
+		reason += " were being restored"
+	}
+	swap.StartApps(w, apps, *j.EndedAt, model.Printable(reason, model.MaxReasonBytes))
 }

@@ -253,7 +253,7 @@ func (r *Area) endUndo(v View, w *Writes, project string, u model.ProjectUndo, s
 			}
 		}
 	default:
-		swap.StartApps(w, members, *u.EndedAt, reason)
+		swap.StartApps(w, members, *u.EndedAt, "its data was being rolled back")
 	}
 	return writeUndo(v, w, project, u)
 }

@@ -13,7 +13,7 @@ import (
 const attemptsTimeout = 5 * time.Second
 
 // ListOutsideAttempts asks the node of an instance in a copy what the instance has tried to reach outside of that copy.
-// It returns the time of the last attempt for each domain name or ADDRESS:PORT, and nothing if the node does not answer.
+// It returns the time of the last attempt for each domain name or ADDRESS:PORT, and nothing without an answer.
 func ListOutsideAttempts(ctx context.Context, r *Area, instance *model.Instance) map[string]time.Time {
 	ctx, cancel := context.WithTimeout(ctx, attemptsTimeout)
 	defer cancel()

@@ -206,7 +206,8 @@ func (c *Review) warnOfUnmountedFiles() {
 // warnOfUnusedBackups warns of a new volume if a deleted volume of its name has left backups.
 func (c *Review) warnOfUnusedBackups(name string) {
 	record := core.ValueOrZero(c.v.VolumeRecord(name))
-	k := slices.IndexFunc(record.Backups, func(backup model.VolumeBackup) bool { return !backup.Foreign && !backup.Damaged })
+	isUsable := func(backup model.VolumeBackup) bool { return !backup.Foreign && !backup.Damaged }
+	k := slices.IndexFunc(record.Backups, isUsable)
 	if isDeleted := record.App == ""; !isDeleted || k < 0 {
 		return
 	}

@@ -25,6 +25,63 @@ export type Scalars = {
   ReasonCode: { input: string; output: string };
 };
 
+export type LaunchInstanceInput = {
+  type?: InputMaybe<InstanceType>;
+  cpuLimit?: InputMaybe<Scalars['Int']['input']>;
+  memLimitMb?: InputMaybe<Scalars['Int']['input']>;
+  name?: InputMaybe<Scalars['String']['input']>;
+  image?: InputMaybe<Scalars['String']['input']>;
+  command?: InputMaybe<Array<Scalars['String']['input']>>;
+  env?: InputMaybe<Scalars['Map']['input']>;
+  labels?: InputMaybe<Scalars['Map']['input']>;
+  nodeSelector?: InputMaybe<Scalars['Map']['input']>;
+  volumes?: InputMaybe<Array<VolumeMountInput>>;
+  diskLimitMb?: InputMaybe<Scalars['Int']['input']>;
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+  queue?: InputMaybe<Scalars['Boolean']['input']>;
+  queueTimeout?: InputMaybe<Scalars['Duration']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+  entrypoint?: InputMaybe<Array<Scalars['String']['input']>>;
+  capabilities?: InputMaybe<Array<Scalars['String']['input']>>;
+  persistent?: InputMaybe<Scalars['Boolean']['input']>;
+  rootVolume?: InputMaybe<Scalars['String']['input']>;
+  removeVolumes?: InputMaybe<Array<Scalars['String']['input']>>;
+  userNamespace?: InputMaybe<Scalars['Boolean']['input']>;
+  restart?: InputMaybe<RestartWhen>;
+  stopGrace?: InputMaybe<Scalars['Duration']['input']>;
+  protected?: InputMaybe<Scalars['Boolean']['input']>;
+  sshKeys?: InputMaybe<Array<Scalars['String']['input']>>;
+  userData?: InputMaybe<Scalars['String']['input']>;
+  ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
+  nesting?: InputMaybe<Scalars['Boolean']['input']>;
+  hosts?: InputMaybe<Array<HostInput>>;
+};
+
+export type RegisterServiceInput = {
+  instanceId?: InputMaybe<Scalars['ID']['input']>;
+  name: Scalars['String']['input'];
+  port?: InputMaybe<Scalars['Int']['input']>;
+  publish?: InputMaybe<PublishInput>;
+  ports?: InputMaybe<Array<PortMappingInput>>;
+  checks?: InputMaybe<Array<CheckInput>>;
+  registerWhenStable?: InputMaybe<Array<RegistrationSpecInput>>;
+  stableFor?: InputMaybe<Scalars['Duration']['input']>;
+  requireReachable?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+  ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
+  address?: InputMaybe<Scalars['String']['input']>;
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+  removeAfter?: InputMaybe<Scalars['Duration']['input']>;
+  replace?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type ReportCheckInput = {
+  serviceId: Scalars['ID']['input'];
+  check: Scalars['String']['input'];
+  status: CheckStatus;
+  output?: InputMaybe<Scalars['String']['input']>;
+};
+
 export type ErrorCode =
   | 'INVALID'
   | 'UNAUTHENTICATED'
@@ -154,38 +211,6 @@ export type UpdateInstanceInput = {
   nesting?: InputMaybe<Scalars['Boolean']['input']>;
   hosts?: InputMaybe<Array<HostInput>>;
   removeHosts?: InputMaybe<Array<Scalars['String']['input']>>;
-};
-
-export type LaunchInstanceInput = {
-  type?: InputMaybe<InstanceType>;
-  cpuLimit?: InputMaybe<Scalars['Int']['input']>;
-  memLimitMb?: InputMaybe<Scalars['Int']['input']>;
-  name?: InputMaybe<Scalars['String']['input']>;
-  image?: InputMaybe<Scalars['String']['input']>;
-  command?: InputMaybe<Array<Scalars['String']['input']>>;
-  env?: InputMaybe<Scalars['Map']['input']>;
-  labels?: InputMaybe<Scalars['Map']['input']>;
-  nodeSelector?: InputMaybe<Scalars['Map']['input']>;
-  volumes?: InputMaybe<Array<VolumeMountInput>>;
-  diskLimitMb?: InputMaybe<Scalars['Int']['input']>;
-  nodeId?: InputMaybe<Scalars['ID']['input']>;
-  queue?: InputMaybe<Scalars['Boolean']['input']>;
-  queueTimeout?: InputMaybe<Scalars['Duration']['input']>;
-  requestId?: InputMaybe<Scalars['String']['input']>;
-  entrypoint?: InputMaybe<Array<Scalars['String']['input']>>;
-  capabilities?: InputMaybe<Array<Scalars['String']['input']>>;
-  persistent?: InputMaybe<Scalars['Boolean']['input']>;
-  rootVolume?: InputMaybe<Scalars['String']['input']>;
-  removeVolumes?: InputMaybe<Array<Scalars['String']['input']>>;
-  userNamespace?: InputMaybe<Scalars['Boolean']['input']>;
-  restart?: InputMaybe<RestartWhen>;
-  stopGrace?: InputMaybe<Scalars['Duration']['input']>;
-  protected?: InputMaybe<Scalars['Boolean']['input']>;
-  sshKeys?: InputMaybe<Array<Scalars['String']['input']>>;
-  userData?: InputMaybe<Scalars['String']['input']>;
-  ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
-  nesting?: InputMaybe<Scalars['Boolean']['input']>;
-  hosts?: InputMaybe<Array<HostInput>>;
 };
 
 export type StartInstanceInput = {
@@ -442,24 +467,6 @@ export type DeployServiceInput = {
   ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
-export type RegisterServiceInput = {
-  instanceId?: InputMaybe<Scalars['ID']['input']>;
-  name: Scalars['String']['input'];
-  port?: InputMaybe<Scalars['Int']['input']>;
-  publish?: InputMaybe<PublishInput>;
-  ports?: InputMaybe<Array<PortMappingInput>>;
-  checks?: InputMaybe<Array<CheckInput>>;
-  registerWhenStable?: InputMaybe<Array<RegistrationSpecInput>>;
-  stableFor?: InputMaybe<Scalars['Duration']['input']>;
-  requireReachable?: InputMaybe<Scalars['Boolean']['input']>;
-  requestId?: InputMaybe<Scalars['String']['input']>;
-  ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
-  address?: InputMaybe<Scalars['String']['input']>;
-  nodeId?: InputMaybe<Scalars['ID']['input']>;
-  removeAfter?: InputMaybe<Scalars['Duration']['input']>;
-  replace?: InputMaybe<Scalars['Boolean']['input']>;
-};
-
 export type UpdateServiceInput = {
   id: Scalars['ID']['input'];
   port?: InputMaybe<Scalars['Int']['input']>;
@@ -498,13 +505,6 @@ export type RestartServiceInput = {
 
 export type RemoveServiceInput = {
   id: Scalars['ID']['input'];
-};
-
-export type ReportCheckInput = {
-  serviceId: Scalars['ID']['input'];
-  check: Scalars['String']['input'];
-  status: CheckStatus;
-  output?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type ServiceGroupFilter = {

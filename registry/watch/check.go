@@ -10,6 +10,10 @@ import (
 // Check returns the position of a cursor if a subscription can resume from it without a gap. Otherwise it returns
 // COMPACTED with the oldest cursor in the details: the cursor is of another epoch or history, above the head or below
 // the floor.
+//
+// The revision alone is not enough: after a restore from a backup, the database issues the same revisions again for
+// other changes. So a cursor also has the random tag of the transaction that wrote its revision, and Check compares
+// that.
 func (h *Hub) Check(ctx context.Context, c model.Cursor) (model.Position, error) {
 	s := h.snapshot()
 	switch {

@@ -69,7 +69,10 @@ func (s *Scan) evaluate(c *model.Change) (hit, bool) {
 	return h, h.deliver || h.derives
 }
 
-// deriveAgain queues the consequences of the change at which a follower resumes.
+// deriveAgain queues the consequences of the change at which a follower resumes. Derived events have the cursor of
+// their cause, so the cursor doesn't say how many of them the client received before it lost its connection. The
+// follower therefore sends them all again. If the cause is not available, it sends everything that any change could
+// have caused.
 func (f *Follower) deriveAgain(ctx context.Context) error {
 	deriver := f.scan.spec.Deriver
 	if deriver == nil || f.pos.Revision == 0 {

@@ -119,7 +119,16 @@ func (f *Follower) Next(now time.Time) (Item, error) {
 	}
 }
 
-// step moves on by at most one match. isSkipped: that is not to be delivered, but more may be due.
+// step moves the follower on by at most one match. isSkipped means that this match is not to be delivered, and that the
+// caller should call step again. Of the items that are due, it returns the first in this order:
+//
+//  1. a derived event of the last change, so that no later cursor overtakes it
+//  2. SYNCED, once the follower has reached the head that it found when it began
+//  3. the next matching change of the log
+//  4. a change that could not be committed; see Hub.SetUnstored
+//  5. PROGRESS, if nothing was sent for a while
+//
+// A match is skipped if it only causes derived events, or if the follower has sent it already, before it was stored.
 func (f *Follower) step(at state, now time.Time) (_ Item, isSkipped bool, _ error) {
 	if len(f.derived.events) > 0 {
 		f.last = now

@@ -7,8 +7,12 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// Scan evaluates a Spec for all followers that share it, when one of them asks for changes. It caches the matches among
-// the changes in the ring.
+// Scan evaluates a Spec for all followers that share it, so that a thousand equal subscriptions match each change of
+// the ring once. It works only when a follower asks for changes, or when Advance is called.
+//
+// It caches the matches of one range of revisions. The range grows forward with new changes, grows backward for a
+// follower that is further behind, and loses its oldest part as the ring does. Matches among older changes, which come
+// from the log, are not cached.
 type Scan struct {
 	hub  *Hub
 	id   int64
@@ -70,8 +74,11 @@ func (s *Scan) restart(history uint64, after model.Position) {
 	s.history, s.from, s.complete, s.to, s.hits, s.news = history, after.Revision, after.Revision, after, nil, true
 }
 
-// skip moves a position past the changes that are known not to match. A follower that had nothing to do then need not
-// read them from the log, which may no longer have them.
+// skip moves a position past the changes that are known not to match.
+//
+// A follower with a narrow filter may not be asked for an item while thousands of other changes pass, so its position
+// falls out of the ring, or even below the floor. It has missed nothing. Without skip, it would have to read all those
+// changes from the log, or would end with COMPACTED.
 func (s *Scan) skip(history uint64, pos model.Position) model.Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,8 +131,9 @@ func (s *Scan) next(at state, pos model.Position) (hit, Source, model.Position, 
 	}
 }
 
-// window returns the next match from the cache, which it updates first. It returns false when the ring no longer has
-// the required changes.
+// window returns the first match after a revision from the cache, and its position. It first extends the cache to cover
+// all changes from that revision to the head. Without a match, it returns the end of the cache. It returns false if the
+// ring no longer has the required changes.
 func (s *Scan) window(at state, after int64) (hit, model.Position, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -194,7 +202,8 @@ func (s *Scan) match(after, upTo int64) ([]hit, bool) {
 	return matches, true
 }
 
-// forget deletes matches that are no longer in the ring, to free their memory.
+// forget deletes the matches that are no longer in the ring, to free their memory. It notes the last deleted match in
+// complete, so that skip never moves a follower past a match that the follower has not seen.
 func (s *Scan) forget(oldest int64) {
 	if s.from+1 >= oldest {
 		return

@@ -20,9 +20,12 @@ func (u unstored) end() int { return u.first + len(u.changes) }
 
 func isSame(a, b *model.Change) bool { return a.ObjectID == b.ObjectID && a.Status == b.Status }
 
-// SetUnstored passes changes that could not be committed to the followers that are up to date. Each call extends the
-// list of the last one, or ends it with nil. Such an event has the cursor of the event before it. A follower skips the
-// change when it is published later; one that has resumed from a cursor gets it again.
+// SetUnstored passes changes that could not be committed to the followers that are up to date. A server that can't
+// write to its database would otherwise be unable to tell its subscribers about that very problem.
+//
+// Each call extends the list of the last one, or ends it with nil. Such a change has no revision, so its event has the
+// cursor of the event before it. A follower that has sent the change skips it when it is stored and published later. A
+// follower that has resumed from a cursor doesn't know what was sent, and sends the change again.
 func (h *Hub) SetUnstored(changes []*model.Change) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -56,7 +59,8 @@ func (f *Follower) nextUnstored(u unstored) *model.Change {
 	return nil
 }
 
-// takeEarly reports whether the follower got a change before it was stored.
+// takeEarly reports whether the follower has sent a change before it was stored. If so, it forgets that change and
+// those that it sent before it.
 func (f *Follower) takeEarly(c *model.Change) bool {
 	k := slices.IndexFunc(f.early, func(early *model.Change) bool { return isSame(c, early) })
 	f.early = f.early[k+1:]

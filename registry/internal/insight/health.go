@@ -13,6 +13,10 @@ import (
 )
 
 // healthWatch selects the events of one subscription to health, by its resolved model.HealthFilter.
+//
+// A filter by instance or service also selects what that object depends on: a filter by service leads to the service's
+// instance, and from there to the instance's node. So a node can enter or leave the subscription without any change of
+// its own. health_location.go derives those events.
 type healthWatch struct {
 	area     *Area
 	kinds    []model.ChangeKind
@@ -96,8 +100,12 @@ func (h *healthWatch) namesObject() bool { return h.instance.isSet() || h.servic
 // atPresent stands for the revision of the present state.
 const atPresent = math.MaxInt64
 
-// namedInstances returns the instances that the filter names, directly or by a service. Of a name, it leaves out what
-// has ended before a revision.
+// namedInstances returns the instances to which the filter leads: those that it names, or those of the services that it
+// names.
+//
+// A name can pass from one object to the next. For a filter by name, the result therefore leaves out the instances and
+// services that had ended before revision. Pass the revision of a change to include an object up to the change that
+// ends it, atPresent for only those that have not ended, or 0 for all that are still stored.
 func (h *healthWatch) namedInstances(revision int64) (found []*model.Instance) {
 	v := h.area.ViewOf(h.scope)
 	if !h.service.isSet() {
@@ -136,6 +144,8 @@ func (h *healthWatch) wantsKind(kind model.ChangeKind) bool {
 	return len(h.kinds) == 0 || slices.Contains(h.kinds, kind)
 }
 
+// wantsNode reports whether the filter selects a node. A filter by instance or service selects the node on which that
+// object runs; see namedInstances for revision. A filter by project selects no nodes.
 func (h *healthWatch) wantsNode(node *model.Node, revision int64) bool {
 	if !h.wantsKind(model.KindNode) || h.project != "" || !h.matchesNode(node.UID) {
 		return false
@@ -160,11 +170,14 @@ func (h *healthWatch) wantsInstanceAnywhere(instance *model.Instance, revision i
 	return !h.service.isSet() || h.namesInstance(instance.ID, revision)
 }
 
-// hides reports whether [PROJECT/]NAME belongs to a test restore that the filter does not ask for.
+// hides reports whether [PROJECT/]NAME belongs to a test restore that the filter does not ask for. The apps of a test
+// restore are temporary copies, so their failures must not look like failures of the cluster.
 func (h *healthWatch) hides(path string) bool {
 	return h.project == "" && !h.namesObject() && state.IsOfTestRestore(h.area.View(), path)
 }
 
+// snapshotHasInstance reports whether a new subscriber gets an instance with the present state. Of several instances
+// that have had the watched name, it gets only the one to which the name refers now.
 func (h *healthWatch) snapshotHasInstance(instance *model.Instance) bool {
 	if h.skipEnded && instance.HasEnded() {
 		return false
@@ -177,7 +190,9 @@ func (h *healthWatch) wantsService(service *model.Service) bool {
 	return h.matchesNode(instance.NodeUID) && !h.hides(instance.AppPath) && h.wantsServiceIn(instance, service)
 }
 
-// wantsServiceIn matches a service in an instance, which may have been deleted, on any node.
+// wantsServiceIn reports whether a service would match if it were in the given instance, apart from the filter's node.
+// Callers pass the instance as it was before a change, or what is known of a deleted one, to find out whether a
+// subscriber may have the service from that time.
 func (h *healthWatch) wantsServiceIn(instance *model.Instance, service *model.Service) bool {
 	if !h.wantsKind(model.KindService) || !h.instance.matchesInstance(instance) {
 		return false
@@ -188,8 +203,12 @@ func (h *healthWatch) wantsServiceIn(instance *model.Instance, service *model.Se
 	return h.service.matches(string(service.ID), service.Name, instance.AppPath) && h.service.matchesEndpoint(service)
 }
 
-// wantsOrphanRemoval matches the removal of a service whose instance was deleted before the watcher caught up, if an
-// earlier version has stored it without its node and its project.
+// wantsOrphanRemoval reports whether to send the removal of a service about whose instance nothing is known. That
+// happens if the instance was deleted before the subscriber caught up, and an earlier version of muster stored the
+// removal without the instance's name, node and project.
+//
+// Filters by those properties can't rule such a service out, so they get the removal. A filter by service or by the id
+// of an instance needs no guess, because it can be decided from the service's own record.
 func (h *healthWatch) wantsOrphanRemoval(change *model.Change) bool {
 	service := change.Service
 	isUnknown := service.Gone() && service.External == nil && state.InstanceOfChanged(h.area.View(), change) == nil
@@ -207,7 +226,8 @@ func (h *healthWatch) matchesProject(path string) bool {
 	return h.project == "" || h.project == explain.ProjectOfPath(path)
 }
 
-// hasOptedIn reports whether the filter has a field that earlier clients lack, and so accepts newer kinds of events.
+// hasOptedIn reports whether the filter sets all or project. The first clients had neither field, so a client that sets
+// one is new enough for the kinds of events that were added later, such as those of apps and problems.
 func (h *healthWatch) hasOptedIn() bool { return h.all || h.project != "" }
 
 // wantsOptInKind matches an object of a kind that must be requested, because earlier clients do not know it.

@@ -5,7 +5,9 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// hasNewNode reports whether an instance has moved. Its first placement matters only to a filter that depends on nodes.
+// hasNewNode reports whether the cause moves an instance in a way that matters to the subscription. A move between two
+// nodes always matters. The first placement matters only if the filter or the key's scope depends on nodes, because the
+// instance, its services or its node may enter the subscription then.
 func (d *derivation) hasNewNode() bool {
 	if !hasMoved(d.cause) {
 		return false
@@ -16,8 +18,11 @@ func (d *derivation) hasNewNode() bool {
 
 const nameHasLeft = "nothing in it has the watched name any longer"
 
-// dropPreviousNode takes out the node to which an instance has led the filter before its move or its end. The instance
-// may have been deleted since.
+// dropPreviousNode sends left for the node that a watched instance has moved away from, or on which an instance with
+// the watched name was terminated. That node was in the subscription only because of the instance.
+//
+// It reads the instance from the cause, because the instance may have been deleted since. For a filter by the name of a
+// service, it assumes that any moved instance may have had such a service. dropNode keeps a node that is still needed.
 func (d *derivation) dropPreviousNode() {
 	instance := d.cause.Instance
 	if !d.namesObject() || !d.instance.matchesInstance(instance) {
@@ -32,7 +37,8 @@ func (d *derivation) dropPreviousNode() {
 	}
 }
 
-// followMove takes services out of a filter by their previous node, and adds the new node to a filter by instance.
+// followMove adds what a move means beyond the instance itself. A filter by instance or service gets the new node. A
+// filter by the previous node gets left for the instance's services, whose own records don't change in a move.
 func (d *derivation) followMove(instance *model.Instance) {
 	if d.namesObject() && d.namesInstance(instance.ID, d.cause.Revision) {
 		d.addNode(d.v.NodeByUID(instance.NodeUID))
@@ -43,7 +49,8 @@ func (d *derivation) followMove(instance *model.Instance) {
 	d.dropServices(instance, "it has moved to another node")
 }
 
-// followRename exchanges the services and the node in a filter by the previous or the new name of an instance.
+// followRename serves a filter by the name of an instance. If the instance has taken that name, the subscriber gets the
+// instance with its node and its services. If the instance has given the name up, its services and its node get left.
 func (d *derivation) followRename(instance *model.Instance) {
 	const reason = "its instance has another name"
 	if d.instance.matchesInstance(instance) {
@@ -55,7 +62,8 @@ func (d *derivation) followRename(instance *model.Instance) {
 	}
 }
 
-// dropServices takes out the services of an instance, also removed ones, whose removal may no longer have matched.
+// dropServices sends left for the services of an instance that has moved or was renamed. It includes removed services:
+// a slow subscriber's filter has judged their removal by the instance's new node or name, and may have skipped it.
 func (d *derivation) dropServices(instance *model.Instance, reason string) {
 	for _, service := range d.v.ServicesOf(instance.ID) {
 		if d.wantsServiceIn(instance, service) {
@@ -64,7 +72,8 @@ func (d *derivation) dropServices(instance *model.Instance, reason string) {
 	}
 }
 
-// followNodeName exchanges the contents of the nodes that have had the watched name.
+// followNodeName serves a filter by the name of a node, when that name may have passed to another node. It sends the
+// instances and services of the node that has the name now, and left for those of the other nodes with that name.
 func (d *derivation) followNodeName() {
 	const reason = "its node no longer has the watched name"
 	uids := d.node.namesakes(d.cause)
@@ -89,8 +98,9 @@ func (d *derivation) followNodeName() {
 	}
 }
 
-// followServiceName brings the instance and the node of a new service with the watched name into the subscription, and
-// takes them out after its removal.
+// followServiceName serves a filter by the name of a service. A new service with that name brings its instance and its
+// node into the subscription. After the removal of such a service, they get left, unless another service with the name
+// still leads to them.
 func (d *derivation) followServiceName() {
 	service, instance := d.cause.Service, state.InstanceOfChanged(d.v, d.cause)
 	if d.service.name == "" || instance == nil || !d.service.matches(string(service.ID), service.Name, instance.AppPath) {
@@ -107,7 +117,8 @@ func (d *derivation) followServiceName() {
 	}
 }
 
-// dropInstance takes the instance of a removed service out. If it was deleted since, the event has only its id.
+// dropInstance sends left for the instance of a removed service. If the instance has been deleted since, the argument
+// is only a stand-in made from recorded facts. It serves to check the key's scope, and the event has no instance.
 func (d *derivation) dropInstance(instance *model.Instance) {
 	object := state.PresentInstance(d.v, instance)
 	if !d.wantsKind(model.KindInstance) || !d.scope.SeesChange(d.v, object) {
@@ -119,7 +130,8 @@ func (d *derivation) dropInstance(instance *model.Instance) {
 	}
 }
 
-// dropNode takes a node out of a filter by instance or service, unless that still leads to it.
+// dropNode sends left for a node, unless the filter's instance or service still leads to that node in the present
+// state.
 func (d *derivation) dropNode(uid model.NodeUID, reason string) {
 	node := d.v.NodeByUID(uid)
 	if node != nil && d.wantsKind(model.KindNode) && d.project == "" && !d.snapshotHasNode(node) {

@@ -9,8 +9,11 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// wantsProblem reports whether a problem matches the filter. Problems must be requested, because earlier clients expect
-// an object in each event.
+// wantsProblem reports whether a problem matches the filter; see namedInstances for revision. Problems must be
+// requested, because earlier clients expect an object in each event.
+//
+// The end of a problem is matched more generously than its beginning. The filter may lead to another node or instance
+// by then, and a subscriber that missed the end would show the problem for ever.
 func (h *healthWatch) wantsProblem(problem *state.Problem, revision int64) bool {
 	isImplied := h.hasOptedIn() && h.wantsKind(problem.Kind)
 	requested := isImplied || slices.Contains(h.kinds, model.KindProblem)
@@ -39,8 +42,13 @@ func (h *healthWatch) wantsProblem(problem *state.Problem, revision int64) bool 
 	return h.namesInstance(problem.InstanceID, revision)
 }
 
-// mayHaveNamedSubject reports whether the instance or service of the filter may have led to a problem when it began,
-// although it no longer does: it has moved since, or an earlier one with its name was deleted.
+// mayHaveNamedSubject reports whether a filter by instance or service may have selected a problem when it began, even
+// if it no longer does. The subscriber then needs the end of that problem. There are two ways to lose the connection:
+//
+//   - The watched instance has moved away from a node with a problem. Only a persistent instance can move, and it has
+//     not if it has been running since before the problem began.
+//   - An earlier instance or service with the watched name has been deleted, so its name and its place are unknown.
+//     Records are deleted TerminatedTTL after their end, so this can only concern a problem that is at least that old.
 func (h *healthWatch) mayHaveNamedSubject(problem *state.Problem) bool {
 	outlastsRecords := h.area.Opts.Now().Sub(problem.Since) >= h.area.Opts.TerminatedTTL
 	switch {

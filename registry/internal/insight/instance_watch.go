@@ -12,6 +12,10 @@ import (
 )
 
 // instanceWatch selects the events of one subscription to instances.
+//
+// It guesses less than serviceWatch, because a change records the previous values of the fields that the filter reads.
+// Only two facts can change without a change of the instance: which node has the watched name, and whether the instance
+// is hidden in a test restore. Derived events follow when either does.
 type instanceWatch struct {
 	area   *Area
 	scope  state.Scope
@@ -59,7 +63,8 @@ func (w instanceWatch) matcherOn(v View, uid model.NodeUID) func(*model.Instance
 	}
 }
 
-// match reports whether the subscription gets a change, and whether the instance leaves it.
+// match reports whether the subscription gets a change, and whether the instance leaves it. An instance that doesn't
+// match gets left if its previous record matched, on any node that may have had the watched name.
 func (w instanceWatch) match(change *model.Change) (deliver, left bool) {
 	uid := w.node.advanceTo(change)
 	if change.Kind != model.KindInstance {
@@ -80,7 +85,12 @@ func (w instanceWatch) HasConsequences(change *model.Change) bool {
 	return w.node.isReassignedBy(change) || len(state.LeftByTestRestore(w.area.View(), change)) > 0
 }
 
-// Consequences returns the instances of the nodes that have had the watched name, or those left by a test restore.
+// Consequences returns the instances that enter or leave the list without a change of their own. cause is nil if the
+// change is unknown.
+//
+// If the watched name has passed to another node, the instances of that node are sent, and those of the other nodes
+// with that name get left. If the job of a test restore is deleted, its remaining instances are no longer hidden, and
+// are sent. An instance that has changed after the cause is skipped, because the subscriber will get that change.
 func (w instanceWatch) Consequences(cause *model.Change) (found []watch.Consequence) {
 	v := w.area.ViewOf(w.scope)
 	var instances []*model.Instance

@@ -57,7 +57,9 @@ func isRenamed(change *model.Change) bool {
 	return change.Previous != nil && change.Previous.Name != ""
 }
 
-// instanceBeforeService is instanceOf for the time before the change of a service, as far as the change records that.
+// instanceBeforeService returns the place of a service before its change, as an instance or a stand-in for one. For an
+// external service, that has the previous node. For a deleted instance, it has what the change has recorded. An
+// instance that still exists is returned as it is now, so callers must allow for a move since the change.
 func instanceBeforeService(v View, change *model.Change) *model.Instance {
 	if instance := state.InstanceOfChanged(v, change); instance != nil {
 		return instance
@@ -83,8 +85,11 @@ func isOrphan(v View, service *model.Service) bool {
 	return service.External == nil && v.AnyInstance(service.InstanceID) == nil
 }
 
-// mayOutlastMove reports whether a change deletes a service whose instance may have moved. A subscriber that has yet to
-// learn of that move will find no service to take out.
+// mayOutlastMove reports whether a change deletes a service whose instance can move between nodes.
+//
+// Take a slow subscriber with a filter by the node n1, whose log has: the instance moves to n2, its service is removed,
+// the service is deleted. The move should send left for the service, but the present state no longer has that service.
+// The removal doesn't match either, because it happened on n2. So the deletion is the last chance to send left.
 func mayOutlastMove(change *model.Change) bool {
 	return change.Deleted && change.Previous != nil && change.Previous.Instance != nil && change.Previous.Instance.Movable
 }

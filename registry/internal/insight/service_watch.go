@@ -11,11 +11,12 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// serviceWatch selects the events of one subscription to services, by its resolved model.ServiceFilter.
+// serviceWatch selects the events of one subscription to services, by its resolved model.ServiceFilter. With Derived,
+// it is also the subscription's watch.Deriver.
 //
 // A service's health, node and project depend on other objects, which are read in the present state, and nothing
-// remembers what a subscriber has got. So a service that does not match gets left unless recorded facts exclude an
-// earlier match.
+// remembers what a subscriber has received. So a service that does not match is sent with left, unless recorded facts
+// exclude an earlier match.
 type serviceWatch struct {
 	area     *Area
 	scope    state.Scope
@@ -69,7 +70,9 @@ func (w serviceWatch) followsMovesOf(object *model.Change) bool {
 	return object.Service != nil && (object.Service.External != nil || w.others.Derived)
 }
 
-// match reports whether the subscription gets a change, and whether the service leaves it.
+// match reports whether the subscription gets a change, and whether the service leaves it. A change that matches is
+// always delivered. A change that doesn't match is delivered with left if the subscriber may have the service, which
+// can't be the case for a new service.
 func (w serviceWatch) match(change *model.Change) (deliver, left bool) {
 	uid := w.node.advanceTo(change)
 	if change.Kind != model.KindService {
@@ -101,7 +104,8 @@ func (w serviceWatch) matcherOn(v View, uid model.NodeUID) func(*model.Service) 
 	}
 }
 
-// listMatcher is matcherOn without the instances that have given up the watched name. It selects what the query lists.
+// listMatcher returns the filter as the query applies it, for the node with this uid. If several instances have had the
+// watched name, it selects only the services of the present holder, whereas matcherOn selects those of all.
 func (w serviceWatch) listMatcher(v View, uid model.NodeUID) func(*model.Service) bool {
 	matches := w.matcherOn(v, uid)
 	return func(service *model.Service) bool {
@@ -114,7 +118,16 @@ func (w serviceWatch) isHidden(v View, instance *model.Instance) bool {
 	return w.others.Project == nil && !w.instance.isSet() && state.IsOfTestRestore(v, instance.AppPath)
 }
 
-// mayHaveMatched reports whether a subscriber may have a service before its change.
+// mayHaveMatched reports whether a subscriber may have a service from before its change, and so needs left. It returns
+// false only if a fact excludes that. It asks in this order:
+//
+//  1. Does the service have another name, project or instance? Then it never matched.
+//  2. Is it on another node? Then it didn't match, or the move has sent its left; but see mayOutlastMove.
+//  3. Is this the removal of an orphan? Its earlier changes were matched without its instance, and may have been sent.
+//  4. Is it hidden in a test restore? Then it was never sent.
+//  5. Is this its deletion? An earlier change of its instance or node may have owed a derived left, but found the
+//     service already gone from the present state. The deletion makes up for that.
+//  6. Otherwise, its previous status and health decide.
 func (w serviceWatch) mayHaveMatched(v View, change *model.Change) bool {
 	instance := instanceBeforeService(v, change)
 	if !w.hasNameAndProject(v, change.Service, instance) || !w.instance.matchesInstance(instance) {
@@ -144,7 +157,8 @@ func (w serviceWatch) hasNameAndProject(v View, service *model.Service, instance
 	return w.others.Project == nil || model.ProjectName(*w.others.Project) == projectOfService(v, service, instance)
 }
 
-// dependsOnInstance reports whether the filter or the scope reads more than the record of a service.
+// dependsOnInstance reports whether the filter or the key's scope reads more than the record of a service. Only then
+// can a service stop matching without a change of its own.
 func (w serviceWatch) dependsOnInstance() bool {
 	hasLocation := w.node.id != nil || w.instance.name != "" || w.others.Project != nil
 	return hasLocation || len(w.others.Health) > 0 || !w.scope.All()
@@ -161,12 +175,18 @@ func (w serviceWatch) wantsHealth(health model.ServiceHealth) bool {
 	return len(w.others.Health) == 0 || slices.Contains(w.others.Health, health)
 }
 
-// wantsInheritedFailure reports whether a service can match because its instance or its node is down.
+// wantsInheritedFailure reports whether a service can match because its instance or its node is down. Queries show such
+// a service as UNHEALTHY, whatever its record says. That doesn't apply to an external service, nor to one that has
+// never started.
 func (w serviceWatch) wantsInheritedFailure(service *model.Service) bool {
 	return w.wantsHealth(model.HealthBad) && service.External == nil && service.StartedAt != nil
 }
 
-// mayHaveHadHealth reports whether a service may have matched by its own previous health, or by an inherited failure.
+// mayHaveHadHealth reports whether a service may have had a health that the filter asks for before its change.
+//
+// The change records only the service's own previous health. The service may also have matched as UNHEALTHY through its
+// instance or its node, so that is assumed while either is down. If both are up again, the change that brought them
+// back sends the left, as a derived event.
 func (w serviceWatch) mayHaveHadHealth(v View, change *model.Change) bool {
 	if change.Previous == nil || w.wantsHealth(change.Previous.Health) {
 		return true

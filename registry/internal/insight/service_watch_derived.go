@@ -14,7 +14,8 @@ import (
 
 var _ watch.Deriver = serviceWatch{}
 
-// HasConsequences reports whether a change of a node, an instance or an entry affects a service that may be watched.
+// HasConsequences reports whether a change affects a service that may be watched. Such a change is one of a node, an
+// instance or an entry of the discovery feed, or the deletion of a test restore's job.
 func (w serviceWatch) HasConsequences(change *model.Change) bool {
 	causes := []model.ChangeKind{model.KindNode, model.KindInstance, model.KindRegistration, model.KindVolumeJob}
 	if !slices.Contains(causes, change.Kind) {
@@ -29,7 +30,10 @@ func (w serviceWatch) HasConsequences(change *model.Change) bool {
 	return false
 }
 
-// Consequences returns the services that a change affects, as they are now.
+// Consequences returns the services that a change affects, as they are now. cause is nil if the change is unknown.
+//
+// A service that matches is sent again, unless it has changed after the cause: the subscriber will get that later
+// change anyway. A service that doesn't match is sent with left if the cause may have ended its match.
 func (w serviceWatch) Consequences(cause *model.Change) (found []watch.Consequence) {
 	v := w.area.ViewOf(w.scope)
 	matches := w.listMatcher(v, w.node.uidIn(v))
@@ -53,8 +57,10 @@ func (w serviceWatch) Consequences(cause *model.Change) (found []watch.Consequen
 	return found
 }
 
-// affectedBy walks the services whose health, location or entries a change may alter, or all for nil. It includes
-// removed ones, because their removal may have been judged by a newer state than the subscriber knows.
+// affectedBy walks the services whose health, location or entries a change may alter, or all services for nil.
+//
+// It includes removed services. A slow subscriber's filter judges a removal by the present instance and node, and may
+// skip it, so the subscriber can still have the service.
 func (w serviceWatch) affectedBy(v View, cause *model.Change) iter.Seq[*model.Service] {
 	switch {
 	case cause == nil:
@@ -75,6 +81,9 @@ func (w serviceWatch) affectedBy(v View, cause *model.Change) iter.Seq[*model.Se
 	}
 }
 
+// instancesAffectedBy returns the instances whose services a change may affect: all on a node with a new status, an
+// instance with a new status, node or name, or those that are no longer hidden because their test restore's job is
+// deleted.
 func (w serviceWatch) instancesAffectedBy(v View, cause *model.Change) []*model.Instance {
 	hasNewStatus := cause.Status != cause.PreviousStatus
 	switch cause.Kind {
@@ -90,8 +99,9 @@ func (w serviceWatch) instancesAffectedBy(v View, cause *model.Change) []*model.
 	return state.LeftByTestRestore(v, cause)
 }
 
-// instanceAndNamesakes returns a changed instance if it may be watched, and the others that the watched name may pass
-// to or from.
+// instanceAndNamesakes returns the changed instance, if it may be watched. For a filter by name, it adds the other
+// instances with that name, because the launch, end or renaming of one instance decides which of them the name refers
+// to.
 func (w serviceWatch) instanceAndNamesakes(v View, cause *model.Change) (instances []*model.Instance) {
 	before, after := instanceBefore(cause), cause.Instance
 	if !w.instance.matchesInstance(before) && !w.instance.matchesInstance(after) {
@@ -133,7 +143,9 @@ func ownersOf(v View, change *model.Change) (services []*model.Service) {
 	return services
 }
 
-// mayConcern reports whether an affected service has the name, the project and the instance of the filter.
+// mayConcern reports whether an affected service has the name, the project and the instance of the filter. It skips the
+// test of the instance if the cause is a change of an instance: instanceAndNamesakes has made that test already, and
+// also with the instance's previous name.
 func (w serviceWatch) mayConcern(v View, cause *model.Change, service *model.Service) bool {
 	instance := instanceOf(v, service)
 	isCauseWatched := cause != nil && cause.Kind == model.KindInstance // perhaps by its previous name
@@ -143,7 +155,12 @@ func (w serviceWatch) mayConcern(v View, cause *model.Change, service *model.Ser
 	return w.hasNameAndProject(v, service, instance) && !w.isHidden(v, instance)
 }
 
-// mayLeaveBy reports whether a service that does not match may have matched without a change, which may be nil.
+// mayLeaveBy reports whether a service that does not match now may have matched until the cause, and so needs left.
+// cause is nil if the change is unknown.
+//
+// A cause can end a match in three ways: the watched name passes to another node or instance, the instance moves away
+// from the watched node, or the service begins or ceases to inherit a failure. No filter reads entries, so a change of
+// an entry never ends a match.
 func (w serviceWatch) mayLeaveBy(cause *model.Change, service *model.Service) bool {
 	switch {
 	case cause == nil:

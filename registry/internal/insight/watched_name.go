@@ -10,8 +10,11 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/explain"
 )
 
-// watchedName is an instance or a service in the filter of a subscription. An id matches that object. A name matches
-// each object that has it, at any time. The zero value matches all.
+// watchedName is an instance or a service in the filter of a subscription. The zero value matches all.
+//
+// An id matches that one object. A name matches each object that has it, at any time, so a subscription to "web"
+// continues when web is terminated and launched again. Which of the two was given is decided once, at the start: the
+// text is an id if an object has that id then.
 type watchedName struct {
 	given         string
 	project, name string // of [PROJECT/]NAME; both are empty if an object has that id
@@ -79,7 +82,9 @@ func (w watchedName) checkOneInstance(v View) error {
 	return err
 }
 
-// isPredecessor reports whether a matching instance has given up the name. The present state leaves it out.
+// isPredecessor reports whether the watched name now refers to another instance than this matching one. Terminated
+// instances keep their names while they are stored, but a query by name lists only the present holder, and the first
+// events of a subscription must agree with that query. If the name is ambiguous, no instance is a predecessor.
 func (w watchedName) isPredecessor(v View, instance *model.Instance) bool {
 	if w.name == "" {
 		return false
@@ -106,8 +111,9 @@ func (w watchedName) services(v View) []*model.Service {
 	return slices.DeleteFunc(slices.Collect(v.ServicesNamed(w.name)), isOther)
 }
 
-// instanceOf returns the instance of a service. Of one that was deleted, only the id is known. For an external
-// service, it has only the node and the project, and matches no id or name.
+// instanceOf returns the instance of a service, or a stand-in, so that filters need no special cases. It never returns
+// nil. The stand-in for a deleted instance has only the id. The stand-in for an external service has only the service's
+// node and the default project, so it matches no filter by instance.
 func instanceOf(v View, service *model.Service) *model.Instance {
 	if service.External != nil {
 		return &model.Instance{NodeUID: service.External.NodeUID, AppPath: model.DefaultProject + "/"}

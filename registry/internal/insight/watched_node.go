@@ -12,8 +12,14 @@ import (
 // goneNode replaces the uid of a node that no longer exists. No instance is on it.
 const goneNode model.NodeUID = "gone"
 
-// watchedNode is the node in the filter of a subscription. Another node may later join under the same name, so the
-// name is resolved again after a change of a node, and after changes that the subscription has not examined.
+// watchedNode is the node in the filter of a subscription.
+//
+// The filter usually has the node's name, but instances refer to their node by its uid. If n1 is removed and another
+// machine joins as n1, the subscription must follow the name to the new uid. watchedNode caches the uid, and resolves
+// the name again whenever a node may have changed.
+//
+// The name is always resolved in the present state, even for an old change. So the uid tells what matches now, and
+// mayHaveBeen tells what a subscriber may have from earlier.
 type watchedNode struct {
 	area  *Area
 	scope state.Scope
@@ -33,7 +39,10 @@ func (w *watchedNode) uidIn(v View) model.NodeUID {
 	return uid
 }
 
-// advanceTo returns the uid that applies to a change. Call it for changes of all kinds.
+// advanceTo returns the uid with which to match a change, or "" if the filter has no node.
+//
+// Call it for changes of all kinds. The cached uid stays valid while revisions arrive without a gap and none of them
+// changes a node. After a gap, the name is resolved again, because the skipped changes may have been those of nodes.
 func (w *watchedNode) advanceTo(change *model.Change) model.NodeUID {
 	if w.id == nil {
 		return ""
@@ -68,7 +77,8 @@ func (w *watchedNode) lastUID() model.NodeUID {
 	return w.uid
 }
 
-// mayHaveBeen reports whether the filter may have selected a node at some time. The name of a deleted one is not known.
+// mayHaveBeen reports whether the filter may have selected the node with this uid at some time. That is so for each
+// node with the watched name, and for each deleted node, because its name is no longer known.
 func (w *watchedNode) mayHaveBeen(uid model.NodeUID) bool {
 	if w.id == nil || string(uid) == *w.id {
 		return true
@@ -86,6 +96,10 @@ func (w *watchedNode) names(node *model.Node) bool {
 }
 
 // isReassignedBy reports whether the filter may select another node after a change, or none.
+//
+// Among several nodes with one name, core.ResolveNodeUID prefers the live one, and otherwise the one that changed last.
+// So the choice can change if such a node is deleted, gets another status, or changes while it is not live. With only
+// one node of that name, only its deletion matters.
 func (w *watchedNode) isReassignedBy(change *model.Change) bool {
 	if change.Kind != model.KindNode || !w.names(change.Node) {
 		return false
@@ -97,7 +111,8 @@ func (w *watchedNode) isReassignedBy(change *model.Change) bool {
 	return !keepsRank && len(w.namesakes(change)) > 1
 }
 
-// namesakes returns the nodes with the name of the filter, and the node of a change, which may be nil.
+// namesakes returns the uids of the stored nodes with the watched name. It adds the node of change, which may have been
+// deleted since. change may be nil.
 func (w *watchedNode) namesakes(change *model.Change) (uids []model.NodeUID) {
 	if w.id == nil {
 		return nil

@@ -26,7 +26,13 @@ type start struct {
 	hasPassed  bool
 }
 
-// judge plans the retry of a run, and reports whether that run counts. due is the time of the next regular run.
+// judge reports whether a run counts as a result, and plans a retry if the check has never passed. due is the time of
+// the next regular run.
+//
+// The pause before a retry doubles, up to the interval. For a service that was just started, it stays at one second
+// until five minutes after the start period, so that the service gets traffic soon after it is ready. Those retries
+// don't count when they fail, or they would use up FailAfter in seconds; only the regular runs do. A service that
+// already runs is retried only in its start period and its first interval, and each failure counts that is not excused.
 func (s *start) judge(outcome Outcome, took time.Duration, due time.Time) (counts bool) {
 	s.retryAt = time.Time{}
 	s.hasPassed = s.hasPassed || outcome.Status == model.CheckOK || outcome.Status == model.CheckWarning
@@ -51,6 +57,12 @@ func (s *start) judge(outcome Outcome, took time.Duration, due time.Time) (count
 	return !isExcused && (s.isRunning || !now.Before(due))
 }
 
+// excuses reports whether a failure is put down to the service's start. age is the time since the initial delay ended,
+// and took the duration of the run.
+//
+// Every failure in the start period is excused. After that, only a quick one is, and only while the next retry still
+// falls into the first interval: a closed port refuses at once, whereas a timeout is a real fault. Once a failure was
+// not excused, no later one is.
 func (s *start) excuses(age, took time.Duration) bool {
 	switch {
 	case s.hasCounted:

@@ -130,7 +130,12 @@ func (r *Area) survey(now time.Time) (*survey, bool) {
 	return s, true
 }
 
-// observation returns the silence of a node and its status for the sweeper.
+// observation returns the silence of a node and its status for the sweeper. believed is the earliest time from which
+// silence counts.
+//
+// If this server process has not heard the node yet, the silence that earlier processes observed is added, so the node
+// can become UNHEALTHY at once. That earlier silence counts towards pruning only after this process has listened for
+// two heartbeat intervals itself. A node that was UNHEALTHY before the restart stays so until a real heartbeat arrives.
 func (r *Area) observation(n *model.Node, now, believed time.Time) liveness.Observed {
 	beat := r.Beats.copyOf(n.UID)
 	last := core.Later(beat.at, believed)
@@ -152,7 +157,9 @@ func (r *Area) observation(n *model.Node, now, believed time.Time) liveness.Obse
 	return o
 }
 
-// sweepOnce returns survey.next.
+// sweepOnce decides whether the brake or the postponement of expiry begins or ends, and which nodes get another status.
+// It commits all of that together, and nothing if nothing has changed. It returns when the next node becomes UNHEALTHY
+// unless it is heard, or zero.
 func (r *Area) sweepOnce(ctx context.Context) time.Time {
 	now := time.Now()
 	r.pulse.Look(now)
@@ -210,6 +217,8 @@ func (r *Area) postpone(now time.Time) string {
 	return why
 }
 
+// postponementTurn returns the condition EXPIRY_POSTPONED if it begins or ends in this sweep. why is the reason for
+// which heartbeats could not arrive since the last sweep, or "".
 func (r *Area) postponementTurn(s *survey, why string) []*model.Condition {
 	held := s.view.Holds(model.ExpiryPostponed)
 	switch {
@@ -228,6 +237,11 @@ func (r *Area) postponementTurn(s *survey, why string) []*model.Condition {
 }
 
 // brakeTurn returns the brake's condition if it begins or ends in this sweep.
+//
+// The brake begins when a node is about to become UNHEALTHY or be pruned while most nodes are overdue. It ends after
+// BrakeMax, or when most nodes are heard again. It doesn't end in the grace after a restart, in which all nodes look
+// alive only because their silence counts from zero. After BrakeMax, the brake ignores the nodes that are still silent,
+// or they would engage it again at once.
 func (r *Area) brakeTurn(s *survey) []*model.Condition {
 	held := s.view.Holds(model.Brake)
 	since := r.brakingSince(held, s.now)

@@ -178,7 +178,12 @@ func (r *Area) saveSilence(s *survey) {
 	}
 }
 
-// observeSilence returns how long nodes have been silent, and whether the store must be updated.
+// observeSilence returns the silence to save for the next server process, by node, and whether the store must be
+// updated. It leaves out the nodes whose last heartbeat is on time.
+//
+// If this process has not heard a node yet, and has not run long enough for every agent to try again, only a quarter of
+// the time counts. The agent may be alive and pausing between two attempts, and a server that crashes every few seconds
+// could miss all of them.
 func (r *Area) observeSilence(s *survey) (silent map[model.NodeUID]time.Duration, changed bool) {
 	r.silent.mu.Lock()
 	r.silent.meanwhile = map[model.NodeUID]bool{}

@@ -108,7 +108,11 @@ func (last *lastAnswer) withTag(tag string) *lastAnswer {
 	return last
 }
 
-// outdated returns the instances whose assignments may differ by now, if that is known. last may be nil.
+// outdated returns the instances whose assignments may have changed since this answer: those with a change in the
+// state, and the volatile ones. last may be nil.
+//
+// known is false if the node must get all of its assignments. That is so if something has changed on which every
+// assignment depends, and also every 10 to 20 minutes, so that a difference which was overlooked doesn't last.
 func (last *lastAnswer) outdated(v View, node *model.Node) (_ []*model.Instance, known bool) {
 	if last == nil || time.Now().After(last.completeAt) {
 		return nil, false

@@ -33,8 +33,12 @@ func wholeNode(v View, node *model.Node, report *model.ReportInstancesInput) exc
 	return excerpt{slices.Collect(v.InstancesOn(node.UID)), report}
 }
 
-// mergeReport returns the inventory after a report, and what has to be compared. CONFLICT: the report has only
-// changes, and its predecessor is unknown.
+// mergeReport returns the inventory after a report, and the part of the node that has to be compared with the state.
+//
+// A complete report replaces the inventory, and the whole node is compared. A report with Since has only the changes
+// since that earlier report. It is merged into the stored inventory, and usually only the instances that have changed
+// on either side are compared. CONFLICT: the server doesn't have that earlier report, as after its own restart, so the
+// agent must send a complete one.
 func (r *Area) mergeReport(v View, node *model.Node, report *model.ReportInstancesInput) (*inventory, excerpt, error) {
 	next := &inventory{
 		mark:     state.ReportMark{UID: node.UID, Incarnation: report.Incarnation, Sequence: report.Sequence},

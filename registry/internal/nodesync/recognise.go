@@ -21,8 +21,16 @@ const (
 	isRejoined                     // of a persistent instance whose node was forgotten
 )
 
-// recogniseMachine returns the instance of a reported machine. Its id alone is not sufficient after a restore from a
-// backup, because the lost history may have issued the same id for another instance.
+// recogniseMachine returns the instance of a reported machine, and how the two are related. byDisk has the node's
+// instances by the names of their disks. A nil instance with isOurs means that the node should remove the machine.
+//
+// The id alone is not sufficient after a restore from a backup, because the lost history may have issued the same id
+// for another instance. So it tries the evidence in this order:
+//
+//  1. A persistent instance is recognised by its root, which also finds it after its node was forgotten.
+//  2. Any instance is recognised by its disk, unless its id was issued too late for the node to have received it.
+//  3. A machine whose id this history can't have given to the node is found, and left to an operator.
+//  4. Otherwise the id decides, but a machine of a lost history must also prove that it continues the same data.
 func (r *Area) recogniseMachine(
 	v View, node *model.Node, byDisk map[string]*model.Instance, machine *model.InstanceReportInput,
 ) (*model.Instance, recognition) {
@@ -75,6 +83,10 @@ func (r *Area) issued(v View, node *model.Node, fork *model.ServerStart, sequenc
 
 // appliedRevisions returns a function that reports whether the node's agent has applied the assignments of a revision
 // of the present history.
+//
+// Usually that is a comparison with the report's applied revision. After a restore from a backup, the agent may count
+// in the lost history, whose revisions above the fork have the same numbers but are other changes. Only the revisions
+// up to the fork count as applied then.
 func (r *Area) appliedRevisions(
 	v View, node *model.Node, report *model.ReportInstancesInput,
 ) func(revision int64) bool {

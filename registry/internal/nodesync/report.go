@@ -84,9 +84,12 @@ func applyNodeReport(v View, w *Writes, node *model.Node, report *model.ReportIn
 	return node
 }
 
-// applyReport updates a node's instances from a report. It matches a machine by its disk, which all generations of an
-// instance share, or else by the instance's id. restarted: the agent has just started. If it lacks an instance that
-// ran, its state directory is an older copy, and it must not launch the instance with an empty disk.
+// applyReport updates a node's instances from a report, and returns the machines that the node must remove. It first
+// applies each reported machine to its instance; see recogniseMachine. It then marks the instances as missing that the
+// report lacks although the agent knows of them.
+//
+// restarted means that the agent has just started. If such an agent lacks an instance that ran, its state directory is
+// an older copy. The instance then counts as missing, so that the agent doesn't launch it with an empty disk.
 func (r *Area) applyReport(v View, w *Writes, node *model.Node, part excerpt, restarted bool) (remove []string) {
 	report := part.report
 	remove = []string{}

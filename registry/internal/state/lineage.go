@@ -72,6 +72,10 @@ func ParseLabel(text string) Label {
 
 // Fork returns the server start at which the history of a label departed from the present one, or nil when it is the
 // present one. A start without revision and sequences means that the histories have nothing in common.
+//
+// A restore from a backup makes the server issue revisions again that it has issued before, so a revision alone can't
+// identify a change. A label therefore names the server start that wrote its revision. The label is of the present
+// history if this database knows that start, and if that run of the server got as far as the label's revision.
 func (l *Lineage) Fork(a Label, head int64) *model.ServerStart {
 	if a.tag == "" || len(l.Starts) == 0 || a.at < l.Starts[0].At {
 		return l.forkOfEpoch(a.epoch)

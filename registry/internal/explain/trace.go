@@ -20,6 +20,10 @@ type tracer struct {
 }
 
 // Trace returns copies of findings with their causes, by key.
+//
+// It sets only the direct cause of each finding, and the first one that is itself a problem. So a reader follows the
+// causes from a domain to its app, and from there to a node. Findings in the copies of projects become notices or are
+// left out, because people make a copy in order to try what may fail.
 func (e Explainer) Trace(found []*Finding) map[string]*Finding {
 	t := tracer{Explainer: e, Problems: make(map[string]*Finding, len(found)), uses: externaluse.NewIndex(e.View)}
 	for _, f := range found {

@@ -239,9 +239,9 @@ func (r *Area) postponementTurn(s *survey, why string) []*model.Condition {
 // brakeTurn returns the brake's condition if it begins or ends in this sweep.
 //
 // The brake begins when a node is about to become UNHEALTHY or be pruned while most nodes are overdue. It ends after
-// BrakeMax, or when most nodes are heard again. It doesn't end in the grace after a restart, in which all nodes look
-// alive only because their silence counts from zero. After BrakeMax, the brake ignores the nodes that are still silent,
-// or they would engage it again at once.
+// BrakeMax, or when enough nodes are heard again. It doesn't end early in the grace after a restart, in which nodes can
+// look alive only because their silence counts from zero. After BrakeMax, the brake ignores the nodes that are still
+// silent, or they would engage it again and never be pruned.
 func (r *Area) brakeTurn(s *survey) []*model.Condition {
 	held := s.view.Holds(model.Brake)
 	since := r.brakingSince(held, s.now)

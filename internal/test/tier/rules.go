@@ -80,6 +80,7 @@ func realPartRules() Table {
 		newRule(CI, "reverse proxies", `internal/test/proxytest\..*`, "nginx", "haproxy", "caddy", "traefik", browser),
 		newRule(CI, "templates in real programs", `cli/render/tooltest\..*`, "nginx", "haproxy", "promtool"),
 		newRule(CI, "backups in S3", `internal/backup/targettest\..*`, "weed"),
+		newRule(CI, "commands against a NATS server, in real time", `cli\.TestNATS_.*`),
 		newRule(CI, "the feed in Debian's NATS", `registration/natstest\..*`, "nats-server"),
 		newRule(CI, "builds of Compose services", `cli/internal/stack\.TestBuild_.*`, root, "buildah"),
 		newRule(All, "Relay and GraphQL Code Generator", `graph/transport/audit\.TestExample_TypeScript`,
@@ -154,6 +155,8 @@ func inProcessRules() Table {
 		newRule(CI, "the feed with a NATS server for each test", `registration\.Test(Feed|Keeper|Mirror|Connect)_.*`),
 		newRule(CI, "commands against a whole server, in real time",
 			`cli\.TestBackup(Recover|Setup_SendsEachImageOnce)|cli/(internal/stack|sim)\..*`, "git"),
+		newRule(CI, "commands that edit external services, in real time",
+			`cli\.TestService(Update_KeepsOrNames|Check_TakesAny|Register_Prunes).*`),
 
 		newRule(Quick, "the configuration of ssh", `cli/internal/remote\.TestTunnel_SharesALogin.*`, "ssh"),
 		newRule(Quick, "connections by IPv6", `.*\.Test.*ByIPv6`, ipv6),

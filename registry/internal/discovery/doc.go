@@ -43,6 +43,6 @@
 //	A fails for the fifth time          B; A must now be healthy for 20 s
 //	B fails, and A has passed for 5 s   A, as a last resort
 //
-// Package fleet tests the entries of services that nodes register. The model test of the publish policy is in package
-// registry, which alone can reach a running Area.
+// Package services tests the entries of services that nodes register. The model test of the publish policy is in
+// package registry, which alone can reach a running Area.
 package discovery

@@ -9,7 +9,7 @@
 // # The rule
 //
 // A failed service may stay in the feed, but only to keep its name from being empty. It never stays beside a working
-// service, a withdrawn service never stays at all, and the outage is reported in any case.
+// service, and the outage is reported in any case. A service that was removed or is in maintenance never stays at all.
 //
 // In the feed, that protection needs a sign of a cut-off: most of at least three addresses must go silent together. We
 // don't simply keep the last service of every name, because programs rely on a name's only service leaving the feed

@@ -22,7 +22,8 @@
 //
 // # Terms
 //
-//   - A machine is the container of an instance on its node. The generation counts the starts that the server has ordered.
+//   - A machine is the container of an instance on its node. Each start that the server orders is a new
+//     generation.
 //   - The desired revision of a node is that of the last change to its assignments. The applied revision is the one
 //     that its agent has acted on.
 //   - The incarnation counts the starts of an agent. A call from an earlier incarnation is refused with SUPERSEDED.

@@ -15,7 +15,7 @@
 //     must have no other effects. If it returns an error, it changes nothing.
 //  3. The [Committer] runs mutations one after the other, and each sees the writes of those before it. A mutation
 //     doesn't see its own writes; use [Writes.Then] for a step that needs them.
-//  4. The committer stores all waiting mutations in one database transaction. Only then does it show them to readers
+//  4. The committer stores the waiting mutations in one database transaction. Only then does it show them to readers
 //     and answer the callers. If the database refuses the transaction, it commits each mutation alone, so that only the
 //     faulty one fails. If the outcome is unknown, it loads the state from the database again.
 //  5. Each write of an object appends the whole object to the change log, with the next revision.

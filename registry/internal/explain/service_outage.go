@@ -11,8 +11,12 @@ import (
 // freshTurn is the age up to which the turn of a check can be the reason for which its group has just gone down.
 const freshTurn = 5 * time.Second
 
-// OutageBegan returns the time of the first failed run, if a check of an external service has just taken a group down.
-// Otherwise it returns the zero time.
+// OutageBegan returns when a group went down, if a check of an external service has just taken it down. Otherwise it
+// returns the zero time, and the outage begins now.
+//
+// A check turns only after several failed runs, but visitors were affected from the first. The group went down when its
+// last member stopped serving, so the result is the latest of the members' times. If one of those is unknown, so is the
+// beginning.
 func (e Explainer) OutageBegan(group *Group) time.Time {
 	var began time.Time
 	hasJustTurned := false

@@ -11,7 +11,7 @@ import (
 // Spec is the filter of a subscription. The registry creates it. Equal subscriptions can share one.
 type Spec struct {
 	// Match reports whether a change is delivered, and whether the object has left the subscription because it no
-	// longer matches or was deleted. Followers share the result, so it must not depend on what one of them has received.
+	// longer matches or was deleted. Followers share the result, so it must not depend on what one has received.
 	// If it depends on other objects, a Deriver must send the corrections when those change.
 	Match func(*model.Change) (deliver, left bool)
 	// Snapshot returns the present state as a sequence of generated changes, and its position. The state must be

@@ -10,16 +10,18 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const registrationPrometheusLong = `Write the entries that Prometheus should scrape to a file for its file_sd_configs,
-once or, with --watch, after each change. If there are none, the file contains an empty
-list.
+const registrationPrometheusLong = `Write scrape targets from the discovery feed to a file, which Prometheus reads with
+file_sd_configs. With --watch, the command keeps running and updates the file after each
+change. If there are no targets, the file contains an empty list.
 
-An entry is included if its service or protocol is prometheus, or if its annotation
-prometheus.io/scrape is true. If that annotation has another value, the entry is left
-out. Replicas with the label prometheus.io/scrape=true are included too.
+An entry is a target if its annotation prometheus.io/scrape is true. An entry without
+that annotation is a target if its service or its protocol is prometheus. Replicas with
+the label prometheus.io/scrape=true are targets too.
 
-The file is replaced atomically, with the same guard and exit codes as in muster render.
-The guard keeps the targets of the services that have shrunk; the others stay current.` + natsLong + `
+The file is replaced atomically. If all or most targets vanish at once, the feed may be
+damaged. The file then keeps the previous targets of the services that have shrunk,
+while the other services stay current. --allow-empty and --max-shrink change that rule.
+For the details and the exit codes, see muster render --help.` + natsLong + `
 
 The targets from labels of apps are not in the feed, so they need a server.`
 

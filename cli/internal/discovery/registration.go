@@ -65,11 +65,12 @@ func newFilterFlags() *filterFlags {
 	return &filterFlags{FilterFlags: byField}
 }
 
-const registrationQueryLong = `List entries of the discovery feed, sorted by address. This includes entries of other
-clusters that use the same feed. A filter value of * matches anything.
+const registrationQueryLong = `List the entries of the discovery feed, sorted by address. An entry is the address of a
+healthy service, or was added manually. The list includes entries that other clusters
+and programs publish to the same feed. In a filter, the value * matches anything.
 
-If the server cannot reach the feed, entries from other publishers may be outdated. The
-command then prints when they were last updated.` + natsLong
+If the server cannot reach NATS, which stores the feed, the entries of other publishers
+may be outdated. The command then prints when they were last updated.` + natsLong
 
 const registrationQueryExamples = `  muster registration query --cluster prod --service web
   muster registration query --filter protocol=http,address=10.0.0.5 -o json
@@ -81,7 +82,8 @@ func registrationQueryCommand(cli *kit.CLI) *cobra.Command {
 	which, preferred := newFilterFlags(), false
 	var nats natsFlags
 	c := &cobra.Command{
-		Use: "query", Short: "List entries", Long: registrationQueryLong, Example: registrationQueryExamples,
+		Use: "query", Short: "List the entries of the discovery feed",
+		Long: registrationQueryLong, Example: registrationQueryExamples,
 		Args: kit.ExactArgs(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			filter, err := which.BuildFilter()
@@ -99,7 +101,7 @@ func registrationQueryCommand(cli *kit.CLI) *cobra.Command {
 	which.Declare(c.Flags())
 	nats.declare(c.Flags())
 	c.Flags().BoolVar(&preferred, "preferred", false,
-		"only entries of the best priority level that has healthy entries")
+		"only the entries with the lowest priority number; STALE entries only if there are no others")
 	return c
 }
 
@@ -173,12 +175,13 @@ func (e *entryFlags) read(f *pflag.FlagSet, args []string) {
 
 const entryArguments = "a cluster, a protocol, a service and an IP address"
 
-const registrationAddLong = `Add an entry to the discovery feed, or change an existing one. It stays until it is
-removed.
+const registrationAddLong = `Add a manual entry to the discovery feed, or change an existing one. muster does not
+check the address, so the entry stays until you remove it. For an entry that leaves the
+feed when its program fails, use muster service register.
 
---ttl is the time that readers of the feed keep the entry after muster last refreshed
-it: never, or a number with the units s, m, h, d, w, M (30 days) and y (365 days), such
-as 1d12h.`
+The server keeps refreshing the entry, so --ttl matters only while the server is down:
+readers of the feed drop the entry that long after its last refresh. Write never, or a
+number with the units s, m, h, d, w, M (30 days) and y (365 days), such as 1d12h.`
 
 func registrationAddCommand(cli *kit.CLI) *cobra.Command {
 	var entry entryFlags
@@ -186,7 +189,8 @@ func registrationAddCommand(cli *kit.CLI) *cobra.Command {
 	var ttl string
 	var annotations []string
 	c := &cobra.Command{
-		Use: "add CLUSTER PROTOCOL NAME ADDRESS", Short: "Add or change an entry", Long: registrationAddLong,
+		Use: "add CLUSTER PROTOCOL NAME ADDRESS", Short: "Add a manual entry to the discovery feed, or change it",
+		Long:    registrationAddLong,
 		Example: "  muster registration add prod tcp db 10.0.0.6 --port 5432 --ttl 5m --annotation role=primary",
 		Args:    kit.ExactArgs(4, entryArguments),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -218,7 +222,7 @@ func registrationAddCommand(cli *kit.CLI) *cobra.Command {
 	entry.declare(f)
 	in.Priority = f.Int("priority", model.DefaultPriority, "priority from 1 to 255; readers prefer lower values")
 	f.StringVar(&ttl, "ttl", "",
-		"`SPAN` after which readers drop the entry, or never; if unset, the maximum of the feed")
+		"`SPAN` without a refresh after which readers drop the entry, or never; if unset, the feed's maximum")
 	f.StringArrayVar(&annotations, "annotation", nil, "annotation `KEY=VALUE`; may be repeated")
 	return c
 }
@@ -240,8 +244,8 @@ func registrationRemoveCommand(cli *kit.CLI) *cobra.Command {
 	var entry entryFlags
 	c := &cobra.Command{
 		Use: "remove CLUSTER PROTOCOL NAME ADDRESS", Short: "Remove an entry that was added manually",
-		Long: "Remove an entry that was added manually. If a service publishes the same entry, it " +
-			"stays as long as the service is stable.",
+		Long: "Remove a manual entry from the discovery feed. If a service publishes the same entry,\n" +
+			"the entry stays in the feed as long as that service is healthy.",
 		Example: "  muster registration remove prod tcp db 10.0.0.6 --port 5432",
 		Args:    kit.ExactArgs(4, entryArguments),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -17,13 +17,16 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const registrationWatchLong = `Follow the discovery feed. First, a REGISTER is printed for each existing entry. Then
-each new or changed entry is printed as REGISTER, and each removed one as REMOVE, with
-the reason and the last content. Refreshes of unchanged entries are not printed.
+const registrationWatchLong = `Follow the discovery feed. The command first prints a line with REGISTER for each
+existing entry. Then it prints REGISTER for each new or changed entry, and REMOVE for
+each entry that leaves the feed, with the reason and the entry's last content. It prints
+nothing when an unchanged entry is only refreshed.
 
-After a lost connection, the watch resumes without missing or repeating an event. On
-exit, it prints a cursor; --since CURSOR continues there. With -o json each event is one
-line of JSON; with -o yaml, one document.` + natsLong + `
+After a lost connection, the command resumes without missing or repeating an event. On
+exit, it prints a cursor, which is its position in the change log. Pass that to --since
+to continue there later.
+
+With -o json, each event is one line of JSON. With -o yaml, it is one YAML document.` + natsLong + `
 
 NATS has no cursors, so --since needs a server. If the stream is recreated, the watch
 begins again.`
@@ -34,7 +37,7 @@ func registrationWatchCommand(cli *kit.CLI) *cobra.Command {
 	var nats natsFlags
 	c := &cobra.Command{
 		Use:     "watch",
-		Short:   "Follow new, changed and removed entries",
+		Short:   "Follow the changes of the discovery feed",
 		Long:    registrationWatchLong,
 		Args:    kit.ExactArgs(0, "no arguments"),
 		Example: "  muster registration watch --service web\n  muster registration watch --from-now -o json",
@@ -56,7 +59,7 @@ func registrationWatchCommand(cli *kit.CLI) *cobra.Command {
 	}
 	which.Declare(c.Flags())
 	nats.declare(c.Flags())
-	c.Flags().StringVar(&o.Since, "since", "", "continue after this `CURSOR`")
+	c.Flags().StringVar(&o.Since, "since", "", "continue after this `CURSOR`, which an earlier watch has printed")
 	c.Flags().BoolVar(&o.FromNow, "from-now", false, "print only changes, not the existing entries")
 	return c
 }

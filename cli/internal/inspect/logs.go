@@ -23,9 +23,10 @@ The log of an app has the lines of its present and previous replicas, merged by 
 muster app logs --help. Only apps and replicas support --since, --until, --release,
 --stream, --grep and --timestamps.
 
-Of a service or an instance, the node keeps at least the last 256 KiB until it is removed,
-also after it has stopped. If a service and its own instance share a name, muster logs
-NAME means the service, and muster instance logs NAME the instance.
+For a service or an instance, the node keeps at least the last 256 KiB of output. You
+can read it after a stop, until the service or instance is removed. If a service and its
+instance have the same name, muster logs NAME prints the log of the service, and muster
+instance logs NAME prints the log of the instance.
 
 With --follow, new output is printed until the instance or service is removed, or until
 Ctrl-C. This continues across restarts and lost connections, without printing anything
@@ -76,7 +77,7 @@ func LogsCommand(cli *kit.CLI, of string) *cobra.Command {
 	f.BoolVarP(&flags.follow, "follow", "f", false, "continue with new output")
 	f.IntVarP(&flags.tail, "tail", "n", 0,
 		"start `LINES` before the end; if unset, with the oldest output that is kept")
-	f.StringVar(&flags.after, "after", "", "continue after this `POSITION`, the value of place in -o json")
+	f.StringVar(&flags.after, "after", "", "continue after this `POSITION`, which -o json prints in the field place")
 	f.BoolVar(&flags.raw, "raw", false, "print control characters unchanged on a terminal")
 	if of != "INSTANCE" {
 		flags.declare(f)

@@ -21,19 +21,21 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const topLong = `Show resource usage, highest CPU first. On a terminal, the list is updated until Ctrl-C;
-otherwise it is printed once. CPU is in percent of one core, averaged over the last few
-seconds. Agents report it with their heartbeats.`
+const topLong = `Show resource usage, highest CPU first. On a terminal, the list is updated until you
+press Ctrl-C; otherwise it is printed once. CPU is in percent of one core, averaged over
+the last few seconds. The figures change with each heartbeat of an agent.`
 
 const instanceTopLong = topLong + `
 
-The size of an instance's own disk, without volumes, is measured every few minutes, and
-less often for large disks. If names repeat, the table has replicas as PROJECT/NAME.`
+The disk usage covers an instance's own disk, without its volumes. It is measured every
+few minutes, and less often for large disks. If several instances have the same name,
+replicas are shown as PROJECT/NAME.`
 
 const nodeTopLong = topLong + `
 
-CPU and MEMORY cover the whole machine, including muster and other programs. The column
-RESERVED sums the reservations of instances. The column OF is the node's capacity for them.`
+The columns CPU and MEMORY cover the whole machine, including muster and other programs.
+RESERVED is what the node's instances have reserved, and OF is the most that instances
+can reserve there.`
 
 // topFlags are the flags that `instance top` and `node top` share.
 type topFlags struct {

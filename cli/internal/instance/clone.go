@@ -12,12 +12,14 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const cloneLong = `Clone a persistent instance while it runs. The server backs it up, restores that under new
-names, and starts the clone with its own host name, machine id and ssh host keys.
+const cloneLong = `Clone a persistent instance while it runs. The server backs up the original, and
+restores that backup into new volumes. The clone starts with its own host name, machine
+id and ssh host keys.
 
-The clone gets the root, the volumes that only the original uses, and the size and settings,
-but no services, ports, domains or protection. If the original has shared volumes, bind
-mounts or devices, the clone lacks them and stays stopped.`
+muster copies the root volume, the volumes that only the original uses, the size and the
+settings. It does not copy services, forwarded ports, domains or --protected. It also
+leaves out shared volumes, bind mounts and devices. If the original has any of those
+three, the clone stays stopped.`
 
 type cloneFlags struct {
 	input    model.CloneInstanceInput
@@ -41,7 +43,8 @@ func cloneCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&o.node, "node", "", "`NODE` of the clone, by id or uid; if unset, that of the original, or any that fits")
+	f.StringVar(&o.node, "node", "",
+		"`NODE` of the clone, by id or uid; if unset, the original's node, or else any node with capacity")
 	f.StringArrayVar(&o.keyFiles, "ssh-key", nil,
 		"`FILE` with public keys that may log in as root, in place of the original's; may be repeated")
 	f.StringVar(&o.input.RequestID, "request-id", "",

@@ -36,8 +36,11 @@ func instanceLabelCommand(cli *kit.CLI) *cobra.Command {
 func instanceAdoptCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use:   "adopt INSTANCE",
-		Short: "Manage an instance that is UNKNOWN (to remove it, use terminate)",
-		Args:  kit.ExactArgs(1, kit.InstanceArgument),
+		Short: "Take over an UNKNOWN instance, which the server did not start",
+		Long: `An instance is UNKNOWN if a node runs it although the server did not start it. Adopt the
+instance to keep it: the server then manages the instance and its services as it found
+them. To delete it instead, use muster instance terminate.`,
+		Args: kit.ExactArgs(1, kit.InstanceArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			return withInstance(c.Context(), cli, func(w io.Writer, i *client.Instance) {
 				printInstances(cli, w, []*client.Instance{i})

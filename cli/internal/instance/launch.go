@@ -18,17 +18,22 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const launchLong = `Launch an instance on a node with enough free resources. Its size is a --type, or --cpus
-and --memory. With a type, these two replace its limits. With an --image, the default is SMALL.
+const launchLong = `Launch an instance, which is a systemd-nspawn container, on a node with enough free
+resources. Choose its size with --type, or with --cpus and --memory, which override the
+limits of a type. If you name an --image and no size, the type is SMALL.
 
-An image with systemd boots. --ssh-key and --user-data apply at its first boot.
+If the image contains systemd, the instance boots like a machine. --ssh-key and
+--user-data apply at its first boot. The instance's disk is deleted when you terminate
+it, unless you launch it with --persistent.
 
-The server pulls an --image that it lacks. The instance runs the entrypoint and command of
-such an image; a command after -- replaces the image's command.
+If the server does not have the --image, it pulls the image from its registry. The
+instance runs the entrypoint and the command of such an image. To run another command,
+write it after --.
 
 --file reads the settings from YAML, with the field names of LaunchInstanceInput in the
-GraphQL schema, and with cpus, memory and disk as the flags take them. Flags override the
-file; volumes, labels and environment variables are added to those in the file.`
+GraphQL schema. Write cpus, memory and disk as you would for the flags. Flags override
+the file, except that volumes, labels and environment variables are added to those in
+the file.`
 
 const launchExamples = `  muster instance launch --type NANO --wait
   muster instance launch --image debian --name dev --ssh-key ~/.ssh/id_ed25519.pub --wait
@@ -106,7 +111,7 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 	}
 	f := c.Flags()
 	l.instance.Declare(f)
-	f.StringVar(&l.name, "name", "", "`NAME` of the instance; if unset, its id")
+	f.StringVar(&l.name, "name", "", "`NAME` of the instance; if unset, its id is its name")
 	f.StringVar(&l.instance.Image, "image", model.DefaultImage,
 		"`IMAGE` to run: a name, or a reference such as nginx:1.27")
 	l.env.Declare(f, "")

@@ -32,9 +32,10 @@ func (r *rootFlags) declare(f *pflag.FlagSet) {
 	f.BoolVar(&r.persistent, "persistent", false,
 		"keep the whole system in the volume NAME.root, which can be backed up, restored and moved")
 	f.StringVar(&r.volume, "root", "",
-		"existing `VOLUME` to boot in place of an image: with its volumes, or under a new --name as a clone")
+		"existing root `VOLUME` to boot in place of an image; "+
+			"the same --name attaches its volumes again, and another --name makes a clone")
 	f.StringArrayVar(&r.removed, "remove-volume", nil,
-		"with --root: previous `VOLUME` to leave out, by name or path; may be repeated")
+		"with --root: `VOLUME` not to attach again, by name or path; may be repeated")
 }
 
 func (r *rootFlags) applyTo(f *pflag.FlagSet, in *model.LaunchInstanceInput) {
@@ -90,9 +91,12 @@ func noteKeptLogins(cli *kit.CLI, in model.LaunchInstanceInput) {
 	}
 }
 
-const moveLong = `Move a persistent instance and its volumes to a node, and wait until it runs there. It
-stops only while its last changes are copied. The original volumes are renamed and kept.
-If the move fails before that copy is complete, the instance runs where it was.`
+const moveLong = `Move a persistent instance and its volumes to another node, and wait until it runs
+there. muster copies the volumes while the instance runs, and stops the instance only to
+copy the last changes. The volumes on the old node are renamed and kept.
+
+If the move fails before the last changes are copied, the instance continues on its old
+node.`
 
 func moveCommand(cli *kit.CLI) *cobra.Command {
 	var to string
@@ -135,9 +139,12 @@ func moveInstance(ctx context.Context, cli *kit.CLI, in model.MoveInstanceInput,
 	return move.Finish(ctx, cli, m, !detach)
 }
 
-const recoverLong = `Restore the volumes of a persistent instance whose node or disk is lost, and wait until it
-runs again. What was written after their backups is missing. If the node returns later,
-the old instance there is stopped, and its volumes are renamed and kept.`
+const recoverLong = `If the node or the disk of a persistent instance is lost, restore its volumes from their
+backups, and wait until the instance runs again. Data that was written after those
+backups is missing.
+
+If the lost node returns later, muster stops the old instance there, and renames and
+keeps its volumes.`
 
 type recoverFlags struct {
 	input   model.RecoverInstanceInput
@@ -150,7 +157,7 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 	var r recoverFlags
 	c := &cobra.Command{
 		Use:   "recover INSTANCE",
-		Short: "Start the persistent instance of a lost node from its backups",
+		Short: "Restore a persistent instance after the loss of its node",
 		Long:  recoverLong,
 		Args:  kit.ExactArgs(1, kit.InstanceArgument),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -159,9 +166,9 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&r.input.Backup, "backup", "", "`ID` of a backup of one of its volumes; if unset, the newest")
-	c.Flags().StringVar(&r.node, "node", "", "the new `NODE`, by id or uid; if unset, any that fits")
+	c.Flags().StringVar(&r.node, "node", "", "the new `NODE`, by id or uid; if unset, any node with capacity")
 	c.Flags().BoolVar(&r.input.AllowEmpty, "allow-empty",
-		false, "let volumes without a backup start empty, except the root")
+		false, "let volumes without a backup start empty, except the root volume")
 	volume.DeclareDetachFlag(c, &r.detach)
 	r.consent.Declare(c)
 	return c

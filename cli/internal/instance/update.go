@@ -23,10 +23,12 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const updateLong = `Change settings of an instance. It keeps its disk, and is not restarted: a running instance
-reserves its new size at once, and gets it at its next restart or reboot.
+const updateLong = `Change the settings of an instance, without restarting it or touching its disk. If you
+resize a running instance, its node reserves the new size at once, but the new limits
+apply only after the next restart or reboot.
 
-Volumes can be attached and detached while the instance is stopped. Detaching deletes nothing.`
+To attach or detach a volume, stop the instance first. Detaching a volume does not
+delete its data.`
 
 const updateExamples = `  muster instance update dev --memory 2G
   muster instance update dev --restart on-failure --protected
@@ -46,9 +48,9 @@ func (l *lifeCycleFlags) declare(f *pflag.FlagSet) {
 		"`WHEN` to start the instance again after it exits: always, on-failure or never; "+
 			"default for a new instance: never")
 	f.DurationVar(&l.stopGrace, "stop-grace", 0,
-		"time to stop before the instance is killed, up to 1h; default for a new instance: 90s if it boots, "+
-			"else the agent's --stop-grace")
-	f.BoolVar(&l.protected, "protected", false, "refuse to terminate the instance")
+		"time that the instance may take to shut down before it is killed, up to 1h; "+
+			"default for a new instance: 90s if it boots systemd, else the agent's --stop-grace")
+	f.BoolVar(&l.protected, "protected", false, "refuse to terminate the instance until you set --protected=false")
 	f.BoolVar(&l.nesting, "nesting", false, "let a persistent instance run Docker or Podman; applies at its next start")
 }
 

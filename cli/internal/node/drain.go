@@ -19,12 +19,16 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const drainLong = `Cordon a node, and move the replicas of apps to other nodes: each stops after its
-replacement is healthy and published. Other instances, and replicas that cannot move, run
-until they exit, or are stopped at the deadline.
+const drainLong = `Empty a node, for example before you reboot it. The node is cordoned, so that it
+receives no new instances, and the replicas of apps move to other nodes. Each replica
+stops only after its replacement is healthy and in the discovery feed.
 
-With --move-data, projects and persistent instances move with their volumes too, one at a
-time. Each is down for a restart and the copy of its last changes.`
+Instances outside apps, and replicas that cannot move, keep running until they exit.
+With --deadline, muster stops them when that time has passed.
+
+Volumes tie their projects and persistent instances to the node. With --move-data, those
+move too, one at a time. Each is down while muster copies the last changes of its
+volumes and restarts it. To see what would move, add --plan.`
 
 // dataPatience is the default of --wait-timeout with --move-data, because a copy can take hours.
 const dataPatience = 24 * time.Hour
@@ -40,7 +44,7 @@ func nodeDrainCommand(cli *kit.CLI) *cobra.Command {
 		Long:  drainLong,
 		Args:  kit.ExactArgs(1, "a node's id or uid"),
 		Example: "  muster node drain web-1 --plan\n  muster node drain web-1 --move-data --wait\n" +
-			"  muster node uncordon web-1   # cancels it",
+			"  muster node uncordon web-1   # cancels the drain",
 		RunE: func(c *cobra.Command, args []string) error {
 			in.ID = args[0]
 			if plan && in.MoveData {
@@ -59,11 +63,11 @@ func nodeDrainCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().DurationVar(&deadline, "deadline", 0,
-		"time that instances get to exit by themselves; 0s: stop them now; if unset, there is no limit")
+		"time after which the remaining instances are stopped; 0s: stop them now; if unset, they keep running")
 	c.Flags().StringVar(&in.Reason, "reason", "", "reason to record in the change log")
-	c.Flags().BoolVar(&plan, "plan", false, "print what would move where and what cannot, and change nothing")
+	c.Flags().BoolVar(&plan, "plan", false, "print what would move where and what cannot move, and change nothing")
 	c.Flags().BoolVar(&in.MoveData, "move-data", false, "move projects and persistent instances with their volumes too")
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before the downtime of --move-data")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "with --move-data: do not ask to confirm the downtime")
 	w.Declare(c.Flags())
 	return c
 }
@@ -147,8 +151,12 @@ func offerDataMoves(cli *kit.CLI, node string, moves []model.Move) {
 	}
 }
 
-const nodeRemoveLong = `Remove a node from the cluster; its instances become LOST. If the node is HEALTHY, the
-replicas of apps move to other nodes first, as in a drain, and the command waits for that.`
+const nodeRemoveLong = `Remove a node from the cluster. If the node is HEALTHY, the command first moves the
+replicas of apps to other nodes, and waits until they have moved. The instances that
+remain on the node become LOST.
+
+The node's agent cannot join again. To free the node's name for a reinstalled machine,
+run muster node forget afterwards.`
 
 // removePatience limits the wait of node remove for replicas to move.
 const removePatience = 30 * time.Minute
@@ -169,7 +177,7 @@ func nodeRemoveCommand(cli *kit.CLI) *cobra.Command {
 			return withNode(c.Context(), cli, printNodeEnd, remove)
 		},
 	}
-	c.Flags().BoolVar(&force, "force", false, "remove it at once, without moving replicas first")
+	c.Flags().BoolVar(&force, "force", false, "remove the node at once, without moving replicas first")
 	return c
 }
 

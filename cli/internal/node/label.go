@@ -16,7 +16,7 @@ func nodeLabelCommand(cli *kit.CLI) *cobra.Command {
 		Short: "Set and remove labels of a node",
 		Args:  kit.MinimumArgs(2, "a node and at least one label"),
 		Long: "Set and remove labels of a node. " + kit.LabelHelp +
-			"\nThe changes are applied to the labels that the agent reports, and persist when it restarts.",
+			"\nYour changes override the labels that the node's agent reports, also after it restarts.",
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			in, err := kit.ParseLabelChanges(args)

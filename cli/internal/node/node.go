@@ -121,6 +121,9 @@ func nodeCordonCommand(cli *kit.CLI) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use: "cordon NODE", Short: "Stop placing new instances on a node", Args: kit.ExactArgs(1, "a node's id or uid"),
+		Long: `Stop placing new instances on a node. The instances that it already has keep running; to
+move the replicas of apps away, use muster node drain. To allow new instances again, run
+muster node uncordon.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			return withNode(c.Context(), cli, printNodeRow,
 				func(ctx context.Context, api *client.Client) (*client.Node, error) {
@@ -135,7 +138,7 @@ func nodeCordonCommand(cli *kit.CLI) *cobra.Command {
 func nodeUncordonCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use:   "uncordon NODE",
-		Short: "Allow new instances on a node again; cancels a drain too",
+		Short: "Allow new instances on a node again, and cancel its drain",
 		Args:  kit.ExactArgs(1, "a node's id or uid"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return withNode(c.Context(), cli, printNodeRow,
@@ -151,9 +154,11 @@ func nodeForgetCommand(cli *kit.CLI) *cobra.Command {
 		Use:   "forget NODE",
 		Short: "Delete a removed or lost node, with its keys and instances",
 		Args:  kit.ExactArgs(1, "a node's uid, or its id"),
-		Long: `Delete a node that is lost or was removed. Its keys are revoked, and a reinstalled
-machine can join under its name. Persistent instances become LOST, for muster node
-recover; the others are terminated.`,
+		Long: `Delete the record of a node that is lost or was removed, so that a reinstalled machine
+can join under the same name. The node's access keys are revoked.
+
+Its persistent instances become LOST, so that you can still restore them from their
+backups with muster node recover. Its other instances are terminated.`,
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return withNode(c.Context(), cli, printNodeEnd,

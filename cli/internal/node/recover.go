@@ -20,12 +20,14 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const recoverLong = `Start the projects and persistent instances of a lost node on other nodes, from their
-backups. The command shows a plan and asks first. What they wrote after those backups is
-missing. The node is cordoned, and stays in the cluster.
+const recoverLong = `If a node is lost with its disk, restore its projects and persistent instances from
+their backups, and start them on other nodes. Data that was written after those backups
+is missing, so the command first shows a plan and asks for a confirmation. The lost node
+stays in the cluster, but receives no new instances.
 
-If the machine returns before a backup is in place, its apps stay there with their data.
-If it returns later, its data is kept under another name, which muster why shows.`
+If the machine returns before a backup has been restored, its apps stay on that machine
+with their current data. If it returns later, its volumes are renamed and kept, and
+muster why lists them.`
 
 type recoverFlags struct {
 	input             model.RecoverNodeInput
@@ -37,7 +39,7 @@ func nodeRecoverCommand(cli *kit.CLI) *cobra.Command {
 	var f recoverFlags
 	c := &cobra.Command{
 		Use:         "recover NODE",
-		Short:       "Start everything of a lost node elsewhere, from its backups",
+		Short:       "Restore what ran on a lost node from backups, on other nodes",
 		Long:        recoverLong,
 		Args:        kit.ExactArgs(1, "a node's id or uid"),
 		Example:     "  muster node recover rack1\n  muster node recover rack1 --plan",
@@ -48,7 +50,7 @@ func nodeRecoverCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&f.plan, "plan", false, "print the plan, and change nothing")
-	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask")
+	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for a confirmation")
 	c.Flags().BoolVar(&f.detach, "detach", false, "return as soon as the recovery has begun")
 	c.Flags().BoolVar(&f.input.AllowEmpty, "allow-empty", false, "let volumes without any backup start empty")
 	f.consent.Declare(c)

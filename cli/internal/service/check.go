@@ -14,15 +14,21 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const checkLong = `Report the result of a service's check of kind TTL. If no report arrives within the
-check's interval, the check becomes CRITICAL. STATUS is ok, warning, critical or
-unknown, or an exit code. As in Nagios plugins, 0 is OK, 1 is WARNING, 2 is CRITICAL and
-3 is UNKNOWN. All higher codes are CRITICAL.
+const checkLong = `Report a result for a check of the kind ttl. Such a check tests nothing itself, but
+waits for reports from your program or job. If no report arrives within the check's
+interval, the check becomes CRITICAL.
 
-With --every, it runs a command again and again, as you and on this machine, and reports
-each result. Exit code 0 is OK. Any other is CRITICAL, and so is a run that lasts until
-the next is due. It keeps trying while the server is away, and fails if the service is
-removed. Everyone who can read services sees the output, unless --message replaces it.
+STATUS is ok, warning, critical or unknown, or an exit code. As in Nagios plugins, 0 is
+OK, 1 is WARNING, 2 is CRITICAL and 3 is UNKNOWN. All higher codes are CRITICAL.
+
+With --every, give a command after -- in place of STATUS. muster runs that command at
+each interval, on this machine and as your user, and reports each result. Here exit code
+0 is OK and every other code is CRITICAL. A run that has not finished when the next one
+is due is CRITICAL too. muster keeps trying while the server is unreachable, and exits
+with an error if the service is removed.
+
+Everyone who can read the service can see the command's output. To hide the output,
+replace it with --message.
 
 This needs an access key with the role REGISTRAR, OPERATOR or ADMIN.`
 

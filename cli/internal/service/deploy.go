@@ -12,27 +12,30 @@ import (
 	"github.com/muster-cloud/muster/client"
 )
 
-const deployLong = `Deploy a service into an instance. Its files come from --url, or from this machine with
---upload. The node puts them into the instance, runs the command, checks it, and
-restarts it as --restart says. --instance names an existing instance. --type, or --cpus
-and --memory, launch a new instance for the service; it is terminated when the service
-is removed, and its volumes remain.
+const deployLong = `Run a program as a service in an instance. The node puts the program's files into the
+instance, runs COMMAND, checks its health, and restarts it as --restart says. The files
+come from --url, or from this machine with --upload.
 
-Without --url and --upload, the service runs the entrypoint of an OCI --image, which the
-server pulls if it lacks it. The image also has the defaults of the command, --user,
---dir, --port, --stop-signal and --check.
+To use an existing instance, name it with --instance. To launch a new one, give its size
+with --type, or with --cpus and --memory. A new instance is terminated when you remove
+the service, but its volumes remain.
+
+Without --url and --upload, the service runs the entrypoint of the container image in
+--image, which the server pulls if necessary. The image then also supplies the defaults
+for COMMAND, --user, --dir, --port, --stop-signal and --check.
 
 %s
 ` + registerKeys + `
 
---file reads all of this from YAML, with the field names of DeployServiceInput in the
-GraphQL schema. There, --url is deployUrl, and the restart policy is an object; cpus,
-memory, disk and upload are written as for the flags. Flags override the file; checks,
-entries, volumes, labels and environment variables are added to those in the file.`
+--file reads all these settings from YAML, with the field names of DeployServiceInput in
+the GraphQL schema. In the file, --url is called deployUrl, and the restart policy is an
+object. Write cpus, memory, disk and upload as you would for the flags. Flags override
+the file, except that checks, entries, volumes, labels and environment variables are
+added to those in the file.`
 
-const registerKeys = `--register KEY=VALUE,… publishes an entry in the discovery feed while the service is
-healthy, with the keys cluster= protocol= service= address= port= priority= ttl=
-annotation.KEY=.`
+const registerKeys = `--register KEY=VALUE,… publishes the service in the discovery feed while it is healthy,
+so that load balancers and other clients can find it. The keys are:
+  cluster= protocol= service= address= port= priority= ttl= annotation.KEY=`
 
 const deployExamples = `  muster service deploy web --type NANO --url https://example.org/web.tar.gz --sha256 9f86d0… \
     --port 8080 --publish any --check 'kind=http path=/healthz interval=5s' --wait -- ./web -listen :8080

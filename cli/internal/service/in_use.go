@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const yesHelp = "do not ask if apps use the last service of a name"
+const yesHelp = "do not ask for a confirmation if an app would lose a service that it uses"
 
 // useGuard names the apps that lose an external service by a maintenance or a removal.
 type useGuard struct {

@@ -17,10 +17,17 @@ import (
 
 const maintenanceEffects = `
 
-Entries leave the discovery feed, and with it DNS, templates and Prometheus. Checks
-continue, but raise no alert and remove nothing. Domains of instances and node ports keep
-serving, and an internal name still resolves to its last instance. muster render keeps
-the last entry of a name, unless it has --allow-empty. For the replicas of apps, use
+A service in maintenance disappears from the discovery feed, and therefore from DNS,
+from rendered files and from the targets of Prometheus. Its checks continue, but a
+failure raises no alert and does not count towards --remove-after.
+
+Some traffic still reaches the service:
+  - The domains and forwarded ports of its instance keep serving.
+  - An internal DNS name still resolves to its last instance.
+  - A file of muster render keeps the last entry of a name, unless you
+    render it with --allow-empty.
+
+The replicas of apps cannot be put into maintenance. To move them off a node, use
 muster node drain.`
 
 func serviceMaintenanceCommand(cli *kit.CLI) *cobra.Command {
@@ -39,7 +46,8 @@ func NodeMaintenanceCommand(cli *kit.CLI) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "maintenance NODE",
 		Short: "Take the services of a node out of the discovery feed",
-		Long: "Put the services that a node has now into maintenance. --end ends only what this\ncommand has set." +
+		Long: "Put the current services of a node into maintenance, without stopping them. --end ends\n" +
+			"only the maintenance that this command has begun, not that of a single service." +
 			maintenanceEffects,
 		Example: "  muster node maintenance web-1 --reason 'new kernel' --for 30m\n  muster node maintenance web-1 --end",
 		Args:    kit.ExactArgs(1, "the name of a node"),
@@ -53,8 +61,9 @@ func withMaintenance(cli *kit.CLI, c *cobra.Command, setTarget func(*model.SetMa
 	var duration time.Duration
 	var yes bool
 	c.Flags().BoolVarP(&yes, "yes", "y", false, yesHelp)
-	c.Flags().StringVar(&input.Reason, "reason", "", "`TEXT` that says why")
-	c.Flags().DurationVar(&duration, "for", 0, "time after which the maintenance ends by itself; if unset, never")
+	c.Flags().StringVar(&input.Reason, "reason", "", "`TEXT` that tells others the reason for the maintenance")
+	c.Flags().DurationVar(&duration, "for", 0,
+		"time after which the maintenance ends by itself; if unset, it lasts until --end")
 	c.Flags().BoolVar(&input.End, "end", false, "end the maintenance")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		setTarget(&input, args[0])

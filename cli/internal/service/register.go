@@ -15,29 +15,35 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const registerLong = `Register a program that already runs as a service. muster checks it and publishes it in
-the discovery feed, but never starts or stops it.
+const registerLong = `Register a program that already runs as a service. muster checks its health and can
+publish it in the discovery feed, but never starts or stops it. Say where the program
+runs in one of three ways.
 
-With a URL (http, https, tcp or tls), the server checks it as a visitor would, and does
-not publish it. A --check without a kind adds settings to that check.
+With a URL (http, https, tcp or tls), the server checks the URL as a visitor would, and
+does not publish the service. To adjust that check, pass --check without a kind.
 
-With --address and --port, the server checks it and publishes it in the cluster main,
-unless --register names other entries or none. The feed takes only IP addresses. Several
-services can share a name, and NAME@ADDRESS[:PORT] selects one.
+With --address and --port, the server runs the checks that you give with --check, and
+publishes the service under the cluster name main while it is healthy. Only an IP
+address can be published, not a host name. To choose other entries, or none, use
+--register. Several services can share a name; in other commands, select one of them as
+NAME@ADDRESS[:PORT].
 
-With --instance, its node checks it, and can expose its port. For the checks in an
-instance, see muster service deploy --help. Those of other services are:
+With --instance, the instance's node runs the checks, and can forward a port to the
+service with --publish. For the kinds of checks in an instance, see
+muster service deploy --help. The kinds below are for services outside muster.
 
 %s
 ` + registerKeys + `
 
---file reads one service or a list from YAML, with the fields of RegisterServiceInput and
-url. The file may use anchors. Add --replace to apply a changed file.
+--file reads one service or a list of services from YAML, which may use anchors. The
+fields are url and those of RegisterServiceInput in the GraphQL schema. To apply a
+changed file, add --replace.
 
-A changed address or port makes a new service. --prune removes the old one, and any other
-external service that has the name of an item and is not in the file, except leases. A
-published service is removed only when a service of the file with its name is in the
-discovery feed. --prune waits 10 s for that, or with --wait until --wait-timeout.`
+Changing an address or a port in the file registers a new service. Add --prune to remove
+the old one. It removes every external service whose name is in the file, but not with
+that address and port, except leases (services with --remove-after). If the old service
+is published, --prune first waits until its replacement is in the discovery feed. It
+waits 10 s, or until --wait-timeout if you add --wait.`
 
 const registerExamples = `  muster service register shop https://shop.example/health
   muster service register db --address 10.0.0.6 --port 5432 --check kind=tcp
@@ -76,8 +82,10 @@ func serviceRegisterCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	x.DeclareForRegister(c.Flags())
-	c.Flags().BoolVar(&list.prune, "prune", false, "remove the services that have a name of the file, but are not in it")
-	c.Flags().BoolVarP(&list.yes, "yes", "y", false, "do not ask if apps use a service that --prune removes")
+	c.Flags().BoolVar(&list.prune, "prune", false,
+		"with --file: remove services whose name is in the file, but not with their address and port")
+	c.Flags().BoolVarP(&list.yes, "yes", "y", false,
+		"do not ask for a confirmation if --prune removes a service that an app uses")
 	return c
 }
 

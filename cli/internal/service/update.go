@@ -13,16 +13,20 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const updateLong = `Change the ports, checks or feed entries of a registered service. It keeps its id, and
-settings without a flag stay. --publish and --register each replace the whole list, and
-none empties it. For the keys, see muster service register --help.
+const updateLong = `Change the ports, checks or discovery feed entries of a service that you added with
+muster service register. The service keeps its id, and every setting for which you pass
+no flag. --publish replaces all forwarded ports, and --register replaces all entries. To
+remove them all, pass the value none.
+For the keys of --check and --register, see muster service register --help.
 
 --check without a kind changes only the keys that you give. If the service has several
-checks, name selects one. With a kind, --check replaces all checks; it names the keys
-that this drops, and asks on a terminal. --check none removes all checks.
+checks, select one with the key name. --check with a kind replaces all checks. The
+command then lists the settings that you would drop, and asks for a confirmation on a
+terminal. --check none removes all checks.
 
---file applies a changed file of muster service register. Settings that it lacks return
-to their defaults. Without SERVICE, it changes the service that the file names.`
+--file applies the file with which you registered the service. Settings that the file
+omits return to their defaults. If you leave out SERVICE, the command changes the
+service that the file names.`
 
 const updateExamples = `  muster service update web --port 3000
   muster service update web --check interval=30s
@@ -65,7 +69,7 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	x.DeclareForUpdate(c.Flags())
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if --check drops settings")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for a confirmation if --check drops settings")
 	return c
 }
 

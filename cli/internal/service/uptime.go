@@ -23,11 +23,13 @@ func serviceUptimeCommand(cli *kit.CLI) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "uptime [NAME]",
 		Short: "Show the uptime and the outages of services and apps",
-		Long: `Show the uptime of each app, and of the services that share a name. They are down while
-none of them works. With [PROJECT/]NAME, also list the outages, and the days that were not up
-throughout. Days are in UTC.
+		Long: `Show the uptime of each app and of each service name. Services that share a name count
+as one, which is down while none of them works. With [PROJECT/]NAME, the command also
+lists each outage, and each day on which that app or service was not up all the time.
+Days are in UTC.
 
-Maintenance, stops, and time that muster did not observe count as neither up nor down.`,
+Time in which a service was stopped or in maintenance counts as neither up nor down. The
+same holds for time that muster did not observe, such as while the server was down.`,
 		Example: "  muster service uptime\n  muster service uptime shop/web --days 30",
 		Args:    kit.MaximumArgs(1, "the name of a service or an app"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -49,7 +49,7 @@ func (x *ExposeFlags) DeclareSettings(f *pflag.FlagSet) {
 	f.DurationVar(&x.StableFor, "stable-for", 0,
 		"time that the service has to be healthy before its entries are published")
 	f.BoolVar(&x.RequireReachable, "require-reachable", false,
-		"remove the entries while other machines cannot reach the published port")
+		"remove the entries while other machines cannot reach the forwarded port")
 }
 
 // ApplyTo applies the flags to an input, which is empty or comes from a file.

@@ -25,7 +25,8 @@ func (x *RegisterFlags) DeclareForRegister(f *pflag.FlagSet) {
 	x.declareShared(f)
 	x.Declare(f)
 	f.BoolVar(&x.ifMissing, "if-missing", false, "succeed without a change if the service is already registered")
-	f.BoolVar(&x.replace, "replace", false, "give a service that is already registered exactly these settings")
+	f.BoolVar(&x.replace, "replace", false,
+		"if the service is already registered, replace its settings; those that you omit return to their defaults")
 }
 
 // DeclareForUpdate adds the flags of `service update` to f.
@@ -38,7 +39,8 @@ func (x *RegisterFlags) DeclareForUpdate(f *pflag.FlagSet) {
 
 func (x *RegisterFlags) declareShared(f *pflag.FlagSet) {
 	f.StringVar(&x.address, "address", "", "IP address or `HOSTNAME` of a service outside muster")
-	f.StringVar(&x.node, "node", "", "`NODE` under which a service outside muster is listed; the default of --address")
+	f.StringVar(&x.node, "node", "",
+		"`NODE` under which a service outside muster is listed; without --address, the node's address is used")
 	f.DurationVar(&x.removeAfter, "remove-after", 0, "remove the service when a check has been CRITICAL for this long")
 }
 

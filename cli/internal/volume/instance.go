@@ -17,8 +17,9 @@ import (
 // bootPatience limits the wait for an instance or the apps after their volumes were restored.
 const bootPatience = 5 * time.Minute
 
-const instanceBackupLong = `Back up the root and the volumes of a persistent instance as of one moment, and wait for
-the result. The instance is paused at the end, usually for a second or two.`
+const instanceBackupLong = `Back up the root volume and the other volumes of a persistent instance, and wait for the
+result. To capture all volumes at the same moment, muster pauses the instance at the end
+of the backup, usually for a second or two.`
 
 // InstanceBackupCommand returns `muster instance backup`.
 func InstanceBackupCommand(cli *kit.CLI) *cobra.Command {
@@ -61,9 +62,12 @@ func backUpInstance(ctx context.Context, cli *kit.CLI, name string, detach bool)
 	return nil
 }
 
-const instanceRestoreLong = `Return a persistent instance to a backup, and wait until it runs again. It stops only after
-the download. The replaced volumes are renamed and kept. A volume stays as it is, and is
-named, if it is shared, is detached, was taken over since, or has no backup of that moment.`
+const instanceRestoreLong = `Return a persistent instance to the state of a backup, and wait until it runs again. The
+instance keeps running until the backup has been downloaded. The volumes that the
+restore replaces are renamed and kept, so that you can undo it.
+
+The command skips a volume, and says so, if the volume is shared, is detached, now
+belongs to another instance, or has no backup from that moment.`
 
 // InstanceRestoreCommand returns `muster instance restore`.
 func InstanceRestoreCommand(cli *kit.CLI) *cobra.Command {

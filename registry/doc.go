@@ -1,7 +1,7 @@
 // Package registry contains the use cases of muster: what each mutation checks and writes, heartbeats, garbage
 // collection and the publish policy. It holds the state in memory and commits every change to the database.
 //
-// The work is done by the areas in internal/, such as fleet, apps and heartbeats. This package connects them, and
+// The work is done by the areas in internal/, such as fleet, services and apps. This package connects them, and
 // forwards their methods with types of package model. A new area gets no accessor: that would make its internal types
 // a part of the exported API.
 //

@@ -26,9 +26,9 @@ func (r *Registry) collectGarbage(ctx context.Context) error {
 			r.expireObjects(ctx)
 			r.fleet.RestartDueInstances(ctx)
 			r.fleet.EndOverduePauses(ctx)
-			r.fleet.EndDueMaintenance(ctx)
-			r.fleet.RemoveExpiredLeases(ctx)
-			r.fleet.MarkOverdueChecks(ctx)
+			r.services.EndDueMaintenance(ctx)
+			r.services.RemoveExpiredLeases(ctx)
+			r.services.MarkOverdueChecks(ctx)
 			r.fleet.PlaceOnFreedMemory(ctx)
 		case <-flush.C:
 			r.flushAndCompact(ctx)
@@ -41,7 +41,9 @@ func (r *Registry) expireObjects(ctx context.Context) {
 	now := r.core.Opts.Now()
 	r.core.CommitStep(ctx, "delete expired objects", func(v View, w *Writes) error {
 		r.nodesync.ClearRestored(v, w, now)
-		r.fleet.CollectGarbage(v, w, now)
+		for _, deleted := range r.fleet.CollectGarbage(v, w, now) {
+			r.services.CheckOutputs.Forget(deleted)
+		}
 		r.access.CollectGarbage(v, w, now)
 		catalog.DeleteUnusedSecrets(v, w)
 		return nil

@@ -33,6 +33,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/rehearsals"
 	"github.com/muster-cloud/muster/registry/internal/restores"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/testrestores"
 	"github.com/muster-cloud/muster/registry/internal/traffic"
@@ -51,6 +52,7 @@ type Registry struct {
 	catalog    *catalog.Area
 	agentcalls *agentcalls.Area
 	fleet      *fleet.Area
+	services   *services.Area
 	external   *external.Area
 	nodesync   *nodesync.Area
 	discovery  *discovery.Area
@@ -89,8 +91,14 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Access:     r.access,
 		Catalog:    r.catalog,
 	})
-	r.external = external.New(c, r.fleet)
-	r.discovery = discovery.New(c, r.heartbeats, r.fleet)
+	r.services = services.New(c, services.Areas{
+		Network:    r.network,
+		Heartbeats: r.heartbeats,
+		Catalog:    r.catalog,
+		Fleet:      r.fleet,
+	})
+	r.external = external.New(c, r.services)
+	r.discovery = discovery.New(c, r.heartbeats, r.services)
 	r.projects = projects.New(c)
 	r.links = links.New(c, r.catalog, r.hosts)
 	r.traffic = traffic.New(c, r.network, r.agentcalls)
@@ -100,6 +108,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Catalog:    r.catalog,
 		AgentCalls: r.agentcalls,
 		Fleet:      r.fleet,
+		Services:   r.services,
 	})
 	r.connectDataAreas(c)
 	r.connectProjectAreas(c)
@@ -109,6 +118,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Heartbeats: r.heartbeats,
 		AgentCalls: r.agentcalls,
 		Fleet:      r.fleet,
+		Services:   r.services,
 		External:   r.external,
 	}, r.volumes, r.backups)
 	r.alerts = alerts.New(c)
@@ -118,6 +128,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Heartbeats: r.heartbeats,
 		Catalog:    r.catalog,
 		Fleet:      r.fleet,
+		Services:   r.services,
 		Discovery:  r.discovery,
 		Alerts:     r.alerts,
 		Disaster:   r.disaster,
@@ -129,16 +140,18 @@ func (r *Registry) connectAreas(c *core.Core) {
 func (r *Registry) connectDataAreas(c *core.Core) {
 	r.backups = backups.New(c, backups.Areas{Heartbeats: r.heartbeats, Fleet: r.fleet})
 	r.moves = moves.New(c, moves.Areas{
-		Jobs:    backups.JobsOf(r.backups),
-		Volumes: r.volumes,
-		Fleet:   r.fleet,
-		Apps:    r.apps,
+		Jobs:     backups.JobsOf(r.backups),
+		Volumes:  r.volumes,
+		Fleet:    r.fleet,
+		Services: r.services,
+		Apps:     r.apps,
 	})
 	r.restores = restores.New(c, restores.Areas{
-		Jobs:  backups.JobsOf(r.backups),
-		Fleet: r.fleet,
-		Apps:  r.apps,
-		Hosts: r.hosts,
+		Jobs:     backups.JobsOf(r.backups),
+		Fleet:    r.fleet,
+		Services: r.services,
+		Apps:     r.apps,
+		Hosts:    r.hosts,
 	})
 	r.disaster = disaster.New(c, r.fleet, r.backups, r.restores)
 }
@@ -149,7 +162,7 @@ func (r *Registry) connectProjectAreas(c *core.Core) {
 		Heartbeats: r.heartbeats,
 		Catalog:    r.catalog,
 		AgentCalls: r.agentcalls,
-		Fleet:      r.fleet,
+		Services:   r.services,
 		Apps:       r.apps,
 	})
 	r.versions = versions.New(c, versions.Areas{
@@ -160,6 +173,7 @@ func (r *Registry) connectProjectAreas(c *core.Core) {
 		Volumes:    r.volumes,
 		Catalog:    r.catalog,
 		Fleet:      r.fleet,
+		Services:   r.services,
 		Apps:       r.apps,
 	})
 	r.rehearsals = rehearsals.New(c, rehearsals.Areas{
@@ -169,10 +183,11 @@ func (r *Registry) connectProjectAreas(c *core.Core) {
 		Versions:   r.versions,
 	})
 	tests := testrestores.New(c, testrestores.Areas{
-		Jobs:   backups.JobsOf(r.backups),
-		Fleet:  r.fleet,
-		Apps:   r.apps,
-		Copier: versions.Copies(r.versions),
+		Jobs:     backups.JobsOf(r.backups),
+		Fleet:    r.fleet,
+		Services: r.services,
+		Apps:     r.apps,
+		Copier:   versions.Copies(r.versions),
 	})
 	backups.Connect(r.backups, backups.Parts{Moves: r.moves, Restores: r.restores, Tests: tests})
 	r.following = following.New(c, following.Areas{Catalog: r.catalog, Backups: r.backups, Rehearsals: r.rehearsals})

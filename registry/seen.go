@@ -41,5 +41,5 @@ func (r *Registry) ClusterHealth() *model.ClusterHealth {
 
 // Service returns the service, or nil when there is none.
 func (r *Registry) Service(id model.ServiceID) *model.Service {
-	return r.fleet.Service(state.Scope{}, id)
+	return r.services.Service(state.Scope{}, id)
 }

@@ -238,7 +238,7 @@ func (r *Area) WriteChangedApp(w *Writes, a *model.App, reason string) {
 		w.Then(func(v View, w *Writes) error { // at once, so that a deployment that follows cannot undo the stop
 			for s := range v.ReplicasOf(a.ID) {
 				if !s.Replica.Parked {
-					r.fleet.BeginRemoval(v, w, s, "its app is being stopped")
+					r.services.BeginRemoval(v, w, s, "its app is being stopped")
 				}
 			}
 			return nil

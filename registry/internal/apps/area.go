@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/network"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -26,6 +27,7 @@ type Area struct {
 	catalog    *catalog.Area
 	agentcalls *agentcalls.Area
 	fleet      *fleet.Area
+	services   *services.Area
 
 	Stopwatches core.Stopwatches
 	queue       controller.Queue[model.AppID]
@@ -41,6 +43,7 @@ type Areas struct {
 	Catalog    *catalog.Area
 	AgentCalls *agentcalls.Area
 	Fleet      *fleet.Area
+	Services   *services.Area
 }
 
 // New returns the area. It starts nothing.
@@ -52,6 +55,7 @@ func New(c *core.Core, uses Areas) *Area {
 		catalog:    uses.Catalog,
 		agentcalls: uses.AgentCalls,
 		fleet:      uses.Fleet,
+		services:   uses.Services,
 		waiting:    waitingApps{},
 	}
 }

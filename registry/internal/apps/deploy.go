@@ -69,7 +69,7 @@ func (r *Area) checkDeployment(ctx context.Context, in *model.DeployAppInput) er
 	if err := core.CheckDeployerInput(ctx, r.Core, in); err != nil {
 		return err
 	}
-	return r.fleet.CheckTTLs(in.RegisterWhenStable)
+	return r.services.CheckTTLs(in.RegisterWhenStable)
 }
 
 // identifyMountedFiles replaces the checksums of an input's mounted files by ids.

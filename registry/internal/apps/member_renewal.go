@@ -13,7 +13,7 @@ func StopForRenewal(r *Area, v View, w *Writes, a *model.App) {
 	}
 	for s := range v.ReplicasOf(a.ID) {
 		if !isNeededByMigration(v, a, s) {
-			r.fleet.BeginRemoval(v, w, s, "its anonymous volumes are renewed")
+			r.services.BeginRemoval(v, w, s, "its anonymous volumes are renewed")
 		}
 	}
 }

@@ -105,7 +105,7 @@ func (r *Area) PlaceCommand(
 		return nil, nil, model.Errorf(model.NoCapacity, "no node fits another instance of %s (%s)",
 			core.AppPath(a), RefusalText(verdict, v.NodeByUID(need.Pinned)))
 	}
-	return s, i, r.fleet.AttachService(v, s, i)
+	return s, i, r.services.AttachService(v, s, i)
 }
 
 // onlyNode returns the node of an app with up to one replica, or "" if that is not known.
@@ -163,7 +163,7 @@ func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
 		}
 		idle[s.ID] = cmp.Or(u.idleSince[s.ID], now)
 		if now.Sub(idle[s.ID]) >= oneOffIdle {
-			r.fleet.BeginRemoval(v, w, s, "no command has run in it for a minute")
+			r.services.BeginRemoval(v, w, s, "no command has run in it for a minute")
 		}
 	}
 	u.idleSince = idle

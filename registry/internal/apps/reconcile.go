@@ -202,7 +202,7 @@ func (r *Area) failureOutput(ctx context.Context, o *observedApp) string {
 // LastOutputOf returns the answers of the failed checks and the last log lines of a service.
 func (r *Area) LastOutputOf(ctx context.Context, s *model.Service) string {
 	var checks, log strings.Builder
-	for _, c := range r.fleet.CheckOutputs.FailedChecks(s.ID) {
+	for _, c := range r.services.CheckOutputs.FailedChecks(s.ID) {
 		fmt.Fprintf(&checks, "check %s: %s\n", c.Name, model.Printable(c.Output, 300))
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastOutputTimeout)

@@ -82,7 +82,7 @@ func (p *Placer) tryOn(v View, w *Writes, n *model.Node, set volumes.Set, arrivi
 	if verdict := p.r.fleet.ApplyVerdict(v, i, p.choose(v, need, s)); verdict.Node == nil {
 		return unfit(RefusalText(verdict, n))
 	}
-	if err := p.r.fleet.AttachService(v, s, i); err != nil {
+	if err := p.r.services.AttachService(v, s, i); err != nil {
 		return unfit(string(n.ID) + ": " + err.Error())
 	}
 	if runs {

@@ -19,7 +19,7 @@ func (r *Area) NewReplica(
 		}
 	}
 	launch := in.Launch()
-	s, i := r.fleet.NewService(v, &in), r.fleet.NewInstance(v, &launch)
+	s, i := r.services.NewService(v, &in), r.fleet.NewInstance(v, &launch)
 	i.CPUReservation, i.MemReservationMB = release.CPUReservation, release.MemReservationMB
 	s.OwnsInstance, s.FixedPort = true, s.RequestsFixedPort()
 	s.Replica = &model.Replica{AppID: release.AppID, Release: release.Number, Number: number}

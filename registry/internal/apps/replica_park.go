@@ -71,7 +71,7 @@ func supports(n *model.Node, settings model.Runtime) bool {
 func (r *Area) RemoveParked(v View, w *Writes, a *model.App, reason string) (some bool) {
 	for s := range v.ReplicasOf(a.ID) {
 		if isParked(v, s) {
-			r.fleet.BeginRemoval(v, w, s, reason)
+			r.services.BeginRemoval(v, w, s, reason)
 			some = true
 		}
 	}
@@ -95,12 +95,12 @@ func (r *Area) stepParked(v View, w *Writes, o *observedApp) bool {
 		switch reason := o.whyObsolete(v, s, o.parked[:k]); {
 		case s.Desired == model.WantRunning && waits:
 		case reason != "":
-			r.fleet.BeginRemoval(v, w, s, reason)
+			r.services.BeginRemoval(v, w, s, reason)
 		case s.Desired == model.WantRunning: // no other replica could take its clients during the default drain
-			r.fleet.StopParkedService(v, w, s, o.target.Settings.DrainFor != nil)
+			r.services.StopParkedService(v, w, s, o.target.Settings.DrainFor != nil)
 		case s.Status == model.ServiceStopping:
 		case i.Desired == model.WantRunning:
-			r.fleet.StopParkedInstance(v, w, s)
+			r.services.StopParkedInstance(v, w, s)
 		case hasStopped(i) && o.app.Desired == model.WantStopped && len(s.Ports()) > 0:
 			next := s.Clone()
 			next.SetPorts(nil)
@@ -173,7 +173,7 @@ func (p *Placer) resume(v View, w *Writes, parked, s *model.Service) (*model.Nod
 	}
 	addHostChecks(v, p.app, v.Release(p.app.ID, s.Replica.Release), s)
 	s.Replica.Resumed = true
-	if err := p.r.fleet.ResumeParked(v, w, parked, s); err != nil {
+	if err := p.r.services.ResumeParked(v, w, parked, s); err != nil {
 		return refuse(err.Error())
 	}
 	return n, model.Reason{}

@@ -115,7 +115,7 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 	}
 	addHostChecks(v, p.app, release, s)
 	addRefreshedVolumes(p.app, release, s, verdict.Node)
-	if err := p.r.fleet.AttachService(v, s, i); err != nil {
+	if err := p.r.services.AttachService(v, s, i); err != nil {
 		return nil, model.Reasonf(model.BecauseNoRoom, "%s: %v", verdict.Node.ID, err)
 	}
 	w.Assign(i, "launched for the app "+p.app.Name)

@@ -116,5 +116,5 @@ func (r *Area) retireReplica(v View, w *Writes, o *observedApp, s *model.Service
 		s = s.Clone()
 		s.DrainFor = 0
 	}
-	r.fleet.BeginRemoval(v, w, s, reason)
+	r.services.BeginRemoval(v, w, s, reason)
 }

@@ -4,5 +4,5 @@
 // A plan only inspects an image, because a pull would move its tag for all apps. Images are compared by configuration
 // and layers, because a rebuild with equal content gets a new attestation and so a new digest.
 //
-// Its tests are in the packages fleet, apps and versions.
+// Its tests are in the packages fleet, services, apps and versions.
 package catalog

@@ -3,8 +3,8 @@ package discovery
 import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -18,7 +18,7 @@ type (
 type Area struct {
 	*core.Core
 	heartbeats *heartbeats.Area
-	fleet      *fleet.Area
+	services   *services.Area
 
 	noAnnotations model.Map // shared by entries, and never changed
 
@@ -29,11 +29,11 @@ type Area struct {
 }
 
 // New returns the area. It starts nothing.
-func New(shared *core.Core, heartbeatArea *heartbeats.Area, fleetArea *fleet.Area) *Area {
+func New(shared *core.Core, heartbeatArea *heartbeats.Area, serviceArea *services.Area) *Area {
 	area := &Area{
 		Core:          shared,
 		heartbeats:    heartbeatArea,
-		fleet:         fleetArea,
+		services:      serviceArea,
 		noAnnotations: model.Map{},
 	}
 	area.FeedState.asOf = shared.Opts.Now()

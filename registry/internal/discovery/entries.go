@@ -65,7 +65,7 @@ func (r *Area) IsWithheld(service *model.Service) bool {
 	}
 	reason, isImminent := r.whyNotRegistered(service)
 	isMissing := reason != "" && !isImminent
-	return isMissing && service.Status == model.ServiceRunning && r.fleet.ServiceHealth(service) == model.HealthOK
+	return isMissing && service.Status == model.ServiceRunning && r.services.ServiceHealth(service) == model.HealthOK
 }
 
 // whyNotRegistered returns why a service's entries are not in the feed, and whether they are about to be published.

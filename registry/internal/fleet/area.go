@@ -18,8 +18,8 @@ type (
 	Writes = state.Writes
 )
 
-// Area launches, changes and lists instances and services, and manages the nodes that they run on. Its methods are safe
-// for concurrent use.
+// Area launches, changes and lists instances, and manages the nodes that they run on. Its methods are safe for
+// concurrent use.
 type Area struct {
 	*core.Core
 	network    *network.Area
@@ -27,9 +27,6 @@ type Area struct {
 	access     *access.Area
 	catalog    *catalog.Area
 
-	CheckOutputs   checkOutputs
-	protected      protectedNetworks
-	leases         leaseClock
 	retriesWaiting atomic.Bool // since the last PlaceOnFreedMemory, room was counted that no commit may free
 	overuses       sync.Map    // of overuse, by the name of the node
 }

@@ -176,13 +176,13 @@ func (r *Area) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 		if awaitsMove(v, i) {
 			r.Suspend(v, w, i, "its node is drained; it starts again after its move")
 		} else {
-			r.beginStop(v, w, i, "its node is drained")
+			r.BeginStop(v, w, i, "its node is drained")
 		}
 	}
 }
 
-// drains reports whether clients may have looked the service up. It must then continue for DrainFor before it ends.
-func drains(v View, s *model.Service, i *model.Instance) bool {
+// NeedsDrain reports whether clients may have looked the service up. It must then continue for DrainFor before it ends.
+func NeedsDrain(v View, s *model.Service, i *model.Instance) bool {
 	return s.Status == model.ServiceRunning && mayHaveClients(v, s) &&
 		s.DrainFor > 0 && i != nil && i.Status == model.Running
 }
@@ -194,11 +194,11 @@ func mayHaveClients(v View, s *model.Service) bool {
 		s.SharedPort() != "" && state.GetsRequests(s.Replica) || hosts.MayHaveRequests(v, s)
 }
 
-// drainService returns until when a service continues that is to stop or restart, or nil when it ends at once. Another
+// DrainDeadline returns until when a service continues that is to stop or restart, or nil when it ends at once. Another
 // order during the drain does not extend it.
-func drainService(v View, s *model.Service, i *model.Instance, now time.Time) *time.Time {
+func DrainDeadline(v View, s *model.Service, i *model.Instance, now time.Time) *time.Time {
 	switch until := ahead(s.DrainUntil, now); {
-	case drains(v, s, i):
+	case NeedsDrain(v, s, i):
 		return new(now.Add(s.DrainFor))
 	case until == nil && i != nil && mayHaveClients(v, s):
 		return ahead(i.DrainUntil, now) // it continues with its instance
@@ -216,7 +216,7 @@ func (r *Area) drainInstance(v View, i *model.Instance) *time.Time {
 		if s.Gone() {
 			continue
 		}
-		if at := drainService(v, s, i, now); at != nil && (until == nil || at.After(*until)) {
+		if at := DrainDeadline(v, s, i, now); at != nil && (until == nil || at.After(*until)) {
 			until = at
 		}
 	}
@@ -231,8 +231,8 @@ func ahead(t *time.Time, now time.Time) *time.Time {
 	return t
 }
 
-// withDrainTime appends the duration of the drain to the reason of a status.
-func (r *Area) withDrainTime(reason string, until *time.Time) string {
+// WithDrainTime appends the duration of the drain to the reason of a status.
+func (r *Area) WithDrainTime(reason string, until *time.Time) string {
 	if until == nil {
 		return reason
 	}

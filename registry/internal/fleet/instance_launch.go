@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -21,7 +22,7 @@ func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInp
 		return nil, 0, err
 	}
 	request := r.NewRequest(model.PrincipalOf(ctx), input.RequestID, input)
-	if err := checkQueueScope(ctx, input.Queue, input.NodeID); err != nil {
+	if err := CheckQueueScope(ctx, input.Queue, input.NodeID); err != nil {
 		return nil, 0, err
 	}
 	domains, err := hosts.PrepareForInstance(ctx, r.View(), input.Hosts, nil)
@@ -60,7 +61,7 @@ func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInp
 			request.Record(w, string(launched.ID))
 			return nil
 		}
-		launched, err = r.prepareInstance(v, &input, nil)
+		launched, err = r.PrepareInstance(v, &input, nil)
 		if err != nil {
 			return err
 		}
@@ -85,8 +86,8 @@ func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInp
 	return launched, revision, nil
 }
 
-// checkQueueScope refuses to queue an instance that could be placed on a node outside the caller's scope.
-func checkQueueScope(ctx context.Context, queue bool, nodeID *string) error {
+// CheckQueueScope refuses to queue an instance that could be placed on a node outside the caller's scope.
+func CheckQueueScope(ctx context.Context, queue bool, nodeID *string) error {
 	if queue && nodeID == nil && !state.ScopeOf(ctx).All() {
 		return model.InvalidField("nodeId",
 			"a key that is limited to some nodes cannot queue an instance for any node; specify a node, or omit queue")
@@ -94,9 +95,9 @@ func checkQueueScope(ctx context.Context, queue bool, nodeID *string) error {
 	return nil
 }
 
-// prepareInstance returns a new instance that is placed on a node or queued, and stores nothing. service is the service
+// PrepareInstance returns a new instance that is placed on a node or queued, and stores nothing. service is the service
 // to deploy into it, or nil.
-func (r *Area) prepareInstance(
+func (r *Area) PrepareInstance(
 	v View, input *model.LaunchInstanceInput, service *model.Service,
 ) (*model.Instance, error) {
 	instance := r.NewInstance(v, input)
@@ -190,4 +191,29 @@ func (r *Area) NewInstance(v View, input *model.LaunchInstanceInput) *model.Inst
 		instance.QueueDeadline = &deadline
 	}
 	return instance
+}
+
+// existingInstance returns the instance that a launch with ifMissing returns in place of a new one, or nil. CONFLICT:
+// several have the name.
+func existingInstance(v View, input *model.LaunchInstanceInput) (*model.Instance, error) {
+	if !input.IfMissing {
+		return nil, nil
+	}
+	var found *model.Instance
+	var choice naming.Choice
+	for instance := range v.InstancesNamed(input.Name) {
+		isEnding := instance.Desired == model.WantTerminated || instance.Status == model.Terminated ||
+			core.EndsWithService(v, instance.ID)
+		if isEnding || core.ReplicaIn(v, instance) != nil {
+			continue
+		}
+		found = instance
+		if !choice.Add(naming.Instance(instance.ID, instance.Status, "")) {
+			break
+		}
+	}
+	if _, err := choice.ID(input.Name); err != nil {
+		return nil, err
+	}
+	return found, nil
 }

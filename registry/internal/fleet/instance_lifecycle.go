@@ -20,7 +20,7 @@ func (r *Area) StartInstance(ctx context.Context, id model.InstanceID) (*model.I
 		case model.Running, model.Provisioning, model.Pending:
 			return instance, nil
 		case model.Stopped, model.Failed:
-			return r.startGeneration(v, w, instance, "a start was requested")
+			return r.StartGeneration(v, w, instance, "a start was requested")
 		}
 		return nil, wrongStatusError(instance, "started")
 	})
@@ -31,19 +31,19 @@ func (r *Area) RestartInstance(ctx context.Context, id model.InstanceID) (*model
 	return r.changeInstance(ctx, id, func(v View, w *Writes, instance *model.Instance) (*model.Instance, error) {
 		switch instance.Status {
 		case model.Running, model.Provisioning, model.Stopped, model.Failed:
-			return r.startGeneration(v, w, instance, "a restart was requested")
+			return r.StartGeneration(v, w, instance, "a restart was requested")
 		}
 		return nil, wrongStatusError(instance, "restarted")
 	})
 }
 
-// startGeneration starts a new generation of an instance on its node.
-func (r *Area) startGeneration(v View, w *Writes, instance *model.Instance, reason string) (*model.Instance, error) {
+// StartGeneration starts a new generation of an instance on its node.
+func (r *Area) StartGeneration(v View, w *Writes, instance *model.Instance, reason string) (*model.Instance, error) {
 	next, err := r.nextGeneration(v, instance)
 	if err != nil {
 		return nil, err
 	}
-	w.Assign(next, r.withDrainTime(reason, next.DrainUntil))
+	w.Assign(next, r.WithDrainTime(reason, next.DrainUntil))
 	return next, nil
 }
 
@@ -118,17 +118,17 @@ func (r *Area) StopInstance(ctx context.Context, id model.InstanceID) (*model.In
 		default:
 			return nil, wrongStatusError(instance, "stopped")
 		}
-		return r.beginStop(v, w, instance, "a stop was requested"), nil
+		return r.BeginStop(v, w, instance, "a stop was requested"), nil
 	})
 }
 
-// beginStop orders a node to stop an instance after its services have drained.
-func (r *Area) beginStop(v View, w *Writes, instance *model.Instance, reason string) *model.Instance {
+// BeginStop orders a node to stop an instance after its services have drained.
+func (r *Area) BeginStop(v View, w *Writes, instance *model.Instance, reason string) *model.Instance {
 	next := instance.Clone()
 	next.Desired = model.WantStopped
 	next.DrainUntil = r.drainInstance(v, instance)
 	cancelStart(next)
-	reason = r.withDrainTime(reason, next.DrainUntil)
+	reason = r.WithDrainTime(reason, next.DrainUntil)
 	if instance.Status == model.Running || instance.Status == model.Provisioning {
 		next.Status, next.StatusReason = model.Stopping, reason
 	}
@@ -140,7 +140,7 @@ func (r *Area) beginStop(v View, w *Writes, instance *model.Instance, reason str
 // confirms that nothing of it is left.
 func (r *Area) TerminateInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
 	return r.changeInstance(ctx, id, func(v View, w *Writes, instance *model.Instance) (*model.Instance, error) {
-		if err := checkUnprotected(instance); err != nil {
+		if err := CheckUnprotected(instance); err != nil {
 			return nil, err
 		}
 		if state.IsPendingClone(instance) {
@@ -172,7 +172,7 @@ func (r *Area) BeginTermination(v View, w *Writes, instance *model.Instance, rea
 	}
 	next.DrainUntil = r.drainInstance(v, instance)
 	next.Status = model.Terminating
-	next.StatusReason = r.withDrainTime(reason, next.DrainUntil)
+	next.StatusReason = r.WithDrainTime(reason, next.DrainUntil)
 	w.Assign(next, next.StatusReason)
 	return next
 }

@@ -122,12 +122,13 @@ func (r *Area) RescueInstance(ctx context.Context, id model.InstanceID) (*model.
 			return nil, err
 		}
 		next.Rescue = true
-		w.Assign(next, r.withDrainTime("a start in rescue mode was requested", next.DrainUntil))
+		w.Assign(next, r.WithDrainTime("a start in rescue mode was requested", next.DrainUntil))
 		return next, nil
 	})
 }
 
-func rescueError(i *model.Instance) error {
+// RescueError returns the CONFLICT for a request that an instance in rescue mode cannot serve.
+func RescueError(i *model.Instance) error {
 	return model.Errorf(model.Conflict,
 		"instance %s is in rescue mode, which runs no services: run muster instance restart %[1]s first", i.ID)
 }

@@ -19,7 +19,7 @@ import (
 
 // Suspend stops a persistent instance, which keeps its capacity.
 func (r *Area) Suspend(v View, w *Writes, i *model.Instance, reason string) {
-	next := r.beginStop(v, w, i, reason) // the write is applied later
+	next := r.BeginStop(v, w, i, reason) // the write is applied later
 	editRoot(next).Resume = !i.HasUnknownMounts()
 	next.Reserved = i.Reserved
 }
@@ -60,7 +60,7 @@ func (r *Area) relocate(v View, w *Writes, next *model.Instance, uid model.NodeU
 	next.Addr = network.FreeAddressFor(r.network, v, n, "", nil) // without one, its start tries again
 	for _, s := range v.ServicesOf(next.ID) {
 		if len(s.Ports()) > 0 {
-			w.Service(withoutAssignedPorts(s), "its instance has another node")
+			w.Service(WithoutAssignedPorts(s), "its instance has another node")
 		}
 	}
 	w.Assign(next, "it has moved with its root volume to "+string(n.ID))
@@ -70,8 +70,8 @@ func (r *Area) relocate(v View, w *Writes, next *model.Instance, uid model.NodeU
 	}
 }
 
-// withoutAssignedPorts returns a copy of a service that gets new ports at the next start of its instance.
-func withoutAssignedPorts(s *model.Service) *model.Service {
+// WithoutAssignedPorts returns a copy of a service that gets new ports at the next start of its instance.
+func WithoutAssignedPorts(s *model.Service) *model.Service {
 	s = s.Clone()
 	ports := slices.Clone(s.Ports())
 	for k := range ports {
@@ -91,7 +91,7 @@ func needOnArrival(v View, i *model.Instance, arriving []string) scheduler.Ask {
 		func(m model.VolumeMount) bool { return slices.Contains(arriving, m.Name) })
 	services := state.LiveServicesOf(v, i.ID)
 	for k, s := range services {
-		services[k] = withoutAssignedPorts(s) // another node assigns its own
+		services[k] = WithoutAssignedPorts(s) // another node assigns its own
 	}
 	need := needWith(v, trial, services)
 	if !claims.ShouldRun(i) {
@@ -169,11 +169,11 @@ func (r *Area) Resume(v View, w *Writes, i *model.Instance) {
 	}
 	if !TakesReplicasBack(v.NodeByUID(i.NodeUID)) {
 		if !awaitsMove(v, i) {
-			r.beginStop(v, w, i, "its node is drained")
+			r.BeginStop(v, w, i, "its node is drained")
 		}
 		return
 	}
-	_, err := r.startGeneration(v, w, i, "it starts again on its volumes")
+	_, err := r.StartGeneration(v, w, i, "it starts again on its volumes")
 	if err == nil {
 		return
 	}

@@ -247,3 +247,23 @@ func TestInstance_TerminatedIsForgottenAfterItsTime(t *testing.T) {
 	_, _, err = w.TerminateInstance(fixture.Ctx, i.ID)
 	fixture.WantCode(t, err, model.NotFound)
 }
+
+func TestIfMissing_ReturnsTheLiveInstance(t *testing.T) {
+	h := fixture.NewHost(t, fixture.Setup{})
+	in := fixture.Launch(model.Nano)
+	in.IfMissing = true
+	fixture.WantField(t, fixture.ErrOf3(h.LaunchInstance(fixture.Ctx, in)), "ifMissing")
+
+	in.Name = "box"
+	first := h.Launch(t, in)
+	fixture.Equal(t, "the second launch", first.ID, h.Launch(t, in).ID)
+	fixture.WantCode(t, fixture.ErrOf3(h.TerminateInstance(fixture.Ctx, "box")), "")
+	if h.Launch(t, in).ID == first.ID {
+		t.Error("the launch returns an instance that is being terminated")
+	}
+
+	duplicate := in
+	duplicate.IfMissing = false
+	h.Launch(t, duplicate)
+	fixture.WantCode(t, fixture.ErrOf3(h.LaunchInstance(fixture.Ctx, in)), model.Conflict)
+}

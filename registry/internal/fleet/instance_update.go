@@ -81,8 +81,8 @@ func checkStandalone(v View, i *model.Instance) error {
 		"instance %s belongs to an app or a job, which replaces it: change that app or job instead", i.ID)
 }
 
-// checkUnprotected returns CONFLICT for an instance that must not be terminated. i may be nil.
-func checkUnprotected(i *model.Instance) error {
+// CheckUnprotected returns CONFLICT for an instance that must not be terminated. i may be nil.
+func CheckUnprotected(i *model.Instance) error {
 	if i == nil || !i.Protected || i.Status == model.Terminated {
 		return nil
 	}

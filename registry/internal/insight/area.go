@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/problems"
 	"github.com/muster-cloud/muster/registry/internal/series"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/uptime"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -34,6 +35,7 @@ type Area struct {
 	heartbeats *heartbeats.Area
 	catalog    *catalog.Area
 	fleet      *fleet.Area
+	services   *services.Area
 	discovery  *discovery.Area
 	hosts      *hosts.Area
 	alerts     *alerts.Area
@@ -61,6 +63,7 @@ type Areas struct {
 	Heartbeats *heartbeats.Area
 	Catalog    *catalog.Area
 	Fleet      *fleet.Area
+	Services   *services.Area
 	Discovery  *discovery.Area
 	Hosts      *hosts.Area
 	Alerts     *alerts.Area
@@ -77,6 +80,7 @@ func New(shared *core.Core, uses Areas) *Area {
 		heartbeats: uses.Heartbeats,
 		catalog:    uses.Catalog,
 		fleet:      uses.Fleet,
+		services:   uses.Services,
 		discovery:  uses.Discovery,
 		hosts:      uses.Hosts,
 		alerts:     uses.Alerts,

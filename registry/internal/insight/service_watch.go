@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/watch"
 )
@@ -34,7 +34,7 @@ func (r *Area) WatchServices(
 		return nil, severityNotWatchable()
 	}
 	scope := state.ScopeOf(ctx)
-	if _, err := fleet.ServiceMatcher(r.ViewOf(scope), filter); err != nil {
+	if _, err := services.ServiceMatcher(r.ViewOf(scope), filter); err != nil {
 		return nil, err
 	}
 	watcher := serviceWatch{
@@ -90,7 +90,7 @@ func (w serviceWatch) match(change *model.Change) (deliver, left bool) {
 
 // matcherOn returns the filter as a function, for the node with this uid; "": any node.
 func (w serviceWatch) matcherOn(v View, uid model.NodeUID) func(*model.Service) bool {
-	matches, _ := fleet.ServiceMatcher(v, &w.others) // cannot fail without a node
+	matches, _ := services.ServiceMatcher(v, &w.others) // cannot fail without a node
 	return func(service *model.Service) bool {
 		if !matches(service) {
 			return false

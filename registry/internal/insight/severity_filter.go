@@ -29,7 +29,7 @@ func (r *Area) Instances(
 	return r.fleet.Instances(scope, filter, page)
 }
 
-// Services returns a page of the services, as package fleet does, and also filters by severity.
+// Services returns a page of the services, as package services does, and also filters by severity.
 func (r *Area) Services(
 	scope state.Scope, filter *model.ServiceFilter, page model.PageInput,
 ) (*model.ServiceConnection, error) {
@@ -38,7 +38,7 @@ func (r *Area) Services(
 		filter = new(*filter)
 		filter.HasSeverity = hasSeverity(filter.Severity, judge.ServiceVerdict)
 	}
-	return r.fleet.Services(scope, filter, page)
+	return r.services.Services(scope, filter, page)
 }
 
 func hasSeverity[T any](wanted []model.Severity, judge func(*T) model.Verdict) func(*T) bool {

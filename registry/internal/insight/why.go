@@ -14,12 +14,12 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/operations"
 	"github.com/muster-cloud/muster/registry/internal/problemcode"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -63,7 +63,7 @@ func (r *Area) explainerOf(source facts) explain.Explainer {
 }
 
 func (f facts) Health(service *model.Service) (model.ServiceHealth, string) {
-	health := fleet.HealthOf(f.v, service)
+	health := services.HealthOf(f.v, service)
 	return health.Health, health.Reason
 }
 
@@ -74,13 +74,13 @@ func (f facts) InstanceEvidence(instance *model.Instance) *model.Evidence {
 }
 
 func (f facts) ServiceEvidence(service *model.Service) *model.Evidence {
-	return f.fleet.ServiceEvidence(service)
+	return f.services.ServiceEvidence(service)
 }
 
 func (f facts) LastSeen(node *model.Node) time.Time { return f.heartbeats.LastSeen(node) }
 
 func (f facts) CheckResults(service *model.Service) []model.CheckResult {
-	return f.fleet.CheckResults(service)
+	return f.services.CheckResults(service)
 }
 
 func (f facts) VolumeRecordsOf(app *model.App) []*model.VolumeRecord {

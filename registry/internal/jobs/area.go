@@ -12,8 +12,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -36,7 +36,7 @@ type Areas struct {
 	Heartbeats *heartbeats.Area
 	Catalog    *catalog.Area
 	AgentCalls *agentcalls.Area
-	Fleet      *fleet.Area
+	Services   *services.Area
 	Apps       *apps.Area
 }
 

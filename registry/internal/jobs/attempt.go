@@ -137,7 +137,7 @@ func mayHaveProcess(v View, run *state.Run) bool {
 
 func (r *Area) removeAttempt(v View, w *Writes, run *state.Run, reason string) {
 	if s := v.Service(run.ServiceID); s != nil {
-		r.uses.Fleet.BeginRemoval(v, w, s, reason)
+		r.uses.Services.BeginRemoval(v, w, s, reason)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -25,10 +26,11 @@ type Area struct {
 
 // Areas are the other areas that this one calls.
 type Areas struct {
-	Volumes *volumes.Area
-	Fleet   *fleet.Area
-	Apps    *apps.Area
-	Jobs    Jobs
+	Volumes  *volumes.Area
+	Fleet    *fleet.Area
+	Services *services.Area
+	Apps     *apps.Area
+	Jobs     Jobs
 }
 
 // Jobs writes the volume jobs that send and receive the files. A job that a method changes must be a copy.

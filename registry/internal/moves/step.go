@@ -167,7 +167,8 @@ func (r *Area) swapMoved(v View, w *Writes, m *state.Move) error {
 		if m.Status == model.MoveCopyingRest { // the copy may lack what it has written
 			return r.abortMove(v, w, m, "an instance has started with one of the volumes")
 		}
-		swap.StopInstances(r.uses.Fleet, v, w, action, wording(m, "its project", "it")+" is moved to "+string(m.To))
+		stopper := swap.Stopper{Fleet: r.uses.Fleet, Services: r.uses.Services}
+		stopper.StopInstances(v, w, action, wording(m, "its project", "it")+" is moved to "+string(m.To))
 	case swap.Switch:
 		if m.Status == model.MoveStopping {
 			return r.transferRest(v, w, m)

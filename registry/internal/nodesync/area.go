@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/network"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -29,6 +30,7 @@ type Area struct {
 	heartbeats *heartbeats.Area
 	agentcalls *agentcalls.Area
 	fleet      *fleet.Area
+	services   *services.Area
 	external   *external.Area
 
 	participants []Participant
@@ -45,6 +47,7 @@ type Areas struct {
 	Heartbeats *heartbeats.Area
 	AgentCalls *agentcalls.Area
 	Fleet      *fleet.Area
+	Services   *services.Area
 	External   *external.Area
 }
 
@@ -57,6 +60,7 @@ func New(c *core.Core, uses Areas, participants ...Participant) *Area {
 		heartbeats: uses.Heartbeats,
 		agentcalls: uses.AgentCalls,
 		fleet:      uses.Fleet,
+		services:   uses.Services,
 		external:   uses.External,
 	}
 	r.participants = participants

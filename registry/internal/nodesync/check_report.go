@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -52,7 +52,7 @@ func (r *Area) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*
 	if service == nil || service.Gone() {
 		return nil, core.ServiceNotFound(input.ServiceID)
 	}
-	if err := fleet.RequireOwnService(ctx, v, service); err != nil {
+	if err := services.RequireOwnService(ctx, v, service); err != nil {
 		return nil, err
 	}
 	isReportedCheck := func(check model.Check) bool { return check.Name == input.Check && check.Kind == model.TTLCheck }
@@ -128,7 +128,7 @@ func (r *Area) findReportableService(ctx context.Context, idOrName string) (*mod
 	if principal.Role != model.Registrar {
 		return r.FindService(state.ScopeOf(ctx), idOrName)
 	}
-	if own, err := fleet.FindOwnLease(r.View(), principal, model.ServiceID(idOrName)); err == nil {
+	if own, err := services.FindOwnLease(r.View(), principal, model.ServiceID(idOrName)); err == nil {
 		return own, nil
 	}
 	service, err := r.FindService(state.Scope{}, idOrName)

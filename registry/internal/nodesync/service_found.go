@@ -7,7 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -144,7 +144,7 @@ func (f *finder) caughtUp(
 	next.Generation = reported.Generation
 	if wanted == model.WantStopped && s.Desired == model.WantRunning && s.Replica == nil {
 		const reason = "it was stopped after the restored backup was created"
-		fleet.MarkStopping(next, reason)
+		services.MarkStopping(next, reason)
 		f.w.AssignService(next, reason)
 		return next
 	}
@@ -194,7 +194,7 @@ func (r *Area) foundService(
 			Service:   model.DeployServiceInput{Name: string(m.ID)},
 		}
 	}
-	s := r.fleet.NewService(v, &record.Service)
+	s := r.services.NewService(v, &record.Service)
 	s.Announced, s.OwnsInstance, s.Desired = record.Announced, record.OwnsInstance, record.Desired
 	s.Registrant = record.Registrant
 	s.EnvNames = append([]string{}, record.EnvNames...)

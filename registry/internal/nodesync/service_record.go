@@ -110,7 +110,7 @@ func (r *Area) parseRecord(text string, in model.InstanceID) *serviceRecord {
 		err = announced.Validate()
 	}
 	known := record.Desired == model.WantRunning || record.Desired == model.WantStopped
-	if err != nil || !known || r.fleet.CheckTTLs(s.RegisterWhenStable) != nil {
+	if err != nil || !known || r.services.CheckTTLs(s.RegisterWhenStable) != nil {
 		return nil
 	}
 	slices.Sort(record.EnvNames)

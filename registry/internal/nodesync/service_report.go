@@ -9,7 +9,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -72,7 +72,7 @@ func (r *Area) completeRemovals(
 		if service.ReasonCode() == model.BecauseKilledAfterGrace {
 			reason = service.StatusReason
 		}
-		r.fleet.MarkRemoved(next, reason)
+		r.services.MarkRemoved(next, reason)
 		w.Service(next, next.StatusReason)
 		if service.OwnsInstance && instance.Status != model.Terminating {
 			r.fleet.BeginTermination(v, w, instance, "its service "+string(service.ID)+" was removed")
@@ -94,7 +94,7 @@ func (r *Area) applyServiceReport(
 	for k := range checks {
 		checks[k].Output = core.HideServiceOutput(r.View(), checks[k].Output, instance, service)
 	}
-	r.fleet.CheckOutputs.Store(service.ID, checks)
+	r.services.CheckOutputs.Store(service.ID, checks)
 	next := service.Clone()
 	now := state.Stamp(r.Opts.Now())
 	next.Status = reportedServiceStatus(service, report.Status)
@@ -104,7 +104,7 @@ func (r *Area) applyServiceReport(
 	if next.SHA256 == "" { // the first deployment fixes the checksum
 		next.SHA256 = report.SHA256
 	}
-	next.CheckResults = fleet.DatedResults(service.CheckResults, report.Checks, now)
+	next.CheckResults = services.DatedResults(service.CheckResults, report.Checks, now)
 	next.Health, next.HealthReason = report.Health, report.HealthReason
 	next.SetReason(reportedReason(r.View(), instance, service, report))
 	next.Health = state.HealthOf(next)
@@ -125,7 +125,7 @@ func (r *Area) applyServiceReport(
 	if apps.IsFinishedTask(r.View(), next) {
 		next.Health, next.HealthReason = model.HealthUnknown, ""
 	}
-	if state.AwaitsCheck(next) && fleet.SaysUnknown(service, next, report.Checks) {
+	if state.AwaitsCheck(next) && services.SaysUnknown(service, next, report.Checks) {
 		state.MarkCheckUnknown(next)
 	}
 	if sameService(service, next) {
@@ -189,7 +189,7 @@ func describeServiceChange(service, next *model.Service) string {
 	case next.Health != service.Health && next.Health == model.HealthOK && len(next.CheckResults) > 0:
 		return "all of its checks are OK"
 	}
-	if change := fleet.DescribeTurnedCheck(service, next); change != "" {
+	if change := services.DescribeTurnedCheck(service, next); change != "" {
 		return change
 	}
 	switch {
@@ -225,7 +225,7 @@ func isAgentStatus(status model.ServiceStatus) bool {
 
 func sameService(a, b *model.Service) bool {
 	return a.SHA256 == b.SHA256 && a.Status == b.Status && a.StatusReason == b.StatusReason &&
-		fleet.HasSameHealth(a, b) && core.EqualPointees(a.Replica, b.Replica) &&
+		services.HasSameHealth(a, b) && core.EqualPointees(a.Replica, b.Replica) &&
 		a.Restarts == b.Restarts && core.EqualPointees(a.PID, b.PID) && core.EqualPointees(a.ExitCode, b.ExitCode)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/jobs"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/undo"
 )
@@ -32,6 +33,7 @@ type Area struct {
 type Areas struct {
 	Catalog    *catalog.Area
 	Fleet      *fleet.Area
+	Services   *services.Area
 	Apps       *apps.Area
 	Jobs       *jobs.Area
 	AgentCalls *agentcalls.Area

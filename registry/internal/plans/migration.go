@@ -117,7 +117,7 @@ func (c *change) interruptMigrations(v View, w *Writes) error {
 		switch {
 		case c.undoes == nil && mayFinish:
 		case c.mayInterrupt:
-			c.uses.Fleet.BeginRemoval(v, w, m.Service, "its project is rolled back")
+			c.uses.Services.BeginRemoval(v, w, m.Service, "its project is rolled back")
 		case c.refusesToInterrupt:
 			return m.Refusal()
 		default:

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -21,29 +22,32 @@ type (
 // use.
 type Area struct {
 	*core.Core
-	jobs  backups.Jobs
-	fleet *fleet.Area
-	apps  *apps.Area
-	hosts *hosts.Area
+	jobs     backups.Jobs
+	fleet    *fleet.Area
+	services *services.Area
+	apps     *apps.Area
+	hosts    *hosts.Area
 
 	recoveryBegan atomic.Int64 // a revision; 0: not yet
 }
 
 // Areas are the other areas that this one calls.
 type Areas struct {
-	Jobs  backups.Jobs
-	Fleet *fleet.Area
-	Apps  *apps.Area
-	Hosts *hosts.Area
+	Jobs     backups.Jobs
+	Fleet    *fleet.Area
+	Services *services.Area
+	Apps     *apps.Area
+	Hosts    *hosts.Area
 }
 
 // New returns the area. It starts nothing.
 func New(c *core.Core, uses Areas) *Area {
 	return &Area{
-		Core:  c,
-		jobs:  uses.Jobs,
-		fleet: uses.Fleet,
-		apps:  uses.Apps,
-		hosts: uses.Hosts,
+		Core:     c,
+		jobs:     uses.Jobs,
+		fleet:    uses.Fleet,
+		services: uses.Services,
+		apps:     uses.Apps,
+		hosts:    uses.Hosts,
 	}
 }

@@ -75,7 +75,8 @@ func (r *Area) advanceRestoreInPlace(v View, w *Writes, j *model.VolumeJob) {
 		r.switchRestore(v, w, j)
 		return
 	case swap.Stop:
-		swap.StopInstances(r.fleet, v, w, action, "a volume that it needs is being restored")
+		stopper := swap.Stopper{Fleet: r.fleet, Services: r.services}
+		stopper.StopInstances(v, w, action, "a volume that it needs is being restored")
 	case swap.BeginStop:
 		for k := range j.Volumes {
 			j.Volumes[k].Staged = false
@@ -97,7 +98,7 @@ func (r *Area) switchRestore(v View, w *Writes, j *model.VolumeJob) {
 	for _, o := range j.Volumes {
 		for i := range state.InstancesWith(v, o.As) {
 			if s := core.ReplicaIn(v, i); !core.IsEnding(s, i) {
-				r.fleet.BeginRemoval(v, w, s, "its volume is being restored")
+				r.services.BeginRemoval(v, w, s, "its volume is being restored")
 			}
 		}
 	}

@@ -189,7 +189,7 @@ func (r *Area) abandonReplicas(v View, w *Writes, replicas []*model.Service) {
 		s.Replica = new(*s.Replica)
 		s.Replica.Abandoned = true
 		w.Service(s, "its app is recovered elsewhere")
-		r.fleet.BeginRemoval(v, w, s.Clone(), "its app is recovered elsewhere")
+		r.services.BeginRemoval(v, w, s.Clone(), "its app is recovered elsewhere")
 	}
 }
 

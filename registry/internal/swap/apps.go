@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -101,12 +102,18 @@ func noteDependencies(v View, needed map[model.AppID]bool, a *model.App) {
 	}
 }
 
+// Stopper has the areas that StopInstances calls.
+type Stopper struct {
+	Fleet    *fleet.Area
+	Services *services.Area
+}
+
 // StopInstances ends the instances of an action. The apps are not marked as stopped: their next replicas wait for the
 // claims of the operation, so nothing has to start them after a crash, and a person's stop stays distinct.
-func StopInstances(f *fleet.Area, v View, w *Writes, action Action, reason string) {
+func (stopper Stopper) StopInstances(v View, w *Writes, action Action, reason string) {
 	for _, i := range action.due {
 		if state.IsPersistent(i) {
-			f.Suspend(v, w, i, reason)
+			stopper.Fleet.Suspend(v, w, i, reason)
 			continue
 		}
 		s := core.ReplicaIn(v, i)
@@ -114,14 +121,14 @@ func StopInstances(f *fleet.Area, v View, w *Writes, action Action, reason strin
 			continue
 		}
 		if s == nil {
-			f.BeginTermination(v, w, i, reason)
+			stopper.Fleet.BeginTermination(v, w, i, reason)
 			continue
 		}
 		if drainsInVain(v, s) {
 			s = s.Clone()
 			s.DrainFor = 0
 		}
-		f.BeginRemoval(v, w, s, reason)
+		stopper.Services.BeginRemoval(v, w, s, reason)
 	}
 }
 

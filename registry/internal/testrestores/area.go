@@ -5,6 +5,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -17,27 +18,30 @@ type (
 // Area restores backups into temporary volumes, and tries their apps on them. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
-	jobs   backups.Jobs
-	fleet  *fleet.Area
-	apps   *apps.Area
-	copier Copier
+	jobs     backups.Jobs
+	fleet    *fleet.Area
+	services *services.Area
+	apps     *apps.Area
+	copier   Copier
 }
 
 // Areas are the other areas that this one calls.
 type Areas struct {
-	Jobs   backups.Jobs
-	Fleet  *fleet.Area
-	Apps   *apps.Area
-	Copier Copier
+	Jobs     backups.Jobs
+	Fleet    *fleet.Area
+	Services *services.Area
+	Apps     *apps.Area
+	Copier   Copier
 }
 
 // New returns the area. It starts nothing.
 func New(c *core.Core, uses Areas) *Area {
 	return &Area{
-		Core:   c,
-		jobs:   uses.Jobs,
-		fleet:  uses.Fleet,
-		apps:   uses.Apps,
-		copier: uses.Copier,
+		Core:     c,
+		jobs:     uses.Jobs,
+		fleet:    uses.Fleet,
+		services: uses.Services,
+		apps:     uses.Apps,
+		copier:   uses.Copier,
 	}
 }

@@ -180,7 +180,7 @@ func (r *Area) launchIsolatedReplica(v View, w *Writes, j *model.VolumeJob) {
 		}
 	}
 	if err == nil {
-		err = r.fleet.AttachService(v, s, i)
+		err = r.services.AttachService(v, s, i)
 	}
 	if err != nil {
 		r.endWithFilesOnly(v, w, j, "there is no capacity to start the app: "+err.Error())
@@ -256,7 +256,7 @@ func hasEverPassed(o *model.VolumeRecord) bool {
 func (r *Area) NoteEnd(v View, w *Writes, j *model.VolumeJob, interrupted, wasDownloading bool) {
 	r.apps.Stopwatches.Observe(model.AppID(j.ID), func(*core.Laps) {})
 	if s := v.Service(j.Service); s != nil {
-		r.fleet.BeginRemoval(v, w, s, "the test restore has finished")
+		r.services.BeginRemoval(v, w, s, "the test restore has finished")
 	}
 	if interrupted {
 		r.noteInterruption(v, w, j)

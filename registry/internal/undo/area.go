@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -27,6 +28,7 @@ type Area struct {
 // Areas are the other areas that this one calls.
 type Areas struct {
 	Fleet    *fleet.Area
+	Services *services.Area
 	Apps     *apps.Area
 	Backups  *backups.Area
 	Versions Versions

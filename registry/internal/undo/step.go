@@ -117,7 +117,8 @@ func (r *Area) advanceUndo(v View, w *Writes, project string, u model.ProjectUnd
 	case swap.BeginStop:
 		u.Status = model.UndoStopping
 	case swap.Stop:
-		swap.StopInstances(r.uses.Fleet, v, w, action, "its data is being rolled back")
+		stopper := swap.Stopper{Fleet: r.uses.Fleet, Services: r.uses.Services}
+		stopper.StopInstances(v, w, action, "its data is being rolled back")
 	case swap.LoseNode:
 		n := action.Node
 		if n.Status == model.Removed || n.Forgotten {

@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/plans"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/undo"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -44,6 +45,7 @@ type Areas struct {
 	Volumes    *volumes.Area
 	Catalog    *catalog.Area
 	Fleet      *fleet.Area
+	Services   *services.Area
 	Apps       *apps.Area
 	Jobs       *jobs.Area
 	AgentCalls *agentcalls.Area
@@ -56,6 +58,7 @@ func New(c *core.Core, uses Areas) *Area {
 	r := &Area{core: c, uses: uses}
 	r.undo = undo.New(c, undo.Areas{
 		Fleet:    uses.Fleet,
+		Services: uses.Services,
 		Apps:     uses.Apps,
 		Backups:  uses.Backups,
 		Versions: undoVersions{r},
@@ -63,6 +66,7 @@ func New(c *core.Core, uses Areas) *Area {
 	r.plans = plans.New(c, plans.Areas{
 		Catalog:    uses.Catalog,
 		Fleet:      uses.Fleet,
+		Services:   uses.Services,
 		Apps:       uses.Apps,
 		Jobs:       uses.Jobs,
 		AgentCalls: uses.AgentCalls,

@@ -1,0 +1,48 @@
+package services
+
+import (
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/network"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Short names for the parameters of mutations.
+type (
+	View   = state.View
+	Writes = state.Writes
+)
+
+// Area registers, deploys, changes and lists services. Its methods are safe for concurrent use.
+type Area struct {
+	*core.Core
+	network    *network.Area
+	heartbeats *heartbeats.Area
+	catalog    *catalog.Area
+	fleet      *fleet.Area
+
+	CheckOutputs checkOutputs
+	protected    protectedNetworks
+	leases       leaseClock
+}
+
+// Areas are the other areas that this one calls.
+type Areas struct {
+	Network    *network.Area
+	Heartbeats *heartbeats.Area
+	Catalog    *catalog.Area
+	Fleet      *fleet.Area
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core, uses Areas) *Area {
+	return &Area{
+		Core:       c,
+		network:    uses.Network,
+		heartbeats: uses.Heartbeats,
+		catalog:    uses.Catalog,
+		fleet:      uses.Fleet,
+	}
+}

@@ -1,0 +1,86 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/text/phrase"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/feedname"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// leaseClock holds when this leader first saw each failure that counts towards a removal. It is not stored, so a new
+// leader counts from its own start. Only RemoveExpiredLeases uses it.
+type leaseClock map[failure]time.Time
+
+// failure is one period in which a check is CRITICAL.
+type failure struct {
+	service model.ServiceID
+	check   string
+	since   int64
+}
+
+// RemoveExpiredLeases removes the services of which a check has been CRITICAL for their RemoveAfter. One goroutine has
+// to call it regularly.
+func (r *Area) RemoveExpiredLeases(ctx context.Context) {
+	now := time.Now()
+	clock := leaseClock{}
+	for _, failed := range r.failuresTowardsRemoval(r.View()) {
+		clock[failed] = now
+		if since, known := r.leases[failed]; known {
+			clock[failed] = since
+		}
+	}
+	r.leases = clock
+	r.CommitStep(ctx, "remove services whose checks have failed for too long", func(v View, w *Writes) error {
+		var removed model.ServiceID
+		reported := endServedOutages(v, w)
+		for _, failed := range r.failuresTowardsRemoval(v) {
+			service := v.Service(failed.service)
+			since, known := clock[failed]
+			hasExpired := known && now.Sub(since) >= service.RemoveAfter
+			if hasExpired && service.ID != removed {
+				removed = service.ID
+				reason := fmt.Sprintf("removed because its check %s was CRITICAL for %s",
+					failed.check, phrase.Span(service.RemoveAfter))
+				r.BeginRemoval(v, w, withOutage(v, service, reported), reason)
+			}
+		}
+		return nil
+	})
+}
+
+// failuresTowardsRemoval returns the failures that count towards a removal, in order of their services.
+func (r *Area) failuresTowardsRemoval(v View) (failures []failure) {
+	if v.Holds(model.Brake) || feedname.IsNewlyCutOff(v, r.Opts.Now()) {
+		return nil
+	}
+	isPaused := feedname.NewlySpared(v, r.Opts.Now())
+	for service := range state.FailingLeases(v) {
+		node := v.NodeByUID(state.NodeOf(v.AnyInstance(service.InstanceID)))
+		isSilent := node != nil && node.Status != model.Healthy
+		if isSilent || isPaused[service.ID] || service.Status != model.ServiceRunning || service.Maintenance != nil {
+			continue
+		}
+		for _, result := range service.CheckResults {
+			latest := r.CheckOutputs.latest(service.ID, result.Name) // empty until this leader has a result
+			isConfirmed := latest.Status == result.Status && result.WarningCause != model.CauseCannotPing
+			if result.Status == model.CheckCritical && isConfirmed && !isInFirstInterval(service, result.Name, r.Opts.Now()) {
+				since := core.ValueOrZero(result.Since).UnixMicro()
+				failures = append(failures, failure{service: service.ID, check: result.Name, since: since})
+			}
+		}
+	}
+	return failures
+}
+
+// isInFirstInterval reports whether the server still retries a check of an external service that may be starting.
+func isInFirstInterval(service *model.Service, name string, now time.Time) bool {
+	return service.External != nil && slices.ContainsFunc(service.Checks, func(check model.Check) bool {
+		return check.Name == name && check.Connects() && now.Sub(service.CreatedAt) < check.InitialDelay+check.Interval
+	})
+}

@@ -1,6 +1,7 @@
 package testrestores
 
 import (
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -23,15 +24,17 @@ type Area struct {
 	services *services.Area
 	apps     *apps.Area
 	copier   Copier
+	agents   *agentcalls.Area
 }
 
 // Areas are the other areas that this one calls.
 type Areas struct {
-	Jobs     backups.Jobs
-	Fleet    *fleet.Area
-	Services *services.Area
-	Apps     *apps.Area
-	Copier   Copier
+	Jobs       backups.Jobs
+	Fleet      *fleet.Area
+	Services   *services.Area
+	Apps       *apps.Area
+	Copier     Copier
+	AgentCalls *agentcalls.Area
 }
 
 // New returns the area. It starts nothing.
@@ -43,5 +46,6 @@ func New(c *core.Core, uses Areas) *Area {
 		services: uses.Services,
 		apps:     uses.Apps,
 		copier:   uses.Copier,
+		agents:   uses.AgentCalls,
 	}
 }

@@ -6,6 +6,4 @@
 // The first all-clear is sent promptly, so that people know that their repair has worked. Only a problem that returns
 // is held open as flapping, and its further outages send nothing while they are short. An outage that lasts ten minutes
 // is sent again, because people who have seen the service recover would otherwise hear nothing until the next day.
-//
-// Its tests are in package problems.
 package alerts

@@ -3,6 +3,4 @@
 // It writes nothing while no status or warning changes, except the times of reports to long TTLs.
 // Stored results hold after a restart until a run contradicts them. A drill
 // checks nothing. It does NOT register services, which package services does, and opens no connection itself.
-//
-// Its tests are in package problems.
 package external

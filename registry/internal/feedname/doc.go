@@ -34,6 +34,6 @@
 //	d refuses connections              the name is down         empty
 //
 // The package only reads a view. Package external stores the marks of silent services, discovery publishes last
-// resorts, traffic sends them to the nodes, services keeps lost leases, and explain reports outages. Most tests are in
-// package problems, and TestNames is the simulation.
+// resorts, traffic sends them to the nodes, services keeps lost leases, and explain reports outages. TestNames is the
+// simulation.
 package feedname

@@ -9,26 +9,27 @@ import (
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 func TestExternalUse_AStoredValueStaysOutOfTheChangeLog(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
+	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
 		hosts := &outside.Hosts{}
-		s.reachOutside(hosts, fixture.CheckedLedger())
+		s.ReachOutside(hosts, fixture.CheckedLedger())
 		fixture.WantCode(s.T, s.SetVariables(model.Map{"DB": fixture.LedgerName}), "")
 		before := s.View().Meta().Head.Revision
 		in := visitedFile("web3")
 		in.Apps[0].App.Env["DB"] = "{{muster.env:DB}}"
 		s.Up(in)
-		s.Has(fmt.Sprint(s.ServiceWarnings(fixture.Ctx, s.View().Service(model.ServiceID(s.ledgerID())))), "shop/web")
+		s.Has(fmt.Sprint(s.ServiceWarnings(fixture.Ctx, s.View().Service(model.ServiceID(ledgerID(s))))), "shop/web")
 		hosts.Set(outside.Refuses, fixture.LedgerAddress)
-		s.run(15 * time.Second)
+		s.RunFor(15 * time.Second)
 		s.Acts["web3"] = "sick"
-		s.failRequests("pages", true)
-		s.run(time.Minute)
+		s.FailRequests("pages", true)
+		s.RunFor(time.Minute)
 
-		concealed := "uses an external service (" + s.ledgerID() + "), which is down"
+		concealed := "uses an external service (" + ledgerID(s) + "), which is down"
 		for _, id := range []string{"shop", "shop/web"} {
 			s.Has(s.Explain(id), "uses the external service ledger, which is down", "!"+concealed)
 		}
@@ -53,20 +54,20 @@ func TestExternalUse_AStoredValueStaysOutOfTheChangeLog(t *testing.T) {
 }
 
 func TestAdvice_ADomainThatOutlastsItsDatabaseNeedsARestart(t *testing.T) {
-	withLedgerShop(t, func(s *visitedShop, hosts *outside.Hosts) {
-		s.run(5 * time.Minute)
-		s.failRequests("pages", true)
+	withLedgerShop(t, func(s *healthtest.VisitedShop, hosts *outside.Hosts) {
+		s.RunFor(5 * time.Minute)
+		s.FailRequests("pages", true)
 		s.Has(s.Explain("shop/web"), "!is back")
 		hosts.Set(outside.Refuses, fixture.LedgerAddress)
-		s.run(30 * time.Second)
+		s.RunFor(30 * time.Second)
 		hosts.Set(outside.Accepts, fixture.LedgerAddress)
-		s.run(5 * time.Minute)
+		s.RunFor(5 * time.Minute)
 		s.Has(s.Explain("shop/web"), "ledger is back", "muster app restart shop/web")
 		cluster := s.WhyCluster(fixture.Ctx)
 		fixture.Equal(s.T, "the first remedy", "muster app restart shop/web", cluster.Problems[0].Remedies[0].Command)
 
 		s.Up(fixture.UsingLedger(visitedFile("web3"), 0))
-		s.run(time.Minute)
+		s.RunFor(time.Minute)
 		s.Has(s.Explain("shop/web"), "get server errors", "!is back")
 	})
 }
@@ -93,22 +94,22 @@ func TestAdvice_AnAppThatOutlastsItsDependencyNeedsARestart(t *testing.T) {
 
 func TestAdvice_PagesThatHangBlameARunningMigration(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(_ *testing.T, s *visitedShop) {
-		s.failRequests("pages-hang", true)
+	healthtest.WithVisitedShop(t, func(_ *testing.T, s *healthtest.VisitedShop) {
+		s.FailRequests("pages-hang", true)
 		s.Has(s.Explain("shop/web"), "!migration", "muster app restart")
 		in := visitedFile("web")
 		in.Apps[0].App.BeforeDeploy = []string{"migrate"}
 		s.Acts["migrate"] = ""
 		s.Apply(in)
-		s.run(15 * time.Second)
+		s.RunFor(15 * time.Second)
 		s.Has(s.Explain("shop/web"), "the migration of shop/web is running", "!muster app restart")
-		s.failRequests("pages", true)
+		s.FailRequests("pages", true)
 		s.Has(s.Explain("shop/web"), "!likely cause")
 	})
 }
 
 func TestAdvice_AFailedJobNamesItsExternalService(t *testing.T) {
-	withLedgerShop(t, func(s *visitedShop, hosts *outside.Hosts) {
+	withLedgerShop(t, func(s *healthtest.VisitedShop, hosts *outside.Hosts) {
 		in := visitedFile("web3")
 		in.Jobs = []model.JobInput{{
 			JobSettings: model.JobSettings{Name: "report", App: "web", Command: []string{"report"}},
@@ -117,10 +118,10 @@ func TestAdvice_AFailedJobNamesItsExternalService(t *testing.T) {
 		s.Up(in)
 		s.Acts["report"] = "fail"
 		s.Must(s.Jobs().Start(fixture.Ctx, "shop/report", ""))
-		s.run(time.Minute)
+		s.RunFor(time.Minute)
 		s.Has(s.Explain("shop/report"), "has failed", "!ledger")
 		hosts.Set(outside.Refuses, fixture.LedgerAddress)
-		s.run(30 * time.Second)
+		s.RunFor(30 * time.Second)
 		s.Has(s.Explain("shop/report"), "the job shop/report uses the external service ledger, which is down")
 	})
 }

@@ -10,105 +10,21 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// board keeps the last event of each object from a watcher of all health.
-type board struct {
-	t      *testing.T
-	server *fixture.Server
-	events func() []*model.Event
-	lines  map[string]*model.Event
-}
-
-func newBoard(t *testing.T, server *fixture.Server, filter model.HealthFilter) *board {
-	filter.All = true
-	events := server.Follow(t, fixture.Ctx, &filter, watch.Request{Initial: true})
-	return &board{t, server, events, map[string]*model.Event{}}
-}
-
-func (b *board) read() {
-	for _, e := range b.events() {
-		switch {
-		case e.Problem() != nil, e.Kind == model.KindCluster:
-		case e.Left:
-			delete(b.lines, e.ObjectID)
-		default:
-			b.lines[e.ObjectID] = e
-		}
-	}
-}
-
-func (b *board) wantLines(want ...string) {
-	b.t.Helper()
-	b.read()
-	var got []string
-	for id, e := range b.lines {
-		if e.Node != nil {
-			id = string(e.Node.ID)
-		}
-		got = append(got, fmt.Sprint(id, " ", *b.server.EventSeverity(fixture.Ctx, e)))
-	}
-	slices.Sort(got)
-	fixture.Equal(b.t, "the board", want, got)
-}
-
-// wantAgreement compares each line with a new watcher, a query and why. It returns the number of lines.
-func (b *board) wantAgreement() int {
-	b.t.Helper()
-	fresh := newBoard(b.t, b.server, model.HealthFilter{})
-	b.read()
-	fresh.read()
-	for id, present := range fresh.lines {
-		if b.lines[id] == nil {
-			b.t.Errorf("the watcher lacks %s", id)
-			continue
-		}
-		queried, name := b.query(present)
-		explained := queried
-		if name != "" {
-			why, err := b.server.Why(fixture.Ctx, name, false)
-			fixture.WantCode(b.t, err, "")
-			explained = why.Severity
-		}
-		watched, first := *b.server.EventSeverity(fixture.Ctx, b.lines[id]), *b.server.EventSeverity(fixture.Ctx, present)
-		if watched != queried || first != queried || explained != queried {
-			b.t.Errorf("%s (%s) is %s: query %s, watcher %s, new watcher %s, why %s",
-				id, *present.SubjectName(), present.Status, queried, watched, first, explained)
-		}
-	}
-	return len(fresh.lines)
-}
-
-// query returns the severity of an object, and its name for why, which does not take domains.
-func (b *board) query(e *model.Event) (model.Severity, string) {
-	switch e.Kind {
-	case model.KindNode:
-		return b.server.NodeVerdict(e.Node).Severity, string(e.Node.ID)
-	case model.KindInstance:
-		return b.server.InstanceVerdict(fixture.Ctx, e.Instance).Severity, e.ObjectID
-	case model.KindService:
-		return b.server.ServiceVerdict(fixture.Ctx, e.Service).Severity, e.ObjectID
-	case model.KindApp:
-		return b.server.AppVerdict(fixture.Ctx, e.App).Severity, e.ObjectID
-	case model.KindProject:
-		verdict, _ := b.server.ProjectVerdict(fixture.Ctx, state.Projects.Changed(e.Change))
-		return verdict.Severity, *e.SubjectName()
-	}
-	return b.server.Seen(fixture.Ctx).Host(e.ObjectID).Severity, ""
-}
-
 func TestSeverity_AllViewsAgreeOnEachStatus(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		p.Up(fixture.ShopFile("web"))
-		p.keepHost(true, model.HostInput{Host: "a.localhost"})
-		p.run(time.Minute)
-		board := newBoard(t, p.Server, model.HealthFilter{})
+		keepHost(p, true, model.HostInput{Host: "a.localhost"})
+		p.RunFor(time.Minute)
+		board := healthtest.NewBoard(t, p.Server, model.HealthFilter{})
 		write := func(change func(state.View, *state.Writes)) { // no time passes, so no controller corrects it
 			t.Helper()
-			p.commit(change)
-			board.wantAgreement()
+			p.CommitChange(change)
+			board.WantAgreement()
 		}
 		for _, status := range []model.AppStatus{
 			model.AppDeploying, model.AppDegraded, model.AppPaused, model.AppFailed, model.AppStopping, model.AppStopped,
@@ -149,7 +65,7 @@ func TestSeverity_AllViewsAgreeOnEachStatus(t *testing.T) {
 				w.Node(next, "")
 			})
 		}
-		if lines := board.wantAgreement(); lines < 100 {
+		if lines := board.WantAgreement(); lines < 100 {
 			t.Errorf("only %d objects were compared", lines)
 		}
 	})
@@ -222,9 +138,9 @@ func TestSeverity_FiltersLists(t *testing.T) {
 
 func TestSeverity_AnUpdateWithoutAReadyReplicaBecomesCritical(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		p.Up(fixture.ShopFile("web @data"))
-		board := newBoard(t, p.Server, model.HealthFilter{})
+		board := healthtest.NewBoard(t, p.Server, model.HealthFilter{})
 		p.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
 			for k := range m.Services {
 				m.Services[k].Health, m.Services[k].Checks = model.HealthUnknown, nil
@@ -233,9 +149,9 @@ func TestSeverity_AnUpdateWithoutAReadyReplicaBecomesCritical(t *testing.T) {
 		update := fixture.ShopFile("web=web2 @data")
 		update.Apps[0].App.Deadline = new(time.Hour)
 		p.Apply(update)
-		p.run(10 * time.Minute)
-		board.wantAgreement()
+		p.RunFor(10 * time.Minute)
+		board.WantAgreement()
 		fixture.Equal(t, "the app", model.SeverityCritical, p.AppVerdict(fixture.Ctx, p.View().AppAt("shop/web")).Severity)
-		fixture.Equal(t, "the project", model.SeverityWarning, *p.EventSeverity(fixture.Ctx, board.lines["project:shop"]))
+		fixture.Equal(t, "the project", model.SeverityWarning, *p.EventSeverity(fixture.Ctx, board.Lines["project:shop"]))
 	})
 }

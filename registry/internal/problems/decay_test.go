@@ -1,7 +1,6 @@
 package problems_test
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -10,30 +9,19 @@ import (
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// describeProblems returns a line for each problem that why lists.
-func (p *faultyCluster) describeProblems() (lines []string) {
-	for _, why := range p.WhyCluster(fixture.Ctx).Problems {
-		line := fmt.Sprint(why.Severity, " ", why.Code, " ", why.Because)
-		for _, remedy := range why.Remedies {
-			line += " do: " + remedy.Text
-		}
-		lines = append(lines, line)
-	}
-	return lines
-}
-
 func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		p.runWithVolumes("data", "files")
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		p.RunWithVolumes("data", "files")
 		fixture.WantCode(t, p.VolumeTarget.Save(fixture.Ctx, model.SetVolumeBackupTargetInput{Place: "s3://dead/shop"}), "")
 		failWithAge := func(age time.Duration) {
 			for _, name := range []string{"data", "files"} {
-				p.editRecord(name, func(o *model.VolumeRecord) {
+				p.EditRecord(name, func(o *model.VolumeRecord) {
 					o.Failure, o.AttemptedAt = "away", new(time.Now())
 					o.Backups = []model.VolumeBackup{{ID: "0000abcd", At: time.Now().Add(-age)}}
 				})
@@ -41,35 +29,35 @@ func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
 		}
 		failWithAge(47 * time.Hour)
 		health := volumes.PlaceHealth{Fault: "away", Backups: []string{"data", "files"}}
-		p.setPlaceHealth(health)
+		setPlaceHealth(p, health)
 		p.WantAlerts(time.Minute, "problem cluster/BACKUP_PLACE_FAILING")
-		p.Has(p.describeProblems(), "WARNING BACKUP_PLACE_FAILING", "!VOLUME_BACKUP_LATE",
+		p.Has(p.DescribeProblems(), "WARNING BACKUP_PLACE_FAILING", "!VOLUME_BACKUP_LATE",
 			"the backup of the volume files has failed", "muster backup setup s3://dead/shop")
 
 		failWithAge(49 * time.Hour)
 		p.Has(p.WantAlerts(time.Minute, "problem cluster/BACKUP_PLACE_FAILING"), "CRITICAL")
-		p.Has(p.describeProblems(), "CRITICAL BACKUP_PLACE_FAILING", "the newest backup of the volume data is 2d")
-		p.Has(p.presentProblems("VOLUME_BACKUP_LATE")[1].Severity, "CRITICAL")
+		p.Has(p.DescribeProblems(), "CRITICAL BACKUP_PLACE_FAILING", "the newest backup of the volume data is 2d")
+		p.Has(presentProblems(p, "VOLUME_BACKUP_LATE")[1].Severity, "CRITICAL")
 
 		health.Damage = []volumes.Damage{{Volume: "data", File: "data/config"}}
-		p.setPlaceHealth(health)
+		setPlaceHealth(p, health)
 		p.Has(p.WantAlerts(time.Minute, "problem volume/data"), "BACKUP_DAMAGED")
 	})
 }
 
 func TestBackups_BecomeCriticalADayAfterTheFirstFailure(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		p.on.Store(true)
-		p.run(time.Second)
-		p.setup.Opts.Now = func() time.Time { return time.Now().Add(time.Duration(p.Ahead.Load())) }
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		p.On.Store(true)
+		p.RunFor(time.Second)
+		p.Setup.Opts.Now = func() time.Time { return time.Now().Add(time.Duration(p.Ahead.Load())) }
 		plants()["BACKUP_LATE"](p, true)
 		p.Alter = nil
 		p.Disks.Failure = "the dump has failed"
-		p.runWithVolumes("data")
+		p.RunWithVolumes("data")
 		p.SkipHours(23)
-		p.Has(p.describeProblems(), "WARNING BACKUP_LATE", "WARNING VOLUME_BACKUP_LATE")
-		reopen(p.AlertCluster, p.setup)
+		p.Has(p.DescribeProblems(), "WARNING BACKUP_LATE", "WARNING VOLUME_BACKUP_LATE")
+		healthtest.Reopen(p.AlertCluster, p.Setup)
 		conditions := func(filter *model.HealthFilter) func() []string {
 			events := p.Follow(t, fixture.Ctx, filter, watch.Request{Initial: true})
 			isProblem := func(event *model.Event) bool { return event.Problem() != nil }
@@ -80,7 +68,7 @@ func TestBackups_BecomeCriticalADayAfterTheFirstFailure(t *testing.T) {
 		watched := conditions(&model.HealthFilter{All: true})
 		p.Has(watched(), "BACKUP_LATE HOLDS WARNING VOLUME_BACKUP_LATE HOLDS WARNING")
 		p.SkipHours(2)
-		p.Has(p.describeProblems(), "CRITICAL BACKUP_LATE", "CRITICAL VOLUME_BACKUP_LATE", "the server has no backup")
+		p.Has(p.DescribeProblems(), "CRITICAL BACKUP_LATE", "CRITICAL VOLUME_BACKUP_LATE", "the server has no backup")
 		for _, events := range [][]string{watched(), conditions(nil)()} {
 			slices.Sort(events)
 			fixture.Equal(t, "the events of conditions",
@@ -91,8 +79,8 @@ func TestBackups_BecomeCriticalADayAfterTheFirstFailure(t *testing.T) {
 
 func TestDisk_TheAdviceNamesWhatCanBeDeleted(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		p.editRecord("data", func(o *model.VolumeRecord) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		p.EditRecord("data", func(o *model.VolumeRecord) {
 			o.Kept = []model.KeptVolume{
 				{Name: "data.a", Node: "n1"},
 				{Name: "data.b", Node: "n1"},
@@ -103,7 +91,7 @@ func TestDisk_TheAdviceNamesWhatCanBeDeleted(t *testing.T) {
 			}
 		})
 		p.Disks.Directories = []model.VolumeDirectory{{Name: "data.a", Size: new(int64(7 << 20))}}
-		p.commit(func(_ state.View, w *state.Writes) {
+		p.CommitChange(func(_ state.View, w *state.Writes) {
 			for _, digit := range []string{"1", "2"} {
 				layers := []model.ImageLayer{{Digest: "base", Size: 30 << 20}, {Digest: digit, Size: 1 << 20}}
 				w.Image(&model.Image{Name: "web-" + digit, Digest: fixture.Digest(digit), OCI: &model.OCIImage{Layers: layers}}, "")
@@ -113,17 +101,17 @@ func TestDisk_TheAdviceNamesWhatCanBeDeleted(t *testing.T) {
 			full := []model.NodeConditionInput{{Code: model.DiskFull, Message: "full", ReasonCode: reason, ReasonSubject: "/"}}
 			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &full})
 			fixture.WantCode(t, err, "")
-			p.run(15 * time.Second)
+			p.RunFor(15 * time.Second)
 		}
 		report(model.BecauseNoSpace)
 		p.Has(p.Explain("n1"), "WARNING", "images take 32 MiB", "muster image prune --all",
 			"take at least 7 MiB", "muster volume remove data.a data.b", "!data.newer")
 		report(model.BecauseSpaceExhausted)
 		p.Has(p.Explain("n1"), "CRITICAL", `du -xhd3 "$(stat -Lc %m /)"`)
-		p.Has(p.presentProblems(model.DiskFull)[0].Severity, "CRITICAL")
+		p.Has(presentProblems(p, model.DiskFull)[0].Severity, "CRITICAL")
 
-		p.on.Store(true)
-		p.attach(func(r *registry.Registry) { r.Store = lowDisk{r.Store, &p.on} })
-		p.Has(*p.awaitProblems("DISK_LOW", 1)[0].Remedies[1], "images take 32 MiB")
+		p.On.Store(true)
+		attach(p, func(r *registry.Registry) { r.Store = lowDisk{r.Store, &p.On} })
+		p.Has(*awaitProblems(p, "DISK_LOW", 1)[0].Remedies[1], "images take 32 MiB")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 func visitedFile(command string) model.ApplyProjectInput {
@@ -20,19 +21,19 @@ func visitedFile(command string) model.ApplyProjectInput {
 }
 
 // withLedgerShop has a shop whose web has begun to use an external service.
-func withLedgerShop(t *testing.T, test func(*visitedShop, *outside.Hosts)) {
+func withLedgerShop(t *testing.T, test func(*healthtest.VisitedShop, *outside.Hosts)) {
 	t.Parallel()
-	withVisitedShop(t, func(_ *testing.T, s *visitedShop) {
+	healthtest.WithVisitedShop(t, func(_ *testing.T, s *healthtest.VisitedShop) {
 		hosts := &outside.Hosts{}
-		s.reachOutside(hosts, fixture.CheckedLedger())
+		s.ReachOutside(hosts, fixture.CheckedLedger())
 		s.Up(fixture.UsingLedger(visitedFile("web2"), 0))
-		s.run(time.Minute)
+		s.RunFor(time.Minute)
 		s.WantAlerts(0)
 		test(s, hosts)
 	})
 }
 
-func (s *visitedShop) ledgerID() string {
+func ledgerID(s *healthtest.VisitedShop) string {
 	for service := range s.View().ServicesNamed("ledger") {
 		return string(service.ID)
 	}
@@ -40,12 +41,12 @@ func (s *visitedShop) ledgerID() string {
 }
 
 func TestExternalUse_IsTheFirstCauseOfADomain(t *testing.T) {
-	withLedgerShop(t, func(s *visitedShop, hosts *outside.Hosts) {
+	withLedgerShop(t, func(s *healthtest.VisitedShop, hosts *outside.Hosts) {
 		hosts.Set(outside.Refuses, fixture.LedgerAddress)
-		s.run(15 * time.Second)
-		s.failRequests("pages", true)
-		s.wantAlerts(2*time.Minute, "problem service/"+s.ledgerID())
-		domain, service := s.presentProblems(model.HostNotServed)[0], s.presentProblems("SERVICE_UNHEALTHY")[0]
+		s.RunFor(15 * time.Second)
+		s.FailRequests("pages", true)
+		s.RunAndWantAlerts(2*time.Minute, "problem service/"+ledgerID(s))
+		domain, service := presentProblems(s.FaultyCluster, model.HostNotServed)[0], presentProblems(s.FaultyCluster, "SERVICE_UNHEALTHY")[0]
 		fixture.Equal(s.T, "the cause of the domain's problem", &service.ID, domain.CauseID)
 		fixture.Equal(s.T, "its severity", model.SeverityWarning, domain.Severity)
 		const cause = "shop/web uses the external service ledger, which is down"
@@ -53,21 +54,21 @@ func TestExternalUse_IsTheFirstCauseOfADomain(t *testing.T) {
 		for _, id := range []string{"shop", "shop/web"} {
 			why, _ := s.Why(fixture.Ctx, id, false)
 			fixture.Equal(s.T, "the first reason of "+id, cause, why.Because[0])
-			fixture.Equal(s.T, "its first remedy", "muster why "+s.ledgerID(), why.Remedies[0].Command)
+			fixture.Equal(s.T, "its first remedy", "muster why "+ledgerID(s), why.Remedies[0].Command)
 		}
 	})
 }
 
 func TestExternalUse_IsTheFirstCauseOfAnApp(t *testing.T) {
-	withLedgerShop(t, func(s *visitedShop, hosts *outside.Hosts) {
+	withLedgerShop(t, func(s *healthtest.VisitedShop, hosts *outside.Hosts) {
 		hosts.Set(outside.Refuses, fixture.LedgerAddress)
-		s.run(15 * time.Second)
+		s.RunFor(15 * time.Second)
 		s.Acts["web2"] = "sick"
-		s.wantAlerts(2*time.Minute, "problem service/"+s.ledgerID())
+		s.RunAndWantAlerts(2*time.Minute, "problem service/"+ledgerID(s))
 		s.Has(s.Explain("shop/web"), "CRITICAL", "ledger, which is down", "!rollback", "!volume restore")
 
 		hosts.Set(outside.Accepts, fixture.LedgerAddress)
-		s.wantAlerts(5*time.Minute, "resolved service/"+s.ledgerID(), "problem app/shop/web")
+		s.RunAndWantAlerts(5*time.Minute, "resolved service/"+ledgerID(s), "problem app/shop/web")
 		s.Has(s.Explain("shop/web"), "ledger is back, but shop/web still fails", "rollback")
 		why, _ := s.Why(fixture.Ctx, "shop", false)
 		fixture.Equal(s.T, "the first remedy", "muster app restart shop/web", why.Remedies[0].Command)
@@ -75,19 +76,19 @@ func TestExternalUse_IsTheFirstCauseOfAnApp(t *testing.T) {
 }
 
 func TestExternalUse_ASilentServiceIsOnlyAPossibleCause(t *testing.T) {
-	withLedgerShop(t, func(s *visitedShop, hosts *outside.Hosts) {
+	withLedgerShop(t, func(s *healthtest.VisitedShop, hosts *outside.Hosts) {
 		hosts.Set(outside.Silent, fixture.LedgerAddress)
-		s.run(30 * time.Second)
+		s.RunFor(30 * time.Second)
 		s.Acts["web2"] = "sick"
-		s.wantAlerts(2*time.Minute, "problem service/"+s.ledgerID(), "problem app/shop/web")
+		s.RunAndWantAlerts(2*time.Minute, "problem service/"+ledgerID(s), "problem app/shop/web")
 		s.Has(s.Explain("shop/web"), "that may be the cause", "rollback")
 	})
 }
 
 func TestExternalUse_TheLastServiceOfANameNamesItsApps(t *testing.T) {
-	withLedgerShop(t, func(s *visitedShop, _ *outside.Hosts) {
+	withLedgerShop(t, func(s *healthtest.VisitedShop, _ *outside.Hosts) {
 		warningsFor := func(caller context.Context) string {
-			return fmt.Sprint(s.ServiceWarnings(caller, s.View().Service(model.ServiceID(s.ledgerID()))))
+			return fmt.Sprint(s.ServiceWarnings(caller, s.View().Service(model.ServiceID(ledgerID(s)))))
 		}
 		s.Has(warningsFor(fixture.Ctx), "SERVICE_IN_USE", "is used by shop/web")
 		_, key := s.MustCreateKey(s.T, model.CreateAccessKeyInput{
@@ -96,28 +97,28 @@ func TestExternalUse_TheLastServiceOfANameNamesItsApps(t *testing.T) {
 		s.Has(warningsFor(s.Holder(s.T, key)), "!shop")
 
 		second := fixture.CheckedLedger()
-		second.Address = hostAt(6)
+		second.Address = healthtest.HostAt(6)
 		s.Must(s.RegisterService(fixture.Ctx, second))
-		s.run(15 * time.Second)
+		s.RunFor(15 * time.Second)
 		s.Has(warningsFor(fixture.Ctx), "!shop")
 	})
 }
 
 func TestUptime_ServerErrorsBehindAFrontPageAreAnOutage(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
-		s.failRequests("pages", true)
-		s.report.Outages[0].Paths = 5 // most requests succeed
-		s.run(time.Minute)
-		before := uptimeOf(t, s.Server, "web").Down
-		s.run(time.Minute)
-		fixture.Equal(t, "the downtime while only some paths fail", before, uptimeOf(t, s.Server, "web").Down)
+	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
+		s.FailRequests("pages", true)
+		s.IngressReport.Outages[0].Paths = 5 // most requests succeed
+		s.RunFor(time.Minute)
+		before := healthtest.UptimeOf(t, s.Server, "web").Down
+		s.RunFor(time.Minute)
+		fixture.Equal(t, "the downtime while only some paths fail", before, healthtest.UptimeOf(t, s.Server, "web").Down)
 
-		s.failRequests("pages", true)
-		s.run(time.Minute)
-		s.report.Outages = nil
-		s.run(time.Minute)
-		outage := uptimeOf(t, s.Server, "web").Outages[0]
+		s.FailRequests("pages", true)
+		s.RunFor(time.Minute)
+		s.IngressReport.Outages = nil
+		s.RunFor(time.Minute)
+		outage := healthtest.UptimeOf(t, s.Server, "web").Outages[0]
 		s.Has(outage.Reason, "get server errors")
 		if outage.Duration < time.Minute || outage.EndedAt == nil {
 			t.Errorf("the outage is %+v, want one of a minute that has ended", outage)
@@ -134,15 +135,15 @@ func TestUptime_AOneShotHasNone(t *testing.T) {
 		s.Acts["migrate"] = "exit 0"
 		s.Reach(model.ProjectRunning, "")
 		s.Advance(15 * time.Second)
-		fixture.Equal(t, "the uptime of migrate", nil, uptimeOf(t, s.Server, "migrate"))
-		fixture.Equal(t, "whether web has one", true, uptimeOf(t, s.Server, "web") != nil)
+		fixture.Equal(t, "the uptime of migrate", nil, healthtest.UptimeOf(t, s.Server, "migrate"))
+		fixture.Equal(t, "whether web has one", true, healthtest.UptimeOf(t, s.Server, "web") != nil)
 	})
 }
 
 func TestAlerts_ANewerBrokenVersionIsSentAgain(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(_ *testing.T, p *faultyCluster) {
-		p.attach(func(r *registry.Registry) {
+	healthtest.WithFaultyCluster(t, func(_ *testing.T, p *healthtest.FaultyCluster) {
+		attach(p, func(r *registry.Registry) {
 			r.FetchPage = func(_ context.Context, request model.PageRequest) (model.PageAnswer, error) {
 				if command := r.View().ServicesOf(request.Instance)[0].Command[0]; command != "proxy" {
 					return fixture.AnswerFrontPage(command, request), nil

@@ -9,47 +9,48 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 // wantGroups compares id, severity and counts of the groups, and whether they have an uptime.
-func (s *uptimeSite) wantGroups(caller context.Context, want ...string) {
-	s.t.Helper()
+func wantGroups(s *healthtest.UptimeSite, caller context.Context, want ...string) {
+	s.T.Helper()
 	s.Advance(2 * time.Second)
 	var got []string
-	for _, group := range groupsOf(s.t, caller, s.Server, model.ServiceGroupFilter{WithRemoved: true}) {
+	for _, group := range healthtest.GroupsOf(s.T, caller, s.Server, model.ServiceGroupFilter{WithRemoved: true}) {
 		uptime, _ := group.Uptime(caller, 1)
 		counts := group.Counts
 		got = append(got, fmt.Sprintf("%s %s %d/%d%s%s", group.ID(), group.Severity, counts.OK, counts.Total(),
 			fixture.When(group.Removed, " removed"), fixture.When(uptime != nil, " uptime")))
 	}
-	fixture.Equal(s.t, "the groups", want, got)
+	fixture.Equal(s.T, "the groups", want, got)
 }
 
 func TestGroups_Severity(t *testing.T) {
-	withUptime(t, func(s *uptimeSite) {
-		unchecked := database(3)
+	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
+		unchecked := healthtest.Database(3)
 		unchecked.Checks = nil
-		fixture.WantCode(s.t, fixture.ErrOf3(s.RegisterService(fixture.Ctx, unchecked)), "")
-		s.wantGroups(fixture.Ctx, "service/main/db OK 0/1")
-		s.addDatabase(1)
-		s.addDatabase(2)
-		s.wantGroups(fixture.Ctx, "service/main/db OK 2/3 uptime")
-		s.report(1, model.CheckCritical)
-		s.wantGroups(fixture.Ctx, "service/main/db WARNING 1/3 uptime")
-		maintain(s.t, s.Server, model.SetMaintenanceInput{ServiceID: "svc-3"})
-		s.wantGroups(fixture.Ctx, "service/main/db CRITICAL 0/3 uptime")
-		fixture.Equal(s.t, "the reason", "198.51.100.1:5432: its check alive is CRITICAL", uptimeOf(s.t, s.Server, "db").Outages[0].Reason)
+		fixture.WantCode(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, unchecked)), "")
+		wantGroups(s, fixture.Ctx, "service/main/db OK 0/1")
+		s.AddDatabase(1)
+		s.AddDatabase(2)
+		wantGroups(s, fixture.Ctx, "service/main/db OK 2/3 uptime")
+		s.ReportDatabase(1, model.CheckCritical)
+		wantGroups(s, fixture.Ctx, "service/main/db WARNING 1/3 uptime")
+		healthtest.Maintain(s.T, s.Server, model.SetMaintenanceInput{ServiceID: "svc-3"})
+		wantGroups(s, fixture.Ctx, "service/main/db CRITICAL 0/3 uptime")
+		fixture.Equal(s.T, "the reason", "198.51.100.1:5432: its check alive is CRITICAL", healthtest.UptimeOf(s.T, s.Server, "db").Outages[0].Reason)
 		for _, id := range []model.ServiceID{"svc-1", "svc-2", "svc-3"} {
-			fixture.WantCode(s.t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, id)), "")
+			fixture.WantCode(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, id)), "")
 		}
-		s.wantGroups(fixture.Ctx, "service/main/db IDLE 0/0 removed uptime")
-		fixture.Equal(s.t, "the present groups", 0, len(groupsOf(s.t, fixture.Ctx, s.Server, model.ServiceGroupFilter{})))
+		wantGroups(s, fixture.Ctx, "service/main/db IDLE 0/0 removed uptime")
+		fixture.Equal(s.T, "the present groups", 0, len(healthtest.GroupsOf(s.T, fixture.Ctx, s.Server, model.ServiceGroupFilter{})))
 	})
 }
 
 func TestGroups_Pages(t *testing.T) {
-	withUptime(t, func(s *uptimeSite) {
-		s.addDatabase(1)
+	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
+		s.AddDatabase(1)
 		s.Runs(fixture.WebApp(2))
 		s.Silent[s.Machines[0].UID] = true
 		s.Advance(time.Minute)
@@ -58,104 +59,104 @@ func TestGroups_Pages(t *testing.T) {
 			page := model.PageInput{First: new(1)}
 			for hasMore := true; hasMore; {
 				found, err := s.ServiceGroups(fixture.Ctx, nil, page, worstFirst)
-				fixture.WantCode(s.t, err, "")
-				fixture.Equal(s.t, "the counts", model.SeverityCounts{OK: 1, Critical: 1}, found.Counts)
+				fixture.WantCode(s.T, err, "")
+				fixture.Equal(s.T, "the counts", model.SeverityCounts{OK: 1, Critical: 1}, found.Counts)
 				got = append(got, found.Nodes()[0].Name)
 				page.After, hasMore = found.PageInfo.EndCursor, found.PageInfo.HasNextPage
 			}
-			fixture.Equal(s.t, "the order", want, got)
+			fixture.Equal(s.T, "the order", want, got)
 			_, err := s.ServiceGroups(fixture.Ctx, nil, page, !worstFirst)
-			fixture.WantCode(s.t, err, model.Invalid)
+			fixture.WantCode(s.T, err, model.Invalid)
 		}
-		fixture.Equal(s.t, "the outages of an app on a silent node", 1, uptimeOf(s.t, s.Server, "web").OutageCount)
+		fixture.Equal(s.T, "the outages of an app on a silent node", 1, healthtest.UptimeOf(s.T, s.Server, "web").OutageCount)
 	})
 }
 
 func TestGroups_AKeyWithAScopeLearnsNothingOfOthers(t *testing.T) {
-	withUptime(t, func(s *uptimeSite) {
+	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
 		for _, project := range []string{"Shop", "blog"} {
 			in := fixture.WebApp(1)
 			in.Project = project
 			s.MustDeploy(in)
 		}
-		s.addDatabase(1)
-		s.report(1, model.CheckCritical)
-		listed := database(2)
+		s.AddDatabase(1)
+		s.ReportDatabase(1, model.CheckCritical)
+		listed := healthtest.Database(2)
 		listed.NodeID = "n1"
-		fixture.WantCode(s.t, fixture.ErrOf3(s.RegisterService(fixture.Ctx, listed)), "")
+		fixture.WantCode(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, listed)), "")
 		s.Advance(30 * time.Second)
-		s.wantGroups(fixture.Ctx, "app/blog/web OK 1/1 uptime", "service/main/db WARNING 1/2 uptime", "app/shop/web OK 1/1 uptime")
-		keys := &externalSite{Server: s.Server, t: s.t}
-		shop := keys.key("shop", model.Deployer, &model.KeyScope{Project: "shop"})
-		s.wantGroups(shop, "app/shop/web OK 1/1 uptime")
-		s.wantGroups(keys.key("n1", model.Viewer, &model.KeyScope{Nodes: []string{"n1"}}), "service//db OK 1/1")
-		s.wantGroups(keys.key("n2", model.Viewer, &model.KeyScope{Nodes: []string{"n2"}}))
+		wantGroups(s, fixture.Ctx, "app/blog/web OK 1/1 uptime", "service/main/db WARNING 1/2 uptime", "app/shop/web OK 1/1 uptime")
+		keys := &healthtest.ExternalSite{Server: s.Server, T: s.T}
+		shop := keys.NewCaller("shop", model.Deployer, &model.KeyScope{Project: "shop"})
+		wantGroups(s, shop, "app/shop/web OK 1/1 uptime")
+		wantGroups(s, keys.NewCaller("n1", model.Viewer, &model.KeyScope{Nodes: []string{"n1"}}), "service//db OK 1/1")
+		wantGroups(s, keys.NewCaller("n2", model.Viewer, &model.KeyScope{Nodes: []string{"n2"}}))
 
 		// The next app with the name may have another owner.
-		fixture.WantCode(s.t, fixture.ErrOf3(s.RemoveApp(fixture.Ctx, "Shop/web")), "")
+		fixture.WantCode(s.T, fixture.ErrOf3(s.RemoveApp(fixture.Ctx, "Shop/web")), "")
 		s.Advance(30 * time.Second)
-		s.wantGroups(shop)
+		wantGroups(s, shop)
 		next := fixture.WebApp(1)
 		next.Project = "shop"
 		s.MustDeploy(next)
 		s.Advance(30 * time.Second)
-		s.wantGroups(shop, "app/shop/web OK 1/1")
-		s.follow(oneDay)
+		wantGroups(s, shop, "app/shop/web OK 1/1")
+		s.PassAsFollower(healthtest.OneDay)
 		s.Advance(time.Second)
-		got, _ := groupsOf(s.t, shop, s.Server, model.ServiceGroupFilter{})[0].Uptime(shop, 90)
-		fixture.Equal(s.t, "the beginning of its history", time.Now().UTC().Truncate(oneDay), got.Since)
+		got, _ := healthtest.GroupsOf(s.T, shop, s.Server, model.ServiceGroupFilter{})[0].Uptime(shop, 90)
+		fixture.Equal(s.T, "the beginning of its history", time.Now().UTC().Truncate(healthtest.OneDay), got.Since)
 	})
 }
 
 func TestGroups_AWarningThatEmptiesTheFeedIsAnOutage(t *testing.T) {
-	withUptime(t, func(s *uptimeSite) {
-		s.addDatabase(1)
-		s.report(1, model.CheckWarning)
-		s.wantGroups(fixture.Ctx, "service/main/db CRITICAL 0/1 uptime")
-		fixture.Equal(s.t, "the outages", 1, uptimeOf(s.t, s.Server, "db").OutageCount)
+	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
+		s.AddDatabase(1)
+		s.ReportDatabase(1, model.CheckWarning)
+		wantGroups(s, fixture.Ctx, "service/main/db CRITICAL 0/1 uptime")
+		fixture.Equal(s.T, "the outages", 1, healthtest.UptimeOf(s.T, s.Server, "db").OutageCount)
 		unpublished := model.UpdateServiceInput{ID: "db", RegisterWhenStable: []model.RegistrationSpec{}}
-		fixture.WantCode(s.t, fixture.ErrOf3(s.UpdateService(fixture.Ctx, unpublished)), "")
-		s.wantGroups(fixture.Ctx, "service/main/db WARNING 0/1 uptime")
+		fixture.WantCode(s.T, fixture.ErrOf3(s.UpdateService(fixture.Ctx, unpublished)), "")
+		wantGroups(s, fixture.Ctx, "service/main/db WARNING 0/1 uptime")
 	})
 }
 
 func TestGroups_AnOutageByWarningsIsOneCriticalProblem(t *testing.T) {
-	withUptime(t, func(s *uptimeSite) {
-		s.addDatabase(1)
-		s.addDatabase(2)
-		board := newBoard(s.t, s.Server, model.HealthFilter{})
+	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
+		s.AddDatabase(1)
+		s.AddDatabase(2)
+		board := healthtest.NewBoard(s.T, s.Server, model.HealthFilter{})
 		wantCritical := func(want int) {
-			s.t.Helper()
+			s.T.Helper()
 			s.Advance(5 * time.Minute)
-			board.wantAgreement()
+			board.WantAgreement()
 			problems := 0
 			for service := range s.View().Services() {
 				if state.HasCriticalProblem(s.View(), string(service.ID)) {
 					problems++
 				}
 			}
-			fixture.Equal(s.t, "the critical problems", want, problems)
-			group := groupsOf(s.t, fixture.Ctx, s.Server, model.ServiceGroupFilter{})[0]
-			fixture.Equal(s.t, "the critical members", want, group.Counts.Critical)
+			fixture.Equal(s.T, "the critical problems", want, problems)
+			group := healthtest.GroupsOf(s.T, fixture.Ctx, s.Server, model.ServiceGroupFilter{})[0]
+			fixture.Equal(s.T, "the critical members", want, group.Counts.Critical)
 		}
-		s.report(1, model.CheckWarning)
+		s.ReportDatabase(1, model.CheckWarning)
 		wantCritical(0)
-		s.report(2, model.CheckWarning)
+		s.ReportDatabase(2, model.CheckWarning)
 		wantCritical(1)
-		s.report(2, model.CheckOK)
+		s.ReportDatabase(2, model.CheckOK)
 		wantCritical(0)
 	})
 }
 
 func TestWhy_ANameOfSeveralExternalServicesMeansTheWorst(t *testing.T) {
-	withUptime(t, func(s *uptimeSite) {
-		s.addDatabase(1)
-		s.addDatabase(2)
-		s.report(2, model.CheckCritical)
+	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
+		s.AddDatabase(1)
+		s.AddDatabase(2)
+		s.ReportDatabase(2, model.CheckCritical)
 		why, err := s.Why(fixture.Ctx, "db", false)
-		fixture.WantCode(s.t, err, "")
-		fixture.Equal(s.t, "the subject", "svc-2", why.ID)
-		fixture.Equal(s.t, "the last cause", "2 services are named db, with problems in 1: select one with db@ADDRESS",
+		fixture.WantCode(s.T, err, "")
+		fixture.Equal(s.T, "the subject", "svc-2", why.ID)
+		fixture.Equal(s.T, "the last cause", "2 services are named db, with problems in 1: select one with db@ADDRESS",
 			why.Because[len(why.Because)-1])
 	})
 }

@@ -6,12 +6,13 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
 func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
+	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
 		start := s.ServerInfo().Cursor
 		s.Must(s.RemoveApp(fixture.Ctx, "shop/web"))
 		in := fixture.ShopFile("web")
@@ -33,7 +34,7 @@ func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 
 func TestHealth_AnAppFollowsTheOutageOfItsDomain(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
+	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
 		filter := &model.HealthFilter{All: true, Kinds: []model.ChangeKind{model.KindApp}}
 		events := s.Follow(t, fixture.Ctx, filter, watch.Request{Since: new(s.ServerInfo().Cursor)})
 		lastSeverity := func() (last model.Severity) {
@@ -44,10 +45,10 @@ func TestHealth_AnAppFollowsTheOutageOfItsDomain(t *testing.T) {
 			}
 			return last
 		}
-		s.failRequests("errors", false)
+		s.FailRequests("errors", false)
 		fixture.Equal(t, "during the outage", model.SeverityCritical, lastSeverity())
-		s.report.Outages = nil
-		s.run(time.Minute)
+		s.IngressReport.Outages = nil
+		s.RunFor(time.Minute)
 		fixture.Equal(t, "afterwards", model.SeverityOK, lastSeverity())
 	})
 }

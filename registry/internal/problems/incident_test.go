@@ -12,27 +12,28 @@ import (
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
 func TestAdvice_AnAppFailsWithoutARecentUpdate(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
+	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
 		s.Up(visitedFile("web2"))
 		s.Acts["web2"] = "sick"
-		s.run(time.Minute)
+		s.RunFor(time.Minute)
 		s.Has(s.Explain("shop/web"), "muster app rollback", "!volume restore")
 		delete(s.Acts, "web2")
-		s.run(time.Minute)
+		s.RunFor(time.Minute)
 
-		s.setup.Opts.Now = func() time.Time { return time.Now().Add(25 * time.Hour) }
-		reopen(s.AlertCluster, s.setup)
-		s.run(time.Minute)
+		s.Setup.Opts.Now = func() time.Time { return time.Now().Add(25 * time.Hour) }
+		healthtest.Reopen(s.AlertCluster, s.Setup)
+		s.RunFor(time.Minute)
 		_, err := s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/web"}) // which is no update
 		fixture.WantCode(t, err, "")
-		s.run(time.Minute)
+		s.RunFor(time.Minute)
 		s.Acts["web2"] = "sick"
-		s.run(time.Minute)
+		s.RunFor(time.Minute)
 		why, _ := s.Why(fixture.Ctx, "shop/web", false)
 		fixture.Equal(t, "the first remedy", "muster logs shop/web", why.Remedies[0].Command)
 		newest := s.View().VolumeRecord("data").Backups[0]
@@ -44,24 +45,24 @@ func TestAdvice_AnAppFailsWithoutARecentUpdate(t *testing.T) {
 
 func TestAdvice_TheServerHasAnotherAddress(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(_ *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(_ *testing.T, p *healthtest.FaultyCluster) {
 		listenAt := func(addresses ...string) {
 			var parsed []netip.AddrPort
 			for _, address := range addresses {
 				parsed = append(parsed, netip.MustParseAddrPort(address))
 			}
-			p.setup.Opts.ListensAt = func() ([]netip.AddrPort, bool) { return parsed, true }
-			reopen(p.AlertCluster, p.setup)
-			p.run(2 * time.Minute)
+			p.Setup.Opts.ListensAt = func() ([]netip.AddrPort, bool) { return parsed, true }
+			healthtest.Reopen(p.AlertCluster, p.Setup)
+			p.RunFor(2 * time.Minute)
 		}
-		p.commit(func(v state.View, w *state.Writes) {
+		p.CommitChange(func(v state.View, w *state.Writes) {
 			node := v.LiveNode("n1").Clone()
 			node.Addr = "192.0.2.5" // the others are on the server's machine
 			w.Node(node, "")
 		})
 		p.NoteServerAddress(netip.MustParseAddrPort("192.0.2.1:9000"))
-		p.run(10 * time.Second)
-		p.silence(true, 3)
+		p.RunFor(10 * time.Second)
+		p.SilenceNodes(true, 3)
 		listenAt("192.0.2.1:9000")
 		p.Has(p.Explain("n1"), "systemctl status muster-agent", "!MUSTER_SERVER")
 
@@ -78,8 +79,8 @@ func TestAdvice_TheServerHasAnotherAddress(t *testing.T) {
 
 func TestAdvice_OthersFillTheDisk(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		p.editRecord("data", func(record *model.VolumeRecord) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		p.EditRecord("data", func(record *model.VolumeRecord) {
 			record.Kept = []model.KeptVolume{{Name: "data.a", Node: "n1"}}
 		})
 		volumes := p.Disks.Volumes[p.Machines[0].UID]
@@ -88,7 +89,7 @@ func TestAdvice_OthersFillTheDisk(t *testing.T) {
 			{Name: "data", Size: new(int64(7 << 20))},
 			{Name: "data.a", Size: new(int64(0))},
 		}
-		p.tick = func() {
+		p.Tick = func() {
 			full := model.NodeConditionInput{Code: model.DiskFull, Message: "full"}
 			full.ReasonCode, full.ReasonSubject = model.BecauseNoSpace, "/var/lib/muster"
 			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{
@@ -99,7 +100,7 @@ func TestAdvice_OthersFillTheDisk(t *testing.T) {
 			})
 			fixture.WantCode(t, err, "")
 		}
-		p.run(15 * time.Second)
+		p.RunFor(15 * time.Second)
 		p.Has(p.Explain("n1"), "take at least 7 MiB of the 990 MiB in use", `du -xhd3 "$(stat -Lc %m /var/lib/muster)"`,
 			"! 0 MiB", "!data.a")
 	})
@@ -117,10 +118,10 @@ func (d sharedDisk) CheckDisk(context.Context) (model.Disk, error) {
 
 func TestAdvice_OthersFillTheDiskOfTheServer(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		fixture.WantCode(t, os.WriteFile(filepath.Join(p.Dir, "image"), make([]byte, 20<<20), 0o600), "")
-		p.attach(func(r *registry.Registry) { r.Store = sharedDisk{r.Store.(*store.Store), p.Dir} })
-		problem := p.awaitProblems("DISK_LOW", 1)[0]
+		attach(p, func(r *registry.Registry) { r.Store = sharedDisk{r.Store.(*store.Store), p.Dir} })
+		problem := awaitProblems(p, "DISK_LOW", 1)[0]
 		p.Has(problem.Because, "the server's own files take", "of the 1024 MiB in use", "!less than")
 		fixture.Equal(t, "the command", `du -xhd3 "$(stat -Lc %m `+p.Dir+`)" | sort -h`, problem.Remedies[0].Command)
 	})

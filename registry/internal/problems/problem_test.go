@@ -12,21 +12,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mattn/go-sqlite3"
-
 	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/problemcode"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/registry/watch"
 )
-
-func withTrouble(t *testing.T, test func(*testing.T, *faultyCluster)) {
-	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) { test(t, &faultyCluster{AlertCluster: a}) })
-}
 
 // The reference is generated, so it has a row for each code.
 func TestProblems_EachCode(t *testing.T) {
@@ -45,38 +40,38 @@ func TestProblems_EachCode(t *testing.T) {
 			t.Errorf("no test plants %s", code)
 		default:
 			t.Run(code, func(t *testing.T) {
-				withTrouble(t, func(_ *testing.T, p *faultyCluster) { p.liveThrough(code, plants()[code]) })
+				healthtest.WithFaultyCluster(t, func(_ *testing.T, p *healthtest.FaultyCluster) { liveThrough(p, code, plants()[code]) })
 			})
 		}
 	}
 }
 
-func (p *faultyCluster) liveThrough(code string, set faultSwitch) {
+func liveThrough(p *healthtest.FaultyCluster, code string, set faultSwitch) {
 	t, start := p.T, p.ServerInfo().Cursor
-	board := newBoard(t, p.Server, model.HealthFilter{})
-	p.on.Store(true)
+	board := healthtest.NewBoard(t, p.Server, model.HealthFilter{})
+	p.On.Store(true)
 	set(p, true)
-	first := p.awaitProblems(code, 1)[0]
-	p.checkSubject(first)
-	p.run(50 * time.Second)
-	p.checkReaders(first, true)
-	board.wantAgreement()
+	first := awaitProblems(p, code, 1)[0]
+	checkSubject(p, first)
+	p.RunFor(50 * time.Second)
+	checkReaders(p, first, true)
+	board.WantAgreement()
 	head := p.View().Head()
-	if p.run(30 * time.Second); code != "SERVICE_FLAPPING" {
+	if p.RunFor(30 * time.Second); code != "SERVICE_FLAPPING" {
 		fixture.Equal(t, "the head of an idle cluster", head, p.View().Head())
 	}
-	reopen(p.AlertCluster, p.setup)
-	p.run(100 * time.Second)
-	board = newBoard(t, p.Server, model.HealthFilter{})
-	p.checkReaders(first, true)
-	p.checkCondition(code, true)
-	p.on.Store(false)
+	healthtest.Reopen(p.AlertCluster, p.Setup)
+	p.RunFor(100 * time.Second)
+	board = healthtest.NewBoard(t, p.Server, model.HealthFilter{})
+	checkReaders(p, first, true)
+	checkCondition(p, code, true)
+	p.On.Store(false)
 	set(p, false)
-	p.awaitProblems(code, 0)
-	p.run(50 * time.Second)
-	p.checkReaders(first, false)
-	board.wantAgreement()
-	p.checkCondition(code, false)
+	awaitProblems(p, code, 0)
+	p.RunFor(50 * time.Second)
+	checkReaders(p, first, false)
+	board.WantAgreement()
+	checkCondition(p, code, false)
 
 	told, _ := ofCode(p.Follow(t, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})(), code)
 	var course []string
@@ -103,14 +98,14 @@ func (l lateLoss) Lost() ([]string, time.Time) {
 func TestProblems_OneThatBeginsDuringAPollIsToldOnce(t *testing.T) {
 	t.Parallel()
 	for soundAnswers := range int64(4) {
-		withTrouble(t, func(t *testing.T, p *faultyCluster) {
-			start, files := p.ServerInfo().Cursor, lateLoss{brokenParts{on: &p.on}, new(atomic.Int64)}
+		healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+			start, files := p.ServerInfo().Cursor, lateLoss{brokenParts{on: &p.On}, new(atomic.Int64)}
 			files.answers.Store(1 << 30)
-			p.attach(func(r *registry.Registry) { r.Files = files })
+			attach(p, func(r *registry.Registry) { r.Files = files })
 			plants()["FILES_DAMAGED"](p, true)
-			p.run(10 * time.Second)
+			p.RunFor(10 * time.Second)
 			files.answers.Store(soundAnswers)
-			p.run(time.Minute)
+			p.RunFor(time.Minute)
 			events := p.Follow(t, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})()
 			told, _ := ofCode(events, "FILES_DAMAGED")
 			fixture.Equal(t, "the events of problems", 1, len(told))
@@ -121,44 +116,44 @@ func TestProblems_OneThatBeginsDuringAPollIsToldOnce(t *testing.T) {
 // Only memory has the flaws of the feed, so a new leader knows of none at first.
 func TestProblems_ANewLeaderKeepsAConditionUntilItCanTell(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		const code = "FEED_FLAWED"
 		set := plants()[code]
 		set(p, true)
-		p.awaitProblems(code, 1)
-		p.run(10 * time.Second)
-		reopen(p.AlertCluster, fixture.Setup{})
+		awaitProblems(p, code, 1)
+		p.RunFor(10 * time.Second)
+		healthtest.Reopen(p.AlertCluster, fixture.Setup{})
 		for range 3 {
-			p.checkCondition(code, true)
+			checkCondition(p, code, true)
 			fixture.Equal(t, "the cluster", model.ClusterDegraded, p.ClusterHealth().Status)
-			p.run(20 * time.Second)
+			p.RunFor(20 * time.Second)
 		}
-		p.awaitProblems(code, 0)
-		p.checkCondition(code, false)
+		awaitProblems(p, code, 0)
+		checkCondition(p, code, false)
 	})
 }
 
-func (p *faultyCluster) checkCondition(code string, holds bool) {
+func checkCondition(p *healthtest.FaultyCluster, code string, holds bool) {
 	p.T.Helper()
 	has := slices.ContainsFunc(p.ClusterHealth().Conditions, func(c *model.Condition) bool { return string(c.Name) == code })
 	fixture.Equal(p.T, "whether clusterHealth has its condition", holds && explain.IsCondition(code), has)
 }
 
 // checkSubject looks for a problem in the answers of why about its project and its volume.
-func (p *faultyCluster) checkSubject(o *model.Problem) {
+func checkSubject(p *healthtest.FaultyCluster, o *model.Problem) {
 	p.T.Helper()
 	switch o.Kind {
 	case model.KindVolume:
-		mentions(p.AlertCluster, p.Explain(o.Subject), o.Summary)
+		healthtest.WantMention(p.AlertCluster, p.Explain(o.Subject), o.Summary)
 		fallthrough
 	case model.KindJob, model.KindHost:
-		mentions(p.AlertCluster, p.Explain(o.Project), o.Summary)
+		healthtest.WantMention(p.AlertCluster, p.Explain(o.Project), o.Summary)
 	}
 }
 
 // checkReaders looks for a problem in all views. why and alerts may have its cause instead. The metric and cluster
 // health both read Problems.
-func (p *faultyCluster) checkReaders(o *model.Problem, open bool) {
+func checkReaders(p *healthtest.FaultyCluster, o *model.Problem, open bool) {
 	p.T.Helper()
 	listed := p.Problems(fixture.Ctx, 0)
 	at := slices.IndexFunc(listed, func(other *model.Problem) bool { return other.ID == o.ID })
@@ -169,7 +164,7 @@ func (p *faultyCluster) checkReaders(o *model.Problem, open bool) {
 			code = other.Code
 		}
 	}
-	for name, why := range map[string]*model.Why{"why": p.WhyCluster(fixture.Ctx), "the console": p.consoleWhy()} {
+	for name, why := range map[string]*model.Why{"why": p.WhyCluster(fixture.Ctx), "the console": consoleWhy(p)} {
 		list := slices.Concat(fixture.When(o.Notice, why.Notices), fixture.When(!o.Notice, why.Problems))
 		fixture.Equal(p.T, "whether "+name+" has it", open, slices.ContainsFunc(list, func(w *model.Why) bool { return w.Code == code }))
 	}
@@ -205,18 +200,18 @@ func (s unloadable) Load(ctx context.Context) (*model.State, error) {
 func TestProblems_ThatCannotBeStored(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{"DISK_FAILED", "READ_ONLY"} {
-		withTrouble(t, func(t *testing.T, p *faultyCluster) {
+		healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 			for _, n := range p.Machines { // whose reports would be refused
 				p.Must(p.RemoveNode(fixture.Ctx, string(n.ID)))
 			}
-			p.setup.Wrap = func(s registry.Store) registry.Store { return unloadable{s, &p.on} }
+			p.Setup.Wrap = func(s registry.Store) registry.Store { return unloadable{s, &p.On} }
 			if code == "DISK_FAILED" {
-				p.setup.Wrap = func(s registry.Store) registry.Store { return fullDisk{s, &p.on} }
-				p.setup.Fault = func(at store.Point) error {
-					return fixture.When[error](at == store.BeforeWrite && p.on.Load(), sqlite3.Error{Code: sqlite3.ErrFull})
+				p.Setup.Wrap = func(s registry.Store) registry.Store { return fullDisk{s, &p.On} }
+				p.Setup.Fault = func(at store.Point) error {
+					return fixture.When[error](at == store.BeforeWrite && p.On.Load(), sqlite3.Error{Code: sqlite3.ErrFull})
 				}
 			}
-			reopen(p.AlertCluster, p.setup)
+			healthtest.Reopen(p.AlertCluster, p.Setup)
 			all, start := &model.HealthFilter{All: true}, p.ServerInfo().Cursor
 			connected := p.Follow(t, fixture.Ctx, all, watch.Request{})
 			wants := func(events []*model.Event, want ...string) {
@@ -227,12 +222,12 @@ func TestProblems_ThatCannotBeStored(t *testing.T) {
 				}
 				fixture.Equal(t, code, want, got)
 			}
-			p.on.Store(true)
+			p.On.Store(true)
 			_, _ = p.DeployApp(fixture.Ctx, fixture.WebApp(0))
 			p.WantAlerts(time.Minute, "problem cluster/"+code)
 			wants(connected(), "HOLDS", "CRITICAL")
 			wants(p.Follow(t, fixture.Ctx, nil, watch.Request{Initial: true})(), "HOLDS")
-			p.on.Store(false)
+			p.On.Store(false)
 			p.WantAlerts(time.Minute, "resolved cluster/"+code)
 			wants(connected(), "CLEAR", "RESOLVED")
 			wants(p.Follow(t, fixture.Ctx, all, watch.Request{Since: &start})(), "HOLDS", "CLEAR", "CRITICAL", "RESOLVED")
@@ -242,14 +237,14 @@ func TestProblems_ThatCannotBeStored(t *testing.T) {
 
 func TestProblems_TwoVolumesAreTwoAlertsAndOneCondition(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		const code = "VOLUME_BACKUP_UNVERIFIED"
-		p.runWithVolumes("orders", "thumbs")
+		p.RunWithVolumes("orders", "thumbs")
 		released := p.Follow(t, fixture.Ctx, nil, watch.Request{})
 		for _, kind := range []string{"problem", "resolved"} {
 			for _, name := range []string{"thumbs", "orders"} {
-				p.failVerification(name, kind == "problem")
-				mentions(p.AlertCluster, p.WantAlerts(time.Minute, kind+" cluster/"+code)[0].Summary, name)
+				failVerification(p, name, kind == "problem")
+				healthtest.WantMention(p.AlertCluster, p.WantAlerts(time.Minute, kind+" cluster/"+code)[0].Summary, name)
 			}
 		}
 		_, statuses := ofCode(released(), code)
@@ -259,12 +254,12 @@ func TestProblems_TwoVolumesAreTwoAlertsAndOneCondition(t *testing.T) {
 
 func TestProblems_FiltersAndScopes(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		start := p.ServerInfo().Cursor
 		for _, code := range []string{"SERVICE_UNHEALTHY", "JOB_FAILING", "APP_UNHEALTHY", "VOLUME_BACKUP_SLOW"} {
 			plants()[code](p, true)
 		}
-		p.run(time.Minute)
+		p.RunFor(time.Minute)
 		onNode := func(name string) context.Context {
 			return model.WithPrincipal(fixture.Ctx, model.Principal{Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{name}}})
 		}
@@ -297,14 +292,14 @@ func TestProblems_FiltersAndScopes(t *testing.T) {
 
 func TestProblems_AreDamped(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		startApps(p.AlertCluster, 1, nil)
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		healthtest.StartApps(p.AlertCluster, 1, nil)
 		events := p.Follow(t, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{})
 		for k := range 20 {
 			p.Acts["a0"] = fixture.When(k%2 == 0, "sick")
-			p.run(15 * time.Second)
+			p.RunFor(15 * time.Second)
 		}
-		p.run(time.Minute)
+		p.RunFor(time.Minute)
 		if told, _ := ofCode(events(), "APP_UNHEALTHY"); len(told) == 0 || len(told) > 4 || told[len(told)-1].EndedAt == nil {
 			t.Errorf("ten outages give %d events", len(told))
 		}
@@ -313,8 +308,8 @@ func TestProblems_AreDamped(t *testing.T) {
 
 func TestProblems_AnUpdateWithoutAReadyReplica(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		p.runWithVolumes("data")
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		p.RunWithVolumes("data")
 		p.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
 			for k, s := range m.Services {
 				if p.View().Service(s.ID).Replica.Release == 2 {
@@ -323,20 +318,20 @@ func TestProblems_AnUpdateWithoutAReadyReplica(t *testing.T) {
 			}
 		}
 		p.MustDeploy(model.DeployAppInput{Env: model.Map{"A": "it starts slowly"}})
-		p.run(15 * time.Second)
+		p.RunFor(15 * time.Second)
 		p.HasProblems()
-		p.run(15 * time.Second)
-		fixture.Equal(t, "the problems after 30 s", 1, len(p.presentProblems("APP_UNHEALTHY")))
+		p.RunFor(15 * time.Second)
+		fixture.Equal(t, "the problems after 30 s", 1, len(presentProblems(p, "APP_UNHEALTHY")))
 	})
 }
 
 func TestAlerts_NoneForOneJumpOfTheClock(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(_ *testing.T, p *faultyCluster) {
-		p.run(time.Minute)
+	healthtest.WithFaultyCluster(t, func(_ *testing.T, p *healthtest.FaultyCluster) {
+		p.RunFor(time.Minute)
 		for range 6 {
 			p.Ahead.Add(int64(time.Hour))
-			p.awaitProblems("EXPIRY_POSTPONED", 1)
+			awaitProblems(p, "EXPIRY_POSTPONED", 1)
 			p.WantAlerts(61 * time.Second)
 		}
 	})
@@ -344,7 +339,7 @@ func TestAlerts_NoneForOneJumpOfTheClock(t *testing.T) {
 
 func TestAlerts_AnOpenOneHidesNoLaterOne(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		plants()["RELEASE_FAILED"](p, true)
 		p.WantAlerts(time.Minute, "problem app/web")
 		for range 2 {

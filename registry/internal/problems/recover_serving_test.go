@@ -11,10 +11,11 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 // answerFromNode lets the agent of n2 connect to one address, and to no other.
-func (s *visitedShop) answerFromNode(t *testing.T, open string) {
+func answerFromNode(s *healthtest.VisitedShop, t *testing.T, open string) {
 	n := s.Machines[1]
 	var answering sync.WaitGroup
 	answering.Go(func() {
@@ -33,20 +34,16 @@ func (s *visitedShop) answerFromNode(t *testing.T, open string) {
 }
 
 // serveVisitors lets the ingress of n2 report successful requests for a while.
-func (s *visitedShop) serveVisitors() {
+func serveVisitors(s *healthtest.VisitedShop) {
 	latencies := make([]int64, len(model.LatencyBounds())+1)
-	s.report.Requests = []model.RequestCountInput{
+	s.IngressReport.Requests = []model.RequestCountInput{
 		{App: "app-1", Statuses: []int64{0, 1, 0, 0, 0}, Latencies: latencies},
 	}
-	s.run(20 * time.Second)
-	s.report.Requests = nil
+	s.RunFor(20 * time.Second)
+	s.IngressReport.Requests = nil
 }
 
-func (s *visitedShop) recoverProject(evenIfServing bool) error {
-	return fixture.ErrOf(s.Backups().RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", EvenIfServing: evenIfServing}))
-}
-
-func (s *visitedShop) wantStillServing(err error, sign string) {
+func wantStillServing(s *healthtest.VisitedShop, err error, sign string) {
 	s.T.Helper()
 	fixture.WantCode(s.T, err, model.Conflict)
 	refusal, _ := errors.AsType[*model.Error](err)
@@ -56,24 +53,24 @@ func (s *visitedShop) wantStillServing(err error, sign string) {
 
 func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 	t.Parallel()
-	for name, send := range map[string]func(s *visitedShop, confirmed bool) error{
-		"project": (*visitedShop).recoverProject,
-		"app": func(s *visitedShop, confirmed bool) error {
+	for name, send := range map[string]func(s *healthtest.VisitedShop, confirmed bool) error{
+		"project": (*healthtest.VisitedShop).RecoverProject,
+		"app": func(s *healthtest.VisitedShop, confirmed bool) error {
 			return fixture.ErrOf(s.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/web", EvenIfServing: confirmed}))
 		},
-		"without data": func(s *visitedShop, confirmed bool) error {
+		"without data": func(s *healthtest.VisitedShop, confirmed bool) error {
 			in := model.RecoverAppInput{ID: "shop/web", Empty: true, EvenIfServing: confirmed}
 			return fixture.ErrOf(s.RecoverApp(fixture.Ctx, in))
 		},
-		"restore": func(s *visitedShop, confirmed bool) error {
+		"restore": func(s *healthtest.VisitedShop, confirmed bool) error {
 			in := model.RestoreVolumeInput{Name: "data", StopApps: true, EvenIfServing: confirmed}
 			_, _, err := s.RestoreVolume(fixture.Ctx, in)
 			return err
 		},
-		"stop and import": func(s *visitedShop, confirmed bool) error {
+		"stop and import": func(s *healthtest.VisitedShop, confirmed bool) error {
 			s.Must(s.StopApp(fixture.Ctx, "shop/web"))
-			s.run(10 * time.Second)
-			s.commit(func(v state.View, w *state.Writes) {
+			s.RunFor(10 * time.Second)
+			s.CommitChange(func(v state.View, w *state.Writes) {
 				n := v.LiveNode("n2").Clone()
 				n.Features = append([]string{model.FeatureVolumeFiles}, n.Features...)
 				w.Node(n, "")
@@ -84,12 +81,12 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withVisitedShop(t, func(t *testing.T, s *visitedShop) {
-				s.silence(true, 1)
-				s.run(40 * time.Second)
-				s.serveVisitors()
-				s.wantStillServing(send(s, false), "shop/web has answered a visitor")
-				s.run(20 * time.Second)
+			healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
+				s.SilenceNodes(true, 1)
+				s.RunFor(40 * time.Second)
+				serveVisitors(s)
+				wantStillServing(s, send(s, false), "shop/web has answered a visitor")
+				s.RunFor(20 * time.Second)
 				s.Has(s.AllVolumes(), "!n2 data", "!n3 data")
 				fixture.WantCode(t, send(s, true), "")
 			})
@@ -99,40 +96,40 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 
 func TestRecover_AsksOtherNodesAboutAnAppWithoutVisitors(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
+	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
 		replica := s.ReplicasOf(s.View().AppAt("shop/web"))[0]
-		s.answerFromNode(t, net.JoinHostPort(s.View().AnyInstance(replica.InstanceID).Addr, "80"))
-		s.silence(true, 1)
-		s.run(40 * time.Second)
-		s.wantStillServing(s.recoverProject(false), "shop/web accepts connections from n2")
+		answerFromNode(s, t, net.JoinHostPort(s.View().AnyInstance(replica.InstanceID).Addr, "80"))
+		s.SilenceNodes(true, 1)
+		s.RunFor(40 * time.Second)
+		wantStillServing(s, s.RecoverProject(false), "shop/web accepts connections from n2")
 		s.Must(s.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "beside"}))
 	})
 }
 
 func TestRecover_AsksTheIngressOfAPrunedNode(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
-		s.commit(func(v state.View, w *state.Writes) {
+	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
+		s.CommitChange(func(v state.View, w *state.Writes) {
 			n := v.LiveNode("n1").Clone()
 			n.Addr, n.Features = "192.0.2.77", append(model.Features(), model.IngressFeature(80, 443))
 			w.Node(n, "")
 		})
-		s.answerFromNode(t, "192.0.2.77:443")
-		s.silence(true, 1)
-		s.run(6 * time.Minute)
-		s.wantStillServing(s.recoverProject(false), "its ingress accepts connections from n2")
+		answerFromNode(s, t, "192.0.2.77:443")
+		s.SilenceNodes(true, 1)
+		s.RunFor(6 * time.Minute)
+		wantStillServing(s, s.RecoverProject(false), "its ingress accepts connections from n2")
 	})
 }
 
 func TestRecover_NeedsNoConfirmationOnceTheMachineIsOff(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
-		s.answerFromNode(t, "")
-		s.silence(true, 1)
-		s.run(40 * time.Second)
-		s.serveVisitors()
-		s.wantStillServing(s.recoverProject(false), "has answered a visitor")
-		s.run(10 * time.Second)
-		fixture.WantCode(t, s.recoverProject(false), "")
+	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
+		answerFromNode(s, t, "")
+		s.SilenceNodes(true, 1)
+		s.RunFor(40 * time.Second)
+		serveVisitors(s)
+		wantStillServing(s, s.RecoverProject(false), "has answered a visitor")
+		s.RunFor(10 * time.Second)
+		fixture.WantCode(t, s.RecoverProject(false), "")
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -18,20 +19,6 @@ func register(t *testing.T, h *fixture.Host, checks ...model.Check) *model.Servi
 	})
 	fixture.WantCode(t, err, "")
 	return s
-}
-
-// reportRun reports a run of the check c, and lets time pass with heartbeats.
-func reportRun(t *testing.T, h *fixture.Host, s *model.Service, status model.CheckStatus, output string, seconds int) {
-	t.Helper()
-	healths := map[model.CheckStatus]model.ServiceHealth{"OK": model.HealthOK, "CRITICAL": model.HealthBad, "UNKNOWN": model.HealthUnknown}
-	report := fixture.ServiceReport(s, model.ServiceRunning, healths[status])
-	report.Checks = []model.CheckResult{{Name: "c", Status: status, Output: output, At: new(time.Now())}}
-	h.ReportStatus(t, model.Running, report)
-	for range seconds {
-		_, err := h.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation})
-		fixture.WantCode(t, err, "")
-		time.Sleep(time.Second)
-	}
 }
 
 func explanation(h *fixture.Host, s *model.Service) string {
@@ -60,18 +47,18 @@ func TestCheck_ThatSaysUnknownIsAProblem(t *testing.T) {
 				s := register(t, h, model.Check{Name: "c", Kind: model.ExecCheck, Command: []string{"x"}, PassAfter: c.passAfter})
 				events := h.Follow(t, fixture.Ctx, nil, watch.Request{})
 				hasProblem := func() bool { return h.WhyCluster(fixture.Ctx).ProblemCount > 0 }
-				reportRun(t, h, s, c.first, "", 30)
+				healthtest.ReportRun(t, h, s, c.first, "", 30)
 				fixture.Equal(t, "an early problem", c.passAfter == 1, hasProblem())
-				reportRun(t, h, s, model.CheckUnknown, "exited with status 7", 10)
+				healthtest.ReportRun(t, h, s, model.CheckUnknown, "exited with status 7", 10)
 				fixture.Equal(t, "the events", c.want, h.EventSeverities(events(), model.KindService))
 				fixture.Equal(t, "a problem", true, hasProblem())
 				fixture.Equal(t, "the output in why", true, strings.Contains(explanation(h, s), "status 7"))
 				fixture.WantService(t, h, s.ID, model.ServiceRunning, model.HealthUnknown)
 
 				head := h.View().Head()
-				reportRun(t, h, s, model.CheckUnknown, "again", 10)
+				healthtest.ReportRun(t, h, s, model.CheckUnknown, "again", 10)
 				fixture.Equal(t, "the head after the same report", head, h.View().Head())
-				reportRun(t, h, s, model.CheckOK, "", 1)
+				healthtest.ReportRun(t, h, s, model.CheckOK, "", 1)
 				fixture.Equal(t, "a problem after a pass", false, hasProblem())
 			})
 		})
@@ -84,9 +71,9 @@ func TestCheck_APastChangeLacksLaterOutput(t *testing.T) {
 		h := fixture.NewHost(t, fixture.Setup{})
 		s := register(t, h, model.Check{Name: "c", Kind: model.TCPCheck})
 		events := h.Follow(t, fixture.Ctx, nil, watch.Request{})
-		reportRun(t, h, s, model.CheckOK, "yesterday", 1)
-		reportRun(t, h, s, model.CheckCritical, "refused", 1)
-		reportRun(t, h, s, model.CheckOK, "today", 1)
+		healthtest.ReportRun(t, h, s, model.CheckOK, "yesterday", 1)
+		healthtest.ReportRun(t, h, s, model.CheckCritical, "refused", 1)
+		healthtest.ReportRun(t, h, s, model.CheckOK, "today", 1)
 		var outputs []string
 		for _, e := range events() {
 			outputs = append(outputs, h.CheckResults(e.Service)[0].Output)
@@ -102,11 +89,11 @@ func TestCheck_OfARegisteredServiceIsExplainedByItsReports(t *testing.T) {
 		events := h.Follow(t, fixture.Ctx, nil, watch.Request{})
 		s := register(t, h, model.Check{Name: "c", Kind: model.TTLCheck, Interval: time.Hour})
 		fixture.Equal(t, "the wait", true, strings.Contains(explanation(h, s), "its check c waits for the first report"))
-		reportRun(t, h, s, model.CheckOK, "", 1)
+		healthtest.ReportRun(t, h, s, model.CheckOK, "", 1)
 		told := events()
 		fixture.Equal(t, "the reasons", "registered; all of its checks are OK", told[0].Reason+"; "+told[1].Reason)
 		fixture.Equal(t, "why", "all of its checks are OK", explanation(h, s))
-		reportRun(t, h, s, model.CheckCritical, "", 1)
+		healthtest.ReportRun(t, h, s, model.CheckCritical, "", 1)
 		fixture.Equal(t, "advice to overwrite a failure", false, strings.Contains(explanation(h, s), " c ok"))
 	})
 }

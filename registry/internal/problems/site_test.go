@@ -4,38 +4,20 @@ import (
 	"context"
 	"io"
 	"sync/atomic"
-	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// faultyCluster is a cluster with alerts in which a test turns one fault on and off.
-type faultyCluster struct {
-	*fixture.AlertCluster
-	on    atomic.Bool
-	setup fixture.Setup // of each start of the server
-	tick  func()        // runs before each round of reports; may be nil
-}
-
-func (p *faultyCluster) run(d time.Duration) {
-	for end := time.Now().Add(d); time.Now().Before(end); synctest.Wait() {
-		if p.tick != nil {
-			p.tick()
-		}
-		p.ReportAll()
-		time.Sleep(5 * time.Second)
-	}
-}
-
 // attach restarts the server with a part that fails while the fault is on.
-func (p *faultyCluster) attach(part func(*registry.Registry)) {
-	if p.setup.Opened == nil {
-		p.setup.Opened = part
-		reopen(p.AlertCluster, p.setup)
+func attach(p *healthtest.FaultyCluster, part func(*registry.Registry)) {
+	if p.Setup.Opened == nil {
+		p.Setup.Opened = part
+		healthtest.Reopen(p.AlertCluster, p.Setup)
 	}
 }
 
@@ -52,16 +34,16 @@ func ofCode(events []*model.Event, code string) (problems []*model.Problem, stat
 }
 
 // presentProblems returns those with a code that a new watcher gets.
-func (p *faultyCluster) presentProblems(code string) []*model.Problem {
+func presentProblems(p *healthtest.FaultyCluster, code string) []*model.Problem {
 	found, _ := ofCode(p.Follow(p.T, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{Initial: true})(), code)
 	return found
 }
 
-func (p *faultyCluster) awaitProblems(code string, want int) []*model.Problem {
+func awaitProblems(p *healthtest.FaultyCluster, code string, want int) []*model.Problem {
 	p.T.Helper()
 	for range 200 {
-		p.run(10 * time.Second)
-		if found := p.presentProblems(code); len(found) == want {
+		p.RunFor(10 * time.Second)
+		if found := presentProblems(p, code); len(found) == want {
 			return found
 		}
 	}
@@ -70,7 +52,7 @@ func (p *faultyCluster) awaitProblems(code string, want int) []*model.Problem {
 }
 
 // consoleWhy returns what the first page gets.
-func (p *faultyCluster) consoleWhy() (why *model.Why) {
+func consoleWhy(p *healthtest.FaultyCluster) (why *model.Why) {
 	_ = p.Overview(fixture.Ctx, nil, func(o *model.Overview) error {
 		why = o.Why
 		return io.EOF
@@ -107,4 +89,12 @@ type lowDisk fullDisk
 
 func (s lowDisk) CheckDisk(context.Context) (model.Disk, error) {
 	return model.Disk{Free: fixture.When[int64](!s.full.Load(), 1<<40), Size: 1 << 40}, nil
+}
+
+func (s fullDisk) CheckDisk(context.Context) (model.Disk, error) {
+	d := model.Disk{Free: 1 << 40, Size: 1 << 40}
+	if s.full.Load() {
+		d.Failure = "the disk is full"
+	}
+	return d, nil
 }

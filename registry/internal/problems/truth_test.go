@@ -8,11 +8,12 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
 // courseSince returns the statuses that a watcher gets for the problems with a code.
-func (p *faultyCluster) courseSince(start model.Cursor, code string) string {
+func courseSince(p *healthtest.FaultyCluster, start model.Cursor, code string) string {
 	told, _ := ofCode(p.Follow(p.T, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})(), code)
 	var statuses []string
 	for _, o := range told {
@@ -23,11 +24,11 @@ func (p *faultyCluster) courseSince(start model.Cursor, code string) string {
 
 func TestProblems_ACrashLoopIsOneProblem(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		p.keepHost(true, model.HostInput{Host: "a.localhost"})
-		p.run(time.Minute)
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		keepHost(p, true, model.HostInput{Host: "a.localhost"})
+		p.RunFor(time.Minute)
 		restarts, isDown := 1, false
-		p.tick = func() { p.reportOutage(fixture.When(isDown && restarts > 3, "no-replica")) }
+		p.Tick = func() { reportOutage(p, fixture.When(isDown && restarts > 3, "no-replica")) }
 		p.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
 			fixture.ApplyBehaviour(&m.Services[0], fixture.When(isDown, "crash"))
 			m.Services[0].Restarts = restarts
@@ -35,62 +36,62 @@ func TestProblems_ACrashLoopIsOneProblem(t *testing.T) {
 		start := p.ServerInfo().Cursor
 		for k := range 10 {
 			if k == 6 {
-				reopen(p.AlertCluster, p.setup)
+				healthtest.Reopen(p.AlertCluster, p.Setup)
 			}
-			p.run(40 * time.Second)
+			p.RunFor(40 * time.Second)
 			isDown = true
-			p.run(min(time.Second<<restarts, time.Minute))
+			p.RunFor(min(time.Second<<restarts, time.Minute))
 			isDown = false
 			restarts++
 		}
-		p.run(40 * time.Second)
-		fixture.Equal(t, "the app", "CRITICAL", p.courseSince(start, "APP_UNHEALTHY"))
-		fixture.Equal(t, "its host", "CRITICAL", p.courseSince(start, "HOST_NOT_SERVED"))
-		fixture.Equal(t, "its replica", "", p.courseSince(start, "SERVICE_FLAPPING"))
-		mentions(p.AlertCluster, p.Explain("web"), "is UNSTABLE")
-		p.awaitProblems("APP_UNHEALTHY", 0)
-		p.awaitProblems("HOST_NOT_SERVED", 0)
+		p.RunFor(40 * time.Second)
+		fixture.Equal(t, "the app", "CRITICAL", courseSince(p, start, "APP_UNHEALTHY"))
+		fixture.Equal(t, "its host", "CRITICAL", courseSince(p, start, "HOST_NOT_SERVED"))
+		fixture.Equal(t, "its replica", "", courseSince(p, start, "SERVICE_FLAPPING"))
+		healthtest.WantMention(p.AlertCluster, p.Explain("web"), "is UNSTABLE")
+		awaitProblems(p, "APP_UNHEALTHY", 0)
+		awaitProblems(p, "HOST_NOT_SERVED", 0)
 	})
 }
 
 func TestProblems_AnOutageThatWasNotSeenToEnd(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		start := p.ServerInfo().Cursor
 		plantOutage("pages-hang")(p, true)
-		p.run(2 * time.Minute)
-		mentions(p.AlertCluster, p.Explain("web"), "that used to work get no answer")
+		p.RunFor(2 * time.Minute)
+		healthtest.WantMention(p.AlertCluster, p.Explain("web"), "that used to work get no answer")
 		for _, cause := range []string{"unconfirmed", ""} {
-			p.tick = func() { p.reportOutage(cause) }
-			p.run(2 * time.Minute)
+			p.Tick = func() { reportOutage(p, cause) }
+			p.RunFor(2 * time.Minute)
 		}
-		fixture.Equal(t, "its course", "WARNING NOTICE RESOLVED", p.courseSince(start, "HOST_NOT_SERVED"))
-		mentions(p.AlertCluster, fmt.Sprint(p.Decode(p.Hook.Accepted())), "a.localhost was not seen to recover")
+		fixture.Equal(t, "its course", "WARNING NOTICE RESOLVED", courseSince(p, start, "HOST_NOT_SERVED"))
+		healthtest.WantMention(p.AlertCluster, fmt.Sprint(p.Decode(p.Hook.Accepted())), "a.localhost was not seen to recover")
 	})
 }
 
 func TestWhy_AnAppThatLooksHealthy(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		plants()["DATA_NOT_BACKED_UP"](p, true)
-		p.run(time.Minute)
-		mentions(p.AlertCluster, p.WhyCluster(fixture.Ctx).Summary, "some data has no backup")
+		p.RunFor(time.Minute)
+		healthtest.WantMention(p.AlertCluster, p.WhyCluster(fixture.Ctx).Summary, "some data has no backup")
 		for _, text := range []string{"the volume data has no backup", "cannot tell whether clients get answers", "--check"} {
-			mentions(p.AlertCluster, p.Explain("web"), text)
+			healthtest.WantMention(p.AlertCluster, p.Explain("web"), text)
 		}
 
 		p.MustDeploy(model.DeployAppInput{BackupSettings: model.BackupSettings{BackupEvery: new(time.Duration)}})
-		p.awaitProblems("DATA_NOT_BACKED_UP", 0)
+		awaitProblems(p, "DATA_NOT_BACKED_UP", 0)
 
 		full := []model.NodeConditionInput{{Code: model.MountFull, Object: "i-1", Message: "its disk is full"}}
 		full[0].ReasonSubject = "/data"
-		p.tick = func() {
+		p.Tick = func() {
 			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &full})
 			fixture.WantCode(t, err, "")
 		}
-		p.awaitProblems("APP_UNHEALTHY", 1)
+		awaitProblems(p, "APP_UNHEALTHY", 1)
 		for _, name := range []string{"web", "main", "data"} {
-			mentions(p.AlertCluster, p.Explain(name), "its disk is full")
+			healthtest.WantMention(p.AlertCluster, p.Explain(name), "its disk is full")
 		}
 	})
 }
@@ -98,39 +99,39 @@ func TestWhy_AnAppThatLooksHealthy(t *testing.T) {
 func TestWhy_AnAppThatLacksAMount(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{model.MountHidden, model.DataNotKept} {
-		withTrouble(t, func(t *testing.T, p *faultyCluster) {
-			p.runWithVolumes("data")
+		healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+			p.RunWithVolumes("data")
 			lack := []model.NodeConditionInput{{Code: code, Object: "i-1", Message: "its files are in no volume"}}
-			p.tick = func() {
+			p.Tick = func() {
 				_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &lack})
 				fixture.WantCode(t, err, "")
 			}
-			p.awaitProblems("APP_UNHEALTHY", 1)
-			mentions(p.AlertCluster, p.Explain("web"), "its files are in no volume")
+			awaitProblems(p, "APP_UNHEALTHY", 1)
+			healthtest.WantMention(p.AlertCluster, p.Explain("web"), "its files are in no volume")
 		})
 	}
 }
 
 func TestUptime_AnOutageBesideAHiddenMount(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		p.keepHost(true, model.HostInput{Host: "a.localhost"})
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		keepHost(p, true, model.HostInput{Host: "a.localhost"})
 		hidden := []model.NodeConditionInput{{Code: model.MountHidden, Object: "i-1", Message: "a mount is hidden"}}
 		cause := ""
-		p.tick = func() {
+		p.Tick = func() {
 			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &hidden})
 			fixture.WantCode(t, err, "")
-			p.reportOutage(cause)
+			reportOutage(p, cause)
 		}
-		p.run(5 * time.Minute)
+		p.RunFor(5 * time.Minute)
 		alertsBefore := len(p.Hook.Accepted())
 		cause = "frozen"
-		p.run(2 * time.Minute)
+		p.RunFor(2 * time.Minute)
 
 		reason := p.GroupOf(fixture.Ctx, p.View().Service("svc-1")).Reason
 		if !strings.HasPrefix(reason, "requests to a.localhost fail") || !strings.HasSuffix(reason, "a mount is hidden") {
 			t.Errorf("reason = %q, want the domain first, and then the mount", reason)
 		}
-		mentions(p.AlertCluster, fmt.Sprint(p.Decode(p.Hook.Accepted()[alertsBefore:])), "a.localhost")
+		healthtest.WantMention(p.AlertCluster, fmt.Sprint(p.Decode(p.Hook.Accepted()[alertsBefore:])), "a.localhost")
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -18,14 +19,14 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 		h := fixture.NewHost(t, fixture.Setup{Opts: registry.Options{TerminatedTTL: time.Second}})
 		first := register(t, h)
 		name := model.HealthFilter{ServiceID: new(model.ServiceID("api"))}
-		byName, byID := newBoard(t, h.Server, name), newBoard(t, h.Server, model.HealthFilter{ServiceID: &first.ID})
-		byName.wantLines("i-1 BUSY", "n1 OK", "svc-1 BUSY")
+		byName, byID := healthtest.NewBoard(t, h.Server, name), healthtest.NewBoard(t, h.Server, model.HealthFilter{ServiceID: &first.ID})
+		byName.WantLines("i-1 BUSY", "n1 OK", "svc-1 BUSY")
 		cursor := h.ServerInfo().Cursor
 		_, _, err := h.RemoveService(fixture.Ctx, first.ID)
 		fixture.WantCode(t, err, "")
 		h.ReportStatus(t, model.Running)
-		byName.wantLines()
-		byID.wantLines("i-1 OK", "n1 OK")
+		byName.WantLines()
+		byID.WantLines("i-1 OK", "n1 OK")
 
 		time.Sleep(3 * time.Second)
 		_, err = h.WatchHealth(fixture.Ctx, &name, watch.Request{})
@@ -34,8 +35,8 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 		h.TheInstance = h.Launch(t, fixture.Launch(model.Nano))
 		h.ReportStatus(t, model.Running)
 		h.ReportStatus(t, model.Running, fixture.ServiceReport(register(t, h), model.ServiceRunning, model.HealthBad))
-		byName.wantLines("i-2 WARNING", "n1 OK", "svc-2 CRITICAL")
-		fixture.Equal(t, "events for the id", nil, h.EventSeverities(byID.events(), model.KindService))
+		byName.WantLines("i-2 WARNING", "n1 OK", "svc-2 CRITICAL")
+		fixture.Equal(t, "events for the id", nil, h.EventSeverities(byID.Events(), model.KindService))
 		fixture.Equal(t, "after the resume", []string{"api REMOVED IDLE", "api DEPLOYING BUSY", "api RUNNING CRITICAL"},
 			h.EventSeverities(resumed(), model.KindService))
 	})
@@ -67,15 +68,15 @@ func TestWatch_FollowsTheNameOfAnInstance(t *testing.T) {
 		box, name := fixture.Launch(model.Nano), model.InstanceID("box")
 		box.Name = "box"
 		h.Launch(t, box)
-		board := newBoard(t, h.Server, model.HealthFilter{InstanceID: &name})
+		board := healthtest.NewBoard(t, h.Server, model.HealthFilter{InstanceID: &name})
 		services := serviceEvents(t, h, model.ServiceFilter{InstanceID: &name})
 		_, _, err := h.TerminateInstance(fixture.Ctx, name)
 		fixture.WantCode(t, err, "")
 		h.ReportStatus(t, model.Running)
-		board.wantLines("i-2 IDLE")
+		board.WantLines("i-2 IDLE")
 		h.TheInstance = h.Launch(t, box)
 		register(t, h)
-		board.wantLines("i-2 IDLE", "i-3 BUSY", "n1 OK", "svc-1 BUSY")
+		board.WantLines("i-2 IDLE", "i-3 BUSY", "n1 OK", "svc-1 BUSY")
 		fixture.Equal(t, "serviceChanges", []string{"svc-1 left=false"}, services())
 	})
 }

@@ -7,6 +7,4 @@
 // no event. They are saved after they became visible. What a crash loses then counts as not observed.
 //
 // An outage that begins and ends between two passes, which are a second apart, is not recorded.
-//
-// Its tests are in package problems.
 package uptime

@@ -1,4 +1,4 @@
-package problems_test
+package alerts_test
 
 import (
 	"fmt"
@@ -8,13 +8,14 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 func TestAlerts_TenProblemsGiveTenMessagesAndAllClears(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
 		a.AddTarget(model.AddAlertTargetInput{Name: "mail", URL: a.Mail.URL})
-		startApps(a, 9, func(_ int, in *model.DeployAppInput) { in.NodeID = new("n1") })
+		healthtest.StartApps(a, 9, func(_ int, in *model.DeployAppInput) { in.NodeID = new("n1") })
 		problems, ends := []string{"problem node/n3"}, []string{"resolved node/n3"}
 		a.Silent[a.Machines[2].UID] = true
 		for k := range 9 {
@@ -28,7 +29,7 @@ func TestAlerts_TenProblemsGiveTenMessagesAndAllClears(t *testing.T) {
 		fixture.Equal(t, "the text", []any{why.Summary, why.Because, why.Remedies[0].Text},
 			[]any{sent[0].Summary, sent[0].Because, sent[0].Remedies[0]})
 		fixture.Equal(t, "the mails", 10, len(a.Mail.Accepted()))
-		reopen(a, fixture.Setup{})
+		healthtest.Reopen(a, fixture.Setup{})
 		a.WantAlerts(time.Minute)
 		clear(a.Acts)
 		clear(a.Silent)
@@ -47,7 +48,7 @@ func TestAlerts_ADeadMachineIsOneMessage(t *testing.T) {
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
 		a.Add(256 << 10)
 		// Only n4 has room for these. They are pinned, have a volume, or wait for room elsewhere.
-		startApps(a, 20, func(k int, in *model.DeployAppInput) {
+		healthtest.StartApps(a, 20, func(k int, in *model.DeployAppInput) {
 			in.MemLimitMB = new(8 << 10)
 			switch k % 3 {
 			case 0:
@@ -63,7 +64,7 @@ func TestAlerts_ADeadMachineIsOneMessage(t *testing.T) {
 		a.Silent[a.Machines[3].UID] = true
 		a.WantAlerts(80*time.Second, "problem node/n4")
 		a.WantAlerts(9 * time.Minute) // in which the node is pruned
-		reopen(a, fixture.Setup{})
+		healthtest.Reopen(a, fixture.Setup{})
 		a.WantAlerts(time.Minute)
 	})
 }
@@ -71,7 +72,7 @@ func TestAlerts_ADeadMachineIsOneMessage(t *testing.T) {
 func TestAlerts_TheBrakeStandsForItsNodes(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(_ *testing.T, a *fixture.AlertCluster) {
-		startApps(a, 3, nil)
+		healthtest.StartApps(a, 3, nil)
 		a.Silent[a.Machines[0].UID] = true
 		a.Silent[a.Machines[1].UID] = true
 		a.WantAlerts(2*time.Minute, "problem cluster/BRAKE")
@@ -137,7 +138,7 @@ func TestAlerts_AWarningThatTurnsCriticalIsSentAgain(t *testing.T) {
 func TestAlerts_ShortOutagesAddUp(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
-		startApps(a, 1, func(_ int, in *model.DeployAppInput) { in.RegisterWhenStable = []model.RegistrationSpec{} })
+		healthtest.StartApps(a, 1, func(_ int, in *model.DeployAppInput) { in.RegisterWhenStable = []model.RegistrationSpec{} })
 		for range 3 {
 			a.WantAlerts(time.Minute)
 			a.Acts["a0"] = "sick"
@@ -151,7 +152,7 @@ func TestAlerts_ShortOutagesAddUp(t *testing.T) {
 func TestAlerts_AFlappingAppKeepsItsSecondAlertOpen(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
-		startApps(a, 1, nil)
+		healthtest.StartApps(a, 1, nil)
 		for range 12 {
 			a.Acts["a0"] = "sick"
 			a.Wait(time.Minute)
@@ -169,7 +170,7 @@ func TestAlerts_AFlappingAppKeepsItsSecondAlertOpen(t *testing.T) {
 func TestAlerts_SilencesAndSettingsOfApps(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
-		startApps(a, 5, func(k int, in *model.DeployAppInput) {
+		healthtest.StartApps(a, 5, func(k int, in *model.DeployAppInput) {
 			in.AlertSettings = [5]model.AlertSettings{{Alerts: new(false)}, {AlertAfter: new(3 * time.Minute)}}[k]
 			in.Project = [5]string{3: "blog"}[k]
 		})
@@ -177,7 +178,7 @@ func TestAlerts_SilencesAndSettingsOfApps(t *testing.T) {
 			_, _, err := a.Alerts().Silence(fixture.Ctx, model.SilenceAlertsInput{Subject: subject, Duration: 90 * time.Second})
 			fixture.WantCode(t, err, "")
 		}
-		reopen(a, fixture.Setup{})
+		healthtest.Reopen(a, fixture.Setup{})
 		for name := range strings.FieldsSeq("a0 a1 a2 a3 a4") {
 			a.Acts[name] = "sick"
 		}

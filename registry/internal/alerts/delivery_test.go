@@ -1,13 +1,11 @@
-package problems_test
+package alerts_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"log/slog"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 func TestAlerts_AReceiverThatIsAwayLosesNone(t *testing.T) {
@@ -23,11 +22,11 @@ func TestAlerts_AReceiverThatIsAwayLosesNone(t *testing.T) {
 		a.AddTarget(model.AddAlertTargetInput{Name: "mail", URL: a.Mail.URL})
 		a.Hook.Refuse(func(inbox.Item) int { return http.StatusBadGateway })
 		a.Mail.Refuse(func(inbox.Item) int { return 451 })
-		startApps(a, 1, nil)
+		healthtest.StartApps(a, 1, nil)
 		a.Acts["a0"] = "crash"
 		a.WantAlerts(time.Minute)
 		var log bytes.Buffer
-		reopen(a, fixture.Setup{Opened: func(r *registry.Registry) { r.Logger = slog.New(slog.NewTextHandler(&log, nil)) }})
+		healthtest.Reopen(a, fixture.Setup{Opened: func(r *registry.Registry) { r.Logger = slog.New(slog.NewTextHandler(&log, nil)) }})
 		clear(a.Acts)
 		a.WantAlerts(10 * time.Minute)
 		listed := a.Alerts().List(fixture.Ctx)
@@ -63,7 +62,7 @@ func TestAlerts_ARejectedMessageBlocksNoOther(t *testing.T) {
 			}
 			return 0
 		})
-		startApps(a, 2, nil)
+		healthtest.StartApps(a, 2, nil)
 		a.Acts["a0"] = "crash"
 		a.Acts["a1"] = "crash"
 		a.WantAlerts(time.Minute, "problem app/a1")
@@ -91,33 +90,19 @@ func TestAlerts_HeartbeatsAndTheirFailure(t *testing.T) {
 	})
 }
 
-// fullDisk is a store whose disk is full while full is set.
-type fullDisk struct {
-	registry.Store
-	full *atomic.Bool
-}
-
-func (s fullDisk) CheckDisk(context.Context) (model.Disk, error) {
-	d := model.Disk{Free: 1 << 40, Size: 1 << 40}
-	if s.full.Load() {
-		d.Failure = "the disk is full"
-	}
-	return d, nil
-}
-
 func TestAlerts_ARefusedRecipientHoldsBackNoOther(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
 		a.AddTarget(model.AddAlertTargetInput{Name: "mail", URL: a.Mail.URL + ",bob@example.test"})
 		a.Mail.Refuse(func(item inbox.Item) int { return fixture.When(strings.Contains(item.Body, "bob@"), 550) })
-		startApps(a, 1, nil)
+		healthtest.StartApps(a, 1, nil)
 		a.Acts["a0"] = "crash"
 		a.Wait(time.Minute)
-		reopen(a, fixture.Setup{})
+		healthtest.Reopen(a, fixture.Setup{})
 		clear(a.Acts)
 		a.Wait(2 * time.Minute)
 		fixture.Equal(t, "the mails to the other", 2, len(a.Mail.Accepted()))
-		mentions(a, a.Alerts().List(fixture.Ctx).Targets[1].Problem, "recipient 2 of 2")
+		healthtest.WantMention(a, a.Alerts().List(fixture.Ctx).Targets[1].Problem, "recipient 2 of 2")
 		a.Mail.Refuse(nil)
 		a.Wait(time.Minute)
 		fixture.Equal(t, "all mails, and those that wait", []int{4, 0},
@@ -129,7 +114,7 @@ func TestAlerts_RetryAfterIsObeyed(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
 		a.Hook.Refuse(func(inbox.Item) int { return http.StatusTooManyRequests })
-		startApps(a, 2, nil)
+		healthtest.StartApps(a, 2, nil)
 		a.Acts["a0"], a.Acts["a1"] = "crash", "crash"
 		a.WantAlerts(inbox.RetryAfter)
 		fixture.Equal(t, "the attempts", 1, len(a.Hook.Refused()))
@@ -142,7 +127,7 @@ func TestAlerts_WithoutTargetsNothingIsStored(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
 		a.Hook.Refuse(func(inbox.Item) int { return http.StatusBadGateway })
-		startApps(a, 1, nil)
+		healthtest.StartApps(a, 1, nil)
 		a.Acts["a0"] = "crash"
 		a.WantAlerts(time.Minute)
 		discarded, _, err := a.Alerts().RemoveTarget(fixture.Ctx, "hook")

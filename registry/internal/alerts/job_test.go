@@ -1,4 +1,4 @@
-package problems_test
+package alerts_test
 
 import (
 	"fmt"
@@ -8,14 +8,8 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
-
-func mentions(a *fixture.AlertCluster, got any, want string) {
-	a.T.Helper()
-	if !strings.Contains(fmt.Sprint(got), want) {
-		a.T.Errorf("%q is not in %v", want, got)
-	}
-}
 
 func TestAlerts_AFailedJobReachesHookAndMail(t *testing.T) {
 	t.Parallel()
@@ -24,13 +18,13 @@ func TestAlerts_AFailedJobReachesHookAndMail(t *testing.T) {
 		a.Up(fixture.ShopFile("web"))
 		a.Acts["tidy"] = "fail"
 		a.SetJob(fixture.TidyJob("1,3 0 * * *"))
-		mentions(a, a.WantAlerts(4*time.Minute, "problem job/shop/tidy")[0].Because, "status 3")
+		healthtest.WantMention(a, a.WantAlerts(4*time.Minute, "problem job/shop/tidy")[0].Because, "status 3")
 		a.WantRuns("FAILED FAILED", "")
 		a.Acts["tidy"] = "exit 0"
 		a.RunJob()
 		a.WantAlerts(time.Minute, "resolved job/shop/tidy")
 		fixture.Equal(t, "the mails", 2, len(a.Mail.Accepted()))
-		mentions(a, a.Mail.Accepted()[0].Body, "the job shop/tidy has failed")
+		healthtest.WantMention(a, a.Mail.Accepted()[0].Body, "the job shop/tidy has failed")
 	})
 }
 
@@ -45,11 +39,11 @@ func TestAlerts_ADeadMachineStandsForMissedRuns(t *testing.T) {
 		a.WantAlerts(3*time.Minute, "problem node/"+string(n.ID))
 		clear(a.Silent)
 		a.WantAlerts(40 * time.Second)
-		mentions(a, a.Alerts().List(fixture.Ctx).Alerts[0].Summary, "the all-clear waits for job/shop/tidy")
+		healthtest.WantMention(a, a.Alerts().List(fixture.Ctx).Alerts[0].Summary, "the all-clear waits for job/shop/tidy")
 		a.Acts["tidy"] = "exit 0"
 		a.WantAlerts(time.Minute, "resolved node/"+string(n.ID))
 		a.HasProblems("the job shop/tidy has missed 2 runs, and has succeeded since")
-		reopen(a, fixture.Setup{})
+		healthtest.Reopen(a, fixture.Setup{})
 		a.WantAlerts(4 * time.Minute)
 		a.Acts["tidy"] = "fail"
 		a.RunJob()
@@ -70,7 +64,7 @@ func TestAlerts_QuoteNoLogOfAnOlderAgent(t *testing.T) {
 			a.Apply(fixture.ThreeTiers("next", "web2"))
 			a.Reach(model.ProjectFailed, row)
 			sent := fmt.Sprint(a.WantAlerts(2*time.Minute, "problem app/shop/migrate", "problem app/shop/web"))
-			mentions(a, sent, end)
+			healthtest.WantMention(a, sent, end)
 			if strings.Contains(sent, row) {
 				t.Errorf("the target has got a row: %s", sent)
 			}
@@ -102,7 +96,7 @@ func TestAlerts_QuoteNoOutputOfACheck(t *testing.T) {
 		}
 		clear(cured)
 		sent := fmt.Sprint(a.WantAlerts(3*time.Minute, "problem service/svc-1"))
-		mentions(a, sent, "its check curl")
+		healthtest.WantMention(a, sent, "its check curl")
 		if strings.Contains(sent, row) {
 			t.Errorf("the target has got a row: %s", sent)
 		}

@@ -1,4 +1,4 @@
-package problems_test
+package uptime_test
 
 import (
 	"testing"
@@ -7,11 +7,12 @@ import (
 	"github.com/muster-cloud/muster/internal/net/hostcert"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 func TestUptime_AnOutageBeginsWithItsFirstFailedRequest(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
+	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
 		for _, c := range []struct {
 			cause        string
 			age, wantAge time.Duration
@@ -22,14 +23,14 @@ func TestUptime_AnOutageBeginsWithItsFirstFailedRequest(t *testing.T) {
 			{"errors", 20 * time.Second, 20 * time.Second},
 			{"pages-hang", 24 * time.Hour, 6 * time.Minute}, // the clock of the node is wrong
 		} {
-			s.run(c.wantAge + 20*time.Second)
+			s.RunFor(c.wantAge + 20*time.Second)
 			now := time.Now()
-			s.report.Outages = []model.HostOutageInput{{
+			s.IngressReport.Outages = []model.HostOutageInput{{
 				Host: "shop.localhost", App: "app-1", Replica: "web-1",
 				Cause: c.cause, Partial: c.cause != "errors", Since: now.Add(-c.age), Status: 500,
 			}}
-			s.run(20 * time.Second)
-			outages := uptimeOf(t, s.Server, "web").Outages
+			s.RunFor(20 * time.Second)
+			outages := healthtest.UptimeOf(t, s.Server, "web").Outages
 			isOpen := len(outages) > 0 && outages[0].EndedAt == nil
 			if !isOpen || (now.Sub(outages[0].BeganAt)-c.wantAge).Abs() > 10*time.Second {
 				t.Fatalf("after %s, the outages are %+v, want one that began %s before %s", c.cause, outages, c.wantAge, now)
@@ -37,17 +38,17 @@ func TestUptime_AnOutageBeginsWithItsFirstFailedRequest(t *testing.T) {
 			if c.cause == "errors" {
 				s.Has(outages[0].Reason, "shop/web-1 answers with 500")
 			}
-			s.report.Outages = nil
+			s.IngressReport.Outages = nil
 		}
 	})
 }
 
 func TestUptime_AnExpiredCertificateIsAnOutage(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(t *testing.T, s *visitedShop) {
+	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
 		authority, _ := hostcert.NewAuthority(time.Now())
 		addCertificate := func(lasts time.Duration) (expiry time.Time) {
-			pair, _ := authority.Issue(time.Now().Add(lasts-90*oneDay), "*.shop.example")
+			pair, _ := authority.Issue(time.Now().Add(lasts-90*healthtest.OneDay), "*.shop.example")
 			added, _, err := s.Hosts().AddCertificate(fixture.Ctx, pair.Chain, pair.Key)
 			fixture.WantCode(t, err, "")
 			return *added.NotAfter
@@ -56,10 +57,10 @@ func TestUptime_AnExpiredCertificateIsAnOutage(t *testing.T) {
 		in := fixture.ShopFile("web @data")
 		in.Apps[0].App.Hosts = []model.HostInput{{Host: "*.shop.example", Port: new(80)}}
 		s.Up(in)
-		s.run(5 * time.Minute)
-		addCertificate(oneDay)
-		s.run(time.Minute)
-		outages := uptimeOf(t, s.Server, "web").Outages
+		s.RunFor(5 * time.Minute)
+		addCertificate(healthtest.OneDay)
+		s.RunFor(time.Minute)
+		outages := healthtest.UptimeOf(t, s.Server, "web").Outages
 		if len(outages) != 1 || outages[0].EndedAt == nil || !outages[0].BeganAt.Equal(expiry) {
 			t.Fatalf("the outages are %+v, want one that began at %s and has ended", outages, expiry)
 		}

@@ -1,4 +1,4 @@
-package problems_test
+package alerts_test
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 func upWithBackups(a *fixture.AlertCluster) {
@@ -88,7 +89,7 @@ func TestAlerts_LeaveOutReportedOutput(t *testing.T) {
 				a.Has(a.Explain(subject), fixture.NewFailure+": "+fixture.PrivateRow)
 				a.Has(fmt.Sprint(a.Decode(a.Hook.Accepted())), fixture.NewFailure+" (see its log)", "!eve@", "!owes")
 
-				reopen(a, fixture.Setup{})
+				healthtest.Reopen(a, fixture.Setup{})
 				a.AddTarget(model.AddAlertTargetInput{Name: "later", URL: a.Other.URL})
 				a.Wait(2 * time.Minute)
 				a.Has(fmt.Sprint(a.Decode(a.Other.Accepted())), fixture.NewFailure+" (see its log)", "!eve@", "!owes")

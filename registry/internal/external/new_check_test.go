@@ -1,4 +1,4 @@
-package problems_test
+package external_test
 
 import (
 	"testing"
@@ -6,11 +6,12 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 // storeChecks gives the first service some checks without validation, as an older release could have stored them.
-func (s *externalSite) storeChecks(checks ...model.Check) {
-	fixture.Commit(s.t, s.Registry, func(v state.View, w *state.Writes) error {
+func storeChecks(s *healthtest.ExternalSite, checks ...model.Check) {
+	fixture.Commit(s.T, s.Registry, func(v state.View, w *state.Writes) error {
 		service := v.Service("svc-1").Clone()
 		service.Checks = nil
 		for _, check := range checks {
@@ -26,8 +27,8 @@ func expectingJSON(path, value string) model.Check {
 }
 
 func TestExternal_RefusesNewJSONConditionsThatCannotPass(t *testing.T) {
-	withExternals(t, func(t *testing.T, s *externalSite) {
-		s.add(database(1))
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		s.AddServices(healthtest.Database(1))
 		for _, c := range []struct{ path, value, spelling string }{
 			{"$.status", "UP", "write json.status"},
 			{"q", "<100", "write json.q=VALUE"},
@@ -37,35 +38,35 @@ func TestExternal_RefusesNewJSONConditionsThatCannotPass(t *testing.T) {
 			{"status!", "DOWN", "write json.status=VALUE"},
 		} {
 			check := expectingJSON(c.path, c.value)
-			fixture.WantText(t, fixture.ErrOf3(s.RegisterService(fixture.Ctx, withChecks(database(2), check))), c.spelling)
-			s.updateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-1", Checks: []model.Check{check}}, model.Invalid)
+			fixture.WantText(t, fixture.ErrOf3(s.RegisterService(fixture.Ctx, healthtest.WithChecks(healthtest.Database(2), check))), c.spelling)
+			s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-1", Checks: []model.Check{check}}, model.Invalid)
 		}
 		for path, value := range map[string]string{"$schema": "v1", "title": "<none>", "hash": "YQ==", "q": "-1"} {
-			s.updateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-1", Checks: []model.Check{expectingJSON(path, value)}}, "")
+			s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-1", Checks: []model.Check{expectingJSON(path, value)}}, "")
 		}
 	})
 }
 
 func TestExternal_KeepsStoredJSONConditionsThatANewCheckCannotHave(t *testing.T) {
-	withExternals(t, func(t *testing.T, s *externalSite) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		stored := expectingJSON("$.q", "<100")
-		s.add(database(1))
-		s.storeChecks(stored)
-		s.updateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Port: new(8080)}, "")
+		s.AddServices(healthtest.Database(1))
+		storeChecks(s, stored)
+		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Port: new(8080)}, "")
 
 		stored.Name, stored.Path = "renamed", "/other"
-		s.updateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: []model.Check{stored}}, "")
-		again := withChecks(database(1), stored)
+		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: []model.Check{stored}}, "")
+		again := healthtest.WithChecks(healthtest.Database(1), stored)
 		again.Port, again.Replace = 8080, true
-		s.add(again)
+		s.AddServices(again)
 
 		changed := []model.Check{expectingJSON("$.q", "<200")}
-		s.updateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: changed}, model.Invalid)
+		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: changed}, model.Invalid)
 	})
 }
 
 func TestExternal_ANewDNSCheckBesideAWebsiteUsesPort53(t *testing.T) {
-	withExternals(t, func(t *testing.T, s *externalSite) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		// The delay outlasts the test, because the simulated hosts have no UDP.
 		dns := model.Check{Name: "dns", Kind: model.DNSCheck, Query: "shop.example", InitialDelay: model.MaxCheckInterval}
 		ownPort := dns
@@ -74,9 +75,9 @@ func TestExternal_ANewDNSCheckBesideAWebsiteUsesPort53(t *testing.T) {
 		secure, webElsewhere := tcp, web
 		secure.TLS, webElsewhere.Port = true, 8080
 		register := func(checks ...model.Check) (dnsPort int) {
-			in := database(1)
+			in := healthtest.Database(1)
 			in.Checks, in.Replace = checks, true
-			return s.registerAs(fixture.Ctx, in, "").Checks[0].Port
+			return s.RegisterAs(fixture.Ctx, in, "").Checks[0].Port
 		}
 		fixture.Equal(t, "the port beside a website", 53, register(dns, web))
 		fixture.Equal(t, "the port after the same registration", 53, register(dns, web))

@@ -1,4 +1,4 @@
-package problems_test
+package uptime_test
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 // diary is a test's own record of a group, with one letter for each second: up, down, idle, removed, or ? for a second
@@ -65,12 +66,12 @@ func (d *diary) totals(from, to time.Time) model.UptimeTotals {
 func (d *diary) compare(t *testing.T, name string, got *model.Uptime) {
 	now := nextPass().Add(-time.Second)
 	d.fill(now, d.state)
-	since := now.Truncate(oneDay).Add(-89 * oneDay)
+	since := now.Truncate(healthtest.OneDay).Add(-89 * healthtest.OneDay)
 	fixture.Equal(t, name+": since", since, got.Since)
 	fixture.Equal(t, name+": the totals", d.totals(since, now), got.UptimeTotals)
 	for k, day := range got.Days {
-		start := since.Add(time.Duration(k) * oneDay)
-		fixture.Equal(t, name+": a day", model.UptimeDay{UptimeTotals: d.totals(start, start.Add(oneDay)), Start: start}, day)
+		start := since.Add(time.Duration(k) * healthtest.OneDay)
+		fixture.Equal(t, name+": a day", model.UptimeDay{UptimeTotals: d.totals(start, start.Add(healthtest.OneDay)), Start: start}, day)
 	}
 	listed := map[time.Time]model.Outage{}
 	for _, outage := range got.Outages {
@@ -91,9 +92,9 @@ func (d *diary) compare(t *testing.T, name string, got *model.Uptime) {
 }
 
 func TestUptime_AHundredDays(t *testing.T) {
-	withUptime(t, func(s *uptimeSite) {
+	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
 		s.Runs(fixture.WebApp(1))
-		s.addDatabase(1)
+		s.AddDatabase(1)
 		db, web := &diary{start: nextPass(), state: 'u'}, &diary{start: nextPass(), state: 'u'}
 		random := rand.New(rand.NewPCG(1, 2))
 		// wait lets up to a day and a half pass, every third time without a server.
@@ -102,7 +103,7 @@ func TestUptime_AHundredDays(t *testing.T) {
 			s.Advance(3 * time.Second)
 			length := time.Duration(1+random.IntN(36*3600)) * time.Second
 			if random.IntN(3) > 0 {
-				s.follow(length)
+				s.PassAsFollower(length)
 				s.Advance(3 * time.Second)
 				return
 			}
@@ -112,15 +113,15 @@ func TestUptime_AHundredDays(t *testing.T) {
 					d.fill(nextPass().Add(length), '?')
 				}
 			}
-			s.restartAfter(length)
+			s.RestartAfter(length)
 			s.Advance(3 * time.Second)
 		}
 		fail := func(meanwhile func()) {
 			skipImminentPass()
-			s.report(1, model.CheckCritical)
+			s.ReportDatabase(1, model.CheckCritical)
 			db.set('d')
 			meanwhile()
-			s.report(1, model.CheckOK)
+			s.ReportDatabase(1, model.CheckOK)
 			db.set('u')
 		}
 		events := []func(){
@@ -135,23 +136,23 @@ func TestUptime_AHundredDays(t *testing.T) {
 			func() { // maintenance ends an outage
 				fail(func() {
 					s.Advance(4 * time.Second)
-					maintain(s.t, s.Server, model.SetMaintenanceInput{ServiceID: "db"})
+					healthtest.Maintain(s.T, s.Server, model.SetMaintenanceInput{ServiceID: "db"})
 					db.set('i')
 					wait()
-					maintain(s.t, s.Server, model.SetMaintenanceInput{ServiceID: "db", End: true})
+					healthtest.Maintain(s.T, s.Server, model.SetMaintenanceInput{ServiceID: "db", End: true})
 				})
 			},
 			func() { // one of two fails
-				s.addDatabase(2)
-				s.report(2, model.CheckCritical)
+				s.AddDatabase(2)
+				s.ReportDatabase(2, model.CheckCritical)
 				s.Advance(5 * time.Second)
-				fixture.WantCode(s.t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, model.ServiceID("db@"+hostAt(2)))), "")
+				fixture.WantCode(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, model.ServiceID("db@"+healthtest.HostAt(2)))), "")
 			},
 			func() {
-				fixture.WantCode(s.t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")), "")
+				fixture.WantCode(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")), "")
 				db.set('r')
 				wait()
-				s.addDatabase(1)
+				s.AddDatabase(1)
 				db.set('u')
 			},
 			func() { s.Runs(model.DeployAppInput{Env: model.Map{"A": fmt.Sprint(random.Int())}}) },
@@ -167,12 +168,12 @@ func TestUptime_AHundredDays(t *testing.T) {
 				web.set('u')
 			},
 		}
-		for k := 0; time.Since(db.start) < 100*oneDay; k++ {
+		for k := 0; time.Since(db.start) < 100*healthtest.OneDay; k++ {
 			wait()
 			events[k%len(events)]()
 		}
 		s.Advance(3 * time.Second)
-		db.compare(s.t, "db", uptimeOf(s.t, s.Server, "db"))
-		web.compare(s.t, "web", uptimeOf(s.t, s.Server, "web"))
+		db.compare(s.T, "db", healthtest.UptimeOf(s.T, s.Server, "db"))
+		web.compare(s.T, "web", healthtest.UptimeOf(s.T, s.Server, "web"))
 	})
 }

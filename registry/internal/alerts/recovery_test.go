@@ -1,4 +1,4 @@
-package problems_test
+package alerts_test
 
 import (
 	"slices"
@@ -8,66 +8,60 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-// wantAlerts is WantAlerts while the ingress keeps reporting.
-func (s *visitedShop) wantAlerts(within time.Duration, want ...string) {
-	s.T.Helper()
-	s.run(within)
-	s.WantAlerts(0, want...)
-}
-
 // loseAndRecover has an outage that outlasts two intervals of backups, and a restore that takes minutes.
-func (s *visitedShop) loseAndRecover() {
+func loseAndRecover(s *healthtest.VisitedShop) {
 	s.WantAlerts(0)
-	s.silence(true, 1)
-	s.failRequests("no-connection", false)
-	s.wantAlerts(2*time.Minute, "problem node/n1")
+	s.SilenceNodes(true, 1)
+	s.FailRequests("no-connection", false)
+	s.RunAndWantAlerts(2*time.Minute, "problem node/n1")
 	saved := s.Disks.Backups["data"]
 	saved[0].At = time.Now().Add(-50 * time.Hour)
-	s.commit(func(v state.View, w *state.Writes) {
+	s.CommitChange(func(v state.View, w *state.Writes) {
 		o := v.VolumeRecord("data").Clone()
 		o.Backups, o.AttemptedAt = slices.Clone(saved), new(saved[0].At)
 		w.VolumeRecord(o, "")
 	})
-	s.report.Outages[0].Cause, s.report.Outages[0].Replica = "no-replica", ""
-	s.wantAlerts(time.Minute)
+	s.IngressReport.Outages[0].Cause, s.IngressReport.Outages[0].Replica = "no-replica", ""
+	s.RunAndWantAlerts(time.Minute)
 	s.Disks.Stalled = model.FetchTask
-	fixture.WantCode(s.T, s.recoverProject(true), "")
-	s.wantAlerts(3 * time.Minute)
+	fixture.WantCode(s.T, s.RecoverProject(true), "")
+	s.RunAndWantAlerts(3 * time.Minute)
 	s.Disks.Stalled = model.BackupTask
 	s.Reach(model.ProjectRunning, "")
 }
 
 func TestAlerts_NoneForTheOutageThatARecoveryHasCured(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(_ *testing.T, s *visitedShop) {
+	healthtest.WithVisitedShop(t, func(_ *testing.T, s *healthtest.VisitedShop) {
 		s.SetJob(fixture.TidyJob("*/2 * * * *"))
-		s.loseAndRecover()
-		s.wantAlerts(time.Minute)
-		s.Has(s.describeProblems(), "HOST_NOT_SERVED", "VOLUME_BACKUP_LATE", "JOB_FAILING")
+		loseAndRecover(s)
+		s.RunAndWantAlerts(time.Minute)
+		s.Has(s.DescribeProblems(), "HOST_NOT_SERVED", "VOLUME_BACKUP_LATE", "JOB_FAILING")
 		s.Acts["tidy"] = "exit 0"
-		s.report.Outages = nil
+		s.IngressReport.Outages = nil
 		s.Disks.Stalled = ""
-		s.wantAlerts(3 * time.Minute)
+		s.RunAndWantAlerts(3 * time.Minute)
 	})
 }
 
 func TestAlerts_AnOutageThatOutlastsARecovery(t *testing.T) {
 	t.Parallel()
-	withVisitedShop(t, func(_ *testing.T, s *visitedShop) {
-		s.loseAndRecover()
+	healthtest.WithVisitedShop(t, func(_ *testing.T, s *healthtest.VisitedShop) {
+		loseAndRecover(s)
 		s.Disks.Stalled = ""
-		s.wantAlerts(3*time.Minute, "problem host/shop.localhost")
+		s.RunAndWantAlerts(3*time.Minute, "problem host/shop.localhost")
 	})
 }
 
 func TestAlerts_OneForAllVolumesOfAReturnedNode(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(_ *testing.T, p *faultyCluster) {
-		p.runWithVolumes("a", "b", "c")
+	healthtest.WithFaultyCluster(t, func(_ *testing.T, p *healthtest.FaultyCluster) {
+		p.RunWithVolumes("a", "b", "c")
 		keep := func(name string) {
-			p.editRecord(name, func(o *model.VolumeRecord) {
+			p.EditRecord(name, func(o *model.VolumeRecord) {
 				o.Kept = []model.KeptVolume{{Name: name + ".kept", Node: "n1", LeftBy: model.OperationRecovery}}
 			})
 			p.Disks.Volumes[p.Machines[0].UID][name+".kept"] = "rows"

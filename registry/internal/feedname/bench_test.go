@@ -1,4 +1,4 @@
-package problems_test
+package feedname_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 // BenchmarkNames measures the CPU time until all of some silent services are STALE. Its operation is a list of
@@ -25,10 +26,10 @@ func BenchmarkNames(b *testing.B) {
 
 func measureNames(b *testing.B, count int, isShared bool) {
 	hosts := &outside.Hosts{}
-	server := fixture.Open(b, fixture.Setup{Opened: checking(hosts)})
+	server := fixture.Open(b, fixture.Setup{Opened: healthtest.CheckingHosts(hosts)})
 	var addresses []string
 	for k := range count {
-		in := database(0)
+		in := healthtest.Database(0)
 		in.Name += fixture.When(!isShared, fmt.Sprint(k))
 		in.Address = fmt.Sprintf("198.18.%d.%d", k/250, k%250+1)
 		addresses = append(addresses, in.Address)

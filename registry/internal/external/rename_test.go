@@ -1,4 +1,4 @@
-package problems_test
+package external_test
 
 import (
 	"testing"
@@ -6,23 +6,24 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 func TestLongTTL_ANewNameKeepsTheDeadline(t *testing.T) {
 	for name, hasReported := range map[string]bool{"after a report": true, "before the first report": false} {
 		t.Run(name, func(t *testing.T) {
-			withExternals(t, func(t *testing.T, s *externalSite) {
+			healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 				job, health := nightlyJob(25*time.Hour, 1), model.HealthUnknown
-				s.add(job)
+				s.AddServices(job)
 				if hasReported {
-					s.renewAs(fixture.Ctx, "backup", "")
+					s.RenewAs(fixture.Ctx, "backup", "")
 					health = model.HealthOK
 				}
-				s.restartAfter(24*time.Hour + 50*time.Minute)
+				s.RestartAfter(24*time.Hour + 50*time.Minute)
 				job.Checks[0].Name = "renamed"
-				s.updateAs(fixture.Ctx, model.UpdateServiceInput{ID: "backup", Checks: job.Checks}, "")
-				s.wantHealth(9*time.Minute, health)
-				s.wantHealth(7*time.Minute, model.HealthBad)
+				s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "backup", Checks: job.Checks}, "")
+				wantHealth(s, 9*time.Minute, health)
+				wantHealth(s, 7*time.Minute, model.HealthBad)
 			})
 		})
 	}

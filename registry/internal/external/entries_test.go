@@ -1,4 +1,4 @@
-package problems_test
+package external_test
 
 import (
 	"testing"
@@ -6,17 +6,18 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 func TestExternal_SaysWhyItHasNoEntry(t *testing.T) {
-	withExternals(t, func(t *testing.T, s *externalSite) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		type input = model.RegisterServiceInput
 		none := []model.RegistrationSpec{}
 		for want, in := range map[string]input{
-			"":                                  {Name: "db", Address: hostAt(1), Port: 1},
-			"it has no port":                    {Name: "db", Address: hostAt(2)},
-			"its settings ask for no entry":     {Name: "db", Address: hostAt(3), Port: 1, RegisterWhenStable: none},
-			"its name is not valid in the feed": {Name: "d.b", Address: hostAt(4), Port: 1},
+			"":                                  {Name: "db", Address: healthtest.HostAt(1), Port: 1},
+			"it has no port":                    {Name: "db", Address: healthtest.HostAt(2)},
+			"its settings ask for no entry":     {Name: "db", Address: healthtest.HostAt(3), Port: 1, RegisterWhenStable: none},
+			"its name is not valid in the feed": {Name: "d.b", Address: healthtest.HostAt(4), Port: 1},
 
 			"an entry needs an IP address, and its address is a host name": {Name: "db", Address: "db.example", Port: 1},
 		} {
@@ -30,9 +31,9 @@ func TestExternal_SaysWhyItHasNoEntry(t *testing.T) {
 }
 
 func TestExternal_WarnsOfAManualEntry(t *testing.T) {
-	withExternals(t, func(t *testing.T, s *externalSite) {
-		s.add(database(1), database(2))
-		s.wantFeed(time.Second, "1 2")
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		s.AddServices(healthtest.Database(1), healthtest.Database(2))
+		s.WantFeed(time.Second, "1 2")
 		entry := s.ServiceEntries(s.Service("svc-1"))[0]
 		manual := model.RegisterInput{
 			Cluster: entry.Cluster, Protocol: entry.Protocol, Service: entry.Service, Address: entry.Address, Port: entry.Port,
@@ -40,7 +41,7 @@ func TestExternal_WarnsOfAManualEntry(t *testing.T) {
 		fixture.WantCode(t, fixture.ErrOf3(s.Register(fixture.Ctx, manual)), "")
 		_, err := s.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: "svc-1"})
 		fixture.WantCode(t, err, "")
-		s.wantFeed(time.Second, "1 2")
+		s.WantFeed(time.Second, "1 2")
 		fixture.Equal(t, "its warnings", 1, len(s.ServiceWarnings(fixture.Ctx, s.Service("svc-1"))))
 		fixture.Equal(t, "the warnings of the other", 0, len(s.ServiceWarnings(fixture.Ctx, s.Service("svc-2"))))
 	})

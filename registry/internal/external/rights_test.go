@@ -1,4 +1,4 @@
-package problems_test
+package external_test
 
 import (
 	"context"
@@ -7,13 +7,14 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 func TestExternal_RefusedRegistrations(t *testing.T) {
-	withExternals(t, func(t *testing.T, s *externalSite) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		type input = model.RegisterServiceInput
-		operator, nodes := s.key("operator", model.Operator, nil), &model.KeyScope{Nodes: []string{"a"}}
-		registrar := s.key("registrar", model.Registrar, &model.KeyScope{Services: []string{"db"}, Clusters: []string{"main"}})
+		operator, nodes := s.NewCaller("operator", model.Operator, nil), &model.KeyScope{Nodes: []string{"a"}}
+		registrar := s.NewCaller("registrar", model.Registrar, &model.KeyScope{Services: []string{"db"}, Clusters: []string{"main"}})
 		entry := func(spec model.RegistrationSpec) func(*input) {
 			spec.Protocol = "tcp"
 			return func(in *input) { in.RegisterWhenStable = []model.RegistrationSpec{spec} }
@@ -41,9 +42,9 @@ func TestExternal_RefusedRegistrations(t *testing.T) {
 			"an operator's secret":     {operator, header(model.CheckHeader{Name: "A", Secret: "x"}), model.Forbidden},
 			"loopback":                 {operator, checked("localhost"), model.Forbidden},
 			"the instance network":     {operator, checked("10.213.0.2"), model.Forbidden},
-			"a scope":                  {s.key("scoped", model.Operator, nodes), func(*input) {}, model.Forbidden},
-			"a node's key":             {s.key("node", model.NodeAgent, nodes), func(*input) {}, model.Forbidden},
-			"a registrar's TCP check":  {registrar, checked(hostAt(1)), model.Forbidden},
+			"a scope":                  {s.NewCaller("scoped", model.Operator, nodes), func(*input) {}, model.Forbidden},
+			"a node's key":             {s.NewCaller("node", model.NodeAgent, nodes), func(*input) {}, model.Forbidden},
+			"a registrar's TCP check":  {registrar, checked(healthtest.HostAt(1)), model.Forbidden},
 			"a registrar's node":       {registrar, func(in *input) { in.NodeID = "a" }, model.Forbidden},
 			"a registrar's instance":   {registrar, func(in *input) { in.Address, in.InstanceID = "", "i-1" }, model.Forbidden},
 			"another name":             {registrar, func(in *input) { in.Name, in.Port = "other", 0 }, model.Forbidden},
@@ -51,7 +52,7 @@ func TestExternal_RefusedRegistrations(t *testing.T) {
 			"another entry":            {registrar, entry(model.RegistrationSpec{Cluster: "main", Service: "x"}), model.Forbidden},
 			"a template":               {registrar, entry(model.RegistrationSpec{Cluster: "main", Address: "{{ .Service.Address }}"}), model.Forbidden},
 		} {
-			in := lease(1)
+			in := healthtest.Lease(1)
 			c.edit(&in)
 			if _, _, err := s.RegisterService(c.caller, in); model.CodeOf(err) != c.want {
 				t.Errorf("%s: got %v, want %s", name, err, c.want)
@@ -61,75 +62,75 @@ func TestExternal_RefusedRegistrations(t *testing.T) {
 }
 
 func TestExternal_ARegistrarChangesOnlyItsOwn(t *testing.T) {
-	withExternals(t, func(t *testing.T, s *externalSite) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		scope := &model.KeyScope{Services: []string{"db"}}
-		own, other := s.key("own", model.Registrar, scope), s.key("other", model.Registrar, scope)
-		s.registerAs(own, lease(1), "")
-		s.add(lease(2))
-		s.renewAs(own, "db", "")
-		s.wantFeed(time.Second, "1")
-		s.renewAs(other, "svc-1", model.NotFound)
+		own, other := s.NewCaller("own", model.Registrar, scope), s.NewCaller("other", model.Registrar, scope)
+		s.RegisterAs(own, healthtest.Lease(1), "")
+		s.AddServices(healthtest.Lease(2))
+		s.RenewAs(own, "db", "")
+		s.WantFeed(time.Second, "1")
+		s.RenewAs(other, "svc-1", model.NotFound)
 		for k, id := range []model.ServiceID{"svc-1", "svc-2"} {
-			in := lease(k + 1)
+			in := healthtest.Lease(k + 1)
 			in.IfMissing = true
-			s.registerAs(other, in, model.Forbidden)
-			s.updateAs(other, model.UpdateServiceInput{ID: id, Port: new(1)}, model.Forbidden)
+			s.RegisterAs(other, in, model.Forbidden)
+			s.UpdateAs(other, model.UpdateServiceInput{ID: id, Port: new(1)}, model.Forbidden)
 			fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(other, id)), model.Forbidden)
 		}
-		s.updateAs(own, model.UpdateServiceInput{ID: "db", Checks: database(1).Checks}, model.Forbidden)
+		s.UpdateAs(own, model.UpdateServiceInput{ID: "db", Checks: healthtest.Database(1).Checks}, model.Forbidden)
 
-		s.renewAs(fixture.Ctx, "svc-2", "")
-		shared := []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp", Address: hostAt(2), Priority: new(1)}}
-		s.updateAs(own, model.UpdateServiceInput{ID: "db", RegisterWhenStable: shared}, "")
-		s.wantFeed(time.Second, "2")
+		s.RenewAs(fixture.Ctx, "svc-2", "")
+		shared := []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp", Address: healthtest.HostAt(2), Priority: new(1)}}
+		s.UpdateAs(own, model.UpdateServiceInput{ID: "db", RegisterWhenStable: shared}, "")
+		s.WantFeed(time.Second, "2")
 		fixture.Equal(t, "the operator's priority", model.DefaultPriority, fixture.Entries(t, s.Server, "db")[0].Priority)
 		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(own, "db")), "")
-		s.wantFeed(time.Second, "2")
+		s.WantFeed(time.Second, "2")
 	})
 }
 
 func TestExternal_PermissionIsTestedAtEachRun(t *testing.T) {
-	withExternals(t, func(t *testing.T, s *externalSite) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		wantHealth := func(want model.ServiceHealth) {
 			t.Helper()
 			time.Sleep(11 * time.Second)
 			fixture.Equal(t, "health", want, s.Service("svc-1").Health)
 		}
-		operator, in := s.key("operator", model.Operator, nil), database(1)
+		operator, in := s.NewCaller("operator", model.Operator, nil), healthtest.Database(1)
 		in.Address = "DB.example"
-		s.hosts.Resolve("db.example", hostAt(1))
-		s.registerAs(operator, in, "")
+		s.Outside.Resolve("db.example", healthtest.HostAt(1))
+		s.RegisterAs(operator, in, "")
 		wantHealth(model.HealthOK)
-		s.wantFeed(0, "")
+		s.WantFeed(0, "")
 		entries := []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp"}}
-		s.updateAs(operator, model.UpdateServiceInput{ID: "db", RegisterWhenStable: entries}, model.Invalid)
-		s.hosts.Resolve("db.example", "10.213.0.2")
+		s.UpdateAs(operator, model.UpdateServiceInput{ID: "db", RegisterWhenStable: entries}, model.Invalid)
+		s.Outside.Resolve("db.example", "10.213.0.2")
 		wantHealth(model.HealthBad)
-		s.updateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db"}, "")
+		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db"}, "")
 		wantHealth(model.HealthOK)
-		s.updateAs(operator, model.UpdateServiceInput{ID: "db"}, "")
+		s.UpdateAs(operator, model.UpdateServiceInput{ID: "db"}, "")
 		wantHealth(model.HealthBad)
 	})
 }
 
 func TestCheckSecret_OnlyAnAdminChangesItsTarget(t *testing.T) {
-	withExternals(t, func(t *testing.T, s *externalSite) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		fixture.SetSecret(t, s.Registry, "token", "Bearer first")
-		operator, in, moved := s.key("operator", model.Operator, nil), database(1), sendingSecret()
-		in.Checks, moved[0].Path = sendingSecret(), "/echo"
-		s.add(in)
-		for _, update := range []model.UpdateServiceInput{{Address: new(hostAt(2))}, {Port: new(81)}, {Checks: moved}} {
+		operator, in, moved := s.NewCaller("operator", model.Operator, nil), healthtest.Database(1), healthtest.SendingSecret()
+		in.Checks, moved[0].Path = healthtest.SendingSecret(), "/echo"
+		s.AddServices(in)
+		for _, update := range []model.UpdateServiceInput{{Address: new(healthtest.HostAt(2))}, {Port: new(81)}, {Checks: moved}} {
 			update.ID = "db"
-			s.updateAs(operator, update, model.Forbidden)
+			s.UpdateAs(operator, update, model.Forbidden)
 		}
-		s.updateAs(operator, model.UpdateServiceInput{ID: "db", Checks: sendingSecret(), StableFor: new(time.Second)}, "")
+		s.UpdateAs(operator, model.UpdateServiceInput{ID: "db", Checks: healthtest.SendingSecret(), StableFor: new(time.Second)}, "")
 		fixture.WantText(t, fixture.ErrOf3(s.RemoveSecret(fixture.Ctx, "token")), "in use by svc-1")
 	})
 }
 
 func TestCheckSecret_ReachesOnlyTheNodeOfItsService(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		app := fixture.WebApp(1)
 		app.Checks = []model.Check{{Name: "c", Kind: model.HTTPCheck}}
 		p.Runs(app)
@@ -139,7 +140,7 @@ func TestCheckSecret_ReachesOnlyTheNodeOfItsService(t *testing.T) {
 
 		fixture.SetSecret(t, p.Registry, "token", "first")
 		fixture.SetSecret(t, p.Registry, "unused", "other")
-		app.Checks = sendingSecret()
+		app.Checks = healthtest.SendingSecret()
 		p.Runs(app)
 		fixture.Equal(t, "users", []string{"web"}, fixture.SetSecret(t, p.Registry, "token", "second\n").Secret.Users)
 		replica := p.First()

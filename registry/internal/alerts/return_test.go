@@ -1,4 +1,4 @@
-package problems_test
+package alerts_test
 
 import (
 	"slices"
@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 // repetitionOf returns the line of a message that counts the returns of its problem, or "".
@@ -22,24 +23,24 @@ func repetitionOf(m notify.Message) string {
 }
 
 // failFor lets the host of svc-1 refuse connections for some time, and then accept them for as long.
-func (s *externalSite) failFor(p *faultyCluster, span time.Duration) {
-	s.hosts.Set(outside.Refuses, hostAt(1))
+func failFor(s *healthtest.ExternalSite, p *healthtest.FaultyCluster, span time.Duration) {
+	s.Outside.Set(outside.Refuses, healthtest.HostAt(1))
 	p.Wait(span)
-	s.hosts.Set(outside.Accepts, hostAt(1))
+	s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
 	p.Wait(span)
 }
 
 func TestAlerts_ALongThirdOutageIsSentOnce(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		s := p.reachOutside(&outside.Hosts{}, database(1))
-		s.failFor(p, time.Minute)
-		s.failFor(p, time.Minute)
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		s := p.ReachOutside(&outside.Hosts{}, healthtest.Database(1))
+		failFor(s, p, time.Minute)
+		failFor(s, p, time.Minute)
 		sent := p.WantAlerts(0, "problem service/svc-1", "resolved service/svc-1", "problem service/svc-1")
 		fixture.Equal(t, "the first count", "", repetitionOf(sent[0]))
 		fixture.Equal(t, "the second count", "second time in ten minutes", repetitionOf(sent[2]))
 
-		s.hosts.Set(outside.Refuses, hostAt(1))
+		s.Outside.Set(outside.Refuses, healthtest.HostAt(1))
 		p.WantAlerts(9 * time.Minute)
 		long := p.WantAlerts(90*time.Second, "problem service/svc-1")[0]
 		fixture.Equal(t, "the alert", sent[2].Alert, long.Alert)
@@ -50,12 +51,12 @@ func TestAlerts_ALongThirdOutageIsSentOnce(t *testing.T) {
 
 func TestAlerts_CountOutagesThatWereTooShortForAMessage(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		s := p.reachOutside(&outside.Hosts{}, database(1))
-		s.failFor(p, time.Minute)
-		s.failFor(p, 20*time.Second)
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		s := p.ReachOutside(&outside.Hosts{}, healthtest.Database(1))
+		failFor(s, p, time.Minute)
+		failFor(s, p, 20*time.Second)
 		p.WantAlerts(0, "problem service/svc-1", "resolved service/svc-1")
-		s.hosts.Set(outside.Refuses, hostAt(1))
+		s.Outside.Set(outside.Refuses, healthtest.HostAt(1))
 		again := p.WantAlerts(time.Minute, "problem service/svc-1")[0]
 		fixture.Equal(t, "the count", "third time in ten minutes", repetitionOf(again))
 		p.WantAlerts(11 * time.Minute) // the message has covered this outage
@@ -64,10 +65,10 @@ func TestAlerts_CountOutagesThatWereTooShortForAMessage(t *testing.T) {
 
 func TestAlerts_AnExpiredLeaseIsNotCalledResolved(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		unpublished := lease(1)
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		unpublished := healthtest.Lease(1)
 		unpublished.RemoveAfter, unpublished.Port = 2*time.Minute, 0
-		p.reachOutside(&outside.Hosts{}, unpublished)
+		p.ReachOutside(&outside.Hosts{}, unpublished)
 		last := p.WantAlerts(4*time.Minute, "problem service/svc-1", "resolved service/svc-1")[1]
 		const want = "[muster] REMOVED: service svc-1 (db) was removed while it was still failing"
 		fixture.Equal(t, "the title", want, last.Title())
@@ -76,13 +77,13 @@ func TestAlerts_AnExpiredLeaseIsNotCalledResolved(t *testing.T) {
 
 func TestAlerts_AServiceThatRecoveredBeforeItsRemovalIsResolved(t *testing.T) {
 	t.Parallel()
-	withTrouble(t, func(t *testing.T, p *faultyCluster) {
-		site := database(1)
+	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+		site := healthtest.Database(1)
 		site.RegisterWhenStable = []model.RegistrationSpec{}
-		s := p.reachOutside(&outside.Hosts{}, site)
-		s.hosts.Set(outside.Refuses, hostAt(1))
+		s := p.ReachOutside(&outside.Hosts{}, site)
+		s.Outside.Set(outside.Refuses, healthtest.HostAt(1))
 		p.WantAlerts(time.Minute, "problem service/svc-1")
-		s.hosts.Set(outside.Accepts, hostAt(1))
+		s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
 		p.WantAlerts(22 * time.Second)
 		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "svc-1")), "")
 		last := p.WantAlerts(time.Minute, "resolved service/svc-1")[0]

@@ -1,0 +1,171 @@
+package feedname_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/test/outside"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
+)
+
+// addOthers registers services with names of their own, and returns their addresses.
+func addOthers(s *healthtest.ExternalSite, interval time.Duration, hosts ...int) (addresses []string) {
+	for _, host := range hosts {
+		in := withName(fmt.Sprint("other", host), healthtest.Database(host))
+		in.Checks[0].Interval = interval
+		s.AddServices(in)
+		addresses = append(addresses, in.Address)
+	}
+	return addresses
+}
+
+// wantFilledFor requires that db keeps a number of entries in each second.
+func wantFilledFor(s *healthtest.ExternalSite, span time.Duration, entries int) {
+	s.T.Helper()
+	for range span / time.Second {
+		time.Sleep(time.Second)
+		if got := fixture.Entries(s.T, s.Server, "db"); len(got) != entries {
+			s.T.Fatalf("db has %d entries, want %d", len(got), entries)
+		}
+	}
+}
+
+func TestNames_AShortReturnKeepsTheProtection(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		others := addOthers(s, 10*time.Second, 2, 3, 4, 5)
+		time.Sleep(7 * time.Second)
+		s.AddServices(healthtest.Database(1))
+		time.Sleep(time.Minute)
+		s.Outside.Set(outside.Silent, append(others, healthtest.HostAt(1))...)
+		s.WantFeed(20*time.Minute, "1?")
+		s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
+		s.WantFeed(time.Minute, "1")
+		s.RestartAfter(time.Second)
+		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
+		wantFilledFor(s, time.Minute, 1)
+		s.WantFeed(20*time.Minute, "1?")
+		s.WantCauses("SERVER_CUT_OFF", "SERVICE_UNHEALTHY")
+		s.Outside.Set(outside.Accepts, append(others, healthtest.HostAt(1))...)
+		wantFilledFor(s, 30*time.Second, 1)
+		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
+		s.WantFeed(16*time.Second, "")
+	})
+}
+
+func TestNames_OnlyAnEarlySilenceFollowsADoubt(t *testing.T) {
+	for after, want := range map[time.Duration]string{4 * time.Minute: "1?", 7 * time.Minute: ""} {
+		t.Run(after.String(), func(t *testing.T) {
+			healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+				s.AddServices(healthtest.Database(1))
+				dead := addOthers(s, 10*time.Second, 2, 3, 4)
+				time.Sleep(time.Minute)
+				s.Outside.Set(outside.Silent, dead...)
+				time.Sleep(after)
+				for _, state := range []outside.State{outside.Silent, outside.Accepts, outside.Silent} {
+					s.Outside.Set(state, healthtest.HostAt(1))
+					time.Sleep(16 * time.Second)
+				}
+				s.WantFeed(0, want)
+				s.WantCauses("SERVER_CUT_OFF", "SERVICE_UNHEALTHY")
+				s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
+				s.WantFeed(7*time.Minute, "1")
+				s.Outside.Set(outside.Silent, healthtest.HostAt(1))
+				s.WantFeed(16*time.Second, "")
+			})
+		})
+	}
+}
+
+func TestNames_AnOldDoubtKeepsTheSurvivorOfItsName(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3), healthtest.Database(4))
+		time.Sleep(time.Minute)
+		s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
+		s.WantFeed(10*time.Minute, "4")
+		s.Outside.Set(outside.Silent, healthtest.HostAt(4))
+		s.WantFeed(time.Minute, "1? 2? 3? 4?")
+	})
+}
+
+func TestNames_SlowChecksVoteWhenTheyHaveRun(t *testing.T) {
+	for _, isCutOff := range []bool{true, false} {
+		t.Run(fmt.Sprint("cut off ", isCutOff), func(t *testing.T) {
+			healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+				for host := 1; host <= 3; host++ {
+					in := healthtest.Database(host)
+					in.RemoveAfter = time.Minute
+					s.AddServices(in)
+				}
+				slow := addOthers(s, 5*time.Minute, 4, 5, 6, 7, 8, 9, 10, 11)
+				time.Sleep(time.Second)
+				s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
+				s.Outside.Set(fixture.When(isCutOff, outside.Silent), slow...)
+				s.WantFeed(16*time.Second, "1? 2? 3?")
+				wantFilledFor(s, 4*time.Minute, 3)
+				s.WantCauses(slices.Repeat([]string{"SERVICE_UNHEALTHY"}, 3)...)
+				fixture.Equal(t, "down", true, isInOutage(s, "db"))
+				if isCutOff {
+					wantFilledFor(s, 6*time.Minute, 3)
+					s.WantCauses("SERVER_CUT_OFF")
+					s.WantFeed(2*time.Minute, "") // the pause of the leases has ended
+					return
+				}
+				s.WantFeed(time.Minute, "")
+				time.Sleep(2 * time.Minute)
+				fixture.Equal(t, "the lease", model.ServiceRemoved, s.Service("svc-1").Status)
+			})
+		})
+	}
+}
+
+func TestLease_ThatIsSparedPausesForFiveMinutes(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		in := healthtest.Database(1)
+		in.RemoveAfter = time.Minute
+		s.AddServices(in)
+		others := addOthers(s, 10*time.Second, 2, 3, 4)
+		time.Sleep(time.Minute)
+		s.Outside.Set(outside.Silent, others...)
+		time.Sleep(4 * time.Minute)
+		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
+		s.WantFeed(6*time.Minute, "1?")
+		s.WantFeed(30*time.Second, "")
+		fixture.Equal(t, "the lease", model.ServiceRemoved, s.Service("svc-1").Status)
+	})
+}
+
+func TestNames_ARetiredReporterDoesNotReturn(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		old := healthtest.Lease(1)
+		old.RemoveAfter = time.Hour
+		s.AddServices(old, healthtest.Lease(2))
+		renewFor(s, 5*time.Minute, 1, 2)
+		renewFor(s, time.Minute, 2)
+		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "svc-2")), "")
+		wantResolved(s, time.Second)
+	})
+}
+
+func TestLease_ItsNameRemovesNoLiveNamesake(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		s.AddServices(healthtest.InCluster("staging", healthtest.Lease(1)))
+		renewFor(s, 10*time.Second, 1)
+		own := s.NewCaller("own", model.Registrar, healthtest.OnlyDB())
+		s.RegisterAs(own, healthtest.Lease(2), "")
+		renewFor(s, 3*time.Minute, 2)
+		for _, name := range []model.ServiceID{"db", "main/db"} {
+			err := fixture.ErrOf3(s.RemoveService(fixture.Ctx, name))
+			fixture.WantCode(t, err, model.Conflict)
+			fixture.WantText(t, err, "svc-1 (expired lease) and svc-2")
+		}
+		s.WantFeed(time.Second, "2")
+		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(own, "db")), "") // the lost lease is not of that key
+		s.WantCauses("SERVICE_UNHEALTHY")
+		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")), "")
+		s.WantCauses()
+	})
+}

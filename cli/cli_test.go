@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
 )
@@ -88,7 +89,7 @@ func TestMain_GivesEachNodesReason(t *testing.T) {
 		}},
 	})
 	code, _, said := against(t, answer, "instance", "launch", "--type", "nano")
-	if code != 5 || said != "muster: no node fits; add one\n  n1: it is cordoned\n  n2: 0 MiB free,·128 needed\n" {
+	if code != exit.NoCapacity || said != "muster: no node fits; add one\n  n1: it is cordoned\n  n2: 0 MiB free,·128 needed\n" {
 		t.Errorf("it ended with %d and said %q", code, said)
 	}
 }
@@ -127,7 +128,7 @@ func TestMain_ReadsSettingsFromItsEnvironmentOnly(t *testing.T) {
 	if _, out, _ := run(map[string]string{"MUSTER_OUTPUT": "json"}, "version"); !strings.HasPrefix(out, "{") {
 		t.Errorf("the environment was not read: %q", out)
 	}
-	if code, _, said := run(map[string]string{"MUSTER_OUTPUT": ""}, "version"); code != 0 {
+	if code, _, said := run(map[string]string{"MUSTER_OUTPUT": ""}, "version"); code != exit.OK {
 		t.Errorf("an empty variable counts: %q", said)
 	}
 }
@@ -135,7 +136,7 @@ func TestMain_ReadsSettingsFromItsEnvironmentOnly(t *testing.T) {
 func TestMain_CutsWhatItRepeats(t *testing.T) {
 	long := strings.Repeat("é", 1000)
 	code, _, said := run(map[string]string{"MUSTER_TIMEOUT": long}, "node", "list")
-	if code != 2 || len([]rune(said)) > 200 || !strings.HasPrefix(said, "muster: MUSTER_TIMEOUT: ") {
+	if code != exit.Usage || len([]rune(said)) > 200 || !strings.HasPrefix(said, "muster: MUSTER_TIMEOUT: ") {
 		t.Errorf("it ended with %d and said %q", code, said)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // sent runs one command line against a server that answers nothing useful, and returns the
@@ -40,7 +41,7 @@ func sent(t *testing.T, env map[string]string, stdin string, args ...string) (in
 		Program: "muster", In: strings.NewReader(stdin), Out: &stdout, Err: &stderr,
 		LookupEnv: func(name string) (string, bool) { v, ok := all[name]; return v, ok },
 	})
-	if input != nil && code != 4 || input == nil && code != 2 {
+	if input != nil && code != exit.Conflict || input == nil && code != exit.Usage {
 		t.Errorf("it ended with %d: %s", code, stderr.String())
 	}
 	delete(input, "requestId")
@@ -249,7 +250,7 @@ func sentOrRefused(t *testing.T, url, stdin string, args ...string) {
 			return v, ok
 		},
 	})
-	if code != 2 && code != 4 || strings.Count(said.String(), "\n") != 1 || len(said.String()) > 2000 {
+	if code != exit.Usage && code != exit.Conflict || strings.Count(said.String(), "\n") != 1 || len(said.String()) > 2000 {
 		t.Errorf("it ended with %d and said %q", code, said.String())
 	}
 }
@@ -286,7 +287,7 @@ func FuzzDeploy_File(f *testing.F) {
 
 func TestDeploy_ListsOnlyNamedSettingsForReset(t *testing.T) {
 	code, _, said := answers(t, nil, "deploy", "web", "--reset", "size")
-	if code != 2 || !strings.Contains(said, "is not a setting; use add-host, ") {
+	if code != exit.Usage || !strings.Contains(said, "is not a setting; use add-host, ") {
 		t.Errorf("it ended with %d and said %q", code, said)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // hideNspawn prevents the throwaway instance, whose supervisor would be the test binary.
@@ -61,7 +63,7 @@ func TestDoctor_KnowsTheNetworkThatDevWasCreatedWith(t *testing.T) {
 	dir, env := t.TempDir(), map[string]string{"MUSTER_RUN_DIR": t.TempDir()}
 	code, _, said := run(env,
 		"dev", "--data-dir", dir, "--listen", taken.Addr().String(), "--instance-network", "10.233.0.0/16")
-	if code != 4 {
+	if code != exit.Conflict {
 		t.Fatalf("muster dev ended with %d and said %q", code, said)
 	}
 	_, out, said := run(env, "doctor", "--state-dir", filepath.Join(dir, "agent"), "--listen", "127.0.0.1:0")

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/text/textfile/texttest"
 )
 
@@ -92,7 +93,7 @@ func TestCredentials_InEveryForm(t *testing.T) {
 		d := newUserHome(t)
 		must := func(args ...string) {
 			t.Helper()
-			if code, _, said := d.run(key, nil, append(args, "--timeout", "1m")...); code != 0 {
+			if code, _, said := d.run(key, nil, append(args, "--timeout", "1m")...); code != exit.OK {
 				t.Fatalf("%s: %v: %s", form, args, said)
 			}
 		}
@@ -116,7 +117,7 @@ func TestContexts_AMistakeSelectsNoOtherServer(t *testing.T) {
 		"current: prod" + contexts + "- name: test\n": "line 4: contexts[1].server: it is missing",
 	} {
 		d.write(".config/muster/config.yaml", text, 0o600)
-		if code, _, said := d.run("", nil, "whoami"); code == 0 || !strings.Contains(said, want) || here.seen() != "" {
+		if code, _, said := d.run("", nil, "whoami"); code == exit.OK || !strings.Contains(said, want) || here.seen() != "" {
 			t.Errorf("want %s, got exit code %d: %s", want, code, said)
 		}
 	}
@@ -150,7 +151,7 @@ func TestSecrets_InTheWrongPlaceAreNotRepeated(t *testing.T) {
 func TestAgent_RefusesAnUnknownRoleBeforeItJoins(t *testing.T) {
 	d, server := newUserHome(t), newRecordingServer(t)
 	code, _, said := d.run("", nil, "agent", "--role", "disk", "--state-dir", d.path("state"), "--server", server.url)
-	if code != 2 || !strings.Contains(said, "compute, service or storage") {
+	if code != exit.Usage || !strings.Contains(said, "compute, service or storage") {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }

@@ -49,7 +49,7 @@ func TestInstanceUpdate_NamesANewVolume(t *testing.T) {
 		"ListVolumes":      `{"volumes": {"edges": [{"node": {"name": "data"}}], "pageInfo": {}}}`,
 		"InstanceWarnings": `{"instance": {"warnings": []}}`,
 	}, "instance", "update", "i-7", "-v", "data:/srv", "-v", "hmoe:/home", "-v", "/srv:/mnt")
-	if want := "  volume hmoe at /home: new and empty\n"; code != 0 || said != want {
+	if want := "  volume hmoe at /home: new and empty\n"; code != exit.OK || said != want {
 		t.Errorf("it ended with %d and said %q, want %q", code, said, want)
 	}
 }
@@ -60,7 +60,7 @@ func TestInstanceStart_NamesTheVolumeOfAnother(t *testing.T) {
 		"StartInstance":    `{"startInstance": {"instance": {"id": "i-7"}}}`,
 		"InstanceWarnings": `{"instance": {"warnings": [{"code": "VOLUME_SHARED", "message": "it has the data of ann"}]}}`,
 	}, "instance", "start", "i-7")
-	if code != 0 || !strings.Contains(said, "it has the data of ann") {
+	if code != exit.OK || !strings.Contains(said, "it has the data of ann") {
 		t.Errorf("it ended with %d and said %q", code, said)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // A command that cannot succeed is refused before ssh is called.
@@ -20,13 +22,13 @@ func TestMachineAdd_RefusesFirst(t *testing.T) {
 		args, want string
 		code       int
 	}{
-		"no host":                   {"", "takes at least one machine", 2},
-		"only options":              {"-- -v", "takes at least one machine", 2},
-		"a name for two":            {"a b --name c", "--name is for one machine", 2},
-		"a name that is no name":    {"a --name $(x\ty)", "is not a name", 2},
-		"no port":                   {"a -p 70000", "use 1 to 65535", 2},
-		"no address":                {"a --host https://b", "is not a host", 2},
-		"a server on loopback only": {"root@a", "name an address that they reach with --host", 4},
+		"no host":                   {"", "takes at least one machine", exit.Usage},
+		"only options":              {"-- -v", "takes at least one machine", exit.Usage},
+		"a name for two":            {"a b --name c", "--name is for one machine", exit.Usage},
+		"a name that is no name":    {"a --name $(x\ty)", "is not a name", exit.Usage},
+		"no port":                   {"a -p 70000", "use 1 to 65535", exit.Usage},
+		"no address":                {"a --host https://b", "is not a host", exit.Usage},
+		"a server on loopback only": {"root@a", "name an address that they reach with --host", exit.Conflict},
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := append([]string{"machine", "add"}, strings.Split(c.args, " ")...)
@@ -63,7 +65,7 @@ printf '@muster %s\n' 'step start the agent' "$taken" "$taken" failed
 		"CreateJoinToken": `{"createJoinToken": {"text": "secret", "joinToken": {"id": "t-1"}}}`,
 		"RevokeJoinToken": `{"revokeJoinToken": {"joinToken": {"id": "t-1"}}}`,
 	}, "machine", "add", "root@b", "--host", "192.0.2.1:9000")
-	if code != 1 || !strings.Contains(said, "start the agent: muster: the name b belongs to") ||
+	if code != exit.Failure || !strings.Contains(said, "start the agent: muster: the name b belongs to") ||
 		!strings.HasSuffix(said, "give this machine another --name\n") || strings.Contains(said, "--id") {
 		t.Errorf("it ended with %d and said %q", code, said)
 	}

@@ -13,7 +13,7 @@ func TestInstanceAdopt_WarnsAboutAReplica(t *testing.T) {
 			"InstanceByID":  `{"instance": {"id": "i-7", "status": "UNKNOWN", "reasonCode": "` + reason + `"}}`,
 			"AdoptInstance": `{"adoptInstance": {"instance": {"id": "i-7", "status": "RUNNING"}}}`,
 		}, "instance", "adopt", "i-7")
-		if code != 0 || strings.Contains(said, "muster instance terminate i-7") != warns {
+		if code != exit.OK || strings.Contains(said, "muster instance terminate i-7") != warns {
 			t.Errorf("with the reason %q, it ended with %d and said %q", reason, code, said)
 		}
 	}
@@ -25,7 +25,7 @@ func TestNodeDrain_NamesTheProjectsOfReplicas(t *testing.T) {
 		"PlanDrain": `{"planDrain": [{"instance": "i-1", "name": "db-1", "app": "shop/db", "action": "STAY"},
 			{"instance": "i-2", "name": "db-1", "app": "db", "action": "STAY"}]}`,
 	}, "node", "drain", "a")
-	if code != 0 || !containsAll(said, []string{": shop/db-1 cannot move", ": db-1 cannot move"}) {
+	if code != exit.OK || !containsAll(said, []string{": shop/db-1 cannot move", ": db-1 cannot move"}) {
 		t.Errorf("it ended with %d and said %q", code, said)
 	}
 }
@@ -34,7 +34,7 @@ func TestNodeRecover_SaysThatTheServerIsOlder(t *testing.T) {
 	code, _, said := answers(t, map[string]string{
 		"PlanNodeRecovery": `null, "errors": [{"message": "Unknown type \"RecoverNodeInput\"."}]`,
 	}, "node", "recover", "a")
-	if code != 2 || !strings.Contains(said, "upgrade the server") {
+	if code != exit.Usage || !strings.Contains(said, "upgrade the server") {
 		t.Errorf("it ended with %d and said %q", code, said)
 	}
 }
@@ -78,7 +78,7 @@ func TestInstanceStart_WarnsAboutUnknownMounts(t *testing.T) {
 			"StartInstance":    `{"startInstance": {"instance": {"id": "i-7", "status": "PROVISIONING"}}}`,
 			"InstanceWarnings": `{"instance": {"warnings": []}}`,
 		}, "instance", "start", "i-7")
-		if code != 0 || strings.Contains(said, "may be outdated: home:/home") != warns {
+		if code != exit.OK || strings.Contains(said, "may be outdated: home:/home") != warns {
 			t.Errorf("with the reason %q, it ended with %d and said %q", reason, code, said)
 		}
 	}
@@ -90,7 +90,7 @@ func TestInstanceRescue_WarnsAboutUnknownMounts(t *testing.T) {
 		"RescueInstance":   `{"restartInstance": {"instance": {"id": "i-7", "status": "PROVISIONING"}}}`,
 		"InstanceWarnings": `{"instance": {"warnings": []}}`,
 	}, "instance", "rescue", "i-7")
-	if code != 0 || !strings.Contains(said, "may be outdated") {
+	if code != exit.OK || !strings.Contains(said, "may be outdated") {
 		t.Errorf("it ended with %d and said %q", code, said)
 	}
 }

@@ -3,6 +3,8 @@ package cli_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestRegistrationQuery_SaysThatItIsNotComplete(t *testing.T) {
@@ -13,7 +15,7 @@ func TestRegistrationQuery_SaysThatItIsNotComplete(t *testing.T) {
 	found := map[string]any{"entries": []any{entry}, "complete": false, "asOf": "2026-11-30T01:02:03Z", "revision": 7}
 	answer := map[string]any{"data": map[string]any{"registrations": found}}
 	code, out, said := against(t, answer, "registration", "query")
-	if code != 0 || !strings.Contains(out, "10.0.0.1:80") || !strings.Contains(out, "cluster u-2") {
+	if code != exit.OK || !strings.Contains(out, "10.0.0.1:80") || !strings.Contains(out, "cluster u-2") {
 		t.Errorf("it ended with %d and printed %q", code, out)
 	}
 	if !strings.HasPrefix(said, "muster: incomplete: the server cannot reach the feed; "+
@@ -34,8 +36,8 @@ func TestDoctor_SaysWhatDiffersInTheFeed(t *testing.T) {
 		code int
 		said string
 	}{
-		{nil, 8, "muster: 1 subject with errors; correct them with --repair\n"},
-		{[]string{"--repair"}, 0, "muster: 1 subject corrected\n"},
+		{nil, exit.Degraded, "muster: 1 subject with errors; correct them with --repair\n"},
+		{[]string{"--repair"}, exit.OK, "muster: 1 subject corrected\n"},
 	} {
 		code, out, said := against(t, answer, append([]string{"doctor", "--verify-feed"}, test.args...)...)
 		if code != test.code || said != test.said || !strings.Contains(out, "choria.ccm.x   missing") {

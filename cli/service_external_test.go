@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/terminaltest"
 	"github.com/muster-cloud/muster/server"
 )
@@ -88,7 +89,7 @@ func (m *monitor) expect(line string, code, wantCode int, output string, parts [
 }
 
 func (m *monitor) asRegistrar() *monitor {
-	words := strings.Fields(m.muster(0, "key create job --role registrar"))
+	words := strings.Fields(m.muster(exit.OK, "key create job --role registrar"))
 	return &monitor{m.t, map[string]string{"MUSTER_SERVER": m.env["MUSTER_SERVER"], "MUSTER_KEY": words[len(words)-1]}}
 }
 
@@ -111,40 +112,40 @@ func listenLocally(t *testing.T) string {
 func TestServiceUpdate_KeepsOrNamesTheKeysOfACheck(t *testing.T) {
 	t.Parallel()
 	m := startMonitor(t)
-	m.muster(0, "service register api http://127.0.0.1:"+listenLocally(t)+"/health --check body=fine", "not published")
-	m.muster(0, "service update api --check interval=3s", "not drops")
-	m.muster(0, "service show api -o json", `"path": "/health"`, `"body": "fine"`, `"interval": "3s"`, `"timeout": "3s"`)
-	m.muster(2, "service update api --check interval=4s --check kind=tcp", "kind is missing")
-	m.muster(2, "service update api --check none --check interval=4s", "kind is missing")
-	m.muster(3, "service update absent --check interval=4s")
+	m.muster(exit.OK, "service register api http://127.0.0.1:"+listenLocally(t)+"/health --check body=fine", "not published")
+	m.muster(exit.OK, "service update api --check interval=3s", "not drops")
+	m.muster(exit.OK, "service show api -o json", `"path": "/health"`, `"body": "fine"`, `"interval": "3s"`, `"timeout": "3s"`)
+	m.muster(exit.Usage, "service update api --check interval=4s --check kind=tcp", "kind is missing")
+	m.muster(exit.Usage, "service update api --check none --check interval=4s", "kind is missing")
+	m.muster(exit.NotFound, "service update absent --check interval=4s")
 
-	m.answering("n", 4, "service update api --check kind=http,interval=3s", "drops path and body from the check http")
-	m.muster(0, "service show api -o json", `"body": "fine"`)
-	m.answering("y", 0, "service update api --check kind=http,interval=3s,path=/health", "drops body", "Continue?")
-	m.answering("n", 0, "service update api --check kind=http,interval=3s --yes", "drops path", "not Continue?")
-	m.muster(0, "service update api --check kind=http", "drops interval")
+	m.answering("n", exit.Conflict, "service update api --check kind=http,interval=3s", "drops path and body from the check http")
+	m.muster(exit.OK, "service show api -o json", `"body": "fine"`)
+	m.answering("y", exit.OK, "service update api --check kind=http,interval=3s,path=/health", "drops body", "Continue?")
+	m.answering("n", exit.OK, "service update api --check kind=http,interval=3s --yes", "drops path", "not Continue?")
+	m.muster(exit.OK, "service update api --check kind=http", "drops interval")
 
 	job := m.asRegistrar()
-	job.muster(0, "service register backup --address 127.0.0.1 --check kind=ttl,name=ran", "is not published")
+	job.muster(exit.OK, "service register backup --address 127.0.0.1 --check kind=ttl,name=ran", "is not published")
 	_, _, said := run(job.env, "service", "update", "backup", "--check", "interval=26h")
 	m.expect("service update", 0, 0, said, []string{"this key cannot read the checks of backup"})
-	job.muster(0, "service update backup --check kind=ttl,name=ran,interval=26h")
-	m.muster(0, "service update backup --check name=done", "renamed the check ran to done")
+	job.muster(exit.OK, "service update backup --check kind=ttl,name=ran,interval=26h")
+	m.muster(exit.OK, "service update backup --check name=done", "renamed the check ran to done")
 }
 
 func TestServiceCheck_TakesAnyExitCode(t *testing.T) {
 	t.Parallel()
 	m := startMonitor(t)
-	m.muster(0, "service register backup --address 127.0.0.1 --check kind=ttl,name=ran,interval=25h")
+	m.muster(exit.OK, "service register backup --address 127.0.0.1 --check kind=ttl,name=ran,interval=25h")
 	for code, status := range []string{"OK", "WARNING", "CRITICAL", "UNKNOWN", "CRITICAL"} {
-		m.muster(0, fmt.Sprint("service check backup ran ", code))
-		m.muster(0, "service show backup", "ran "+status)
+		m.muster(exit.OK, fmt.Sprint("service check backup ran ", code))
+		m.muster(exit.OK, "service show backup", "ran "+status)
 	}
-	m.muster(0, "service check backup ran 255")
-	m.muster(0, "service show backup", "ran CRITICAL", "exit code 255")
-	m.muster(0, "service check backup ran 137 --message killed")
-	m.muster(0, "service show backup", "killed", "not exit code")
-	m.muster(2, "service check backup ran 256", "0 to 255")
+	m.muster(exit.OK, "service check backup ran 255")
+	m.muster(exit.OK, "service show backup", "ran CRITICAL", "exit code 255")
+	m.muster(exit.OK, "service check backup ran 137 --message killed")
+	m.muster(exit.OK, "service show backup", "killed", "not exit code")
+	m.muster(exit.Usage, "service check backup ran 256", "0 to 255")
 }
 
 func TestServiceRegister_PrunesOnlyWhatAFileHasMoved(t *testing.T) {
@@ -152,48 +153,48 @@ func TestServiceRegister_PrunesOnlyWhatAFileHasMoved(t *testing.T) {
 	m := startMonitor(t)
 	const job = "{name: backup, address: 127.0.0.%d, checks: [&nightly {kind: ttl, interval: 25h}]}"
 	const twin = "{name: dump, address: 127.0.0.1, checks: [*nightly]}"
-	m.muster(0, m.applying(fmt.Sprintf(job, 1), twin))
-	m.muster(0, "service register backup --address 127.0.0.9 --check kind=ttl --remove-after 1h")
+	m.muster(exit.OK, m.applying(fmt.Sprintf(job, 1), twin))
+	m.muster(exit.OK, "service register backup --address 127.0.0.9 --check kind=ttl --remove-after 1h")
 	moved := m.applying(fmt.Sprintf(job, 2))
-	m.muster(2, strings.TrimSuffix(moved, " --replace")+" --prune", "--prune needs a file and --replace")
-	m.muster(0, moved, "backup@127.0.0.1 is not in the file, and stays registered: remove it with --replace --prune")
+	m.muster(exit.Usage, strings.TrimSuffix(moved, " --replace")+" --prune", "--prune needs a file and --replace")
+	m.muster(exit.OK, moved, "backup@127.0.0.1 is not in the file, and stays registered: remove it with --replace --prune")
 
 	refused := m.applying(fmt.Sprintf(job, 2), "{name: other, nodeId: absent}")
-	m.muster(3, refused+" --prune", "--prune has removed nothing")
+	m.muster(exit.NotFound, refused+" --prune", "--prune has removed nothing")
 	_, _, said := run(m.asRegistrar().env, strings.Fields(moved+" --prune")...)
 	m.expect(moved, 0, 0, said, []string{"--prune has to list services"})
 
-	m.muster(0, moved+" --prune", "removed backup@127.0.0.1 (svc-1)")
-	m.muster(0, "service list", "not svc-1", "svc-2 dump", "svc-3 backup", "svc-4 backup")
-	m.muster(0, moved+" --prune", "not removed")
+	m.muster(exit.OK, moved+" --prune", "removed backup@127.0.0.1 (svc-1)")
+	m.muster(exit.OK, "service list", "not svc-1", "svc-2 dump", "svc-3 backup", "svc-4 backup")
+	m.muster(exit.OK, moved+" --prune", "not removed")
 }
 
 func TestServiceRegister_PrunesAPublishedServiceOnlyForASuccessor(t *testing.T) {
 	t.Parallel()
 	m := startMonitor(t)
 	const checked = "{name: db, address: 127.0.0.1, port: %s, checks: [{kind: tcp}]}"
-	m.muster(0, m.applying(fmt.Sprintf(checked, listenLocally(t)))+" --wait")
+	m.muster(exit.OK, m.applying(fmt.Sprintf(checked, listenLocally(t)))+" --wait")
 
 	unreported := m.applying("{name: db, address: 127.0.0.2, port: 1, checks: [{kind: ttl, interval: 1m}]}")
-	m.muster(4, unreported+" --prune --wait --wait-timeout 1ms", "kept db@127.0.0.1", "no db of the file is in the")
+	m.muster(exit.Conflict, unreported+" --prune --wait --wait-timeout 1ms", "kept db@127.0.0.1", "no db of the file is in the")
 	unpublished := m.applying("{name: db, address: 127.0.0.3}")
-	m.muster(4, unpublished+" --prune", "has kept 2")
-	m.muster(0, "service list", "ADDRESS FEED", "(external) yes", "127.0.0.2:1 (external) no")
+	m.muster(exit.Conflict, unpublished+" --prune", "has kept 2")
+	m.muster(exit.OK, "service list", "ADDRESS FEED", "(external) yes", "127.0.0.2:1 (external) no")
 
-	m.muster(0, m.applying(fmt.Sprintf(checked, listenLocally(t)))+" --prune", "(external) yes", "removed db@127.0.0.1")
-	m.muster(0, "service list", "not svc-1", "not svc-2", "not svc-3", "svc-4 db RUNNING HEALTHY")
+	m.muster(exit.OK, m.applying(fmt.Sprintf(checked, listenLocally(t)))+" --prune", "(external) yes", "removed db@127.0.0.1")
+	m.muster(exit.OK, "service list", "not svc-1", "not svc-2", "not svc-3", "svc-4 db RUNNING HEALTHY")
 }
 
 func TestServiceRegister_AsksBeforeItPrunesAServiceThatAppsUse(t *testing.T) {
 	var mutations atomic.Int32
 	m := &monitor{t, map[string]string{"MUSTER_SERVER": serveUsedService(t, &mutations), "MUSTER_KEY": someKey}}
 	moved := m.applying("{name: db, address: 127.0.0.2}") + " --prune"
-	m.answering("n", 4, moved, "db is used by shop/web", "kept db@127.0.0.1")
+	m.answering("n", exit.Conflict, moved, "db is used by shop/web", "kept db@127.0.0.1")
 	if got := mutations.Load(); got != 1 {
 		t.Errorf("got %d mutations, want only the registration", got)
 	}
-	m.answering("y", 0, moved, "Continue?", "removed db@127.0.0.1")
-	m.answering("n", 0, moved+" --yes", "db is used by shop/web", "not Continue?", "removed db@127.0.0.1")
+	m.answering("y", exit.OK, moved, "Continue?", "removed db@127.0.0.1")
+	m.answering("n", exit.OK, moved+" --yes", "db is used by shop/web", "not Continue?", "removed db@127.0.0.1")
 }
 
 func TestInstanceList_NamesASilentNode(t *testing.T) {

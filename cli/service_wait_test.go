@@ -12,6 +12,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // deployments answers `service deploy` with svc-1, and its watch of services with the given changes of svc-1.
@@ -78,12 +79,12 @@ func TestDeploy_WaitsUntilAServiceHasStarted(t *testing.T) {
 		code    int
 		says    string
 	}{
-		"it keeps running":                 {[]string{runs}, 0, ""},
-		"it crashes at once":               {[]string{runs, failed}, 7, "svc-1 is FAILED instead of HEALTHY: killed by signal 11"},
-		"it crashes, also when restarted":  {[]string{runs, crashed, runsAgain, failed}, 7, "killed by signal 11"},
-		"it crashes, and the restart runs": {[]string{runs, crashed, runsAgain}, 0, ""},
-		"its restart was not observed":     {[]string{runs, runsAgain, failed}, 7, "killed by signal 11"},
-		"it passes its check":              {[]string{checked, failed}, 0, ""},
+		"it keeps running":                 {[]string{runs}, exit.OK, ""},
+		"it crashes at once":               {[]string{runs, failed}, exit.Wait, "svc-1 is FAILED instead of HEALTHY: killed by signal 11"},
+		"it crashes, also when restarted":  {[]string{runs, crashed, runsAgain, failed}, exit.Wait, "killed by signal 11"},
+		"it crashes, and the restart runs": {[]string{runs, crashed, runsAgain}, exit.OK, ""},
+		"its restart was not observed":     {[]string{runs, runsAgain, failed}, exit.Wait, "killed by signal 11"},
+		"it passes its check":              {[]string{checked, failed}, exit.OK, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := httptest.NewServer(&deployments{c.changes})
@@ -114,13 +115,13 @@ func TestDeploy_SaysWhyItWaits(t *testing.T) {
 	}
 	t.Run("once and in full on a narrow terminal", func(t *testing.T) {
 		code, shown := deploy(t, "1m", unhealthy, unhealthy, `"status": "RUNNING", "health": "HEALTHY"`)
-		if code != 0 || strings.Count(shown, reason+"\n") != 1 {
+		if code != exit.OK || strings.Count(shown, reason+"\n") != 1 {
 			t.Errorf("it ended with %d and showed %q", code, shown)
 		}
 	})
 	t.Run("when the time is up", func(t *testing.T) {
 		code, shown := deploy(t, "3s", unhealthy)
-		if code != 7 || !strings.Contains(shown, "instead of HEALTHY: "+reason+"; the operation continues") {
+		if code != exit.Wait || !strings.Contains(shown, "instead of HEALTHY: "+reason+"; the operation continues") {
 			t.Errorf("it ended with %d and showed %q", code, shown)
 		}
 	})

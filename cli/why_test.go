@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // answers runs one command line against a server that answers each operation by its name.
@@ -57,13 +59,13 @@ func TestWhy_SaysWhatTheLogHasOfWhatIsGone(t *testing.T) {
 			t.Errorf("it lacks %q", want)
 		}
 	}
-	if code != 0 || said != "" || strings.Index(out, "REMOVED") > strings.Index(out, "RUNNING") {
+	if code != exit.OK || said != "" || strings.Index(out, "REMOVED") > strings.Index(out, "RUNNING") {
 		t.Errorf("it ended with %d, said %q and printed\n%s", code, said, out)
 	}
 	code, out, said = answers(t, map[string]string{
 		"Explain": `{"why": null}`, "ListChanges": `{"changes": {"edges": [], "pageInfo": {}}}`,
 	}, "why", "svc-2")
-	if code != 3 || out != "" || !strings.HasPrefix(said, `muster: there is no service "svc-2"`) {
+	if code != exit.NotFound || out != "" || !strings.HasPrefix(said, `muster: there is no service "svc-2"`) {
 		t.Errorf("of what never was: it ended with %d, printed %q and said %q", code, out, said)
 	}
 }

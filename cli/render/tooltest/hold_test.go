@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/model"
 )
@@ -58,10 +59,10 @@ func TestNginx_FollowsWhileAServiceIsStopped(t *testing.T) {
 		name, template, flag string
 		exitCode, blogStatus int
 	}{
-		{"the template of 0.7.0", released, "--allow-empty=false", 10, http.StatusOK},
-		{"without a check", released, "--check=", 11, http.StatusOK},
-		{"a strict guard", released, "--max-shrink=10", 9, http.StatusOK},
-		{"the example", example("nginx.tmpl"), "--allow-empty", 10, http.StatusBadGateway},
+		{"the template of 0.7.0", released, "--allow-empty=false", exit.CheckFailed, http.StatusOK},
+		{"without a check", released, "--check=", exit.ReloadFailed, http.StatusOK},
+		{"a strict guard", released, "--max-shrink=10", exit.Refused, http.StatusOK},
+		{"the example", example("nginx.tmpl"), "--allow-empty", exit.CheckFailed, http.StatusBadGateway},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := serve(t)
@@ -72,7 +73,7 @@ func TestNginx_FollowsWhileAServiceIsStopped(t *testing.T) {
 			if test.flag != "--check=" {
 				render = append(render, "--check", nginx+" -t")
 			}
-			s.muster(0, render...)
+			s.muster(exit.OK, render...)
 			web.awaitRequest(t, address)
 
 			s.deregister(web, blog)
@@ -84,7 +85,7 @@ func TestNginx_FollowsWhileAServiceIsStopped(t *testing.T) {
 			})
 
 			blog = s.startService("blog")
-			s.muster(0, render...)
+			s.muster(exit.OK, render...)
 			blog.awaitRequest(t, address+"/blog")
 		})
 	}
@@ -114,14 +115,14 @@ func TestHAProxy_FollowsWhileAServiceIsStopped(t *testing.T) {
 	web := []*backend{s.startService("web"), s.startService("web"), s.startService("web")}
 	blog := s.startService("blog")
 	render := []string{"render", "-t", template, "-o", config, "--check", "haproxy -c -f {}"}
-	s.muster(0, render...)
+	s.muster(exit.OK, render...)
 	first := startHAProxy(t, "-f", config)
 	web[0].awaitRequest(t, address)
 
 	// The blog has no entry left, and web is replaced by a single one.
 	s.deregister(append(web, blog)...)
 	replacement := s.startService("web")
-	s.muster(9, render...)
+	s.muster(exit.Refused, render...)
 	startHAProxy(t, "-f", config, "-sf", fmt.Sprint(first.Pid))
 	replacement.awaitRequest(t, address)
 }

@@ -42,14 +42,14 @@ func TestExternal_FollowsRedirectsOnlyWhileItIsNotPublished(t *testing.T) {
 		s.Outside.Answer(healthtest.HostAt(1), httpAnswer("302 Found", "Location: http://shop.example/\r\n"))
 		s.Outside.Answer(healthtest.HostAt(2), httpAnswer("502 Bad Gateway", ""))
 		s.AddServices(healthtest.WithChecks(healthtest.Database(1), model.Check{Kind: model.HTTPCheck}))
-		s.WantFeed(time.Second, "1")
+		s.WantFeed(time.Second, healthtest.Fresh(1))
 		fixture.Equal(t, "dials", 1, s.Outside.Dials.Load())
 		fixture.Equal(t, "warnings", []string{model.WarnRedirectUnchecked}, warningCodes(s))
 		s.WantCauses()
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", RegisterWhenStable: []model.RegistrationSpec{}}, "")
 		wantHealth(s, 10*time.Second, model.HealthBad)
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", ResetEntries: true}, "")
-		s.WantFeed(time.Second, "1")
+		s.WantFeed(time.Second, healthtest.Fresh(1))
 	})
 }
 
@@ -231,7 +231,7 @@ func TestExternal_AWarningWithdrawsNothing(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.Outside.Answer(healthtest.HostAt(1), "220 ready\r\n")
 		s.AddServices(healthtest.WithChecks(healthtest.Database(1), model.Check{Kind: model.TCPCheck, TLS: true}))
-		s.WantFeed(time.Minute, "1")
+		s.WantFeed(time.Minute, healthtest.Fresh(1))
 		s.WantCauses("CHECK_WARNING")
 		fixture.Equal(t, "outages", 0, len(healthtest.UptimeOf(t, s.Server, "db").Outages))
 		fixture.Equal(t, "its cause", model.CauseHandshake, result(s).WarningCause)
@@ -291,11 +291,11 @@ func TestExternal_AServerThatCannotPing(t *testing.T) {
 		s.RestartAfter(0)
 		ping := model.Check{Kind: model.PingCheck}
 		s.AddServices(healthtest.WithChecks(healthtest.Database(1), ping), healthtest.WithChecks(healthtest.Database(2), ping))
-		s.WantFeed(time.Minute, "1 2")
+		s.WantFeed(time.Minute, healthtest.Fresh(1, 2))
 		isDenied.Store(true)
 		fixture.WantText(t, fixture.ErrOf3(s.RegisterService(fixture.Ctx, healthtest.WithChecks(healthtest.Database(3), ping))), "ping_group_range")
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-1", StableFor: new(time.Second)}, "")
-		s.WantFeed(3*time.Minute, "1 2")
+		s.WantFeed(3*time.Minute, healthtest.Fresh(1, 2))
 		s.WantCauses("SERVER_CANNOT_PING")
 		if up := healthtest.UptimeOf(t, s.Server, "db").Up; up > 80*time.Second {
 			t.Errorf("it was up for %s, although it was only checked for a minute", up)

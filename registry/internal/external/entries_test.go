@@ -33,7 +33,7 @@ func TestExternal_SaysWhyItHasNoEntry(t *testing.T) {
 func TestExternal_WarnsOfAManualEntry(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2))
-		s.WantFeed(time.Second, "1 2")
+		s.WantFeed(time.Second, healthtest.Fresh(1, 2))
 		entry := s.ServiceEntries(s.Service("svc-1"))[0]
 		manual := model.RegisterInput{
 			Cluster: entry.Cluster, Protocol: entry.Protocol, Service: entry.Service, Address: entry.Address, Port: entry.Port,
@@ -41,7 +41,7 @@ func TestExternal_WarnsOfAManualEntry(t *testing.T) {
 		fixture.WantCode(t, fixture.ErrOf3(s.Register(fixture.Ctx, manual)), "")
 		_, err := s.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: "svc-1"})
 		fixture.WantCode(t, err, "")
-		s.WantFeed(time.Second, "1 2")
+		s.WantFeed(time.Second, healthtest.Fresh(1, 2))
 		fixture.Equal(t, "its warnings", 1, len(s.ServiceWarnings(fixture.Ctx, s.Service("svc-1"))))
 		fixture.Equal(t, "the warnings of the other", 0, len(s.ServiceWarnings(fixture.Ctx, s.Service("svc-2"))))
 	})

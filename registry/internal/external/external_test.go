@@ -23,11 +23,11 @@ func TestExternal_AllViewsFollowItsChecks(t *testing.T) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2))
 		named := healthtest.NewBoard(t, s.Server, model.HealthFilter{ServiceID: new(model.ServiceID("db"))})
 		second := healthtest.NewBoard(t, s.Server, model.HealthFilter{ServiceID: new(model.ServiceID("db@" + healthtest.HostAt(2)))})
-		s.WantFeed(time.Second, "1 2")
+		s.WantFeed(time.Second, healthtest.Fresh(1, 2))
 		all.WantAgreement()
 
 		s.Outside.Set(outside.Refuses, healthtest.HostAt(1))
-		s.WantFeed(10*time.Second, "2")
+		s.WantFeed(10*time.Second, healthtest.Fresh(2))
 		named.WantLines("svc-1 CRITICAL", "svc-2 OK")
 		second.WantLines("svc-2 OK")
 		s.WantCauses("SERVICE_UNHEALTHY")
@@ -35,22 +35,22 @@ func TestExternal_AllViewsFollowItsChecks(t *testing.T) {
 
 		healthtest.Maintain(t, s.Server, model.SetMaintenanceInput{ServiceID: "svc-1"})
 		healthtest.Maintain(t, s.Server, model.SetMaintenanceInput{ServiceID: "svc-2", Duration: new(time.Minute)})
-		s.WantFeed(time.Second, "")
+		s.WantEmptyFeed(time.Second)
 		s.WantCauses()
 		all.WantAgreement()
-		s.WantFeed(50*time.Second, "")
+		s.WantEmptyFeed(50 * time.Second)
 		named.WantLines("svc-1 IDLE", "svc-2 IDLE")
 		fixture.Equal(t, "its health", model.HealthBad, s.Service("svc-1").Health)
-		s.WantFeed(11*time.Second, "2")
+		s.WantFeed(11*time.Second, healthtest.Fresh(2))
 		all.WantAgreement()
 
 		s.Join(t, "bystander", 1, 1024)
 		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")), model.Conflict)
 		fixture.WantCode(t, fixture.ErrOf3(s.StartService(fixture.Ctx, "svc-2")), model.Conflict)
 		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, model.ServiceID("db@"+healthtest.HostAt(2)+":5432"))), "")
-		s.WantFeed(time.Second, "")
+		s.WantEmptyFeed(time.Second)
 		s.AddServices(healthtest.Database(2))
-		s.WantFeed(time.Second, "2")
+		s.WantFeed(time.Second, healthtest.Fresh(2))
 		second.WantLines("svc-3 OK")
 	})
 }
@@ -62,7 +62,7 @@ func TestExternal_WritesNothingWhileNothingChanges(t *testing.T) {
 		renew := func() {
 			for range 3 {
 				s.RenewAs(fixture.Ctx, "svc-3", "")
-				s.WantFeed(20*time.Second, "1 3")
+				s.WantFeed(20*time.Second, healthtest.Fresh(1, 3))
 			}
 		}
 		renew()
@@ -73,9 +73,9 @@ func TestExternal_WritesNothingWhileNothingChanges(t *testing.T) {
 			t.Errorf("two checks ran %d times in a minute, want 12", runs)
 		}
 		s.RestartAfter(time.Hour)
-		s.WantFeed(29*time.Second, "1 3")
+		s.WantFeed(29*time.Second, healthtest.Fresh(1, 3))
 		fixture.Equal(t, "the head after a restart", head, s.View().Head())
-		s.WantFeed(2*time.Second, "1")
+		s.WantFeed(2*time.Second, healthtest.Fresh(1))
 	})
 }
 
@@ -86,47 +86,47 @@ func TestExternal_Updates(t *testing.T) {
 		s.RegisterAs(fixture.Ctx, again, model.AlreadyExists)
 		again.IfMissing = true
 		fixture.Equal(t, "ifMissing", "svc-1", s.RegisterAs(fixture.Ctx, again, "").ID)
-		s.WantFeed(time.Second, "1")
+		s.WantFeed(time.Second, healthtest.Fresh(1))
 
 		slow := append(again.Checks, model.Check{Name: "slow", Kind: model.TCPCheck, PassAfter: 2})
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: slow}, "")
-		s.WantFeed(time.Second, "1")
-		s.WantFeed(11*time.Second, "1")
+		s.WantFeed(time.Second, healthtest.Fresh(1))
+		s.WantFeed(11*time.Second, healthtest.Fresh(1))
 		head := s.View().Head()
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: slow, ResetEntries: true}, "")
 		fixture.Equal(t, "the head after a repetition", head, s.View().Head())
 
 		s.Outside.Set(outside.Silent, healthtest.HostAt(2))
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Address: new(healthtest.HostAt(2))}, "")
-		s.WantFeed(time.Second, "")
+		s.WantEmptyFeed(time.Second)
 		s.WantCauses()
 		s.Outside.Set(outside.Accepts, healthtest.HostAt(2))
-		s.WantFeed(30*time.Second, "2")
+		s.WantFeed(30*time.Second, healthtest.Fresh(2))
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", RegisterWhenStable: []model.RegistrationSpec{}}, "")
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Port: new(1), Checks: []model.Check{}}, "")
-		s.WantFeed(time.Second, "")
+		s.WantEmptyFeed(time.Second)
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", ResetEntries: true}, "")
-		s.WantFeed(time.Second, "2")
+		s.WantFeed(time.Second, healthtest.Fresh(2))
 	})
 }
 
 func TestExternal_AServerThatIsCutOff(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3), healthtest.Database(4), healthtest.Database(5), healthtest.Lease(6))
-		s.WantFeed(time.Second, "1 2 3 4 5")
+		s.WantFeed(time.Second, healthtest.Fresh(1, 2, 3, 4, 5))
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2))
 		s.Outside.Set(outside.Refuses, healthtest.HostAt(5))
-		s.WantFeed(16*time.Second, "3 4")
+		s.WantFeed(16*time.Second, healthtest.Fresh(3, 4))
 		s.Outside.Set(outside.Silent, healthtest.HostAt(3))
-		s.WantFeed(16*time.Second, "4")
+		s.WantFeed(16*time.Second, healthtest.Fresh(4))
 		s.WantCauses("SERVER_CUT_OFF", "SERVICE_UNHEALTHY", "SERVICE_UNHEALTHY")
 		fixture.Equal(t, "the named services", "these services may be down: db@"+healthtest.HostAt(1)+", db@"+healthtest.HostAt(2)+", db@"+healthtest.HostAt(3),
 			external.Symptoms(s.View())[0].Because[1])
 		s.RestartAfter(time.Second)
-		s.WantFeed(time.Second, "4")
-		s.WantFeed(4*time.Minute, "4")
+		s.WantFeed(time.Second, healthtest.Fresh(4))
+		s.WantFeed(4*time.Minute, healthtest.Fresh(4))
 		fixture.Equal(t, "the lease", model.ServiceRunning, s.Service("svc-6").Status)
-		s.WantFeed(time.Minute, "4")
+		s.WantFeed(time.Minute, healthtest.Fresh(4))
 	})
 }
 
@@ -136,7 +136,7 @@ func TestExternal_ADrillChecksNothing(t *testing.T) {
 			return state.Kind[drill.Mark](model.KindSetting).Put(w, drill.Key, &drill.Mark{}, nil, "")
 		})
 		s.AddServices(healthtest.Database(1))
-		s.WantFeed(20*time.Second, "")
+		s.WantEmptyFeed(20 * time.Second)
 		fixture.Equal(t, "dials", 0, s.Outside.Dials.Load())
 	})
 }
@@ -177,12 +177,12 @@ func TestExternal_BesideAppsAndNodes(t *testing.T) {
 		fixture.Equal(t, "set and skipped", "db web-1", result.Services[0].Name+" "+result.Skipped[0].Name)
 		healthtest.Maintain(t, p.Server, model.SetMaintenanceInput{ServiceID: "db"})
 		healthtest.Maintain(t, p.Server, model.SetMaintenanceInput{NodeID: listed.NodeID, End: true})
-		s.WantFeed(time.Second, "")
+		s.WantEmptyFeed(time.Second)
 		healthtest.Maintain(t, p.Server, model.SetMaintenanceInput{ServiceID: "db", End: true})
 
 		p.Silent[node.UID] = true
 		p.RunFor(6 * time.Minute)
-		s.WantFeed(0, "3")
+		s.WantFeed(0, healthtest.Fresh(3))
 		p.Has(p.Explain("db"), "OK service")
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Port: new(1)}, "")
 	})
@@ -293,12 +293,12 @@ func TestExternal_IsAcceptedDuringALaterUpgrade(t *testing.T) {
 func TestExternal_WhyNamesAManualEntryThatOutlastsAFailure(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1))
-		s.WantFeed(time.Minute, "1")
+		s.WantFeed(time.Minute, healthtest.Fresh(1))
 		entry := fixture.Entries(t, s.Server, "db")[0]
 		manual := model.RegisterInput{Cluster: "main", Protocol: entry.Protocol, Service: "db", Address: healthtest.HostAt(1), Port: entry.Port}
 		fixture.WantCode(t, fixture.ErrOf3(s.Register(fixture.Ctx, manual)), "")
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
-		s.WantFeed(time.Minute, "1")
+		s.WantFeed(time.Minute, healthtest.Fresh(1))
 		remedies := s.WhyCluster(fixture.Ctx).Problems[0].Remedies
 		want := "muster registration remove main " + entry.Protocol + " db 198.51.100.1 --port 5432"
 		fixture.Equal(t, "the fix", want, remedies[len(remedies)-1].Command)

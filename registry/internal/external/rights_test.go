@@ -68,7 +68,7 @@ func TestExternal_ARegistrarChangesOnlyItsOwn(t *testing.T) {
 		s.RegisterAs(own, healthtest.Lease(1), "")
 		s.AddServices(healthtest.Lease(2))
 		s.RenewAs(own, "db", "")
-		s.WantFeed(time.Second, "1")
+		s.WantFeed(time.Second, healthtest.Fresh(1))
 		s.RenewAs(other, "svc-1", model.NotFound)
 		for k, id := range []model.ServiceID{"svc-1", "svc-2"} {
 			in := healthtest.Lease(k + 1)
@@ -82,10 +82,10 @@ func TestExternal_ARegistrarChangesOnlyItsOwn(t *testing.T) {
 		s.RenewAs(fixture.Ctx, "svc-2", "")
 		shared := []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp", Address: healthtest.HostAt(2), Priority: new(1)}}
 		s.UpdateAs(own, model.UpdateServiceInput{ID: "db", RegisterWhenStable: shared}, "")
-		s.WantFeed(time.Second, "2")
+		s.WantFeed(time.Second, healthtest.Fresh(2))
 		fixture.Equal(t, "the operator's priority", model.DefaultPriority, fixture.Entries(t, s.Server, "db")[0].Priority)
 		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(own, "db")), "")
-		s.WantFeed(time.Second, "2")
+		s.WantFeed(time.Second, healthtest.Fresh(2))
 	})
 }
 
@@ -101,7 +101,7 @@ func TestExternal_PermissionIsTestedAtEachRun(t *testing.T) {
 		s.Outside.Resolve("db.example", healthtest.HostAt(1))
 		s.RegisterAs(operator, in, "")
 		wantHealth(model.HealthOK)
-		s.WantFeed(0, "")
+		s.WantEmptyFeed(0)
 		entries := []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp"}}
 		s.UpdateAs(operator, model.UpdateServiceInput{ID: "db", RegisterWhenStable: entries}, model.Invalid)
 		s.Outside.Resolve("db.example", "10.213.0.2")

@@ -41,23 +41,26 @@ func TestNames_AShortReturnKeepsTheProtection(t *testing.T) {
 		s.AddServices(healthtest.Database(1))
 		time.Sleep(time.Minute)
 		s.Outside.Set(outside.Silent, append(others, healthtest.HostAt(1))...)
-		s.WantFeed(20*time.Minute, "1?")
+		s.WantFeed(20*time.Minute, healthtest.Stale(1))
 		s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
-		s.WantFeed(time.Minute, "1")
+		s.WantFeed(time.Minute, healthtest.Fresh(1))
 		s.RestartAfter(time.Second)
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
 		wantFilledFor(s, time.Minute, 1)
-		s.WantFeed(20*time.Minute, "1?")
+		s.WantFeed(20*time.Minute, healthtest.Stale(1))
 		s.WantCauses("SERVER_CUT_OFF", "SERVICE_UNHEALTHY")
 		s.Outside.Set(outside.Accepts, append(others, healthtest.HostAt(1))...)
 		wantFilledFor(s, 30*time.Second, 1)
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
-		s.WantFeed(16*time.Second, "")
+		s.WantEmptyFeed(16 * time.Second)
 	})
 }
 
 func TestNames_OnlyAnEarlySilenceFollowsADoubt(t *testing.T) {
-	for after, want := range map[time.Duration]string{4 * time.Minute: "1?", 7 * time.Minute: ""} {
+	for after, want := range map[time.Duration]healthtest.FeedHosts{
+		4 * time.Minute: healthtest.Stale(1),
+		7 * time.Minute: nil,
+	} {
 		t.Run(after.String(), func(t *testing.T) {
 			healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 				s.AddServices(healthtest.Database(1))
@@ -72,9 +75,9 @@ func TestNames_OnlyAnEarlySilenceFollowsADoubt(t *testing.T) {
 				s.WantFeed(0, want)
 				s.WantCauses("SERVER_CUT_OFF", "SERVICE_UNHEALTHY")
 				s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
-				s.WantFeed(7*time.Minute, "1")
+				s.WantFeed(7*time.Minute, healthtest.Fresh(1))
 				s.Outside.Set(outside.Silent, healthtest.HostAt(1))
-				s.WantFeed(16*time.Second, "")
+				s.WantEmptyFeed(16 * time.Second)
 			})
 		})
 	}
@@ -85,9 +88,9 @@ func TestNames_AnOldDoubtKeepsTheSurvivorOfItsName(t *testing.T) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3), healthtest.Database(4))
 		time.Sleep(time.Minute)
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
-		s.WantFeed(10*time.Minute, "4")
+		s.WantFeed(10*time.Minute, healthtest.Fresh(4))
 		s.Outside.Set(outside.Silent, healthtest.HostAt(4))
-		s.WantFeed(time.Minute, "1? 2? 3? 4?")
+		s.WantFeed(time.Minute, healthtest.Stale(1, 2, 3, 4))
 	})
 }
 
@@ -104,17 +107,17 @@ func TestNames_SlowChecksVoteWhenTheyHaveRun(t *testing.T) {
 				time.Sleep(time.Second)
 				s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
 				s.Outside.Set(fixture.When(isCutOff, outside.Silent), slow...)
-				s.WantFeed(16*time.Second, "1? 2? 3?")
+				s.WantFeed(16*time.Second, healthtest.Stale(1, 2, 3))
 				wantFilledFor(s, 4*time.Minute, 3)
 				s.WantCauses(slices.Repeat([]string{"SERVICE_UNHEALTHY"}, 3)...)
 				fixture.Equal(t, "down", true, isInOutage(s, "db"))
 				if isCutOff {
 					wantFilledFor(s, 6*time.Minute, 3)
 					s.WantCauses("SERVER_CUT_OFF")
-					s.WantFeed(2*time.Minute, "") // the pause of the leases has ended
+					s.WantEmptyFeed(2 * time.Minute) // the pause of the leases has ended
 					return
 				}
-				s.WantFeed(time.Minute, "")
+				s.WantEmptyFeed(time.Minute)
 				time.Sleep(2 * time.Minute)
 				fixture.Equal(t, "the lease", model.ServiceRemoved, s.Service("svc-1").Status)
 			})
@@ -132,8 +135,8 @@ func TestLease_ThatIsSparedPausesForFiveMinutes(t *testing.T) {
 		s.Outside.Set(outside.Silent, others...)
 		time.Sleep(4 * time.Minute)
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
-		s.WantFeed(6*time.Minute, "1?")
-		s.WantFeed(30*time.Second, "")
+		s.WantFeed(6*time.Minute, healthtest.Stale(1))
+		s.WantEmptyFeed(30 * time.Second)
 		fixture.Equal(t, "the lease", model.ServiceRemoved, s.Service("svc-1").Status)
 	})
 }
@@ -162,7 +165,7 @@ func TestLease_ItsNameRemovesNoLiveNamesake(t *testing.T) {
 			fixture.WantCode(t, err, model.Conflict)
 			fixture.WantText(t, err, "svc-1 (expired lease) and svc-2")
 		}
-		s.WantFeed(time.Second, "2")
+		s.WantFeed(time.Second, healthtest.Fresh(2))
 		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(own, "db")), "") // the lost lease is not of that key
 		s.WantCauses("SERVICE_UNHEALTHY")
 		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")), "")

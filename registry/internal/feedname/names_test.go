@@ -41,7 +41,7 @@ func TestNames_AScaleInIsNoCutOff(t *testing.T) {
 		}
 		renewFor(s, 20*time.Second, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10)
 		renewFor(s, 40*time.Second, 1, 2)
-		s.WantFeed(0, "1 2")
+		s.WantFeed(0, healthtest.Fresh(1, 2))
 		s.WantCauses(slices.Repeat([]string{"SERVICE_UNHEALTHY"}, 8)...)
 		renewFor(s, time.Minute, 1, 2)
 		s.WantCauses()
@@ -54,9 +54,9 @@ func TestNames_ACrashOfAllLeasesIsOneOutage(t *testing.T) {
 			healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 				s.AddServices(healthtest.Lease(1), healthtest.Lease(2), healthtest.Lease(3))
 				renewFor(s, 20*time.Second, 1, 2, 3)
-				s.WantFeed(30*time.Second, "1? 2? 3?")
+				s.WantFeed(30*time.Second, healthtest.Stale(1, 2, 3))
 				fixture.Equal(t, "down while in doubt", true, isInOutage(s, "db"))
-				s.WantFeed(time.Minute, "")
+				s.WantEmptyFeed(time.Minute)
 				s.RenewAs(fixture.Ctx, "svc-1", model.NotFound)
 				s.RestartAfter(2 * time.Hour)
 				time.Sleep(time.Minute)
@@ -85,7 +85,7 @@ func TestNames_ALongSilenceOfAllIsAnOutage(t *testing.T) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3))
 		time.Sleep(time.Minute)
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
-		s.WantFeed(15*time.Minute, "1? 2? 3?")
+		s.WantFeed(15*time.Minute, healthtest.Stale(1, 2, 3))
 		s.WantCauses("SERVER_CUT_OFF")
 		fixture.Equal(t, "down", 10*time.Minute, healthtest.UptimeOf(t, s.Server, "db").Down.Round(time.Minute))
 	})
@@ -111,14 +111,14 @@ func TestNames_DeadServicesDoNotDisplaceTheLastOne(t *testing.T) {
 		s.Outside.Set(outside.Silent, healthtest.HostAt(5))
 		time.Sleep(3 * time.Minute)
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
-		s.WantFeed(90*time.Second, "4")
+		s.WantFeed(90*time.Second, healthtest.Fresh(4))
 		s.Outside.Set(outside.Silent, healthtest.HostAt(4))
-		s.WantFeed(time.Minute, "1? 2? 3? 4?")
+		s.WantFeed(time.Minute, healthtest.Stale(1, 2, 3, 4))
 		fixture.Equal(t, "down", true, isInOutage(s, "db"))
 		s.RestartAfter(time.Second)
-		s.WantFeed(time.Minute, "1? 2? 3? 4?")
+		s.WantFeed(time.Minute, healthtest.Stale(1, 2, 3, 4))
 		s.Outside.Set(outside.Refuses, healthtest.HostAt(4))
-		s.WantFeed(20*time.Second, "1? 2? 3?")
+		s.WantFeed(20*time.Second, healthtest.Stale(1, 2, 3))
 	})
 }
 
@@ -130,9 +130,9 @@ func TestNames_ASuccessorOutlastsTheDoubtAboutOthers(t *testing.T) {
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(4), healthtest.HostAt(5))
 		time.Sleep(time.Minute)
 		s.AddServices(healthtest.Database(3))
-		s.WantFeed(90*time.Second, "3")
+		s.WantFeed(90*time.Second, healthtest.Fresh(3))
 		s.Outside.Set(outside.Silent, healthtest.HostAt(3))
-		s.WantFeed(time.Minute, "3?")
+		s.WantFeed(time.Minute, healthtest.Stale(3))
 	})
 }
 
@@ -143,7 +143,7 @@ func TestNames_TheEndOfADoubtEmptiesNoName(t *testing.T) {
 			time.Sleep(3 * time.Second)
 		}
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
-		s.WantFeed(time.Minute, "3?")
+		s.WantFeed(time.Minute, healthtest.Stale(3))
 		s.Outside.Set(outside.Accepts, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
 		for range 20 {
 			time.Sleep(time.Second)
@@ -160,9 +160,9 @@ func TestNames_DampingLastsOnlyWhileAnotherWorks(t *testing.T) {
 		for range 8 {
 			s.FailFor(time.Second)
 		}
-		feed.WantFeed(10*time.Second, "2")
+		feed.WantFeed(10*time.Second, healthtest.Fresh(2))
 		s.ReportDatabase(2, model.CheckCritical)
-		feed.WantFeed(time.Second, "1")
+		feed.WantFeed(time.Second, healthtest.Fresh(1))
 	})
 }
 
@@ -196,7 +196,7 @@ func TestNames_InstancesKeepTheirOnlySilentService(t *testing.T) {
 		for _, state := range []outside.State{outside.Silent, outside.Accepts, outside.Silent} {
 			s.Outside.Set(state, healthtest.HostAt(1))
 			wantResolved(s, 30*time.Second, 1)
-			s.WantFeed(0, "")
+			s.WantEmptyFeed(0)
 		}
 		healthtest.Maintain(t, s.Server, model.SetMaintenanceInput{ServiceID: "db", Duration: new(time.Minute)})
 		wantResolved(s, time.Second)
@@ -217,13 +217,13 @@ func TestNames_AnOldPrimaryNeverReturns(t *testing.T) {
 				s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
 				time.Sleep(promotion)
 				s.AddServices(healthtest.Database(4))
-				s.WantFeed(30*time.Second, "4")
+				s.WantFeed(30*time.Second, healthtest.Fresh(4))
 				s.RestartAfter(time.Second)
 				fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "svc-4")), "")
-				s.WantFeed(time.Minute, "")
+				s.WantEmptyFeed(time.Minute)
 				wantResolved(s, 0)
 				s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
-				s.WantFeed(20*time.Second, "1")
+				s.WantFeed(20*time.Second, healthtest.Fresh(1))
 			})
 		})
 	}
@@ -294,13 +294,16 @@ func TestNames_SlowChecksDoNotOutvoteADoubt(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
-		s.WantFeed(time.Minute, "1? 2? 3?")
+		s.WantFeed(time.Minute, healthtest.Stale(1, 2, 3))
 		fixture.Equal(t, "down", false, isInOutage(s, "db"))
 	})
 }
 
 func TestNames_TheEndOfAMajorityRunsTheChecksAtOnce(t *testing.T) {
-	for state, want := range map[outside.State]string{outside.Accepts: "3", outside.Silent: ""} {
+	for state, want := range map[outside.State]healthtest.FeedHosts{
+		outside.Accepts: healthtest.Fresh(3),
+		outside.Silent:  nil,
+	} {
 		t.Run("feed "+want, func(t *testing.T) {
 			healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 				slow := healthtest.Database(3)
@@ -308,7 +311,7 @@ func TestNames_TheEndOfAMajorityRunsTheChecksAtOnce(t *testing.T) {
 				s.AddServices(withName("a", healthtest.Database(1)), withName("b", healthtest.Database(2)), slow)
 				time.Sleep(time.Minute)
 				s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
-				s.WantFeed(4*time.Minute, "3?")
+				s.WantFeed(4*time.Minute, healthtest.Stale(3))
 				s.Outside.Set(outside.Accepts, healthtest.HostAt(1), healthtest.HostAt(2))
 				s.Outside.Set(state, healthtest.HostAt(3))
 				s.WantFeed(20*time.Second, want)

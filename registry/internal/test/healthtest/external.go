@@ -124,15 +124,41 @@ func Maintain(t *testing.T, server *fixture.Server, in model.SetMaintenanceInput
 	return result
 }
 
-// WantFeed waits, and compares the numbers of the hosts that the feed has for db. A stale one has a question mark.
-func (s *ExternalSite) WantFeed(after time.Duration, want string) {
+// FeedHosts are entries that a test expects in the feed.
+type FeedHosts []string
+
+// Fresh returns the entries of simulated hosts that are not STALE.
+func Fresh(hosts ...int) FeedHosts { return feedHosts(hosts, false) }
+
+// Stale returns the STALE entries of simulated hosts.
+func Stale(hosts ...int) FeedHosts { return feedHosts(hosts, true) }
+
+func feedHosts(hosts []int, isStale bool) (entries FeedHosts) {
+	for _, host := range hosts {
+		entries = append(entries, describeEntry(HostAt(host), isStale))
+	}
+	return entries
+}
+
+func describeEntry(address string, isStale bool) string {
+	return address + fixture.When(isStale, " (STALE)")
+}
+
+// WantFeed waits, and compares the entries that the feed has for db, in their order.
+func (s *ExternalSite) WantFeed(after time.Duration, want FeedHosts) {
 	s.T.Helper()
 	time.Sleep(after)
-	var got []string
-	for _, e := range fixture.Entries(s.T, s.Server, "db") {
-		got = append(got, e.Address[strings.LastIndex(e.Address, ".")+1:]+fixture.When(e.Status == model.EntryStale, "?"))
+	var got FeedHosts
+	for _, entry := range fixture.Entries(s.T, s.Server, "db") {
+		got = append(got, describeEntry(entry.Address, entry.Status == model.EntryStale))
 	}
-	fixture.Equal(s.T, "the feed", want, strings.Join(got, " "))
+	fixture.Equal(s.T, "the feed", strings.Join(want, ", "), strings.Join(got, ", "))
+}
+
+// WantEmptyFeed waits, and expects that the feed has no entry for db.
+func (s *ExternalSite) WantEmptyFeed(after time.Duration) {
+	s.T.Helper()
+	s.WantFeed(after, nil)
 }
 
 // WantCauses compares the codes of the problems that follow from no other.

@@ -127,7 +127,11 @@ func missingReplicasOn(v View, n *model.Node, counts func(*model.App) bool) (all
 	return all
 }
 
-// drainSteps returns the drains that are complete or have reached their deadline.
+// drainSteps returns the drains of nodes that are complete or have reached their deadline.
+//
+// A drain is complete when no instance runs on the node, no operation needs it, no data is still to be moved, and no
+// replica may return to it. A drain that removes its node waits only for replicas and the runs of jobs, and only while
+// the node is HEALTHY.
 func drainSteps(v View, now time.Time) (due []drainStep) {
 	for n := range v.LiveNodes() {
 		if n.Drain == nil || n.Drain.Done != nil {
@@ -194,8 +198,12 @@ func mayHaveClients(v View, s *model.Service) bool {
 		s.SharedPort() != "" && state.GetsRequests(s.Replica) || hosts.MayHaveRequests(v, s)
 }
 
-// DrainDeadline returns until when a service continues that is to stop or restart, or nil when it ends at once. Another
-// order during the drain does not extend it.
+// DrainDeadline returns until when a service keeps running after an order to stop or restart, or nil if it ends at
+// once.
+//
+// A running service that clients may have looked up gets its DrainFor from now. A service that already drains keeps its
+// deadline, so a second order does not extend the drain. If only its instance drains, the service shares the deadline
+// of the instance.
 func DrainDeadline(v View, s *model.Service, i *model.Instance, now time.Time) *time.Time {
 	switch until := ahead(s.DrainUntil, now); {
 	case NeedsDrain(v, s, i):

@@ -47,8 +47,10 @@ func (r *Area) StartGeneration(v View, w *Writes, instance *model.Instance, reas
 	return next, nil
 }
 
-// nextGeneration returns an instance as it is at its next start. NO_CAPACITY: it had released its capacity, and no
-// longer fits.
+// nextGeneration returns a copy of an instance as it is at its next start, and stores nothing.
+//
+// The instance stays on its node, which has its disk. An instance that has released its capacity must fit there again,
+// or the error is NO_CAPACITY. If the instance still runs, its services drain before the agent replaces the container.
 func (r *Area) nextGeneration(v View, instance *model.Instance) (*model.Instance, error) {
 	if instance.NodeUID == "" {
 		return nil, model.Errorf(model.Conflict,

@@ -158,8 +158,12 @@ func (r *Area) PlaceInstance(v View, instance *model.Instance, services ...*mode
 	return r.PlaceBy(v, instance, r.needBesideReplicas(v, instance, services...), choose)
 }
 
-// needBesideReplicas returns what an instance requires of its node, and reserves the capacity of replicas that have
-// crashed or are being replaced. It looks only at the nodes that the scheduler would choose.
+// needBesideReplicas returns what an instance requires of its node, and sets aside the capacity of replicas that have
+// crashed or are being replaced. Such a replica holds no capacity until its successor starts, so a launch in that
+// moment could take its place and keep its app down.
+//
+// Finding these replicas on every node would be slow. So the function asks the scheduler for a node, sets aside the
+// capacity on that node only, and asks again, until the chosen node has nothing more to set aside.
 func (r *Area) needBesideReplicas(v View, instance *model.Instance, services ...*model.Service) scheduler.Ask {
 	need := NeedOf(v, instance, services...)
 	if core.ReplicaIn(v, instance) != nil {

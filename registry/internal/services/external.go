@@ -142,7 +142,9 @@ func findDuplicate(v View, service *model.Service) *model.Service {
 
 func hasSameEndpoint(a, b *model.Service) bool { return a.Address() == b.Address() && a.Port == b.Port }
 
-// admit checks the new settings of a service. before is empty for a new one.
+// admit returns an error unless the caller may store an external service with these settings. It refuses a duplicate,
+// checks that the server may not or cannot run, entries that belong to others, and a load above the limits. before is
+// empty for a new service.
 func (c externalChange) admit(principal model.Principal, v View, before, next *model.Service) error {
 	if duplicate := findDuplicate(v, next); duplicate != nil {
 		advice := "run muster service update"
@@ -175,7 +177,8 @@ func (c externalChange) admit(principal model.Principal, v View, before, next *m
 	return checkExternalLimits(v, before, next)
 }
 
-// redirectsSecret reports whether a check would send a secret in a request that it has not sent before.
+// redirectsSecret reports whether a check would send a secret in a request that it has not sent before. That needs an
+// ADMIN key: anyone else could learn a secret by pointing such a check at a machine of their own.
 func redirectsSecret(before, next *model.Service) bool {
 	return slices.ContainsFunc(next.Checks, func(check model.Check) bool {
 		isSame := func(old model.Check) bool {

@@ -24,8 +24,12 @@ type failure struct {
 	since   int64
 }
 
-// RemoveExpiredLeases removes the services of which a check has been CRITICAL for their RemoveAfter. One goroutine has
-// to call it regularly.
+// RemoveExpiredLeases removes each service that has had a CRITICAL check for its RemoveAfter. One goroutine has to call
+// it regularly.
+//
+// The time is measured in memory, and not from the stored start of the failure. Otherwise a server that was down for an
+// hour would remove failing leases as soon as it starts, before their programs could report. A failure that stops
+// counting for a while, such as during maintenance, begins again at zero.
 func (r *Area) RemoveExpiredLeases(ctx context.Context) {
 	now := time.Now()
 	clock := leaseClock{}
@@ -54,7 +58,12 @@ func (r *Area) RemoveExpiredLeases(ctx context.Context) {
 	})
 }
 
-// failuresTowardsRemoval returns the failures that count towards a removal, in order of their services.
+// failuresTowardsRemoval returns the CRITICAL checks that count towards a removal, in order of their services.
+//
+// A removed service does not return by itself, so a failure counts only if it is likely to be the service's own. No
+// failure counts under partition protection, or in the first minutes in which the server may be cut off. A single
+// failure does not count while the service's node is not HEALTHY, during maintenance, while the server may not send
+// pings, or until this leader has seen the check fail itself.
 func (r *Area) failuresTowardsRemoval(v View) (failures []failure) {
 	if v.Holds(model.Brake) || feedname.IsNewlyCutOff(v, r.Opts.Now()) {
 		return nil

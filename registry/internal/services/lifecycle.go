@@ -150,7 +150,12 @@ func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Se
 	})
 }
 
-// BeginRemoval begins the removal of a service, unless it has begun.
+// BeginRemoval begins the removal of a service, unless it has begun, and returns the changed service.
+//
+// If a node has to end the process, the service is REMOVING until the node reports that. Otherwise it is REMOVED at
+// once. An instance that was launched for the service is terminated too. If the service has to drain or gets a stop
+// signal first, terminating the instance now would cut that short, so package nodesync terminates it when the process
+// has ended.
 func (r *Area) BeginRemoval(v View, w *Writes, service *model.Service, cause string) *model.Service {
 	if service.Status == model.ServiceRemoving || service.Gone() {
 		return service

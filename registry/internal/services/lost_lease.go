@@ -15,8 +15,12 @@ import (
 // maxLostNames limits the names whose outage outlasts their last lease.
 const maxLostNames = 2000
 
-// withOutage returns an expiring lease as the record of the outage of its names. It returns the lease unchanged if
-// those are served, or reported by other records. It adds its names to reported.
+// withOutage marks an expiring lease as the record of an outage, if no other service serves one of its feed names.
+// Without that record, removing the last service of a name would end the alert although the name is still down.
+//
+// One record for each name suffices. reported has the names that already have one, and withOutage adds those of this
+// lease. The returned copy keeps only the entries of these names, without annotations, because it may be stored for a
+// long time. A lease that was never published had no clients, and is returned unchanged.
 func withOutage(v View, lease *model.Service, reported map[state.EntryName]bool) *model.Service {
 	if lease.NeverPublished {
 		return lease
@@ -40,7 +44,8 @@ func withOutage(v View, lease *model.Service, reported map[state.EntryName]bool)
 	return next
 }
 
-// endServedOutages releases the lost leases whose outage is over, and returns the names of the others.
+// endServedOutages clears the mark of each lost lease whose outage is over, so that its record can be deleted. It
+// returns the feed names whose outage continues.
 func endServedOutages(v View, w *Writes) (reported map[state.EntryName]bool) {
 	reported = map[state.EntryName]bool{}
 	for lease := range state.LostLeases(v) {

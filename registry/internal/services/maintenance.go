@@ -88,6 +88,9 @@ func selectForMaintenance(ctx context.Context, v View, in model.SetMaintenanceIn
 	return &model.SetMaintenancePayload{Services: []*model.Service{s}, Skipped: []*model.Service{}}, nil
 }
 
+// selectOnNode returns the services that the maintenance of a node changes. Replicas have no maintenance, and are
+// listed as skipped. A maintenance that an operator has set for a single service stays as it is, so that the end of the
+// node's maintenance does not put that service back into the feed.
 func selectOnNode(ctx context.Context, v View, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
 	uid, err := core.ResolveNodeUID(v, &in.NodeID)
 	if err != nil {

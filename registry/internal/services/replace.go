@@ -6,7 +6,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// replace gives a registered external service the settings of the input.
+// replace gives a registered external service the settings of the input. If the caller takes the service over from
+// another REGISTRAR, the check results start again, because the previous key has reported them.
 func (c externalChange) replace(ctx context.Context, v View, w *Writes, stored *model.Service) (*model.Service, error) {
 	if c.mayTakeOver(model.PrincipalOf(ctx), v, stored) {
 		unreported := stored.Clone()
@@ -20,7 +21,9 @@ func (c externalChange) replace(ctx context.Context, v View, w *Writes, stored *
 	return c.update(ctx, v, w, stored)
 }
 
-// mayTakeOver reports whether a REGISTRAR may succeed another one, whose key is revoked or has expired.
+// mayTakeOver reports whether a REGISTRAR may replace the service of another one, whose key is revoked or has expired.
+// Without that, a program could not register at its own address after its key was replaced. The stored service must be
+// within the new key's rights.
 func (c externalChange) mayTakeOver(principal model.Principal, v View, stored *model.Service) bool {
 	owner := stored.External.Registrar
 	if principal.Role != model.Registrar || owner == "" || owner == principal.Key {

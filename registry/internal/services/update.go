@@ -161,8 +161,12 @@ func withExposure(s, settings *model.Service) *model.Service {
 	return next
 }
 
-// keepAssignedPorts gives each mapping of next that asks for any node port the one that s had for the same target.
-// Failing that, the port that led to the service's own port follows it.
+// keepAssignedPorts keeps the node ports that the server has chosen for s, so that an update does not move a service
+// away from its clients. It changes only the mappings of next that ask for any free port.
+//
+// Such a mapping first gets the node port that led to the same target before. If the service's own port has changed,
+// the node port that led to the old one then leads to the new one. For example, if the node port 30001 led to port 80,
+// and the service moves to port 8080, then 30001 leads to 8080.
 func keepAssignedPorts(s, next *model.Service) {
 	ports := slices.Clone(next.Ports())
 	keep := func(matches func(before, after model.PortMapping) bool) {

@@ -22,8 +22,8 @@
 // # Terms
 //
 //   - An entry is fresh unless it is STALE. A name is served while it has a fresh entry.
-//   - An external service is silent if it was healthy until a timeout or an expired TTL. A refusal is an answer, so it
-//     is no silence.
+//   - An external service is silent if it was healthy until an attempt to connect timed out, or its TTL expired. A
+//     refusal is an answer, so it is no silence, and neither is a connection that is accepted and then hangs.
 //   - A silent service is in doubt if most other addresses went silent with it. All services in doubt share one alert.
 //     See [Survey.Doubted].
 //   - A silent service is spared if it is in doubt, or if it has an alert of its own but a cut-off may explain it: it

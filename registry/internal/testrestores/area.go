@@ -6,6 +6,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -18,17 +19,19 @@ type (
 // Area restores backups into temporary volumes, and tries their apps on them. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
-	jobs   backups.Jobs
-	fleet  *fleet.Area
-	apps   *apps.Area
-	copier Copier
-	agents *agentcalls.Area
+	jobs     backups.Jobs
+	fleet    *fleet.Area
+	services *services.Area
+	apps     *apps.Area
+	copier   Copier
+	agents   *agentcalls.Area
 }
 
 // Areas are the other areas that this one calls.
 type Areas struct {
 	Jobs       backups.Jobs
 	Fleet      *fleet.Area
+	Services   *services.Area
 	Apps       *apps.Area
 	Copier     Copier
 	AgentCalls *agentcalls.Area
@@ -37,11 +40,12 @@ type Areas struct {
 // New returns the area. It starts nothing.
 func New(c *core.Core, uses Areas) *Area {
 	return &Area{
-		Core:   c,
-		jobs:   uses.Jobs,
-		fleet:  uses.Fleet,
-		apps:   uses.Apps,
-		copier: uses.Copier,
-		agents: uses.AgentCalls,
+		Core:     c,
+		jobs:     uses.Jobs,
+		fleet:    uses.Fleet,
+		services: uses.Services,
+		apps:     uses.Apps,
+		copier:   uses.Copier,
+		agents:   uses.AgentCalls,
 	}
 }

@@ -18,10 +18,10 @@ func TestServerToken_AdmitsOneServerAndNoAgent(t *testing.T) {
 	fixture.WantText(t, fixture.ErrOf(w.TryJoin(text, fixture.NewMachine(t), "n1")), "is for a server")
 	server := w.Holder(t, text)
 	for range 2 { // its answer may get lost
-		fixture.WantCode(t, w.UseServerToken(server, "s2", "second"), "")
+		fixture.NoError(t, w.UseServerToken(server, "s2", "second"))
 	}
 	fixture.WantText(t, w.UseServerToken(server, "s3", "third"), "has been used by")
-	fixture.WantCode(t, fixture.ErrOf3(w.RevokeJoinToken(fixture.Ctx, token.ID)), "")
+	fixture.NoError(t, fixture.ErrOf3(w.RevokeJoinToken(fixture.Ctx, token.ID)))
 	fixture.WantCode(t, w.CheckServerToken(server, "second"), model.Unauthenticated)
 }
 
@@ -52,7 +52,7 @@ func TestGrantAccessKey_RefusesWhatWouldHaveNoEffect(t *testing.T) {
 		many = append(many, fmt.Sprint("path=/", n))
 	}
 	refuses("a key has at most", model.GrantAccessKeyInput{Add: many})
-	fixture.WantCode(t, fixture.ErrOf3(w.RevokeAccessKey(fixture.Ctx, k.ID)), "")
+	fixture.NoError(t, fixture.ErrOf3(w.RevokeAccessKey(fixture.Ctx, k.ID)))
 	refuses("not an active key", model.GrantAccessKeyInput{Add: many[:1]})
 }
 
@@ -89,7 +89,7 @@ func TestDeployer_ControlsNoPrivilegedWorkload(t *testing.T) {
 		s.SetJob(model.JobInput{JobSettings: job})
 		update := fixture.AppFrom("shop/db system")
 		update.Command = []string{"db"}
-		fixture.WantCode(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, update)), "")
+		fixture.NoError(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, update)))
 		s.Advance(15 * time.Second)
 		_, text := s.MustCreateKey(t,
 			model.CreateAccessKeyInput{Name: "ci", Role: model.Deployer, Scope: &model.KeyScope{Project: "shop"}})
@@ -102,6 +102,6 @@ func TestDeployer_ControlsNoPrivilegedWorkload(t *testing.T) {
 		update.BeforeBackup = []string{"dump"}
 		fixture.WantText(t, fixture.ErrOf(s.DeployApp(key, update)), "system-images")
 		update.BeforeBackup = nil
-		fixture.WantCode(t, fixture.ErrOf(s.DeployApp(key, update)), "")
+		fixture.NoError(t, fixture.ErrOf(s.DeployApp(key, update)))
 	})
 }

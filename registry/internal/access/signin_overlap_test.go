@@ -14,7 +14,7 @@ func TestSession_EndsWithTheOverlapOfARotation(t *testing.T) {
 		k, holder := key(s.Cluster.Server, t, "team", model.Operator)
 		session, _ := s.Session(t, holder)
 		_, text, _, err := s.RotateAccessKey(fixture.Ctx, k.ID, 10*time.Second)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(time.Minute)
 		fixture.Equal(t, "the session works", false, s.Opens(session))
 		fixture.Equal(t, "the new secret works", true, s.Opens(text))

@@ -85,7 +85,7 @@ func TestAlerts_ADependencyStandsForItsDependents(t *testing.T) {
 	t.Parallel()
 	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
 		_, _, err := a.Versions().Apply(fixture.Ctx, fixture.ShopFile("db", "web db:STARTED"))
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		a.WantAlerts(20 * time.Second)
 		a.Acts["db"] = "crash"
 		a.Acts["web"] = "sick"
@@ -116,7 +116,7 @@ func TestAlerts_RolloutsAndDrainsSendNothing(t *testing.T) {
 		fixture.Equal(t, "the release", 2, a.Seen(fixture.Ctx).App("web").CurrentRelease)
 		n := a.NodeOf(a.First())
 		_, _, err := a.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: string(n.ID)})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		a.WantAlerts(2 * time.Minute)
 		a.Silent[n.UID] = true
 		a.WantAlerts(6 * time.Minute)
@@ -176,7 +176,7 @@ func TestAlerts_SilencesAndSettingsOfApps(t *testing.T) {
 		})
 		for _, subject := range []string{"main/a2", "blog"} {
 			_, _, err := a.Alerts().Silence(fixture.Ctx, model.SilenceAlertsInput{Subject: subject, Duration: 90 * time.Second})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 		}
 		healthtest.Reopen(a, fixture.Setup{})
 		for name := range strings.FieldsSeq("a0 a1 a2 a3 a4") {

@@ -42,7 +42,7 @@ func TestAlerts_AReceiverThatIsAwayLosesNone(t *testing.T) {
 		fixture.Equal(t, "the id of a repeated mail", mailID(a.Mail.Refused()[0]), mailID(a.Mail.Accepted()[0]))
 
 		changes, err := a.Database.ChangesAfter(fixture.Ctx, 0, 1000)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		a.Stop()
 		for _, visible := range []any{listed, changes, log.String()} {
 			text, _ := json.Marshal(visible)
@@ -85,7 +85,7 @@ func TestAlerts_HeartbeatsAndTheirFailure(t *testing.T) {
 			t.Error(got[0].Because)
 		}
 		_, _, err := a.Alerts().RemoveTarget(fixture.Ctx, "monitor")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		a.WantAlerts(time.Minute, "resolved cluster/ALERTS_UNDELIVERED")
 	})
 }
@@ -131,7 +131,7 @@ func TestAlerts_WithoutTargetsNothingIsStored(t *testing.T) {
 		a.Acts["a0"] = "crash"
 		a.WantAlerts(time.Minute)
 		discarded, _, err := a.Alerts().RemoveTarget(fixture.Ctx, "hook")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the discarded messages", 1, discarded)
 		a.Hook.Refuse(nil)
 		a.WantAlerts(time.Minute)

@@ -27,7 +27,7 @@ func loseAndRecover(s *healthtest.VisitedShop) {
 	s.IngressReport.Outages[0].Cause, s.IngressReport.Outages[0].Replica = "no-replica", ""
 	s.RunAndWantAlerts(time.Minute)
 	s.Disks.Stalled = model.FetchTask
-	fixture.WantCode(s.T, s.RecoverProject(true), "")
+	fixture.NoError(s.T, s.RecoverProject(true))
 	s.RunAndWantAlerts(3 * time.Minute)
 	s.Disks.Stalled = model.BackupTask
 	s.Reach(model.ProjectRunning, "")

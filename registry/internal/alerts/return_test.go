@@ -85,7 +85,7 @@ func TestAlerts_AServiceThatRecoveredBeforeItsRemovalIsResolved(t *testing.T) {
 		p.WantAlerts(time.Minute, "problem service/svc-1")
 		s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
 		p.WantAlerts(22 * time.Second)
-		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "svc-1")), "")
+		fixture.NoError(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "svc-1")))
 		last := p.WantAlerts(time.Minute, "resolved service/svc-1")[0]
 		fixture.Equal(t, "the title", "[muster] RESOLVED: service svc-1 (db) was removed", last.Title())
 	})

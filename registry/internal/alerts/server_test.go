@@ -53,7 +53,7 @@ func TestAlerts_AServerOnTheMachineOfANode(t *testing.T) {
 				in := fixture.NodeInput("n4", 4, 4096)
 				in.Addr = "127.0.0.4"
 				out, err := a.RegisterNode(fixture.Ctx, in)
-				fixture.WantCode(a.T, err, "")
+				fixture.NoError(a.T, err)
 				a.Machines = append(a.Machines, out.Node)
 				test(a, r, out.Node)
 			})

@@ -177,7 +177,7 @@ func TestDrain_ThePlanNeedsRoomForEachReplicaOnce(t *testing.T) {
 					}
 				}
 				_, _, err = f.RetireNode(fixture.Ctx, "n1")
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				f.Advance(time.Minute)
 				fixture.Equal(t, "the places", []string{"web-1 n2"}, f.Places())
 				fixture.Equal(t, "n1 is removed", true, f.Seen(fixture.Ctx).Node("n1") == nil)

@@ -62,11 +62,11 @@ func TestMigration_FinishesBeforeALaterRequest(t *testing.T) {
 		"a secret":          {func(s *fixture.Shop) { fixture.SetSecret(s.T, s.Registry, "shop/pw", "new") }, "db web2"},
 		"a restart of its database": {func(s *fixture.Shop) {
 			_, err := s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/db"})
-			fixture.WantCode(s.T, err, "")
+			fixture.NoError(s.T, err)
 		}, "db web2"},
 		"a rollback of its app": {func(s *fixture.Shop) {
 			_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/migrate"})
-			fixture.WantCode(s.T, err, "")
+			fixture.NoError(s.T, err)
 		}, "web2"},
 		"the removal of its app": {func(s *fixture.Shop) { s.Must(s.RemoveApp(fixture.Ctx, "shop/migrate")) }, "web2"},
 	} {
@@ -98,7 +98,7 @@ func TestMigration_AReturnToItsCurrentReleaseRunsNothing(t *testing.T) {
 		"a rollback of its project": func(s *fixture.Shop) { rollBack(s, 2) },
 		"a rollback of its app": func(s *fixture.Shop) {
 			_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/migrate"})
-			fixture.WantCode(s.T, err, "")
+			fixture.NoError(s.T, err)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -148,7 +148,7 @@ func betweenSteps(s *fixture.Shop, requests func()) {
 	synctest.Wait()
 	s.RolloutStep = func(_, _ string) { <-done }
 	_, err := s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/web"})
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	s.AdvanceUnreported(time.Second)
 	requests()
 }
@@ -218,7 +218,7 @@ func TestMigration_IsInterruptedOnlyWithConsent(t *testing.T) {
 				s.Has(err, "wait until", "--acknowledge MIGRATION_INTERRUPTED")
 				s.Advance(10 * time.Second)
 				s.Running("db n1, slow n1")
-				fixture.WantCode(t, request(s, true), "")
+				fixture.NoError(t, request(s, true))
 				s.Advance(20 * time.Second)
 				fixture.Equal(t, "whether it runs", false, isRunning(s, "slow"))
 				s.Has(s.Starts, "!slow", "!web2")
@@ -239,7 +239,7 @@ func TestMigration_GuardsOnlyWhatItUses(t *testing.T) {
 		_, _, err = s.StopApp(fixture.Ctx, "shop/db")
 		fixture.WantCode(t, err, model.Conflict)
 		plan, err := s.Versions().PlanRollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Has(plan.Warnings, model.WarnMigrationInterrupted)
 		s.Must(s.Versions().StopApps(fixture.Ctx, model.ProjectAppsInput{Name: "shop", Apps: []string{"web"}}))
 		s.Advance(10 * time.Second)
@@ -272,7 +272,7 @@ func TestMigration_AnUndoCancelsTheBackupThatWaitsForIt(t *testing.T) {
 		s.Advance(20 * time.Second)
 		s.WantPairs("rename:rows")
 		j, _, err := s.BackUpVolume(fixture.Ctx, "data")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		in := model.RollbackProjectInput{Name: "shop", WithData: &model.UndoInput{}, InterruptMigration: true}
 		s.Must(s.Versions().Rollback(fixture.Ctx, in))
 		s.WantUndone()
@@ -291,7 +291,7 @@ func TestMigration_WaitsForTheBackupBeforeAnUndo(t *testing.T) {
 		s.Advance(10 * time.Second)
 		holdsBackups.Store(true)
 		s.Must(s.BackUpVolume(fixture.Ctx, "data"))
-		fixture.WantCode(t, fixture.ErrOf(s.TryUndo(0, model.UndoInput{})), "")
+		fixture.NoError(t, fixture.ErrOf(s.TryUndo(0, model.UndoInput{})))
 		delete(s.Acts, "db2")
 		s.Advance(10 * time.Second)
 		fixture.Equal(t, "whether it runs", false, isRunning(s.Shop, "slow"))
@@ -385,7 +385,7 @@ func TestMigration_ThatWasRepeatedIsNotCalledUnfinished(t *testing.T) {
 	t.Parallel()
 	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
 		s.Up(fixture.ThreeTiers("migrate", "web"))
-		fixture.WantCode(t, fixture.ErrOf(s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/migrate"})), "")
+		fixture.NoError(t, fixture.ErrOf(s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/migrate"})))
 		s.Advance(15 * time.Second)
 		s.Acts["db2"] = "sick"
 		s.Apply(fixture.ShopFile("web=web2 migrate:COMPLETED 8080", "migrate=next db:HEALTHY", "db=db2 @data"))
@@ -482,7 +482,7 @@ func passwordOf(s *fixture.Shop, path string) string {
 	s.T.Helper()
 	id := s.ReplicasOf(s.View().AppAt(path))[0].Runtime.SecretEnv[0].ID
 	value, err := s.AssignedSecret(fixture.Ctx, s.Machines[0].UID, s.Machines[0].Incarnation, id)
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	return string(value)
 }
 

@@ -22,7 +22,7 @@ func TestNamedSecrets_RollOutAndNeverReturn(t *testing.T) {
 		f.GetsPassword(t, "swordfish2")
 
 		_, err := f.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "web"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.GetsPassword(t, "swordfish2")
 		fixture.Equal(t, "the variable after the rollback", "first", f.First().Env["A"])
 
@@ -31,7 +31,7 @@ func TestNamedSecrets_RollOutAndNeverReturn(t *testing.T) {
 		f.MustDeploy(model.DeployAppInput{Reset: []string{"secretEnv"}})
 		f.Advance(time.Minute)
 		_, _, err = f.RemoveSecret(fixture.Ctx, "pw")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		_, err = f.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "web"})
 		fixture.WantCode(t, err, model.NotFound)
 		var left []string
@@ -57,10 +57,10 @@ func TestNamedSecrets_AFailedValueIsNotQuoted(t *testing.T) {
 		fixture.SetSecret(t, f.Registry, "pw", "swordfish2\n")
 		f.GetsPassword(t, "swordfish1")
 		list, err := f.Secrets(fixture.Ctx, model.PageInput{})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the outdated users", []string{"web"}, list.Edges[0].Node.Outdated)
 		changes, err := f.History.ChangesAfter(fixture.Ctx, 0, 10_000)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		text, _ := json.Marshal(changes)
 		fixture.Equal(t, "a value in a change", "", string(regexp.MustCompile(`swordfish|c3dvcmRmaXNo`).Find(text)))
 		fixture.Equal(t, "its name in a change", true, strings.Contains(string(text), "wrong password $PW"))
@@ -75,13 +75,13 @@ func TestNamedSecrets_StartNoStoppedApp(t *testing.T) {
 	t.Parallel()
 	fixture.WithPassword(t, func(t *testing.T, f *fixture.Cluster) {
 		_, _, err := f.StopApp(fixture.Ctx, "web")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(time.Minute)
 		fixture.SetSecret(t, f.Registry, "pw", "swordfish2")
 		f.Advance(model.DefaultDeadline + time.Minute)
 		f.Is(model.AppStopped, "")
 		_, _, err = f.StartApp(fixture.Ctx, "web")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.GetsPassword(t, "swordfish2")
 	})
 }
@@ -103,7 +103,7 @@ func TestNamedSecrets_RefuseBadInput(t *testing.T) {
 		_, err := f.DeployApp(fixture.Ctx, model.DeployAppInput{Name: "web", Env: model.Map{"PW": "plain"}})
 		fixture.WantCode(t, err, model.Invalid)
 		_, err = f.SetSecret(fixture.Ctx, model.SetSecretInput{Name: "pw", Generate: true, IfMissing: true})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.GetsPassword(t, "swordfish1")
 	})
 }

@@ -31,7 +31,7 @@ func TestPortList_IsAssignedAndRests(t *testing.T) {
 	deploy := func(name, want string, ports mappings) *model.Service {
 		t.Helper()
 		s, _, err := f.DeployService(fixture.Ctx, serviceWithPorts(name, ports))
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, name, want, fmt.Sprint(s.Ports()))
 		return s
 	}
@@ -51,9 +51,9 @@ func TestPortList_IsAssignedAndRests(t *testing.T) {
 	queued := serviceWithPorts("queued", mappings{{Port: 30000, Target: 1}, {Target: 2}, {Target: 3}})
 	queued.Queue = true
 	waiting, _, err := f.DeployService(fixture.Ctx, queued)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	_, _, err = f.RemoveService(fixture.Ctx, a.ID)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	fixture.Eventually(t, "the queued service is placed", func() bool {
 		f.ReportAll()
 		return f.Instance(waiting.InstanceID).NodeUID != ""
@@ -62,7 +62,7 @@ func TestPortList_IsAssignedAndRests(t *testing.T) {
 
 	largest := slices.Repeat(mappings{{Target: 80}}, model.MaxPorts)
 	s, _, err := f.DeployService(fixture.Ctx, serviceWithPorts("largest", largest))
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	fixture.Equal(t, "the last port", 31004, s.Ports()[model.MaxPorts-1].Port)
 	deploy("range", "[31005-32004:1-1000]", mappings{{Target: 1, Count: model.MaxPorts}})
 	_, _, err = f.DeployService(fixture.Ctx, serviceWithPorts("more", largest))
@@ -83,7 +83,7 @@ func TestPortList_ReplicasShareOnlyFixedPorts(t *testing.T) {
 	fixture.Equal(t, "the ports of beforeDeploy", 0, len(new(release.Replica(0)).Ports()))
 
 	_, _, err := f.DeployService(fixture.Ctx, serviceWithPorts("other", mappings{{Port: 443, Target: 443}}))
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	f.Add(8192)
 	fixture.Equal(t, "with a free port", []string{"web-1 REPLACE n1", "web-2 REPLACE n1"},
 		f.PlannedPlaces(withPorts(mappings{{Port: 444}, dns})))
@@ -133,7 +133,7 @@ func TestPortTarget_IsWarnedOf(t *testing.T) {
 		Digest: "sha256:" + strings.Repeat("1", 64),
 		OCI:    &model.OCIImage{Architectures: []string{"amd64", "arm64"}, Config: config},
 	})
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	in := model.DeployAppInput{}
 	in.Image = new("mq")
 	in.Publish = &model.Published{Port: 5672, Protocol: model.TCP}
@@ -152,7 +152,7 @@ func TestPortList_AfterARestore(t *testing.T) {
 	node := fixture.NodeInput("a", 4, 4096)
 	node.Features = model.Features()
 	registered, err := w.RegisterNode(fixture.Ctx, node)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	a := &fixture.AgentMemory{Node: registered.Node}
 	w.Stop()
 	restore := fixture.Snapshot(t, dir)
@@ -160,7 +160,7 @@ func TestPortList_AfterARestore(t *testing.T) {
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
 		w.Returns(t, a.Node)
 		_, _, err := w.DeployService(fixture.Ctx, serviceWithPorts(name, ports))
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 	}
 	deploy("lost", mappings{{Port: 80}, {Port: 90, Count: 3}})
 	a.RunServices(t, w)
@@ -172,7 +172,7 @@ func TestPortList_AfterARestore(t *testing.T) {
 	for s := range w.View().Services() {
 		if s.Name == "lost" {
 			_, _, err := w.AdoptInstance(fixture.Ctx, s.InstanceID)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			fixture.Equal(t, "when it is adopted", "[80:80 32765-32767:90-92]", fmt.Sprint(w.View().Service(s.ID).Ports()))
 		}
 	}

@@ -27,12 +27,12 @@ func TestSecrets_AreStoredAsLongAsTheirRelease(t *testing.T) {
 			f.Advance(30 * time.Second)
 		}
 		plan, err := f.PlanApp(fixture.Ctx, appWithSecret(-1))
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		want := model.FieldChange{Field: "secrets", From: "/run/secrets/f", To: "/run/secrets/f (another value)"}
 		fixture.Equal(t, "the plan", []model.FieldChange{want}, plan.Changes)
 
 		stored, err := f.Store.Load(fixture.Ctx)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		values := map[string]bool{}
 		for _, o := range stored.Objects {
 			if o.Kind == model.KindSecretValue {
@@ -44,9 +44,9 @@ func TestSecrets_AreStoredAsLongAsTheirRelease(t *testing.T) {
 			t.Errorf("the stored values are %v", values)
 		}
 		changes, err := f.History.ChangesAfter(fixture.Ctx, 0, 10_000)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		text, err := json.Marshal([]any{stored, changes})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "a value elsewhere", "", string(regexp.MustCompile(`swordfish|c3dvcmRmaXNo`).Find(text)))
 	})
 }

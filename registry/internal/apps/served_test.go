@@ -73,7 +73,7 @@ func TestServed_ARunningReleaseGetsNoNewCheck(t *testing.T) {
 		s.Up(fixture.HostedAt(81, fixture.ShopFile("web=no-host-port-81")))
 		s.Started("no-host-port-81")
 		_, _, err := s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(15 * time.Second)
 		s.Running("no-host-port-81 n2")
 	})
@@ -104,7 +104,7 @@ func TestServed_ACheckThatHasNeverPassedClosesNoPort(t *testing.T) {
 		s.Reach(model.ProjectDegraded, "release 2 on n1: its check curl is CRITICAL")
 		s.RestartServer()
 		_, _, err := s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.WritesNothing()
 		serves("no-curl-2 n2")
 
@@ -200,7 +200,7 @@ func TestServed_TheTargetOfAHostFollowsItsRelease(t *testing.T) {
 		routes("after a change without a release", "83h2c map[]")
 
 		_, err := f.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "web"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.RunUntil(model.AppRunning)
 		routes("after a rollback", "80 map[]")
 	})
@@ -215,7 +215,7 @@ func TestServed_AnOutageIsASymptom(t *testing.T) {
 		f.RunUntil(model.AppRunning)
 		report := func(outages ...model.HostOutageInput) (text string) {
 			_, err := f.Hosts().Report(fixture.Ctx, model.ReportIngressInput{UID: f.Machines[0].UID, Incarnation: 1, Outages: outages})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			for _, s := range hosts.Symptoms(f.Hosts(), f.View()) {
 				text += fmt.Sprintf("%s %s %s: %s", s.Kind, s.App, s.Severity, s.Summary)
 			}
@@ -230,7 +230,7 @@ func TestServed_AnOutageIsASymptom(t *testing.T) {
 		fixture.Equal(t, "another host or app", "",
 			report(model.HostOutageInput{Host: "gone.internal", App: id}, model.HostOutageInput{Host: o.Host, App: "app-9"}))
 		_, _, err := f.StopApp(fixture.Ctx, id)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "a stopped app", "", report(o))
 	})
 }
@@ -241,7 +241,7 @@ func TestServed_TheHostOfACheckNeedsANewAgent(t *testing.T) {
 	node := fixture.NodeInput("n1", 64, 4096)
 	node.Features = slices.DeleteFunc(model.Features(), func(name string) bool { return name == model.FeatureCheckHost })
 	_, err := f.RegisterNode(fixture.Ctx, node)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	in := fixture.WebApp(1)
 	for kind, host := range map[model.CheckKind]string{model.HTTPCheck: "https://shop", model.TCPCheck: "shop"} {
 		in.Checks = []model.Check{{Name: "up", Kind: kind, Host: host}}
@@ -268,7 +268,7 @@ func TestServed_ABusyServerFailsNoRelease(t *testing.T) {
 		s.Sequence++
 		s.Reports[0].Sequence = s.Sequence
 		_, _, err := s.ReportInstances(fixture.Ctx, s.Reports[0])
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Acts["web"] = "sick"
 		s.Apply(fixture.ShopFile("web", "worker"))
 		s.Advance(5 * time.Second)

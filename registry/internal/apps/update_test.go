@@ -109,7 +109,7 @@ func TestSecret_OutlastsTheRollbackOfARollout(t *testing.T) {
 		f.MustDeploy(model.DeployAppInput{Env: model.Map{"A": "b"}})
 		fixture.SetSecret(t, f.Registry, "pw", "swordfish2")
 		_, err := f.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "web"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.GetsPassword(t, "swordfish2")
 		fixture.Equal(t, "the variable", "first", f.First().Env["A"])
 	})
@@ -211,6 +211,6 @@ func TestCopy_ItsNameGivesNoAppByAccident(t *testing.T) {
 		s.Has(err, "the copy try of shop was removed", "--acknowledge COPY_ENDED")
 		in.Acknowledge = []string{model.WarnCopyEnded}
 		_, err = s.DeployApp(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 	})
 }

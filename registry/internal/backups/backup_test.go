@@ -155,7 +155,7 @@ func TestBackups_OfALostVolumeAreNotOfferedAsAMutation(t *testing.T) {
 		fixture.Equal(t, "whether a late backup is offered", true, offersBackup())
 		f.Lose(0)
 		_, _, err := f.RemoveNode(fixture.Ctx, "n1")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "whether it is offered without the node", false, offersBackup())
 	})
 }

@@ -19,7 +19,7 @@ func TestVerify_AnInterruptionIsNoVerdict(t *testing.T) {
 		"silence": func(_ *testing.T, f *fixture.Cluster, job *model.VolumeJob) { f.Silent[job.NodeUID] = true },
 		"cancel": func(t *testing.T, f *fixture.Cluster, job *model.VolumeJob) {
 			_, _, err := f.CancelVolumeJob(fixture.Ctx, job.ID)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -54,7 +54,7 @@ func TestVerify_AnInterruptionIsNoVerdict(t *testing.T) {
 				}
 				f.Disks.Stalled = ""
 				_, _, err := f.VerifyVolumeBackup(fixture.Ctx, "data")
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				f.Advance(30 * time.Second)
 				fixture.Equal(t, "restorable", true, f.View().VolumeRecord("data").Verification.Restorable)
 			})
@@ -78,7 +78,7 @@ func TestBackup_IsRepeatedAfterARestoreOfTheServer(t *testing.T) {
 				f.Advance(time.Minute)
 				f.Disks.Stalled = model.BackupTask
 				_, _, err := f.BackUpVolume(fixture.Ctx, "data")
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				f.RestoreServer(t)
 				restoredAt := time.Now()
 				f.Advance(30 * time.Second)

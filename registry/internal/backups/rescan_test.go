@@ -44,7 +44,7 @@ func TestRestore_AdvisesAdoptionOnlyWhereItHelps(t *testing.T) {
 			})
 		}
 		_, _, err := f.ReportInstances(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		var advice []string
 		for i := range f.View().InstancesIn(model.Unknown) {
 			for _, why := range []*model.Why{f.WhyInstance(fixture.Ctx, i), f.WhyService(fixture.Ctx, f.View().ServicesOf(i.ID)[0])} {
@@ -63,7 +63,7 @@ func TestBackups_AreListedAgainAfterOneWithoutAReport(t *testing.T) {
 		"when there is a node": func(f *fixture.Cluster) {
 			for _, n := range f.Machines[1:] {
 				_, _, err := f.RemoveNode(fixture.Ctx, string(n.ID))
-				fixture.WantCode(f.T, err, "")
+				fixture.NoError(f.T, err)
 				f.Silent[n.UID] = true
 			}
 		},
@@ -72,7 +72,7 @@ func TestBackups_AreListedAgainAfterOneWithoutAReport(t *testing.T) {
 			fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 				f.Disks.Stalled = model.BackupTask
 				_, _, err := f.BackUpVolume(fixture.Ctx, "data")
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				f.Disks.Backups["data"] = []model.VolumeBackup{{ID: "0000abcd", At: time.Now()}}
 				obstruct(f)
 				f.Lose(0)

@@ -20,7 +20,7 @@ func TestDaily_CoversWhatHasNoSchedule(t *testing.T) {
 	fixture.WithShopData(t, nil, func(t *testing.T, f *fixture.Cluster) {
 		after := func(hours time.Duration) []string { return f.BackupJobs(func() { f.SkipHours(hours) }) }
 		fixture.Equal(t, "the backups before the setup", 0, len(after(25)))
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		fixture.Equal(t, "the first backups", []string{"media queue rows"}, after(0))
 		fixture.Equal(t, "the interval", 24*time.Hour, f.BackupPolicyOf(f.View().AppAt("shop/db")).Every)
 		f.Disks.Volumes[f.Machines[0].UID]["loose"] = "saved"
@@ -30,7 +30,7 @@ func TestDaily_CoversWhatHasNoSchedule(t *testing.T) {
 
 		f.SetBackups(t, "db", model.BackupSettings{BackupEvery: new(time.Duration)})
 		_, _, err := f.ScheduleVolumeBackups(fixture.Ctx, "loose", 0)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the backups after two have opted out", []string{"media queue"}, after(25))
 		fixture.Equal(t, "what is covered", []string{"media", "queue"}, backups.Covered(f.View()))
 	})
@@ -66,8 +66,8 @@ func TestSchedule_BelongsToTheVolume(t *testing.T) {
 			fixture.WithCluster(t, nil, func(t *testing.T, f *fixture.Cluster) {
 				f.AddDataNode(t, 8192)
 				_, _, err := f.SetVolumeBackupKey(fixture.Ctx, "", false)
-				fixture.WantCode(t, err, "")
-				fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+				fixture.NoError(t, err)
+				fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 				apps := []model.ProjectAppInput{photoUser("proxy", c.proxy), photoUser("web", c.web)}
 				f.ApplyDataApps(t, apps...)
 				f.SkipHours(0)
@@ -77,7 +77,7 @@ func TestSchedule_BelongsToTheVolume(t *testing.T) {
 
 				update := model.ApplyProjectInput{Name: "shop", Source: "here", Apps: append(apps, fixture.DataApp("new"))}
 				plan, _, err := f.Versions().Apply(fixture.Ctx, update)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				fixture.Equal(t, "whether an update backs it up", o.Every > 0, slices.Contains(plan.BacksUp, "photos"))
 				fixture.Equal(t, "the warning", c.warns, strings.Contains(fixture.WarningsOfProject(plan), "also has the data of shop/web"))
 			})
@@ -88,7 +88,7 @@ func TestSchedule_BelongsToTheVolume(t *testing.T) {
 func TestSchedule_CountsAJobAsAWriter(t *testing.T) {
 	t.Parallel()
 	fixture.WithShopData(t, nil, func(t *testing.T, f *fixture.Cluster) {
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		f.ApplyDataApps(t, photoUser("proxy", "ro 0s"))
 		fixture.Equal(t, "whether it is covered without the job", false, slices.Contains(backups.Covered(f.View()), "photos"))
 		_, _, err := f.Jobs().Create(fixture.Ctx, model.JobInput{JobSettings: model.JobSettings{
@@ -98,7 +98,7 @@ func TestSchedule_CountsAJobAsAWriter(t *testing.T) {
 			Command: []string{"fetch"},
 			Volumes: []model.VolumeMount{{Name: "photos", Path: "/photos"}},
 		}}, false)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.SkipHours(1)
 		fixture.Equal(t, "the backups", 1, len(f.Disks.Backups["photos"]))
 	})
@@ -109,7 +109,7 @@ func TestDaily_WaitsADayAfterAnExceededPause(t *testing.T) {
 	fixture.WithShopData(t, nil, func(t *testing.T, f *fixture.Cluster) {
 		after := func(hours time.Duration) int { return len(f.BackupJobs(func() { f.SkipHours(hours) })) }
 		f.Disks.Failure = "it has failed"
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		fixture.Equal(t, "the attempts after another failure, for each of two groups", []int{3, 2}, []int{after(0), after(1)})
 		f.Disks.Paused = model.DefaultBackupPause
 		fixture.Equal(t, "the attempts", []int{2, 0, 2}, []int{after(1), after(23), after(2)})
@@ -148,7 +148,7 @@ func TestVerify_FailsOnlyIfTheAppHasPassedBefore(t *testing.T) {
 				}
 			}
 			_, _, err := f.VerifyVolumeBackup(fixture.Ctx, "rows")
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			f.Advance(20 * time.Second)
 			test := f.View().VolumeRecord("rows").Verification
 			if got := fmt.Sprintln(test.Restorable, test.Checked, test.Reason); !strings.HasPrefix(got, want) {
@@ -164,7 +164,7 @@ func TestVerify_FailsOnlyIfTheAppHasPassedBefore(t *testing.T) {
 		verify(false, "false false the app does not run")
 		verify(false, "false false the app does not run")
 		_, _, err := f.CordonNode(fixture.Ctx, "n1", "")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		verify(true, "true false there is no capacity")
 	})
 }
@@ -176,7 +176,7 @@ func TestRestoreVolume_StopsAndStartsTheApps(t *testing.T) {
 			fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 				f.Disks.Stalled = model.FetchTask
 				j, _, err := f.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				fixture.Equal(t, "the job while the app runs", model.JobRunning, j.Status)
 				f.Advance(30 * time.Second)
 				fixture.Equal(t, "the replicas during the download", 1, len(f.Places()))
@@ -187,7 +187,7 @@ func TestRestoreVolume_StopsAndStartsTheApps(t *testing.T) {
 					f.Disks.Failure = "damaged"
 				case "cancel":
 					_, _, err = f.CancelVolumeJob(fixture.Ctx, j.ID)
-					fixture.WantCode(t, err, "")
+					fixture.NoError(t, err)
 				}
 				f.Disks.Stalled = ""
 				f.Advance(30 * time.Second)
@@ -212,7 +212,7 @@ func TestBackups_FollowARestore(t *testing.T) {
 		f.Advance(10 * time.Second)
 		f.SkipHours(1)
 		j, _, err := f.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		restored := model.VolumeDirectory{Name: j.Volumes[0].Temporary, ID: "vol-" + strings.Repeat("b", 16)}
 		f.Disks.Stalled = model.FetchTask
 		f.Advance(20 * time.Second)

@@ -54,7 +54,7 @@ func TestVerify_ANewReleaseMayNeedItsExternalService(t *testing.T) {
 				if c.isAlone {
 					s.Down(false, model.ProjectRemoved)
 					deploy = func() {
-						fixture.WantCode(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, file.Apps[0].App)), "")
+						fixture.NoError(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, file.Apps[0].App)))
 						s.Advance(30 * time.Second)
 					}
 				}
@@ -73,7 +73,7 @@ func TestVerify_ANewReleaseMayNeedItsExternalService(t *testing.T) {
 					deploy()
 				} else {
 					restart := model.RestartAppInput{ID: cmp.Or(s.View().AppAt("shop/blog"), s.View().AppAt("blog")).ID}
-					fixture.WantCode(t, fixture.ErrOf(s.RestartApp(fixture.Ctx, restart)), "")
+					fixture.NoError(t, fixture.ErrOf(s.RestartApp(fixture.Ctx, restart)))
 					s.Advance(time.Minute)
 				}
 				fails = true
@@ -113,7 +113,7 @@ func TestVerify_NamesTheServiceOfAStoredValueByItsID(t *testing.T) {
 		fails := true
 		failInTests(s, "blog", &fails)
 		s.RegisterLedger()
-		fixture.WantCode(t, s.SetVariables(model.Map{"DB": fixture.LedgerName}), "")
+		fixture.NoError(t, s.SetVariables(model.Map{"DB": fixture.LedgerName}))
 		file := fixture.ShopFile("blog @media")
 		file.Apps[0].App.Env = model.Map{"DB": "{{muster.env:DB}}"}
 		s.Up(file)
@@ -133,7 +133,7 @@ func TestRestore_IsTheReasonWhileItsAppsStartAgain(t *testing.T) {
 		s.Must(s.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "media", StopApps: true}))
 		s.Advance(time.Minute)
 		changes, err := s.Database.ChangesAfter(fixture.Ctx, before, 1000)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		var reasons []string
 		for _, change := range changes {
 			if change.Kind == model.KindApp {

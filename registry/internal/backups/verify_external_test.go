@@ -27,7 +27,7 @@ func retainedBackups(s *fixture.Shop, volume string) []string {
 	s.Disks.Stalled = model.BackupTask
 	s.Must(s.BackUpVolume(fixture.Ctx, volume))
 	assigned, err := s.Assignments(fixture.Ctx, s.Machines[0].UID, s.Machines[0].Incarnation)
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	s.Disks.Stalled = ""
 	s.Advance(10 * time.Second)
 	return assigned.VolumeTasks[0].Retain
@@ -49,7 +49,7 @@ func TestVerify_AnAppThatLacksItsExternalServiceTestsOnlyTheFiles(t *testing.T) 
 						s.Up(file)
 						return
 					}
-					fixture.WantCode(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, file.Apps[0].App)), "")
+					fixture.NoError(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, file.Apps[0].App)))
 					s.Advance(30 * time.Second)
 				}
 				backUpAndVerify := func(want string) string {

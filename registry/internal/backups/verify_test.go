@@ -65,7 +65,7 @@ func hasNoTestLeft(s *fixture.Shop) {
 func verifyBackup(s *fixture.Shop, volume string) *model.VolumeJob {
 	s.T.Helper()
 	j, _, err := s.VerifyVolumeBackup(fixture.Ctx, volume)
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	s.Advance(50 * time.Second)
 	return s.View().VolumeJob(j.ID)
 }
@@ -84,7 +84,7 @@ func TestVerify_RunsAnAppWithItsDatabase(t *testing.T) {
 	lines := []string{"db @rows", "migrate db:HEALTHY", "web @media migrate:COMPLETED", "mailer @spool"}
 	withTestedShop(t, lines, func(t *testing.T, s *fixture.Shop) {
 		s.Starts = nil
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, s.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, s.Backups()))
 		s.Advance(2 * time.Minute)
 		verified(s, "rows", "true true")
 		verified(s, "media", "true true")
@@ -166,7 +166,7 @@ func TestVerify_ItsCopyIsUnlistedAndRemoved(t *testing.T) {
 					}
 				}
 				j, _, err := s.VerifyVolumeBackup(fixture.Ctx, "rows")
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				s.Advance(15 * time.Second)
 				all := slices.Collect(s.View().Apps())
 				fixture.Equal(t, "the apps", 4, len(all))

@@ -71,7 +71,7 @@ func (s *site) addNode() {
 	in.Features = append(model.Features(), model.FeatureRestic, model.FeatureProjectData, model.FeatureNames,
 		model.FeatureFilter, model.FeatureVolumeIDs, model.FeatureVolumeFiles, model.FeatureRootVolumes)
 	out, err := s.RegisterNode(fixture.Ctx, in)
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	s.Machines = append(s.Machines, out.Node)
 }
 
@@ -198,7 +198,7 @@ func (s *site) recover() error {
 
 func (s *site) operations() []*model.Operation {
 	all, err := s.Operations(fixture.Ctx, "")
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	return all
 }
 

@@ -133,7 +133,7 @@ func operationSteps() []operationStep {
 		{"move, switching", stalledAt(model.RenameTask, moved)},
 		{"move, starting", starting(moved)},
 		{"move, returning", starting(stalledAt(model.ReceiveRestTask, func(s *site) error {
-			fixture.WantCode(s.T, move(s), "")
+			fixture.NoError(s.T, move(s))
 			s.Advance(8 * time.Second)
 			return refusalOf(s.Backups().CancelMove(fixture.Ctx, "shop"))
 		}))},
@@ -208,7 +208,7 @@ func operationRequests(kind model.OperationKind) map[string]func(*site) error {
 
 // reachStep begins an operation, and returns at its step.
 func (s *site) reachStep(step operationStep) {
-	fixture.WantCode(s.T, step.begin(s), "")
+	fixture.NoError(s.T, step.begin(s))
 	s.Advance(8 * time.Second)
 }
 
@@ -236,7 +236,7 @@ type outcomes map[string]map[string]string
 
 func readOutcomes(t *testing.T) outcomes {
 	text, err := os.ReadFile(operationTable)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	all, heading := outcomes{}, ""
 	for line := range strings.Lines(string(text)) {
 		line = strings.TrimRight(line, "\n")
@@ -264,7 +264,7 @@ func (all outcomes) write(t *testing.T, headings []string) {
 			fmt.Fprintf(&text, "    %s <- %s\n", outcome, strings.Join(requests[outcome], " "))
 		}
 	}
-	fixture.WantCode(t, os.WriteFile(operationTable, []byte(text.String()), 0o644), "")
+	fixture.NoError(t, os.WriteFile(operationTable, []byte(text.String()), 0o644))
 }
 
 // CI runs a sample of the cases, which has each step, condition and request.

@@ -29,7 +29,7 @@ func TestSwap_StopsDependentsFirstAndStartsThemLast(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, func(s *site) {
 				s.lingers, s.Starts = true, nil
-				fixture.WantCode(s.T, begin(s), "")
+				fixture.NoError(s.T, begin(s))
 				s.Advance(20 * time.Second)
 				fixture.Equal(s.T, "while web stops", "db on n1 with live", s.describeApp("db"))
 				s.proceed()
@@ -46,7 +46,7 @@ func TestSwap_StopsNothingIfItCannotStage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			onSite(t, func(s *site) {
 				s.Disks.Failure, s.Starts = "no room", nil
-				fixture.WantCode(s.T, begin(s), "")
+				fixture.NoError(s.T, begin(s))
 				s.settle()
 				fixture.Equal(s.T, "the site", "db on n1 with live, web2", s.describe())
 				s.Started("")
@@ -62,7 +62,7 @@ func TestSwap_KeepsTheRoomOfWhatItHasStopped(t *testing.T) {
 			onSite(t, func(s *site) {
 				needed, node := s.Allocated(s.Machines[0]).MemoryMB, fixture.When(name == "move", 1)
 				s.Disks.Stalled = model.RenameTask
-				fixture.WantCode(s.T, begin(s), "")
+				fixture.NoError(s.T, begin(s))
 				s.Advance(10 * time.Second)
 				fixture.Equal(s.T, "the memory in use", 0, s.Allocated(s.Machines[0]).MemoryMB)
 				greedy := fixture.Launch(model.Nano)
@@ -82,7 +82,7 @@ func TestRestoreInPlace_ReplacesAReplicaDuringItsDownload(t *testing.T) {
 	t.Parallel()
 	onSite(t, func(s *site) {
 		s.Disks.Stalled = model.FetchTask
-		fixture.WantCode(s.T, s.restore(), "")
+		fixture.NoError(s.T, s.restore())
 		s.Must(s.RemoveService(fixture.Ctx, s.ReplicasOf(s.View().AppAt("shop/db"))[0].ID))
 		s.Advance(20 * time.Second)
 		fixture.Equal(s.T, "the site", "db on n1 with live, web2, open RESTORE", s.describe())
@@ -93,8 +93,8 @@ func TestRestoreInPlace_AMigrationRunsOnTheRestoredData(t *testing.T) {
 	t.Parallel()
 	onSite(t, func(s *site) {
 		s.Disks.Stalled, s.Starts = model.FetchTask, nil
-		fixture.WantCode(s.T, s.restore(), "")
-		fixture.WantCode(s.T, s.update("db", "migrate3", "web3"), "")
+		fixture.NoError(s.T, s.restore())
+		fixture.NoError(s.T, s.update("db", "migrate3", "web3"))
 		s.Advance(3 * time.Minute)
 		s.Started("")
 		s.proceed()
@@ -107,7 +107,7 @@ func TestMigration_RunsNoFormerReleaseWhileItWaits(t *testing.T) {
 	t.Parallel()
 	onSite(t, func(s *site) {
 		s.hold("migrate3", "", "exit 0")
-		fixture.WantCode(s.T, s.update("db", "migrate3", "web3"), "")
+		fixture.NoError(s.T, s.update("db", "migrate3", "web3"))
 		s.Advance(5 * time.Second)
 		next := shopWith("db4", "migrate4", "web4")
 		s.Acts["db4"] = "sick"
@@ -123,11 +123,11 @@ func TestMigration_OutlastsAnUpdateBeforeItsFirstReport(t *testing.T) {
 	t.Parallel()
 	onSite(t, func(s *site) {
 		s.hold("migrate3", "", "exit 0")
-		fixture.WantCode(s.T, s.update("db", "migrate3", "web3"), "")
+		fixture.NoError(s.T, s.update("db", "migrate3", "web3"))
 		s.AdvanceUnreported(2 * time.Second)
 		first := s.ReplicasOf(s.View().AppAt("shop/migrate"))[0]
 		fixture.Equal(s.T, "its status", model.ServicePending, first.Status)
-		fixture.WantCode(s.T, s.update("db", "migrate4", "web4"), "")
+		fixture.NoError(s.T, s.update("db", "migrate4", "web4"))
 		s.AdvanceUnreported(2 * time.Second)
 		fixture.Equal(s.T, "what it should do", model.WantRunning, s.View().Service(first.ID).Desired)
 	})
@@ -153,10 +153,10 @@ func TestClaims_ABackupWaitsForAMigration(t *testing.T) {
 	t.Parallel()
 	onSite(t, func(s *site) {
 		s.hold("migrate3", "", "exit 0")
-		fixture.WantCode(s.T, s.update("db", "migrate3", "web3"), "")
+		fixture.NoError(s.T, s.update("db", "migrate3", "web3"))
 		s.Advance(5 * time.Second)
 		j, _, err := s.BackUpVolume(fixture.Ctx, "shop.data")
-		fixture.WantCode(s.T, err, "")
+		fixture.NoError(s.T, err)
 		s.Advance(20 * time.Second)
 		all := s.operations()
 		s.Has(all[len(all)-1].WaitsFor, "the migration migrate-1")
@@ -204,7 +204,7 @@ func TestClaims_ARefusalNamesTheHolderAndTheWaysOut(t *testing.T) {
 	t.Parallel()
 	onSite(t, func(s *site) {
 		s.Disks.Stalled = model.RenameTask
-		fixture.WantCode(s.T, s.undo(), "")
+		fixture.NoError(s.T, s.undo())
 		s.Has(s.update("db", "migrate2", "web3"), "shop is returning to version 1",
 			"muster operations undo:shop --wait", "muster volume cancel job-")
 		s.Advance(10 * time.Second)
@@ -219,7 +219,7 @@ func TestUndo_AnOutageAfterItsSwitchIsAProblem(t *testing.T) {
 	t.Parallel()
 	onSite(t, func(s *site) {
 		s.Disks.Stalled = model.RenameTask
-		fixture.WantCode(s.T, s.undo(), "")
+		fixture.NoError(s.T, s.undo())
 		s.Advance(10 * time.Second)
 		s.loseDataNode()
 		s.Advance(2 * time.Minute)
@@ -243,11 +243,11 @@ func TestClaims_TheCommitRefusesWhatNoRequestHasChecked(t *testing.T) {
 			return nil
 		}
 		s.Disks.Stalled = model.ReceiveTask
-		fixture.WantCode(s.T, s.moveTo("n2"), "")
+		fixture.NoError(s.T, s.moveTo("n2"))
 		s.Has(fixture.Request(fixture.Ctx, s.Registry, scale), "shop is being moved to n2")
 		fixture.Equal(s.T, "the replicas", 1, s.View().AppAt("shop/web").Replicas)
-		fixture.WantCode(s.T, s.cancel(model.OperationMove), "")
-		fixture.WantCode(s.T, fixture.Request(fixture.Ctx, s.Registry, scale), "")
+		fixture.NoError(s.T, s.cancel(model.OperationMove))
+		fixture.NoError(s.T, fixture.Request(fixture.Ctx, s.Registry, scale))
 	})
 }
 
@@ -275,7 +275,7 @@ func TestDrain_WaitsForANodeThatFallsSilentDuringASwitch(t *testing.T) {
 				s.Must(s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"}))
 				s.Advance(30 * time.Second)
 				s.Disks.Stalled = model.RenameTask
-				fixture.WantCode(s.T, begin(s), "")
+				fixture.NoError(s.T, begin(s))
 				s.Advance(20 * time.Second)
 				s.Lose(0)
 				clear(s.Silent)
@@ -325,7 +325,7 @@ func TestWatchOperations_SendsEachDifferentList(t *testing.T) {
 			})
 		})
 		s.Disks.Stalled = model.FetchTask
-		fixture.WantCode(s.T, s.restore(), "")
+		fixture.NoError(s.T, s.restore())
 		s.Advance(5 * time.Second)
 		s.proceed()
 		s.settle()
@@ -360,10 +360,10 @@ func TestDrain_KeepsNoSupersededReplicaThatCannotServe(t *testing.T) {
 func TestUndo_AnAppWithoutRoomAfterwardsIsDown(t *testing.T) {
 	t.Parallel()
 	onSite(t, func(s *site) {
-		fixture.WantCode(s.T, s.update("db2", "migrate2", "web3"), "")
+		fixture.NoError(s.T, s.update("db2", "migrate2", "web3"))
 		s.settle()
 		s.Disks.Stalled = model.RenameTask
-		fixture.WantCode(s.T, s.undo(), "")
+		fixture.NoError(s.T, s.undo())
 		s.Advance(10 * time.Second)
 		for _, n := range s.Machines {
 			s.Must(s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: string(n.ID), Deadline: new(time.Second)}))
@@ -386,7 +386,7 @@ func TestMove_NamesItsSourceIfTheNewNodeIsLostDuringTheSwitch(t *testing.T) {
 		s.Must(s.ScanVolumeBackups(fixture.Ctx, "shop.data"))
 		s.Advance(5 * time.Second)
 		s.Disks.Stalled = model.RenameTask
-		fixture.WantCode(s.T, s.moveTo("n2"), "")
+		fixture.NoError(s.T, s.moveTo("n2"))
 		s.Advance(20 * time.Second)
 		s.Disks.Stalled = ""
 		s.Lose(1)

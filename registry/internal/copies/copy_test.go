@@ -42,7 +42,7 @@ func TestCopy_RunsOnTheBackupUntilItExpires(t *testing.T) {
 		s.Has(s.Starts, "db", "web", "!migrate")
 		s.Has(s.AllVolumes(), "try.data: saved", "shop.data: live", "try.media-x")
 		fixture.Equal(t, "the variables", []string{"", "", "u:one@db", "u:one@db"}, s.AssignedURLs())
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, s.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, s.Backups()))
 		s.WritesNothing()
 		fixture.Equal(t, "the backups of the copy", 0, len(s.Disks.Backups["try.data"]))
 
@@ -63,7 +63,7 @@ func TestCopy_HasTheVersionOfItsBackup(t *testing.T) {
 	t.Parallel()
 	fixture.WithCopiedShop(t, func(t *testing.T, s *fixture.Shop) {
 		then := time.Now()
-		fixture.WantCode(t, s.SetVariables(model.Map{"PW": "two"}), "")
+		fixture.NoError(t, s.SetVariables(model.Map{"PW": "two"}))
 		s.Up(fixture.CopiedFile("shop", "web2"))
 		s.BackUpRows("later")
 		fixture.Equal(t, "the version", 1, s.OrderTry(model.CopyProjectInput{At: &then, Without: []string{"media"}}).Copy.Version)
@@ -76,7 +76,7 @@ func TestCopy_HasTheVersionOfItsBackup(t *testing.T) {
 			s.Apply(fixture.CopiedFile("shop", fmt.Sprint("next", k)))
 		}
 		plan, err := s.Versions().PlanCopy(fixture.Ctx, model.CopyProjectInput{Name: "shop", As: "old", At: &then})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Has(plan.Warnings, "is not retained, so the copy runs version 2")
 	})
 }
@@ -128,10 +128,10 @@ func TestCopy_RefusesWhatReachesBeyondIt(t *testing.T) {
 		} {
 			s.Has(err, "as a copy of shop", want)
 		}
-		fixture.WantCode(t, deploy(func(in *input) {
+		fixture.NoError(t, deploy(func(in *input) {
 			in.Hosts = []model.HostInput{{Host: "try.internal", Logins: []string{"ann:a long password"}}}
-		}), "")
-		fixture.WantCode(t, deploy(func(in *input) { in.Name, in.Command, in.Port = "admin", []string{"admin"}, new(80) }), "")
+		}))
+		fixture.NoError(t, deploy(func(in *input) { in.Name, in.Command, in.Port = "admin", []string{"admin"}, new(80) }))
 		s.Must(s.LaunchOneOff(fixture.Ctx, "try/web"))
 		s.Advance(5 * time.Second)
 		s.Must(s.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "try.mine"}))
@@ -160,7 +160,7 @@ func TestCopy_NamesBadInputFirst(t *testing.T) {
 		n := s.Machines[0]
 		usage := &model.UsageInput{Hardware: &model.Hardware{DiskMB: 10000, DiskUsedMB: 9200}}
 		_, err := s.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, Usage: usage})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		refuses("its disk has 800 MiB free", input{Name: "shop", As: "try"})
 
 		blog := fixture.ShopFile("web 3000M", "db @blog.data")

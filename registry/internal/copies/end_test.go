@@ -24,7 +24,7 @@ func TestCopy_KeyOfTheOriginalSeesItsEndAndNoSuccessor(t *testing.T) {
 		s.Advance(5 * time.Second)
 
 		changes, err := s.Changes(key, nil, nil, new(model.MaxPage))
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "more changes", false, changes.PageInfo.HasNextPage)
 		var logged []string
 		for _, e := range changes.Edges {

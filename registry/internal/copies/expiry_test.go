@@ -30,7 +30,7 @@ func TestCopy_ItsExpiryOpensNoPath(t *testing.T) {
 		s.AwaitTry("RUNNING")
 		restricted := model.HostInput{Host: path, Port: new(80), Logins: []string{"ann:a long password"}}
 		in := model.DeployAppInput{Project: "try", Name: "web", Hosts: []model.HostInput{restricted}}
-		fixture.WantCode(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, in)), "")
+		fixture.NoError(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, in)))
 		s.Ahead.Add(int64(30 * 24 * time.Hour))
 		s.AwaitTry("gone")
 		wantServed("after the expiry", false)
@@ -46,7 +46,7 @@ func TestCopy_ItsExpiryOpensNoPath(t *testing.T) {
 
 		s.Has(hosts.DescribeClosedPaths(s.View()), "muster deploy shop/web --remove-host "+path)
 		in = model.DeployAppInput{Project: "shop", Name: "web", RemoveHosts: []string{path}}
-		fixture.WantCode(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, in)), "")
+		fixture.NoError(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, in)))
 		wantServed("after the advised command", true)
 	})
 }

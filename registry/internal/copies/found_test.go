@@ -25,7 +25,7 @@ func forgetNode(s *fixture.Shop) (bringBack func() *model.Node) {
 		in := fixture.SameNodeInput(n)
 		in.HostPaths = n.HostPaths
 		out, err := s.RegisterNode(fixture.Ctx, in)
-		fixture.WantCode(s.T, err, "")
+		fixture.NoError(s.T, err)
 		report := model.ReportInstancesInput{UID: n.UID, Incarnation: out.Node.Incarnation, Sequence: s.Sequence + 1}
 		for k, m := range ran {
 			m.Addr = fmt.Sprint("10.213.0.", k+100)
@@ -120,7 +120,7 @@ func TestFoundReplica_KeepsASuccessorFromItsData(t *testing.T) {
 				node := fixture.NodeInput("n1", 64, 4096)
 				node.Features, node.HostPaths = model.Features(), []string{"/srv"}
 				joined, err := s.RegisterNode(fixture.Ctx, node)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				s.Machines = append(s.Machines, joined.Node)
 				s.Up(c.before)
 				s.Machines[0] = forgetNode(s)()

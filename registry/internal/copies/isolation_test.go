@@ -24,7 +24,7 @@ func isolatedOn(w *fixture.Server, t *testing.T, n *model.Node) (projects []stri
 	t.Helper()
 	d := fixture.FollowAsNode(t, w, n, "")
 	wanted, err := w.Assignments(fixture.Ctx, n.UID, n.Incarnation)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	for _, i := range wanted.Instances {
 		m := d.Machine(i.Machine)
 		fixture.Equal(t, "whether the node awaits the record of "+i.Name, m.IsIsolated(), i.Runtime.Internal != nil)
@@ -39,7 +39,7 @@ func TestIsolate_CoversEveryInstanceForItsLife(t *testing.T) {
 	t.Parallel()
 	fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
 		fixture.WantCode(t, isolate(s.Cluster.Server, "shop", false), model.NotFound)
-		fixture.WantCode(t, isolate(s.Cluster.Server, "Shop", true), "")
+		fixture.NoError(t, isolate(s.Cluster.Server, "Shop", true))
 		s.Up(fixture.ShopFile("web"))
 		s.DeployAt(t, "blog/web", 1, model.Runtime{})
 		s.SetJob(fixture.TidyJob("@daily"))
@@ -52,17 +52,17 @@ func TestIsolate_CoversEveryInstanceForItsLife(t *testing.T) {
 		fixture.WantCode(t, isolate(s.Cluster.Server, "blog", true), model.Conflict)
 
 		_, _, err := s.Versions().Remove(fixture.Ctx, model.RemoveProjectInput{Name: "shop", Volumes: true})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(2 * time.Minute)
 		fixture.Equal(t, "isolated after its removal", true, s.Projects().Get(fixture.Ctx, "shop").Isolated)
-		fixture.WantCode(t, isolate(s.Cluster.Server, "shop", false), "")
+		fixture.NoError(t, isolate(s.Cluster.Server, "shop", false))
 	})
 }
 
 func TestIsolate_SharesNoExternalNetwork(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
-		fixture.WantCode(t, isolate(f.Server, "copy", true), "")
+		fixture.NoError(t, isolate(f.Server, "copy", true))
 		f.CloseProject(t, "blog")
 		shared := model.Runtime{Networks: []string{"external:data"}}
 		db, web := f.DeployAt(t, "copy/db", 1, shared).App, f.DeployAt(t, "blog/web", 1, shared).App
@@ -78,19 +78,19 @@ func TestIsolate_SharesNoExternalNetwork(t *testing.T) {
 func TestIsolate_AvoidsOlderAgents(t *testing.T) {
 	t.Parallel()
 	w := fixture.Open(t, fixture.Setup{})
-	fixture.WantCode(t, isolate(w, "main", true), "")
+	fixture.NoError(t, isolate(w, "main", true))
 	in := fixture.NodeInput("n1", 4, 4096)
 	in.Features = model.Features()
 	out, err := w.RegisterNode(fixture.Ctx, in)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	w.Launch(t, fixture.Launch(model.Nano))
 
 	in.UID, in.Incarnation = &out.Node.UID, 2
 	in.Features = slices.DeleteFunc(model.Features(), func(f string) bool { return f == model.FeatureIsolation })
 	_, err = w.RegisterNode(fixture.Ctx, in)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	wanted, err := w.Assignments(fixture.Ctx, out.Node.UID, 2)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	fixture.Equal(t, "the order to a downgraded agent", model.WantStopped, wanted.Instances[0].Desired)
 	_, _, err = w.LaunchInstance(fixture.Ctx, fixture.Launch(model.Nano))
 	fixture.WantCode(t, err, model.NoCapacity)
@@ -100,9 +100,9 @@ func TestIsolate_AvoidsOlderAgents(t *testing.T) {
 func markDrill(f *fixture.Cluster, t *testing.T) {
 	f.Stop()
 	db, err := fixture.OpenStore(fixture.Ctx, store.Options{Dir: f.Dir})
-	fixture.WantCode(t, err, "")
-	fixture.WantCode(t, drill.Begin(fixture.Ctx, db), "")
-	fixture.WantCode(t, db.Close(), "")
+	fixture.NoError(t, err)
+	fixture.NoError(t, drill.Begin(fixture.Ctx, db))
+	fixture.NoError(t, db.Close())
 	time.Sleep(time.Millisecond) // starts are ordered by their times, and virtual time stands still
 }
 
@@ -133,7 +133,7 @@ func TestDrill_LeavesTheFormerNodesAlone(t *testing.T) {
 
 		s.Add(4096)
 		peers, err := s.Peers(fixture.Ctx, s.Machines[1].UID, 1)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the peers", 0, len(peers.Nodes))
 		fixture.Equal(t, "the instances in the directory", 0, len(fixture.FollowAsNode(t, s.Server, s.Machines[1], "").Snapshot().Members))
 	})

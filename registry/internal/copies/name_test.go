@@ -35,7 +35,7 @@ func TestCopy_InheritsNothingWithItsName(t *testing.T) {
 		s.Must(s.Versions().Copy(key, model.CopyProjectInput{Name: "blog", As: "try"}))
 		s.AwaitTry("RUNNING")
 		changes, err := s.Changes(key, nil, nil, new(model.MaxPage))
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		var logged, instances []string
 		for _, e := range changes.Edges {
 			logged = append(logged, e.Node.ObjectID, e.Node.Object)
@@ -48,11 +48,11 @@ func TestCopy_InheritsNothingWithItsName(t *testing.T) {
 		}
 		fixture.Equal(t, "the instances", []string{"blog/page", "try/page"}, instances)
 		past, err := s.StateAt(key, then)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the past has the former copy", true, past.Projects().Get(fixture.Ctx, "try") != nil)
 		fixture.Equal(t, "the key sees it", false, past.Projects().Get(key, "try") != nil)
 		differences, err := s.Difference(key, then, nil, model.PageInput{})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		for _, e := range differences.Edges {
 			if c := e.Node.Before; c != nil {
 				s.Has(c.ObjectID+c.Object, `!"try`, "!:try")
@@ -80,9 +80,9 @@ func TestCopy_AvoidsOlderAgents(t *testing.T) {
 		in.UID, in.Incarnation = &s.Machines[0].UID, s.Machines[0].Incarnation+1
 		in.Features = slices.DeleteFunc(model.Features(), func(f string) bool { return f == model.FeatureIsolation })
 		_, err := s.RegisterNode(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		wanted, err := s.Assignments(fixture.Ctx, *in.UID, in.Incarnation)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		var orders []string
 		for _, a := range wanted.Instances {
 			orders = append(orders, fmt.Sprintf("%s %s, offline: %t", a.Project, a.Desired, a.StartsOffline))

@@ -12,7 +12,7 @@ import (
 func scrapeTargets(f *fixture.Cluster, service string) []*model.Entry {
 	filter := model.RegistrationFilter{Protocol: "prometheus", Service: service}
 	found, err := f.RegistrationsWithLabelTargets(filter, false)
-	fixture.WantCode(f.T, err, "")
+	fixture.NoError(f.T, err)
 	return found.Entries
 }
 
@@ -40,7 +40,7 @@ func TestLabelTargets_HaveTheAddressOfTheirPort(t *testing.T) {
 			app.Labels = model.Map{"prometheus.io/scrape": c.scrape, "prometheus.io/port": c.port, "prometheus.io/path": "/{{", "team": "a"}
 			app.RegisterWhenStable = c.entries
 			_, err := f.DeployApp(fixture.Ctx, app)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 		}
 		f.SettleApps(t)
 		for name, c := range cases {
@@ -64,7 +64,7 @@ func TestLabelTargets_FollowHealthAndOmitCopies(t *testing.T) {
 			t.Helper()
 			s.SettleApps(t)
 			unhealthy, err := s.Withheld(model.RegistrationFilter{})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			fixture.Equal(t, "healthy and withheld targets", []int{healthy, withheld},
 				[]int{len(scrapeTargets(s.Cluster, "")), len(unhealthy)})
 		}

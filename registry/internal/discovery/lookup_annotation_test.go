@@ -22,7 +22,7 @@ func registerRole(t *testing.T, server *fixture.Server, host int, role string) m
 	if role != "" {
 		input.Annotations = model.Map{"role": role, "zone": "a"}
 	}
-	fixture.WantCode(t, fixture.ErrOf3(server.Register(fixture.Ctx, input)), "")
+	fixture.NoError(t, fixture.ErrOf3(server.Register(fixture.Ctx, input)))
 	return input.Registration()
 }
 
@@ -30,11 +30,11 @@ func TestRegistrations_FilterAnnotationsAfterDuplicatesAndBeforePriorities(t *te
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{})
 		outdated := registerRole(t, server, 1, "primary")
-		fixture.WantCode(t, server.TakeForeign(fixture.Ctx, []registry.Foreign{{Subject: "s", Entry: &outdated}}), "")
+		fixture.NoError(t, server.TakeForeign(fixture.Ctx, []registry.Foreign{{Subject: "s", Entry: &outdated}}))
 		registerRole(t, server, 1, "standby")
 		registerRole(t, server, 2, "primary")
 		found, err := server.Registrations(withRole("primary"), true)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		if len(found.Entries) != 1 || found.Entries[0].Address != "192.0.2.2" {
 			t.Errorf("entries = %v, want only 192.0.2.2", found.Entries)
 		}
@@ -47,7 +47,7 @@ func TestWatchRegistrations_DeliversADemotion(t *testing.T) {
 		server := fixture.Open(t, setup)
 		follow := func(request watch.Request) <-chan *model.Event {
 			events, err := server.WatchRegistrations(fixture.UntilEnd(t), withRole("primary"), request)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			return events
 		}
 		registerRole(t, server, 1, "primary")

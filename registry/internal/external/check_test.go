@@ -252,7 +252,7 @@ func TestExternal_KeepsResponseTimesOutOfTheState(t *testing.T) {
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
 		time.Sleep(time.Minute)
 		times, err := s.ResponseTimes(s.Service("svc-1"), 10*time.Minute)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the runs with an answer", 6, len(times[0].Points))
 		fixture.Equal(t, "the duration without an answer", nil, result(s).Duration)
 		s.Outside.Set(outside.Accepts, healthtest.HostAt(1))

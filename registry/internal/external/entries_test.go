@@ -22,7 +22,7 @@ func TestExternal_SaysWhyItHasNoEntry(t *testing.T) {
 			"an entry needs an IP address, and its address is a host name": {Name: "db", Address: "db.example", Port: 1},
 		} {
 			service, _, err := s.RegisterService(fixture.Ctx, in)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			time.Sleep(time.Second)
 			fixture.Equal(t, "the reason", want, s.WhyNoEntry(service))
 			fixture.Equal(t, "whether it has an entry", want == "", len(s.ServiceEntries(service)) == 1)
@@ -38,9 +38,9 @@ func TestExternal_WarnsOfAManualEntry(t *testing.T) {
 		manual := model.RegisterInput{
 			Cluster: entry.Cluster, Protocol: entry.Protocol, Service: entry.Service, Address: entry.Address, Port: entry.Port,
 		}
-		fixture.WantCode(t, fixture.ErrOf3(s.Register(fixture.Ctx, manual)), "")
+		fixture.NoError(t, fixture.ErrOf3(s.Register(fixture.Ctx, manual)))
 		_, err := s.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: "svc-1"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.WantFeed(time.Second, healthtest.Fresh(1, 2))
 		fixture.Equal(t, "its warnings", 1, len(s.ServiceWarnings(fixture.Ctx, s.Service("svc-1"))))
 		fixture.Equal(t, "the warnings of the other", 0, len(s.ServiceWarnings(fixture.Ctx, s.Service("svc-2"))))

@@ -47,7 +47,7 @@ func TestExternal_AllViewsFollowItsChecks(t *testing.T) {
 		s.Join(t, "bystander", 1, 1024)
 		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")), model.Conflict)
 		fixture.WantCode(t, fixture.ErrOf3(s.StartService(fixture.Ctx, "svc-2")), model.Conflict)
-		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, model.ServiceID("db@"+healthtest.HostAt(2)+":5432"))), "")
+		fixture.NoError(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, model.ServiceID("db@"+healthtest.HostAt(2)+":5432"))))
 		s.WantEmptyFeed(time.Second)
 		s.AddServices(healthtest.Database(2))
 		s.WantFeed(time.Second, healthtest.Fresh(2))
@@ -224,7 +224,7 @@ func TestLease_InAnInstanceWaitsForItsNode(t *testing.T) {
 		s, _, err := h.RegisterService(fixture.Ctx, model.RegisterServiceInput{
 			InstanceID: h.TheInstance.ID, Name: "api", RemoveAfter: time.Minute, Checks: []model.Check{{Name: "c", Kind: model.TTLCheck}},
 		})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		healthtest.ReportRun(t, h, s, model.CheckCritical, "", 1)
 		time.Sleep(2 * time.Minute)
 		fixture.Equal(t, "on a silent node", model.ServiceRunning, h.Service(s.ID).Status)
@@ -296,7 +296,7 @@ func TestExternal_WhyNamesAManualEntryThatOutlastsAFailure(t *testing.T) {
 		s.WantFeed(time.Minute, healthtest.Fresh(1))
 		entry := fixture.Entries(t, s.Server, "db")[0]
 		manual := model.RegisterInput{Cluster: "main", Protocol: entry.Protocol, Service: "db", Address: healthtest.HostAt(1), Port: entry.Port}
-		fixture.WantCode(t, fixture.ErrOf3(s.Register(fixture.Ctx, manual)), "")
+		fixture.NoError(t, fixture.ErrOf3(s.Register(fixture.Ctx, manual)))
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
 		s.WantFeed(time.Minute, healthtest.Fresh(1))
 		remedies := s.WhyCluster(fixture.Ctx).Problems[0].Remedies
@@ -309,7 +309,7 @@ func TestExternal_IsSilencedByName(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1))
 		silence, _, err := s.Alerts().Silence(fixture.Ctx, model.SilenceAlertsInput{Subject: "db", Duration: time.Hour})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the subject", "service/svc-1", silence.Subject)
 	})
 }

@@ -84,7 +84,7 @@ func TestExternal_ARegistrarChangesOnlyItsOwn(t *testing.T) {
 		s.UpdateAs(own, model.UpdateServiceInput{ID: "db", RegisterWhenStable: shared}, "")
 		s.WantFeed(time.Second, healthtest.Fresh(2))
 		fixture.Equal(t, "the operator's priority", model.DefaultPriority, fixture.Entries(t, s.Server, "db")[0].Priority)
-		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(own, "db")), "")
+		fixture.NoError(t, fixture.ErrOf3(s.RemoveService(own, "db")))
 		s.WantFeed(time.Second, healthtest.Fresh(2))
 	})
 }

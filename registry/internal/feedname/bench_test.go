@@ -33,7 +33,7 @@ func measureNames(b *testing.B, count int, isShared bool) {
 		in.Name += fixture.When(!isShared, fmt.Sprint(k))
 		in.Address = fmt.Sprintf("198.18.%d.%d", k/250, k%250+1)
 		addresses = append(addresses, in.Address)
-		fixture.WantCode(b, fixture.ErrOf3(server.RegisterService(fixture.Ctx, in)), "")
+		fixture.NoError(b, fixture.ErrOf3(server.RegisterService(fixture.Ctx, in)))
 	}
 	awaitAll := func(status model.EntryStatus) {
 		hasStatus := func(entry *model.Entry) bool { return entry.Status == status }
@@ -48,7 +48,7 @@ func measureNames(b *testing.B, count int, isShared bool) {
 	failure := processTime() - before
 	for b.Loop() {
 		touch := model.SetMaintenanceInput{ServiceID: "svc-1", Duration: new(time.Hour)}
-		fixture.WantCode(b, fixture.ErrOf(server.SetMaintenance(fixture.Ctx, touch)), "")
+		fixture.NoError(b, fixture.ErrOf(server.SetMaintenance(fixture.Ctx, touch)))
 		for service := range server.View().Services() {
 			server.GroupOf(fixture.Ctx, service)
 		}

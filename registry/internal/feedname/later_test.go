@@ -148,7 +148,7 @@ func TestNames_ARetiredReporterDoesNotReturn(t *testing.T) {
 		s.AddServices(old, healthtest.Lease(2))
 		renewFor(s, 5*time.Minute, 1, 2)
 		renewFor(s, time.Minute, 2)
-		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "svc-2")), "")
+		fixture.NoError(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "svc-2")))
 		wantResolved(s, time.Second)
 	})
 }
@@ -166,9 +166,9 @@ func TestLease_ItsNameRemovesNoLiveNamesake(t *testing.T) {
 			fixture.WantText(t, err, "svc-1 (expired lease) and svc-2")
 		}
 		s.WantFeed(time.Second, healthtest.Fresh(2))
-		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(own, "db")), "") // the lost lease is not of that key
+		fixture.NoError(t, fixture.ErrOf3(s.RemoveService(own, "db"))) // the lost lease is not of that key
 		s.WantCauses("SERVICE_UNHEALTHY")
-		fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")), "")
+		fixture.NoError(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")))
 		s.WantCauses()
 	})
 }

@@ -13,7 +13,7 @@ func joinAs(w *fixture.Server, t *testing.T, id string, features ...string) {
 	in := fixture.NodeInput(id, 4, 4096)
 	in.Features = features
 	_, err := w.RegisterNode(fixture.Ctx, in)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 }
 
 func TestLaunch_OfAnOCIImageNeedsItsArchitecture(t *testing.T) {
@@ -73,7 +73,7 @@ func TestLaunch_NeverSharesTheVolumeOfAnImage(t *testing.T) {
 	_, _, err := w.LaunchInstance(fixture.Ctx, in)
 	fixture.WantText(t, err, "the volume db-data, which instance i-1 uses")
 	_, _, err = w.TerminateInstance(fixture.Ctx, first.ID)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	_, _, err = w.LaunchInstance(fixture.Ctx, in)
 	fixture.WantText(t, err, "the volume db-data still belongs to instance i-1")
 }

@@ -33,7 +33,7 @@ func TestPruneImages_KeepsWhatCanStillRun(t *testing.T) {
 			{model.PruneImagesInput{Imported: true}, ""},
 		} {
 			images, _, err := f.PruneImages(fixture.Ctx, step.in)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			var names []string
 			for _, i := range images {
 				names = append(names, i.Name)
@@ -41,7 +41,7 @@ func TestPruneImages_KeepsWhatCanStillRun(t *testing.T) {
 			fixture.Equal(t, fmt.Sprintf("%+v", step.in), step.want, strings.Join(names, " "))
 		}
 		_, err := f.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "web", Release: 3})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 	})
 }
 

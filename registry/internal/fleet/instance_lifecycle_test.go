@@ -27,7 +27,7 @@ func withGuest(t *testing.T, restart model.RestartWhen, test func(*testing.T, gu
 		in := fixture.NodeInput("n1", 4, 1024)
 		in.Features, in.Images = model.Features(), []string{"minimal", "debian"}
 		_, err := w.RegisterNode(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		i := w.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Restart: restart})
 		g := guest{&fixture.Host{Server: w, TheNode: w.Node("n1"), TheInstance: i}, t, i.ID}
 		g.report(model.Running, "")
@@ -45,7 +45,7 @@ func (g guest) report(status model.InstanceStatus, code model.ReasonCode) {
 			Status: status, Reason: string(code), ReasonCode: code,
 		}},
 	})
-	fixture.WantCode(g.t, err, "")
+	fixture.NoError(g.t, err)
 }
 
 func (g guest) wait(seconds int) {
@@ -59,7 +59,7 @@ func (g guest) reportConditions(all ...model.NodeConditionInput) {
 	for range 20 {
 		conditions := append([]model.NodeConditionInput{}, all...)
 		_, err := g.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: g.TheNode.UID, Incarnation: 1, Conditions: &conditions})
-		fixture.WantCode(g.t, err, "")
+		fixture.NoError(g.t, err)
 		time.Sleep(time.Second)
 	}
 }
@@ -111,7 +111,7 @@ func TestInstanceRestart_NeverUndoesAStop(t *testing.T) {
 		},
 		"a drain": func(g guest) {
 			_, _, err := g.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", Deadline: new(time.Duration(0))})
-			fixture.WantCode(g.t, err, "")
+			fixture.NoError(g.t, err)
 		},
 	} {
 		withGuest(t, model.RestartAlways, func(t *testing.T, g guest) {
@@ -177,9 +177,9 @@ func TestUpdateInstance_Protection(t *testing.T) {
 		_, _, err := g.RemoveService(fixture.Ctx, s.ID)
 		fixture.WantCode(t, err, model.Conflict)
 		_, _, err = g.RemoveNode(fixture.Ctx, "n1")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		_, _, err = g.ForgetNode(fixture.Ctx, "n1")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 	})
 }
 
@@ -218,7 +218,7 @@ func TestFirstBoot_IsCheckedAndKeptSecret(t *testing.T) {
 
 func (g guest) severity(id string) model.Severity {
 	why, err := g.Why(fixture.Ctx, id, false)
-	fixture.WantCode(g.t, err, "")
+	fixture.NoError(g.t, err)
 	return why.Severity
 }
 
@@ -273,7 +273,7 @@ func TestSeverity_OnlyFailuresAreCritical(t *testing.T) {
 		g.report(model.Stopped, model.BecauseExited)
 		want("an exit under a service", "IDLE CRITICAL")
 		_, _, err := g.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		time.Sleep(time.Minute)
 		want("a silent node", "IDLE CRITICAL")
 		fixture.Equal(t, "a drained node", "WARNING WARNING", fmt.Sprintf("%s %s", last[string(g.TheNode.UID)], g.severity("n1")))

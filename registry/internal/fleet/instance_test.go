@@ -257,7 +257,7 @@ func TestIfMissing_ReturnsTheLiveInstance(t *testing.T) {
 	in.Name = "box"
 	first := h.Launch(t, in)
 	fixture.Equal(t, "the second launch", first.ID, h.Launch(t, in).ID)
-	fixture.WantCode(t, fixture.ErrOf3(h.TerminateInstance(fixture.Ctx, "box")), "")
+	fixture.NoError(t, fixture.ErrOf3(h.TerminateInstance(fixture.Ctx, "box")))
 	if h.Launch(t, in).ID == first.ID {
 		t.Error("the launch returns an instance that is being terminated")
 	}

@@ -36,7 +36,7 @@ func TestUserData_HasTheFirstResultOfItsNode(t *testing.T) {
 						UserDataFailedUnit: "a.service",
 					}},
 				})
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				i = g.Instance(i.ID)
 				fixture.Equal(t, "the status with "+name, step.want, core.ValueOrZero(i.UserDataStatus))
 				fixture.Equal(t, "the unit with "+name, fixture.When(step.want == failed, "a.service"),

@@ -102,7 +102,7 @@ func (f exposedCluster) down() string {
 func (f exposedCluster) deploy(in model.DeployAppInput) string {
 	planned := appOutcome(f.PlanApp(fixture.Ctx, in))
 	d, err := f.DeployApp(fixture.Ctx, in)
-	fixture.WantCode(f.t, err, "")
+	fixture.NoError(f.t, err)
 	return f.asPlanned(planned, outcomeOf(d.Warnings, nil))
 }
 
@@ -110,7 +110,7 @@ func (f exposedCluster) rollBackApp() string {
 	in := model.RollbackAppInput{ID: "web", Release: 1}
 	planned := appOutcome(f.PlanRollback(fixture.Ctx, in))
 	d, err := f.RollbackApp(fixture.Ctx, in)
-	fixture.WantCode(f.t, err, "")
+	fixture.NoError(f.t, err)
 	return f.asPlanned(planned, outcomeOf(d.Warnings, nil))
 }
 
@@ -125,7 +125,7 @@ func (f exposedCluster) updateInstance(d doors) string {
 	f.ReportAll()
 	if d.published {
 		in := model.RegisterServiceInput{InstanceID: i.ID, Name: "web", Port: 80, Publish: d.app("").Publish}
-		fixture.WantCode(f.t, fixture.ErrOf3(f.RegisterService(fixture.Ctx, in)), "")
+		fixture.NoError(f.t, fixture.ErrOf3(f.RegisterService(fixture.Ctx, in)))
 	}
 	_, _, err := f.UpdateInstance(fixture.Ctx, model.UpdateInstanceInput{ID: i.ID, Hosts: slices.Clone(d.hosts)})
 	return outcomeOf(f.Seen(fixture.Ctx).InstanceWarnings(i), err)
@@ -134,7 +134,7 @@ func (f exposedCluster) updateInstance(d doors) string {
 func (f exposedCluster) bypassedHosts() (keys []string) {
 	for a := range f.View().Apps() { // nothing of an app without replicas is reachable
 		if a.Desired == model.WantRunning {
-			fixture.WantCode(f.t, fixture.ErrOf3(f.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: a.ID, Replicas: 1})), "")
+			fixture.NoError(f.t, fixture.ErrOf3(f.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: a.ID, Replicas: 1})))
 		}
 	}
 	for _, notice := range f.WhyCluster(fixture.Ctx).Notices {
@@ -255,9 +255,9 @@ func TestExposure_AServiceThatOwnsItsInstance(t *testing.T) {
 		in := fixture.Web("")
 		in.InstanceID, in.Type, in.Image = nil, new(model.Nano), "minimal"
 		s, _, err := f.DeployService(fixture.Ctx, in)
-		fixture.WantCode(f.t, err, "")
+		fixture.NoError(f.t, err)
 		update := model.UpdateInstanceInput{ID: s.InstanceID, Hosts: []model.HostInput{officeHost(adminPath)}}
-		fixture.WantCode(f.t, fixture.ErrOf3(f.UpdateInstance(fixture.Ctx, update)), "")
+		fixture.NoError(f.t, fixture.ErrOf3(f.UpdateInstance(fixture.Ctx, update)))
 		fixture.Equal(f.t, "the outcome", "refused", outcomeOf(nil, fixture.ErrOf3(f.RemoveService(fixture.Ctx, s.ID))))
 	})
 }
@@ -288,7 +288,7 @@ func TestExposure_WhatIsABypass(t *testing.T) {
 				in.Runtime.Ports = append(in.Runtime.Ports, m)
 			}
 			plan, err := f.PlanApp(fixture.Ctx, in)
-			fixture.WantCode(f.t, err, "")
+			fixture.NoError(f.t, err)
 			fixture.Equal(f.t, name, c.want, strings.Count(appOutcome(plan, nil), "HOST_BYPASSED"))
 		}
 	})
@@ -300,7 +300,7 @@ func TestExposure_AnAppWithTheSameImageBypassesARestrictedPath(t *testing.T) {
 		site := []model.HostInput{openHost("a.localhost")}
 		f.MustDeploy(doors{hosts: site}.app("web"))
 		admin := doors{hosts: []model.HostInput{officeHost(adminPath)}}.app("admin")
-		fixture.WantCode(f.t, fixture.ErrOf(f.DeployApp(fixture.Ctx, admin)), "")
+		fixture.NoError(f.t, fixture.ErrOf(f.DeployApp(fixture.Ctx, admin)))
 		isBypass := func(p *model.Problem) bool { return p.Code == "HOST_BYPASSED" }
 		for k, d := range []doors{{hosts: site}, {hosts: append(site, openHost("b.localhost"))}, {site, true}} {
 			planned := appOutcome(f.PlanApp(fixture.Ctx, d.app("web")))

@@ -51,10 +51,10 @@ func TestHosts_KeepTheirProtectionAndTheirSecrets(t *testing.T) {
 		err := f.set("web", locked, model.HostInput{Host: "b.internal", Pinned: new(true)})
 		fixture.Equal(t, "the error", nil, err)
 		head := f.View().Head().Revision
-		fixture.WantCode(t, f.set("web", locked), "")
+		fixture.NoError(t, f.set("web", locked))
 		fixture.Equal(t, "the revision after a repetition", head, f.View().Head().Revision)
 
-		fixture.WantCode(t, f.set("web", model.HostInput{Host: "a.example", Port: new(81)}), "")
+		fixture.NoError(t, f.set("web", model.HostInput{Host: "a.example", Port: new(81)}))
 		route := f.Table.Site("a.example").Routes[0]
 		fixture.Equal(t, "the route", "81 [10.0.0.0/8]", fmt.Sprint(route.Port, route.AllowFrom))
 		fixture.Equal(t, "the hash", true, strings.HasPrefix(f.Table.Site("a.example").Routes[0].Users["ann"], "$2a$"))

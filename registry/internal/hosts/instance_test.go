@@ -50,14 +50,14 @@ func TestInstanceHosts_FollowTheirInstance(t *testing.T) {
 		runReplicas(f)
 		fixture.Equal(t, "the state", []any{"READY ", false}, []any{stateOfDev(f), isStopped()})
 
-		fixture.WantCode(t, fixture.ErrOf3(f.StopInstance(fixture.Ctx, "dev")), "")
+		fixture.NoError(t, fixture.ErrOf3(f.StopInstance(fixture.Ctx, "dev")))
 		runReplicas(f)
 		fixture.Equal(t, "the state", []any{"DOWN instance dev is stopped", true}, []any{stateOfDev(f), isStopped()})
 		f.WantWhy("https://"+devDomain, "REPLICA BROKEN instance dev is stopped")
 		_, err := f.TryHosts("dev", model.HostInput{Host: devDomain})
 		fixture.WantText(t, err, "muster instance update i-1 --remove-host "+devDomain)
 
-		fixture.WantCode(t, fixture.ErrOf3(f.TerminateInstance(fixture.Ctx, "dev")), "")
+		fixture.NoError(t, fixture.ErrOf3(f.TerminateInstance(fixture.Ctx, "dev")))
 		f.Wait(time.Second)
 		fixture.Equal(t, "sites", 0, len(f.Table.Sites))
 		f.GiveHost("dev", devDomain)
@@ -90,7 +90,7 @@ func TestInstanceHosts_Refusals(t *testing.T) {
 		removal := model.UpdateInstanceInput{ID: "dev", RemoveHosts: []string{devDomain}}
 		fixture.WantCode(t, fixture.ErrOf3(f.LaunchInstance(f.Holder(t, text), second)), model.Forbidden)
 		fixture.WantCode(t, fixture.ErrOf3(f.UpdateInstance(f.Holder(t, text), removal)), model.Forbidden)
-		fixture.WantCode(t, fixture.ErrOf3(f.UpdateInstance(fixture.Ctx, removal)), "")
+		fixture.NoError(t, fixture.ErrOf3(f.UpdateInstance(fixture.Ctx, removal)))
 		f.Wait(time.Second)
 		fixture.Equal(t, "sites, and the generation", "1 1", fmt.Sprint(len(f.Table.Sites), f.Instance("i-1").Generation))
 	})
@@ -105,9 +105,9 @@ func TestInstanceHosts_APublishedPortBypassesTheLogin(t *testing.T) {
 		}
 		warnings := func() []model.Warning { return f.Seen(fixture.Ctx).InstanceWarnings(f.Instance("i-1")) }
 		fixture.WantText(t, publish("web", 80, model.Published{Port: 80}), "muster instance update")
-		fixture.WantCode(t, publish("ssh", 22, model.Published{Port: 2222}), "")
+		fixture.NoError(t, publish("ssh", 22, model.Published{Port: 2222}))
 		fixture.Equal(t, "warnings", 0, len(warnings()))
-		fixture.WantCode(t, publish("web", 80, model.Published{Port: 8080}), "")
+		fixture.NoError(t, publish("web", 80, model.Published{Port: 8080}))
 		f.Has(warnings(), "port 80 of instance dev is also published, without the logins of "+devDomain)
 	})
 }
@@ -118,7 +118,7 @@ func TestInstanceHosts_AnOutageIsInEveryView(t *testing.T) {
 		events := f.Follow(t, fixture.Ctx, &model.HealthFilter{All: true, InstanceID: new(model.InstanceID("i-1"))}, watch.Request{})
 		report := func(outages ...model.HostOutageInput) (told []string) {
 			in := model.ReportIngressInput{UID: f.Machines[0].UID, Incarnation: 1, Applied: f.Table.Revision, Outages: outages}
-			fixture.WantCode(t, fixture.ErrOf(f.Hosts().Report(fixture.Ctx, in)), "")
+			fixture.NoError(t, fixture.ErrOf(f.Hosts().Report(fixture.Ctx, in)))
 			f.Wait(5 * time.Minute)
 			for _, e := range events() {
 				told = append(told, fmt.Sprint(e.Kind, " ", e.Change.Status, " ", e.Change.Reason))
@@ -139,15 +139,15 @@ func TestInstanceHosts_AHandoverOpensNothingUnasked(t *testing.T) {
 	withDev(t, func(t *testing.T, f *fixture.IngressCluster) {
 		instances := owners{f, true}
 		const admin = devDomain + "/admin"
-		fixture.WantCode(t, instances.set("dev", model.HostInput{Host: admin, AllowFrom: []string{"192.0.2.1"}, Logins: []string{}}), "")
+		fixture.NoError(t, instances.set("dev", model.HostInput{Host: admin, AllowFrom: []string{"192.0.2.1"}, Logins: []string{}}))
 		removal := model.UpdateInstanceInput{ID: "dev", RemoveHosts: []string{devDomain}}
-		fixture.WantCode(t, fixture.ErrOf3(f.UpdateInstance(fixture.Ctx, removal)), "")
+		fixture.NoError(t, fixture.ErrOf3(f.UpdateInstance(fixture.Ctx, removal)))
 		fixture.WantText(t, instances.set("next", model.HostInput{Host: devDomain}), devDomain+" loses its login")
-		fixture.WantCode(t, instances.set("next", model.HostInput{Host: devDomain, Logins: []string{}}), "")
+		fixture.NoError(t, instances.set("next", model.HostInput{Host: devDomain, Logins: []string{}}))
 		fixture.WantText(t, fixture.ErrOf3(f.TerminateInstance(fixture.Ctx, "dev")), admin+" loses its allowed networks")
 
 		for _, name := range []model.InstanceID{"next", "dev"} {
-			fixture.WantCode(t, fixture.ErrOf3(f.TerminateInstance(fixture.Ctx, name)), "")
+			fixture.NoError(t, fixture.ErrOf3(f.TerminateInstance(fixture.Ctx, name)))
 		}
 		runReplicas(f)
 		want := admin + " loses its allowed networks"
@@ -162,12 +162,12 @@ func TestInstanceHosts_ForgettingTheirNodeOpensNothingUnasked(t *testing.T) {
 		f.MustDeploy(model.DeployAppInput{
 			AppSettings: fixture.WebApp(1).AppSettings, Hosts: []model.HostInput{{Host: site}},
 		})
-		fixture.WantCode(t, owners{f, true}.set("dev", model.HostInput{Host: admin, AllowFrom: []string{"192.0.2.1"}}), "")
+		fixture.NoError(t, owners{f, true}.set("dev", model.HostInput{Host: admin, AllowFrom: []string{"192.0.2.1"}}))
 		node := string(f.Instance("i-1").NodeUID)
-		fixture.WantCode(t, fixture.ErrOf3(f.RemoveNode(fixture.Ctx, node)), "")
+		fixture.NoError(t, fixture.ErrOf3(f.RemoveNode(fixture.Ctx, node)))
 		fixture.WantText(t, fixture.ErrOf3(f.ForgetNode(fixture.Ctx, node)), admin+" loses its allowed networks")
 		removal := model.UpdateInstanceInput{ID: "dev", RemoveHosts: []string{admin}}
-		fixture.WantCode(t, fixture.ErrOf3(f.UpdateInstance(fixture.Ctx, removal)), "")
-		fixture.WantCode(t, fixture.ErrOf3(f.ForgetNode(fixture.Ctx, node)), "")
+		fixture.NoError(t, fixture.ErrOf3(f.UpdateInstance(fixture.Ctx, removal)))
+		fixture.NoError(t, fixture.ErrOf3(f.ForgetNode(fixture.Ctx, node)))
 	})
 }

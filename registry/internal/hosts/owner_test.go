@@ -88,7 +88,7 @@ func TestHosts_OpenNoRestrictedPagesUnasked(t *testing.T) {
 		} {
 			expand := strings.NewReplacer("SITE", name+".internal").Replace
 			c.first.Host, c.second.Host = expand(c.first.Host), expand(c.second.Host)
-			fixture.WantCode(t, f.set(name, c.first), "")
+			fixture.NoError(t, f.set(name, c.first))
 			if got := f.opening(t, name, c.second); !strings.Contains(got, expand(c.want)) || (got == "") != (c.want == "") {
 				t.Errorf("%s: the opening is %q, want %q", name, got, expand(c.want))
 			}
@@ -108,10 +108,10 @@ func TestHosts_AreNotForTheKeyOfAnotherProject(t *testing.T) {
 			_, text := f.MustCreateKey(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Deployer, Scope: scope})
 			key := f.Holder(t, text)
 			listed, err := f.Hosts().List(key, model.PageInput{})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			fixture.Equal(t, "the hosts that it sees", 0, listed.TotalCount+len(f.Hosts().OfApp(key, model.AppID(f.id("shop")))))
 			in := fixture.AppAt("shop/web", 0, model.Runtime{})
-			fixture.WantCode(t, fixture.ErrOf(f.DeployApp(key, in)), "")
+			fixture.NoError(t, fixture.ErrOf(f.DeployApp(key, in)))
 			for _, host := range refused {
 				in.Hosts = []model.HostInput{{Host: host}}
 				_, err := f.DeployApp(key, in)

@@ -15,7 +15,7 @@ import (
 func routedTo(s *fixture.Shop, n *model.Node) (target string) {
 	_ = s.Hosts().ServeNode(fixture.Ctx, n.UID, n.Incarnation, func(part *model.DirectoryPart) error {
 		u, err := routing.Decode(part.Data)
-		fixture.WantCode(s.T, err, "")
+		fixture.NoError(s.T, err)
 		route := u.Sites[0].Routes[0]
 		target = fmt.Sprint(s.View().App(model.AppID(route.App)).Name, ":", route.Port)
 		return io.EOF
@@ -31,7 +31,7 @@ func TestUndoPoint_AHostLeadsToItsFormerAppMeanwhile(t *testing.T) {
 				node := fixture.NodeInput("edge", 1, 1024)
 				node.Features = append(model.Features(), model.IngressFeature(80, 443))
 				edge, err := s.RegisterNode(fixture.Ctx, node)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				s.Machines = append(s.Machines, edge.Node)
 				file := func(port int, apps ...string) model.ApplyProjectInput {
 					in := fixture.Untested(fixture.ShopFile(append(apps, "db @data")...))

@@ -72,7 +72,7 @@ func TestHosts_AreNotReadyWithoutTheirApp(t *testing.T) {
 		runReplicas(f)
 		wantState("READY ")
 		_, _, err := f.StopApp(fixture.Ctx, "app-1")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		wantState("DOWN web is stopped")
 	})
 }
@@ -87,7 +87,7 @@ func TestHostCertificates_AreReissuedAfterTheClockIsSetBack(t *testing.T) {
 		f.WantWhy("https://shop.localhost", "CERTIFICATE BROKEN its certificate is valid only from")
 		f.Wait(time.Hour)
 		ingress, err := f.Hosts().Ingress(fixture.Ctx)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM([]byte(ingress.InternalRoot))
 		for _, name := range []string{"shop.localhost", "shop.example"} {

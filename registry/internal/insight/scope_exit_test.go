@@ -20,15 +20,15 @@ func TestWatch_AServiceThatLeavesTheNodeOfAKeyShowsOnlyItsOldRecord(t *testing.T
 			withActs(t, func(t *testing.T, a *randomActs) {
 				move := func(node, address string) {
 					input := model.UpdateServiceInput{ID: "svc-3", NodeID: &node, Address: &address}
-					fixture.WantCode(t, fixture.ErrOf3(a.UpdateService(fixture.Ctx, input)), "")
+					fixture.NoError(t, fixture.ErrOf3(a.UpdateService(fixture.Ctx, input)))
 				}
 				move("n1", "127.0.0.5")
 				viewer := model.Principal{Name: "n1 only", Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{"n1"}}}
 				watch := subscription{a.Server, model.WithPrincipal(t.Context(), viewer), filter}
 				scan, err := watch.scan()
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				subscriber, err := newMirror(watch, scan)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				subscriber.read(t, math.MaxInt)
 
 				move("n2", "127.0.0.6")

@@ -89,7 +89,7 @@ func TestSeverity_OverviewFollowsASilentNode(t *testing.T) {
 		}()
 		time.Sleep(time.Minute)
 		fixture.Equal(t, "a problem while it is silent", true, shown.Load().(model.Severity).IsProblem())
-		fixture.WantCode(t, fixture.ErrOf(h.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation})), "")
+		fixture.NoError(t, fixture.ErrOf(h.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation})))
 		h.ReportStatus(t, model.Running, well)
 		time.Sleep(5 * time.Second)
 		fixture.Equal(t, "after its return", model.SeverityOK, shown.Load().(model.Severity))

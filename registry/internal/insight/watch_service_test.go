@@ -17,9 +17,9 @@ import (
 func (a *randomActs) follow(filter any) func() []string {
 	s := subscription{a.Server, fixture.Ctx, filter}
 	scan, err := s.scan()
-	fixture.WantCode(a.t, err, "")
+	fixture.NoError(a.t, err)
 	subscriber, err := newMirror(s, scan)
-	fixture.WantCode(a.t, err, "")
+	fixture.NoError(a.t, err)
 	subscriber.read(a.t, math.MaxInt)
 	return func() (lines []string) {
 		for _, event := range subscriber.read(a.t, math.MaxInt) {
@@ -38,14 +38,14 @@ func withActs(t *testing.T, test func(*testing.T, *randomActs)) {
 func TestWatchServices_AHealthyOneLeavesWithItsInstance(t *testing.T) {
 	withActs(t, func(t *testing.T, a *randomActs) {
 		healthy := a.follow(&model.ServiceFilter{Health: []model.ServiceHealth{model.HealthOK}})
-		fixture.WantCode(t, fixture.ErrOf3(a.TerminateInstance(fixture.Ctx, "box")), "")
+		fixture.NoError(t, fixture.ErrOf3(a.TerminateInstance(fixture.Ctx, "box")))
 		fixture.Equal(t, "the events without derived", []string{"svc-2 PENDING left"}, healthy())
 	})
 }
 
 func TestWatchServices_DerivedEventsSkipWhatTheFilterExcludes(t *testing.T) {
 	withActs(t, func(t *testing.T, a *randomActs) {
-		fixture.WantCode(t, a.join("n4"), "")
+		fixture.NoError(t, a.join("n4"))
 		healthy := []model.ServiceHealth{model.HealthOK}
 		for title, filter := range map[string]*model.ServiceFilter{
 			"name":     {Derived: true, Health: healthy, Name: new("other")},
@@ -56,7 +56,7 @@ func TestWatchServices_DerivedEventsSkipWhatTheFilterExcludes(t *testing.T) {
 			events := a.follow(filter)
 			defer func() { fixture.Equal(t, "the events for another "+title, nil, events()) }()
 		}
-		fixture.WantCode(t, fixture.ErrOf3(a.TerminateInstance(fixture.Ctx, "box")), "")
+		fixture.NoError(t, fixture.ErrOf3(a.TerminateInstance(fixture.Ctx, "box")))
 		a.Advance(2 * retention)
 		fixture.Equal(t, "the service of box", nil, a.Service("svc-2"))
 		a.Silent[a.Machines[0].UID] = true
@@ -69,7 +69,7 @@ func TestWatchHealth_AnExternalServiceChangesItsNode(t *testing.T) {
 	withActs(t, func(t *testing.T, a *randomActs) {
 		listAt := func(node string) {
 			input := model.UpdateServiceInput{ID: "svc-3", NodeID: &node}
-			fixture.WantCode(t, fixture.ErrOf3(a.UpdateService(fixture.Ctx, input)), "")
+			fixture.NoError(t, fixture.ErrOf3(a.UpdateService(fixture.Ctx, input)))
 		}
 		listAt("n1")
 		from, to := a.follow(&model.HealthFilter{NodeID: new("n1")}), a.follow(&model.HealthFilter{NodeID: new("n2")})

@@ -16,7 +16,7 @@ func TestPlacement_PassesOverANodeWhoseAddressesRest(t *testing.T) {
 			i := f.Launch(t, fixture.Launch(model.Nano))
 			used[i.NodeUID]++
 			_, _, err := f.TerminateInstance(fixture.Ctx, i.ID)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			f.ReportAll()
 		}
 		fixture.Equal(t, "the launches on the first choice", network.AddressesPerNode, used[f.Machines[0].UID])

@@ -139,7 +139,7 @@ func TestReservedPorts_AnAppKeepsThatOfTheTunnel(t *testing.T) {
 		fixture.Equal(t, "the error", nil, err)
 		f.Machines[0] = out.Node
 		_, _, err = f.RestartService(fixture.Ctx, f.ReplicasOf(a)[0].ID)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		settings.Aliases = []string{"game"}
 		f.DeployAt(t, "main/web", 1, settings)
 		f.Advance(2 * time.Minute)

@@ -123,10 +123,10 @@ func TestAssignedPorts_WaitAlsoIfTheirInstanceStays(t *testing.T) {
 			in := fixture.Web(i.ID)
 			in.Publish = &model.Published{Protocol: model.TCP}
 			s, _, err := f.DeployService(fixture.Ctx, in)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			f.Advance(2 * time.Second)
 			_, _, err = f.RemoveService(fixture.Ctx, s.ID)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			f.Advance(20 * time.Second)
 			return s.Publish.Port - model.DefaultPortFrom
 		}
@@ -195,10 +195,10 @@ func TestHosts_TheOnlyIngressMayServeWithoutItsAgent(t *testing.T) {
 		in := fixture.AppAt("shop/web", 0, model.Runtime{})
 		in.Hosts = []model.HostInput{{Host: "shop.internal"}}
 		_, err := f.DeployApp(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(time.Minute)
 		why, err := f.Hosts().Reach(fixture.Ctx, "https://shop.internal")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, why.Summary, true, strings.Contains(why.Summary, "unless a node"))
 		reason := f.Hosts().OfApp(fixture.Ctx, "app-1")[0].StatusReason
 		fixture.Equal(t, reason, true, strings.Contains(reason, "changes do not reach n3"))

@@ -25,18 +25,18 @@ func TestDirectory_ARemovalWarnsIfItBreaksAName(t *testing.T) {
 	addForeign := func(f *fixture.Cluster) {
 		entry := model.Registration{Cluster: "main", Protocol: "tcp", Service: "web", Address: "192.0.2.7", Priority: 100}
 		news := []registry.Foreign{{Subject: "a", Entry: &entry, Origin: "other"}}
-		fixture.WantCode(f.T, f.TakeForeign(fixture.Ctx, news), "")
+		fixture.NoError(f.T, f.TakeForeign(fixture.Ctx, news))
 	}
 	deployPrivate := func(f *fixture.Cluster) {
 		deployChosen(f)
-		fixture.WantCode(f.T, fixture.ErrOf3(f.Projects().Close(fixture.Ctx, "main")), "")
+		fixture.NoError(f.T, fixture.ErrOf3(f.Projects().Close(fixture.Ctx, "main")))
 	}
 	deployBeside := func(networks ...string) func(*fixture.Cluster) {
 		return func(f *fixture.Cluster) {
 			app := fixture.WebApp(1)
 			app.Project, app.RegisterWhenStable, app.Runtime.Networks = "shop", chosen, networks
 			_, err := f.DeployApp(fixture.Ctx, app)
-			fixture.WantCode(f.T, err, "")
+			fixture.NoError(f.T, err)
 		}
 	}
 	const cannotResolve = "shop/client can no longer resolve web.main.feed.internal"
@@ -63,11 +63,11 @@ func TestDirectory_ARemovalWarnsIfItBreaksAName(t *testing.T) {
 				external := model.RegisterServiceInput{Name: "web", Address: "198.51.100.1", Port: 80}
 				external.RegisterWhenStable = chosen
 				service, _, err := f.RegisterService(fixture.Ctx, external)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				user := fixture.WebApp(1)
 				user.Project, user.Name, user.Env = "shop", "client", model.Map{"API": "http://web.main.feed.internal"}
 				_, err = f.DeployApp(fixture.Ctx, user)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				c.addSuccessor(f)
 				f.SettleApps(t)
 				f.Advance(30 * time.Second)
@@ -77,7 +77,7 @@ func TestDirectory_ARemovalWarnsIfItBreaksAName(t *testing.T) {
 				if !strings.Contains(warnings, c.warning) || (warnings == "[]") != (c.warning == "") {
 					t.Errorf("the warnings are %s, want %q", warnings, c.warning)
 				}
-				fixture.WantCode(t, fixture.ErrOf3(f.RemoveService(fixture.Ctx, service.ID)), "")
+				fixture.NoError(t, fixture.ErrOf3(f.RemoveService(fixture.Ctx, service.ID)))
 				f.SettleApps(t)
 				groups := []string{"shop", directory.NetworkGroup("shop", model.DefaultNetwork)}
 				entries, _ := node.FeedEntriesFor(&directory.Member{Project: "shop", Groups: groups}, "web.main")
@@ -97,6 +97,6 @@ func advertiseFeedNames(f *fixture.Cluster, isOlder bool) {
 		input.Features = append(input.Features, model.FeatureFeedNamesOfApps)
 	}
 	_, err := f.RegisterNode(fixture.Ctx, input)
-	fixture.WantCode(f.T, err, "")
+	fixture.NoError(f.T, err)
 	f.Machines[0] = f.View().NodeByUID(f.Machines[0].UID)
 }

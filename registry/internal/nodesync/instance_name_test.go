@@ -23,7 +23,7 @@ func reportUnassigned(w *fixture.Server, t *testing.T, name, addr string, servic
 	in := fixture.NodeInput("own", 1, 512)
 	in.Instances = []model.InstanceReportInput{m}
 	out, err := w.RegisterNode(fixture.Ctx, in)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	fixture.SettleDirectory(t, w)
 	for i := range w.View().InstancesOn(out.Node.UID) {
 		return i
@@ -49,14 +49,14 @@ func TestFound_GetsOnlyFreeNames(t *testing.T) {
 		wantAddresses(d, t, "cache", foundAddr)
 		wantAddresses(d, t, "pay.example")
 
-		fixture.WantCode(t, fixture.ErrOf3(h.RemoveService(fixture.Ctx, known.ID)), "")
+		fixture.NoError(t, fixture.ErrOf3(h.RemoveService(fixture.Ctx, known.ID)))
 		h.ReportStatus(t, model.Running)
 		h.Deploy(t, func(in *model.DeployServiceInput) { in.Name = "cache" })
 		fixture.SettleDirectory(t, h.Server)
 		wantAddresses(d, t, "web", foundAddr)
 		wantAddresses(d, t, "cache", h.TheInstance.Addr)
 
-		fixture.WantCode(t, fixture.ErrOf3(h.AdoptInstance(fixture.Ctx, found.ID)), "")
+		fixture.NoError(t, fixture.ErrOf3(h.AdoptInstance(fixture.Ctx, found.ID)))
 		fixture.SettleDirectory(t, h.Server)
 		wantAddresses(d, t, "pay.example", foundAddr)
 	})
@@ -79,7 +79,7 @@ func TestFound_ReplacesWhatHasEndedSinceABackup(t *testing.T) {
 		h := fixture.NewHost(t, s)
 		known := h.Deploy(t, nil)
 		h.Stop()
-		fixture.WantCode(t, store.BeginEpoch(fixture.Ctx, s.Dir, "restored"), "")
+		fixture.NoError(t, store.BeginEpoch(fixture.Ctx, s.Dir, "restored"))
 		h.Server = fixture.Open(t, s)
 		h.ReportStatus(t, model.Running, fixture.ServiceReport(known, model.ServiceRunning, model.HealthBad))
 		d := fixture.FollowAsNode(t, h.Server, h.TheNode, "")

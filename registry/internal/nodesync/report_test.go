@@ -132,7 +132,7 @@ func TestRegisterNode_GivesAnOlderAgentSomethingToReport(t *testing.T) {
 	w.Launch(t, fixture.Launch(model.Nano))
 	beat := func() *model.Beat {
 		beat, err := w.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		return beat
 	}
 	again := fixture.NodeInput("n1", 2, 1024)
@@ -149,11 +149,11 @@ func TestRegisterNode_GivesAnOlderAgentSomethingToReport(t *testing.T) {
 		BaseImage:  i.BaseImage,
 	}}
 	_, err := w.RegisterNode(fixture.Ctx, again)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	raised := beat().DesiredRevision
 	fixture.Equal(t, "a newer revision", true, raised > again.AppliedRevision)
 	_, err = w.RegisterNode(fixture.Ctx, again)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	fixture.Equal(t, "the revision after a repetition", raised, beat().DesiredRevision)
 }
 

@@ -24,9 +24,9 @@ func TestUserNamespace_RunsOnlyWithAnAgentThatAppliesIt(t *testing.T) {
 		_, _, err := w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
 			UID: n.UID, Incarnation: 1, Sequence: int64(k + 1), Features: agent.features,
 		})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		assigned, err := w.Assignments(fixture.Ctx, n.UID, 1)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		if all := assigned.Instances; len(all) != 1 || all[0].Desired != agent.want || !all[0].Runtime.HasUserNamespace() {
 			t.Fatalf("agent %d gets %+v", k, all)
 		}

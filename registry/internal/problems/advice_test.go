@@ -17,7 +17,7 @@ func TestExternalUse_AStoredValueStaysOutOfTheChangeLog(t *testing.T) {
 	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
 		hosts := &outside.Hosts{}
 		s.ReachOutside(hosts, fixture.CheckedLedger())
-		fixture.WantCode(s.T, s.SetVariables(model.Map{"DB": fixture.LedgerName}), "")
+		fixture.NoError(s.T, s.SetVariables(model.Map{"DB": fixture.LedgerName}))
 		before := s.View().Meta().Head.Revision
 		in := visitedFile("web3")
 		in.Apps[0].App.Env["DB"] = "{{muster.env:DB}}"
@@ -40,7 +40,7 @@ func TestExternalUse_AStoredValueStaysOutOfTheChangeLog(t *testing.T) {
 		s.Has(fmt.Sprint(why.Because), concealed, "!ledger")
 
 		changes, err := s.Database.ChangesAfter(fixture.Ctx, before, 1000)
-		fixture.WantCode(s.T, err, "")
+		fixture.NoError(s.T, err)
 		var ofShop string
 		for _, change := range changes {
 			isAlertOfService := strings.Contains(change.Object, `"code":"SERVICE_UNHEALTHY"`)
@@ -86,7 +86,7 @@ func TestAdvice_AnAppThatOutlastsItsDependencyNeedsARestart(t *testing.T) {
 		s.Has(s.Explain("shop/web"), "!is back")
 		delete(s.Acts, "db")
 		restart := model.RestartAppInput{ID: s.View().AppAt("shop/db").ID}
-		fixture.WantCode(s.T, fixture.ErrOf(s.RestartApp(fixture.Ctx, restart)), "")
+		fixture.NoError(s.T, fixture.ErrOf(s.RestartApp(fixture.Ctx, restart)))
 		s.Advance(time.Minute)
 		s.Has(s.Explain("shop/web"), "shop/db is back, but shop/web still fails")
 	})

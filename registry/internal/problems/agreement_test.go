@@ -45,7 +45,7 @@ func TestSeverity_AllViewsAgreeOnEachStatus(t *testing.T) {
 					project := new(*state.Projects.Get(v, "shop"))
 					project.Applied = new(*project.Applied)
 					project.Applied.Status, project.Applied.Verdict = status, &model.VersionVerdict{Result: result, Reason: "500"}
-					fixture.WantCode(t, state.Projects.Put(w, "shop", project, nil, ""), "")
+					fixture.NoError(t, state.Projects.Put(w, "shop", project, nil, ""))
 				})
 			}
 		}

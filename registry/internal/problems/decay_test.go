@@ -18,7 +18,7 @@ func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
 	t.Parallel()
 	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
 		p.RunWithVolumes("data", "files")
-		fixture.WantCode(t, p.VolumeTarget.Save(fixture.Ctx, model.SetVolumeBackupTargetInput{Place: "s3://dead/shop"}), "")
+		fixture.NoError(t, p.VolumeTarget.Save(fixture.Ctx, model.SetVolumeBackupTargetInput{Place: "s3://dead/shop"}))
 		failWithAge := func(age time.Duration) {
 			for _, name := range []string{"data", "files"} {
 				p.EditRecord(name, func(o *model.VolumeRecord) {
@@ -100,7 +100,7 @@ func TestDisk_TheAdviceNamesWhatCanBeDeleted(t *testing.T) {
 		report := func(reason model.ReasonCode) {
 			full := []model.NodeConditionInput{{Code: model.DiskFull, Message: "full", ReasonCode: reason, ReasonSubject: "/"}}
 			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &full})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			p.RunFor(15 * time.Second)
 		}
 		report(model.BecauseNoSpace)

@@ -30,7 +30,7 @@ func TestGroups_Severity(t *testing.T) {
 	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
 		unchecked := healthtest.Database(3)
 		unchecked.Checks = nil
-		fixture.WantCode(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, unchecked)), "")
+		fixture.NoError(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, unchecked)))
 		wantGroups(s, fixture.Ctx, "service/main/db OK 0/1")
 		s.AddDatabase(1)
 		s.AddDatabase(2)
@@ -41,7 +41,7 @@ func TestGroups_Severity(t *testing.T) {
 		wantGroups(s, fixture.Ctx, "service/main/db CRITICAL 0/3 uptime")
 		fixture.Equal(s.T, "the reason", "198.51.100.1:5432: its check alive is CRITICAL", healthtest.UptimeOf(s.T, s.Server, "db").Outages[0].Reason)
 		for _, id := range []model.ServiceID{"svc-1", "svc-2", "svc-3"} {
-			fixture.WantCode(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, id)), "")
+			fixture.NoError(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, id)))
 		}
 		wantGroups(s, fixture.Ctx, "service/main/db IDLE 0/0 removed uptime")
 		fixture.Equal(s.T, "the present groups", 0, len(healthtest.GroupsOf(s.T, fixture.Ctx, s.Server, model.ServiceGroupFilter{})))
@@ -59,7 +59,7 @@ func TestGroups_Pages(t *testing.T) {
 			page := model.PageInput{First: new(1)}
 			for hasMore := true; hasMore; {
 				found, err := s.ServiceGroups(fixture.Ctx, nil, page, worstFirst)
-				fixture.WantCode(s.T, err, "")
+				fixture.NoError(s.T, err)
 				fixture.Equal(s.T, "the counts", model.SeverityCounts{OK: 1, Critical: 1}, found.Counts)
 				got = append(got, found.Nodes()[0].Name)
 				page.After, hasMore = found.PageInfo.EndCursor, found.PageInfo.HasNextPage
@@ -83,7 +83,7 @@ func TestGroups_AKeyWithAScopeLearnsNothingOfOthers(t *testing.T) {
 		s.ReportDatabase(1, model.CheckCritical)
 		listed := healthtest.Database(2)
 		listed.NodeID = "n1"
-		fixture.WantCode(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, listed)), "")
+		fixture.NoError(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, listed)))
 		s.Advance(30 * time.Second)
 		wantGroups(s, fixture.Ctx, "app/blog/web OK 1/1 uptime", "service/main/db WARNING 1/2 uptime", "app/shop/web OK 1/1 uptime")
 		keys := &healthtest.ExternalSite{Server: s.Server, T: s.T}
@@ -93,7 +93,7 @@ func TestGroups_AKeyWithAScopeLearnsNothingOfOthers(t *testing.T) {
 		wantGroups(s, keys.NewCaller("n2", model.Viewer, &model.KeyScope{Nodes: []string{"n2"}}))
 
 		// The next app with the name may have another owner.
-		fixture.WantCode(s.T, fixture.ErrOf3(s.RemoveApp(fixture.Ctx, "Shop/web")), "")
+		fixture.NoError(s.T, fixture.ErrOf3(s.RemoveApp(fixture.Ctx, "Shop/web")))
 		s.Advance(30 * time.Second)
 		wantGroups(s, shop)
 		next := fixture.WebApp(1)
@@ -115,7 +115,7 @@ func TestGroups_AWarningThatEmptiesTheFeedIsAnOutage(t *testing.T) {
 		wantGroups(s, fixture.Ctx, "service/main/db CRITICAL 0/1 uptime")
 		fixture.Equal(s.T, "the outages", 1, healthtest.UptimeOf(s.T, s.Server, "db").OutageCount)
 		unpublished := model.UpdateServiceInput{ID: "db", RegisterWhenStable: []model.RegistrationSpec{}}
-		fixture.WantCode(s.T, fixture.ErrOf3(s.UpdateService(fixture.Ctx, unpublished)), "")
+		fixture.NoError(s.T, fixture.ErrOf3(s.UpdateService(fixture.Ctx, unpublished)))
 		wantGroups(s, fixture.Ctx, "service/main/db WARNING 0/1 uptime")
 	})
 }
@@ -154,7 +154,7 @@ func TestWhy_ANameOfSeveralExternalServicesMeansTheWorst(t *testing.T) {
 		s.AddDatabase(2)
 		s.ReportDatabase(2, model.CheckCritical)
 		why, err := s.Why(fixture.Ctx, "db", false)
-		fixture.WantCode(s.T, err, "")
+		fixture.NoError(s.T, err)
 		fixture.Equal(s.T, "the subject", "svc-2", why.ID)
 		fixture.Equal(s.T, "the last cause", "2 services are named db, with problems in 1: select one with db@ADDRESS",
 			why.Because[len(why.Because)-1])

@@ -30,7 +30,7 @@ func TestAdvice_AnAppFailsWithoutARecentUpdate(t *testing.T) {
 		healthtest.Reopen(s.AlertCluster, s.Setup)
 		s.RunFor(time.Minute)
 		_, err := s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/web"}) // which is no update
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.RunFor(time.Minute)
 		s.Acts["web2"] = "sick"
 		s.RunFor(time.Minute)
@@ -98,7 +98,7 @@ func TestAdvice_OthersFillTheDisk(t *testing.T) {
 				Conditions:  &[]model.NodeConditionInput{full},
 				Usage:       &model.UsageInput{Hardware: &model.Hardware{DiskMB: 1000, DiskUsedMB: 990}},
 			})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 		}
 		p.RunFor(15 * time.Second)
 		p.Has(p.Explain("n1"), "take at least 7 MiB of the 990 MiB in use", `du -xhd3 "$(stat -Lc %m /var/lib/muster)"`,
@@ -119,7 +119,7 @@ func (d sharedDisk) CheckDisk(context.Context) (model.Disk, error) {
 func TestAdvice_OthersFillTheDiskOfTheServer(t *testing.T) {
 	t.Parallel()
 	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		fixture.WantCode(t, os.WriteFile(filepath.Join(p.Dir, "image"), make([]byte, 20<<20), 0o600), "")
+		fixture.NoError(t, os.WriteFile(filepath.Join(p.Dir, "image"), make([]byte, 20<<20), 0o600))
 		attach(p, func(r *registry.Registry) { r.Store = sharedDisk{r.Store.(*store.Store), p.Dir} })
 		problem := awaitProblems(p, "DISK_LOW", 1)[0]
 		p.Has(problem.Because, "the server's own files take", "of the 1024 MiB in use", "!less than")

@@ -232,7 +232,7 @@ func nodePlants() map[string]faultSwitch {
 				p.Tick = func() {
 					conditions := fixture.When(on, []model.NodeConditionInput{c})
 					_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &conditions})
-					fixture.WantCode(p.T, err, "")
+					fixture.NoError(p.T, err)
 				}
 			}
 		}
@@ -313,7 +313,7 @@ func keepHost(p *healthtest.FaultyCluster, on bool, h model.HostInput) {
 func reportOutage(p *healthtest.FaultyCluster, cause string) {
 	outages := fixture.When(cause != "", []model.HostOutageInput{{Host: "a.localhost", App: "app-1", Cause: cause}})
 	_, err := p.Hosts().Report(fixture.Ctx, model.ReportIngressInput{UID: p.Machines[0].UID, Incarnation: 1, Outages: outages})
-	fixture.WantCode(p.T, err, "")
+	fixture.NoError(p.T, err)
 }
 
 func plantOutage(cause string) faultSwitch {
@@ -365,14 +365,14 @@ func backupPlants() map[string]faultSwitch {
 		"BACKUPS_OF_REMOVED_VOLUMES": func(p *healthtest.FaultyCluster, on bool) {
 			if !on {
 				_, _, err := p.PruneBackups(fixture.Ctx, model.PruneBackupsInput{IDs: []string{"first/old"}})
-				fixture.WantCode(p.T, err, "")
+				fixture.NoError(p.T, err)
 				return
 			}
 			dir := p.T.TempDir()
-			fixture.WantCode(p.T, os.CopyFS(dir, fstest.MapFS{"old/snapshots/0000abcd": {Data: []byte("x")}}), "")
+			fixture.NoError(p.T, os.CopyFS(dir, fstest.MapFS{"old/snapshots/0000abcd": {Data: []byte("x")}}))
 			info := p.ServerInfo()
 			line, _ := json.Marshal(place.Line{ID: place.First, Cluster: info.ClusterUID, Epoch: info.Epoch})
-			fixture.WantCode(p.T, os.CopyFS(dir, fstest.MapFS{place.Dir(info.Epoch) + "/_line.json": {Data: line}}), "")
+			fixture.NoError(p.T, os.CopyFS(dir, fstest.MapFS{place.Dir(info.Epoch) + "/_line.json": {Data: line}}))
 			p.UsePlace(p.T, dir)
 			files := p.VolumeTarget.(*fixture.AnyPlace).Files.Load()
 			attach(p, func(r *registry.Registry) { r.VolumeTarget.(*fixture.AnyPlace).Files.Store(files) })
@@ -390,7 +390,7 @@ func backupPlants() map[string]faultSwitch {
 		},
 		"BACKUPS_INHERITED": func(p *healthtest.FaultyCluster, on bool) {
 			if !on {
-				fixture.WantCode(p.T, os.RemoveAll(root+"/data"), "")
+				fixture.NoError(p.T, os.RemoveAll(root+"/data"))
 				healthtest.Reopen(p.AlertCluster, p.Setup)
 				return
 			}
@@ -400,10 +400,10 @@ func backupPlants() map[string]faultSwitch {
 			// A real restore would end the watch that the test follows.
 			fork := place.Fork{Line: place.First, Backups: map[string][]string{"data": {"0000abcd"}}}
 			line, _ := json.Marshal(place.Line{ID: info.Epoch, Cluster: info.ClusterUID, Epoch: info.Epoch, Ancestors: []place.Fork{fork}})
-			fixture.WantCode(p.T, os.CopyFS(root, fstest.MapFS{
+			fixture.NoError(p.T, os.CopyFS(root, fstest.MapFS{
 				"data/snapshots/0000abcd":             {Data: []byte("x")},
 				place.Dir(info.Epoch) + "/_line.json": {Data: line},
-			}), "")
+			}))
 			attach(p, func(r *registry.Registry) { r.VolumeTarget.(*fixture.AnyPlace).Files.Store(files) })
 		},
 	}
@@ -477,7 +477,7 @@ func externalPlants() map[string]faultSwitch {
 				return
 			}
 			plain := model.UpdateServiceInput{ID: "db", Checks: []model.Check{{Name: "c", Kind: model.TCPCheck}}}
-			fixture.WantCode(p.T, fixture.ErrOf3(p.UpdateService(fixture.Ctx, plain)), "")
+			fixture.NoError(p.T, fixture.ErrOf3(p.UpdateService(fixture.Ctx, plain)))
 		},
 		"SERVER_CANNOT_PING": func(p *healthtest.FaultyCluster, on bool) {
 			if on {

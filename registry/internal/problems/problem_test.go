@@ -27,7 +27,7 @@ import (
 func TestProblems_EachCode(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/codes.md")
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	tables, _, _ := strings.Cut(string(page), "\n## Warnings")
 	for _, row := range regexp.MustCompile("(?m)^\\| `([A-Z_]+)` \\|").FindAllStringSubmatch(tables, -1) {
 		switch code := row[1]; {

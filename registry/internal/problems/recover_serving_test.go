@@ -88,7 +88,7 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 				wantStillServing(s, send(s, false), "shop/web has answered a visitor")
 				s.RunFor(20 * time.Second)
 				s.Has(s.AllVolumes(), "!n2 data", "!n3 data")
-				fixture.WantCode(t, send(s, true), "")
+				fixture.NoError(t, send(s, true))
 			})
 		})
 	}
@@ -130,6 +130,6 @@ func TestRecover_NeedsNoConfirmationOnceTheMachineIsOff(t *testing.T) {
 		serveVisitors(s)
 		wantStillServing(s, s.RecoverProject(false), "has answered a visitor")
 		s.RunFor(10 * time.Second)
-		fixture.WantCode(t, s.RecoverProject(false), "")
+		fixture.NoError(t, s.RecoverProject(false))
 	})
 }

@@ -17,7 +17,7 @@ func register(t *testing.T, h *fixture.Host, checks ...model.Check) *model.Servi
 	s, _, err := h.RegisterService(fixture.Ctx, model.RegisterServiceInput{
 		InstanceID: h.TheInstance.ID, Name: "api", Port: 80, Checks: checks,
 	})
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	return s
 }
 

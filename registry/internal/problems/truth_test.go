@@ -87,7 +87,7 @@ func TestWhy_AnAppThatLooksHealthy(t *testing.T) {
 		full[0].ReasonSubject = "/data"
 		p.Tick = func() {
 			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &full})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 		}
 		awaitProblems(p, "APP_UNHEALTHY", 1)
 		for _, name := range []string{"web", "main", "data"} {
@@ -104,7 +104,7 @@ func TestWhy_AnAppThatLacksAMount(t *testing.T) {
 			lack := []model.NodeConditionInput{{Code: code, Object: "i-1", Message: "its files are in no volume"}}
 			p.Tick = func() {
 				_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &lack})
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 			}
 			awaitProblems(p, "APP_UNHEALTHY", 1)
 			healthtest.WantMention(p.AlertCluster, p.Explain("web"), "its files are in no volume")
@@ -120,7 +120,7 @@ func TestUptime_AnOutageBesideAHiddenMount(t *testing.T) {
 		cause := ""
 		p.Tick = func() {
 			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &hidden})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			reportOutage(p, cause)
 		}
 		p.RunFor(5 * time.Minute)

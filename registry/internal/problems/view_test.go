@@ -12,7 +12,7 @@ import (
 
 func trace(s *healthtest.VisitedShop, scheme string) string {
 	reach, err := s.Hosts().Reach(fixture.Ctx, scheme+"://shop.localhost")
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	return fmt.Sprint(reach.Summary, *reach.Links[len(reach.Links)-1])
 }
 

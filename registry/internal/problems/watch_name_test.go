@@ -23,7 +23,7 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 		byName.WantLines("i-1 BUSY", "n1 OK", "svc-1 BUSY")
 		cursor := h.ServerInfo().Cursor
 		_, _, err := h.RemoveService(fixture.Ctx, first.ID)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		h.ReportStatus(t, model.Running)
 		byName.WantLines()
 		byID.WantLines("i-1 OK", "n1 OK")
@@ -45,7 +45,7 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 // serviceEvents returns a function that describes the changes which serviceChanges has sent since the last call.
 func serviceEvents(t *testing.T, h *fixture.Host, filter model.ServiceFilter) func() []string {
 	events, err := h.WatchServices(fixture.UntilEnd(t), &filter, watch.Request{})
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	return func() (all []string) {
 		for {
 			synctest.Wait()
@@ -71,7 +71,7 @@ func TestWatch_FollowsTheNameOfAnInstance(t *testing.T) {
 		board := healthtest.NewBoard(t, h.Server, model.HealthFilter{InstanceID: &name})
 		services := serviceEvents(t, h, model.ServiceFilter{InstanceID: &name})
 		_, _, err := h.TerminateInstance(fixture.Ctx, name)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		h.ReportStatus(t, model.Running)
 		board.WantLines("i-2 IDLE")
 		h.TheInstance = h.Launch(t, box)
@@ -92,7 +92,7 @@ func TestWatch_ServicesOfASilentNode(t *testing.T) {
 		fixture.Equal(t, "without derived", nil, plain())
 		fixture.Equal(t, "in the silence", []string{"svc-1 left=false"}, failing())
 		_, err := h.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "after the return", []string{"svc-1 left=true"}, failing())
 	})
 }
@@ -103,7 +103,7 @@ func TestWatch_TellsARemovalAfterItsInstanceIsDeleted(t *testing.T) {
 		h := fixture.NewHost(t, fixture.Setup{Opts: registry.Options{TerminatedTTL: time.Second}})
 		register(t, h)
 		cursor := h.ServerInfo().Cursor
-		fixture.WantCode(t, fixture.ErrOf3(h.TerminateInstance(fixture.Ctx, "i-1")), "")
+		fixture.NoError(t, fixture.ErrOf3(h.TerminateInstance(fixture.Ctx, "i-1")))
 		h.TheInstance = h.Launch(t, fixture.Launch(model.Nano))
 		h.ReportStatus(t, model.Running)
 		time.Sleep(3 * time.Second)

@@ -43,7 +43,7 @@ func TestBuilds_GetTheUsualNameOnlyAfterAPass(t *testing.T) {
 			s.build("shop.web.rehearsal", digit)
 			in := builtFile("web", check)
 			in.Builds = model.Map{"shop.web": "shop.web.rehearsal"}
-			fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, in, options), "")
+			fixture.NoError(t, s.TryRehearsal(fixture.Ctx, in, options))
 			s.build("shop.web.rehearsal", "f") // of another checkout
 			s.reachStep("ENDED")
 			s.Reach(model.ProjectRunning, "")
@@ -87,7 +87,7 @@ func TestBuilds_ThatWereRejectedAreAvoided(t *testing.T) {
 		"was rolled back": func(s *rehearsalShop) {
 			s.Up(builtFile("web", "true"))
 			_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
-			fixture.WantCode(s.T, err, "")
+			fixture.NoError(s.T, err)
 		},
 	} {
 		t.Run(reason, func(t *testing.T) {
@@ -140,7 +140,7 @@ func TestStartBackup_IsOnlyForOtherCode(t *testing.T) {
 		s.Reach(model.ProjectRemoved, "")
 		for migrate, backsUp := range map[string]bool{"migrate": false, "rename": true} {
 			plan, err := s.Versions().Plan(fixture.Ctx, fixture.Untested(fixture.ThreeTiers(migrate, "web")), model.InspectMissing)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			fixture.Equal(t, "the backup for "+migrate, backsUp, len(plan.BacksUp) > 0)
 		}
 	})

@@ -122,7 +122,7 @@ func TestRehearsal_ComparesPagesAndRows(t *testing.T) {
 			{"index", "limited", model.RehearsalPassed, "pages that answered 429"},
 			{"index", "maintenance", model.RehearsalInconclusive, "now give 503 for maintenance"},
 		} {
-			fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile(c.migrate, c.web), only), "")
+			fixture.NoError(t, s.TryRehearsal(fixture.Ctx, stagedFile(c.migrate, c.web), only))
 			if got := describeReport(s.ends(c.result, "", 0)); !strings.Contains(got, c.report) {
 				t.Errorf("%s: want %q in\n%s", c.web, c.report, got)
 			}
@@ -137,19 +137,19 @@ func TestRehearsal_ComparesPagesAndRows(t *testing.T) {
 			"pages other than / at port 8080, pages behind a login, WebSockets, waits during the update",
 			describeReport(stopped))
 		accept := model.RehearsalOptions{Accept: stopped.ID}
-		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile("keep1000", "web2"), accept), "")
+		fixture.NoError(t, s.TryRehearsal(fixture.Ctx, stagedFile("keep1000", "web2"), accept))
 		s.ends(model.RehearsalInconclusive, "has lost 5,001", 0)
-		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile("keep4501", "installer"), accept), "")
+		fixture.NoError(t, s.TryRehearsal(fixture.Ctx, stagedFile("keep4501", "installer"), accept))
 		s.ends(model.RehearsalInconclusive, "now show the same page", 0)
 		for _, id := range []string{"shop.3", "shop.99", "blog.1"} {
 			fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, goodUpdate(), model.RehearsalOptions{Accept: id}), model.Invalid)
 		}
-		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile("keep4501", "two-gone"), accept), "")
+		fixture.NoError(t, s.TryRehearsal(fixture.Ctx, stagedFile("keep4501", "two-gone"), accept))
 		s.ends(model.RehearsalPassed, "with accepted differences", 2)
 
 		fixture.Equal(t, "the original has got requests", false, s.reached["shop"])
 		changes, err := s.History.ChangesAfter(fixture.Ctx, 0, 100_000)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		for _, c := range changes {
 			if strings.Contains(c.Object+c.Reason, "secret7") {
 				t.Errorf("the change log has a query: %s", c.Object)
@@ -263,7 +263,7 @@ func TestRehearsal_SharesItsBackupOnlyIfNothingHasChanged(t *testing.T) {
 			s.Rehearse(update)
 			s.Advance(time.Second)
 			assigned, err := s.Assignments(fixture.Ctx, s.Machines[0].UID, s.Machines[0].Incarnation)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			fixture.Equal(t, "the pause of the backup", *update.Apps[2].App.BackupPause, assigned.VolumeTasks[0].Policy.Pause)
 			s.Disks.Stalled = ""
 			o := s.ends(model.RehearsalPassed, "", k+2)

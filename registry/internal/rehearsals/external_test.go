@@ -36,7 +36,7 @@ func (s *visitedRehearsal) needsAcceptance(update model.ApplyProjectInput, reaso
 	fixture.Equal(s.T, "whether it can be accepted", true, stopped.Report.Acceptable)
 	s.Has(stopped.Report.NotChecked, "the data of the external service ledger")
 	options := model.RehearsalOptions{Accept: stopped.ID, Only: true}
-	fixture.WantCode(s.T, s.TryRehearsal(fixture.Ctx, update, options), "")
+	fixture.NoError(s.T, s.TryRehearsal(fixture.Ctx, update, options))
 	s.ends(model.RehearsalPassed, "accepted", 0)
 }
 
@@ -58,7 +58,7 @@ func TestExternal_PagesThatFailInTheOldVersionTooProveNothing(t *testing.T) {
 	onLedgerRehearsal(t, func(s *visitedRehearsal) {
 		s.deploy(stagedFile("migrate", "no-orders"))
 		s.setProbe(model.LinkDNS, "")
-		fixture.WantCode(s.T, s.TryRehearsal(fixture.Ctx, stagedFile("index", "no-orders"), model.RehearsalOptions{Only: true}), "")
+		fixture.NoError(s.T, s.TryRehearsal(fixture.Ctx, stagedFile("index", "no-orders"), model.RehearsalOptions{Only: true}))
 		s.ends(model.RehearsalPassed, "", 0)
 
 		s.deploy(fixture.UsingLedger(stagedFile("migrate", "no-orders"), webApp))

@@ -31,7 +31,7 @@ func withFollower(t *testing.T, test func(*testing.T, *follower)) {
 		f.restart()
 		f.AddTarget(model.AddAlertTargetInput{Name: "hook", URL: f.Hook.URL})
 		_, _, err := f.SetVolumeBackupKey(fixture.Ctx, "", false)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
 			i := f.View().AnyInstance(m.ID)
 			project, _, _ := strings.Cut(i.AppPath, "/")
@@ -74,7 +74,7 @@ func taggedFile(project string) model.ApplyProjectInput {
 func (f *follower) deploy(project string) (warnings []string) {
 	f.T.Helper()
 	plan, _, err := f.Versions().Apply(fixture.Ctx, taggedFile(project))
-	fixture.WantCode(f.T, err, "")
+	fixture.NoError(f.T, err)
 	f.Advance(10 * time.Second)
 	for _, a := range plan.Apps {
 		for _, w := range a.Plan.Warnings {
@@ -91,7 +91,7 @@ const followRound = 10 * time.Minute
 func (f *follower) schedule(as context.Context, apply bool) {
 	f.T.Helper()
 	_, _, err := f.FollowProject(as, model.FollowProjectInput{Name: "shop", Schedule: "*/10 * * * *", Apply: apply})
-	fixture.WantCode(f.T, err, "")
+	fixture.NoError(f.T, err)
 	f.Wait(time.Until(*f.ProjectFollowing(fixture.Ctx, "shop").NextAt) - time.Minute)
 }
 
@@ -157,8 +157,8 @@ func (f *follower) reaches(status model.FollowingStatus) {
 
 func (f *follower) projectKey() context.Context {
 	_, text, _, err := f.CreateAccessKey(fixture.Ctx, model.CreateAccessKeyInput{Name: "ci", Role: model.Deployer, Scope: &model.KeyScope{Project: "shop"}})
-	fixture.WantCode(f.T, err, "")
+	fixture.NoError(f.T, err)
 	p, err := f.Authenticate(text, "")
-	fixture.WantCode(f.T, err, "")
+	fixture.NoError(f.T, err)
 	return model.WithPrincipal(fixture.Ctx, p)
 }

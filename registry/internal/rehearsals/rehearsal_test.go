@@ -79,7 +79,7 @@ func (s *rehearsalShop) repeatReports() {
 	for _, in := range s.Reports {
 		in.Sequence, in.Incarnation = s.Sequence, s.Machines[0].Incarnation
 		_, _, err := s.ReportInstances(fixture.Ctx, in)
-		fixture.WantCode(s.T, err, "")
+		fixture.NoError(s.T, err)
 	}
 }
 
@@ -89,7 +89,7 @@ func (s *rehearsalShop) restartAgent() {
 	in.Incarnation = s.Machines[0].Incarnation + 1
 	in.Instances, in.Volumes = s.Reports[0].Instances, s.Reports[0].Volumes
 	out, err := s.RegisterNode(fixture.Ctx, in)
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	s.Machines[0] = out.Node
 	s.repeatReports()
 }
@@ -196,7 +196,7 @@ func TestRehearsal_AppliesWhatItHasTried(t *testing.T) {
 		s.reopen()
 		fixture.Equal(t, "the log has the check", true, strings.Contains(*s.RehearsalLog(fixture.Ctx, o.ID), "web | checked with"))
 		changes, err := s.History.ChangesAfter(fixture.Ctx, 0, 10_000)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		for _, c := range changes {
 			if strings.Contains(c.Object+c.Reason, "hunter2") || strings.Contains(c.Object, "checked with") {
 				t.Errorf("the change log has a secret or a log: %s", c.Object)
@@ -239,12 +239,12 @@ func TestRehearsal_StopsAllButAPass(t *testing.T) {
 			s.Acts["web2"], s.Disks.Failure = "", ""
 			s.isolated.Store(false)
 		}
-		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, goodUpdate(), model.RehearsalOptions{Only: true}), "")
+		fixture.NoError(t, s.TryRehearsal(fixture.Ctx, goodUpdate(), model.RehearsalOptions{Only: true}))
 		s.ends(model.RehearsalPassed, "", 0)
 		s.Disks.Stalled = model.FetchTask
-		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, goodUpdate(), model.RehearsalOptions{Timeout: new(time.Minute)}), "")
+		fixture.NoError(t, s.TryRehearsal(fixture.Ctx, goodUpdate(), model.RehearsalOptions{Timeout: new(time.Minute)}))
 		s.ends(unknown, "no result within 1m", 0)
-		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, goodUpdate(), model.RehearsalOptions{Without: []string{"data"}}), "")
+		fixture.NoError(t, s.TryRehearsal(fixture.Ctx, goodUpdate(), model.RehearsalOptions{Without: []string{"data"}}))
 		s.ends(model.RehearsalPassed, "", 2)
 		fixture.Equal(t, "the retained rehearsals", model.KeptRehearsals, len(s.Rehearsals(fixture.Ctx, "shop")))
 	})
@@ -361,9 +361,9 @@ func TestRehearsal_HasTheRightsOfItsKey(t *testing.T) {
 		newKey := func(project string, grants ...string) (model.KeyID, context.Context) {
 			scope := &model.KeyScope{Project: project, Grants: grants}
 			k, text, _, err := s.CreateAccessKey(fixture.Ctx, model.CreateAccessKeyInput{Name: project, Role: model.Deployer, Scope: scope})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			p, err := s.Authenticate(text, "")
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			return k.ID, model.WithPrincipal(fixture.Ctx, p)
 		}
 		const grant = "capability=NET_ADMIN"
@@ -385,7 +385,7 @@ func TestRehearsal_HasTheRightsOfItsKey(t *testing.T) {
 			}, "NET_ADMIN"},
 			{file("web3"), func() { s.Must(s.RevokeAccessKey(fixture.Ctx, id)) }, "was revoked"},
 		} {
-			fixture.WantCode(t, s.TryRehearsal(own, c.update, model.RehearsalOptions{}), "")
+			fixture.NoError(t, s.TryRehearsal(own, c.update, model.RehearsalOptions{}))
 			o := s.reachStep("REMOVING the update works")
 			fixture.Equal(t, "who sees it", []bool{true, false}, []bool{s.Rehearsal(own, o.ID) != nil, s.RehearsalLog(foreign, o.ID) != nil})
 			_, _, err := s.CancelRehearsal(foreign, o.ID)

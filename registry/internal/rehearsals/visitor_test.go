@@ -63,7 +63,7 @@ func onProxiedRehearsal(t *testing.T, test func(*testing.T, *visitedRehearsal)) 
 // wantVerdict rehearses an update without applying it, and looks for a text in its reason and its report.
 func (s *visitedRehearsal) wantVerdict(update model.ApplyProjectInput, result model.RehearsalResult, text string) {
 	s.T.Helper()
-	fixture.WantCode(s.T, s.TryRehearsal(fixture.Ctx, update, model.RehearsalOptions{Only: true}), "")
+	fixture.NoError(s.T, s.TryRehearsal(fixture.Ctx, update, model.RehearsalOptions{Only: true}))
 	o := s.ends(result, "", 0)
 	if got := o.StatusReason + "\n" + describeReport(o); !strings.Contains(got, text) {
 		s.T.Errorf("want %q in\n%s", text, got)
@@ -105,9 +105,9 @@ func TestRehearsal_ANewLoginFailsUntilItIsAccepted(t *testing.T) {
 		failed := s.ends(model.RehearsalFailed, "status 401 instead of 200", 0)
 		fixture.Equal(t, "whether it can be accepted", true, failed.Report.Acceptable)
 		accept := model.RehearsalOptions{Only: true, Accept: failed.ID}
-		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile("index", "only-local"), accept), "")
+		fixture.NoError(t, s.TryRehearsal(fixture.Ctx, stagedFile("index", "only-local"), accept))
 		s.ends(model.RehearsalFailed, "status 403 instead of 200", 0)
-		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, stagedFile("index", "login"), accept), "")
+		fixture.NoError(t, s.TryRehearsal(fixture.Ctx, stagedFile("index", "login"), accept))
 		s.ends(model.RehearsalPassed, "with accepted differences", 0)
 	})
 }
@@ -127,7 +127,7 @@ func TestRehearsal_SaysWhatItHasNotChecked(t *testing.T) {
 		s.restartAgent() // it answers no request until the server restarts
 		s.wantVerdict(goodUpdate(), model.RehearsalInconclusive, "node n1 has not said which pages visitors request")
 		accept := model.RehearsalOptions{Only: true, Accept: "shop.2"}
-		fixture.WantCode(t, s.TryRehearsal(fixture.Ctx, goodUpdate(), accept), "")
+		fixture.NoError(t, s.TryRehearsal(fixture.Ctx, goodUpdate(), accept))
 		s.ends(model.RehearsalPassed, "with accepted differences", 0)
 
 		s.reopen()

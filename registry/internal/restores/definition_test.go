@@ -46,12 +46,12 @@ func TestDefinitions_EachKindAndFieldHasARule(t *testing.T) {
 	}
 
 	files, err := filepath.Glob("../../../model/*.go")
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	var kinds []string
 	declaration := regexp.MustCompile(`ChangeKind = "(\w+)"`)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		for _, match := range declaration.FindAllSubmatch(text, -1) {
 			kinds = append(kinds, string(match[1]))
 		}
@@ -107,9 +107,9 @@ func TestDefinitions_WhatCausesABackup(t *testing.T) {
 		after("a lease, a crash, a run, a token and a new replica", false)
 
 		_, _, _, err := s.RotateAccessKey(ctx, key.ID, 0)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		after("a rotation", true)
-		fixture.WantCode(t, s.Store.(registry.Logins).SaveRegistryLogin(ctx, model.RegistryLogin{Host: "images.test"}), "")
+		fixture.NoError(t, s.Store.(registry.Logins).SaveRegistryLogin(ctx, model.RegistryLogin{Host: "images.test"}))
 		after("a login", true)
 	})
 }

@@ -51,13 +51,13 @@ func TestDaily_KeepsItsTimeOfDay(t *testing.T) {
 	t.Parallel()
 	fixture.WithShopData(t, nil, func(t *testing.T, f *fixture.Cluster) { // it is just after midnight in UTC
 		fixture.WantCode(t, backups.CheckDailyTime("25:00", ""), model.Invalid)
-		fixture.WantCode(t, backups.SetDailyTime(fixture.Ctx, f.Backups(), "", "America/New_York"), "")
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.SetDailyTime(fixture.Ctx, f.Backups(), "", "America/New_York"))
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		after := func(hours time.Duration) int { return len(scheduledBackups(f, hours)) }
 		fixture.Equal(t, "the backups at once, and at 02:00, 03:00 and 15:00", []int{1, 0, 1, 0}, []int{after(0), after(7), after(1), after(12)})
 		f.BackUpShop(t)
 		fixture.Equal(t, "the backups at 02:00 and 03:00 after a manual one", []int{0, 1}, []int{after(11), after(1)})
-		fixture.WantCode(t, backups.SetDailyTime(fixture.Ctx, f.Backups(), "", "UTC"), "")
+		fixture.NoError(t, backups.SetDailyTime(fixture.Ctx, f.Backups(), "", "UTC"))
 		fixture.Equal(t, "the time after a repeated setup", "03:00 America/New_York", backups.DailyTime(f.View()))
 	})
 }
@@ -71,7 +71,7 @@ func TestSchedule_OfAVolumeItself(t *testing.T) {
 			{Volume: "cache", Every: new(time.Duration)},
 		}
 		f.ApplyDataApps(t, db)
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		f.SkipHours(0)
 		fixture.Equal(t, "the hourly backups", []string{"rows"}, scheduledBackups(f, 1))
 		fixture.Equal(t, "the daily backups", []string{"log media queue", "rows"}, scheduledBackups(f, 24))
@@ -79,9 +79,9 @@ func TestSchedule_OfAVolumeItself(t *testing.T) {
 		fixture.Equal(t, "the test without the cache", true, f.View().VolumeRecord("rows").Verification.Restorable)
 
 		_, _, err := f.BackUpVolume(fixture.Ctx, "rows")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		wanted, err := f.Assignments(fixture.Ctx, f.Machines[0].UID, f.Machines[0].Incarnation)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		task, keeps := wanted.VolumeTasks[0], map[string]int{}
 		for _, o := range task.Volumes {
 			keeps[o.Name] = o.Keep
@@ -97,7 +97,7 @@ func TestSchedule_OfAVolumeItself(t *testing.T) {
 func TestDaily_LeavesARestoredCopyUntilItIsUsed(t *testing.T) {
 	t.Parallel()
 	withShopBackups(t, func(t *testing.T, f *fixture.Cluster, _ string) {
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		restoredCopy(f, t, "")
 		fixture.Equal(t, "the backups", []string{"media queue rows"}, scheduledBackups(f, 25))
 		f.ApplyDataApps(t, fixture.DataApp("reader", "copy"))
@@ -117,7 +117,7 @@ func TestDaily_OneFailureSparesUnrelatedVolumes(t *testing.T) {
 			}
 			return work(task, o, here)
 		}
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		fixture.Equal(t, "the first backups", []string{"media queue", "media queue rows", "rows"}, scheduledBackups(f, 0))
 		fixture.Equal(t, "the problems", []string{"VOLUME_BACKUP_LATE"}, backupProblems(f))
 		fixture.Equal(t, "the retry", []string{"rows"}, scheduledBackups(f, 1))
@@ -133,19 +133,19 @@ func TestPlace_AnOutageIsOneProblem(t *testing.T) {
 
 func playOutage(t *testing.T, leavesMountPoint bool) {
 	withShopBackups(t, func(t *testing.T, f *fixture.Cluster, root string) {
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		f.SkipHours(0)
-		fixture.WantCode(t, os.Rename(root, root+".away"), "")
+		fixture.NoError(t, os.Rename(root, root+".away"))
 		if leavesMountPoint {
-			fixture.WantCode(t, os.Mkdir(root, 0o700), "")
+			fixture.NoError(t, os.Mkdir(root, 0o700))
 		}
 		f.SkipHours(25)
 		if text := f.ConditionText(); !strings.Contains(text, "BACKUP_LATE") || !strings.Contains(text, "UNVERIFIED") {
 			t.Fatalf("the conditions are %s", text)
 		}
 		fixture.Equal(t, "the problems", []string{"BACKUP_PLACE_FAILING"}, backupProblems(f))
-		fixture.WantCode(t, os.RemoveAll(root), "")
-		fixture.WantCode(t, os.Rename(root+".away", root), "")
+		fixture.NoError(t, os.RemoveAll(root))
+		fixture.NoError(t, os.Rename(root+".away", root))
 		f.Ahead.Add(int64(5 * time.Minute))
 		f.Advance(time.Minute)
 		fixture.Equal(t, "the conditions afterwards", "", f.ConditionText())
@@ -168,26 +168,26 @@ func TestPlace_DamageIsFoundAndRepaired(t *testing.T) {
 	withShopBackups(t, func(t *testing.T, f *fixture.Cluster, root string) {
 		sum := fmt.Sprintf("%x", sha256.Sum256([]byte("data")))
 		pack := filepath.Join(root, "rows/data", sum[:2], sum)
-		fixture.WantCode(t, errors.Join(os.MkdirAll(filepath.Dir(pack), 0o700), os.WriteFile(pack, []byte("data"), 0o600)), "")
-		fixture.WantCode(t, os.WriteFile(root+"/media/config", nil, 0o600), "")
+		fixture.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(pack), 0o700), os.WriteFile(pack, []byte("data"), 0o600)))
+		fixture.NoError(t, os.WriteFile(root+"/media/config", nil, 0o600))
 		target := f.VolumeTarget.(*fixture.AnyPlace)
 		target.Files.Store(place.New(closedSpares{target.Place().Files}))
 		var examined []string
 		interpose(f, func(task *model.VolumeTask, o model.JobVolume, found *model.VolumeResult) {
 			if o.Examine == model.ExamineFiles {
 				examined = append(examined, o.Name)
-				fixture.WantCode(t, os.RemoveAll(pack), "")
+				fixture.NoError(t, os.RemoveAll(pack))
 				found.Backups[len(found.Backups)-1].Damaged = true
 			}
 		})
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		nextDay := func() {
 			f.SkipHours(25)
 			f.Advance(time.Minute)
 		}
 		nextDay()
 		fixture.Equal(t, "the problems of an intact place", 0, len(backupProblems(f)))
-		fixture.WantCode(t, os.WriteFile(pack, []byte("dada"), 0o600), "")
+		fixture.NoError(t, os.WriteFile(pack, []byte("dada"), 0o600))
 		nextDay()
 		fixture.Equal(t, "the problems with an older node", []string{"BACKUP_DAMAGED"}, backupProblems(f))
 
@@ -219,7 +219,7 @@ func TestPlace_TheRepairOfALostVolumeNeedsNoUpgrade(t *testing.T) {
 // leftovers returns why each of them has to stay, by volume and line.
 func leftovers(f *fixture.Cluster, t *testing.T) map[string]string {
 	all, _, err := f.PruneBackups(fixture.Ctx, model.PruneBackupsInput{Plan: true})
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	kept := map[string]string{}
 	for _, o := range all {
 		kept[o.ID] = o.KeptBecause
@@ -229,7 +229,7 @@ func leftovers(f *fixture.Cluster, t *testing.T) map[string]string {
 
 func verifyRows(f *fixture.Cluster, t *testing.T) {
 	_, _, err := f.VerifyVolumeBackup(fixture.Ctx, "rows")
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	f.Advance(time.Minute)
 }
 
@@ -237,12 +237,12 @@ func verifyRows(f *fixture.Cluster, t *testing.T) {
 func breakOwnBackup(f *fixture.Cluster, t *testing.T, root string, check func()) {
 	name := filepath.Join(root, "_lines", f.View().Meta().Epoch, "rows/snapshots", f.View().VolumeRecord("rows").Verified)
 	intact := fixture.FilesIn(root)[name]
-	fixture.WantCode(t, os.Remove(name), "")
+	fixture.NoError(t, os.Remove(name))
 	check()
-	fixture.WantCode(t, os.WriteFile(name, []byte(strings.Replace(intact, "saved", "damaged", 1)), 0o600), "")
+	fixture.NoError(t, os.WriteFile(name, []byte(strings.Replace(intact, "saved", "damaged", 1)), 0o600))
 	verifyRows(f, t)
 	check()
-	fixture.WantCode(t, os.WriteFile(name, []byte(intact), 0o600), "")
+	fixture.NoError(t, os.WriteFile(name, []byte(intact), 0o600))
 	verifyRows(f, t)
 }
 
@@ -269,7 +269,7 @@ func TestPrune_DeletesOnlyWhatNothingNeeds(t *testing.T) {
 		update := model.ApplyProjectInput{Name: "shop", Source: "here", Backup: new(true)}
 		update.Apps = []model.ProjectAppInput{fixture.DataApp("worker", "media")}
 		_, _, err := f.Versions().Apply(fixture.Ctx, update)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(30 * time.Second)
 		replaceMachines(f, t, root)
 		recoverAll(f, t)
@@ -282,7 +282,7 @@ func TestPrune_DeletesOnlyWhatNothingNeeds(t *testing.T) {
 		f.SkipHours(48)
 		stays("first/rows", "passed a test restore")
 		_, _, err = f.BackUpVolume(fixture.Ctx, "rows")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		stays("first/rows", "passed a test restore")
 		verifyRows(f, t)
@@ -321,13 +321,13 @@ func TestRecovery_NamesDataThatDoesNotFit(t *testing.T) {
 		f.SetBackups(t, "db", model.BackupSettings{BackupPause: new(time.Duration), BeforeBackup: []string{"pg_dumpall"}})
 		f.BackUpShop(t)
 		j, _, err := f.VerifyVolumeBackup(fixture.Ctx, "rows")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(30 * time.Second)
 		for _, o := range f.View().VolumeJob(j.ID).Volumes {
 			fixture.Equal(t, "whether the test of "+o.Name+" names the dump", o.Name == "rows", strings.HasSuffix(o.Caution, "pg_dumpall"))
 		}
 		newer := fmt.Sprintf(`{"id": "0000abcd", "at": %q, "projectVersion": 9, "Content": "x"}`, time.Now().Format(time.RFC3339))
-		fixture.WantCode(t, os.WriteFile(root+"/media/snapshots/0000abcd", []byte(newer), 0o600), "")
+		fixture.NoError(t, os.WriteFile(root+"/media/snapshots/0000abcd", []byte(newer), 0o600))
 		f.Advance(time.Second)
 
 		got := burnDown(f, t, root)
@@ -356,11 +356,11 @@ func TestFills_StayUntilABackupHasThem(t *testing.T) {
 				applied = fixture.FileID(n)[:63]
 				in := model.ApplyProjectInput{Name: "shop", Source: "here", Apps: []model.ProjectAppInput{web}, Backup: new(false)}
 				_, _, err := f.Versions().Apply(fixture.Ctx, in)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				f.Advance(40 * time.Second)
 			})
 		}
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		update(10)
 		fixture.Equal(t, "the parts after the first backup", 0, len(f.UnsavedFillParts()))
 		fixture.Equal(t, "the backups after one update", 0, len(update(20)))

@@ -56,7 +56,7 @@ func TestRecovery_WaitsForNoVolumeWithoutBackups(t *testing.T) {
 		s.Has(backupStatus(s.Cluster).Recovery, "DONE", "cache has no backup", command)
 		s.Has(s.Explain("shop/cache"), "start without it: "+command, "!from a backup")
 		_, err = s.Backups().RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", AllowEmpty: true})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Reach(model.ProjectRunning, "")
 		s.Up(in)
 	})
@@ -111,7 +111,7 @@ func TestRecovery_BeforeTheBackupOfARestoredVolume(t *testing.T) {
 				in := model.RestoreVolumeInput{Name: "data", Backup: f.Disks.Backups["data"][backup].ID, StopApps: true}
 				f.Disks.Content[in.Backup] = "chosen"
 				_, _, err := f.RestoreVolume(fixture.Ctx, in)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				f.Advance(time.Minute)
 				burn(f)
 				f.Add(8192)
@@ -129,7 +129,7 @@ func TestRecovery_NamesInstancesUntilTheyAreLaunchedAgain(t *testing.T) {
 	fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 		launch := func(name string) {
 			_, _, err := f.LaunchInstance(fixture.Ctx, model.LaunchInstanceInput{Name: name, Type: model.Nano, Image: "minimal"})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			f.Advance(5 * time.Second)
 		}
 		launch("tool")
@@ -154,7 +154,7 @@ func TestRecovery_NamesAPathInPlaceUntilItIsDeployedAgain(t *testing.T) {
 			path := model.CheckoutPath{Source: "./data", Location: "n1:/srv/data", Identity: identity}
 			in.Checkout = &model.Checkout{ID: identity, Paths: []model.CheckoutPath{path}}
 			_, _, err := s.Versions().Apply(fixture.Ctx, in)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			s.Advance(10 * time.Second)
 		}
 		restartWithArchive(s.Cluster, &fixture.SlowArchive{})
@@ -166,7 +166,7 @@ func TestRecovery_NamesAPathInPlaceUntilItIsDeployedAgain(t *testing.T) {
 		deploy("new")
 		fixture.Equal(t, "the version", 1, s.Applied().Version)
 		_, err := s.RetryRecovery(fixture.Ctx, "")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(30 * time.Second)
 		s.Has(backupStatus(s.Cluster).Recovery, "DONE", "!was mounted in place")
 	})

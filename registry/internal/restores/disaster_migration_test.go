@@ -58,7 +58,7 @@ func TestRecoverProject_NamesTheMigrationThatAChosenBackupLacks(t *testing.T) {
 		s.Starts = nil
 		in := model.RecoverProjectInput{Name: "shop", Backup: s.Disks.Backups["data"][0].ID}
 		out, err := s.Backups().RecoverProject(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(time.Minute)
 		s.Has(out.Warnings, "run muster app restart shop/migrate")
 		s.Has(s.Starts, "db", "!rename")
@@ -76,7 +76,7 @@ func TestRecovery_NamesMigrationsThatItHasNotRepeated(t *testing.T) {
 		s.Acts["rename"] = "exit 0"
 		for _, name := range []model.AppID{"shop/migrate", "shop/web"} {
 			_, err := s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: name})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			s.Advance(30 * time.Second)
 		}
 		fixture.Equal(t, "the recovery", "&{DONE [] [] []}", fmt.Sprint(backupStatus(s.Shop.Cluster).Recovery))
@@ -92,7 +92,7 @@ func TestRecovery_RepeatsTheMigrationInARetry(t *testing.T) {
 		s.Has(recoverCluster(s.Shop), "DONE", "the place is away", "!migration")
 		s.Disks.Failure = ""
 		_, err := s.RetryRecovery(fixture.Ctx, "")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(90 * time.Second)
 		s.Has(fmt.Sprint(s.Starts), "db rename")
 		fixture.Equal(t, "the recovery", "&{DONE [] [] []}", fmt.Sprint(backupStatus(s.Shop.Cluster).Recovery))

@@ -88,7 +88,7 @@ func TestRecovery_NamesWhatIsMissingAndRetries(t *testing.T) {
 		}
 		f.Disks.Stalled = model.BackupTask
 		_, _, err := f.BackUpVolume(fixture.Ctx, "data")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		archive := &fixture.SlowArchive{Order: &inventory.Recovery{BeganAt: time.Now()}}
 		for _, n := range f.Machines {
 			archive.Order.Nodes = append(archive.Order.Nodes, n.UID)
@@ -119,13 +119,13 @@ func TestRecovery_NamesOlderData(t *testing.T) {
 	t.Parallel()
 	fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 		_, _, err := f.BackUpVolume(fixture.Ctx, "data")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		f.Disks.Backups["data"] = f.Disks.Backups["data"][1:]
 		order := &inventory.Recovery{BeganAt: time.Now(), Nodes: []model.NodeUID{f.Machines[0].UID}}
 		f.Silent[f.Machines[0].UID] = true
 		_, _, err = f.StopApp(fixture.Ctx, "web")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.RestoreServer(t)
 		restartWithArchive(f, &fixture.SlowArchive{Order: order})
 		f.Advance(time.Minute)

@@ -28,7 +28,7 @@ func replaceMachines(f *fixture.Cluster, t *testing.T, root string) {
 	f.UsePlace(t, root)
 	for n := range f.View().LiveNodes() {
 		_, _, err := f.RemoveNode(fixture.Ctx, string(n.ID))
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 	}
 	f.AddDataNode(t, 8192)
 }
@@ -37,7 +37,7 @@ func recoverAll(f *fixture.Cluster, t *testing.T) []string {
 	t.Helper()
 	for range 120 {
 		pending, missing, err := restoresOf(f.Backups()).RecoverAll(fixture.Ctx)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		if len(pending) == 0 {
 			f.Advance(15 * time.Second)
 			return missing
@@ -51,7 +51,7 @@ func recoverAll(f *fixture.Cluster, t *testing.T) []string {
 // restoredCopy returns the content of a backup of rows, or why it was not restored.
 func restoredCopy(f *fixture.Cluster, t *testing.T, id string) string {
 	j, _, err := f.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", As: "copy", Backup: id})
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	f.Advance(5 * time.Second)
 	return cmp.Or(f.View().VolumeJob(j.ID).StatusReason, f.Disks.Volumes[j.NodeUID]["copy"])
 }
@@ -71,10 +71,10 @@ func TestLines_ARestoredServerInheritsUpToTheFork(t *testing.T) {
 		replaceMachines(f, t, root)
 		f.Advance(10 * time.Second)
 		late, _ := json.Marshal(fixture.BackupFile{VolumeBackup: model.VolumeBackup{ID: "0000abcd", At: time.Now()}, Content: "of the original"})
-		fixture.WantCode(t, os.WriteFile(root+"/rows/snapshots/0000abcd", late, 0o600), "")
+		fixture.NoError(t, os.WriteFile(root+"/rows/snapshots/0000abcd", late, 0o600))
 		before := fixture.FilesIn(root + "/rows")
 		out, err := f.Backups().RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		if text := fmt.Sprint(out.Warnings); !strings.Contains(text, "list-backups rows --line first") {
 			t.Errorf("the warnings are %s", text)
 		}
@@ -83,7 +83,7 @@ func TestLines_ARestoredServerInheritsUpToTheFork(t *testing.T) {
 
 		f.Disks.Volumes[f.Machines[1].UID]["rows"] = "second"
 		_, _, err = f.BackUpVolume(fixture.Ctx, "rows")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(5 * time.Second)
 		fixture.Equal(t, "the ancestor", before, fixture.FilesIn(root+"/rows"))
 		fixture.Equal(t, "a foreign backup by its id", "of the original", restoredCopy(f, t, "0000abcd"))
@@ -104,11 +104,11 @@ func TestLines_ADrillOnlyReads(t *testing.T) {
 	withShopBackups(t, func(t *testing.T, f *fixture.Cluster, root string) {
 		f.Stop()
 		db, err := store.Open(fixture.Ctx, store.Options{Dir: f.Dir})
-		fixture.WantCode(t, err, "")
-		fixture.WantCode(t, errors.Join(drill.Begin(fixture.Ctx, db), db.Close()), "")
+		fixture.NoError(t, err)
+		fixture.NoError(t, errors.Join(drill.Begin(fixture.Ctx, db), db.Close()))
 		before := fixture.FilesIn(root)
 		replaceMachines(f, t, root)
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, f.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
 		recoverAll(f, t)
 		fixture.Equal(t, "the volumes", []string{"n2 media: saved", "n2 queue: saved", "n2 rows: saved"}, f.AllVolumes())
 		_, err = f.Backups().BackUpProject(fixture.Ctx, "shop")
@@ -128,19 +128,19 @@ func TestLines_AnotherClusterChoosesBeforeItStartsEmpty(t *testing.T) {
 		f.AddDataNode(t, 8192)
 		f.UsePlace(t, root)
 		_, _, err := f.SetVolumeBackupKey(fixture.Ctx, "", false)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		db := fixture.DataApp("db", "rows", "fresh")
 		_, _, err = f.Versions().Apply(fixture.Ctx, model.ApplyProjectInput{Name: "shop", Apps: []model.ProjectAppInput{db}})
 		if !strings.Contains(fmt.Sprint(err), "run muster volume restore rows. ") {
 			t.Fatalf("applying has returned %v", err)
 		}
 		found, err := f.VolumeBackupPlace(fixture.Ctx)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the names", []string{"media", "queue", "rows"}, found.Lines[0].Volumes)
 		fixture.Equal(t, "the backup of the other cluster", "saved", restoredCopy(f, t, ""))
 
 		_, _, err = f.CreateVolume(fixture.Ctx, model.CreateVolumeInput{Name: "rows"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.ApplyDataApps(t, db)
 		if got := restoredCopy(f, t, ""); !strings.Contains(got, "only other servers") {
 			t.Errorf("the newest backup of the new volume is %q", got)
@@ -179,14 +179,14 @@ func TestRecoverAll_FromThreeMachinesOntoOne(t *testing.T) {
 		web := fixture.DataApp("web")
 		web.DependsOn = []model.Dependency{{App: "db", Condition: model.DependencyHealthy}}
 		s.Must(s.Versions().Apply(fixture.Ctx, model.ApplyProjectInput{Name: "blog", Apps: []model.ProjectAppInput{fixture.DataApp("db", "rows"), web}}))
-		fixture.WantCode(t, backups.EnableDaily(fixture.Ctx, s.Backups()), "")
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, s.Backups()))
 		s.Advance(time.Minute)
 
 		replaceMachines(s.Cluster, t, root)
 		s.Disks.Stalled = model.FetchTask
 		for range 40 {
 			_, _, err := restoresOf(s.Backups()).RecoverAll(fixture.Ctx)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			s.Advance(time.Second)
 		}
 		if reason := s.View().AppAt("blog/web").StatusReason; !strings.Contains(reason, "waits for db") {
@@ -219,9 +219,9 @@ func TestRecoverAll_NamesWhatIsMissing(t *testing.T) {
 		}
 		fixture.Equal(t, "the places", "n2 media: saved, n2 queue: saved, n2 web, n2 worker", shopPlaces(f))
 		_, _, err := f.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", Alone: true, Backup: older})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		_, err = f.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/cache", Empty: true})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "what is missing", 0, len(recoverAll(f, t)))
 		fixture.Equal(t, "the places", "n2 cache, n2 db, n2 hot: empty, n2 media: saved, n2 queue: saved, n2 rows: saved, n2 web, n2 worker", shopPlaces(f))
 	})

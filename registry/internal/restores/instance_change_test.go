@@ -30,7 +30,7 @@ func withDev(t *testing.T, test func(*testing.T, devSite)) {
 				model.FeatureRestic, model.FeatureVolumeIDs, model.FeatureProjectData, model.FeatureRootVolumes,
 				model.FeatureNesting, model.FeatureVolumeFiles, model.FeatureKeysAside)
 			out, err := s.RegisterNode(fixture.Ctx, in)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			s.Machines = append(s.Machines, out.Node)
 		}
 		s.must(s.SetVolumeBackupKey(fixture.Ctx, "", false))
@@ -71,7 +71,7 @@ func (s devSite) try(_ any, _ int64, err error) error {
 
 func (s devSite) must(result any, revision int64, err error) {
 	s.t.Helper()
-	fixture.WantCode(s.t, s.try(result, revision, err), "")
+	fixture.NoError(s.t, s.try(result, revision, err))
 }
 
 func (s devSite) named(name string) (newest *model.Instance) {
@@ -236,7 +236,7 @@ func TestRestoreInstance_LeavesSharedAndLaterVolumesAlone(t *testing.T) {
 		s.write("dev", "third")
 
 		j, _, err := s.RestoreInstance(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the warnings", 2, len(s.RestoreWarnings(j)))
 		s.Advance(10 * time.Second)
 		s.want("dev", "RUNNING dev.root=second home=second shared=third later=third")

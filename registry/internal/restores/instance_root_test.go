@@ -54,14 +54,14 @@ func (f rootCluster) addNode(memory int) {
 	in.Features = append(model.Features(),
 		model.FeatureRestic, model.FeatureVolumeIDs, model.FeatureProjectData, model.FeatureRootVolumes)
 	out, err := f.RegisterNode(fixture.Ctx, in)
-	fixture.WantCode(f.t, err, "")
+	fixture.NoError(f.t, err)
 	f.Machines = append(f.Machines, out.Node)
 }
 
 // must checks the result of a request, and gives the nodes the time to carry it out.
 func (f rootCluster) must(_ any, _ int64, err error) {
 	f.t.Helper()
-	fixture.WantCode(f.t, err, "")
+	fixture.NoError(f.t, err)
 	f.Advance(10 * time.Second)
 }
 
@@ -258,7 +258,7 @@ func TestRoot_RecoveryAfterItsNodeWasForgotten(t *testing.T) {
 		f.want("LOST n1 newer newer")
 		f.Has(f.Explain("i-1"), "muster instance recover i-1")
 		fixture.WantCode(t, f.recover(model.RecoverInstanceInput{NodeID: new("n3")}), model.NoCapacity)
-		fixture.WantCode(t, f.recover(model.RecoverInstanceInput{}), "")
+		fixture.NoError(t, f.recover(model.RecoverInstanceInput{}))
 		f.want("RUNNING n2 saved saved")
 	})
 }
@@ -269,7 +269,7 @@ func TestRoot_NodeReturnsAfterRecovery(t *testing.T) {
 		again.Instances, again.Volumes = f.Reports[0].Instances, f.Reports[0].Volumes
 		again.Instances[0].Volumes, again.VolumeDirectories = f.dev().Volumes, f.Reports[0].VolumeDirectories
 		f.Lose(0)
-		fixture.WantCode(t, f.recover(model.RecoverInstanceInput{}), "")
+		fixture.NoError(t, f.recover(model.RecoverInstanceInput{}))
 		answer, err := f.RegisterNode(fixture.Ctx, again)
 		clear(f.Silent)
 		f.must(nil, 0, err)
@@ -285,7 +285,7 @@ func TestRoot_NodeReturnsDuringRecovery(t *testing.T) {
 			withRoot(t, func(t *testing.T, f rootCluster) {
 				f.Lose(0)
 				f.Disks.Stalled = model.FetchTask
-				fixture.WantCode(t, f.recover(model.RecoverInstanceInput{Backup: backup}), "")
+				fixture.NoError(t, f.recover(model.RecoverInstanceInput{Backup: backup}))
 				clear(f.Silent)
 				f.Advance(10 * time.Second)
 				f.unstall()

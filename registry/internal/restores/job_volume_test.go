@@ -72,7 +72,7 @@ func TestJob_ItsRecoveryLeavesARecoveredAppAlone(t *testing.T) {
 		s.AddDataNode(t, 8192)
 		s.Lose(0)
 		_, err := s.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/web", NodeID: new("n2")})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(10 * time.Second)
 		s.Disks.Volumes[s.Machines[1].UID]["media"] = "newer"
 		recoverShop(s.Cluster, t, model.RecoverProjectInput{}, "")
@@ -123,7 +123,7 @@ func TestJob_UsesTheNewestReleaseThatStands(t *testing.T) {
 		s.Advance(5 * time.Second)
 		runs("3")
 		oneOff, _, err := s.LaunchOneOff(fixture.Ctx, "shop/web")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the version of muster run", "3", oneOff.Env["V"])
 
 		apply("5", 0, "web slow:COMPLETED", "slow")

@@ -27,7 +27,7 @@ func TestMachine_OwnsItsVolumesUntilATakeover(t *testing.T) {
 		plan := func(name, root, mounts string) int {
 			in := model.PlanMountsInput{Name: name, RootVolume: root, Volumes: parseMounts(mounts)}
 			warnings, err := s.Seen(fixture.Ctx).PlanMounts(in)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			return len(warnings)
 		}
 		s.restartWith("read:/read:ro", "home")
@@ -105,7 +105,7 @@ func (s devSite) cloneForColleague() {
 // wantKeysReplaced starts and stops the clone, and checks the copied and the new volumes in its assignment.
 func (s devSite) wantKeysReplaced(want string) {
 	s.t.Helper()
-	fixture.WantCode(s.t, errorOf(s.StartInstance(fixture.Ctx, "test")), "")
+	fixture.NoError(s.t, errorOf(s.StartInstance(fixture.Ctx, "test")))
 	wanted, err := s.Assignments(fixture.Ctx, s.Machines[0].UID, s.Machines[0].Incarnation)
 	s.must(nil, 0, err)
 	k := slices.IndexFunc(wanted.Instances, func(a *model.Assignment) bool { return a.Name == "test" })
@@ -192,7 +192,7 @@ func TestMachine_IsWarnedOfItsPredecessorsBackup(t *testing.T) {
 
 		in.IfSameInstance = false
 		job, _, err := s.RestoreInstance(fixture.Ctx, in)
-		fixture.WantCode(s.t, err, "")
+		fixture.NoError(s.t, err)
 		s.Has(fmt.Sprint(restores.RestoreWarnings(s.View(), job)), "the data of an earlier instance dev")
 	})
 }

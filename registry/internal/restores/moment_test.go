@@ -55,7 +55,7 @@ func (s devSite) backUp() (id string) {
 // warningsOf returns those of a restore, and lets it finish.
 func (s devSite) warningsOf(j *model.VolumeJob, _ int64, err error) []model.Warning {
 	s.t.Helper()
-	fixture.WantCode(s.t, err, "")
+	fixture.NoError(s.t, err)
 	defer s.must(nil, 0, nil)
 	return s.RestoreWarnings(j)
 }

@@ -56,7 +56,7 @@ func TestRecoverNode_FollowsItsPlan(t *testing.T) {
 		f.Has(f.Explain("n1"), "live data of shop, dev", "muster node recover n1")
 		before := f.View().Head()
 		plan, err := f.PlanNodeRecovery(fixture.Ctx, firstNode)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the state after a plan", before, f.View().Head())
 		var rows []string
 		for _, part := range plan.Parts {
@@ -74,7 +74,7 @@ func TestRecoverNode_FollowsItsPlan(t *testing.T) {
 			t.Fatalf("want one operation and a cordon, got %d", len(all))
 		}
 		again, err := f.PlanNodeRecovery(fixture.Ctx, firstNode)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Has(again.LeftBehind, "is still restoring dev.root")
 		f.unstall()
 		f.want("RUNNING n2 saved saved")
@@ -197,10 +197,10 @@ func TestRecoverNode_PrefersTheLiveOneOfAName(t *testing.T) {
 		f.must(f.ForgetNode(fixture.Ctx, "n1"))
 		in := fixture.NodeInput("n1", 1, 1024)
 		_, err := f.RegisterNode(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		parts := func() int {
 			plan, err := f.PlanNodeRecovery(fixture.Ctx, firstNode)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			return len(plan.Parts)
 		}
 		fixture.Equal(t, "the parts while the new node is healthy", 2, parts())

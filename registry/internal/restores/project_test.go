@@ -39,7 +39,7 @@ func TestBackUpProject_FollowsTheSettingsOfAllApps(t *testing.T) {
 	fixture.WithShopData(t, nil, func(t *testing.T, f *fixture.Cluster) {
 		set := func(app string, s model.BackupSettings) {
 			_, err := f.DeployApp(fixture.Ctx, model.DeployAppInput{Project: "shop", Name: app, BackupSettings: s})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 		}
 		set("db", model.BackupSettings{BackupKeep: new(50), BackupPause: new(time.Minute), BeforeBackup: []string{"dump"}})
 		set("web", model.BackupSettings{BackupKeep: new(2), BackupPause: new(time.Hour), AfterBackup: []string{"tidy"}})
@@ -86,7 +86,7 @@ func TestRecoverProject_ChoosesOneMoment(t *testing.T) {
 		recoverShop(f, t, model.RecoverProjectInput{Backup: "ffffffff"}, model.NotFound)
 		in := model.RecoverProjectInput{Name: "shop", Backup: f.Disks.Backups["rows"][1].ID}
 		out, err := f.Backups().RecoverProject(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the number of volumes", 3, len(out.Jobs[0].Volumes))
 		for _, o := range out.Jobs[0].Volumes {
 			fixture.Equal(t, o.Name, f.Disks.Backups[o.Name][1].ID, o.Backup)
@@ -98,12 +98,12 @@ func TestRecoverApp_IncludesItsGroup(t *testing.T) {
 	t.Parallel()
 	fixture.WithShopData(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
 		_, _, err := f.BackUpVolume(fixture.Ctx, "media")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(3 * time.Second)
 		f.Lose(0)
 		recoverShop(f, t, model.RecoverProjectInput{}, model.Conflict) // rows has no backup
 		_, err = f.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/web"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		fixture.Equal(t, "the places", "n1 db, n2 media: saved, n2 queue: saved, n2 web, n2 worker", shopPlaces(f))
 		for _, name := range []string{"shop", "shop/db"} {
@@ -111,7 +111,7 @@ func TestRecoverApp_IncludesItsGroup(t *testing.T) {
 			fixture.Equal(t, "the remedy", "muster project recover shop --allow-empty", why.Remedies[len(why.Remedies)-1].Command)
 		}
 		done, err := f.Backups().RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", AllowEmpty: true})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the warning", "the volume rows has no backup, and starts empty", done.Warnings[len(done.Warnings)-1].Message)
 		f.Advance(10 * time.Second)
 		fixture.Equal(t, "the places", "n2 db, n2 media: saved, n2 queue: saved, n2 rows: empty, n2 web, n2 worker", shopPlaces(f))
@@ -135,12 +135,12 @@ func TestMoveProject_ChecksPortsAndFollowsDependencies(t *testing.T) {
 			t.Fatalf("got %v", err)
 		}
 		_, since, err := f.Backups().MoveProject(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: "n3"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(20 * time.Second)
 		fixture.Equal(t, "the move", model.MoveSucceeded, f.Backups().ProjectMove(fixture.Ctx, "shop").Status)
 		fixture.Equal(t, "the places", "n2 web, n3 db, n3 web", shopPlaces(f))
 		changes, err := f.History.ChangesAfter(fixture.Ctx, since, 1000)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		var steps []string
 		for _, c := range changes {
 			if c.Service != nil && c.Status != c.PreviousStatus && c.PreviousStatus != "" {
@@ -169,7 +169,7 @@ func TestVerifyVolumeBackup_RunsNoOneShot(t *testing.T) {
 		f.BackUpShop(t)
 		for name, want := range map[string]model.AppID{"media": f.View().AppAt("shop/worker").ID, "rows": ""} {
 			j, _, err := f.VerifyVolumeBackup(fixture.Ctx, name)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			fixture.Equal(t, "the app that checks "+name, want, j.AppID)
 		}
 	})
@@ -184,7 +184,7 @@ func TestMoveProject_WithoutVolumes(t *testing.T) {
 		f.ApplyDataApps(t, web)
 		f.AddDataNode(t, 4096)
 		_, _, err := f.Backups().MoveProject(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: "n2"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(20 * time.Second)
 		fixture.Equal(t, "the move", model.MoveSucceeded, f.Backups().ProjectMove(fixture.Ctx, "shop").Status)
 		fixture.Equal(t, "the places", "n2 web", shopPlaces(f))

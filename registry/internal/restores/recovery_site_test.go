@@ -104,7 +104,7 @@ func (s *lossSite) start(volumes ...string) {
 	}
 	here := s.Disks.Volumes[s.Machines[0].UID]
 	here["data"] = "saved"
-	fixture.WantCode(s.T, backups.EnableDaily(fixture.Ctx, s.Backups()), "")
+	fixture.NoError(s.T, backups.EnableDaily(fixture.Ctx, s.Backups()))
 	s.Advance(8 * time.Second)
 	for _, name := range volumes {
 		here[name] = "newer"
@@ -118,7 +118,7 @@ func (s *lossSite) addNode(memory int) {
 	in.Features = append(model.Features(), model.FeatureRestic, model.FeatureVolumeIDs, model.FeatureProjectData,
 		model.FeatureRootVolumes, model.FeatureNames, model.FeatureFilter)
 	out, err := s.RegisterNode(fixture.Ctx, in)
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	s.Machines = append(s.Machines, out.Node)
 }
 
@@ -133,7 +133,7 @@ func (s *lossSite) deployApp(mounts []model.VolumeMount) {
 	in := fixture.WebApp(1)
 	in.Project, in.Name = "shop", "db"
 	mountWithoutCacheBackups(&in, mounts)
-	fixture.WantCode(s.T, fixture.ErrOf(s.DeployApp(fixture.Ctx, in)), "")
+	fixture.NoError(s.T, fixture.ErrOf(s.DeployApp(fixture.Ctx, in)))
 }
 
 func (s *lossSite) applyProject(mounts []model.VolumeMount) {
@@ -158,7 +158,7 @@ func (s *lossSite) tryRecovery(f recoveryFlags) error { return recoveryWays()[s.
 
 func (s *lossSite) recover(f recoveryFlags) {
 	s.T.Helper()
-	fixture.WantCode(s.T, s.tryRecovery(f), "")
+	fixture.NoError(s.T, s.tryRecovery(f))
 	s.Advance(15 * time.Second)
 }
 

@@ -18,7 +18,7 @@ import (
 
 func TestRecovery_TheTableLacksNoWayAndNoKind(t *testing.T) {
 	schema, err := os.ReadFile("../../../schema.graphqls")
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	ways := []string{"disaster"}
 	for _, found := range regexp.MustCompile(`(?m)^  (recover[A-Z]\w*)\(`).FindAllSubmatch(schema, -1) {
 		ways = append(ways, string(found[1]))

@@ -26,7 +26,7 @@ func (f rootCluster) registerAgain(k int, change func(*model.RegisterNodeInput))
 	in.Features = slices.Clone(in.Features)
 	change(&in)
 	out, err := f.RegisterNode(fixture.Ctx, in)
-	fixture.WantCode(f.t, err, "")
+	fixture.NoError(f.t, err)
 	f.Machines[k] = out.Node
 	f.Advance(2 * time.Second)
 }
@@ -85,7 +85,7 @@ func TestRemoveVolume_DeletesNoLaterData(t *testing.T) {
 	withRoot(t, func(t *testing.T, f rootCluster) {
 		f.allowImports()
 		f.must(f.TerminateInstance(fixture.Ctx, "dev"))
-		fixture.WantCode(t, errorOf(f.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "home"})), "")
+		fixture.NoError(t, errorOf(f.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "home"})))
 		f.refusal("is being removed")(f.CreateVolume(fixture.Ctx, model.CreateVolumeInput{Name: "home"}))
 		f.refusal("is being removed")(f.importAs("home", "n1"))
 		f.must(f.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "home", NodeID: new("n1")}))
@@ -105,7 +105,7 @@ func TestVolume_OnASilentNodeIsReplacedOnlyByARecovery(t *testing.T) {
 		f.refusal("restore it")(f.CreateVolume(fixture.Ctx, model.CreateVolumeInput{Name: "home"}))
 
 		f.Disks.Stalled = model.FetchTask
-		fixture.WantCode(t, f.recover(model.RecoverInstanceInput{}), "")
+		fixture.NoError(t, f.recover(model.RecoverInstanceInput{}))
 		fixture.WantCode(t, f.recover(model.RecoverInstanceInput{}), model.Conflict)
 		fixture.WantCode(t, errorOf(f.restoreAs("home", "")), model.Conflict)
 		f.unstall()
@@ -188,7 +188,7 @@ func TestRoot_IsNotStartedByAnOlderAgent(t *testing.T) {
 	withRoot(t, func(t *testing.T, f rootCluster) {
 		f.dropFeature(0, model.FeatureRootVolumes)
 		wanted, err := f.Assignments(fixture.Ctx, f.Machines[0].UID, f.Machines[0].Incarnation)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "whether the agent is told that dev has ended", true, wanted.Instances[0].Ended)
 	})
 }
@@ -200,7 +200,7 @@ func TestRecoverInstance_NeedsItsRootAndItsSharedVolumes(t *testing.T) {
 		second := model.RecoverInstanceInput{ID: "second", AllowEmpty: true}
 		fixture.WantText(t, fixture.ErrOf(f.RecoverInstance(fixture.Ctx, second)), "shares the lost volume home")
 		f.addNode(8192)
-		fixture.WantCode(t, f.recover(model.RecoverInstanceInput{}), "")
+		fixture.NoError(t, f.recover(model.RecoverInstanceInput{}))
 		fixture.WantText(t, fixture.ErrOf(f.RecoverInstance(fixture.Ctx, second)), "no backup of the root second.root")
 	})
 }
@@ -212,7 +212,7 @@ func TestRecover_ToABackupTakesNoNewerDataBesideIt(t *testing.T) {
 		var in model.DeployAppInput
 		in.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}, {Name: "files", Path: "/files"}}
 		f.Runs(in)
-		fixture.WantCode(t, errorOf(f.BackUpVolume(fixture.Ctx, "files")), "")
+		fixture.NoError(t, errorOf(f.BackUpVolume(fixture.Ctx, "files")))
 		f.Advance(5 * time.Second)
 		f.Lose(0)
 		_, err := f.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: early})

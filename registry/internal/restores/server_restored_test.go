@@ -180,7 +180,7 @@ func TestRestoreInstance_NamesTheOwnerOfAVolume(t *testing.T) {
 		s.must(s.LaunchInstance(fixture.Ctx, eve))
 		s.must(s.BackUpInstance(fixture.Ctx, model.BackUpInstanceInput{ID: "eve"}))
 		job, _, err := s.RestoreInstance(fixture.Ctx, model.RestoreInstanceInput{ID: "eve"})
-		fixture.WantCode(s.t, err, "")
+		fixture.NoError(s.t, err)
 		s.wantText(s.RestoreWarnings(job), "belongs to the instance dev")
 	})
 }
@@ -195,12 +195,12 @@ func TestRecoverInstance_OnTheSuccessorOfAForgottenNode(t *testing.T) {
 		in := fixture.NodeInput("n1", 64, 16384)
 		in.Features = old.Features
 		joined, err := s.RegisterNode(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Machines = append(s.Machines, joined.Node)
 		s.must(s.CordonNode(fixture.Ctx, "n2", ""))
 		s.wantText(s.WhyInstance(fixture.Ctx, s.named("dev")).Remedies[0].Text, "let it join again")
 		recovery, err := s.RecoverInstance(fixture.Ctx, model.RecoverInstanceInput{ID: "dev"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.wantText(recovery.Warnings, "the forgotten node n1")
 		s.Advance(time.Minute)
 		s.want("dev", "RUNNING dev.root=first home=first")

@@ -15,7 +15,7 @@ func (s devSite) launchWithUserData(name, mounts, key string) []model.Warning {
 	in.Persistent, in.Image = true, "debian"
 	in.UserData = "#cloud-config\nhostname: " + name + "\nssh_authorized_keys: [" + key + "]\n"
 	launched, _, err := s.LaunchInstance(fixture.Ctx, in)
-	fixture.WantCode(s.t, err, "")
+	fixture.NoError(s.t, err)
 	defer s.must(nil, 0, nil)
 	return s.Seen(fixture.Ctx).InstanceWarnings(launched)
 }
@@ -25,7 +25,7 @@ func (s devSite) launchFromRoot(name, root, mounts string) []model.Warning {
 	in := launchOf(name, mounts)
 	in.RootVolume = root
 	launched, _, err := s.LaunchInstance(fixture.Ctx, in)
-	fixture.WantCode(s.t, err, "")
+	fixture.NoError(s.t, err)
 	defer s.must(nil, 0, nil)
 	return s.Seen(fixture.Ctx).InstanceWarnings(launched)
 }
@@ -67,7 +67,7 @@ func TestTakeover_SetsKeysAsideUnlessTheNewOwnerHasThem(t *testing.T) {
 				plan := model.PlanMountsInput{Name: "test", RootVolume: s.named("test").Root.Volume}
 				plan.Volumes = parseMounts("disk:/disk")
 				planned, err := s.Seen(fixture.Ctx).PlanMounts(plan)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				s.must(s.update("test", "disk:/disk"))
 				said, copied := []string{"can lock out", "muster exec test --tools -- find /disk/"}, "[disk] []"
 				if c.keeps {

@@ -18,7 +18,7 @@ func (s devSite) launchWithKeys(name, mounts string, keys ...string) []model.War
 	in := launchOf(name, mounts)
 	in.Persistent, in.SSHKeys, in.Image = true, keys, "debian"
 	launched, _, err := s.LaunchInstance(fixture.Ctx, in)
-	fixture.WantCode(s.t, err, "")
+	fixture.NoError(s.t, err)
 	defer s.must(nil, 0, nil)
 	return s.Seen(fixture.Ctx).InstanceWarnings(launched)
 }
@@ -51,7 +51,7 @@ func TestTakeover_NeedsAnUnusedVolumeThatIsNamedWritable(t *testing.T) {
 				c.prepare(s)
 				plan := model.PlanMountsInput{Name: "bob", RootVolume: "bob.root", Volumes: parseMounts(c.mount)}
 				planned, err := s.Seen(fixture.Ctx).PlanMounts(plan)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				want := fixture.When(c.owner != "bob", "!") + model.WarnVolumeTakenOver
 				s.Has(planned, want)
 				s.Has(s.launchWithKeys("bob", c.mount), want)

@@ -62,7 +62,7 @@ func userCases() map[state.UserKind]userCase {
 	deploy := func(s *fixture.Shop, in model.DeployAppInput) {
 		in.Project, in.Replace = "shop", true
 		_, err := s.DeployApp(fixture.Ctx, in)
-		fixture.WantCode(s.T, err, "")
+		fixture.NoError(s.T, err)
 		s.Advance(15 * time.Second)
 	}
 	return map[state.UserKind]userCase{

@@ -29,7 +29,7 @@ func TestRestore_TakesTheVolumesOfOneBackupTogether(t *testing.T) {
 				f.DeployText("web plain data:/data wal:/wal")
 				backUpTwice(f, t)
 				_, _, err := f.StopApp(fixture.Ctx, "web")
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				f.Advance(15 * time.Second)
 				if c.restore != nil {
 					_, _, err = f.RestoreVolume(fixture.Ctx, *c.restore)
@@ -38,7 +38,7 @@ func TestRestore_TakesTheVolumesOfOneBackupTogether(t *testing.T) {
 					f.ReportAll()
 					_, err = f.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: c.backup})
 				}
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				var got []string
 				for _, o := range slices.Collect(f.View().OpenVolumeJobs())[0].Volumes {
 					got = append(got, o.Name+" "+o.Backup)
@@ -52,10 +52,10 @@ func TestRestore_TakesTheVolumesOfOneBackupTogether(t *testing.T) {
 
 func backUpTwice(f *fixture.Cluster, t *testing.T) {
 	_, _, err := f.SetVolumeBackupKey(fixture.Ctx, "", false)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	for range 2 {
 		_, _, err := f.BackUpVolume(fixture.Ctx, "data")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(5 * time.Second)
 	}
 }
@@ -67,7 +67,7 @@ func TestUpgrade_GivesNoIDToAnEmptyDirectoryWhoseBackupsHaveData(t *testing.T) {
 		f.Disks.Backups["data"] = []model.VolumeBackup{{ID: "0000abcd", At: time.Now(), Size: 4096}}
 		backUpTwice(f, t)
 		_, _, err := f.StopApp(fixture.Ctx, "web")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(15 * time.Second)
 		n := f.Machines[0]
 		_, _, err = f.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
@@ -76,17 +76,17 @@ func TestUpgrade_GivesNoIDToAnEmptyDirectoryWhoseBackupsHaveData(t *testing.T) {
 			Volumes:           []string{"data", "unused"},
 			VolumeDirectories: []model.VolumeDirectory{{Name: "data", Empty: true}, {Name: "unused", Empty: true}},
 		})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		wanted, err := f.Assignments(fixture.Ctx, n.UID, n.Incarnation)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the assignments", []*model.VolumeAssignment{{Name: "data"}, {Name: "unused", MayBeEmpty: true}}, wanted.Volumes)
 		_, _, err = f.BackUpVolume(fixture.Ctx, "data")
 		fixture.WantCode(t, err, model.Conflict)
 
 		_, _, err = f.AcceptVolume(fixture.Ctx, model.AcceptVolumeInput{Name: "data", Empty: true})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		_, _, err = f.BackUpVolume(fixture.Ctx, "data")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.RequireSameOnDisk(t, f.Server)
 	})
 }
@@ -101,7 +101,7 @@ func TestRestore_TakesOlderDataOnlyOnRequest(t *testing.T) {
 		"app recover after a scan": func(f *fixture.Cluster, backup string) error {
 			f.Lose(0)
 			_, _, err := f.ScanVolumeBackups(fixture.Ctx, "data")
-			fixture.WantCode(f.T, err, "")
+			fixture.NoError(f.T, err)
 			f.Advance(10 * time.Second)
 			_, err = f.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: backup})
 			return err
@@ -115,12 +115,12 @@ func TestRestore_TakesOlderDataOnlyOnRequest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 				_, _, err := f.BackUpVolume(fixture.Ctx, "data")
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				f.Advance(10 * time.Second)
 				f.Disks.Backups["data"] = f.Disks.Backups["data"][1:]
 				older := f.Disks.Backups["data"][0].ID
 				for range 2 {
-					fixture.WantCode(t, restore(f, ""), "")
+					fixture.NoError(t, restore(f, ""))
 					f.Advance(20 * time.Second)
 					fixture.Equal(t, "the volumes", []string{"n1 data: newer"}, f.AllVolumes())
 				}
@@ -129,7 +129,7 @@ func TestRestore_TakesOlderDataOnlyOnRequest(t *testing.T) {
 					reasons = append(reasons, j.StatusReason)
 				}
 				f.Has(reasons, "is missing or damaged", "add --backup "+older)
-				fixture.WantCode(t, restore(f, older), "")
+				fixture.NoError(t, restore(f, older))
 				f.Advance(30 * time.Second)
 				f.Has(f.AllVolumes(), "data: saved")
 			})
@@ -151,7 +151,7 @@ func TestRecoverProject_TakesOlderDataOnlyOnRequest(t *testing.T) {
 		s.Lose(0)
 		recoverFrom := func(backup string) []string {
 			_, err := s.Backups().RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", Backup: backup})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			s.Advance(20 * time.Second)
 			return s.AllVolumes()
 		}
@@ -164,11 +164,11 @@ func TestScan_LeadsToANewBackupIfTheNewestIsMissing(t *testing.T) {
 	t.Parallel()
 	fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 		_, _, err := f.BackUpVolume(fixture.Ctx, "data")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		f.Disks.Backups["data"] = f.Disks.Backups["data"][1:]
 		_, _, err = f.ScanVolumeBackups(fixture.Ctx, "data")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		f.Has([]string{f.ConditionText()}, "VOLUME_BACKUP_LATE", "is missing or damaged")
 		f.Advance(6 * time.Minute)
@@ -182,12 +182,12 @@ func TestRestore_WithoutAnAppEndsWhenItsNodeIsRemoved(t *testing.T) {
 	fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 		f.Disks.Stalled = model.RenameTask
 		j, _, err := f.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "other", NodeID: new("n2")})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		f.Lose(1)
 		fixture.Equal(t, "the task on a silent node", model.RenameTask, f.View().VolumeJob(j.ID).Task)
 		_, _, err = f.RemoveNode(fixture.Ctx, "n2")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		fixture.Equal(t, "the job", model.JobFailed, f.View().VolumeJob(j.ID).Status)
 	})

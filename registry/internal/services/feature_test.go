@@ -27,7 +27,7 @@ func TestDeploy_WaitsForAnAgentWithTheFeature(t *testing.T) {
 			in := model.DeployServiceInput{Name: "web", Type: new(model.Nano), Command: []string{"x"}, Queue: true}
 			use(&in)
 			s, _, err := w.DeployService(fixture.Ctx, in)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			plain := fixture.Launch(model.Nano)
 			plain.Queue = true
 			behind := w.Launch(t, plain)
@@ -42,7 +42,7 @@ func TestDeploy_WaitsForAnAgentWithTheFeature(t *testing.T) {
 			_, _, err = w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
 				UID: n.UID, Incarnation: 1, Sequence: 1, Features: []string{"of-a-later-release", feature},
 			})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			fixture.WantStatus(t, w, s.InstanceID, model.Provisioning)
 			fixture.RequireSameOnDisk(t, w)
 		})
@@ -60,7 +60,7 @@ func TestDeploy_IntoAnInstanceNeedsTheFeatureOfItsPresentAgent(t *testing.T) {
 	for _, features := range [][]string{nil, model.Features(), nil} {
 		node.Features = features
 		_, err := w.RegisterNode(fixture.Ctx, node)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s, _, err := w.DeployService(fixture.Ctx, in)
 		if !slices.Contains(features, model.FeatureRestartOnCheck) {
 			fixture.WantText(t, err, "is on node n1, and its agent lacks the feature restart-on-check")

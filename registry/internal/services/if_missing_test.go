@@ -18,7 +18,7 @@ func TestIfMissing_ReturnsOnlyAServiceOfTheSameKindAndOwner(t *testing.T) {
 		in.Name, in.Port = "web", 81
 		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(fixture.Ctx, in)), model.AlreadyExists)
 		in.Name = "of-an-operator"
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(fixture.Ctx, in)), "")
+		fixture.NoError(t, fixture.ErrOf3(n.RegisterService(fixture.Ctx, in)))
 		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), in)), model.Forbidden)
 	})
 }

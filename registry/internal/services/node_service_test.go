@@ -36,7 +36,7 @@ func onGrantedNode(t *testing.T, test func(*testing.T, *nodeSite)) {
 func (n *nodeSite) useKey(text string) {
 	var err error
 	n.caller, err = n.Authenticate(text, ownAddr)
-	fixture.WantCode(n.t, err, "")
+	fixture.NoError(n.t, err)
 }
 
 func (n *nodeSite) agent() context.Context { return model.WithPrincipal(fixture.Ctx, n.caller) }
@@ -46,7 +46,7 @@ func (n *nodeSite) claim(addr string) {
 	in := fixture.NodeInput("n1", 4, 4096)
 	in.Addr, in.Features = addr, append(model.Features(), "reserves-server-tcp-9000")
 	out, err := n.RegisterNode(n.agent(), in)
-	fixture.WantCode(n.t, err, "")
+	fixture.NoError(n.t, err)
 	n.TheNode = out.Node
 }
 
@@ -60,7 +60,7 @@ func (n *nodeSite) cache() model.RegisterServiceInput {
 func (n *nodeSite) publish(in model.RegisterServiceInput) *model.Service {
 	n.t.Helper()
 	s, _, err := n.RegisterService(n.agent(), in)
-	fixture.WantCode(n.t, err, "")
+	fixture.NoError(n.t, err)
 	n.ReportStatus(n.t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK))
 	fixture.WantEntries(n.t, n.Server, "", 1)
 	return s
@@ -85,7 +85,7 @@ func TestNodeService_IsPublishedAndRemoved(t *testing.T) {
 		names := fixture.FollowAsNode(t, n.Server, n.TheNode, "")
 		fixture.Equal(t, "its instance has a name in DNS", true, names.Lookup(nil, string(n.TheInstance.ID)).Found)
 		fixture.Equal(t, "it has a name in DNS", false, names.Lookup(nil, "cache").Found)
-		fixture.WantCode(t, fixture.ErrOf3(n.RemoveService(n.agent(), s.ID)), "")
+		fixture.NoError(t, fixture.ErrOf3(n.RemoveService(n.agent(), s.ID)))
 		fixture.WantEntries(t, n.Server, "", 0)
 		n.ReportStatus(t, model.Running)
 		fixture.WantService(t, n.Host, s.ID, model.ServiceRemoved, model.HealthUnknown)
@@ -98,7 +98,7 @@ func TestNodeService_RefusesWhatIsNotGranted(t *testing.T) {
 		elsewhere := fixture.Launch(model.Nano)
 		elsewhere.NodeID = new("n2")
 		foreign := n.Launch(t, elsewhere)
-		fixture.WantCode(t, fixture.ErrOf(n.DeployApp(fixture.Ctx, fixture.WebApp(0))), "")
+		fixture.NoError(t, fixture.ErrOf(n.DeployApp(fixture.Ctx, fixture.WebApp(0))))
 		for name, entry := range map[string]model.RegistrationSpec{
 			"another service":       {Cluster: "prod", Service: "db"},
 			"another cluster":       {Cluster: "test"},
@@ -124,7 +124,7 @@ func TestNodeService_RefusesWhatIsNotGranted(t *testing.T) {
 		in = n.cache()
 		in.Checks = []model.Check{{Name: "own", Kind: model.TTLCheck}}
 		ofOperator, _, err := n.RegisterService(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.WantCode(t, fixture.ErrOf3(n.RemoveService(n.agent(), ofOperator.ID)), model.Forbidden)
 		result := model.ReportCheckInput{ServiceID: ofOperator.ID, Check: "own", Status: model.CheckOK}
 		fixture.WantCode(t, fixture.ErrOf(n.ReportCheck(n.agent(), result)), model.Forbidden)
@@ -138,7 +138,7 @@ func TestNodeService_RefusesWhatIsNotGranted(t *testing.T) {
 func TestNodeService_FollowsItsKey(t *testing.T) {
 	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
 		s, name := n.publish(n.cache()), []string{"feed=prod/cache"}
-		fixture.WantCode(t, n.grant(nil, name), "")
+		fixture.NoError(t, n.grant(nil, name))
 		n.wantWithdrawn(s, "may not publish prod/cache")
 		fixture.Equal(t, "the agent stays connected", true, n.Admitted(n.caller))
 		again := n.cache()
@@ -146,9 +146,9 @@ func TestNodeService_FollowsItsKey(t *testing.T) {
 		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), again)), model.Forbidden)
 
 		fixture.WantCode(t, n.grant([]string{"host=shop.example"}, nil), model.Invalid)
-		fixture.WantCode(t, n.grant(name, nil), "")
+		fixture.NoError(t, n.grant(name, nil))
 		fixture.WantEntries(t, n.Server, "", 1)
-		fixture.WantCode(t, fixture.ErrOf3(n.RevokeAccessKey(fixture.Ctx, n.caller.Key)), "")
+		fixture.NoError(t, fixture.ErrOf3(n.RevokeAccessKey(fixture.Ctx, n.caller.Key)))
 		n.wantWithdrawn(s, "no longer valid")
 	})
 }
@@ -161,7 +161,7 @@ func TestNodeService_NeedsAGrantAndEndsWithItsKey(t *testing.T) {
 		})
 		n.useKey(text)
 		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), n.cache())), model.Forbidden)
-		fixture.WantCode(t, n.grant([]string{"feed=prod/cache"}, nil), "")
+		fixture.NoError(t, n.grant([]string{"feed=prod/cache"}, nil))
 		s := n.publish(n.cache())
 		time.Sleep(10 * time.Second)
 		n.wantWithdrawn(s, "no longer valid")
@@ -178,7 +178,7 @@ func TestNodeService_DoesNotFollowAClaimedAddress(t *testing.T) {
 		n.wantWithdrawn(s, "its request came from "+ownAddr)
 		in.Name, in.Port, in.RegisterWhenStable[0].Service = "again", 1, "cache"
 		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), in)), model.Forbidden)
-		fixture.WantCode(t, n.grant([]string{"address=" + foreignAddr}, nil), "")
+		fixture.NoError(t, n.grant([]string{"address=" + foreignAddr}, nil))
 		fixture.Equal(t, "the confirmed address", foreignAddr, fixture.WantEntries(t, n.Server, "cache", 1)[0].Address)
 	})
 }
@@ -189,12 +189,12 @@ func TestNodeService_YieldsToALaterApp(t *testing.T) {
 		in.Name = "web"
 		in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "Main", Protocol: "tcp", Service: "WEB"}}
 		s := n.publish(in)
-		fixture.WantCode(t, fixture.ErrOf(n.DeployApp(fixture.Ctx, fixture.WebApp(0))), "")
+		fixture.NoError(t, fixture.ErrOf(n.DeployApp(fixture.Ctx, fixture.WebApp(0))))
 		n.wantWithdrawn(s, "the name of an app")
 		why, err := n.Why(fixture.Ctx, "web", false)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "what the name means", model.KindApp, why.Kind)
-		fixture.WantCode(t, fixture.ErrOf3(n.RemoveApp(fixture.Ctx, "web")), "")
+		fixture.NoError(t, fixture.ErrOf3(n.RemoveApp(fixture.Ctx, "web")))
 		fixture.WantEntries(t, n.Server, "", 1)
 	})
 }

@@ -13,7 +13,7 @@ func (n *nodeSite) update(in model.UpdateServiceInput) *model.Service {
 	n.t.Helper()
 	in.ID = "cache"
 	s, _, err := n.UpdateService(n.agent(), in)
-	fixture.WantCode(n.t, err, "")
+	fixture.NoError(n.t, err)
 	synctest.Wait()
 	return s
 }
@@ -71,7 +71,7 @@ func TestUpdateService_HasTheChecksOfARegistration(t *testing.T) {
 		fixed := &model.Published{Port: 8000, Protocol: model.TCP}
 		n.Deploy(t, func(in *model.DeployServiceInput) { in.Publish = fixed })
 		ofOperator := model.RegisterServiceInput{InstanceID: n.TheInstance.ID, Name: "other"}
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(fixture.Ctx, ofOperator)), "")
+		fixture.NoError(t, fixture.ErrOf3(n.RegisterService(fixture.Ctx, ofOperator)))
 		entry := func(service string, ttl time.Duration) []model.RegistrationSpec {
 			return []model.RegistrationSpec{{Cluster: "prod", Protocol: "tcp", Service: service, TTL: &ttl}}
 		}
@@ -100,6 +100,6 @@ func TestUpdateService_RefusesReplicas(t *testing.T) {
 func TestUpdateService_RefusesAnOlderAgent(t *testing.T) {
 	h := fixture.NewHost(t, fixture.Setup{})
 	s, _, err := h.RegisterService(fixture.Ctx, model.RegisterServiceInput{InstanceID: h.TheInstance.ID, Name: "db"})
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	fixture.WantText(t, fixture.ErrOf3(h.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: s.ID})), "upgrade muster")
 }

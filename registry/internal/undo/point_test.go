@@ -11,7 +11,7 @@ import (
 func planUndo(s *fixture.UndoShop) *model.ProjectPlan {
 	s.T.Helper()
 	plan, err := s.Versions().PlanRollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop", WithData: &model.UndoInput{}})
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	return plan
 }
 
@@ -19,7 +19,7 @@ func planUndo(s *fixture.UndoShop) *model.ProjectPlan {
 func undoTo(s *fixture.UndoShop, point string) string {
 	s.T.Helper()
 	_, err := s.TryUndo(0, model.UndoInput{Point: point})
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	s.Reach(model.ProjectRunning, "")
 	return s.Data()
 }
@@ -28,7 +28,7 @@ func undoTo(s *fixture.UndoShop, point string) string {
 func runWithImage(s *fixture.UndoShop, number int) *model.OneOffLaunch {
 	s.T.Helper()
 	launch, err := s.LaunchOneOffAfterBackup(fixture.Ctx, "shop/web", s.WithImage(number, fixture.ShopFile("web=run")).Apps[0].App)
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	fixture.Equal(s.T, "whether it waits", len(launch.BackupJobs) > 0, launch.Service == nil)
 	s.Advance(5 * time.Second)
 	return launch
@@ -92,7 +92,7 @@ func TestUndoPoint_OfAOneOffCommandMayFail(t *testing.T) {
 	t.Parallel()
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
 		launch, err := s.LaunchOneOffAfterBackup(fixture.Ctx, "shop/web", s.WithImage(2, fixture.ShopFile("web=run")).Apps[0].App)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Must(s.CancelVolumeJob(fixture.Ctx, launch.BackupJobs[0]))
 		s.Advance(5 * time.Second)
 		fixture.Equal(t, "the points", 0, len(s.Applied().UndoPoints))
@@ -130,10 +130,10 @@ func TestRestore_WarnsOfQueuedWorkAndOfALaterMigration(t *testing.T) {
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
 		s.Up(fixture.Untested(fixture.ThreeTiers("rename", "web2")))
 		j, _, err := s.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "aside"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the warnings for another name", 0, len(s.RestoreWarnings(j)))
 		j, _, err = s.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Has(s.RestoreWarnings(j), model.WarnRepeatedWork, "may lack its migration", "muster app restart shop/migrate")
 	})
 }

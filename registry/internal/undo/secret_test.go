@@ -23,7 +23,7 @@ func TestUndo_WarnsBeforeASecretChangesBack(t *testing.T) {
 		"up": {func(s *fixture.UndoShop) any { return fixture.WarningsOfProject(s.Up(file("db1"))) }, said},
 		"up after a restart": {func(s *fixture.UndoShop) any {
 			_, err := s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: s.View().AppAt("shop/db").ID})
-			fixture.WantCode(s.T, err, "")
+			fixture.NoError(s.T, err)
 			s.Advance(time.Minute)
 			return fixture.WarningsOfProject(s.Up(file("db1")))
 		}, said},
@@ -37,13 +37,13 @@ func TestUndo_WarnsBeforeASecretChangesBack(t *testing.T) {
 		}, unsaid},
 		"a rollback of the project": {func(s *fixture.UndoShop) any {
 			plan, _, err := s.Versions().Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop", Version: 2})
-			fixture.WantCode(s.T, err, "")
+			fixture.NoError(s.T, err)
 			return fixture.WarningsOfProject(plan)
 		}, said},
 		"the plan of an app's rollback": {func(s *fixture.UndoShop) any {
 			in := model.RollbackAppInput{ID: s.View().AppAt("shop/db").ID, Release: 2}
 			plan, err := s.PlanRollback(fixture.Ctx, in)
-			fixture.WantCode(s.T, err, "")
+			fixture.NoError(s.T, err)
 			return plan.Warnings
 		}, said},
 	} {

@@ -258,7 +258,7 @@ func TestUndoPoint_PinsBackupVersionImageAndSecret(t *testing.T) {
 		retains := func() bool {
 			s.Must(s.BackUpVolume(fixture.Ctx, "data"))
 			wanted, err := s.Assignments(fixture.Ctx, s.Machines[0].UID, s.Machines[0].Incarnation)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			return slices.Contains(wanted.VolumeTasks[0].Retain, pinned)
 		}
 		fixture.SetSecret(t, s.Registry, "shop/pw", "new")
@@ -315,7 +315,7 @@ func TestUndo_AsksAboutASharedVolume(t *testing.T) {
 			s.Has(err, want)
 		}
 		_, err := s.TryUndo(0, model.UndoInput{Restore: data})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(time.Minute)
 		s.WantPairs("db:rows reader:rows web:rows")
 	})
@@ -340,7 +340,7 @@ func TestUndo_NamesWhatItLeavesOut(t *testing.T) {
 		_, err := s.TryUndo(0, model.UndoInput{})
 		s.Has(err, "outer needs a decision, because it is external")
 		plan, err = s.TryUndo(0, model.UndoInput{Keep: []string{"outer"}})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Has(plan.Warnings, "the bind mount /srv")
 		s.Reach(model.ProjectRunning, "")
 		s.Has(s.AllVolumes(), "data: rows", "!outer.kept", "!media.kept")
@@ -354,7 +354,7 @@ func TestUndo_KeepsAVolumeByItsNameInTheFile(t *testing.T) {
 			s.Up(fixture.Untested(fixture.ShopFile("web=web2 migrate:COMPLETED @shop.uploads", "migrate="+migrate, "db @data")))
 		}
 		_, err := s.TryUndo(0, model.UndoInput{Keep: []string{"uploads"}})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Reach(model.ProjectRunning, "")
 		s.Has(s.AllVolumes(), "data.kept", "!uploads.kept")
 	})
@@ -379,7 +379,7 @@ func TestUndo_WithTheKeyOfAProject(t *testing.T) {
 		s.Reach(model.ProjectRunning, "")
 		fixture.WantCode(t, undo(key("blog", "system-images")), model.Forbidden)
 		fixture.WantCode(t, undo(key("shop")), model.Forbidden)
-		fixture.WantCode(t, undo(own), "")
+		fixture.NoError(t, undo(own))
 		s.WantUndone()
 
 		blog := fixture.ShopFile("reader @data")

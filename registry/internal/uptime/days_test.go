@@ -146,10 +146,10 @@ func TestUptime_AHundredDays(t *testing.T) {
 				s.AddDatabase(2)
 				s.ReportDatabase(2, model.CheckCritical)
 				s.Advance(5 * time.Second)
-				fixture.WantCode(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, model.ServiceID("db@"+healthtest.HostAt(2)))), "")
+				fixture.NoError(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, model.ServiceID("db@"+healthtest.HostAt(2)))))
 			},
 			func() {
-				fixture.WantCode(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")), "")
+				fixture.NoError(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")))
 				db.set('r')
 				wait()
 				s.AddDatabase(1)

@@ -50,7 +50,7 @@ func TestUptime_AnExpiredCertificateIsAnOutage(t *testing.T) {
 		addCertificate := func(lasts time.Duration) (expiry time.Time) {
 			pair, _ := authority.Issue(time.Now().Add(lasts-90*healthtest.OneDay), "*.shop.example")
 			added, _, err := s.Hosts().AddCertificate(fixture.Ctx, pair.Chain, pair.Key)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			return *added.NotAfter
 		}
 		expiry := addCertificate(3 * time.Minute)

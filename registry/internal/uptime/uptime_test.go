@@ -47,11 +47,11 @@ func TestUptime_ARestoreCountsTheLostTimeAsNotObserved(t *testing.T) {
 		s.PassAsFollower(10 * time.Hour)
 		s.Advance(time.Second)
 		backup := filepath.Join(s.Dir, "backup")
-		fixture.WantCode(s.T, s.Database.Snapshot(fixture.Ctx, backup), "")
+		fixture.NoError(s.T, s.Database.Snapshot(fixture.Ctx, backup))
 		s.FailFor(5 * time.Second)
 		s.PassAsFollower(3 * time.Hour)
 		s.Stop()
-		fixture.WantCode(s.T, os.Rename(backup, filepath.Join(s.Dir, store.FileName)), "")
+		fixture.NoError(s.T, os.Rename(backup, filepath.Join(s.Dir, store.FileName)))
 		s.RestartAfter(0)
 		got := healthtest.UptimeOf(s.T, s.Server, "db")
 		fixture.Equal(s.T, "up", 10*time.Hour, got.Up.Round(time.Minute))
@@ -101,7 +101,7 @@ func TestUptime_SurvivesAWrongClock(t *testing.T) {
 func TestUptime_DeletesOldDaysAndRemovedGroups(t *testing.T) {
 	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
 		countRows := func() (rows int) {
-			fixture.WantCode(s.T, s.Database.ReadUptime(fixture.Ctx, func(model.UptimeRow) { rows++ }), "")
+			fixture.NoError(s.T, s.Database.ReadUptime(fixture.Ctx, func(model.UptimeRow) { rows++ }))
 			return rows - 1 // that of the gaps
 		}
 		s.Stop()
@@ -158,7 +158,7 @@ func BenchmarkUptime(b *testing.B) {
 			for group := range groups {
 				in := healthtest.Database(1)
 				in.Name = fmt.Sprint("db-", group)
-				fixture.WantCode(b, fixture.ErrOf3(server.RegisterService(fixture.Ctx, in)), "")
+				fixture.NoError(b, fixture.ErrOf3(server.RegisterService(fixture.Ctx, in)))
 			}
 			for b.Loop() {
 				for _, group := range healthtest.GroupsOf(b, fixture.Ctx, server, model.ServiceGroupFilter{}) {
@@ -188,5 +188,5 @@ func plantOutages(t testing.TB, dir string, groups, days int) {
 			rows = append(rows, model.UptimeRow{GroupID: fmt.Sprint("service/main/db-", group), Day: day, Body: body})
 		}
 	}
-	fixture.WantCode(t, database.SaveUptime(fixture.Ctx, rows, time.Now()), "")
+	fixture.NoError(t, database.SaveUptime(fixture.Ctx, rows, time.Now()))
 }

@@ -69,7 +69,7 @@ func TestExternal_ExcusesNoErrorsThatClearlyBeganEarlier(t *testing.T) {
 		f.Up(fixture.UsingLedger(apiFile("next"), 0))
 		f.visitFor(failingCalls(), 5, 25*time.Second)
 		f.wantVerdicts("WORKED WORKED", false)
-		fixture.WantCode(t, fixture.ErrOf(f.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: "ledger"})), "")
+		fixture.NoError(t, fixture.ErrOf(f.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: "ledger"})))
 		f.visit(failingCalls(), 5)
 		f.wantVerdicts("WORKED BROKEN", true)
 	})

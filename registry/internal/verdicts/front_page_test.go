@@ -148,7 +148,7 @@ func TestFrontPage_AReleaseThatMayHaveMigratedStays(t *testing.T) {
 		"its node cannot tell": func(*frontPageShop) {},
 		"the app was stopped first": func(f *frontPageShop) {
 			_, _, err := f.Versions().StopApps(fixture.Ctx, model.ProjectAppsInput{Name: "shop"})
-			fixture.WantCode(f.T, err, "")
+			fixture.NoError(f.T, err)
 			f.Reach(model.ProjectStopped, "")
 		},
 	} {
@@ -185,7 +185,7 @@ func TestFrontPage_ARollbackNeedsNoPageThatItsReleaseLacked(t *testing.T) {
 		},
 		"of the app": func(f *frontPageShop) {
 			_, err := f.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
-			fixture.WantCode(f.T, err, "")
+			fixture.NoError(f.T, err)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

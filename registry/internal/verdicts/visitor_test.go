@@ -29,7 +29,7 @@ func withVisitedAPI(t *testing.T, test func(*visitedAPI)) {
 		in := fixture.NodeInput("edge", 64, 1024)
 		in.Features = append(model.Features(), model.IngressFeature(80, 443))
 		edge, err := f.RegisterNode(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Machines = append(f.Machines, edge.Node)
 		test(&visitedAPI{f, model.ReportIngressInput{UID: edge.Node.UID, Incarnation: edge.Node.Incarnation, Applied: 1}, 0})
 	})
@@ -53,7 +53,7 @@ func (f *visitedAPI) visitFor(outage model.HostOutageInput, errors int64, durati
 	for range duration / (5 * time.Second) {
 		f.report.Sequence++
 		_, err := f.Hosts().Report(fixture.Ctx, f.report)
-		fixture.WantCode(f.T, err, "")
+		fixture.NoError(f.T, err)
 		f.Advance(5 * time.Second)
 	}
 }

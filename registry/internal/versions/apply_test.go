@@ -21,7 +21,7 @@ func TestApplyProject_FollowsDependenciesAcrossRestarts(t *testing.T) {
 		in.Apps = append(in.Apps, fixture.ShopFile("admin db:STARTED").Apps...)
 		head := s.View().Head()
 		planned, err := s.Versions().Plan(fixture.Ctx, in, model.InspectMissing)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the revision after a plan", head, s.View().Head())
 		fixture.Equal(t, "the result", planned, s.Apply(in))
 		fixture.Equal(t, "closed", true, s.Projects().Get(fixture.Ctx, "shop").Closed)
@@ -68,7 +68,7 @@ func TestApplyProject_OneShotsRunOnlyForChanges(t *testing.T) {
 		fixture.Equal(t, "why", "COMPLETED true", fmt.Sprint(why.State, " ", why.Well))
 
 		_, _, err := s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(15 * time.Second)
 		s.Running("proxy n2, web n2")
 		s.Started("web proxy")
@@ -243,7 +243,7 @@ func TestApplyProject_RefusesBeforeAnyChange(t *testing.T) {
 		in.Apps[0].ImagePending = true
 		fixture.Equal(t, "the field", "apps[0].app.image", s.Refuses(in, model.Invalid, "b: image: ").Field)
 		_, err := s.Versions().Plan(fixture.Ctx, in, model.InspectMissing)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 	})
 }
 

@@ -33,14 +33,14 @@ func TestRemovedProject_PassesNothingOnUnasked(t *testing.T) {
 		s.Has(tryKeyOfShop(s), "access keys", "variables", "secrets", "images", "volumes or backups", "!settings")
 		s.Refuses(otherShopFile(), model.Conflict, "from /src/shop has left access keys")
 		plan, err := s.Versions().Plan(fixture.Ctx, fixture.ShopFile("page"), model.InspectMissing)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the question for the same source", "", plan.TakesOver)
 
 		s.Must(s.RevokeAccessKey(fixture.Ctx, model.PrincipalOf(key).Key))
-		fixture.WantCode(t, s.SetVariables(model.Map{"PW": "of the next holder"}), "")
+		fixture.NoError(t, s.SetVariables(model.Map{"PW": "of the next holder"}))
 		s.Has(tryKeyOfShop(s), "!access keys", "!variables", "secrets")
 		s.Has(s.Up(otherShopFile()).Warnings, "NAME_REUSED", "secrets")
-		fixture.WantCode(t, tryKeyOfShop(s), "")
+		fixture.NoError(t, tryKeyOfShop(s))
 	})
 }
 
@@ -54,13 +54,13 @@ func TestRemovedProject_HidesItsHistoryFromTheNextHolder(t *testing.T) {
 				s.Advance(time.Second)
 				s.Down(true, "")
 				if keyIsFirst {
-					fixture.WantCode(t, tryKeyOfShop(s), "")
+					fixture.NoError(t, tryKeyOfShop(s))
 				}
 				s.Up(otherShopFile())
 				key := s.SystemKeyOf("shop")
 
 				changes, err := s.Changes(key, nil, nil, new(model.MaxPage))
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				var logged, instances []string
 				for _, e := range changes.Edges {
 					logged = append(logged, e.Node.Object)
@@ -75,7 +75,7 @@ func TestRemovedProject_HidesItsHistoryFromTheNextHolder(t *testing.T) {
 				_, err = s.StateAt(key, then)
 				fixture.WantCode(t, err, model.Compacted)
 				_, err = s.StateAt(key, model.Moment{Time: new(time.Now())})
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				s.Must(s.Versions().Remove(key, model.RemoveProjectInput{Name: "shop"}))
 			})
 		})

@@ -115,7 +115,7 @@ func TestOneOff_StartsNoSecondServerOnAnonymousVolumes(t *testing.T) {
 		try := func(settings *model.DeployAppInput, command, want string) {
 			t.Helper()
 			oneOff, _, err := s.LaunchOneOffWith(fixture.Ctx, "shop/db", settings)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			s.Advance(2 * time.Second)
 			var got []string
 			for _, m := range s.Instance(oneOff.InstanceID).Volumes {
@@ -148,7 +148,7 @@ func TestOneOff_GetsItsOwnAnonymousVolumeBelowAMount(t *testing.T) {
 		web.Volumes = append(web.Volumes, anonymous)
 		s.Up(in)
 		oneOff, _, err := s.LaunchOneOffWith(fixture.Ctx, "shop/web", web)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(10 * time.Second)
 		mounts := s.Instance(oneOff.InstanceID).Volumes
 		own := mounts[len(mounts)-1]

@@ -51,13 +51,13 @@ func TestApplyProject_AHostPathTiesItsGroup(t *testing.T) {
 			in := fixture.NodeInput(name, 64, 4096)
 			in.Features, in.HostPaths = model.Features(), []string{"/srv"}
 			out, err := s.RegisterNode(fixture.Ctx, in)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			s.Machines = append(s.Machines, out.Node)
 		}
 		s.Up(fixture.ShopFile("a /srv/media"))
 		s.Down(false, model.ProjectRemoved)
 		_, _, err := s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(2 * time.Second)
 		s.Refuses(fixture.ShopFile("b /srv/media/films", "a /srv/media"), model.NoCapacity, "b: it fits on no node")
 	})
@@ -82,7 +82,7 @@ func TestApplyProject_ReplicasOfALostNodeStartTogetherAndInOrder(t *testing.T) {
 		s.Down(true, model.ProjectRemoving)
 		s.Reach(model.ProjectRemoving, "muster node remove n1")
 		_, _, err := s.RetireNode(fixture.Ctx, "n1")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Reach("", "")
 	})
 }
@@ -108,7 +108,7 @@ func TestQueuedInstance_LeavesAReplicaItsRoom(t *testing.T) {
 		s.Up(fixture.ShopFile("db @data 600M"))
 		in := model.LaunchInstanceInput{Image: "minimal", CPULimit: 10, MemLimitMB: 600, Queue: true}
 		queued, _, err := s.LaunchInstance(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Up(fixture.ShopFile("db=db2 @data 600M"))
 		fixture.Equal(t, "the queued instance", model.Pending, s.View().Instance(queued.ID).Status)
 		s.Up(fixture.ShopFile("db=db3 @data 100M"))

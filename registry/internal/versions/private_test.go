@@ -19,9 +19,9 @@ func TestLabelNode_OnlyTheWholeClusterTurnsAnIngressOn(t *testing.T) {
 	in := fixture.NodeInput("a", 4, 4096)
 	in.Labels = model.Map{"ingress": "off"}
 	joined, err := w.RegisterNode(fixture.Ctx, in)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	_, _, err = w.LabelNode(fixture.Ctx, model.LabelInput{ID: "a", Set: in.Labels})
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	fixture.Equal(t, "the label no longer depends on the agent", 1, len(w.View().NodeByUID(joined.Node.UID).LabelEdits))
 
 	guest := model.WithPrincipal(fixture.Ctx, model.Principal{Role: model.Operator, Scope: model.KeyScope{Nodes: []string{"a"}}})
@@ -31,9 +31,9 @@ func TestLabelNode_OnlyTheWholeClusterTurnsAnIngressOn(t *testing.T) {
 		fixture.WantCode(t, err, model.Forbidden)
 	}
 	_, _, err = w.LabelNode(guest, model.LabelInput{ID: "a", Set: model.Map{"rack": "1"}})
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	_, _, err = w.LabelNode(fixture.Ctx, remove)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 }
 
 func TestBackUpProject_HidesTheValuesOfAllApps(t *testing.T) {
@@ -65,11 +65,11 @@ func TestApplyFile_EncryptsTheVariablesOfSecrets(t *testing.T) {
 			in := model.ApplyProjectInput{Name: "pasted", Apps: []model.ProjectAppInput{app}}
 			file := &registry.ProjectFile{Variables: map[string]string{"PW": password, "TITLE": "a-plain-title"}}
 			_, _, err := f.Versions().ApplyFile(fixture.Ctx, in, file, in)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			f.Advance(time.Minute)
 		}
 		file, err := f.Versions().FileOf(fixture.Ctx, "pasted", 1)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the variables", map[string]string{"PW": "hush-first", "TITLE": "a-plain-title"}, file.Variables)
 		var disk []byte
 		names, _ := filepath.Glob(filepath.Join(f.Dir, "muster.db*"))
@@ -88,7 +88,7 @@ func TestApplyFile_EarlierVersionsAreEncryptedAtTheStart(t *testing.T) {
 		app := fixture.AppAt("pasted/web", 0, model.Runtime{Secrets: []model.SecretMount{{Path: "/run/pw", Value: []byte("hush")}}})
 		in := model.ApplyProjectInput{Name: "pasted", Apps: []model.ProjectAppInput{{App: app}}}
 		_, _, err := f.Versions().ApplyFile(fixture.Ctx, in, &registry.ProjectFile{Variables: map[string]string{"PW": "hush"}}, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		want := fixture.SealedOf(f.Registry, "pasted", 1)
 		hosts, _, _ := strings.Cut(want, "\n")
 		fixture.SetSealed(t, f.Registry, "pasted", 1, hosts+"\n\n"+`{"text":"","variables":{"PW":"hush"}}`)

@@ -22,7 +22,7 @@ func TestRemoveProject_KeepsTheNamedVolumes(t *testing.T) {
 		fixture.WantCode(t, remove("rwos"), model.Invalid)
 		fixture.WantCode(t, remove(slices.Repeat([]string{"rows"}, 1001)...), model.Invalid)
 
-		fixture.WantCode(t, remove("rows"), "")
+		fixture.NoError(t, remove("rows"))
 		s.ReopenServer(t, fixture.Setup{})
 		s.Reach(model.ProjectRemoved, "")
 		fixture.Equal(t, "the volumes", []string{"rows"}, left())

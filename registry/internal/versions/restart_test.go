@@ -18,7 +18,7 @@ type projectVerb func(context.Context, model.ProjectAppsInput) ([]string, int64,
 func order(s *fixture.Shop, verb projectVerb, then model.ProjectStatus, apps ...string) string {
 	s.T.Helper()
 	names, _, err := verb(fixture.Ctx, model.ProjectAppsInput{Name: "shop", Apps: apps})
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 	s.Reach(then, "")
 	return strings.Join(names, " ")
 }
@@ -70,7 +70,7 @@ func TestStopProject_KeepsInstancesAndFollowsDependencies(t *testing.T) {
 
 		order(s, s.Versions().StopApps, model.ProjectStopped)
 		_, _, err := s.StopApp(fixture.Ctx, "shop/web")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Reach(model.ProjectStopped, "")
 		hasInstance(s, "web", "")
 		s.Down(false, model.ProjectRemoved)
@@ -89,7 +89,7 @@ func TestStopProject_FreesPorts(t *testing.T) {
 		order(s, s.Versions().StartApps, model.ProjectDegraded)
 		s.Reach(model.ProjectDegraded, "already uses this port")
 		_, _, err := s.StopApp(fixture.Ctx, "other/web")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Reach(model.ProjectRunning, "")
 		hasInstance(s, "web", "i-1 2 RUNNING")
 	})
@@ -224,13 +224,13 @@ func TestStopProject_ResumesByItself(t *testing.T) {
 		lease := model.ProjectAppsInput{Name: "shop", ResumeAfter: new(30 * time.Second)}
 		order(s, s.Versions().StopApps, model.ProjectDegraded, "before")
 		_, _, err := s.Versions().StopApps(fixture.Ctx, lease)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		order(s, s.Versions().StopApps, model.ProjectStopped, "during")
 		_, _, err = s.StopApp(fixture.Ctx, s.View().AppAt("shop/single").ID)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		for range 3 {
 			_, _, err = s.Versions().StartApps(fixture.Ctx, lease)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			s.Advance(20 * time.Second)
 			s.Running("")
 		}
@@ -261,7 +261,7 @@ func TestRestartProject_RunsAnOutdatedMigrationOnlyByName(t *testing.T) {
 				s.Advance(time.Minute)
 				restart := func(apps ...string) []string {
 					names, _, err := s.Versions().RestartApps(fixture.Ctx, model.ProjectAppsInput{Name: "shop", Apps: apps})
-					fixture.WantCode(t, err, "")
+					fixture.NoError(t, err)
 					s.Advance(time.Minute)
 					return names
 				}

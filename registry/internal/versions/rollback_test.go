@@ -40,7 +40,7 @@ func TestRollbackProject_RestoresAddedAndRemovedApps(t *testing.T) {
 		s.RollBack(model.RollbackProjectInput{RunOneShots: true})
 		s.Started("migrate2 new web2")
 		changes, err := s.History.ChangesAfter(fixture.Ctx, 0, 10_000)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		for _, c := range changes {
 			if strings.Contains(c.Object+c.Reason, "hunter") {
 				t.Errorf("the change log has a value: %s", c.Object)
@@ -92,7 +92,7 @@ func TestRollbackProject_RetainsTheImageOfARemovedApp(t *testing.T) {
 			_, _, err := s.PutImage(fixture.Ctx, model.Image{Name: "db", Digest: fmt.Sprintf("sha256:%064d", digit), OCI: &model.OCIImage{
 				Architectures: []string{"amd64", "arm64"}, Config: model.ImageConfig{Check: check},
 			}})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 		}
 		put(1, &model.Check{Name: "image", Kind: model.HealthCheck, Command: []string{"ping"}})
 		first, second := fixture.ShopFile("db"), fixture.ShopFile("other")
@@ -128,7 +128,7 @@ func TestRemoveProject_TouchesOnlyWhatWasApplied(t *testing.T) {
 		fixture.Equal(t, "the plan", "db KEEP, api KEEP, extra REMOVE", fixture.ActionsOf(s.Up(in)))
 
 		_, _, err := s.Versions().Remove(fixture.Ctx, model.RemoveProjectInput{Name: "shop"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		time.Sleep(time.Second)
 		s.Running("db n1, own n1, web n1") // db waits for the end of api
 		s.Refuses(in, model.Conflict, "being removed")

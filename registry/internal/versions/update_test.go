@@ -63,7 +63,7 @@ func TestRemoveProject_RemembersPinnedHostsAndSchedules(t *testing.T) {
 		s.Up(in)
 		fixture.Equal(t, "the hosts", 0, len(served()))
 		changes, err := s.History.ChangesAfter(fixture.Ctx, 0, 10_000)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		for _, c := range changes {
 			fixture.Equal(t, "a hash in the change log", false, strings.Contains(c.Object, hash))
 		}
@@ -75,7 +75,7 @@ func TestApplyProject_JudgesBackupsAndOwnsRestoredVolumes(t *testing.T) {
 	fixture.WithShop(t, nil, func(t *testing.T, s *fixture.Shop) {
 		s.AddDataNode(t, 4096)
 		_, _, err := s.SetVolumeBackupKey(fixture.Ctx, "", false)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		in := fixture.ShopFile("db @shop.rows", "migrate @shop.media", "web @shop.media migrate:COMPLETED")
 		fixture.Equal(t, "without schedules", "", fixture.WarningsOfProject(s.Up(in)))
 		in.Apps[0].App.BackupEvery = new(time.Hour)
@@ -85,14 +85,14 @@ func TestApplyProject_JudgesBackupsAndOwnsRestoredVolumes(t *testing.T) {
 		s.Up(in)
 		s.Advance(10 * time.Second)
 		_, _, err = s.BackUpVolume(fixture.Ctx, "shop.rows")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(10 * time.Second)
 		s.Down(false, model.ProjectRemoved)
 		fixture.Equal(t, "after a removal", "", fixture.WarningsOfProject(s.Up(in)))
 
 		s.Down(true, "")
 		_, _, err = s.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.rows"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(10 * time.Second)
 		s.Up(in)
 		fixture.Equal(t, "the restored volume", model.LeftVolume{Name: "shop.rows", Deleted: true}, s.Down(true, "").Volumes[1])
@@ -126,7 +126,7 @@ func TestWhyApp_AdvisesNoRollbackToAnAbandonedRelease(t *testing.T) {
 		s.Up(fixture.ShopFile("web=web2"))
 		fixture.Equal(t, "before the rollback", "Roll back to release 1", lastRemedy("web2"))
 		_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		s.Advance(20 * time.Second)
 		fixture.Equal(t, "after it", "Restart shop/web", lastRemedy("web"))
 	})

@@ -28,14 +28,14 @@ func TestProjectVariables_StayWithTheirVersions(t *testing.T) {
 			Env:         model.Map{"URL": "{{muster.env:JOB}}"},
 		}}
 		s.Refuses(in, model.NotFound, "muster project env set shop PW")
-		fixture.WantCode(t, s.SetVariables(model.Map{"PW": "one", "JOB": "job1"}), "")
+		fixture.NoError(t, s.SetVariables(model.Map{"PW": "one", "JOB": "job1"}))
 		s.Up(in)
-		fixture.WantCode(t, s.SetVariables(model.Map{"PW": "never deployed"}), "")
-		fixture.WantCode(t, s.SetVariables(model.Map{"PW": "two", "JOB": "job2"}), "")
+		fixture.NoError(t, s.SetVariables(model.Map{"PW": "never deployed"}))
+		fixture.NoError(t, s.SetVariables(model.Map{"PW": "two", "JOB": "job2"}))
 		fixture.Equal(t, "before the deployment", []string{"u:one@db"}, s.AssignedURLs())
 		s.Up(in)
 		fixture.Equal(t, "after it", []string{"u:two@db"}, s.AssignedURLs())
-		fixture.WantCode(t, s.SetVariables(nil, "PW"), "")
+		fixture.NoError(t, s.SetVariables(nil, "PW"))
 		s.RestartServer()
 		fixture.Equal(t, "the values", []string{"job1", "job2", "one", "pw=one", "pw=two", "two"}, s.StoredValues())
 
@@ -53,7 +53,7 @@ func TestProjectVariables_StayWithTheirVersions(t *testing.T) {
 func TestProjectVariables_ReachNoChangeAndNoOtherProject(t *testing.T) {
 	t.Parallel()
 	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
-		fixture.WantCode(t, s.SetVariables(model.Map{"PW": "swordfish"}), "")
+		fixture.NoError(t, s.SetVariables(model.Map{"PW": "swordfish"}))
 		s.Up(shopWithURL("u:{{muster.env:PW}}@db"))
 		other := shopWithURL(s.View().Release(s.View().AppAt("shop/web").ID, 1).Env["URL"])
 		other.Name = "shop2"
@@ -68,7 +68,7 @@ func TestProjectVariables_ReachNoChangeAndNoOtherProject(t *testing.T) {
 		}
 		s.Advance(time.Minute)
 		changes, err := s.History.ChangesAfter(fixture.Ctx, 0, 10_000)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		text, _ := json.Marshal(changes)
 		fixture.Equal(t, "a value in a change", "", string(regexp.MustCompile(`swordfish|c3dvcmRmaXNo`).Find(text)))
 		fixture.Equal(t, "its name in a change", true, strings.Contains(string(text), "wrong password $PW"))
@@ -82,7 +82,7 @@ func TestProjectVariables_Limits(t *testing.T) {
 		for n := range model.MaxProjectVariables {
 			many[fmt.Sprint("N", n)] = ""
 		}
-		fixture.WantCode(t, s.SetVariables(model.Map{"A": large, "B": large}), "")
+		fixture.NoError(t, s.SetVariables(model.Map{"A": large, "B": large}))
 		for _, refused := range []model.Map{many, {"C": large}, {"C": "\x00"}, {"a b": ""}, {"COMPOSE_FILE": ""}} {
 			fixture.WantCode(t, s.SetVariables(refused), model.Invalid)
 		}
@@ -107,12 +107,12 @@ func TestProjectVariables_RunNoMigrationOfARollback(t *testing.T) {
 		}
 		apply := func(value, starts string) {
 			t.Helper()
-			fixture.WantCode(t, s.SetVariables(model.Map{"PW": value}), "")
+			fixture.NoError(t, s.SetVariables(model.Map{"PW": value}))
 			s.Must(s.Versions().ApplyVariables(fixture.Ctx, model.ApplyProjectVariablesInput{Project: "shop"}, nil))
 			s.Reach(model.ProjectRunning, "")
 			s.Started(starts)
 		}
-		fixture.WantCode(t, s.SetVariables(model.Map{"PW": "one"}), "")
+		fixture.NoError(t, s.SetVariables(model.Map{"PW": "one"}))
 		up("old")
 		up("next")
 		s.RollBack(model.RollbackProjectInput{})

@@ -23,7 +23,7 @@ func TestCreateVolume_GetsItsNodeAtTheFirstUse(t *testing.T) {
 		list := func() (placed []string) {
 			for page := (model.PageInput{First: new(1)}); ; {
 				c, err := f.Seen(fixture.Ctx).Volumes(nil, page)
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				if len(c.Edges) == 0 {
 					return placed
 				}
@@ -37,7 +37,7 @@ func TestCreateVolume_GetsItsNodeAtTheFirstUse(t *testing.T) {
 		create("w", "")
 		fixture.Equal(t, "the new volumes", []string{"v false", "w false"}, list())
 		_, err := f.DeployApp(fixture.Ctx, fixture.AppFrom("db plain v:/a"))
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		remove("v", model.Conflict)
 		f.Advance(15 * time.Second)
 		create("v", "")

@@ -45,7 +45,7 @@ func TestPlanApp_WithSubpathsAndFiles(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
 				_, err := f.DeployApp(fixture.Ctx, appWithMounts(c.before))
-				fixture.WantCode(t, err, "")
+				fixture.NoError(t, err)
 				f.Advance(15 * time.Second)
 				plan, err := f.PlanApp(fixture.Ctx, appWithMounts(c.next))
 				if err != nil {
@@ -98,7 +98,7 @@ func TestExtendedMounts_NeedANewerAgent(t *testing.T) {
 	node := fixture.NodeInput("a", 4, 4096)
 	node.Features = slices.DeleteFunc(model.Features(), func(f string) bool { return f == model.FeatureExtendedMounts })
 	_, err := w.RegisterNode(fixture.Ctx, node)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	for mounts, want := range map[string]model.Code{
 		"v:/a w:/running": "", "v/x:/a": model.NoCapacity, "v:/a v:/b": model.NoCapacity, "v:/run/a": model.NoCapacity,
 	} {

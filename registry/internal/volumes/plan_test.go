@@ -57,23 +57,23 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 		f.DeployText("db data-db")
 		f.DeployText("db data")
 		d, err := f.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "db"})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the rollback", "db-1-data-db:/data/db KEPT, db-1-data:/data LEFT_BEHIND, VOLUME_LEFT_BEHIND", fixture.OutcomeText(d.Volumes, d.Warnings))
 
 		f.DeployText("web plain v:/v")
 		d, err = f.ScaleAppWithWarnings(fixture.Ctx, model.ScaleAppInput{ID: "web", Replicas: 2})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the scaling", "v:/v SHARED, VOLUME_SHARED", fixture.OutcomeText(d.Volumes, d.Warnings))
 		f.DeployText("web plain v:/v:shared")
 		d, err = f.ScaleAppWithWarnings(fixture.Ctx, model.ScaleAppInput{ID: "web", Replicas: 2})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "after the acknowledgement", "v:/v SHARED", fixture.OutcomeText(d.Volumes, d.Warnings))
 		fixture.Equal(t, "the release", 1, d.App.LatestRelease)
 
 		fixture.Equal(t, "an instance", "VOLUME_SHARED", fixture.OutcomeText(nil, f.Seen(fixture.Ctx).InstanceWarnings(f.Launch(t, naming("v")))))
 
 		_, _, err = f.RemoveApp(fixture.Ctx, "db")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(30 * time.Second)
 		for text, want := range map[string]string{
 			"db data":                "db-1-data:/data KEPT",
@@ -81,7 +81,7 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 			"x data db-1-data:/data": "db-1-data:/data KEPT, VOLUME_SHARED",
 		} {
 			plan, err := f.PlanApp(fixture.Ctx, fixture.AppFrom(text))
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			fixture.Equal(t, text+" after the removal of db", want, fixture.OutcomeText(plan.Volumes, plan.Warnings))
 		}
 	})
@@ -106,7 +106,7 @@ func TestVolume_BelongsToItsFirstAppAlsoWhileStopped(t *testing.T) {
 		f.DeployText("older plain v:/v:shared")
 		for _, id := range []model.AppID{"db", "older"} {
 			_, _, err := f.StopApp(fixture.Ctx, id)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 		}
 		f.Advance(15 * time.Second)
 		o := &model.Volume{Name: "v"}
@@ -115,7 +115,7 @@ func TestVolume_BelongsToItsFirstAppAlsoWhileStopped(t *testing.T) {
 		_, _, err := f.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "v"})
 		fixture.WantCode(t, err, model.Conflict)
 		_, _, err = f.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "v", Force: true})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 	})
 }
 
@@ -123,14 +123,14 @@ func TestApp_FromBeforeTheUpgradeKeepsItsDefaults(t *testing.T) {
 	t.Parallel()
 	fixture.WithImages(t, func(t *testing.T, f *fixture.Cluster) {
 		f.DeployText("web plain")
-		fixture.WantCode(t, fixture.UseFirstDefaults(fixture.Ctx, f.Registry, "web"), "")
+		fixture.NoError(t, fixture.UseFirstDefaults(fixture.Ctx, f.Registry, "web"))
 		for text, want := range map[string]string{
 			"web tmp":          "web-1-tmp:/tmp NEW, VOLUME_AT_TMP",
 			"web tmp /tmp":     ":/tmp TEMPORARY",
 			"web data migrate": "web-1-data:/data NEW, VOLUME_NOT_MIGRATED",
 		} {
 			plan, err := f.PlanApp(fixture.Ctx, fixture.AppFrom(text))
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			fixture.Equal(t, text, want, fixture.OutcomeText(plan.Volumes, plan.Warnings))
 		}
 	})
@@ -140,7 +140,7 @@ func TestWarnings_OfBackupsThatEndWithTheirApp(t *testing.T) {
 	t.Parallel()
 	fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 		_, _, err := f.RemoveApp(fixture.Ctx, "web")
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		f.Advance(30 * time.Second)
 		in := fixture.WebApp(1)
 		in.Name, in.Volumes = "web", []model.VolumeMount{{Name: "data", Path: "/data"}}
@@ -148,12 +148,12 @@ func TestWarnings_OfBackupsThatEndWithTheirApp(t *testing.T) {
 		for every, want := range map[*time.Duration]string{nil: warned, new(time.Hour): kept, new(time.Duration): kept} {
 			in.BackupEvery = every
 			plan, err := f.PlanApp(fixture.Ctx, in)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			fixture.Equal(t, fmt.Sprint("the plan with ", every), want, fixture.OutcomeText(plan.Volumes, plan.Warnings))
 		}
 		in.BackupEvery = nil
 		d, err := f.DeployApp(fixture.Ctx, in)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the result", warned, fixture.OutcomeText(d.Volumes, d.Warnings))
 	})
 }

@@ -62,14 +62,14 @@ func TestDeploy_GivesItsInstanceLimitsVolumesAndLabels(t *testing.T) {
 	node := fixture.NodeInput("n1", 4, 4096)
 	node.DiskLimits, node.Features = true, model.Features()
 	_, err := w.RegisterNode(fixture.Ctx, node)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	in := model.DeployServiceInput{
 		Name: "shop", Command: []string{"shop"}, RequestID: "once",
 		CPULimit: 150, MemLimitMB: 3072, DiskLimitMB: 100,
 		Volumes: []model.VolumeMount{{Name: "shop", Path: "/data"}}, Labels: model.Map{"team": "a"},
 	}
 	s, _, err := w.DeployService(fixture.Ctx, in)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	i := w.Instance(s.InstanceID)
 	if i.CPULimit != 150 || i.MemLimitMB != 3072 || i.DiskLimitMB != 100 ||
 		!slices.Equal(i.Volumes, in.Volumes) || i.Labels["team"] != "a" {

@@ -66,7 +66,7 @@ func (b *Board) WantAgreement() int {
 		explained := queried
 		if name != "" {
 			why, err := b.server.Why(fixture.Ctx, name, false)
-			fixture.WantCode(b.t, err, "")
+			fixture.NoError(b.t, err)
 			explained = why.Severity
 		}
 		watched, first := *b.server.EventSeverity(fixture.Ctx, b.Lines[id]), *b.server.EventSeverity(fixture.Ctx, present)

@@ -17,7 +17,7 @@ func ReportRun(t *testing.T, h *fixture.Host, s *model.Service, status model.Che
 	h.ReportStatus(t, model.Running, report)
 	for range seconds {
 		_, err := h.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation})
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		time.Sleep(time.Second)
 	}
 }

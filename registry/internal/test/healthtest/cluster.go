@@ -37,7 +37,7 @@ func StartApps(a *fixture.AlertCluster, n int, change func(int, *model.DeployApp
 			change(k, &in)
 		}
 		_, err := a.DeployApp(fixture.Ctx, in)
-		fixture.WantCode(a.T, err, "")
+		fixture.NoError(a.T, err)
 	}
 	a.Wait(40 * time.Second)
 }

@@ -120,7 +120,7 @@ func (s *ExternalSite) NewCaller(name string, role model.Role, scope *model.KeyS
 func Maintain(t *testing.T, server *fixture.Server, in model.SetMaintenanceInput) *model.SetMaintenancePayload {
 	t.Helper()
 	result, err := server.SetMaintenance(fixture.Ctx, in)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	return result
 }
 

@@ -30,9 +30,9 @@ func WithVisitedShop(t *testing.T, test func(*testing.T, *VisitedShop)) {
 		p.Tick = func() {
 			s.IngressReport.Sequence++
 			_, err := p.Hosts().Report(fixture.Ctx, s.IngressReport)
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 			_, err = p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: s.IngressReport.UID, Incarnation: 1, Conditions: &s.NodeConditions})
-			fixture.WantCode(t, err, "")
+			fixture.NoError(t, err)
 		}
 		p.Must(p.SetVolumeBackupKey(fixture.Ctx, "", false))
 		in := fixture.ShopFile("web @data")

@@ -42,8 +42,8 @@ func (s *UptimeSite) RestartAfter(downtime time.Duration) {
 func (s *UptimeSite) PassAsFollower(quiet time.Duration) {
 	s.Stop()
 	database := OpenDatabase(s.T, s.Dir)
-	fixture.WantCode(s.T, database.MarkObserved(fixture.Ctx, time.Now().Add(quiet+time.Second)), "")
-	fixture.WantCode(s.T, database.Close(), "")
+	fixture.NoError(s.T, database.MarkObserved(fixture.Ctx, time.Now().Add(quiet+time.Second)))
+	fixture.NoError(s.T, database.Close())
 	s.RestartAfter(quiet)
 }
 
@@ -51,7 +51,7 @@ func (s *UptimeSite) PassAsFollower(quiet time.Duration) {
 func (s *UptimeSite) AddDatabase(host int) {
 	in := Database(host)
 	in.Checks = []model.Check{{Name: "alive", Kind: model.TTLCheck, Interval: OneDay}}
-	fixture.WantCode(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, in)), "")
+	fixture.NoError(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, in)))
 	s.AdvanceUnreported(0)
 	s.ReportDatabase(host, model.CheckOK)
 }
@@ -60,7 +60,7 @@ func (s *UptimeSite) ReportDatabase(host int, status model.CheckStatus) {
 	s.T.Helper()
 	in := model.ReportCheckInput{ServiceID: model.ServiceID("db@" + HostAt(host)), Check: "alive", Status: status}
 	_, err := s.ReportCheck(fixture.Ctx, in)
-	fixture.WantCode(s.T, err, "")
+	fixture.NoError(s.T, err)
 }
 
 func (s *UptimeSite) FailFor(outage time.Duration) {
@@ -73,7 +73,7 @@ func (s *UptimeSite) FailFor(outage time.Duration) {
 func GroupsOf(t testing.TB, caller context.Context, server *fixture.Server, filter model.ServiceGroupFilter) []*model.ServiceGroup {
 	t.Helper()
 	found, err := server.ServiceGroups(caller, &filter, model.PageInput{First: new(100)}, false)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	return found.Nodes()
 }
 
@@ -84,12 +84,12 @@ func UptimeOf(t testing.TB, server *fixture.Server, name string) *model.Uptime {
 		t.Fatalf("%d groups are named %s, want 1", len(groups), name)
 	}
 	uptime, err := groups[0].Uptime(fixture.Ctx, 90)
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	return uptime
 }
 
 func OpenDatabase(t testing.TB, dir string) *store.Store {
 	database, err := fixture.OpenStore(fixture.Ctx, store.Options{Dir: dir})
-	fixture.WantCode(t, err, "")
+	fixture.NoError(t, err)
 	return database
 }

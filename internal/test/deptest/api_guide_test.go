@@ -50,7 +50,6 @@ func accessOf(f *ast.FieldDefinition) string {
 	return f.Directives.ForName("auth").Arguments.ForName("requires").Value.Raw
 }
 
-
 func TestExamples_TypeEveryScalar(t *testing.T) {
 	for _, file := range []string{"codegen.yml", "relay.config.json"} {
 		text := strings.ReplaceAll(readText(t, "examples/typescript", file), `"`, "")

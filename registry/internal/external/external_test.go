@@ -225,10 +225,10 @@ func TestLease_InAnInstanceWaitsForItsNode(t *testing.T) {
 			InstanceID: h.TheInstance.ID, Name: "api", RemoveAfter: time.Minute, Checks: []model.Check{{Name: "c", Kind: model.TTLCheck}},
 		})
 		fixture.NoError(t, err)
-		healthtest.ReportRun(t, h, s, model.CheckCritical, "", 1)
+		healthtest.ReportRun(t, h, s, model.CheckResult{Status: model.CheckCritical}, 1)
 		time.Sleep(2 * time.Minute)
 		fixture.Equal(t, "on a silent node", model.ServiceRunning, h.Service(s.ID).Status)
-		healthtest.ReportRun(t, h, s, model.CheckCritical, "", 90)
+		healthtest.ReportRun(t, h, s, model.CheckResult{Status: model.CheckCritical}, 90)
 		fixture.Equal(t, "after its return", model.ServiceRemoving, h.Service(s.ID).Status)
 	})
 }
@@ -238,17 +238,17 @@ func TestMaintenance_InAnInstanceIsNoFlapAndNoProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := fixture.NewHost(t, fixture.Setup{})
 		s := fixture.Registered(t, h, nil)
-		healthtest.ReportRun(t, h, s, model.CheckOK, "", 1)
+		healthtest.ReportRun(t, h, s, model.CheckResult{Status: model.CheckOK}, 1)
 		board := healthtest.NewBoard(t, h.Server, model.HealthFilter{})
 		released := h.Follow(t, fixture.Ctx, nil, watch.Request{})
 		for k := range 9 {
 			healthtest.Maintain(t, h.Server, model.SetMaintenanceInput{NodeID: string(h.TheNode.ID), End: k%2 == 1})
-			healthtest.ReportRun(t, h, s, model.CheckOK, "", 1)
+			healthtest.ReportRun(t, h, s, model.CheckResult{Status: model.CheckOK}, 1)
 			fixture.Equal(t, "entries", k%2, len(fixture.Entries(t, h.Server, s.Name)))
 			fixture.Equal(t, "events", 1, len(released()))
 			board.WantAgreement()
 		}
-		healthtest.ReportRun(t, h, s, model.CheckCritical, "", 10)
+		healthtest.ReportRun(t, h, s, model.CheckResult{Status: model.CheckCritical}, 10)
 		fixture.Equal(t, "problems", 0, h.WhyCluster(fixture.Ctx).ProblemCount)
 		board.WantAgreement()
 		time.Sleep(time.Minute) // its node falls silent

@@ -304,7 +304,7 @@ func TestNames_TheEndOfAMajorityRunsTheChecksAtOnce(t *testing.T) {
 		outside.Accepts: healthtest.Fresh(3),
 		outside.Silent:  nil,
 	} {
-		t.Run("feed "+want, func(t *testing.T) {
+		t.Run(fmt.Sprint("feed ", want), func(t *testing.T) {
 			healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 				slow := healthtest.Database(3)
 				slow.Checks[0].Interval = 4 * time.Minute
@@ -345,8 +345,8 @@ func TestLease_InAnInstanceIsAnOutageUntilThatIsTerminated(t *testing.T) {
 		in.Address, in.InstanceID, in.Checks[0].Name = "", h.TheInstance.ID, "c"
 		in.RegisterWhenStable[0].Address = healthtest.HostAt(1)
 		service := s.RegisterAs(fixture.Ctx, in, "")
-		healthtest.ReportRun(t, h, service, model.CheckOK, "", 3)
-		healthtest.ReportRun(t, h, service, model.CheckCritical, "", 90)
+		healthtest.ReportRun(t, h, service, model.CheckResult{Status: model.CheckOK}, 3)
+		healthtest.ReportRun(t, h, service, model.CheckResult{Status: model.CheckCritical}, 90)
 		fixture.Equal(t, "the lease", model.ServiceRemoving, h.Service(service.ID).Status)
 		s.WantCauses("SERVICE_UNHEALTHY")
 		fixture.Equal(t, "down", true, isInOutage(s, "db"))

@@ -417,8 +417,8 @@ func setPlaceHealth(p *healthtest.FaultyCluster, health volumes.PlaceHealth) {
 
 // stepPlants has a step whose trial run fails.
 func stepPlants() map[string]faultSwitch {
-	return map[string]faultSwitch{model.StepFailing: func(p *faultyCluster, on bool) {
-		p.tick = func() {
+	return map[string]faultSwitch{model.StepFailing: func(p *healthtest.FaultyCluster, on bool) {
+		p.Tick = func() {
 			fixture.Step(fixture.Ctx, p.Registry, "continue a test", fixture.When(on, errors.New("a defect")))
 		}
 	}}

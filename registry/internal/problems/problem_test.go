@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mattn/go-sqlite3"
+
 	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"

@@ -230,7 +230,7 @@ func TestScope_Subscriptions(t *testing.T) {
 		}, []string{"PRESENT i-1", "SYNCED", "CHANGE i-4", "CHANGE i-4 left"}},
 		"health": {func(ctx context.Context, w *scopedCluster) (<-chan *model.Event, error) {
 			return w.WatchHealth(ctx, nil, watch.Request{Initial: true})
-		}, []string{"PRESENT a1", "PRESENT a2", "PRESENT i-1", "SYNCED", "CHANGE i-4", "CHANGE a2 left", "CHANGE i-4 "}},
+		}, []string{"PRESENT a1", "PRESENT a2", "PRESENT i-1", "SYNCED", "CHANGE i-4", "CHANGE a1", "CHANGE a2 left", "CHANGE i-4 "}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newScopedCluster(t, model.Viewer)

@@ -105,6 +105,7 @@ type Agent struct {
 	options Options
 
 	fetchDue, passDue, reportDue, registerDue, storeDue loop.Signal
+	fetchAwaited, reportAwaited                         loop.Signal // end the pauses of rateLimited
 
 	services *deploy.Manager
 	volumes  *volumes.Part
@@ -200,6 +201,10 @@ func New(options Options) (*Agent, error) {
 		reportDue:   loop.NewSignal(),
 		registerDue: loop.NewSignal(),
 		storeDue:    loop.NewSignal(),
+
+		fetchAwaited:  loop.NewSignal(),
+		reportAwaited: loop.NewSignal(),
+
 		state: state{
 			interval: options.Interval,
 			busy:     map[string]step{},

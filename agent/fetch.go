@@ -8,7 +8,8 @@ import (
 // followAssignments fetches the assignments whenever they may have changed, and after each heartbeat if they have
 // leases.
 func (a *Agent) followAssignments(ctx context.Context) error {
-	return a.runWhenDue(ctx, a.fetchDue, "the assignments could not be fetched", a.rateLimited(a.fetchAssignments))
+	fetch := a.rateLimited(a.fetchAssignments, a.fetchAwaited)
+	return a.runWhenDue(ctx, a.fetchDue, "the assignments could not be fetched", fetch)
 }
 
 // fetchAssignments fetches the assignments. They replace the previous ones even if their revision is lower.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 )
 
 // Programs can register services and report their checks hundreds of times a second, and each fetch or report handles
@@ -17,8 +17,8 @@ const (
 )
 
 // rateLimited returns call with a limit on its rate, for use by one goroutine. A node without registered services has
-// none.
-func (a *Agent) rateLimited(call func(context.Context) error) func(context.Context) error {
+// none. awaited ends a pause.
+func (a *Agent) rateLimited(call func(context.Context) error, awaited loop.Signal) func(context.Context) error {
 	var busyUntil time.Time
 	return func(ctx context.Context) error {
 		if now := time.Now(); busyUntil.Before(now) {
@@ -29,10 +29,18 @@ func (a *Agent) rateLimited(call func(context.Context) error) func(context.Conte
 		}
 		busyUntil = busyUntil.Add(min(time.Duration(a.countRegisteredServices())*gapPerService, longestGap))
 		if pause := time.Until(busyUntil) - burstAllowance; pause > 0 {
-			delay.Sleep(ctx, pause)
+			awaited.Sleep(ctx, pause)
+			busyUntil = time.Now().Add(burstAllowance) // the rest of an ended pause is not added to the next one
 		}
 		return nil
 	}
+}
+
+// endPauses lets the next fetch and the next report begin at once, because a program waits for the answer to its own
+// status report. Many such programs still share calls: those that arrive during one call are all served by the next.
+func (a *Agent) endPauses() {
+	a.fetchAwaited.Raise()
+	a.reportAwaited.Raise()
 }
 
 func (a *Agent) countRegisteredServices() (count int) {

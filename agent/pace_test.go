@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -9,19 +10,22 @@ import (
 )
 
 // register adds a registered service to an instance, and notifies the agent.
-func (w *world) register(a *running, id model.InstanceID) {
+func (w *world) register(a *running, id model.InstanceID, checks ...model.Check) (service model.ServiceID) {
 	w.cloud.with(func() {
 		w.cloud.revision++
 		instance := w.cloud.instances[id]
 		instance.since = w.cloud.revision
+		service = model.ServiceID(fmt.Sprint("svc-", w.cloud.revision))
 		instance.Services = append(instance.Services, &model.ServiceAssignment{
-			ID:         model.ServiceID(fmt.Sprint("svc-", w.cloud.revision)),
+			ID:         service,
 			Generation: 1,
 			Desired:    model.WantRunning,
 			Announced:  true,
+			Checks:     checks,
 		})
 	})
 	a.nudgeNow(w, id)
+	return service
 }
 
 func TestAgent_BatchesABurstOfRegistrations(t *testing.T) {
@@ -49,5 +53,48 @@ func TestAgent_BatchesABurstOfRegistrations(t *testing.T) {
 		pass(time.Second)
 		w.register(a, id)
 		wantReported(time.Millisecond, 201)
+	})
+}
+
+// reportCheck sends the status OK for the check "alive" of a service, and reports whether the agent has accepted it.
+func (w *world) reportCheck(service model.ServiceID) bool {
+	w.cloud.asks <- model.AgentRequest{ID: 1, Check: &model.CheckRequest{Service: service, Check: "alive", Status: model.CheckOK}}
+	return (<-w.cloud.answers).Code == nil
+}
+
+func TestAgent_AProgramThatWaitsForItsStatusEndsThePauses(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		id := w.cloud.launch()
+		a := w.start()
+		pass(time.Second)
+		alive := model.Check{Name: "alive", Kind: model.TTLCheck, Interval: time.Hour}.WithDefaults()
+		var service model.ServiceID
+		for count := 1; count <= 40; count++ { // the pauses begin after about ten
+			service = w.register(a, id, alive)
+			pass(time.Millisecond)
+			if !w.reportCheck(service) {
+				pass(time.Millisecond)
+				if !w.reportCheck(service) {
+					t.Fatalf("the agent does not know service %d after the second delivery", count)
+				}
+			}
+			pass(time.Millisecond)
+			newest, _ := w.cloud.report()
+			isHealthy := func(report model.ServiceReportInput) bool {
+				return report.ID == service && report.Health == model.HealthOK
+			}
+			if !slices.ContainsFunc(newest.Instances[0].Services, isHealthy) {
+				t.Fatalf("service %d is not reported as healthy 1ms after its status", count)
+			}
+		}
+		before := len(w.cloud.times("ReportInstances"))
+		for range 100 {
+			w.register(a, id)
+			w.reportCheck(service)
+			pass(2 * time.Millisecond)
+		}
+		if count := len(w.cloud.times("ReportInstances")) - before; count > 10 {
+			t.Errorf("100 registrations between unchanged statuses caused %d reports, want at most 10", count)
+		}
 	})
 }

@@ -9,7 +9,7 @@ import (
 // sendReports sends a report to the registry whenever the state of the node may have changed. A report that failed is
 // not sent again: the next one has the newest state.
 func (a *Agent) sendReports(ctx context.Context) error {
-	return a.runWhenDue(ctx, a.reportDue, "a report failed", a.rateLimited(a.sendReport))
+	return a.runWhenDue(ctx, a.reportDue, "a report failed", a.rateLimited(a.sendReport, a.reportAwaited))
 }
 
 // sendReport sends a report, unless the registry has already accepted the same one.

@@ -17,6 +17,7 @@ func (a *Agent) deployOptions() deploy.Options {
 	options.Driver = a.options.Driver
 	options.Logger = a.options.Logger
 	options.Changed = a.reportDue.Raise
+	options.Awaited = a.endPauses
 	options.StopGrace = cmp.Or(options.StopGrace, a.options.Grace)
 	options.HasRequests = a.traffic.HasIngressConnections
 	options.IsLastReplica = a.traffic.IsLastReplica

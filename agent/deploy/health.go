@@ -335,6 +335,7 @@ func (u *unit) reportCheck(r model.CheckRequest) error {
 	defer u.reporting.Unlock()
 	u.mu.Lock()
 	c := u.checking
+	u.isAwaited = true
 	u.mu.Unlock()
 	if c == nil {
 		return model.Errorf(model.Conflict, "the service %s is not running: its checks start when it runs", r.Service)

@@ -70,6 +70,9 @@ type Options struct {
 	Uploads artifact.Uploads
 	// Changed is called from any goroutine when Reports may have changed. Default: no call.
 	Changed func()
+	// Awaited is called from any goroutine when a caller of ReportCheck waits for the agent: for the report of the
+	// status that it has changed, or for a service that the manager does not know yet. Default: no call.
+	Awaited func()
 	Checks  int          // maximum number that run at a time; default 64
 	Fetches int          // maximum number of downloads at a time; default 4
 	Logger  *slog.Logger // default: none
@@ -112,6 +115,9 @@ func New(o Options) *Manager {
 	}
 	if o.Changed == nil {
 		o.Changed = func() {}
+	}
+	if o.Awaited == nil {
+		o.Awaited = func() {}
 	}
 	if o.Checks <= 0 {
 		o.Checks = 64
@@ -288,6 +294,7 @@ func (m *Manager) ReportCheck(r model.CheckRequest) error {
 	u := m.units[r.Service]
 	m.mu.Unlock()
 	if u == nil {
+		m.o.Awaited()
 		return model.Errorf(model.NotFound, "the service %s is not on this node", r.Service)
 	}
 	return u.reportCheck(r)

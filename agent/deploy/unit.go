@@ -73,6 +73,8 @@ type unit struct {
 	checking *checking                // nil: no checks run
 	made     string                   // SHA-256 checksum of the artifact; empty: unknown, or none
 	killed   string                   // reason of a kill after the grace period, until a report of the removal has it
+	// isAwaited reports that the service has sent the status of a TTL check since its report last changed.
+	isAwaited bool
 
 	// Only the unit's goroutine uses these.
 	deployed int64     // generation whose files are in place, or that needs none
@@ -446,9 +448,15 @@ func (u *unit) tell(w wanted, r model.ServiceReportInput) {
 		u.checking.told = found
 	}
 	u.told, u.machine, u.known, u.gone = r, w.machine, true, false
+	isAwaited := u.isAwaited
+	u.isAwaited = isAwaited && !news
 	u.mu.Unlock()
-	if news {
-		u.m.o.Changed()
+	if !news {
+		return
+	}
+	u.m.o.Changed()
+	if isAwaited {
+		u.m.o.Awaited()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -23,7 +24,8 @@ const (
 )
 
 // BenchmarkRegisterAndReport measures the CPU time of a real server and agent while one caller registers services with
-// a TTL check, and reports each twice. TEST_PROGRAM selects another binary. Each case runs once: repeat it with -count.
+// a TTL check, and reports each twice. It also measures how long that caller waits. TEST_PROGRAM selects another binary.
+// Each case runs once: repeat it with -count.
 func BenchmarkRegisterAndReport(b *testing.B) {
 	const gap = 100 * time.Millisecond
 	b.Run("burst/instances", func(b *testing.B) { measureRegistrations(b, benchInstances, 0) })
@@ -45,12 +47,12 @@ func measureRegistrations(b *testing.B, instances int, gap time.Duration) {
 	}
 	delay.Sleep(b.Context(), 2*benchSettleTime)
 	r.measureIdle("CPU-ms/empty-second")
-	r.measureCalls("CPU-ms/register", r.register, gap, benchSettleTime)
+	r.measureCalls("register", r.register, gap, benchSettleTime)
 	r.wantEntries(0)
 	r.measureIdle("CPU-ms/waiting-second")
-	r.measureCalls("CPU-ms/first-report", r.report, gap, benchSettleTime)
+	r.measureCalls("first-report", r.report, gap, benchSettleTime)
 	r.wantEntries(benchServices)
-	r.measureCalls("CPU-ms/unchanged-report", r.report, gap, 0)
+	r.measureCalls("unchanged-report", r.report, gap, 0)
 	b.ReportMetric(0, "ns/op")
 }
 
@@ -68,14 +70,19 @@ func (r *registerBench) measureIdle(unit string) {
 	r.b.ReportMetric((r.cpuTime(r.b)-before).Seconds()*1000/benchIdleTime.Seconds(), unit)
 }
 
-func (r *registerBench) measureCalls(unit string, call func(service int), gap, settleTime time.Duration) {
+func (r *registerBench) measureCalls(name string, call func(service int), gap, settleTime time.Duration) {
 	before := r.cpuTime(r.b)
+	var waits []time.Duration
 	for service := range benchServices {
+		began := time.Now()
 		call(service)
+		waits = append(waits, time.Since(began))
 		delay.Sleep(r.b.Context(), gap)
 	}
 	delay.Sleep(r.b.Context(), settleTime)
-	r.b.ReportMetric((r.cpuTime(r.b)-before).Seconds()*1000/benchServices, unit)
+	r.b.ReportMetric((r.cpuTime(r.b)-before).Seconds()*1000/benchServices, "CPU-ms/"+name)
+	slices.Sort(waits)
+	r.b.ReportMetric(waits[len(waits)/2].Seconds()*1000, "median-ms/"+name)
 }
 
 func (r *registerBench) register(service int) {

@@ -53,3 +53,23 @@ func TestLoop_PromptCollectsOnlyLaterChanges(t *testing.T) {
 		}
 	})
 }
+
+func TestLoop_AWaitingCallerEndsThePause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		wake, awaited := make(chan struct{}, 1), make(chan struct{}, 1)
+		time.AfterFunc(time.Second, func() { wake <- struct{}{} })
+		time.AfterFunc(1005*time.Millisecond, func() { awaited <- struct{}{} })
+		time.AfterFunc(2*time.Second, func() { awaited <- struct{}{} })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var passes []string
+		err := controller.Loop{Wake: wake, Awaited: awaited, Pass: func(context.Context) time.Duration {
+			passes = append(passes, time.Since(began).String())
+			return time.Hour
+		}}.Run(ctx)
+		if want := []string{"0s", "1.005s", "2s"}; err != nil || !slices.Equal(passes, want) {
+			t.Errorf("the passes began at %v, want %v: %v", passes, want, err)
+		}
+	})
+}

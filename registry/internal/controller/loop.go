@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -26,6 +25,9 @@ type Loop struct {
 	// Hub starts a pass after each commit, and Wake after each value. Both may be nil.
 	Hub  *watch.Hub
 	Wake <-chan struct{}
+	// Awaited starts a pass without a pause after each value, because a caller waits for its result. Callers that arrive
+	// during a pass share the next one. It may be nil.
+	Awaited <-chan struct{}
 	// LongestRest limits the pause after a long pass, which may only have waited for the database.
 	LongestRest time.Duration
 	// Prompt counts the pause from the last pass, so the first change after a quiet time does not wait.
@@ -50,11 +52,21 @@ func (l Loop) Run(ctx context.Context) error {
 			if l.Prompt {
 				pause -= time.Since(ended)
 			}
-			delay.Sleep(ctx, pause)
+			l.pause(ctx, pause)
 		case <-l.Wake:
-			delay.Sleep(ctx, max(wakePause, rest))
+			l.pause(ctx, max(wakePause, rest))
+		case <-l.Awaited:
 		case <-time.After(next):
 		}
 	}
 	return nil
+}
+
+// pause waits for some time, unless ctx ends or a caller awaits the next pass.
+func (l Loop) pause(ctx context.Context, duration time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-l.Awaited:
+	case <-time.After(duration):
+	}
 }

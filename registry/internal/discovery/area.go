@@ -24,6 +24,7 @@ type Area struct {
 
 	FeedState feedState
 	covered   progress
+	awaited   chan struct{}    // has a value while a mutation waits for the next pass
 	policy    *publishPolicy   // used only by Run
 	published publishedEntries // used only by Run
 }
@@ -35,6 +36,7 @@ func New(shared *core.Core, heartbeatArea *heartbeats.Area, serviceArea *service
 		heartbeats:    heartbeatArea,
 		services:      serviceArea,
 		noAnnotations: model.Map{},
+		awaited:       make(chan struct{}, 1),
 	}
 	area.FeedState.asOf = shared.Opts.Now()
 	area.policy = newPublishPolicy()

@@ -65,6 +65,10 @@ func (r *Area) AwaitEntries(ctx context.Context, before View, services ...*model
 	if revision == 0 {
 		return
 	}
+	select {
+	case r.awaited <- struct{}{}:
+	default: // another caller has asked for the same pass
+	}
 	ctx, cancel := context.WithTimeout(ctx, longestEntryWait)
 	defer cancel()
 	for advanced := r.covered.pending(revision); advanced != nil; advanced = r.covered.pending(revision) {

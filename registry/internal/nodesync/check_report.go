@@ -19,20 +19,22 @@ const (
 	// assignmentTime is how long an agent may need to begin the checks of a new service.
 	assignmentTime = 10 * time.Second
 	// turnTime is how long a report waits until the agent has sent the status that follows from it.
-	turnTime      = 2 * time.Second
-	deliveryPause = 100 * time.Millisecond
+	turnTime = 2 * time.Second
+	// The pause between two deliveries to an agent that does not know the service yet doubles between these limits.
+	firstDeliveryPause, longestDeliveryPause = 2 * time.Millisecond, 100 * time.Millisecond
 )
 
 // DeliverCheck forwards the result of a TTL check, and retries while the agent does not know a newly registered service
 // yet. So a program can report as soon as it has registered.
 func (r *Area) DeliverCheck(ctx context.Context, input model.ReportCheckInput) (*model.Service, error) {
+	pauses := delay.Backoff{First: firstDeliveryPause, Max: longestDeliveryPause}
 	for {
 		service, err := r.ReportCheck(ctx, input)
 		mayBeEarly := model.CodeOf(err) == model.NotFound || model.CodeOf(err) == model.Conflict
 		if !mayBeEarly || !r.isNewlyRegistered(ctx, input.ServiceID) {
 			return service, err
 		}
-		if !delay.Sleep(ctx, deliveryPause) {
+		if !delay.Sleep(ctx, pauses.Next()) {
 			return nil, ctx.Err()
 		}
 	}

@@ -2,6 +2,9 @@ package graph
 
 import (
 	"context"
+	"slices"
+
+	"github.com/99designs/gqlgen/graphql"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -9,7 +12,12 @@ import (
 func (r *queryResolver) ServiceGroups(
 	ctx context.Context, filter *model.ServiceGroupFilter, first *int, after *string, worstFirst *bool,
 ) (*model.ServiceGroupConnection, error) {
-	return r.registry.ServiceGroups(ctx, filter, model.PageInput{First: first, After: after}, value(worstFirst))
+	page, selected := model.PageInput{First: first, After: after}, graphql.CollectAllFields(ctx)
+	needsAllGroups := value(worstFirst) || slices.Contains(selected, "counts") || slices.Contains(selected, "totalCount")
+	if needsAllGroups {
+		return r.registry.ServiceGroups(ctx, filter, page, value(worstFirst))
+	}
+	return r.registry.UncountedServiceGroups(ctx, filter, page)
 }
 
 func (r *serviceResolver) Group(ctx context.Context, service *model.Service) (*model.ServiceGroup, error) {

@@ -23,7 +23,7 @@ const (
 )
 
 func (order groupOrder) sortKey(group *explain.Group) string {
-	key := group.Project + " " + group.Name + " " + string(group.Kind)
+	key := explain.GroupOrder(group.GroupKey)
 	if order == byGroupName {
 		return key
 	}
@@ -76,19 +76,70 @@ func (r *Area) ServiceGroups(
 	return found, nil
 }
 
+// UncountedServiceGroups returns the same page as ServiceGroups without worstFirst, but leaves its Counts empty. So it
+// judges only the groups up to the end of the page, instead of all.
+func (r *Area) UncountedServiceGroups(
+	ctx context.Context, filter *model.ServiceGroupFilter, page model.PageInput,
+) (*model.ServiceGroupConnection, error) {
+	filter = cmp.Or(filter, &model.ServiceGroupFilter{})
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseLongCursor(page.After, string(byGroupName))
+	if err != nil {
+		return nil, err
+	}
+	judge := r.quickExplainer(ctx)
+	recorded, err := r.recordedGroups(ctx, judge.View, filter)
+	if err != nil {
+		return nil, err
+	}
+	groups := func(yield func(*explain.Group) bool) {
+		for key := range state.Where(explain.GroupKeysAfter(judge.View, after, maps.Keys(recorded)), filter.MatchesKey) {
+			group := judge.Group(key)
+			isListed := (!group.Removed || recorded[key]) && filter.MatchesSeverity(group.Severity)
+			if isListed && !yield(group) {
+				return
+			}
+		}
+	}
+	cursorOf := func(group *explain.Group) string { return string(byGroupName) + byGroupName.sortKey(group) }
+	taken, info := core.TakePage(groups, limit, after, cursorOf)
+	found := &model.ServiceGroupConnection{Edges: []*model.ServiceGroupEdge{}, PageInfo: info}
+	for _, group := range taken {
+		edge := &model.ServiceGroupEdge{Cursor: core.EdgeCursor(cursorOf(group)), Node: r.completeGroup(judge.View, group)}
+		found.Edges = append(found.Edges, edge)
+	}
+	return found, nil
+}
+
+// recordedGroups returns the groups with an uptime history that a filter lists even if they are removed.
+func (r *Area) recordedGroups(
+	ctx context.Context, v View, filter *model.ServiceGroupFilter,
+) (map[model.GroupKey]bool, error) {
+	if !filter.WithRemoved || !v.Scope.All() || r.IsPast() {
+		return nil, nil
+	}
+	keys, err := r.uptime.Recorded(ctx)
+	recorded := map[model.GroupKey]bool{}
+	for key := range state.Where(slices.Values(keys), filter.MatchesKey) {
+		recorded[key] = true
+	}
+	return recorded, err
+}
+
 func (r *Area) findGroups(
 	ctx context.Context, judge explain.Explainer, filter *model.ServiceGroupFilter,
 ) (map[model.GroupKey]*explain.Group, error) {
 	groups := judge.Groups(filter.MatchesKey)
-	if filter.WithRemoved && judge.View.Scope.All() && !r.IsPast() {
-		recorded, err := r.uptime.Recorded(ctx)
-		if err != nil {
-			return nil, err
-		}
-		for _, key := range recorded {
-			if groups[key] == nil && filter.MatchesKey(key) {
-				groups[key] = judge.Group(key)
-			}
+	recorded, err := r.recordedGroups(ctx, judge.View, filter)
+	if err != nil {
+		return nil, err
+	}
+	for key := range recorded {
+		if groups[key] == nil {
+			groups[key] = judge.Group(key)
 		}
 	}
 	maps.DeleteFunc(groups, func(_ model.GroupKey, group *explain.Group) bool {

@@ -72,6 +72,29 @@ func TestGroups_Pages(t *testing.T) {
 	})
 }
 
+func TestGroups_AppsAndExternalServicesAreSortedTogether(t *testing.T) {
+	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
+		for _, project := range []string{"shop", "", "blog"} {
+			in := fixture.WebApp(1)
+			in.Project = project
+			s.MustDeploy(in)
+		}
+		for k, name := range []string{"web-2", "web", "db", "web", "worker"} {
+			in := healthtest.Database(k + 1)
+			in.Name = name
+			fixture.NoError(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, in)))
+		}
+		var got []string
+		for _, group := range healthtest.GroupsOf(s.T, fixture.Ctx, s.Server, model.ServiceGroupFilter{}) {
+			got = append(got, group.ID())
+		}
+		fixture.Equal(s.T, "the groups", []string{
+			"app/blog/web", "service/main/db", "app/main/web", "service/main/web", "service/main/web-2",
+			"service/main/worker", "app/shop/web",
+		}, got)
+	})
+}
+
 func TestGroups_AKeyWithAScopeLearnsNothingOfOthers(t *testing.T) {
 	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
 		for _, project := range []string{"Shop", "blog"} {

@@ -16,7 +16,7 @@ import (
 )
 
 // openWithChecks opens a server that checks external services in a simulated network, and counts the rows it reads.
-func openWithChecks(t *testing.T, dir string, rows *atomic.Int64) *fixture.Server {
+func openWithChecks(t testing.TB, dir string, rows *atomic.Int64) *fixture.Server {
 	return fixture.Open(t, fixture.Setup{Dir: dir, Opened: func(r *registry.Registry) {
 		r.NewChecker = externalcheck.Network(new(outside.Hosts).Dial).NewChecker
 		fixture.CountRows(r, rows)

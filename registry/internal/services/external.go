@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
+	"strconv"
 
 	"github.com/muster-cloud/muster/internal/net/dialrule"
 	"github.com/muster-cloud/muster/internal/text/naming"
@@ -132,8 +133,8 @@ func (c externalChange) locate(principal model.Principal, v View, before, servic
 
 // findDuplicate returns another external service with the same name, address and port, or nil.
 func findDuplicate(v View, service *model.Service) *model.Service {
-	for other := range v.ServicesNamed(service.Name) {
-		if other.ID != service.ID && !other.Gone() && hasSameEndpoint(other, service) {
+	for other := range state.ExternalServicesAt(v, service.Name, service.Address(), strconv.Itoa(service.Port)) {
+		if other.ID != service.ID {
 			return other
 		}
 	}

@@ -47,7 +47,7 @@ func (c *leaseCrowd) register(number int) {
 		Address:     address,
 		Port:        80,
 		Checks:      []model.Check{{Name: "alive", Kind: model.TTLCheck, Interval: leaseTTL}},
-		RemoveAfter: time.Hour,
+		RemoveAfter: leaseTTL,
 	})
 	if err != nil {
 		c.t.Error(err)
@@ -185,6 +185,27 @@ func TestGrowth_FirstReportsShareCommits(t *testing.T) {
 		if commits := crowd.Stats().Commits - before; commits > 50 {
 			t.Errorf("100 first reports took %d commits, want at most 50; one by one, they take 200", commits)
 		}
+	})
+}
+
+func TestScale_AllNamesStayDownAfterTheirLeasesAreRemoved(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		crowd := openLeaseCrowd(t, load.Size(2010, model.MaxExternalServices), false)
+		defer crowd.Stop()
+		crowd.inWaves(crowd.register)
+		if crowd.size == model.MaxExternalServices {
+			oneMore := model.RegisterServiceInput{Name: "more", Address: "192.0.2.1"}
+			fixture.WantCode(t, fixture.ErrOf3(crowd.RegisterService(fixture.Ctx, oneMore)), model.Limit)
+		}
+		crowd.inWaves(crowd.renew)
+		time.Sleep(2*leaseTTL + 5*time.Second)
+		for service := range state.ExternalServices(crowd.View()) {
+			t.Fatalf("%s is still registered", service.Name)
+		}
+		groups, err := crowd.ServiceGroups(fixture.Ctx, nil, model.PageInput{}, false)
+		fixture.WantCode(t, err, "")
+		fixture.Equal(t, "the groups", model.SeverityCounts{Critical: crowd.size}, groups.Counts)
 	})
 }
 

@@ -15,6 +15,9 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// maxServicesOfFile is the number of services for which the size limit of a YAML list leaves room.
+const maxServicesOfFile = 2000
+
 // listOptions are the flags that apply to a whole file.
 type listOptions struct {
 	prune, yes bool
@@ -100,8 +103,8 @@ func isRefusalOfItem(err error) bool {
 }
 
 func validateList(all []spec.Registration) error {
-	if len(all) > model.MaxExternalServices {
-		return exit.UsageError("--file has %d services; at most %d are allowed", len(all), model.MaxExternalServices)
+	if len(all) > maxServicesOfFile {
+		return exit.UsageError("--file has %d services; at most %d are allowed", len(all), maxServicesOfFile)
 	}
 	seen := map[string]bool{}
 	for _, one := range all {

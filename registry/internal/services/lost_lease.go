@@ -13,7 +13,7 @@ import (
 )
 
 // maxLostNames limits the names whose outage outlasts their last lease.
-const maxLostNames = 2000
+const maxLostNames = model.MaxExternalServices
 
 // withOutage marks an expiring lease as the record of an outage, if no other service serves one of its feed names.
 // Without that record, removing the last service of a name would end the alert although the name is still down.

@@ -250,7 +250,8 @@ func (c *Committer) begin(ctx context.Context, call epochCall) error {
 // never waits.
 func (c *Committer) gather(first call) []call {
 	calls := c.drain(append(make([]call, 0, min(c.MaxBatch, len(c.queue)+1)), first))
-	for turns := 0; len(calls) < c.expected && turns < gatherTurns; turns++ {
+	began := time.Now()
+	for turns := 0; len(calls) < c.expected && turns < gatherTurns && time.Since(began) < longestGather; turns++ {
 		runtime.Gosched()
 		calls = c.drain(calls)
 	}
@@ -261,6 +262,10 @@ func (c *Committer) gather(first call) []call {
 // gatherTurns limits how often gather yields the processor, a fraction of a millisecond in all. It counts turns because
 // a clock may stand still.
 const gatherTurns = 2000
+
+// longestGather limits the time of those turns. While other goroutines keep all processors busy, as in a pass over
+// thousands of services, each turn lasts until one of them is preempted, so all turns would take half a minute.
+const longestGather = 2 * time.Millisecond
 
 func (c *Committer) drain(calls []call) []call {
 	for len(calls) < c.MaxBatch {

@@ -87,7 +87,7 @@ func (c *leaseCrowd) listGroups() {
 	page, count := model.PageInput{First: new(callersOfWave)}, 0
 	for hasMore := true; hasMore; {
 		found, err := c.UncountedServiceGroups(fixture.Ctx, nil, page)
-		fixture.WantCode(c.t, err, "")
+		fixture.NoError(c.t, err)
 		count += len(found.Edges)
 		page.After, hasMore = found.PageInfo.EndCursor, found.PageInfo.HasNextPage
 	}
@@ -204,7 +204,7 @@ func TestScale_AllNamesStayDownAfterTheirLeasesAreRemoved(t *testing.T) {
 			t.Fatalf("%s is still registered", service.Name)
 		}
 		groups, err := crowd.ServiceGroups(fixture.Ctx, nil, model.PageInput{}, false)
-		fixture.WantCode(t, err, "")
+		fixture.NoError(t, err)
 		fixture.Equal(t, "the groups", model.SeverityCounts{Critical: crowd.size}, groups.Counts)
 	})
 }

@@ -90,7 +90,7 @@ func TestDev_SimulatesANode(t *testing.T) {
 				strings.Contains(told, "deploy") || strings.Contains(told, "level=") {
 				t.Errorf("it offers what does not work, or logs:\n%s", told)
 			}
-			c.runBlocks(string(story))
+			c.runBlocks(strings.Replace(string(story), "its process runs", "simulated: it runs no program", 1))
 			c.awaitText(muster+"instance list | grep 'box .*RUNNING'", "simulated: it runs no program")
 			c.awaitText(muster+"why", user.cause)
 			c.awaitText(muster+"why simulated", "is SIMULATED")

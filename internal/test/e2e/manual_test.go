@@ -126,7 +126,7 @@ func (c *checkout) runBlocks(page string) {
 				c.expectEvent(strings.TrimSpace(event))
 			}
 		case language == "yaml":
-			name := regexp.MustCompile("Write `(.*?)`").FindStringSubmatch(page)[1]
+			name := regexp.MustCompile("`(\\S+\\.yaml)`").FindStringSubmatch(page)[1]
 			check(c.t, os.WriteFile(filepath.Join(c.dir, name), []byte(body), 0o600))
 		case language == "ini": // see runUnit
 		default:

@@ -88,7 +88,9 @@ func (g *twoMachines) reached(node int, name, from, to string) {
 		out := g.muster("registration", "query")
 		return strings.Contains(out, to+":30080") && !strings.Contains(out, from+":30080")
 	})
-	why := g.muster("why", fmt.Sprint("node", node))
+	var answer struct{ Changes []struct{ Reason string } }
+	check(g.t, json.Unmarshal([]byte(g.muster("why", fmt.Sprint("node", node), "-o", "json")), &answer))
+	why := fmt.Sprint(answer.Changes)
 	if n := strings.Count(why, "its address changed from "+from+" to "+to); n != 1 {
 		g.t.Errorf("its move from %s to %s is %d changes:\n%s", from, to, n, why)
 	}

@@ -34,7 +34,7 @@ const (
 	membersDocument = `subscription { nodeChanges(initial: false) { type status node { id } } }`
 
 	checkedDocument = `mutation { registerService(input: {name: "checked", address: "127.0.0.2", port: 8080,
-		checks: [{name: "alive", kind: TTL, interval: "1h"}]}) { revision } }`
+		ifMissing: true, checks: [{name: "alive", kind: TTL, interval: "1h"}]}) { revision } }`
 	reportDocument = `mutation ($status: CheckStatus!) {
 		reportCheck(input: {serviceId: "checked", check: "alive", status: $status}) { service { id } } }`
 	healthDocument = `subscription { healthChanges(%s) { type cursor kind objectId name status severity reason derived } }`

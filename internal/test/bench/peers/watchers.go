@@ -68,7 +68,7 @@ func (t *turn) measureAudience(job string, size int, arguments string) {
 	const changes, pause = 20, 200 * time.Millisecond
 	check(errors.Join(os.RemoveAll(t.dir), os.Mkdir(t.dir, 0o700)))
 	t.start(time.Hour, 0)
-	defer t.server.stop()
+	defer func() { t.server.stop() }() // measureResume replaces the server
 	source := must(t.connect())
 	defer source.close()
 	change := func(bool) { source.register(entry{"watched", int(t.numbers.Add(1))}) }
@@ -94,14 +94,18 @@ func (t *turn) measureAudience(job string, size int, arguments string) {
 		perMinute := (t.server.cpu() - before).Seconds() / t.rest.Minutes()
 		t.results.add(job+", a minute at rest", t.name(), "%.2f s, %.0f MiB private", perMinute, private)
 	}
-	if c, ok := source.(*musterConnection); ok && size == sockets {
-		t.measureResume(job, c, change, arguments)
+	if _, isMuster := t.system.(*muster); isMuster && size == sockets {
+		closeAll()
+		t.measureResume(job, arguments)
 	}
 }
 
 // measureResume restarts muster after some changes, so that an audience resumes from the log on disk.
-func (t *turn) measureResume(job string, source *musterConnection, change func(ok bool), arguments string) {
+func (t *turn) measureResume(job, arguments string) {
 	const changes = 200
+	source := must(t.connect()).(*musterConnection) // an earlier connection has answered no pings
+	defer source.close()
+	change := source.checkService()
 	cursor := valueOf(must(source.call(cursorDocument, "{}")), "cursor")
 	for k := range changes {
 		change(k%2 == 1)

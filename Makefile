@@ -160,7 +160,7 @@ bench: ## print a table of the benchmarks' figures
 	@internal/build/setup.sh run
 	@internal/build/bench.sh
 
-bench-peers: ## measure muster beside etcd, nats-server, Consul and podman: about 45 minutes
+bench-peers: ## measure muster beside etcd, nats-server, Consul and podman, in three rounds
 	@$(MAKE) --no-print-directory build
 	@internal/build/peers.sh
 

@@ -12,8 +12,8 @@
 // service, and the outage is reported in any case. A service that was removed or is in maintenance never stays at all.
 //
 // In the feed, that protection needs a sign of a cut-off: most of at least three addresses must go silent together. We
-// don't simply keep the last service of every name, because programs rely on a name's only service leaving the feed
-// when it dies, and NATS can't mark an entry as stale.
+// don't simply keep the last service of every name, because clients expect a lookup to find nothing after the last
+// service has died, and NATS can't mark an entry as stale.
 //
 // Instances need no such sign. They resolve a name to its only external service for as long as that is silent, because
 // an app may reach a database that the server can't, and monitoring alone must not cut the app off. See

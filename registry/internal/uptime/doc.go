@@ -11,12 +11,12 @@
 //  1. Only changes of status are recorded. A group has one record for each day on which its status changed, and totals
 //     are computed on reading. Package problems says which groups may have changed, and package explain judges them.
 //  2. A group is down while it is CRITICAL, or while most visitors of its app are not served. Services with one name
-//     share one history, so a staging system needs its own service name for its own uptime.
+//     share one history, so a healthy staging service would hide an outage of production under the same name.
 //  3. An outage that a check finds begins at the first failed run, not at the run that turned the status. It never
 //     reaches back before the previous change or into a gap. Failures that don't turn the status are not recorded, and
 //     neither is an outage that begins and ends between two passes, which are a second apart.
 //  4. Time in which no server ran is not observed. So are the first five minutes of a cut-off, while no service that
-//     the server dials is healthy. Missing reports alone count as down, because a crash looks the same.
+//     the server dials is healthy. An expired TTL is downtime, since the program may just as well have crashed.
 //  5. The first services to time out look like an outage, until the majority shows that the server is cut off. Such an
 //     outage is retracted, but only within a minute, so that a later cut-off never erases a real outage.
 //

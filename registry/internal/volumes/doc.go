@@ -9,8 +9,8 @@
 //
 // So a persistent instance takes a volume over from another instance if a launch or an update names that volume,
 // writable and without :shared, and no other instance mounts it. Only such a request changes an owner, because a person
-// has chosen it; a start, a move, a recovery or an upgrade never does. A root, and a volume that an app or a job uses,
-// are never taken. See [TakeOver].
+// has chosen it. Work that muster does by itself, such as a recovery, keeps the owner. A root, and a volume that an
+// app or a job uses, are never taken. See [TakeOver].
 //
 // The record of a volume says whose ssh keys it has. Unless the new owner is known to admit the same keys, its node
 // replaces them at the next start, as for a clone.

@@ -38,8 +38,7 @@ func CertCommand(cli *kit.CLI) *cobra.Command {
 			},
 		},
 		addCommand(cli),
-		verbCommand(cli, "renew", "Order a certificate now, with a new key", "is being ordered; see muster cert list",
-			(*client.Client).RenewHostCertificate),
+		renewCommand(cli),
 		removeCommand(cli),
 		&cobra.Command{
 			Use:         "root",
@@ -140,19 +139,27 @@ func addCommand(cli *kit.CLI) *cobra.Command {
 
 type certificateCall func(api *client.Client, ctx context.Context, name string) (*model.HostCertificate, error)
 
-func verbCommand(cli *kit.CLI, verb, short, outcome string, call certificateCall) *cobra.Command {
+func renewCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use:         verb + " NAME",
+		Use:         "renew NAME",
 		Annotations: kit.Ignores("no-color"),
-		Short:       short,
+		Short:       "Order a certificate now, with a new key",
 		Args:        kit.ExactArgs(1, "the first name of a certificate"),
 		RunE: func(c *cobra.Command, args []string) error {
-			named := func(api *client.Client, ctx context.Context) (*model.HostCertificate, error) {
-				return call(api, ctx, args[0])
-			}
-			return printQuery(cli, named, func(_ *kit.CLI, w io.Writer, changed *model.HostCertificate) {
-				_, _ = fmt.Fprintln(w, "the certificate", output.OneLine(changed.Name), outcome)
-			})(c, args)
+			renew := (*client.Client).RenewHostCertificate
+			return changeCertificate(cli, args[0], renew, "is being ordered; see muster cert list")(c, args)
 		},
 	}
+}
+
+// changeCertificate returns a run function that makes a call for one certificate, and prints its name and the outcome.
+func changeCertificate(
+	cli *kit.CLI, name string, call certificateCall, outcome string,
+) func(*cobra.Command, []string) error {
+	named := func(api *client.Client, ctx context.Context) (*model.HostCertificate, error) {
+		return call(api, ctx, name)
+	}
+	return printQuery(cli, named, func(_ *kit.CLI, w io.Writer, changed *model.HostCertificate) {
+		_, _ = fmt.Fprintln(w, "the certificate", output.OneLine(changed.Name), outcome)
+	})
 }

@@ -18,13 +18,21 @@ import (
 
 func removeCommand(cli *kit.CLI) *cobra.Command {
 	var yes bool
-	remove := func(api *client.Client, ctx context.Context, name string) (*model.HostCertificate, error) {
-		if err := confirmRemoval(ctx, cli, api, name, yes); err != nil {
-			return nil, err
-		}
-		return api.RemoveHostCertificate(ctx, name)
+	c := &cobra.Command{
+		Use:         "remove NAME",
+		Annotations: kit.Ignores("no-color"),
+		Short:       "Delete a certificate; domains that used it need another one",
+		Args:        kit.ExactArgs(1, "the first name of a certificate"),
+		RunE: func(c *cobra.Command, args []string) error {
+			remove := func(api *client.Client, ctx context.Context, name string) (*model.HostCertificate, error) {
+				if err := confirmRemoval(ctx, cli, api, name, yes); err != nil {
+					return nil, err
+				}
+				return api.RemoveHostCertificate(ctx, name)
+			}
+			return changeCertificate(cli, args[0], remove, "was removed")(c, args)
+		},
 	}
-	c := verbCommand(cli, "remove", "Delete a certificate; domains that used it need another one", "was removed", remove)
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if a domain would lose HTTPS")
 	return c
 }

@@ -37,17 +37,17 @@ func Open(t *testing.T, columns uint16) (out, outer *os.File, read func() string
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := make(chan string, 1)
+	var written bytes.Buffer
+	ended := make(chan error, 1) // the goroutine must not use t, because a test can end without calling read
 	go func() {
-		var b bytes.Buffer
-		_, err := io.Copy(&b, outer)
-		if err != nil && !errors.Is(err, syscall.EIO) { // the other side closed
-			t.Error(err)
-		}
-		text <- strings.ReplaceAll(b.String(), "\r\n", "\n")
+		_, err := io.Copy(&written, outer)
+		ended <- err
 	}()
 	return out, outer, func() string {
 		out.Close()
-		return <-text
+		if err := <-ended; err != nil && !errors.Is(err, syscall.EIO) { // EIO: the other side has closed
+			t.Error(err)
+		}
+		return strings.ReplaceAll(written.String(), "\r\n", "\n")
 	}
 }

@@ -2,7 +2,7 @@
 //
 // If an app's database runs outside the cluster and goes down, the app's errors say nothing about its version or its
 // backups. Nobody declares such a dependency, so this package infers it: an app uses an external service if an
-// environment variable of its release contains that service's whole feed name, or its address and port. A separate
+// environment variable of its release points to that service, by a full feed name or by address and port. A separate
 // variable for the port counts too, and an address that belongs to a single service needs no port.
 //
 // An app often knows its own URL, as in BASE_URL=https://shop.example, and an external service may monitor that URL.

@@ -97,8 +97,8 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Catalog:    r.catalog,
 		Fleet:      r.fleet,
 	})
-	r.external = external.New(c, r.services)
 	r.discovery = discovery.New(c, r.heartbeats, r.services)
+	r.external = external.New(c, r.services, r.discovery)
 	r.projects = projects.New(c)
 	r.links = links.New(c, r.catalog, r.hosts)
 	r.traffic = traffic.New(c, r.network, r.agentcalls)

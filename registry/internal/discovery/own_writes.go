@@ -80,6 +80,23 @@ func (r *Area) AwaitEntries(ctx context.Context, before View, services ...*model
 	}
 }
 
+// WriteDueEntries publishes a service in the commit that has made it healthy, unless the service must first stay healthy
+// for a while. A caller that waits for these entries then waits for one commit instead of two.
+//
+// The policy of Run belongs to another goroutine, so a new policy decides. It assumes that the service has only just
+// become healthy, so it never publishes earlier than Run would. Run publishes whatever is left out here.
+func (r *Area) WriteDueEntries(v View, w *Writes, id model.ServiceID) {
+	service := v.Service(id)
+	if service == nil || v.HasEntries(id) || !isDueForEntries(v, service) {
+		return
+	}
+	policy := newPublishPolicy()
+	if len(r.evaluateService(v, policy, service).entries) == 0 {
+		return // before outdatedEntries, which may evaluate thousands of silent services with the same name
+	}
+	r.writeEntries(v, w, r.outdatedEntries(v, policy, dueServices{Keys: map[model.ServiceID]bool{id: true}}))
+}
+
 func isDueForEntries(v View, service *model.Service) bool {
 	return wantsEntries(service) && WhyUnstable(v, service) == ""
 }

@@ -46,3 +46,22 @@ func TestExternal_WarnsOfAManualEntry(t *testing.T) {
 		fixture.Equal(t, "the warnings of the other", 0, len(s.ServiceWarnings(fixture.Ctx, s.Service("svc-2"))))
 	})
 }
+
+// A caller waits for each commit, and a commit waits for the disk.
+func TestExternal_AFirstReportPublishesInItsOwnCommit(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		cautious := healthtest.Lease(2)
+		cautious.StableFor = 5 * time.Second
+		s.AddServices(healthtest.Lease(1), cautious)
+		time.Sleep(time.Second)
+
+		before := s.Stats().Commits
+		s.RenewAs(fixture.Ctx, "svc-1", "")
+		s.WantFeed(time.Second, healthtest.Fresh(1))
+		fixture.Equal(t, "commits", before+1, s.Stats().Commits)
+
+		s.RenewAs(fixture.Ctx, "svc-2", "")
+		s.WantFeed(4*time.Second, healthtest.Fresh(1))
+		s.WantFeed(3*time.Second, healthtest.Fresh(1, 2))
+	})
+}

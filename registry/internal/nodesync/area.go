@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/muster-cloud/muster/internal/sys/lru"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -38,6 +39,7 @@ type Area struct {
 	Ignored      atomic.Int64       // counts the ignored parts of reports
 	answers      sync.Map           // of *lastAnswer, by the uid of their node
 	inventories  sync.Map           // of *inventory, likewise
+	records      *lru.Cache[recordKey, *serviceRecord]
 }
 
 // Areas are the other areas that this one calls.
@@ -62,6 +64,7 @@ func New(c *core.Core, uses Areas, participants ...Participant) *Area {
 		fleet:      uses.Fleet,
 		services:   uses.Services,
 		external:   uses.External,
+		records:    lru.New[recordKey, *serviceRecord](parsedRecordBytes),
 	}
 	r.participants = participants
 	return r

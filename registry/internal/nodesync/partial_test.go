@@ -154,3 +154,30 @@ func TestPartial_RefusesWhatCannotBeMerged(t *testing.T) {
 		}
 	})
 }
+
+// A report is applied while all other commits wait, and it repeats the record of each service.
+func TestReport_DoesNotParseKnownRecordsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const services = 40
+		h := &linkedHost{Host: fixture.NewHost(t, fixture.Setup{}), t: t}
+		defer h.Stop()
+		for number := range services {
+			h.register(fmt.Sprint("api", number))
+		}
+		report := func() {
+			_, _, err := h.ReportInstances(fixture.Ctx, h.nextReport())
+			fixture.NoError(t, err)
+			synctest.Wait()
+		}
+		withoutRecords := testing.AllocsPerRun(10, report)
+
+		assigned, err := h.Assignments(fixture.Ctx, h.TheNode.UID, 1)
+		fixture.NoError(t, err)
+		for k, service := range assigned.Instances[0].Services {
+			h.services[k].Record = service.Record
+		}
+		if each := (testing.AllocsPerRun(10, report) - withoutRecords) / services; each > 2 {
+			t.Errorf("a known record costs %.0f allocations in each report, want at most 2", each)
+		}
+	})
+}

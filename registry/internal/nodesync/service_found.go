@@ -49,8 +49,7 @@ func (f *finder) find(i *model.Instance, m *model.InstanceReportInput) {
 	}
 	for k := range m.Services {
 		reported := &m.Services[k]
-		record := f.r.parseRecord(reported.Record, i.ID)
-		if reported.Status == model.ServiceRemoving || !f.isUnknown(i, m, reported, record) {
+		if reported.Status == model.ServiceRemoving || !f.isUnknown(i, m, reported) {
 			continue
 		}
 		if s := f.present[reported.ID]; s != nil && !f.rename(s) {
@@ -58,7 +57,7 @@ func (f *finder) find(i *model.Instance, m *model.InstanceReportInput) {
 			continue
 		}
 		f.last++
-		s := f.r.foundService(f.v, i, reported, record)
+		s := f.r.foundService(f.v, i, reported, f.r.parseRecord(reported.Record, i.ID))
 		s.ID, s.InstanceID, s.Process = model.ServiceIDOf(f.last), i.ID, reported.ID
 		f.fit(i, s)
 		f.present[reported.ID] = s
@@ -83,9 +82,8 @@ func (f *finder) freeIDs(m *model.InstanceReportInput) {
 }
 
 // isUnknown reports whether a reported service was not deployed by the present history.
-func (f *finder) isUnknown(
-	i *model.Instance, m *model.InstanceReportInput, s *model.ServiceReportInput, record *serviceRecord,
-) bool {
+func (f *finder) isUnknown(i *model.Instance, m *model.InstanceReportInput, s *model.ServiceReportInput) bool {
+	record := f.r.recallRecord(s.Record, i.ID)
 	fork := f.fork(m, record)
 	younger := state.SequenceNumber(string(s.ID)) > f.r.issued(f.v, f.node, fork, model.ServiceSequence)
 	if known := f.present[s.ID]; known != nil && known.InstanceID == i.ID {

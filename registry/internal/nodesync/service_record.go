@@ -117,6 +117,30 @@ func (r *Area) parseRecord(text string, in model.InstanceID) *serviceRecord {
 	return &record
 }
 
+// recordKey has the arguments of parseRecord.
+type recordKey struct {
+	text     string
+	instance model.InstanceID
+}
+
+// parsedRecordBytes limits the memory of the records that recallRecord keeps, measured as JSON.
+const parsedRecordBytes = 2 << 20
+
+// recallRecord returns a parsed record that is shared, so the caller must not change it. When one service of an instance
+// changes, the server examines the unchanged records of all others, and it does so while other commits wait.
+func (r *Area) recallRecord(text string, instance model.InstanceID) *serviceRecord {
+	key := recordKey{text, instance}
+	if record, isKnown := r.records.Get(key); isKnown {
+		return record
+	}
+	const entryBytes = 256
+	size := entryBytes + len(text)
+	if strings.HasPrefix(text, packedPrefix) {
+		size = model.MaxRecordBytes
+	}
+	return r.records.Put(key, r.parseRecord(text, instance), size)
+}
+
 // recordedReservation returns the reservation in the records of a machine's services; zero: it reserves its limits.
 func (r *Area) recordedReservation(m *model.InstanceReportInput) (out model.Reservation) {
 	for _, s := range m.Services {

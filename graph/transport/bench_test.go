@@ -68,8 +68,8 @@ func TestDelivery_AllocatesLittle(t *testing.T) {
 			a.hear()
 		}
 	})
-	if each := float64(n) / (subscribers * changes); each > 4 {
-		t.Errorf("%.1f allocations a delivery, the clients' included; want at most 4", each)
+	if each := float64(n) / (subscribers * changes); each > 2 {
+		t.Errorf("%.1f allocations a delivery, the clients' included; want at most 2", each)
 	}
 	if got := a.f.handler.Stats().Executions - executions; got != changes {
 		t.Errorf("%d executions for %d changes", got, changes)

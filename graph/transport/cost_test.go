@@ -1,6 +1,7 @@
 package transport_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/http/httptest"
@@ -98,5 +99,21 @@ func TestDelivery_ABurstSharesSystemCalls(t *testing.T) {
 	}
 	if got := writes.Load() - before; got > changes/10 {
 		t.Errorf("%d writes for %d events that were due together, want at most a tenth", got, changes)
+	}
+}
+
+// The server writes the frames of small events itself. Their header changes at 126 bytes, and large events are not held.
+func TestDelivery_FramesEventsOfEachSize(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, transport.Options{})
+	c := f.connect()
+	const overhead = len(`{"id":"w","type":"next","payload":{"data":{"":{"type":"SYNCED"}}}}`)
+	for _, size := range []int{125, 126, 127, 255, 256, 4095, 4096, 4097, 4200} {
+		alias := strings.Repeat("a", size-overhead)
+		c.send(`{"id":"w","type":"subscribe","payload":{"query":"subscription {` + alias + `: nodeChanges(initial: false) {type}}"}}`)
+		if got := c.expect(`{"id":"w","type":"next"`); len(got) != size || !json.Valid([]byte(got)) {
+			t.Fatalf("got a message of %d bytes, want valid JSON of %d: %s", len(got), size, got)
+		}
+		c.send(`{"id":"w","type":"complete"}`)
 	}
 }

@@ -20,6 +20,7 @@ const exitCodesText = `muster's exit codes, for scripts:
     9  muster render: the guard kept the old file, or old entries in it
    10  muster render: the check of the new text failed
    11  muster render: the reload failed; the refused file was taken back
+   12  muster server, only under systemd: the server was removed from its cluster
   130  interrupted, for example by Ctrl-C
 
 muster exec and muster run exit with the exit code of the command, or with 128 plus the

@@ -38,6 +38,9 @@ func (r *Registry) ReportInstances(ctx context.Context, in model.ReportInstances
 func (r *Registry) ReportCheck(ctx context.Context, in model.ReportCheckInput) (*model.Service, error) {
 	before := r.View()
 	service, err := r.nodesync.DeliverCheck(ctx, in)
-	r.discovery.AwaitEntries(ctx, before, service)
+	isNewlyPublished := err == nil && !before.HasEntries(service.ID) && r.View().HasEntries(service.ID)
+	if !isNewlyPublished {
+		r.discovery.AwaitEntries(ctx, before, service)
+	}
 	return service, err
 }

@@ -154,6 +154,23 @@ func TestGrowth_TheWorkForEachLeaseStaysTheSame(t *testing.T) {
 	}
 }
 
+func TestGrowth_LeasesThatHaveReturnedCostNothingAtRest(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		crowd := openLeaseCrowd(t, 200, false)
+		defer crowd.Stop()
+		crowd.inWaves(crowd.register)
+		for _, status := range []model.CheckStatus{model.CheckOK, model.CheckCritical, model.CheckOK} {
+			crowd.inWaves(func(number int) { crowd.report(number, status) })
+			time.Sleep(5 * time.Second)
+		}
+		rest := leaseStep{"a rest", func(*leaseCrowd) { time.Sleep(10 * time.Second) }, model.EntryRegistered}
+		if rows := crowd.play(rest, crowd.rows.Load); rows >= int64(crowd.size) {
+			t.Errorf("the server has read %d rows at rest, want fewer than one for each of %d leases", rows, crowd.size)
+		}
+	})
+}
+
 func TestReportCheck_AFirstReportWaitsForNoPause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -183,7 +200,7 @@ func TestGrowth_FirstReportsShareCommits(t *testing.T) {
 		callers.Wait()
 		fixture.Equal(t, "the entries", crowd.size, crowd.countEntries(model.EntryRegistered))
 		if commits := crowd.Stats().Commits - before; commits > 50 {
-			t.Errorf("100 first reports took %d commits, want at most 50; one by one, they take 200", commits)
+			t.Errorf("100 first reports took %d commits, want at most 50; one by one, they take 100", commits)
 		}
 	})
 }
@@ -199,7 +216,7 @@ func TestScale_AllNamesStayDownAfterTheirLeasesAreRemoved(t *testing.T) {
 			fixture.WantCode(t, fixture.ErrOf3(crowd.RegisterService(fixture.Ctx, oneMore)), model.Limit)
 		}
 		crowd.inWaves(crowd.renew)
-		time.Sleep(2*leaseTTL + 5*time.Second)
+		time.Sleep(2*leaseTTL + 15*time.Second)
 		for service := range state.ExternalServices(crowd.View()) {
 			t.Fatalf("%s is still registered", service.Name)
 		}

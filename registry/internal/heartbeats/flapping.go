@@ -31,6 +31,8 @@ type flaps struct {
 type flap struct {
 	at   []time.Time // the newest failures, oldest first
 	down bool        // it has not recovered since the last failure
+	// hasFlapped stays set when old failures are dropped, so that the next sweep can end the condition of its node.
+	hasFlapped bool
 }
 
 // MarkFailed records that a service is no longer healthy. Repeated calls count once until it recovers.
@@ -47,6 +49,7 @@ func (f *flaps) MarkFailed(id model.ServiceID, now time.Time) {
 	}
 	if !one.down {
 		one.at, one.down = append(one.at[max(0, len(one.at)-flapCounted+1):], now), true
+		one.hasFlapped = one.hasFlapped || len(one.at) >= flapAllowed
 	}
 }
 
@@ -79,13 +82,16 @@ func (f *flaps) Count(id model.ServiceID, now time.Time) (times int, hold time.D
 	return times, min(firstHold<<(times-flapAllowed), longestHold)
 }
 
-// ids returns the services that failed recently, sorted.
+// ids returns the services that flap or have recently flapped, sorted. Each sweep looks at them, so it leaves out the
+// services that have failed only once or twice, as thousands do in one outage.
 func (f *flaps) ids() []model.ServiceID {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	ids := make([]model.ServiceID, 0, len(f.services))
-	for id := range f.services {
-		ids = append(ids, id)
+	var ids []model.ServiceID
+	for id, one := range f.services {
+		if one.hasFlapped {
+			ids = append(ids, id)
+		}
 	}
 	slices.Sort(ids)
 	return ids

@@ -1,6 +1,8 @@
 package services
 
 import (
+	"time"
+
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
@@ -26,6 +28,7 @@ type Area struct {
 	CheckOutputs checkOutputs
 	protected    protectedNetworks
 	leases       leaseClock
+	leasesDueAt  time.Time // when RemoveExpiredLeases next looks at them
 }
 
 // Areas are the other areas that this one calls.

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,6 +18,10 @@ import (
 // leader counts from its own start. Only RemoveExpiredLeases uses it.
 type leaseClock map[failure]time.Time
 
+// leaseRest is multiplied by the number of failing and lost leases, and lies between two looks at them. Those then take
+// the same share of a core in an outage of any size: among 10,000 leases, a look follows the last after 5 s.
+const leaseRest = 500 * time.Microsecond
+
 // failure is one period in which a check is CRITICAL.
 type failure struct {
 	service model.ServiceID
@@ -32,18 +37,24 @@ type failure struct {
 // counting for a while, such as during maintenance, begins again at zero.
 func (r *Area) RemoveExpiredLeases(ctx context.Context) {
 	now := time.Now()
-	clock := leaseClock{}
-	for _, failed := range r.failuresTowardsRemoval(r.View()) {
-		clock[failed] = now
-		if since, known := r.leases[failed]; known {
-			clock[failed] = since
-		}
+	if now.Before(r.leasesDueAt) {
+		return
+	}
+	v := r.View()
+	r.leasesDueAt = now.Add(time.Duration(countWatchedLeases(v)) * leaseRest)
+	clock, hasAnyExpired := leaseClock{}, false
+	for _, failed := range r.failuresTowardsRemoval(v) {
+		clock[failed] = cmp.Or(r.leases[failed], now)
+		hasAnyExpired = hasAnyExpired || now.Sub(clock[failed]) >= v.Service(failed.service).RemoveAfter
 	}
 	r.leases = clock
 	r.CommitStep(ctx, "remove services whose checks have failed for too long", func(v View, w *Writes) error {
-		var removed model.ServiceID
 		reported := endServedOutages(v, w)
-		for _, failed := range r.failuresTowardsRemoval(v) {
+		if !hasAnyExpired {
+			return nil
+		}
+		var removed model.ServiceID
+		for _, failed := range r.failuresTowardsRemoval(v) { // a service may have recovered since
 			service := v.Service(failed.service)
 			since, known := clock[failed]
 			hasExpired := known && now.Sub(since) >= service.RemoveAfter
@@ -56,6 +67,17 @@ func (r *Area) RemoveExpiredLeases(ctx context.Context) {
 		}
 		return nil
 	})
+}
+
+// countWatchedLeases returns the number of leases that RemoveExpiredLeases has to read: those that fail or are lost.
+func countWatchedLeases(v View) (count int) {
+	for range state.FailingLeases(v) {
+		count++
+	}
+	for range state.LostLeases(v) {
+		count++
+	}
+	return count
 }
 
 // failuresTowardsRemoval returns the CRITICAL checks that count towards a removal, in order of their services.

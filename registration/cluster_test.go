@@ -2,13 +2,16 @@ package registration_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -165,4 +168,116 @@ func TestCluster_UsesAStreamWithFewerReplicas(t *testing.T) {
 	if n := c.info(t, js).Config.Replicas; n != 3 {
 		t.Errorf("it has %d replicas", n)
 	}
+}
+
+// restoreWithReplicas replaces the stream by a copy with three replicas, as a move to other servers does.
+func restoreWithReplicas(t *testing.T, js jetstream.JetStream) {
+	t.Helper()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	request := func(subject string, body []byte) (answer map[string]any) {
+		t.Helper()
+		msg, err := js.Conn().Request(subject, body, time.Minute)
+		must(err)
+		if len(msg.Data) > 0 {
+			must(json.Unmarshal(msg.Data, &answer))
+		}
+		if answer["error"] != nil {
+			t.Fatalf("%s: %v", subject, answer["error"])
+		}
+		return answer
+	}
+	inbox, err := js.Conn().SubscribeSync("snapshot")
+	must(err)
+	snapshot := request("$JS.API.STREAM.SNAPSHOT.REGISTRATION", []byte(`{"deliver_subject":"snapshot"}`))
+	var chunks [][]byte // the last one is empty
+	for len(chunks) == 0 || len(chunks[len(chunks)-1]) > 0 {
+		chunk, err := inbox.NextMsg(time.Minute)
+		must(err)
+		chunks = append(chunks, chunk.Data)
+		if chunk.Reply != "" {
+			must(chunk.Respond(nil))
+		}
+	}
+	must(js.DeleteStream(t.Context(), registration.DefaultStream))
+	time.Sleep(time.Second) // NATS deletes the files
+	snapshot["config"].(map[string]any)["num_replicas"] = 3
+	restore, err := json.Marshal(map[string]any{"config": snapshot["config"], "state": snapshot["state"]})
+	must(err)
+	subject := request("$JS.API.STREAM.RESTORE.REGISTRATION", restore)["deliver_subject"].(string)
+	for _, chunk := range chunks {
+		request(subject, chunk)
+	}
+}
+
+// The replicas of a restored stream report different creation times.
+func TestCluster_ReadersTellANewLeaderFromANewStream(t *testing.T) {
+	t.Parallel()
+	c := newNATSCluster(t, 3)
+	c.start(t, 0, 1, 2)
+	js, to := c.admin(t), registration.ConnectOptions{URL: c.url()}
+	patiently(t, "the cluster has three members", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "PROBE", Replicas: 3})
+		return err == nil
+	})
+	other := otherPublisher{t, connect(t, to)}
+	other.createStream()
+	other.register("prod.http.web", "10.0.0.1", 80, "old")
+	restoreWithReplicas(t, js)
+	patiently(t, "all replicas are in step", func() bool { return c.inStep(t, js) })
+	options := registration.StreamOptions{CheckEvery: 50 * time.Millisecond, Logger: quiet()}
+	s := registration.NewStream(connect(t, to), options)
+	streamID := func() (id string) {
+		patiently(t, "a lookup works", func() bool {
+			listing, err := registration.Lookup(t.Context(), s, model.RegistrationFilter{})
+			if err == nil {
+				id = listing.StreamID
+			}
+			return err == nil
+		})
+		return id
+	}
+	first, firstID, w := c.info(t, js), streamID(), startWatch(t, s, model.RegistrationFilter{})
+	awaitEvent := func(want string) {
+		t.Helper()
+		patiently(t, "the watch sends "+want, func() bool {
+			events := w.eventsAfter(0)
+			if slices.Contains(events, "ErrRecreated") {
+				t.Fatalf("events = %q, want %q", events, want)
+			}
+			return slices.Contains(events, want)
+		})
+	}
+	awaitEvent("SYNCED")
+
+	if _, err := js.Conn().Request("$JS.API.STREAM.LEADER.STEPDOWN.REGISTRATION", nil, time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	patiently(t, "another server leads", func() bool { return c.info(t, js).Cluster.Leader != first.Cluster.Leader })
+	t.Logf("the leaders' creation times are %s apart", first.Created.Sub(c.info(t, js).Created))
+	if id := streamID(); id != firstID {
+		t.Errorf("with another leader, the stream's id = %q, want %q", id, firstID)
+	}
+	for _, role := range []string{"a", "b", "c"} { // the watch compares its stream in between
+		other.register("prod.http.web", "10.0.0.1", 80, role)
+		awaitEvent("REGISTER web 10.0.0.1 80 " + role)
+	}
+
+	other.deleteStream()
+	if _, err := js.CreateStream(t.Context(), first.Config); err != nil {
+		t.Fatal(err)
+	}
+	if id := streamID(); id == firstID {
+		t.Errorf("the recreated stream has kept the id %q", id)
+	}
+	patiently(t, "the watch ends", func() bool {
+		events := w.eventsAfter(0)
+		return slices.Contains(events, "ErrRecreated") || slices.Contains(events, "ErrNoStream")
+	})
 }

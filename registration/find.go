@@ -36,9 +36,10 @@ type Listing struct {
 	// Only a muster server knows the rest: Own is false, Owners is empty, Revision is 0, and Status is always
 	// REGISTERED, never STALE. [model.PreferredEntries] selects the entries with the best priority.
 	Entries []*model.Entry
-	// StreamCreated identifies the stream. If it differs between two lookups, the stream was recreated, and entries can
-	// be missing only because their publishers have not sent them again yet.
-	StreamCreated time.Time
+	// StreamID is an opaque text that identifies the stream. If it differs between two lookups, the stream may have been
+	// recreated, and entries can be missing only because their publishers have not sent them again yet. The id also
+	// changes when a stream goes from one replica to several or back, but not when its leader changes.
+	StreamID string
 }
 
 // Lookup returns the live entries that match a filter, directly from NATS. It needs no muster server. In the filter, an
@@ -115,8 +116,8 @@ type Event struct {
 	Reason Reason
 	// At is the time of an EventRegister or EventRemove: when NATS received its message, or else when it was noticed.
 	At time.Time
-	// StreamCreated identifies the stream in an EventSynced; see [Listing].
-	StreamCreated time.Time
+	// StreamID identifies the stream in an EventSynced; see [Listing].
+	StreamID string
 	// Err is the cause of an EventInterrupted. It wraps ErrUnavailable.
 	Err error
 }
@@ -166,11 +167,11 @@ type watcher struct {
 	filter model.RegistrationFilter
 	each   func(Event) error
 
-	mirror  *Mirror
-	entries map[string]*model.Entry // that were registered and not removed, by subject
-	created time.Time               // creation time of the stream that the first event came from
-	stop    context.CancelFunc      // ends the mirror
-	err     error                   // why the watch ends; nil: it goes on
+	mirror   *Mirror
+	entries  map[string]*model.Entry // that were registered and not removed, by subject
+	streamID string                  // of the stream that the first event came from
+	stop     context.CancelFunc      // ends the mirror
+	err      error                   // why the watch ends; nil: it goes on
 }
 
 func (w *watcher) run(ctx context.Context, stream *Stream) error {
@@ -224,7 +225,7 @@ func (w *watcher) Gone(d Departure) {
 }
 
 // Synced sends EventSynced.
-func (w *watcher) Synced() { w.send(Event{Type: EventSynced, StreamCreated: w.mirror.created}) }
+func (w *watcher) Synced() { w.send(Event{Type: EventSynced, StreamID: w.mirror.streamID}) }
 
 // Lost ends the watch if the stream is gone, and otherwise reports the interruption.
 func (w *watcher) Lost(err error) {
@@ -247,10 +248,10 @@ func (w *watcher) Lost(err error) {
 
 // send delivers an event, unless the watch has ended or the event comes from another stream than the earlier ones.
 func (w *watcher) send(event Event) {
-	if w.created.IsZero() {
-		w.created = w.mirror.created
+	if w.streamID == "" {
+		w.streamID = w.mirror.streamID
 	}
-	if !w.created.Equal(w.mirror.created) {
+	if w.streamID != w.mirror.streamID {
 		w.end(ErrRecreated)
 	}
 	if w.err != nil {
@@ -274,5 +275,5 @@ func (w *watcher) listing() *Listing {
 	entries = slices.DeleteFunc(entries, func(entry *model.Entry) bool {
 		return w.mirror.known[entry.Subject].isOverdue(now.Add(expiryGrace))
 	})
-	return &Listing{Entries: model.DistinctEntries(entries), StreamCreated: w.mirror.created}
+	return &Listing{Entries: model.DistinctEntries(entries), StreamID: w.mirror.streamID}
 }

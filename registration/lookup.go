@@ -79,7 +79,7 @@ type reader struct {
 	consumer jetstream.Consumer
 	fetch    jetstream.MessageBatch // nil: no fetch is active
 	stop     context.CancelFunc     // cancels the fetch
-	created  time.Time              // creation time of the stream, which identifies it
+	identity streamIdentity         // of the stream when the reader was opened
 	opened   time.Time              // when the reader was opened, by the stream's clock; zero: unknown
 	settled  bool                   // at some moment, every message had been read
 	last     bool                   // according to the last message, none follows it
@@ -109,7 +109,7 @@ func (s *Stream) openReader(ctx context.Context, name, subjects string) (*reader
 	}
 	return &reader{
 		stream: s, name: name, subjects: subjects, consumer: consumer, stop: func() {}, ahead: readAhead,
-		created: info.Created, opened: info.TimeStamp, last: consumer.CachedInfo().NumPending == 0,
+		identity: identityOfStream(info), opened: info.TimeStamp, last: consumer.CachedInfo().NumPending == 0,
 	}, nil
 }
 

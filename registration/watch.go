@@ -72,10 +72,11 @@ type Mirror struct {
 	subjects string // pattern of the subjects that are followed
 
 	// The following fields are used only by Run.
-	known   map[string]sight
-	round   int32     // incremented each time the stream is read from its beginning
-	created time.Time // creation time of the stream that known refers to
-	opened  time.Time // when the round began, by the stream's clock
+	known    map[string]sight
+	round    int32          // incremented each time the stream is read from its beginning
+	identity streamIdentity // of the stream that known refers to, as last seen
+	streamID string         // changes only when that stream is replaced
+	opened   time.Time      // when the round began, by the stream's clock
 
 	mu     sync.Mutex
 	counts MirrorCounts
@@ -177,13 +178,14 @@ func (m *Mirror) begin(r *reader) {
 	m.round++
 	m.opened = r.opened
 	m.count(func(c *MirrorCounts) { c.Resyncs++ })
-	if !r.created.Equal(m.created) {
+	if !r.identity.isSame(m.identity) {
 		for subject, s := range m.known {
 			s.seq = 0
 			m.known[subject] = s
 		}
-		m.created = r.created
+		m.streamID = r.identity.id()
 	}
+	m.identity = r.identity
 }
 
 // finish completes the first reading. It reports entries that are no longer in the stream, and then Synced.
@@ -292,9 +294,10 @@ func (m *Mirror) check(ctx context.Context, r *reader) error {
 	switch {
 	case err != nil:
 		return err
-	case !info.Created.Equal(m.created) || info.State.LastSeq < r.seq:
+	case !identityOfStream(info).isSame(m.identity) || info.State.LastSeq < r.seq:
 		return ErrRecreated
 	}
+	m.identity = identityOfStream(info)
 	if err := m.expireOverdue(ctx, info.TimeStamp); err != nil {
 		return err
 	}

@@ -28,9 +28,9 @@ const noStreamAdvice = "start the server that publishes to it, or check --regist
 
 // natsSource reads the feed from NATS, and presents it in the types of muster's client.
 type natsSource struct {
-	cli     *kit.CLI
-	stream  *registration.Stream
-	created time.Time
+	cli      *kit.CLI
+	stream   *registration.Stream
+	streamID string
 }
 
 var _ render.StreamSource = (*natsSource)(nil)
@@ -64,7 +64,7 @@ func openNATS(cli *kit.CLI, flags *natsFlags, log *slog.Logger) (render.Source, 
 	return &natsSource{cli: cli, stream: registration.NewStream(conn, stream)}, conn.Close, nil
 }
 
-func (s *natsSource) StreamCreated() time.Time { return s.created }
+func (s *natsSource) StreamID() string { return s.streamID }
 
 func (s *natsSource) Registrations(
 	ctx context.Context, filter model.RegistrationFilter, preferred bool,
@@ -83,7 +83,7 @@ func (s *natsSource) Registrations(
 	case err != nil:
 		return nil, err
 	}
-	s.created = listing.StreamCreated
+	s.streamID = listing.StreamID
 	if preferred {
 		listing.Entries = model.PreferredEntries(listing.Entries)
 	}
@@ -145,7 +145,7 @@ func (w *natsWatch) forward(event registration.Event) error {
 		if w.isSynced { // after a reconnect, the missed changes came as ordinary events
 			return nil
 		}
-		w.isSynced, w.source.created = true, event.StreamCreated
+		w.isSynced, w.source.streamID = true, event.StreamID
 		return w.deliver(client.Event{Type: model.EventSynced})
 	}
 	if w.fromNow && !w.isSynced {

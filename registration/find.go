@@ -230,6 +230,7 @@ func (w *watcher) Synced() { w.send(Event{Type: EventSynced, StreamID: w.mirror.
 // Lost ends the watch if the stream is gone, and otherwise reports the interruption.
 func (w *watcher) Lost(err error) {
 	stream := w.mirror.stream
+	denied, isDenied := errors.AsType[*denial](err)
 	switch {
 	case errors.Is(err, jetstream.ErrStreamNotFound):
 		w.end(fmt.Errorf("%w: NATS has no stream %s", ErrNoStream, stream.opts.Name))
@@ -237,6 +238,8 @@ func (w *watcher) Lost(err error) {
 	case errors.Is(err, ErrRecreated):
 		w.end(err)
 		return
+	case isDenied:
+		err = fmt.Errorf("%w: %s", ErrUnavailable, denied.explainToReader(stream))
 	case !errors.Is(err, ErrUnavailable):
 		err = fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}

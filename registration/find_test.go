@@ -310,6 +310,7 @@ func TestFeed_WatchEndsWithItsStream(t *testing.T) {
 func TestFeed_LookupNeedsNoPermissionToWrite(t *testing.T) {
 	server := newNATSD(t).start(t, `authorization: {users: [
 		{user: writer, password: w},
+		{user: refused, password: r, permissions: {subscribe: "_INBOX.>", publish: "other"}},
 		{user: reader, password: r, permissions: {subscribe: "_INBOX.>", publish: [
 			"$JS.API.STREAM.INFO.REGISTRATION", "$JS.API.STREAM.MSG.GET.REGISTRATION", "$JS.API.CONSUMER.>"]}}]}`)
 	other := otherPublisher{t, connect(t, registration.ConnectOptions{URL: "nats://writer:w@" + server.addr})}
@@ -323,5 +324,11 @@ func TestFeed_LookupNeedsNoPermissionToWrite(t *testing.T) {
 	_, err := registration.Lookup(t.Context(), streamOf("reader:wrong"), model.RegistrationFilter{})
 	if !errors.Is(err, registration.ErrUnavailable) || !contains(err, "it refuses the credentials") {
 		t.Errorf("a wrong password gives %v", err)
+	}
+	const advice = "give it publish on $JS.API.STREAM.INFO.REGISTRATION, $JS.API.STREAM.MSG.GET.REGISTRATION and " +
+		"$JS.API.CONSUMER.>, and subscribe on _INBOX.>"
+	_, err = registration.Lookup(t.Context(), streamOf("refused:r"), model.RegistrationFilter{})
+	if !errors.Is(err, registration.ErrUnavailable) || !contains(err, advice) || contains(err, registration.Prefix) {
+		t.Errorf("a missing permission gives %v, want only the advice %q", err, advice)
 	}
 }

@@ -34,6 +34,14 @@ func (d *denial) Error() string {
 		d.verb, d.what, Prefix)
 }
 
+// explainToReader is Error for a program that only reads a stream, and so should not be given the right to write.
+func (d *denial) explainToReader(stream *Stream) string {
+	needed := fmt.Sprintf("%[1]sSTREAM.INFO.%[2]s, %[1]sSTREAM.MSG.GET.%[2]s and %[1]sCONSUMER.>",
+		stream.conn.api(), stream.opts.Name)
+	return fmt.Sprintf("the NATS user may not %s %s; to read the feed, give it publish on %s, and subscribe on _INBOX.>",
+		d.verb, d.what, needed)
+}
+
 // complain handles asynchronous errors of the server. A missing permission is passed to the requests that it affects,
 // which report it. Otherwise it is logged here. Lost connections are reported by changed.
 func (c *Conn) complain(err error) {

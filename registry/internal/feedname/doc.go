@@ -27,8 +27,9 @@
 //   - A silent service is in doubt if most other addresses went silent with it. All services in doubt share one alert.
 //     See [Survey.Doubted].
 //   - A silent service is spared if it is in doubt, or if it has an alert of its own but a cut-off may explain it: it
-//     went silent up to five minutes after the majority, it passed only a few checks in between, or slow checks have
-//     yet to confirm its majority.
+//     went silent together with a majority in which it has no vote, slow checks have yet to confirm its majority, or it
+//     was spared before and has passed its checks for less than five minutes since. A service that kept answering when
+//     the majority went silent has shown that it isn't cut off, so it is not spared when it fails later.
 //   - A silent service is superseded once another service has taken its place. It then returns only by passing its
 //     checks, so that clients don't write to an old primary. See [Survey.IsSuperseded].
 //   - A last resort is spared and not superseded. Its unserved names list it as STALE.

@@ -56,31 +56,73 @@ func TestNames_AShortReturnKeepsTheProtection(t *testing.T) {
 	})
 }
 
-func TestNames_OnlyAnEarlySilenceFollowsADoubt(t *testing.T) {
-	for after, want := range map[time.Duration]healthtest.FeedHosts{
-		4 * time.Minute: healthtest.Stale(1),
-		7 * time.Minute: nil,
+func TestNames_AServiceThatOutlastsTheMajorityLeaves(t *testing.T) {
+	for name, in := range map[string]model.RegisterServiceInput{
+		"dialled":  healthtest.Database(1),
+		"reporter": healthtest.Lease(1),
 	} {
-		t.Run(after.String(), func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-				s.AddServices(healthtest.Database(1))
+				in.RemoveAfter = time.Hour
+				s.AddServices(in)
 				dead := addOthers(s, 10*time.Second, 2, 3, 4)
-				time.Sleep(time.Minute)
+				addOthers(s, 10*time.Second, 5)
+				reporters := fixture.When(name == "reporter", []int{1})
+				renewFor(s, time.Minute, reporters...)
 				s.Outside.Set(outside.Silent, dead...)
-				time.Sleep(after)
-				for _, state := range []outside.State{outside.Silent, outside.Accepts, outside.Silent} {
-					s.Outside.Set(state, healthtest.HostAt(1))
-					time.Sleep(16 * time.Second)
-				}
-				s.WantFeed(0, want)
-				s.WantCauses("SERVER_CUT_OFF", "SERVICE_UNHEALTHY")
-				s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
-				s.WantFeed(7*time.Minute, healthtest.Fresh(1))
+				renewFor(s, 90*time.Second, reporters...)
+				s.WantFeed(0, healthtest.Fresh(1))
 				s.Outside.Set(outside.Silent, healthtest.HostAt(1))
-				s.WantEmptyFeed(16 * time.Second)
+				s.WantEmptyFeed(30 * time.Second)
+				s.WantEmptyFeed(time.Minute)
+				s.WantCauses("SERVER_CUT_OFF", "SERVICE_UNHEALTHY")
 			})
 		})
 	}
+}
+
+func TestNames_ALeaseThatBeginsAfterACrashOfOthersLeaves(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		for host, name := range []string{"worker", "worker", "worker", "db"} {
+			in := withName(name, healthtest.Lease(host+1))
+			in.RemoveAfter = time.Hour
+			if name == "db" {
+				renewFor(s, 20*time.Second, 1, 2, 3)
+				time.Sleep(2 * time.Minute)
+			}
+			s.AddServices(in)
+		}
+		renewFor(s, 10*time.Second, 4)
+		s.WantFeed(0, healthtest.Fresh(4))
+		s.WantEmptyFeed(30 * time.Second)
+		s.WantCauses("SERVER_CUT_OFF", "SERVICE_UNHEALTHY")
+	})
+}
+
+func TestNames_AMajorityOfReportersSparesADialledService(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		for host := 1; host <= 3; host++ {
+			s.AddServices(withName("worker", healthtest.Lease(host)))
+		}
+		s.AddServices(healthtest.Database(4))
+		renewFor(s, 20*time.Second, 1, 2, 3)
+		s.Outside.Set(outside.Silent, healthtest.HostAt(4))
+		s.WantFeed(30*time.Second, healthtest.Stale(4))
+	})
+}
+
+func TestNames_ALongReturnEndsTheProtection(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		s.AddServices(healthtest.Database(1))
+		others := addOthers(s, 10*time.Second, 2, 3, 4)
+		time.Sleep(time.Minute)
+		s.Outside.Set(outside.Silent, append(others, healthtest.HostAt(1))...)
+		s.WantFeed(time.Minute, healthtest.Stale(1))
+		s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
+		s.WantFeed(7*time.Minute, healthtest.Fresh(1))
+		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
+		s.WantEmptyFeed(16 * time.Second)
+	})
 }
 
 func TestNames_AnOldDoubtKeepsTheSurvivorOfItsName(t *testing.T) {
@@ -132,8 +174,10 @@ func TestLease_ThatIsSparedPausesForFiveMinutes(t *testing.T) {
 		s.AddServices(in)
 		others := addOthers(s, 10*time.Second, 2, 3, 4)
 		time.Sleep(time.Minute)
-		s.Outside.Set(outside.Silent, others...)
-		time.Sleep(4 * time.Minute)
+		s.Outside.Set(outside.Silent, append(others, healthtest.HostAt(1))...)
+		time.Sleep(3 * time.Minute)
+		s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
+		time.Sleep(time.Minute)
 		s.Outside.Set(outside.Silent, healthtest.HostAt(1))
 		s.WantFeed(6*time.Minute, healthtest.Stale(1))
 		s.WantEmptyFeed(30 * time.Second)

@@ -95,3 +95,29 @@ func TestSeverity_OverviewFollowsASilentNode(t *testing.T) {
 		fixture.Equal(t, "after its return", model.SeverityOK, shown.Load().(model.Severity))
 	})
 }
+
+func TestSeverity_AResumedWatcherLearnsThatAnInstanceHasStarted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := fixture.NewHost(t, fixture.Setup{})
+		service, _, err := h.RegisterService(fixture.Ctx, model.RegisterServiceInput{
+			InstanceID: h.TheInstance.ID,
+			Name:       "api",
+			Port:       80,
+			Checks:     []model.Check{{Name: "alive", Kind: model.TTLCheck, Interval: time.Hour}},
+		})
+		fixture.NoError(t, err)
+		severities := func(request watch.Request) []string {
+			return h.EventSeverities(h.Follow(t, fixture.Ctx, nil, request)(), model.KindService)
+		}
+		fixture.NoError(t, fixture.ErrOf3(h.StopInstance(fixture.Ctx, h.TheInstance.ID)))
+		h.ReportStatus(t, model.Stopped)
+		fixture.Equal(t, "before the pause", []string{"api PENDING IDLE"}, severities(watch.Request{Initial: true}))
+		paused := h.ServerInfo().Cursor
+		fixture.NoError(t, fixture.ErrOf3(h.StartInstance(fixture.Ctx, h.TheInstance.ID)))
+		h.ReportStatus(t, model.Running, fixture.ServiceReport(h.Service(service.ID), model.ServiceRunning, model.HealthUnknown))
+		want := []string{"api RUNNING BUSY"}
+		fixture.Equal(t, "a new watcher", want, severities(watch.Request{Initial: true}))
+		fixture.Equal(t, "the resumed watcher", want, slices.Compact(severities(watch.Request{Since: &paused})))
+	})
+}

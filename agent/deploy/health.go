@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strconv"
 	"time"
 
@@ -27,6 +28,7 @@ type checking struct {
 	machine    string
 	started    time.Time           // of the process
 	told       []model.CheckStatus // the statuses at the time of the last report
+	judged     []model.CheckResult // the results that belong to the reported health; guarded by unit.mu
 	cancel     context.CancelFunc
 	done       chan struct{}
 
@@ -38,9 +40,16 @@ type checking struct {
 
 // reportedResults returns the results for a report with a health. While the service still counts as healthy, it leaves
 // out added checks that have no status yet, which would take the service out of the discovery feed.
+//
+// If a status has changed since the health was judged, it returns the earlier results, so that a report never
+// contradicts itself. That change has woken the unit, whose next report follows at once.
 func (c *checking) reportedResults(health model.ServiceHealth) (results []model.CheckResult) {
 	isQuiet := health == model.HealthOK && !c.quietUntil.IsZero()
-	for _, r := range c.checker.Results() {
+	latest := c.checker.Results()
+	if !slices.Equal(statuses(latest), statuses(c.judged)) {
+		latest = c.judged
+	}
+	for _, r := range latest {
 		if !isQuiet || r.Status != model.CheckUnknown {
 			r.Since = nil // set by the registry
 			results = append(results, r)
@@ -107,6 +116,7 @@ func (u *unit) startChecks(ctx context.Context, w wanted, started time.Time, pre
 	if previous != nil {
 		c.checker.Continue(previous.checker)
 	}
+	c.judged = c.checker.Results()
 	if u.wasHealthy(w) {
 		c.quietUntil = time.Now().Add(c.timeToPass())
 	}
@@ -247,12 +257,18 @@ func (u *unit) tellRunning(w wanted, p proc.Status) time.Duration {
 	u.mu.Lock()
 	c, known := u.checking, u.known
 	u.mu.Unlock()
-	if c != nil && c.isUndecided() {
+	if c != nil {
+		r.Checks = c.checker.Results()
+	}
+	if c != nil && c.isUndecided(r.Checks) {
 		wait := time.Until(c.quietUntil)
 		if u.adopted && !known {
 			wait = max(wait, patience(w.service.Checks)-time.Since(u.since))
 		}
 		if wait > 0 {
+			u.mu.Lock()
+			c.judged = r.Checks // none has failed, so the reported health stands
+			u.mu.Unlock()
 			return wait // or earlier: a result wakes the unit
 		}
 	}
@@ -260,7 +276,7 @@ func (u *unit) tellRunning(w wanted, p proc.Status) time.Duration {
 	if !tried {
 		return time.Second // or earlier: the publisher wakes the unit
 	}
-	r.Health, r.HealthReason = u.judge(c)
+	r.Health, r.HealthReason = u.judge(r.Checks)
 	r.Forwarded = reason == "" && u.m.publisher.serves(u.id)
 	if reason != "" {
 		r.Health, r.HealthReason = model.HealthBad, "its node port is not available: "+reason
@@ -284,8 +300,8 @@ func patience(checks []model.Check) time.Duration {
 }
 
 // isUndecided reports whether some checks have no status yet, and none has failed.
-func (c *checking) isUndecided() (waits bool) {
-	for k, result := range c.checker.Results() {
+func (c *checking) isUndecided(results []model.CheckResult) (waits bool) {
+	for k, result := range results {
 		isUnknown := result.Status == model.CheckUnknown
 		hasRunEnough := result.At != nil && max(c.checks[k].PassAfter, c.checks[k].FailAfter) <= 1
 		saysUnknown := isUnknown && hasRunEnough
@@ -307,10 +323,10 @@ func statuses(results []model.CheckResult) []model.CheckStatus {
 
 // judge returns the health that follows from the checks, with the reason. A restarted service is unhealthy until all of
 // its checks have passed.
-func (u *unit) judge(c *checking) (model.ServiceHealth, string) {
+func (u *unit) judge(results []model.CheckResult) (model.ServiceHealth, string) {
 	health, reason := model.HealthOK, ""
-	if c != nil {
-		health, reason = worst(c.checker.Results())
+	if len(results) > 0 {
+		health, reason = worst(results)
 	}
 	switch {
 	case health == model.HealthOK:

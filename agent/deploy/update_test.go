@@ -1,6 +1,7 @@
 package deploy_test
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,6 +71,34 @@ func TestManager_BeginsOnlyRegisteredServicesInABootThatHangs(t *testing.T) {
 		n.settled(time.Second)
 		if ports := n.ports.last(); len(ports) != 1 || n.running() != 0 {
 			t.Errorf("the ports are %v, and %d processes run", ports, n.running())
+		}
+	})
+}
+
+func TestManager_ReportsAHealthThatMatchesTheChecks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		defer func() { n.stop(); n.host.Close() }()
+		s := service()
+		s.Announced = true
+		s.Checks = []model.Check{model.Check{Name: "alive", Kind: model.TTLCheck, Interval: time.Minute}.WithDefaults()}
+		n.want(true, s)
+		n.wantSaid(3*time.Minute, model.ServiceRunning, model.HealthBad) // its TTL has expired
+		healthOf := map[model.CheckStatus]model.ServiceHealth{
+			model.CheckOK:       model.HealthOK,
+			model.CheckCritical: model.HealthBad,
+		}
+		for _, status := range slices.Repeat([]model.CheckStatus{model.CheckOK, model.CheckCritical}, 20) {
+			if err := n.manager.ReportCheck(model.CheckRequest{Service: s.ID, Check: "alive", Status: status}); err != nil {
+				t.Fatal(err)
+			}
+			early := n.lastReport() // usually before the manager has judged the new status
+			if got := early.Checks[0].Status; early.Health != healthOf[got] {
+				t.Fatalf("the check is %s, but the health is %s", got, early.Health)
+			}
+			if got := n.wantSaid(time.Second, model.ServiceRunning, healthOf[status]).Checks[0].Status; got != status {
+				t.Fatalf("the check is %s, want %s", got, status)
+			}
 		}
 	})
 }

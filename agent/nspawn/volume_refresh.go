@@ -2,7 +2,6 @@ package nspawn
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
 
 	"github.com/muster-cloud/muster/agent/driver"
@@ -12,7 +11,7 @@ import (
 )
 
 func (d *Driver) seedMarkOf(volume string) string {
-	return filepath.Join(d.opts.StateDir, "seeds", volume)
+	return seedmark.FileOf(d.opts.StateDir, volume)
 }
 
 // refreshVolume is seed that first deletes the unchanged files of another image, if the machine asks for that. It marks

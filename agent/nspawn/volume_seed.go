@@ -20,7 +20,7 @@ import (
 )
 
 // seedVolumes seeds the empty named volumes of a machine. It skips a volume that was added for the image but is going
-// to be hidden: the next image would take those copies for files of the app.
+// to be hidden, because no program would see those copies.
 func (d *Driver) seedVolumes(ctx context.Context, r machine.Record) error {
 	if len(r.Spec.Volumes) == 0 {
 		return nil
@@ -32,7 +32,7 @@ func (d *Driver) seedVolumes(ctx context.Context, r machine.Record) error {
 	defer done()
 	var added []int
 	for _, n := range outermostFirst(r.Spec.Volumes) {
-		if v := r.Spec.Volumes[n]; mounts.IsAddedForImage(r, v.Name, v.Path) {
+		if v := r.Spec.Volumes[n]; mounts.IsAddedForImage(r, n) {
 			added = append(added, n)
 		} else if v.Name != "" {
 			if err := d.seedVolume(ctx, r.Spec, v, r.Binds[n], image); err != nil {
@@ -43,7 +43,7 @@ func (d *Driver) seedVolumes(ctx context.Context, r machine.Record) error {
 	if len(added) == 0 {
 		return nil
 	}
-	hidden := mounts.HiddenImageVolumes(r, image)
+	hidden := mounts.HiddenImageVolumes(d.opts.StateDir, r, image)
 	for _, n := range added {
 		if v := r.Spec.Volumes[n]; !slices.Contains(hidden, v.Name) {
 			if err := d.seedVolume(ctx, r.Spec, v, r.Binds[n], image); err != nil {

@@ -115,7 +115,7 @@ func findHiddenIn(m machine.Machine, r machine.Record) []*Mount {
 		return nil
 	}
 	defer done()
-	t := planOnImage(image, r).tree
+	t := planOnImage(m.State, image, r).tree
 	if t.placeMounts() != nil {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/text/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -14,16 +15,26 @@ import (
 // The owner's mount then wins, and the added volume is left out. The exception keeps an app on the data that it last
 // wrote: the added volume stays in front if it alone has files, or if both have and it was in front at the last start.
 
-// IsAddedForImage reports whether the server has added a volume of a machine for a VOLUME of the image. The owner may
-// mount a volume at that path too, so the name decides.
-func IsAddedForImage(r machine.Record, volume, at string) bool {
+// temporaryName matches the names under which a test restore mounts the backups of all volumes.
+var temporaryName = lazy.Regexp(`^muster-\w+-job-\d+-\d+$`)
+
+// IsAddedForImage reports whether the server has added the n-th volume of a machine for a VOLUME of the image. The
+// owner may mount a volume at that path too, so the name decides.
+//
+// In a test restore the name says nothing, but only the backup of an added volume has a position. A backup from an
+// older agent has none, and so the paths decide between the two volumes, as they did for the app.
+func IsAddedForImage(r machine.Record, n int) bool {
+	volume, at := r.Spec.Volumes[n].Name, r.Spec.Volumes[n].Path
 	if volume == "" || !slices.Contains(r.ImageVolumes, at) {
 		return false
 	}
+	if temporaryName().MatchString(volume) {
+		return readPosition(sourcesOnNode(r)(n)) != ""
+	}
 	spec := r.Spec
 	owners := []string{spec.Hostname, spec.Project + "." + spec.Hostname}
-	for n := range volume {
-		prefix := volume[:n]
+	for end := range volume {
+		prefix := volume[:end]
 		// Migrations and one-off commands have other names, but the volumes of their app's first replica.
 		isFirstReplica := spec.App == "" && strings.HasSuffix(prefix, "-1")
 		if isFirstReplica || strings.EqualFold(prefix, owners[1]) { // spec.Project is in lower case
@@ -35,13 +46,13 @@ func IsAddedForImage(r machine.Record, volume, at string) bool {
 
 // HiddenImageVolumes returns the added volumes that Resolve is going to leave out, and that need no files of the image.
 // The other volumes have to be seeded.
-func HiddenImageVolumes(r machine.Record, image machine.Rootfs) (names []string) {
-	p := planOnImage(image, r)
+func HiddenImageVolumes(state string, r machine.Record, image machine.Rootfs) (names []string) {
+	p := planOnImage(state, image, r)
 	if p.tree.placeMounts() != nil { // Resolve reports that
 		return nil
 	}
 	for _, m := range p.tree.mounts {
-		if owners := p.rivalOf(m); owners != nil && !p.staysInFront(m, owners) {
+		if owners := p.rivalOf(m); owners != nil && p.choosePosition(m, owners).isHidden {
 			names = append(names, m.Volume)
 		}
 	}
@@ -65,18 +76,22 @@ func (p *Plan) rivalOf(added *Mount) *Mount {
 	return nil
 }
 
-// staysInFront reports whether the app's data is in an added volume, and not in the owner's mount.
-func (p *Plan) staysInFront(added, owners *Mount) bool {
+// choosePosition decides whether the app's data is in an added volume, or in the owner's mount.
+func (p *Plan) choosePosition(added, owners *Mount) position {
+	front, back := position{side: inFront}, position{side: notInFront, isHidden: true}
 	if !p.hasOwnFiles(added, added.Target) {
-		return false
+		return back
 	}
 	if !p.hasOwnFiles(owners, added.Target) {
-		return true
+		return front
 	}
-	if position := readPosition(added.Source); position != "" {
-		return position == inFront
+	switch readPosition(added.Source) {
+	case inFront:
+		return front
+	case notInFront:
+		return back
 	}
-	return wasInFrontUnderOlderAgent(added, owners)
+	return position{side: guessed, isHidden: !wasInFrontUnderOlderAgent(added, owners)}
 }
 
 // wasInFrontUnderOlderAgent has the rule of release 0.9.0: the inner mount is visible, or else the later path.
@@ -91,9 +106,9 @@ func (p *Plan) preferOwnersMounts() error {
 		if owners == nil {
 			continue
 		}
-		added.isInFront = p.staysInFront(added, owners)
+		added.position = p.choosePosition(added, owners)
 		p.reportHiddenRival(added, owners)
-		if !added.isInFront {
+		if added.position.isHidden {
 			p.tree.remove(added)
 		} else if added.Target == owners.Target {
 			p.tree.remove(owners)
@@ -114,14 +129,21 @@ func (p *Plan) reportHiddenRival(added, owners *Mount) {
 	}
 	pair := fmt.Sprintf("%s at %s and %s, which muster has added for the image's VOLUME %s, both lead to %s",
 		owners, owners.Path, added, added.Path, printable(added.Target))
-	switch {
-	case !added.isInFront && p.hasOwnFiles(added, added.Target):
+	if added.position.side == guessed {
+		pair += ". Both have files, and muster cannot tell which of them the app used last"
+	}
+	switch isHidden := added.position.isHidden; {
+	case isHidden && p.hasOwnFiles(added, added.Target):
 		p.report(model.MountHidden, fmt.Sprintf("%s. The app runs on %s, and the files in %s are hidden. "+
-			"If you don't need those, %s", pair, owners, added, place))
-	case added.isInFront && p.hasOwnFiles(owners, added.Target):
-		p.report(model.MountHidden, fmt.Sprintf("%s. The app runs on %s, as before, and the files in %s are hidden. "+
+			"To run it on those, mount %[2]s at another path. If you don't need them, %[4]s",
+			pair, owners, added, place))
+	case !isHidden && p.hasOwnFiles(owners, added.Target):
+		if added.Target == owners.Target {
+			place += ". If you don't need them, remove that mount"
+		}
+		p.report(model.MountHidden, fmt.Sprintf("%s. The app runs on %s, and the files in %s are hidden. "+
 			"To run it on those, %s", pair, added, owners, place))
-	case added.isInFront && added.Target == owners.Target:
+	case !isHidden && added.Target == owners.Target:
 		p.report(model.MountHidden, fmt.Sprintf("%s. The app runs on %s, because only that has files. To move them, "+
 			"mount %s at another path, copy the files there, and then mount it at %s", pair, added, owners, added.Path))
 	}

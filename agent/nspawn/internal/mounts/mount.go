@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/seedmark"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -35,8 +36,9 @@ type Mount struct {
 	isDir   bool
 	options []string // of a tmpfs
 
-	isForImage bool // see IsAddedForImage
-	isInFront  bool // it was added for the image, and covers a mount of the owner
+	isForImage bool           // see IsAddedForImage
+	position   position       // of a volume that was added for the image
+	seed       *seedmark.Seed // nil until seedOf has looked
 
 	holder  *Mount // has the mount point
 	beneath entryKind
@@ -57,7 +59,8 @@ func listMounts(r machine.Record, sourceOf func(n int) string) (all []*Mount) {
 		default:
 			m.role = hostPath
 		}
-		m.isForImage = IsAddedForImage(r, m.Volume, m.Path)
+		m.isForImage = m.role == namedVolume && IsAddedForImage(r, n)
+		m.position = position{side: notInFront}
 		info, err := os.Stat(m.Source)
 		m.isDir = err == nil && info.IsDir()
 		all = append(all, m)

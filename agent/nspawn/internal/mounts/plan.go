@@ -20,6 +20,7 @@ type Plan struct {
 	// Problems lists what its owner has to know, although the machine can start.
 	Problems []model.NodeConditionInput
 
+	state    string // the agent's directory
 	root     machine.Rootfs
 	record   machine.Record
 	stagedAt func(n int) string
@@ -30,7 +31,7 @@ type Plan struct {
 // Resolve finds the targets of a machine's mounts, or the reason why one is refused. The root has to be mounted and
 // secured. The n-th of Record.AllBinds has to be seeded and mounted at stagedAt(n).
 func Resolve(m machine.Machine, r machine.Record, stagedAt func(n int) string) (*Plan, error) {
-	p := newPlan(machine.Rootfs(m.Path("root")), r, stagedAt)
+	p := newPlan(m.State, machine.Rootfs(m.Path("root")), r, stagedAt)
 	if err := p.checkRoot(); err != nil {
 		return nil, err
 	}
@@ -62,8 +63,8 @@ func Resolve(m machine.Machine, r machine.Record, stagedAt func(n int) string) (
 	return p, nil
 }
 
-func newPlan(root machine.Rootfs, r machine.Record, stagedAt func(n int) string) *Plan {
-	p := &Plan{root: root, record: r, stagedAt: stagedAt, tree: treeBeforeRun(root, r)}
+func newPlan(state string, root machine.Rootfs, r machine.Record, stagedAt func(n int) string) *Plan {
+	p := &Plan{state: state, root: root, record: r, stagedAt: stagedAt, tree: treeBeforeRun(root, r)}
 	if run, isSafe := findRun(p.tree); isSafe {
 		p.run = run
 	}
@@ -73,8 +74,8 @@ func newPlan(root machine.Rootfs, r machine.Record, stagedAt func(n int) string)
 }
 
 // planOnImage returns an unresolved plan for a machine whose root is not mounted.
-func planOnImage(image machine.Rootfs, r machine.Record) *Plan {
-	return newPlan(image, r, sourcesOnNode(r))
+func planOnImage(state string, image machine.Rootfs, r machine.Record) *Plan {
+	return newPlan(state, image, r, sourcesOnNode(r))
 }
 
 // checkRoot looks again at what SecureRoot has repaired, because files and links were written since.
@@ -169,7 +170,7 @@ func (p *Plan) reportCoveredFiles(m *Mount) {
 	}
 	isAsWritten := m.Path == path.Join(holder.Path, below)
 	showsSameFiles := m.origin() == path.Join(holder.origin(), below)
-	if isAsWritten || showsSameFiles || !p.hasOwnFiles(holder, m.Target) {
+	if isAsWritten || showsSameFiles || !p.hasFilesToReport(holder, m.Target) {
 		return
 	}
 	p.report(model.MountHidden, fmt.Sprintf("a symbolic link leads %s at %s to %s, where it covers files that the app "+

@@ -114,11 +114,17 @@ func (m mark) matches(ctx context.Context, volume *os.Root, entries []fs.DirEntr
 	if m.Image == "" || hasOtherEntries {
 		return false
 	}
-	return !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		before := m.Trees[e.Name()]
-		now, err := describeTree(ctx, volume, e.Name(), before.Entries)
-		return err != nil || now != before
-	})
+	return !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !m.hasUnchanged(ctx, volume, e.Name()) })
+}
+
+// hasUnchanged reports whether a top entry of a volume is in the mark, and nothing at or below it has changed.
+func (m mark) hasUnchanged(ctx context.Context, volume *os.Root, name string) bool {
+	before, isMarked := m.Trees[name]
+	if !isMarked {
+		return false
+	}
+	now, err := describeTree(ctx, volume, name, before.Entries)
+	return err == nil && now == before
 }
 
 // ClearOutdated moves the content of a volume into its directory trash, if that content is unchanged and comes from

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -22,6 +23,8 @@ type origin struct {
 	Entries  int    `json:"entries"`
 	Bytes    int64  `json:"bytes"`
 	Checksum string `json:"checksum"`
+	// At is when the volume had nothing but these files, in nanoseconds since 1970. It is 0 before release 0.10.0.
+	At int64 `json:"at,omitempty"`
 }
 
 // originAttributes returns the names under which an origin may be stored. The first needs CAP_SYS_ADMIN.
@@ -50,6 +53,11 @@ func writeOrigin(ctx context.Context, volume *os.Root, entries []fs.DirEntry, im
 	if err != nil {
 		return
 	}
+	o.At = time.Now().UnixNano()
+	o.store(volume)
+}
+
+func (o origin) store(volume *os.Root) {
 	dir, err := volume.Open(".")
 	if err != nil {
 		return
@@ -71,7 +79,7 @@ func (o origin) matches(ctx context.Context, volume *os.Root, entries []fs.DirEn
 
 // describeContent reads the files of a volume. It returns errGrown if there are more than limit has.
 func describeContent(ctx context.Context, volume *os.Root, entries []fs.DirEntry, limit origin) (origin, error) {
-	o, sum := origin{Image: limit.Image}, sha256.New()
+	o, sum := origin{Image: limit.Image, At: limit.At}, sha256.New()
 	add := func(path string, info fs.FileInfo) error {
 		o.Entries++
 		if info.Mode().IsRegular() {

@@ -2,11 +2,13 @@ package backups_test
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
@@ -121,6 +123,55 @@ func TestVerify_NamesTheServiceOfAStoredValueByItsID(t *testing.T) {
 		s.Advance(10 * time.Second)
 		verifyBackup(s, "media")
 		verified(s, "media", "true false blog uses an external service (svc-")
+	})
+}
+
+func TestVerify_AStoredValueExcusesNoReleaseThatPassedUnderAnOlderServer(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		isUpdated bool
+		want      string
+	}{
+		"the same release": {false, "false false the app does not run with the restored data"},
+		"a later release":  {true, "true false blog uses an external service (svc-"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTestedShop(t, []string{"blog @media"}, func(t *testing.T, s *fixture.Shop) {
+				fails := false
+				failInTests(s, "blog", &fails)
+				s.RegisterLedger()
+				fixture.NoError(t, s.SetVariables(model.Map{"DB": fixture.LedgerName}))
+				file := fixture.ShopFile("blog @media")
+				file.Apps[0].App.Env = model.Map{"DB": "{{muster.env:DB}}"}
+				s.Up(file)
+				backUpAndVerify := func(want string) {
+					s.Must(s.BackUpVolume(fixture.Ctx, "media"))
+					s.Advance(10 * time.Second)
+					verifyBackup(s, "media")
+					verified(s, "media", want)
+				}
+				backUpAndVerify("true true")
+				forgetExternalUses(s)
+				if c.isUpdated {
+					file.Apps[0].App.Env["CHECKS_DATABASE"] = "yes"
+					s.Up(file)
+				}
+				fails = true
+				backUpAndVerify(c.want)
+				backUpAndVerify(c.want)
+			})
+		})
+	}
+}
+
+// forgetExternalUses leaves the history of test restores as release 0.9.0 wrote it for uses in stored values.
+func forgetExternalUses(s *fixture.Shop) {
+	const setting, key = state.Kind[map[string]any](model.KindSetting), "test-restores"
+	fixture.Commit(s.T, s.Registry, func(v state.View, w *state.Writes) error {
+		var history map[string]any
+		fixture.NoError(s.T, json.Unmarshal([]byte(setting.Row(v, key).Body), &history))
+		delete(history, "external")
+		return setting.Put(w, key, &history, nil, "as an older server has left it")
 	})
 }
 

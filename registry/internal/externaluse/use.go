@@ -43,6 +43,9 @@ func (u *Use) conceal() {
 	u.Label = "an external service (" + u.Target + ")"
 }
 
+// IsConcealed reports whether only a stored value names the use.
+func (u Use) IsConcealed() bool { return u.isConcealed }
+
 // LabelFor is Label, with the name of a concealed service if the view may see that service. The name may be a part of a
 // stored value, so the result must not be stored.
 func (u Use) LabelFor(v state.View) string {

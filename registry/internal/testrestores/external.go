@@ -1,6 +1,7 @@
 package testrestores
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -76,10 +77,13 @@ func (r *Area) listAttempts(ctx context.Context, v View, app model.AppID) (addre
 // findExcuse returns the beginning of a remark if an app may have failed because it lacks an external service, and
 // otherwise "". An app that has passed without the service does not need it to start, so its failure blames the backup.
 // That proof ends with the release: the next one may have a health check that asks the database.
-func findExcuse(v View, app *model.App, tested testedRelease) string {
+func findExcuse(v View, j *model.VolumeJob, app *model.App, tested testedRelease) string {
 	passed := testHistoryOf(v).External[app.ID]
 	hasChanged := passed.PassedRelease != 0 && tested.number != 0 && passed.PassedRelease != tested.number
 	for _, use := range tested.uses {
+		if use.IsConcealed() && hasPassedUnderOlderServer(v, j, app, tested.number) {
+			continue // that server did not look into stored values, so PassedUsing lacks the use
+		}
 		hasMissedIt := tested.isOffline || slices.ContainsFunc(tested.tried, use.IsReachedAt)
 		mayNeedItNow := hasChanged && hasMissedIt
 		if mayNeedItNow || !slices.Contains(passed.PassedUsing, use.Target) {
@@ -89,16 +93,33 @@ func findExcuse(v View, app *model.App, tested testedRelease) string {
 	return ""
 }
 
+// hasPassedUnderOlderServer reports whether a release of an app has last passed under a server before 0.10.0. Such a
+// server did not record the release, so every release counts that is older than the backup with which the app passed.
+func hasPassedUnderOlderServer(v View, j *model.VolumeJob, app *model.App, number int) bool {
+	history := testHistoryOf(v).External[app.ID]
+	if history.PassedRelease != 0 || !hasPassedWithProject(v, j, app) {
+		return false
+	}
+	deployedAt := core.ValueOrZero(v.Release(app.ID, number)).CreatedAt
+	return slices.ContainsFunc(j.Volumes, func(volume model.JobVolume) bool {
+		record := v.VolumeRecord(volume.Name)
+		if !hasEverPassed(record) {
+			return false
+		}
+		lastPassed := cmp.Or(history.Protected[volume.Name], record.Verified)
+		return slices.ContainsFunc(record.Backups, func(backup model.VolumeBackup) bool {
+			return backup.ID == lastPassed && !backup.At.Before(deployedAt)
+		})
+	})
+}
+
 // notePass records with which external services an app has passed, and ends the protection of its earlier backups.
 func (h *testHistory) notePass(app model.AppID, tested testedRelease) {
-	delete(h.External, app)
 	var targets []string
 	for _, use := range tested.uses {
 		targets = append(targets, use.Target)
 	}
-	if len(targets) > 0 {
-		h.External[app] = externalHistory{PassedUsing: targets, PassedRelease: tested.number}
-	}
+	h.External[app] = externalHistory{PassedUsing: targets, PassedRelease: tested.number}
 }
 
 // protectLastPass keeps the backups of a job's volumes that were last verified, because a test of only the files is

@@ -127,7 +127,7 @@ func (r *Area) endProjectTest(v View, w *Writes, j *model.VolumeJob, verdicts []
 		if remark == "" {
 			j.ReasonOutput = o.output
 		}
-		switch name, excuse := o.original.Name, findExcuse(v, o.original, o.release); {
+		switch name, excuse := o.original.Name, findExcuse(v, j, o.original, o.release); {
 		case o.failure == "":
 			passed = append(passed, o.original.ID)
 		case o.untested:
@@ -224,7 +224,7 @@ func (r *Area) Judge(ctx context.Context, seen *model.VolumeJob) func(View, *Wri
 
 // endFailedReplica ends a job, which must be a copy, whose isolated replica has failed.
 func (r *Area) endFailedReplica(v View, w *Writes, j *model.VolumeJob, failure string) {
-	switch excuse := findExcuse(v, v.App(j.AppID), releaseOfReplica(v, j)); {
+	switch excuse := findExcuse(v, j, v.App(j.AppID), releaseOfReplica(v, j)); {
 	case excuse != "":
 		r.protectLastPass(v, w, j, j.AppID)
 		r.endWithFilesOnly(v, w, j, excuse+failure)

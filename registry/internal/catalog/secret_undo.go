@@ -1,11 +1,13 @@
 package catalog
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/compose/placeholder"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -64,6 +66,31 @@ func WarnOfUndoneSecrets(v View, a *model.App, next *model.Release) (warnings []
 			Message: fmt.Sprintf("the secret %s changes back to its newer value in %s, whose data was restored from "+
 				"before that value was set. If it is a password, change it in that data first", s.Path(), a.Name),
 			Avoid:       "set the earlier value again with muster secret set " + s.Path(),
+			Acknowledge: "do nothing",
+		})
+	}
+	return append(warnings, warnOfUndoneVariables(v, a, current, next)...)
+}
+
+// warnOfUndoneVariables is WarnOfUndoneSecrets for the stored variables of a project, which can be passwords too.
+func warnOfUndoneVariables(v View, a *model.App, current, next *model.Release) (warnings []model.Warning) {
+	v.Scope = state.Scope{}
+	coming := placeholder.Value.KeysIn(next.Env)
+	for _, id := range core.Sorted(placeholder.Value.KeysIn(current.Env)) {
+		variable := variables.Get(v, core.ValueOrZero(core.SecretValues.Get(v, id)).Variable)
+		if variable == nil || variable.ValueID == id || !slices.Contains(coming, variable.ValueID) {
+			continue
+		}
+		earlier, _ := core.LoadSecret(v, id)
+		newer, _ := core.LoadSecret(v, variable.ValueID)
+		if bytes.Equal(earlier, newer) || !variable.UpdatedAt.Before(firstCreated(v, current)) {
+			continue
+		}
+		warnings = append(warnings, model.Warning{
+			Code: model.WarnSecretChangesBack,
+			Message: fmt.Sprintf("the variable %s changes back to its newer value in %s, whose data was restored from "+
+				"before that value was set. If it is a password, change it in that data first", variable.Name, a.Name),
+			Avoid:       "set the earlier value again with muster project env set " + model.ProjectName(a.Project),
 			Acknowledge: "do nothing",
 		})
 	}

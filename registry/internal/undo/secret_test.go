@@ -62,3 +62,22 @@ func TestUndo_WarnsBeforeASecretChangesBack(t *testing.T) {
 		})
 	}
 }
+
+func TestUndo_WarnsBeforeAStoredVariableChangesBack(t *testing.T) {
+	t.Parallel()
+	file := func(command string) model.ApplyProjectInput {
+		in := fixture.ShopFile("db=" + command + " @data")
+		in.Prune, in.Backup = true, new(true)
+		in.Apps[0].App.Env = model.Map{"PW": "{{muster.env:PW}}"}
+		return in
+	}
+	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		fixture.NoError(t, s.SetVariables(model.Map{"PW": "old"}))
+		s.Up(file("db1"))
+		fixture.NoError(t, s.SetVariables(model.Map{"PW": "new"}))
+		s.Has(fixture.WarningsOfProject(s.Up(file("db2"))), "!changes back")
+		s.Has(fixture.WarningsOfProject(s.Undo(0)), "!changes back")
+		s.Reach(model.ProjectRunning, "")
+		s.Has(fixture.WarningsOfProject(s.Up(file("db1"))), "the variable PW changes back")
+	})
+}

@@ -50,6 +50,9 @@ const (
 	FeatureSSHKeyOptions = "ssh-key-options"
 	// FeatureCloneKeys means that the ssh keys of a clone also replace those in its attached volumes.
 	FeatureCloneKeys = "clone-keys"
+	// FeatureVolumeChoice means that the agent keeps an app on its data if a symbolic link leads one of the app's
+	// mounts and a VOLUME of its image to one directory. Older agents choose between the two by their paths.
+	FeatureVolumeChoice = "volume-choice"
 )
 
 // MaxFeatures is the maximum number of features of a node.
@@ -63,7 +66,7 @@ func Features() []string {
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue, FeatureServiceUpdates, FeatureSSHKeyOptions, FeatureNesting,
-		FeatureCloneKeys, FeatureVolumeKeys,
+		FeatureCloneKeys, FeatureVolumeKeys, FeatureVolumeChoice,
 	)
 	slices.Sort(features)
 	return features

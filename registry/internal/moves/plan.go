@@ -238,6 +238,9 @@ func (r *Area) checkNewNode(v View, m *state.Move) error {
 		}
 		arriving = append(arriving, o.Name)
 	}
+	if reason := volumes.WhyAgentTooOld(v, n, arriving...); reason != "" {
+		return model.Errorf(model.Conflict, "node %s: %s", n.ID, reason)
+	}
 	if m.Instance != "" {
 		return r.checkInstanceFits(v, m, arriving)
 	}

@@ -117,10 +117,12 @@ func (room copyRoom) partsOf(v View, g projects.Group) (parts []copyPart) {
 
 func (room copyRoom) takeRoom(v View, part copyPart) (*model.Node, error) {
 	var restored []*model.CopiedVolume
+	var originals []string
 	var bytes int64
 	for k, own := range room.copy.Volumes {
 		if own.Node != "" && slices.Contains(part.volumes, own.Name) {
 			restored = append(restored, &room.copy.Volumes[k])
+			originals = append(originals, own.From)
 			bytes += own.Size
 		}
 	}
@@ -128,7 +130,8 @@ func (room copyRoom) takeRoom(v View, part copyPart) (*model.Node, error) {
 	for k, node := range room.nodes {
 		n, reason := node.Node, room.whyUnfit(node, part)
 		if reason == "" && len(restored) > 0 {
-			reason = backups.WhyNoRoomForCopy(room.uses.Backups, v, n, room.bytes[n.ID]+bytes)
+			reason = cmp.Or(volumes.WhyAgentTooOld(v, n, originals...),
+				backups.WhyNoRoomForCopy(room.uses.Backups, v, n, room.bytes[n.ID]+bytes))
 		}
 		if reason != "" {
 			reasons = append(reasons, string(n.ID)+": "+reason)

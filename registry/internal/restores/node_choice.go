@@ -163,7 +163,7 @@ func (c *nodeChoice) whyUnfit(l loss, n *model.Node) string {
 	if sharer := c.unfitSharer(l, n); sharer != nil {
 		return "it cannot also run " + sharer.Name + ", which shares a volume"
 	}
-	return backups.LacksRestic(n)
+	return cmp.Or(backups.LacksRestic(n), volumes.WhyAgentTooOld(c.view, n, l.names...))
 }
 
 // unfitSharer returns the first of the sharers of a loss that does not fit on a node beside those before it, or nil.

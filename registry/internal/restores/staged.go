@@ -59,7 +59,7 @@ func stagingNode(v View, name string, others []string) (*model.Node, error) {
 	if nodes := volumes.HoldingNodes(v, name); len(nodes) > 0 {
 		return backups.ResticNode(v, new(string(nodes[0].ID)), nil)
 	}
-	return backups.ResticNode(v, nil, func(n *model.Node) bool {
+	return chooseRestoreNode(v, nil, name, func(n *model.Node) bool {
 		return slices.ContainsFunc(others, func(other string) bool { return volumes.IsOnNode(v, n, other) })
 	})
 }

@@ -27,6 +27,19 @@ func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (
 }
 
 // enqueueRestore returns the job of RestoreVolume. set has the volumes that may be restored together.
+// chooseRestoreNode is backups.ResticNode for the restore of a volume. It refuses a node whose agent is too old for it.
+func chooseRestoreNode(v View, id *string, name string, preferred func(*model.Node) bool) (*model.Node, error) {
+	isRecent := func(n *model.Node) bool { return volumes.WhyAgentTooOld(v, n, name) == "" }
+	n, err := backups.ResticNode(v, id, preferred)
+	if err == nil && !preferred(n) {
+		n, err = backups.ResticNode(v, id, isRecent)
+	}
+	if err == nil && !isRecent(n) {
+		return nil, model.Errorf(model.Conflict, "node %s: %s", n.ID, volumes.WhyAgentTooOld(v, n, name))
+	}
+	return n, err
+}
+
 func (r *Area) enqueueRestore(v View, w *Writes, in model.RestoreVolumeInput, set volumes.Set) (*model.VolumeJob, error) {
 	name := cmp.Or(in.As, in.Name)
 	if err := claims.Check(v, claims.Restore, claims.Volumes(name)); err != nil {
@@ -41,7 +54,7 @@ func (r *Area) enqueueRestore(v View, w *Writes, in model.RestoreVolumeInput, se
 	if err := checkUnused(v, name); err != nil && !in.StopApps {
 		return nil, err
 	}
-	n, err := backups.ResticNode(v, in.NodeID, func(n *model.Node) bool {
+	n, err := chooseRestoreNode(v, in.NodeID, name, func(n *model.Node) bool {
 		return volumes.IsOnNode(v, n, name) || volumes.DirectoryStatus(v, n, name) != model.VolumePresent
 	})
 	if err != nil {

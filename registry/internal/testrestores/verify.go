@@ -91,7 +91,10 @@ func (r *Area) checkNode(v View, set volumes.Set, preferred func(*model.Node) bo
 	}
 	ask := fleet.NeedOf(v, i, s)
 	refuse := ask.Refuse
-	ask.Refuse = func(n *model.Node) string { return cmp.Or(refuse(n), backups.LacksRestic(n)) }
+	tested := slices.Concat(set.Mounted, volumesOfApps(v, testedWith(v, set.App)))
+	ask.Refuse = func(n *model.Node) string {
+		return cmp.Or(refuse(n), backups.LacksRestic(n), volumes.WhyAgentTooOld(v, n, tested...))
+	}
 	for c := range r.fleet.EmptiestNodes(v, ask.Pinned) {
 		if at := ask; preferred(c.Node) {
 			at.Pinned = c.Node.UID
@@ -145,12 +148,24 @@ func (r *Area) StartChecks(v View, w *Writes, j *model.VolumeJob) {
 		r.testAlone(v, w, j, noRoom)
 	case full:
 		r.endWithFilesOnly(v, w, j, noRoom+", so the files were only read")
+	case whyAgentTooOld(v, n, j) != "":
+		r.endWithFilesOnly(v, w, j, "the app was not started on "+string(n.ID)+": "+whyAgentTooOld(v, n, j))
 	case testsProject(j):
 		j.Task, j.StatusReason = "", "running the checks of the apps in the project "+testCopyName(v, j)
 		w.VolumeJob(j, j.StatusReason)
 	default:
 		r.launchIsolatedReplica(v, w, j)
 	}
+}
+
+// whyAgentTooOld returns why the node of a test could run an app on the wrong one of its volumes, or "".
+func whyAgentTooOld(v View, n *model.Node, j *model.VolumeJob) string {
+	for _, volume := range j.Volumes {
+		if reason := volumes.WhyAgentTooOld(v, n, volume.Name); reason != "" && j.AppID != "" {
+			return reason
+		}
+	}
+	return ""
 }
 
 // reachesNode reports whether a replica could affect its node through a device or a host path.

@@ -116,7 +116,8 @@ const (
 	WarnLaterUndoPoint = "LATER_UNDO_POINT"
 	// WarnEarlierMigration: the data of an undo may hold the migration of an update that was rolled back before.
 	WarnEarlierMigration = "EARLIER_MIGRATION"
-	// WarnSecretChangesBack: a deployment gives an app the newer value of a secret, which an undo had taken back.
+	// WarnSecretChangesBack: a deployment gives an app the newer value of a secret or a stored variable, which an undo
+	// had taken back.
 	WarnSecretChangesBack = "SECRET_CHANGES_BACK"
 	// WarnRepeatedWork: restored data may have queued work that was done since.
 	WarnRepeatedWork = "REPEATED_WORK"

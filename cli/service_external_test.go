@@ -176,13 +176,84 @@ func TestServiceRegister_PrunesAPublishedServiceOnlyForASuccessor(t *testing.T) 
 	m.muster(exit.OK, m.applying(fmt.Sprintf(checked, listenLocally(t)))+" --wait")
 
 	unreported := m.applying("{name: db, address: 127.0.0.2, port: 1, checks: [{kind: ttl, interval: 1m}]}")
-	m.muster(exit.Conflict, unreported+" --prune --wait --wait-timeout 1ms", "kept db@127.0.0.1", "no db of the file is in the")
-	unpublished := m.applying("{name: db, address: 127.0.0.3}")
-	m.muster(exit.Conflict, unpublished+" --prune", "has kept 2")
+	m.muster(exit.Conflict, unreported+" --prune --wait --wait-timeout 1ms", "kept db@127.0.0.1", "db@127.0.0.2:1 is UNKNOWN")
 	m.muster(exit.OK, "service list", "ADDRESS FEED", "(external) yes", "127.0.0.2:1 (external) no")
+	unpublished := m.applying("{name: db, address: 127.0.0.3}")
+	m.muster(exit.Conflict, unpublished+" --prune", "has kept 1",
+		"no db of the file publishes db as tcp in the cluster main; if that is intended, run muster service remove svc-1")
 
 	m.muster(exit.OK, m.applying(fmt.Sprintf(checked, listenLocally(t)))+" --prune", "(external) yes", "removed db@127.0.0.1")
 	m.muster(exit.OK, "service list", "not svc-1", "not svc-2", "not svc-3", "svc-4 db RUNNING HEALTHY")
+}
+
+// backend returns an item named web that is healthy once its check has been reported.
+func backend(host, port int, cluster string) string {
+	return fmt.Sprintf("{name: web, address: 127.0.0.%d, port: %d, checks: [{name: up, kind: ttl, interval: 10m}], "+
+		"registerWhenStable: [{cluster: %s, protocol: http}]}", host, port, cluster)
+}
+
+const pruneAtOnce = " --prune --wait --wait-timeout 1ms"
+
+func TestServiceRegister_PrunesOnlyWhenAllItemsOfANameWork(t *testing.T) {
+	t.Parallel()
+	m := startMonitor(t)
+	staging := backend(9, 80, "staging")
+	m.muster(exit.OK, m.applying(staging, backend(1, 80, "main"), backend(2, 80, "main")))
+	for _, id := range []string{"svc-1", "svc-2", "svc-3"} {
+		m.muster(exit.OK, "service check "+id+" up ok")
+	}
+	m.muster(exit.Conflict, m.applying(staging)+" --prune", "no web of the file publishes web as http in the cluster main")
+
+	moved := m.applying(staging, backend(1, 81, "main"), backend(2, 81, "main"))
+	m.muster(exit.Conflict, moved+pruneAtOnce, "has kept 2", "web@127.0.0.1:81 is UNKNOWN")
+	m.muster(exit.OK, "service check svc-4 up ok")
+	m.muster(exit.Conflict, moved+pruneAtOnce, "has kept 2", "web@127.0.0.2:81 is UNKNOWN")
+
+	m.muster(exit.OK, "service maintenance svc-4")
+	m.muster(exit.OK, "service maintenance svc-5")
+	m.muster(exit.Conflict, moved+" --prune", "has kept 2")
+	m.muster(exit.OK, "service maintenance svc-4 --end")
+	m.muster(exit.OK, moved+" --prune", "removed web@127.0.0.1:80", "removed web@127.0.0.2:80")
+}
+
+func TestServiceRegister_PrunesNoFailureAway(t *testing.T) {
+	t.Parallel()
+	m := startMonitor(t)
+	jobAt := func(host int) string {
+		return m.applying(fmt.Sprintf("{name: backup, address: 127.0.0.%d, checks: [{kind: ttl, interval: 25h}]}", host))
+	}
+	m.muster(exit.OK, jobAt(1))
+	m.muster(exit.OK, "service check backup ttl critical")
+	m.muster(exit.OK, jobAt(2)+" --prune", "moved backup@127.0.0.1 (svc-1) to 127.0.0.2", "UNHEALTHY", "not svc-2")
+
+	m.muster(exit.OK, jobAt(3)) // without --prune, so that both services exist
+	m.muster(exit.Conflict, jobAt(3)+pruneAtOnce, "kept backup@127.0.0.2 (svc-1), because backup@127.0.0.3 is UNKNOWN")
+	m.muster(exit.OK, "service check svc-2 ttl ok")
+	m.muster(exit.OK, jobAt(3)+" --prune", "removed backup@127.0.0.2")
+}
+
+func TestServiceRegister_PrunesNoMaintenanceAway(t *testing.T) {
+	t.Parallel()
+	m := startMonitor(t)
+	m.muster(exit.OK, m.applying(backend(1, 80, "main"), backend(2, 80, "main")))
+	m.muster(exit.OK, "service check svc-2 up ok")
+	m.muster(exit.OK, "service maintenance svc-1 --reason disk")
+	moved := m.applying(backend(1, 81, "main"), backend(2, 81, "main"))
+	m.muster(exit.Conflict, moved+pruneAtOnce, "moved web@127.0.0.1:80 (svc-1) to 127.0.0.1:81", "kept web@127.0.0.2:80")
+	m.muster(exit.OK, "service show svc-1 -o json", `"reason": "disk"`, `"port": 81`)
+
+	m.muster(exit.OK, "service check svc-3 up ok")
+	m.muster(exit.OK, m.applying(backend(2, 81, "main"))+" --prune", "removed web@127.0.0.1:81", "svc-1 was in maintenance")
+}
+
+func TestServiceRegister_CallsAnUnchangedDNSCheckUnchanged(t *testing.T) {
+	t.Parallel()
+	m := startMonitor(t)
+	const item = "{name: ns, url: 'http://127.0.0.1:%s/', checks: [{}, {kind: dns, query: %s, initialDelay: 1h}]}"
+	port := listenLocally(t)
+	m.muster(exit.OK, m.applying(fmt.Sprintf(item, port, "a.example")))
+	m.muster(exit.OK, m.applying(fmt.Sprintf(item, port, "a.example")), "not changed")
+	m.muster(exit.OK, m.applying(fmt.Sprintf(item, port, "b.example")), "changed the checks of ns")
 }
 
 func TestServiceRegister_AsksBeforeItPrunesAServiceThatAppsUse(t *testing.T) {

@@ -40,10 +40,14 @@ func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, o 
 	if o.prune && len(all) > 0 && previous == nil {
 		return model.Errorf(model.Forbidden, "--prune has to list services, and this key cannot: use an OPERATOR key")
 	}
+	var moves map[string]*client.Service
+	if o.prune {
+		moves = findMoves(all, previous)
+	}
 	applied := []*client.Service{}
 	var failures []error
 	for _, one := range all {
-		service, err := api.RegisterService(ctx, one.Input)
+		service, err := applyItem(ctx, cli, api, one.Input, moves[identityOfInput(one.Input)])
 		if err == nil {
 			applied = append(applied, service)
 			printWarnings(ctx, cli, api, service)

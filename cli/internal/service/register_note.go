@@ -58,7 +58,9 @@ func noteChanges(cli *kit.CLI, input model.RegisterServiceInput, before, after *
 	if before == nil {
 		return
 	}
-	if changed := differingSettings(input, before); len(changed) > 0 {
+	stored := input
+	stored.Checks = after.Checks // the server completes them, for example with the port of a DNS check
+	if changed := differingSettings(stored, before); len(changed) > 0 {
 		cli.Notify("changed the %s of %s (%s)", output.JoinWords(changed, "and"), after.Name, after.ID)
 	}
 	if input.RegisterWhenStable == nil {

@@ -1,7 +1,9 @@
 package service
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -26,7 +28,7 @@ func findUnlisted(
 	}
 	names, listed := map[string]bool{}, map[string]bool{}
 	for _, one := range all {
-		listed[identityOf(one.Input.Name, one.Input.Address, one.Input.Port)] = true
+		listed[identityOfInput(one.Input)] = true
 	}
 	for _, service := range applied {
 		names[service.Name] = true
@@ -66,42 +68,85 @@ type pruner struct {
 	api      *client.Client
 	yes      bool
 	listed   []*client.Service // the services of the file, each replaced by its last known state
-	deadline time.Time         // of the wait for their entries
+	deadline time.Time         // of the wait until they work
 }
 
 // prune removes services, except leases. CONFLICT: it had to keep some, and has said why.
 func (p pruner) prune(ctx context.Context, unlisted []*client.Service) error {
 	kept := 0
+	unready := map[string]string{} // the result of awaitItems, by name
 	for _, service := range slices.DeleteFunc(unlisted, isLease) {
-		whyKept, err := p.removeService(ctx, service)
+		whyKept, err := p.findObstacle(ctx, service, unready)
+		if err == nil && whyKept == "" {
+			whyKept, err = p.removeService(ctx, service)
+		}
 		if err != nil {
 			return err
 		}
-		if whyKept == "" {
-			p.cli.Notify("removed %s (%s), which is not in the file", identityOfService(service), service.ID)
+		if whyKept != "" {
+			kept++
+			p.cli.Notify("kept %s (%s), because %s", identityOfService(service), service.ID, whyKept)
 			continue
 		}
-		kept++
-		p.cli.Notify("kept %s (%s), because %s", identityOfService(service), service.ID, whyKept)
+		p.cli.Notify("removed %s (%s), which is not in the file", identityOfService(service), service.ID)
+		if service.Maintenance != nil {
+			p.cli.Notify("%s was in maintenance; no other service has taken that over", service.ID)
+		}
 	}
 	if kept > 0 {
 		return model.Errorf(model.Conflict, "the file was applied, but --prune has kept %d of the services that it "+
-			"lacks: repeat the command when their successors are published, or use muster service remove", kept)
+			"lacks: correct the cause and repeat the command, or use muster service remove", kept)
 	}
 	return nil
 }
 
-// removeService removes one service, or returns why it has to stay.
-func (p pruner) removeService(ctx context.Context, service *client.Service) (whyKept string, err error) {
-	if len(service.RegisterWhenStable) > 0 {
-		hasSuccessor, err := p.awaitSuccessor(ctx, service.Name)
-		if err != nil {
-			return "", err
+// findObstacle returns why a service has to stay, or "". Its removal must neither take away a backend that the file
+// has not replaced, nor end an alert while the outage may last. A file does not say which item replaces which service,
+// so all items of the name have to work.
+func (p pruner) findObstacle(ctx context.Context, service *client.Service, unready map[string]string) (string, error) {
+	if len(service.RegisterWhenStable) == 0 && !isFailing(service) {
+		return "", nil
+	}
+	if lookup := p.findLostLookup(service); lookup != "" {
+		return fmt.Sprintf("no %s of the file publishes %s; if that is intended, run muster service remove %s",
+			service.Name, lookup, service.ID), nil
+	}
+	if whyUnready, isKnown := unready[service.Name]; isKnown {
+		return whyUnready, nil
+	}
+	whyUnready, err := p.awaitItems(ctx, service.Name)
+	unready[service.Name] = whyUnready
+	return whyUnready, err
+}
+
+// findLostLookup returns a lookup that finds a service in the feed now, and would find none of its listed namesakes.
+// It returns "" if there is none.
+func (p pruner) findLostLookup(old *client.Service) string {
+	if !isInFeed(old) {
+		return ""
+	}
+	for _, lookup := range lookupsOf(old) {
+		answers := func(s *client.Service) bool {
+			return s.Name == old.Name && s.Maintenance == nil && slices.Contains(lookupsOf(s), lookup)
 		}
-		if !hasSuccessor {
-			return "no " + service.Name + " of the file is in the discovery feed", nil
+		if !slices.ContainsFunc(p.listed, answers) {
+			return lookup
 		}
 	}
+	return ""
+}
+
+// lookupsOf describes each entry of a service by what clients look up: its name, cluster and protocol.
+func lookupsOf(s *client.Service) (lookups []string) {
+	for _, entry := range s.RegisterWhenStable {
+		name := cmp.Or(entry.Service, s.Name)
+		lookups = append(lookups, fmt.Sprintf("%s as %s in the cluster %s", name, entry.Protocol, entry.Cluster))
+	}
+	return lookups
+}
+
+// removeService removes one service, or returns why it has to stay.
+func (p pruner) removeService(ctx context.Context, service *client.Service) (whyKept string, err error) {
 	guard := useGuard{cli: p.cli, api: p.api}
 	if err := guard.confirm(ctx, p.yes, service.ID); model.CodeOf(err) == model.Conflict {
 		return "you did not confirm its removal", nil
@@ -114,29 +159,38 @@ func (p pruner) removeService(ctx context.Context, service *client.Service) (why
 	return "", nil
 }
 
-// awaitSuccessor reports whether a listed service with a name is healthy and has entries by the deadline.
-func (p pruner) awaitSuccessor(ctx context.Context, name string) (bool, error) {
+// awaitItems waits until all listed services with a name work at the same time. At the deadline, it returns what is
+// wrong with one of them.
+func (p pruner) awaitItems(ctx context.Context, name string) (whyUnready string, err error) {
 	for {
-		mayGetEntries := false
-		for k, service := range p.listed {
-			if service.Name != name || len(service.RegisterWhenStable) == 0 {
-				continue
-			}
-			latest, err := p.api.Service(ctx, service.ID)
-			if err != nil {
-				return false, err
-			}
-			p.listed[k] = latest
-			if isInFeed(latest) && latest.Health == model.HealthOK {
-				return true, nil
-			}
-			mayGetEntries = true
-		}
-		if !mayGetEntries || time.Now().After(p.deadline) {
-			return false, nil
+		whyUnready, err = p.findUnreadyItem(ctx, name)
+		if err != nil || whyUnready == "" || time.Now().After(p.deadline) {
+			return whyUnready, err
 		}
 		if !delay.Sleep(ctx, externalPollPause) {
-			return false, ctx.Err()
+			return "", ctx.Err()
 		}
 	}
+}
+
+// findUnreadyItem reads the listed services with a name again, and describes the first that does not work yet.
+func (p pruner) findUnreadyItem(ctx context.Context, name string) (string, error) {
+	for k, service := range p.listed {
+		if service.Name != name {
+			continue
+		}
+		latest, err := p.api.Service(ctx, service.ID)
+		if err != nil {
+			return "", err
+		}
+		p.listed[k] = latest
+		switch {
+		case latest.Maintenance != nil: // an operator has taken it out on purpose
+		case latest.Health != model.HealthOK:
+			return fmt.Sprintf("%s is %s", identityOfService(latest), latest.Health), nil
+		case len(latest.RegisterWhenStable) > 0 && !isInFeed(latest):
+			return identityOfService(latest) + " is not in the discovery feed yet", nil
+		}
+	}
+	return "", nil
 }

@@ -26,6 +26,9 @@ type record struct {
 	Covers   []string          `json:"covers,omitempty"` // the keys of the problems that follow from it
 	Flapping bool              `json:"flapping,omitempty"`
 	Closed   bool              `json:"closed,omitempty"`
+	// Recovered reports that a service had no problem when it was last seen. It is stored because a removed service
+	// has no health, and its all-clear may be sent after a restart of the server.
+	Recovered bool `json:"recovered,omitempty"`
 }
 
 // notice is the last message about a problem to one target.

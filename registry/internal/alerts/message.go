@@ -104,7 +104,7 @@ func (r *round) allClear(key string, o *record) notify.Message {
 		m.Because = nil
 	case exists:
 		m.Summary = fmt.Sprintf("%s %s is %s", kind, name, verdict.State)
-	case kind == "service" && r.wasRemovedWhileFailing(key, o, service):
+	case kind == "service" && wasRemovedWhileFailing(o, service):
 		m.Summary = fmt.Sprintf("service %s was removed while it was still failing", name) +
 			describeLastingOutage(r.view, service)
 		othersServe := len(service.RegisterWhenStable) > 0 && len(feedname.Unserved(r.view, service)) == 0
@@ -123,12 +123,8 @@ func (r *round) allClear(key string, o *record) notify.Message {
 
 // wasRemovedWhileFailing reports whether the critical problem of a service, which may be nil, lasted until its removal.
 // A service can also recover, and be removed before its all-clear is due.
-func (r *round) wasRemovedWhileFailing(key string, o *record, service *model.Service) bool {
-	if service == nil || service.RemovedAt == nil || o.Severity != model.SeverityCritical {
-		return false
-	}
-	const betweenSurveys = longestRest + passEvery
-	return r.wellFor(key) <= r.now.Sub(*service.RemovedAt)+betweenSurveys
+func wasRemovedWhileFailing(o *record, service *model.Service) bool {
+	return service != nil && service.RemovedAt != nil && o.Severity == model.SeverityCritical && !o.Recovered
 }
 
 func testMessage(v View, t *target, now time.Time) *notify.Message {

@@ -90,3 +90,26 @@ func TestAlerts_AServiceThatRecoveredBeforeItsRemovalIsResolved(t *testing.T) {
 		fixture.Equal(t, "the title", "[muster] RESOLVED: service svc-1 (db) was removed", last.Title())
 	})
 }
+
+func TestAlerts_ARestartDoesNotChangeHowARemovalIsReported(t *testing.T) {
+	t.Parallel()
+	for title, hasRecovered := range map[string]bool{
+		"[muster] RESOLVED: service svc-1 (db) was removed":                           true,
+		"[muster] REMOVED: service svc-1 (db) was removed while it was still failing": false,
+	} {
+		healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+			site := healthtest.Database(1)
+			site.RegisterWhenStable = []model.RegistrationSpec{}
+			s := p.ReachOutside(&outside.Hosts{}, site)
+			failFor(s, p, time.Minute)
+			failFor(s, p, time.Minute)
+			if !hasRecovered {
+				s.Outside.Set(outside.Refuses, healthtest.HostAt(1))
+			}
+			p.WantAlerts(time.Minute, "problem service/svc-1", "resolved service/svc-1", "problem service/svc-1")
+			fixture.NoError(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "svc-1")))
+			healthtest.Reopen(p.AlertCluster, p.Setup)
+			fixture.Equal(t, "the title", title, p.WantAlerts(11*time.Minute, "resolved service/svc-1")[0].Title())
+		})
+	}
+}

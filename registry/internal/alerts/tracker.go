@@ -280,6 +280,7 @@ func (r *round) updateRecord(key string) {
 		return
 	}
 	o.Covers = r.effects[key]
+	r.noteRecovery(key, o)
 	if r.isOver(key, o) {
 		m := r.allClear(key, o)
 		for _, t := range r.targets {
@@ -294,6 +295,20 @@ func (r *round) updateRecord(key string) {
 		r.endEpisode(key)
 	}
 	r.putRecord(key, o)
+}
+
+// noteRecovery records whether a service is well, until its removal begins.
+func (r *round) noteRecovery(key string, o *record) {
+	id, isService := strings.CutPrefix(key, "service/")
+	service := r.view.Service(model.ServiceID(id))
+	if !isService || service == nil || service.Gone() || service.Status == model.ServiceRemoving {
+		return
+	}
+	if r.Problems[key] != nil {
+		o.Recovered = false
+	} else if verdict, _ := explain.VerdictOf(r.Findings, key); verdict.Severity != model.SeverityBusy {
+		o.Recovered = true
+	}
 }
 
 func (r *round) isOver(key string, o *record) bool {

@@ -271,8 +271,17 @@ func (r *route) isLogin(code int) bool {
 	return code == http.StatusForbidden && r.hasChangedPath()
 }
 
+// hasSentCredentials reports whether the last request had a header, the body or a query parameter of the check. Any of
+// them can hold a token.
 func (r *route) hasSentCredentials() bool {
-	return !r.hasLeft && slices.ContainsFunc(r.check.Headers, mayBeCredential)
+	query := r.current.Query()
+	for name := range r.first.Query() {
+		if query.Has(name) {
+			return true
+		}
+	}
+	hasBody := r.method == http.MethodPost && r.check.RequestBody != ""
+	return !r.hasLeft && (hasBody || slices.ContainsFunc(r.check.Headers, mayBeCredential))
 }
 
 // mayBeCredential reports whether a header could identify the check. An API can give its key any name, so only the
@@ -300,7 +309,7 @@ func (r *route) adviseOnStatus(got answer) string {
 	couldFollow := got.isRedirect() && got.location() != "" && !r.isPublished() && !r.expectsOnlyRedirects()
 	switch {
 	case r.hops > 0 && code == http.StatusUnauthorized:
-		return "; the service has rejected the credentials in the check's headers"
+		return "; the service has rejected the credentials of the check"
 	case r.hops > 0:
 		return ""
 	case couldFollow:

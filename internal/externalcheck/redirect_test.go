@@ -215,6 +215,10 @@ func TestHTTP_RejectedCredentialsAreNoLogin(t *testing.T) {
 			http.Redirect(w, r, target, http.StatusMovedPermanently)
 			return
 		}
+		if r.URL.Path == "/upgraded" && r.TLS == nil {
+			http.Redirect(w, r, "https://shop.example"+r.RequestURI, http.StatusPermanentRedirect)
+			return
+		}
 		w.WriteHeader(http.StatusUnauthorized)
 	})
 	plain := serve(t, "127.0.0.1", nil, handler)
@@ -238,6 +242,19 @@ func TestHTTP_RejectedCredentialsAreNoLogin(t *testing.T) {
 			checks := site("shop.example:80", model.Check{Kind: model.HTTPCheck, Path: "/api?to=" + c.target, Headers: headers})
 			result, _ := runWith(externalcheck.Network(w.dial).NewChecker, checks)
 			wantResult(t, result, c.want, c.output)
+		})
+	}
+	for name, c := range map[string]struct{ method, path, body, want string }{
+		"a token in the query":   {http.MethodGet, "/upgraded?token=expired", "", badStatus},
+		"a token in the body":    {http.MethodPost, "/upgraded", "token=expired", badStatus},
+		"a POST without a body":  {http.MethodPost, "/upgraded", "", passes},
+		"a body that is dropped": {http.MethodPost, "/api?to=/api/", "token=expired", passes},
+	} {
+		t.Run(name, func(t *testing.T) {
+			check := model.Check{Kind: model.HTTPCheck, Path: c.path}
+			check.Method, check.RequestBody = c.method, c.body
+			result, _ := runWith(externalcheck.Network(w.dial).NewChecker, site("shop.example:80", check))
+			wantResult(t, result, c.want, "401")
 		})
 	}
 }

@@ -173,7 +173,7 @@ func (o *observedApp) recordPasses(a *model.App) {
 }
 
 // NotListening is the reason of a replica for which AwaitsListener holds.
-const NotListening = "not listening yet"
+const NotListening = "its program is not listening yet"
 
 // AwaitsListener reports whether a new replica of a DEPLOYING app fails only the checks of addHostChecks, as each does
 // until its program has opened the port. It is false if the agent has more to say, such as that the program listens on

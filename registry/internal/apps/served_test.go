@@ -3,6 +3,7 @@ package apps_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,13 +32,15 @@ func TestServed_AReleaseMustListenAtThePortOfItsHost(t *testing.T) {
 
 func TestServed_AProgramHasTimeToOpenItsPort(t *testing.T) {
 	t.Parallel()
-	fixture.WithShop(t, []int{4096}, func(_ *testing.T, s *fixture.Shop) {
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
 		const command = "slow-host-port-80"
 		listens := s.FailChecks()
 		wantSlowStart := func() {
 			s.Advance(10 * time.Second)
 			s.Reach(model.ProjectDeploying, "not listening yet")
-			s.Has(s.Explain("shop/web"), "not listening yet", "!host-port-80")
+			why := s.Explain("shop/web")
+			s.Has(why, "!host-port-80")
+			fixture.Equal(t, "the mentions in "+why, 1, strings.Count(why, "not listening yet"))
 		}
 		s.Apply(fixture.HostedAt(80, fixture.ShopFile("web="+command)))
 		wantSlowStart()

@@ -49,6 +49,8 @@ func remark(v model.Verdict) string {
 		return ", as far as is known: the node is silent"
 	case unstable:
 		return ", and keeps crashing"
+	case withheld:
+		return ", but is not in the discovery feed"
 	}
 	return ""
 }

@@ -26,6 +26,7 @@ const (
 	starting    = state.Starting
 	unstable    = "UNSTABLE"
 	rolledBack  = "ROLLED_BACK"
+	withheld    = "WITHHELD"
 )
 
 func is[S ~string](state S, severity model.Severity) model.Verdict {
@@ -207,7 +208,7 @@ func (e Explainer) runningVerdict(v model.Verdict, s *model.Service, n *model.No
 	case troubles(n, string(s.ID)), lacksResources(s, n):
 		return is(degraded, model.SeverityWarning)
 	case len(s.RegisterWhenStable) > 0 && e.Facts.Withheld(s) != "":
-		return is("WITHHELD", model.SeverityWarning)
+		return is(withheld, model.SeverityWarning)
 	}
 	return v
 }

@@ -79,9 +79,6 @@ func (w answer) explainVolumes(a *model.App) {
 		if w.Severity.IsProblem() && (warning.Code == model.WarnFeedPrivate || warning.Code == model.WarnPortPublic) {
 			continue // these would read as causes
 		}
-		if warning.Code == model.WarnFeedPrivate && w.Facts.HasHosts(a) {
-			continue // the ingress is its load balancer; the plan has warned once
-		}
 		w.because("%s. To avoid that, %s. If it is intended, %s", warning.Message, warning.Avoid, warning.Acknowledge)
 	}
 }

@@ -68,6 +68,11 @@ func TestPlans_SayWhoReachesAnApp(t *testing.T) {
 		fixture.Equal(t, "the second time", "", warnings("shop/db"))
 		why, _ := f.Why(fixture.Ctx, "shop/db", false)
 		fixture.Equal(t, "why has the command", true, strings.Contains(fmt.Sprint(why.Because), "muster project allow shop NETWORK"))
+		site := fixture.AppAt("shop/site", 0, model.Runtime{})
+		site.Hosts = []model.HostInput{{Host: "shop.internal", Port: new(80)}}
+		_, err := f.DeployApp(fixture.Ctx, site)
+		fixture.NoError(t, err)
+		f.Has(f.Explain("shop/site"), "muster project allow shop NETWORK")
 
 		fixture.Equal(t, "the error", nil, setForwarding(f, model.ForwardPublished))
 		fixture.Equal(t, "a default entry where no instance is reachable", "", warnings("shop/cache"))

@@ -176,7 +176,7 @@ func TestServiceRegister_PrunesAPublishedServiceOnlyForASuccessor(t *testing.T) 
 	m.muster(exit.OK, m.applying(fmt.Sprintf(checked, listenLocally(t)))+" --wait")
 
 	unreported := m.applying("{name: db, address: 127.0.0.2, port: 1, checks: [{kind: ttl, interval: 1m}]}")
-	m.muster(exit.Conflict, unreported+" --prune --wait --wait-timeout 1ms", "kept db@127.0.0.1", "db@127.0.0.2:1 is UNKNOWN")
+	m.muster(exit.Conflict, unreported+pruneAtOnce, "kept db@127.0.0.1", "db@127.0.0.2:1 is UNKNOWN")
 	m.muster(exit.OK, "service list", "ADDRESS FEED", "(external) yes", "127.0.0.2:1 (external) no")
 	unpublished := m.applying("{name: db, address: 127.0.0.3}")
 	m.muster(exit.Conflict, unpublished+" --prune", "has kept 1",
@@ -243,7 +243,8 @@ func TestServiceRegister_PrunesNoMaintenanceAway(t *testing.T) {
 	m.muster(exit.OK, "service show svc-1 -o json", `"reason": "disk"`, `"port": 81`)
 
 	m.muster(exit.OK, "service check svc-3 up ok")
-	m.muster(exit.OK, m.applying(backend(2, 81, "main"))+" --prune", "removed web@127.0.0.1:81", "svc-1 was in maintenance")
+	reduced := m.applying(backend(2, 81, "main"))
+	m.muster(exit.OK, reduced+" --prune", "removed web@127.0.0.1:81", "svc-1 was in maintenance")
 }
 
 func TestServiceRegister_CallsAnUnchangedDNSCheckUnchanged(t *testing.T) {

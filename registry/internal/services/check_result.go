@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -110,15 +111,16 @@ func keepResults(before, next *model.Service, now time.Time) {
 		result := resultOf(before.CheckResults, check.Name)
 		isAlike := func(old model.Check) bool { return old.Name == check.Name && old.Connects() == check.Connects() }
 		hasMoved := check.Connects() && !hasSameEndpoint(before, next)
-		isAddedQuietly := check.Connects() && !hasMoved && before.Health == model.HealthOK
 		isStillValid := !hasMoved && result.Name != "" && slices.ContainsFunc(before.Checks, isAlike)
 		switch {
 		case isStillValid:
 			results = append(results, result)
 		case !check.Connects():
 			results = append(results, firstResultOfTTL(before, next, check))
-		case !isAddedQuietly:
+		case hasMoved:
 			results = append(results, model.CheckResult{Name: check.Name, Status: model.CheckUnknown})
+		case before.Health != model.HealthOK: // a healthy service gets no result until the new check has run
+			results = append(results, firstResultOfDial(before, check))
 		}
 	}
 	dateLongTTLs(next, results, now)
@@ -129,6 +131,22 @@ func keepResults(before, next *model.Service, now time.Time) {
 	if next.Health != model.HealthBad {
 		feedname.EndSilence(next.External, next.Health)
 	}
+}
+
+// firstResultOfDial returns the result of a new check that connects to an unchanged endpoint. If a previous check
+// differs only in its name, the new one takes over its result. Otherwise a rename would end the service's silence, and
+// with it the STALE entries that protect the service during a cut-off.
+func firstResultOfDial(before *model.Service, check model.Check) model.CheckResult {
+	isRenamed := func(old model.Check) bool {
+		old.Name = check.Name
+		return reflect.DeepEqual(old, check)
+	}
+	result := model.CheckResult{}
+	if old := slices.IndexFunc(before.Checks, isRenamed); old >= 0 {
+		result = resultOf(before.CheckResults, before.Checks[old].Name)
+	}
+	result.Name, result.Status = check.Name, cmp.Or(result.Status, model.CheckUnknown)
+	return result
 }
 
 // firstResultOfTTL returns the result of a new TTL check. Its first report may be a month away, so a new name must not

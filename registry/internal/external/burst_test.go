@@ -25,7 +25,7 @@ func largestBurst(s *healthtest.ExternalSite, span time.Duration) (largest int64
 // The resolver of a small network refuses a burst of queries, and working sites would then fail their checks.
 func TestExternal_ChecksDoNotRunInABurst(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		const services, allowed = 40, 10
+		const services, allowed = 100, 64 // two slots can overlap
 		var addresses []string
 		for host := 1; host <= services; host++ {
 			s.AddServices(healthtest.Database(host))

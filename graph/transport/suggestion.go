@@ -53,6 +53,9 @@ func (h *Handler) withSuggestions(
 		return found
 	}
 	suggesting := validator.ValidateWithRules(h.schema, document, rules.NewDefaultRules())
+	if len(suggesting) == 0 { // the rules accept a document without an operation
+		return found
+	}
 	for _, e := range suggesting {
 		errcode.Set(e, errcode.ValidationFailed)
 	}

@@ -47,6 +47,7 @@ func TestErrors_HelpWithTypingErrors(t *testing.T) {
 	f := newFixture(t, transport.Options{})
 	for name, c := range map[string]struct{ query, variables, want string }{
 		"a root field":    {`{ serverInf { version } }`, "", `Did you mean "serverInfo"`},
+		"no operation":    {"# { serverInfo { version } }", "", "no operation provided"},
 		"a field":         {`{ serverInfo { versio } }`, "", `Did you mean "version"`},
 		"an argument":     {`{ nodes(firs: 1) { totalCount } }`, "", `Did you mean "first"`},
 		"a selection":     {`{ serverInfo }`, "", `Did you mean "serverInfo { ... }"`},

@@ -197,6 +197,16 @@ func TestNames_ARetiredReporterDoesNotReturn(t *testing.T) {
 	})
 }
 
+func TestNames_AMissedReportSupersedesNobody(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		patient := healthtest.Lease(3)
+		patient.Checks[0].Interval, patient.Checks[0].FailAfter = 32*time.Second, 2
+		s.AddServices(healthtest.Lease(1), healthtest.Lease(2), patient)
+		renewFor(s, 5*time.Minute, 1, 2, 3)
+		s.WantFeed(70*time.Second, healthtest.Stale(1, 2, 3))
+	})
+}
+
 func TestLease_ItsNameRemovesNoLiveNamesake(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.InCluster("staging", healthtest.Lease(1)))

@@ -24,6 +24,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // source has the registered entries. It is safe for concurrent use.
 type source struct {
+	hooks      client.WatchOptions // of the last watch
 	mu         sync.Mutex
 	entries    []*client.Entry
 	incomplete bool
@@ -52,7 +53,8 @@ func (s *source) setComplete(complete bool) {
 }
 
 // WatchRegistrations tells what is there, and then what is sent to events.
-func (s *source) WatchRegistrations(ctx context.Context, _ *model.RegistrationFilter, _ client.WatchOptions, each func(client.Event) error) error {
+func (s *source) WatchRegistrations(ctx context.Context, _ *model.RegistrationFilter, o client.WatchOptions, each func(client.Event) error) error {
+	s.hooks = o
 	for _, e := range s.entries {
 		if err := each(client.Event{Type: model.EventPresent, Registration: e}); err != nil {
 			return err

@@ -2,6 +2,7 @@ package render
 
 import (
 	"errors"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -14,11 +15,15 @@ type metrics struct {
 	failing  *prometheus.GaugeVec
 	entries  *prometheus.GaugeVec
 	good     *prometheus.GaugeVec
+
+	mu             sync.Mutex      // the hooks of the watch run beside the renders
+	hasFailed      map[string]bool // by file: whether its last render has failed
+	isDisconnected bool
 }
 
 func newMetrics(path string) *metrics {
 	m := &metrics{
-		path: path, registry: prometheus.NewRegistry(),
+		path: path, registry: prometheus.NewRegistry(), hasFailed: map[string]bool{},
 		renders: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "muster_render_renders_total", Help: "Renders " +
 			"of a file by result."}, []string{"file", "outcome"}),
 		failing: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "muster_render_failing", Help: "Whether a file is " +
@@ -33,12 +38,12 @@ func newMetrics(path string) *metrics {
 
 // note records the result of a render.
 func (m *metrics) note(o *output) {
-	outcome, failing := "unchanged", 0.0
+	outcome := "unchanged"
 	switch e, ok := errors.AsType[*Error](o.problem); {
 	case ok:
-		outcome, failing = string(e.Kind), 1
+		outcome = string(e.Kind)
 	case o.problem != nil:
-		outcome, failing = "failed", 1
+		outcome = "failed"
 	default:
 		if o.written {
 			outcome = "written"
@@ -46,13 +51,36 @@ func (m *metrics) note(o *output) {
 		m.good.WithLabelValues(o.Output).SetToCurrentTime()
 	}
 	m.renders.WithLabelValues(o.Output, outcome).Inc()
-	m.failing.WithLabelValues(o.Output).Set(failing)
 	m.entries.WithLabelValues(o.Output).Set(float64(o.file.Entries.total()))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.hasFailed[o.Output] = o.problem != nil
+}
+
+// noteConnection records whether the watch is connected. Without it, no file is known to be up to date.
+func (m *metrics) noteConnection(isConnected bool) error {
+	m.mu.Lock()
+	isNews := m.isDisconnected == isConnected && len(m.hasFailed) > 0
+	m.isDisconnected = !isConnected
+	m.mu.Unlock()
+	if !isNews {
+		return nil
+	}
+	return m.write()
 }
 
 func (m *metrics) write() error {
 	if m.path == "" {
 		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for file, hasFailed := range m.hasFailed {
+		failing := 0.0
+		if hasFailed || m.isDisconnected {
+			failing = 1
+		}
+		m.failing.WithLabelValues(file).Set(failing)
 	}
 	if err := prometheus.WriteToTextfile(m.path, m.registry); err != nil {
 		return cannotWrite(m.path, err)

@@ -38,9 +38,32 @@ func (r *Renderer) Run(ctx context.Context, o client.WatchOptions) (err error) {
 	r.whole = r.whole || f.stream != nil
 	o.Since, o.FromNow, o.StartOver = "", false, true
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return r.source.WatchRegistrations(ctx, nil, o, f.take) })
+	g.Go(func() error { return r.source.WatchRegistrations(ctx, nil, r.withConnectionMetric(o), f.take) })
 	g.Go(func() error { return r.keep(ctx, f) })
 	return g.Wait()
+}
+
+// withConnectionMetric returns options whose hooks also tell the metrics whether the watch is connected.
+func (r *Renderer) withConnectionMetric(o client.WatchOptions) client.WatchOptions {
+	note := func(isConnected bool) {
+		if err := r.metrics.noteConnection(isConnected); err != nil {
+			r.opts.Log.Error("the metrics were not written", "err", err)
+		}
+	}
+	extended := o
+	extended.OnConnect = func() {
+		note(true)
+		if o.OnConnect != nil {
+			o.OnConnect()
+		}
+	}
+	extended.OnDisconnect = func(err error, pause time.Duration) {
+		note(false)
+		if o.OnDisconnect != nil {
+			o.OnDisconnect(err, pause)
+		}
+	}
+	return extended
 }
 
 // keep renders after changes, and retries after failures.

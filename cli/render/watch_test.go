@@ -76,6 +76,28 @@ func TestRun_FollowsAfterAQuietWindow(t *testing.T) {
 	})
 }
 
+func TestRun_ALostWatchShowsInTheMetrics(t *testing.T) {
+	k := watched(t)
+	k.opts.MetricsFile = filepath.Join(k.dir, "muster.prom")
+	synctest.Test(t, func(t *testing.T) {
+		wantFailing := func(when, want string) {
+			metrics, _ := os.ReadFile(k.opts.MetricsFile)
+			if !strings.Contains(string(metrics), `muster_render_failing{file="`+k.path+`"} `+want) {
+				t.Errorf("%s, want muster_render_failing %s in:\n%s", when, want, metrics)
+			}
+		}
+		k.source.set(entries(3)...)
+		defer k.following()()
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		wantFailing("at first", "0")
+		k.source.hooks.OnDisconnect(errors.New("lost"), time.Second)
+		wantFailing("without a connection", "1")
+		k.source.hooks.OnConnect()
+		wantFailing("after it has returned", "0")
+	})
+}
+
 func TestRun_KeepsASecondBetweenReloads(t *testing.T) {
 	k := watched(t)
 	synctest.Test(t, func(t *testing.T) {

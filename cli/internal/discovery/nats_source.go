@@ -102,14 +102,14 @@ func (s *natsSource) WatchRegistrations(
 	if filter == nil {
 		filter = &model.RegistrationFilter{}
 	}
-	w := &natsWatch{source: s, fromNow: options.FromNow, each: each, printed: map[string]bool{}}
+	w := &natsWatch{source: s, options: options, each: each, printed: map[string]bool{}}
 	for {
 		err := registration.Watch(ctx, s.stream, *filter, w.forward)
 		switch {
 		case errors.Is(err, registration.ErrNoStream):
-			w.printProblem(err.Error() + "; waiting for it")
+			w.reportProblem(err, "waiting for it")
 		case errors.Is(err, registration.ErrRecreated):
-			w.printProblem(err.Error() + "; the watch begins again")
+			w.reportProblem(err, "the watch begins again")
 		default:
 			return err
 		}
@@ -123,7 +123,7 @@ func (s *natsSource) WatchRegistrations(
 // natsWatch converts the events of registration.Watch to those that a server would send.
 type natsWatch struct {
 	source  *natsSource
-	fromNow bool
+	options client.WatchOptions // the source prints interruptions itself, so the hooks should not
 	each    func(client.Event) error
 
 	isSynced     bool            // all entries of the present stream were read
@@ -135,12 +135,15 @@ type natsWatch struct {
 func (w *natsWatch) forward(event registration.Event) error {
 	switch event.Type {
 	case registration.EventInterrupted:
-		w.printProblem(event.Err.Error() + "; trying again")
+		w.reportProblem(event.Err, "trying again")
 		return nil
 	case registration.EventSynced:
 		if len(w.printed) > 0 {
 			w.source.cli.Notify("the discovery feed can be read again")
 			clear(w.printed)
+		}
+		if w.options.OnConnect != nil {
+			w.options.OnConnect()
 		}
 		if w.isSynced { // after a reconnect, the missed changes came as ordinary events
 			return nil
@@ -148,7 +151,7 @@ func (w *natsWatch) forward(event registration.Event) error {
 		w.isSynced, w.source.streamID = true, event.StreamID
 		return w.deliver(client.Event{Type: model.EventSynced})
 	}
-	if w.fromNow && !w.isSynced {
+	if w.options.FromNow && !w.isSynced {
 		return nil
 	}
 	change := client.Event{
@@ -178,8 +181,12 @@ func (w *natsWatch) deliver(event client.Event) error {
 	return w.each(event)
 }
 
-// printProblem prints a problem once during an interruption, although each attempt reports it.
-func (w *natsWatch) printProblem(text string) {
+// reportProblem prints a problem once during an interruption, although each attempt reports it.
+func (w *natsWatch) reportProblem(err error, nextStep string) {
+	if w.options.OnDisconnect != nil {
+		w.options.OnDisconnect(err, lostStreamPause)
+	}
+	text := err.Error() + "; " + nextStep
 	if !w.printed[text] {
 		w.printed[text] = true
 		w.source.cli.Notify("%s", output.OneLine(output.Redact(text)))

@@ -79,6 +79,9 @@ func watchRegistrations(
 		return nil
 	}
 	return cli.PrintEvents(ctx, o, printEvent, func(o client.WatchOptions, each func(client.Event) error) error {
+		if isStream { // it prints its own messages
+			o.OnConnect, o.OnDisconnect = nil, nil
+		}
 		return source.WatchRegistrations(ctx, filter, o, each)
 	})
 }

@@ -223,8 +223,10 @@ func TestServiceRegister_PrunesNoFailureAway(t *testing.T) {
 		return m.applying(fmt.Sprintf("{name: backup, address: 127.0.0.%d, checks: [{kind: ttl, interval: 25h}]}", host))
 	}
 	m.muster(exit.OK, jobAt(1))
+	m.muster(exit.OK, "service check backup ttl ok")
+	m.muster(exit.OK, jobAt(9)+" --prune", "moved backup@127.0.0.1 (svc-1) to 127.0.0.9", "not UNKNOWN")
 	m.muster(exit.OK, "service check backup ttl critical")
-	m.muster(exit.OK, jobAt(2)+" --prune", "moved backup@127.0.0.1 (svc-1) to 127.0.0.2", "UNHEALTHY", "not svc-2")
+	m.muster(exit.OK, jobAt(2)+" --prune", "moved backup@127.0.0.9 (svc-1) to 127.0.0.2", "UNHEALTHY", "not svc-2")
 
 	m.muster(exit.OK, jobAt(3)) // without --prune, so that both services exist
 	m.muster(exit.Conflict, jobAt(3)+pruneAtOnce, "kept backup@127.0.0.2 (svc-1), because backup@127.0.0.3 is UNKNOWN")
@@ -239,7 +241,8 @@ func TestServiceRegister_PrunesNoMaintenanceAway(t *testing.T) {
 	m.muster(exit.OK, "service check svc-2 up ok")
 	m.muster(exit.OK, "service maintenance svc-1 --reason disk")
 	moved := m.applying(backend(1, 81, "main"), backend(2, 81, "main"))
-	m.muster(exit.Conflict, moved+pruneAtOnce, "moved web@127.0.0.1:80 (svc-1) to 127.0.0.1:81", "kept web@127.0.0.2:80")
+	m.muster(exit.Conflict, moved+pruneAtOnce, "moved web@127.0.0.1:80 (svc-1) to 127.0.0.1:81", "svc-1 stays in maintenance",
+		"kept web@127.0.0.2:80")
 	m.muster(exit.OK, "service show svc-1 -o json", `"reason": "disk"`, `"port": 81`)
 
 	m.muster(exit.OK, "service check svc-3 up ok")
@@ -260,10 +263,10 @@ func TestServiceRegister_CallsAnUnchangedDNSCheckUnchanged(t *testing.T) {
 func TestServiceRegister_AsksBeforeItPrunesAServiceThatAppsUse(t *testing.T) {
 	var mutations atomic.Int32
 	m := &monitor{t, map[string]string{"MUSTER_SERVER": serveUsedService(t, &mutations), "MUSTER_KEY": someKey}}
-	moved := m.applying("{name: db, address: 127.0.0.2}") + " --prune"
+	moved := m.applying("{name: db, address: 127.0.0.2}", "{name: db, address: 127.0.0.3}") + " --prune"
 	m.answering("n", exit.Conflict, moved, "db is used by shop/web", "kept db@127.0.0.1")
-	if got := mutations.Load(); got != 1 {
-		t.Errorf("got %d mutations, want only the registration", got)
+	if got := mutations.Load(); got != 2 {
+		t.Errorf("got %d mutations, want only the registrations", got)
 	}
 	m.answering("y", exit.OK, moved, "Continue?", "removed db@127.0.0.1")
 	m.answering("n", exit.OK, moved+" --yes", "db is used by shop/web", "not Continue?", "removed db@127.0.0.1")

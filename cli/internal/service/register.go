@@ -45,8 +45,8 @@ that address and port, except leases (services with --remove-after). If the old 
 is published or failing, --prune first waits until all items of its name are healthy and
 have their entries in the discovery feed. It waits 10 s, or until --wait-timeout if you
 add --wait. It keeps a service in the feed if no item publishes its name, cluster and
-protocol. An old service that is failing or in maintenance is updated in place instead,
-if it is out of the feed and exactly one new item replaces it.`
+protocol. An old service that is not in the feed, such as a job, is updated in place
+instead if exactly one new item replaces it.`
 
 const registerExamples = `  muster service register shop https://shop.example/health
   muster service register db --address 10.0.0.6 --port 5432 --check kind=tcp

@@ -13,8 +13,9 @@ import (
 
 // findMoves returns the services that --prune updates in place, by the identity of the item that replaces each.
 //
-// A new service would start without the old one's failure or maintenance. That would end the alert of a failed job, or
-// send traffic to a backend in maintenance. A service in the feed never moves, because its new address may be a typo.
+// A new service would start without the old one's results and maintenance. That would end the alert of a failed job,
+// postpone the deadline of a healthy one, or send traffic to a backend in maintenance. A service in the feed never
+// moves, because its new address may be a typo.
 func findMoves(all []spec.Registration, registered map[model.ServiceID]*client.Service) map[string]*client.Service {
 	leaving, arriving := map[string][]*client.Service{}, map[string][]model.RegisterServiceInput{}
 	exists, listed := map[string]bool{}, map[string]bool{}
@@ -35,8 +36,7 @@ func findMoves(all []spec.Registration, registered map[model.ServiceID]*client.S
 	moves := map[string]*client.Service{}
 	for name, services := range leaving {
 		for _, service := range services {
-			hasStateToKeep := isFailing(service) || service.Maintenance != nil
-			if !hasStateToKeep || isInFeed(service) {
+			if isInFeed(service) {
 				continue
 			}
 			if item, found := findReplacement(service, services, arriving[name]); found {
@@ -85,5 +85,8 @@ func applyItem(
 		return nil, err
 	}
 	cli.Notify("moved %s (%s) to %s", identityOfService(old), old.ID, naming.Endpoint(moved.Address, moved.Port))
+	if moved.Maintenance != nil {
+		cli.Notify("%s stays in maintenance: end that with muster service maintenance %[1]s --end", moved.ID)
+	}
 	return moved, nil
 }

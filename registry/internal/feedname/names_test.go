@@ -91,6 +91,22 @@ func TestNames_ALongSilenceOfAllIsAnOutage(t *testing.T) {
 	})
 }
 
+func TestNames_AMemberInMaintenanceMakesNoCutOffAnOutage(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3), healthtest.Database(4))
+		healthtest.Maintain(t, s.Server, model.SetMaintenanceInput{ServiceID: "svc-4"})
+		time.Sleep(time.Minute)
+		hosts := []string{healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3), healthtest.HostAt(4)}
+		s.Outside.Set(outside.Silent, hosts[:3]...)
+		time.Sleep(10 * time.Second)
+		s.Outside.Set(outside.Silent, hosts[3])
+		s.WantFeed(2*time.Minute, healthtest.Stale(1, 2, 3))
+		s.Outside.Set(outside.Accepts, hosts...)
+		s.WantFeed(time.Minute, healthtest.Fresh(1, 2, 3))
+		fixture.Equal(t, "down", 0, healthtest.UptimeOf(t, s.Server, "db").Down)
+	})
+}
+
 func TestNames_ADoubtHidesNoLaterFailure(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2), healthtest.Database(3), withName("mail", healthtest.Database(4)))

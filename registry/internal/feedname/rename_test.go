@@ -19,13 +19,13 @@ func TestNames_ARenamedCheckKeepsTheStaleEntry(t *testing.T) {
 		s.Outside.Set(outside.Silent, append(others, db.Address)...)
 		s.WantFeed(time.Minute, healthtest.Stale(1))
 
-		renamed := []model.Check{{Name: "renamed", Kind: model.TCPCheck}}
+		renamed := []model.Check{{Name: "renamed", Kind: model.TCPCheck, Timeout: 9 * time.Second, FailAfter: 3}}
 		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: renamed}, "")
 		wantFilledFor(s, time.Minute, 1)
 		s.WantFeed(0, healthtest.Stale(1))
 		s.WantCauses("SERVER_CUT_OFF")
 
 		s.Outside.Set(outside.Refuses, db.Address)
-		s.WantEmptyFeed(16 * time.Second)
+		s.WantEmptyFeed(40 * time.Second)
 	})
 }

@@ -3,7 +3,6 @@ package services
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
 	"time"
 
@@ -120,7 +119,7 @@ func keepResults(before, next *model.Service, now time.Time) {
 		case hasMoved:
 			results = append(results, model.CheckResult{Name: check.Name, Status: model.CheckUnknown})
 		case before.Health != model.HealthOK: // a healthy service gets no result until the new check has run
-			results = append(results, firstResultOfDial(before, check))
+			results = append(results, firstResultOfDial(before, next, check))
 		}
 	}
 	dateLongTTLs(next, results, now)
@@ -133,19 +132,20 @@ func keepResults(before, next *model.Service, now time.Time) {
 	}
 }
 
-// firstResultOfDial returns the result of a new check that connects to an unchanged endpoint. If a previous check
-// differs only in its name, the new one takes over its result. Otherwise a rename would end the service's silence, and
-// with it the STALE entries that protect the service during a cut-off.
-func firstResultOfDial(before *model.Service, check model.Check) model.CheckResult {
-	isRenamed := func(old model.Check) bool {
-		old.Name = check.Name
-		return reflect.DeepEqual(old, check)
+// firstResultOfDial returns the result of a new check that connects to an unchanged endpoint. If it replaces a failed
+// check, it fails until it has passed, as it would under the previous name. Otherwise an edit would hide the failure,
+// and end the STALE entries that protect the service during a cut-off.
+func firstResultOfDial(before, next *model.Service, check model.Check) model.CheckResult {
+	hasFailedAndLeft := func(old model.Check) bool {
+		hasName := func(other model.Check) bool { return other.Name == old.Name }
+		hasFailed := resultOf(before.CheckResults, old.Name).Status == model.CheckCritical
+		return old.Connects() && hasFailed && !slices.ContainsFunc(next.Checks, hasName)
 	}
-	result := model.CheckResult{}
-	if old := slices.IndexFunc(before.Checks, isRenamed); old >= 0 {
+	result := model.CheckResult{Status: model.CheckUnknown}
+	if old := slices.IndexFunc(before.Checks, hasFailedAndLeft); old >= 0 {
 		result = resultOf(before.CheckResults, before.Checks[old].Name)
 	}
-	result.Name, result.Status = check.Name, cmp.Or(result.Status, model.CheckUnknown)
+	result.Name = check.Name
 	return result
 }
 

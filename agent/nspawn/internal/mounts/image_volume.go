@@ -12,8 +12,14 @@ import (
 
 // The server adds a volume for each VOLUME of an image that none of the owner's mounts covers. It compares only paths,
 // so a symbolic link can still lead both to one place, as with rows:/app/data, VOLUME /data and /app/data -> /data.
-// The owner's mount then wins, and the added volume is left out. The exception keeps an app on the data that it last
-// wrote: the added volume stays in front if it alone has files, or if both have and it was in front at the last start.
+// The two mounts are then rivals, and the app can see only one. An app must not change its volume unasked, so:
+//
+//  1. When a link first makes them rivals, the owner's mount wins, unless only the added volume has files.
+//  2. That choice stays for as long as they are rivals, also across updates, and if the app deletes all its files.
+//  3. An image returns to the volume that it has run on. A rollback thus finds its data, even if the rejected release
+//     had no link and wrote to the other volume.
+//
+// Jobs, migrations and one-off commands follow the choice of their app, and never change it.
 
 // temporaryName matches the names under which a test restore mounts the backups of all volumes.
 var temporaryName = lazy.Regexp(`^muster-\w+-job-\d+-\d+$`)
@@ -29,19 +35,31 @@ func IsAddedForImage(r machine.Record, n int) bool {
 		return false
 	}
 	if temporaryName().MatchString(volume) {
-		return readPosition(sourcesOnNode(r)(n)) != ""
+		return readHistory(sourcesOnNode(r)(n)).last != ""
 	}
-	spec := r.Spec
-	owners := []string{spec.Hostname, spec.Project + "." + spec.Hostname}
+	// Migrations and one-off commands have other names, but the volumes of their app's first replica.
+	isFirstReplica := func(owner string) bool { return r.Spec.App == "" && strings.HasSuffix(owner, "-1") }
+	return isNamedAfterMachine(r, volume, at) || isNamedAfter(isFirstReplica, volume, at)
+}
+
+// isNamedAfterMachine reports whether an added volume belongs to this replica or instance.
+func isNamedAfterMachine(r machine.Record, volume, at string) bool {
+	inProject := r.Spec.Project + "." + r.Spec.Hostname
+	if volume == model.ImageVolume(r.Spec.Hostname, at) || volume == model.ImageVolume(inProject, at) {
+		return true
+	}
+	isMachine := func(owner string) bool { return strings.EqualFold(owner, inProject) } // Project is in lower case
+	return isNamedAfter(isMachine, volume, at)
+}
+
+// isNamedAfter reports whether a volume has the name that the server gives to the added volume of a matching owner.
+func isNamedAfter(matches func(owner string) bool, volume, at string) bool {
 	for end := range volume {
-		prefix := volume[:end]
-		// Migrations and one-off commands have other names, but the volumes of their app's first replica.
-		isFirstReplica := spec.App == "" && strings.HasSuffix(prefix, "-1")
-		if isFirstReplica || strings.EqualFold(prefix, owners[1]) { // spec.Project is in lower case
-			owners = append(owners, prefix)
+		if owner := volume[:end]; matches(owner) && model.ImageVolume(owner, at) == volume {
+			return true
 		}
 	}
-	return slices.ContainsFunc(owners, func(owner string) bool { return model.ImageVolume(owner, at) == volume })
+	return false
 }
 
 // HiddenImageVolumes returns the added volumes that Resolve is going to leave out, and that need no files of the image.
@@ -78,20 +96,32 @@ func (p *Plan) rivalOf(added *Mount) *Mount {
 
 // choosePosition decides whether the app's data is in an added volume, or in the owner's mount.
 func (p *Plan) choosePosition(added, owners *Mount) position {
-	front, back := position{side: inFront}, position{side: notInFront, isHidden: true}
-	if !p.hasOwnFiles(added, added.Target) {
-		return back
-	}
-	if !p.hasOwnFiles(owners, added.Target) {
+	image := imageKey(p.record)
+	front := position{side: inFront, image: image}
+	behind := position{side: behindOwners, image: image, isHidden: true}
+	guess := position{side: guessed, image: image, isHidden: !wasInFrontUnderOlderAgent(added, owners)}
+
+	past := readHistory(added.Source)
+	switch {
+	case past.last == guessed:
+		return guess
+	case past.sideOf(image) == inFront:
 		return front
-	}
-	switch readPosition(added.Source) {
-	case inFront:
+	case past.last == inFront && past.sideOf(image) == "":
 		return front
-	case notInFront:
-		return back
+	case past.last == inFront || past.last == behindOwners:
+		return behind
 	}
-	return position{side: guessed, isHidden: !wasInFrontUnderOlderAgent(added, owners)}
+	// The two were no rivals at the last start, or nothing is known about it.
+	switch {
+	case !p.hasOwnFiles(added, added.Target):
+		return behind
+	case !p.hasOwnFiles(owners, added.Target):
+		return front
+	case past.last == "":
+		return guess
+	}
+	return behind
 }
 
 // wasInFrontUnderOlderAgent has the rule of release 0.9.0: the inner mount is visible, or else the later path.
@@ -130,7 +160,7 @@ func (p *Plan) reportHiddenRival(added, owners *Mount) {
 	pair := fmt.Sprintf("%s at %s and %s, which muster has added for the image's VOLUME %s, both lead to %s",
 		owners, owners.Path, added, added.Path, printable(added.Target))
 	if added.position.side == guessed {
-		pair += ". Both have files, and muster cannot tell which of them the app used last"
+		pair += ". Both had files, and muster cannot tell which of them the app used last"
 	}
 	switch isHidden := added.position.isHidden; {
 	case isHidden && p.hasOwnFiles(added, added.Target):
@@ -144,7 +174,7 @@ func (p *Plan) reportHiddenRival(added, owners *Mount) {
 		p.report(model.MountHidden, fmt.Sprintf("%s. The app runs on %s, and the files in %s are hidden. "+
 			"To run it on those, %s", pair, added, owners, place))
 	case !isHidden && added.Target == owners.Target:
-		p.report(model.MountHidden, fmt.Sprintf("%s. The app runs on %s, because only that has files. To move them, "+
-			"mount %s at another path, copy the files there, and then mount it at %s", pair, added, owners, added.Path))
+		p.report(model.MountHidden, fmt.Sprintf("%s. The app runs on %s, and %s has no files. To switch, mount "+
+			"%[3]s at another path, copy the files there, and then mount it at %[4]s", pair, added, owners, added.Path))
 	}
 }

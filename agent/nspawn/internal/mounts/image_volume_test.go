@@ -94,13 +94,14 @@ func TestResolve_KeepsTheDataOfTheLastStartIfBothVolumesHaveFiles(t *testing.T) 
 		n.shell(writtenToRows)
 		n.want(addedInFront)
 	})
-	t.Run("a rollback to an image without the VOLUME", func(t *testing.T) {
+	t.Run("a newer image after a rollback to one without the VOLUME", func(t *testing.T) {
 		n := newReplica(t, linked+both, "rows:/app/data")
 		n.want(addedInFront)
 		updated := n.record
 		n.record.Binds, n.record.Spec.Volumes = updated.Binds[:1], updated.Spec.Volumes[:1]
 		n.want("rows:/data")
 		n.record = updated
+		n.record.Spec.ImageDigest = "newer"
 		n.want(rowsInFront)
 	})
 	t.Run("such a rollback under an older agent", func(t *testing.T) {

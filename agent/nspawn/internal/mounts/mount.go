@@ -60,7 +60,7 @@ func listMounts(r machine.Record, sourceOf func(n int) string) (all []*Mount) {
 			m.role = hostPath
 		}
 		m.isForImage = m.role == namedVolume && IsAddedForImage(r, n)
-		m.position = position{side: notInFront}
+		m.position = position{side: noRival}
 		info, err := os.Stat(m.Source)
 		m.isDir = err == nil && info.IsDir()
 		all = append(all, m)

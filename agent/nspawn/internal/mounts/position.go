@@ -1,6 +1,9 @@
 package mounts
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,36 +15,87 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
-// positionAttribute is an extended attribute of a volume that was added for an image. It says whether that volume
-// covered a mount of the owner at the last start. Moves and backups carry it along with the data.
+// positionAttribute is an extended attribute of a volume that was added for an image. It holds the volume's history as
+// words, such as "back 5f0c91d2=front". Moves and backups carry it along with the data.
 const positionAttribute = "trusted.muster.position"
 
+// These are the sides that an added volume can have at a start.
 const (
-	inFront    = "front"
-	notInFront = "back"
-	// guessed stays until only one of the two has files, so that a restart does not turn a guess into a fact.
+	inFront      = "front"  // it covers the owner's mount
+	behindOwners = "hidden" // the owner's mount covers it
+	noRival      = "back"   // no link leads both to one place, or the machine does not have the volume
+	// guessed stays for as long as the two are rivals, so that a restart does not turn a guess into a fact.
 	guessed = "guess"
+)
+
+const (
+	// maxImages and maxHistoryBytes keep a history far below the 4 KiB that ext4 has for all attributes of a file.
+	maxImages       = 32
+	maxHistoryBytes = 1024
 )
 
 // position is what a start records about a volume that was added for an image.
 type position struct {
-	side     string // the value of positionAttribute
+	side     string
+	image    string // from imageKey; empty: the volume has no rival
 	isHidden bool   // the machine does not mount the volume
 }
 
-// readPosition returns "" for a volume that only older agents have used.
+// history is what earlier starts have recorded about an added volume.
+type history struct {
+	last   string   // the side at the last start; empty: only older agents have used the volume
+	images []string // KEY=SIDE for the images under which the volume had a rival, the latest first
+}
+
+// imageKey identifies the image of a machine on every node. The mounts are no part of the key, because a job, a test
+// restore or a copy of the app has other mounts or volume names, and has to make the same choice.
+func imageKey(r machine.Record) string {
+	sum := sha256.Sum256([]byte(cmp.Or(r.Spec.ImageDigest, r.Spec.Image)))
+	return hex.EncodeToString(sum[:4])
+}
+
+// sideOf returns inFront or behindOwners for an image under which the volume had a rival, or else "".
+func (h history) sideOf(image string) string {
+	for _, entry := range h.images {
+		if side, found := strings.CutPrefix(entry, image+"="); found {
+			return side
+		}
+	}
+	return ""
+}
+
+// textWith returns the value of positionAttribute after another start.
+func (h history) textWith(p position) string {
+	words := []string{p.side}
+	if p.image != "" {
+		side := inFront
+		if p.isHidden {
+			side = behindOwners
+		}
+		words = append(words, p.image+"="+side)
+	}
+	for _, entry := range h.images {
+		if !strings.HasPrefix(entry, p.image+"=") && len(words) <= maxImages {
+			words = append(words, entry)
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// readHistory returns the history of an added volume.
 //
 // A copy by rsync -a has no attributes. So a hidden volume also has the sticky bit, as a placeholder has: the bit has
 // no effect in a directory with one writer, and no app sees it.
-func readPosition(volume string) string {
-	text := make([]byte, len(inFront))
+func readHistory(volume string) history {
+	text := make([]byte, maxHistoryBytes)
 	if n, err := unix.Lgetxattr(volume, positionAttribute, text); err == nil {
-		return string(text[:n])
+		last, images, _ := strings.Cut(string(text[:n]), " ")
+		return history{last: last, images: strings.Fields(images)}
 	}
 	if info, err := os.Lstat(volume); err == nil && machine.IsPlaceholder(info) {
-		return notInFront
+		return history{last: noRival}
 	}
-	return ""
+	return history{}
 }
 
 // writePosition ignores errors: a machine must start with a full disk too, and on a file system without attributes.
@@ -50,19 +104,19 @@ func writePosition(volume string, p position) {
 	if err != nil || !info.IsDir() {
 		return
 	}
-	hasBit, needsBit := machine.IsPlaceholder(info), p.isHidden && p.side == notInFront
+	hasBit, needsBit := machine.IsPlaceholder(info), p.isHidden && p.side != guessed
 	if hasOneWriter := info.Mode().Perm()&0o022 == 0; hasOneWriter && hasBit != needsBit {
 		_ = os.Chmod(volume, info.Mode()^os.ModeSticky)
 	}
-	_ = unix.Lsetxattr(volume, positionAttribute, []byte(p.side), 0)
+	_ = unix.Lsetxattr(volume, positionAttribute, []byte(readHistory(volume).textWith(p)), 0)
 }
 
 // recordPositions calls write for each volume that was added for the present or an earlier image of a machine. It does
-// so also if no link makes it compete with a mount of the owner, because the next image may bring one. The app can
-// write to both until then, and if it has, the owner's mount wins.
+// so also for a volume without a rival, because the next image may bring a link. It leaves out the volumes that a job
+// borrows from its app, because the app may be running on them.
 func recordPositions(state string, r machine.Record, requested []*Mount, write func(volume string, p position)) {
 	for _, m := range requested {
-		if m.isForImage {
+		if m.isForImage && isNamedAfterMachine(r, m.Volume, m.Path) {
 			write(m.Source, m.position)
 		}
 	}
@@ -79,7 +133,7 @@ func recordPositions(state string, r machine.Record, requested []*Mount, write f
 		// A volume such as NAME.kept-* keeps the position of its own last start.
 		isSetAside := strings.Contains(rest, ".")
 		if hasPrefix && !isOfOtherApp && !isSetAside && !r.Spec.Uses(volume.Name()) {
-			write(filepath.Join(dir, volume.Name()), position{side: notInFront, isHidden: true})
+			write(filepath.Join(dir, volume.Name()), position{side: noRival, isHidden: true})
 		}
 	}
 }
@@ -87,7 +141,7 @@ func recordPositions(state string, r machine.Record, requested []*Mount, write f
 // NoteOlderImageVolumes records the positions of the added volumes in the machines that an older agent has started.
 func NoteOlderImageVolumes(machines []machine.Machine) {
 	writeIfMissing := func(volume string, p position) {
-		if readPosition(volume) == "" {
+		if readHistory(volume).last == "" {
 			writePosition(volume, p)
 		}
 	}
@@ -96,8 +150,21 @@ func NoteOlderImageVolumes(machines []machine.Machine) {
 		if err != nil {
 			continue
 		}
+		reopenChoiceAfterDowngrade(m, r)
 		if requested, err := findOlderPositions(m.State, r); err == nil {
 			recordPositions(m.State, r, requested, writeIfMissing)
+		}
+	}
+}
+
+// reopenChoiceAfterDowngrade lets the files decide again if a machine has mounted a volume that is recorded as hidden.
+// That happens if the agent was downgraded for a while, and the app may then have written to that volume.
+func reopenChoiceAfterDowngrade(m machine.Machine, r machine.Record) {
+	progress, _ := m.Progress()
+	for _, added := range listMounts(r, sourcesOnNode(r)) {
+		wasMounted := added.isForImage && progress.MountTargets[added.Path] != ""
+		if wasMounted && readHistory(added.Source).last == behindOwners {
+			writePosition(added.Source, position{side: noRival})
 		}
 	}
 }
@@ -105,7 +172,7 @@ func NoteOlderImageVolumes(machines []machine.Machine) {
 // findOlderPositions returns the mounts of a machine. It looks at the image only if a position is missing.
 func findOlderPositions(state string, r machine.Record) ([]*Mount, error) {
 	requested := listMounts(r, sourcesOnNode(r))
-	lacksPosition := func(m *Mount) bool { return m.isForImage && readPosition(m.Source) == "" }
+	lacksPosition := func(m *Mount) bool { return m.isForImage && readHistory(m.Source).last == "" }
 	if !slices.ContainsFunc(requested, lacksPosition) || !slices.ContainsFunc(requested, (*Mount).isOwnersData) {
 		return requested, nil
 	}
@@ -122,9 +189,9 @@ func findOlderPositions(state string, r machine.Record) ([]*Mount, error) {
 		switch owners := p.rivalOf(added); {
 		case owners == nil:
 		case wasInFrontUnderOlderAgent(added, owners):
-			added.position.side = inFront
+			added.position = position{side: inFront, image: imageKey(r)}
 		default:
-			added.position.isHidden = true
+			added.position = position{side: behindOwners, image: imageKey(r), isHidden: true}
 		}
 	}
 	return p.tree.mounts, nil

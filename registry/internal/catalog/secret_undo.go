@@ -72,9 +72,14 @@ func WarnOfUndoneSecrets(v View, a *model.App, next *model.Release) (warnings []
 	return append(warnings, warnOfUndoneVariables(v, a, current, next)...)
 }
 
-// warnOfUndoneVariables is WarnOfUndoneSecrets for the stored variables of a project, which can be passwords too.
+// warnOfUndoneVariables is WarnOfUndoneSecrets for the stored variables of a project, which can be passwords too. A
+// rollback without data also returns to their earlier values, so a release does not prove an undo.
 func warnOfUndoneVariables(v View, a *model.App, current, next *model.Release) (warnings []model.Warning) {
 	v.Scope = state.Scope{}
+	undo := core.ValueOrZero(core.ValueOrZero(state.Projects.Get(v, a.Project)).Applied).Undo
+	if undo == nil || undo.Status != model.UndoSucceeded {
+		return nil
+	}
 	coming := placeholder.Value.KeysIn(next.Env)
 	for _, id := range core.Sorted(placeholder.Value.KeysIn(current.Env)) {
 		variable := variables.Get(v, core.ValueOrZero(core.SecretValues.Get(v, id)).Variable)
@@ -83,7 +88,7 @@ func warnOfUndoneVariables(v View, a *model.App, current, next *model.Release) (
 		}
 		earlier, _ := core.LoadSecret(v, id)
 		newer, _ := core.LoadSecret(v, variable.ValueID)
-		if bytes.Equal(earlier, newer) || !variable.UpdatedAt.Before(firstCreated(v, current)) {
+		if bytes.Equal(earlier, newer) || !variable.UpdatedAt.Before(*undo.EndedAt) {
 			continue
 		}
 		warnings = append(warnings, model.Warning{

@@ -135,10 +135,8 @@ func (r *rollback) confirmSecrets(ctx context.Context, api *client.Client) error
 		return nil // the rollback reports the error, or asks its own question
 	}
 	var lines []string
-	for _, w := range warningsOf(plan) {
-		if w.Code == model.WarnSecretChangesBack {
-			lines = append(lines, output.OneLine(w.Message))
-		}
+	for _, w := range secretWarningsOf(plan) {
+		lines = append(lines, output.OneLine(w.Message))
 	}
 	if len(lines) == 0 {
 		return nil
@@ -159,6 +157,10 @@ func warningsOf(plan *model.ProjectPlan) []model.Warning {
 		}
 	}
 	return warnings
+}
+
+func secretWarningsOf(plan *model.ProjectPlan) []model.Warning {
+	return slices.DeleteFunc(warningsOf(plan), func(w model.Warning) bool { return w.Code != model.WarnSecretChangesBack })
 }
 
 func (r *rollback) printPlan(w io.Writer, plan *model.ProjectPlan) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -200,7 +201,7 @@ func applyVariables(ctx context.Context, cli *kit.CLI, api *client.Client, proje
 		}
 		_, _ = fmt.Fprintf(w, "%s, version %d: %s to replace\n", project, plan.Version, output.JoinWords(changed, "and"))
 	})
-	volume.PrintWarnings(cli, plan.Warnings)
+	volume.PrintWarnings(cli, slices.Concat(plan.Warnings, secretWarningsOf(plan)))
 	if err != nil || len(changed) == 0 {
 		return err
 	}

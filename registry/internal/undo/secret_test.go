@@ -27,6 +27,11 @@ func TestUndo_WarnsBeforeASecretChangesBack(t *testing.T) {
 			s.Advance(time.Minute)
 			return fixture.WarningsOfProject(s.Up(file("db1")))
 		}, said},
+		"a one-off command": {func(s *fixture.UndoShop) any {
+			launch, err := s.LaunchOneOffAfterBackup(fixture.Ctx, "shop/db", file("db1").Apps[0].App)
+			fixture.NoError(s.T, err)
+			return launch.Warnings
+		}, said},
 		"a second up": {func(s *fixture.UndoShop) any {
 			s.Up(file("db1"))
 			return fixture.WarningsOfProject(s.Up(file("db3")))
@@ -79,5 +84,12 @@ func TestUndo_WarnsBeforeAStoredVariableChangesBack(t *testing.T) {
 		s.Has(fixture.WarningsOfProject(s.Undo(0)), "!changes back")
 		s.Reach(model.ProjectRunning, "")
 		s.Has(fixture.WarningsOfProject(s.Up(file("db1"))), "the variable PW changes back")
+
+		fixture.NoError(t, s.SetVariables(model.Map{"PW": "newest"}))
+		s.Up(file("db1"))
+		_, _, err := s.Versions().Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"})
+		fixture.NoError(t, err)
+		s.Reach(model.ProjectRunning, "")
+		s.Has(fixture.WarningsOfProject(s.Up(file("db1"))), "!changes back")
 	})
 }

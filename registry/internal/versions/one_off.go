@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/plans"
 )
 
@@ -24,7 +25,9 @@ func (r *Area) LaunchOneOffAfterBackup(
 	out := &model.OneOffLaunch{}
 	isReady := func(v View, w *Writes, a *model.App, release *model.Release) bool {
 		*out = model.OneOffLaunch{}
-		return !r.plans.BackUpForOneOff(v, w, a.Project, release, out)
+		waits := r.plans.BackUpForOneOff(v, w, a.Project, release, out)
+		out.Warnings = append(out.Warnings, catalog.WarnOfUndoneSecrets(v, a, release)...)
+		return !waits
 	}
 	s, revision, err := apps.LaunchOneOffWith(ctx, r.uses.Apps, id, ForOneOff(settings), isReady)
 	if err != nil {

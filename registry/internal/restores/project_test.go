@@ -175,6 +175,29 @@ func TestVerifyVolumeBackup_RunsNoOneShot(t *testing.T) {
 	})
 }
 
+func TestVerifyVolumeBackup_ChecksWhatAMigrationSharesApartFromItsOwnVolumes(t *testing.T) {
+	t.Parallel()
+	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		s.PutOCI(t, "app", "a", s.Machines[0].Architecture())
+		in := fixture.ShopFile("migrate @rows", "web migrate:COMPLETED @rows")
+		in.Name, in.Apps[0].App.Image = "blog", new("app")
+		s.Apply(in)
+		s.Advance(time.Minute)
+		_, err := s.Backups().BackUpProject(fixture.Ctx, "blog")
+		fixture.NoError(t, err)
+		s.Advance(5 * time.Minute)
+		for name, want := range map[string]model.AppID{"rows": s.View().AppAt("blog/web").ID, "blog.migrate-1-data": ""} {
+			scheduled := s.View().VolumeRecord(name).Verification
+			fixture.Equal(t, "the scheduled test has restored "+name, true, scheduled != nil && scheduled.Restorable)
+			fixture.Equal(t, "the scheduled test has checked "+name, want != "", scheduled.Checked)
+			j, _, err := s.VerifyVolumeBackup(fixture.Ctx, name)
+			fixture.NoError(t, err)
+			fixture.Equal(t, "the app that checks "+name, want, j.AppID)
+			fixture.Equal(t, "the volume of the job", name, j.Volumes[0].Name)
+		}
+	})
+}
+
 func TestMoveProject_WithoutVolumes(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, nil, func(t *testing.T, f *fixture.Cluster) {

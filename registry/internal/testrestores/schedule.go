@@ -17,6 +17,10 @@ const verifyRetry = time.Hour
 
 // StartIfDue starts the scheduled test of a set, or records why it cannot start. It reports whether one was due.
 func (r *Area) StartIfDue(v View, w *Writes, set volumes.Set, now time.Time) bool {
+	return slices.ContainsFunc(partsOf(set), func(part volumes.Set) bool { return r.startPartIfDue(v, w, part, now) })
+}
+
+func (r *Area) startPartIfDue(v View, w *Writes, set volumes.Set, now time.Time) bool {
 	if !verificationDue(v, set, now) || awaitsProject(v, set) {
 		return false
 	}

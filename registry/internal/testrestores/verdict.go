@@ -145,7 +145,7 @@ func (r *Area) endProjectTest(v View, w *Writes, j *model.VolumeJob, verdicts []
 	}
 	var checked []string
 	for _, o := range j.Volumes {
-		a := checkingReplica(v, volumes.SetOf(v, o.Name)).App
+		a := checkingReplica(v, partWith(v, o.Name)).App
 		mounted := len(volumes.AppsOf(v, o.Temporary)) > 0 // the version of the backups may lack it
 		if mounted && a != nil && slices.Contains(passed, a.ID) {
 			checked = append(checked, o.Name)

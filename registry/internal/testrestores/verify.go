@@ -22,7 +22,7 @@ import (
 // other volumes are restored too, or else as one replica without a network.
 func (r *Area) VerifyVolumeBackup(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
 	return r.jobs.Order(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
-		return r.verify(v, w, volumes.SetOf(v, name), true, name)
+		return r.verify(v, w, partWith(v, name), true, name)
 	})
 }
 
@@ -251,7 +251,7 @@ func (r *Area) endWithFilesOnly(v View, w *Writes, j *model.VolumeJob, reason st
 
 // isJudgedBy reports whether an app is the one that tests a volume on schedule.
 func isJudgedBy(v View, o *model.VolumeRecord, app model.AppID) bool {
-	a := checkingReplica(v, volumes.SetOf(v, o.Name)).App
+	a := checkingReplica(v, partWith(v, o.Name)).App
 	return a != nil && a.ID == app
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/compose/placeholder"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -76,8 +77,8 @@ func WarnOfUndoneSecrets(v View, a *model.App, next *model.Release) (warnings []
 // rollback without data also returns to their earlier values, so a release does not prove an undo.
 func warnOfUndoneVariables(v View, a *model.App, current, next *model.Release) (warnings []model.Warning) {
 	v.Scope = state.Scope{}
-	undo := core.ValueOrZero(core.ValueOrZero(state.Projects.Get(v, a.Project)).Applied).Undo
-	if undo == nil || undo.Status != model.UndoSucceeded {
+	undoneAt := claims.UndoneAt(v, a.Project)
+	if undoneAt == nil {
 		return nil
 	}
 	coming := placeholder.Value.KeysIn(next.Env)
@@ -88,7 +89,7 @@ func warnOfUndoneVariables(v View, a *model.App, current, next *model.Release) (
 		}
 		earlier, _ := core.LoadSecret(v, id)
 		newer, _ := core.LoadSecret(v, variable.ValueID)
-		if bytes.Equal(earlier, newer) || !variable.UpdatedAt.Before(*undo.EndedAt) {
+		if bytes.Equal(earlier, newer) || !variable.UpdatedAt.Before(*undoneAt) {
 			continue
 		}
 		warnings = append(warnings, model.Warning{

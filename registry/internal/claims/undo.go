@@ -3,6 +3,7 @@ package claims
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -22,6 +23,14 @@ func PendingUndoPoint(v View, project string) *model.UndoPoint {
 	}
 	if points := applied.UndoPoints; len(points) > 0 && points[0].Status == model.JobRunning {
 		return &points[0]
+	}
+	return nil
+}
+
+// UndoneAt returns when an undo of a project has succeeded, or nil if none has since its last deployment.
+func UndoneAt(v View, project string) *time.Time {
+	if u := appliedOf(v, project).Undo; u != nil && u.Status == model.UndoSucceeded {
+		return u.EndedAt
 	}
 	return nil
 }

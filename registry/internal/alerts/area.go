@@ -68,7 +68,8 @@ func (r *Area) Run(ctx context.Context, survey func() explain.Findings) error {
 	w := &watcher{Area: r, survey: survey, ledger: loadLedger(r.core.View())}
 	w.tracker = newTracker(w.ledger, r.core.Opts.Liveness.UnhealthyAfter)
 	defer w.attempts.Wait()
-	return controller.Loop{Pass: w.runPass, Wake: r.wake}.Run(ctx)
+	// A pass sends one message to each target, so a pause after each would keep a new alert waiting behind a long queue.
+	return controller.Loop{Pass: w.runPass, Awaited: r.wake}.Run(ctx)
 }
 
 func (w *watcher) runPass(ctx context.Context) time.Duration {

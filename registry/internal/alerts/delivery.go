@@ -32,7 +32,7 @@ func (w *watcher) collectResults(v View, all []*target) {
 	})
 	for _, t := range all {
 		links := w.linksOf(t)
-		for key, m := range maps.Collect(w.ledger.queue(v, t, true)) {
+		for key, m := range w.messagesToSettle(v, t, links) {
 			reached := slices.Clone(m.Reached)
 			waits := false
 			for _, l := range links {
@@ -51,6 +51,19 @@ func (w *watcher) collectResults(v View, all []*target) {
 			l.delivered = ""
 		}
 	}
+}
+
+// messagesToSettle returns the message that a target has just accepted, or else all of its messages. A long queue is
+// thus not read again after each delivery.
+func (w *watcher) messagesToSettle(v View, t *target, links []*link) map[string]*queued {
+	all := map[string]*queued{}
+	for key, m := range w.ledger.queue(v, t, true) {
+		if slices.ContainsFunc(links, func(l *link) bool { return l.delivered == key }) {
+			return map[string]*queued{key: m}
+		}
+		all[key] = m
+	}
+	return all
 }
 
 // startAttempts makes one attempt at a time for each target, to the recipient that has waited longest.

@@ -3,6 +3,7 @@ package alerts_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -50,6 +51,25 @@ func TestAlerts_AReceiverThatIsAwayLosesNone(t *testing.T) {
 				t.Errorf("it lacks the name of the target, or has its token: %s", text)
 			}
 		}
+	})
+}
+
+func TestAlerts_AQueueIsSentWithoutPauses(t *testing.T) {
+	t.Parallel()
+	fixture.WithAlerts(t, func(t *testing.T, a *fixture.AlertCluster) {
+		const apps = 6
+		a.Hook.Refuse(func(inbox.Item) int { return http.StatusBadGateway })
+		healthtest.StartApps(a, apps, nil)
+		for k := range apps {
+			a.Acts[fmt.Sprint("a", k)] = "crash"
+		}
+		a.WantAlerts(2 * time.Minute)
+		a.Hook.Refuse(nil)
+		for began := time.Now(); len(a.Hook.Accepted()) == 0 && time.Since(began) < time.Minute; {
+			time.Sleep(50 * time.Millisecond)
+		}
+		time.Sleep(50 * time.Millisecond)
+		fixture.Equal(t, "the alerts that were sent together", apps, len(a.Hook.Accepted()))
 	})
 }
 

@@ -116,7 +116,8 @@ func realPartRules() Table {
 		newRule(CI, "copies of trees with every kind of file", `.*\.TestTreeConformance.*`, root, "mkfs.xfs"),
 		newRule(CI, "mounted file systems and trusted attributes",
 			`.*\.Test(Manager_MakesRoom|Store_CheckDisk|Servers_OfADynamicUser|(Store|Puller)_AFullDiskLeavesNothing)|`+
-				`.*\.TestResolve_(AHiddenMountStaysOut|KeepsTheDataOfTheLastStart).*|`+
+				`.*\.TestResolve_(AHiddenMountStaysOut|KeepsTheDataOfTheLastStart|KeepsAnAppOnItsData|TakesNoFileOf).*|`+
+				`.*\.TestResolve_(ReportsNoCoveredFileThatAnOlderAgent|RunsATestRestore).*|`+
 				`.*\.TestDiskReserve_.*|archive\.Test(RoundTrip|UnpacksWhatTarMakes|UnpackLayer)`,
 			root),
 		newRule(CI, "a checkout of another user", `cli/internal/stack\.TestUp_FromASecondCheckout`, containerRoot, "git"),

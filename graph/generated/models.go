@@ -464,7 +464,8 @@ type LaunchOneOffPayload struct {
 	Revision int64 `json:"revision"`
 	// The ids of the volume jobs that have to end first; empty if there is a service.
 	BackupJobs []string `json:"backupJobs"`
-	// Why the project gets no undo point, although it needs one.
+	// Risks of running the command: the project needs an undo point and gets none, or a secret returns to the newer value
+	// that an undo had replaced.
 	Warnings []*model.Warning `json:"warnings"`
 }
 

@@ -37,7 +37,7 @@ func (u *unit) tell(w wanted, r model.ServiceReportInput) {
 
 // sameReport compares everything in reports that counts as a change, except for the results of checks.
 func sameReport(a, b model.ServiceReportInput) bool {
-	same := func(x, y *int) bool { return x == y || x != nil && y != nil && *x == *y }
+	same := func(x, y *int) bool { return x == y || (x != nil && y != nil && *x == *y) }
 	return a.Generation == b.Generation && a.Status == b.Status && a.Reason == b.Reason && a.Health == b.Health &&
 		a.HealthReason == b.HealthReason && a.SHA256 == b.SHA256 && a.Forwarded == b.Forwarded &&
 		a.Restarts == b.Restarts && same(a.PID, b.PID) && same(a.ExitCode, b.ExitCode)

@@ -15,11 +15,19 @@ const maxPathBytes = 200 << 20
 func (d *decoder) checkParentKeys(items []token.Tokens) error {
 	total := 0
 	for _, tokens := range items {
-		explicit := false // between ? and the colon
+		inExplicitKey := false // between ? and the colon
 		for k, t := range tokens {
-			explicit = t.Type == token.MappingKeyType || explicit && t.Type != token.MappingValueType
-			isKey := k+1 < len(tokens) && tokens[k+1].Type == token.MappingValueType
-			if !isKey && !explicit || isKey && hasSingleValue(tokens[k+2:]) {
+			switch t.Type {
+			case token.MappingKeyType:
+				inExplicitKey = true
+			case token.MappingValueType:
+				inExplicitKey = false
+			}
+			mayHaveChildren := inExplicitKey
+			if isKey := k+1 < len(tokens) && tokens[k+1].Type == token.MappingValueType; isKey {
+				mayHaveChildren = !hasSingleValue(tokens[k+2:])
+			}
+			if !mayHaveChildren {
 				continue
 			}
 			total += (len(t.Value) + len(".''")) * (len(tokens) - k)

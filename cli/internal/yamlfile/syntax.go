@@ -34,7 +34,13 @@ func (d *decoder) parse(text string) (body ast.Node, err error) {
 	d.text, d.legacy = text, !utf8.ValidString(text)
 	tokens := tokenize(text)
 	items := splitItems(tokens)
-	if err := cmp.Or(d.checkSize(items), d.checkTokens(tokens), d.checkParentKeys(items)); err != nil {
+	if err := d.checkSize(items); err != nil {
+		return nil, err
+	}
+	if err := d.checkTokens(tokens); err != nil {
+		return nil, err
+	}
+	if err := d.checkParentKeys(items); err != nil {
 		return nil, err
 	}
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())

@@ -62,7 +62,8 @@ func (u Use) Services() []*model.Service { return u.services }
 // IsOut reports whether an app has to do without the use. servedAt is when the app last served its visitors well. A
 // silent service counts until the app has done so during the silence, which shows that only the server is cut off.
 func (u Use) IsOut(servedAt time.Time) bool {
-	return u.IsDown || u.IsSilent && servedAt.Before(u.NoticedAt.Add(proofTime))
+	hasServedWithout := !servedAt.Before(u.NoticedAt.Add(proofTime))
+	return u.IsDown || (u.IsSilent && !hasServedWithout)
 }
 
 // Excuses reports whether the use IsOut, and errors that were first seen at a time did not clearly begin earlier. The

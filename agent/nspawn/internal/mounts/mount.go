@@ -111,7 +111,8 @@ func (m *Mount) keepsWrites() bool {
 
 // isOwnersData reports whether the mount is a volume or bind mount that the owner of the machine has named.
 func (m *Mount) isOwnersData() bool {
-	return m.role == hostPath || m.role == namedVolume && !m.isForImage
+	isOwnersVolume := m.role == namedVolume && !m.isForImage
+	return isOwnersVolume || m.role == hostPath
 }
 
 // isRequested reports whether the mount comes from the machine's specification.

@@ -105,6 +105,7 @@ func serveUsedService(t *testing.T, mutations *atomic.Int32) string {
 	const service = `{"id": "svc-1", "address": "127.0.0.1", ` + common + `}`
 	data := map[string]string{
 		"RegisterService": `{"registerService": {"service": {"id": "svc-2", "address": "127.0.0.2", ` + common + `}}}`,
+		"ServiceByID":     `{"service": {"id": "svc-2", "address": "127.0.0.2", ` + common + `}}`,
 		"ServiceWarnings": `{"service": {"warnings": [{"code": "SERVICE_IN_USE", "message": "db is used by shop/web"}]}}`,
 		"ListServices":    `{"services": {"edges": [{"cursor": "c", "node": ` + service + `}], "pageInfo": {}}}`,
 		"RemoveService":   `{"removeService": {"service": ` + service + `}}`,

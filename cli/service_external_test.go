@@ -1,10 +1,14 @@
 package cli_test
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -248,6 +252,57 @@ func TestServiceRegister_PrunesNoMaintenanceAway(t *testing.T) {
 	m.muster(exit.OK, "service check svc-3 up ok")
 	reduced := m.applying(backend(2, 81, "main"))
 	m.muster(exit.OK, reduced+" --prune", "removed web@127.0.0.1:81", "svc-1 was in maintenance")
+}
+
+// interrupted returns a client of the same server that calls act once, just before it sends an operation for the nth time.
+func (m *monitor) interrupted(operation string, nth int32, act func()) *monitor {
+	target, err := url.Parse(m.env["MUSTER_SERVER"])
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	var seen atomic.Int32
+	forward := httputil.NewSingleHostReverseProxy(target)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if bytes.Contains(body, []byte(`"operationName":"`+operation+`"`)) && seen.Add(1) == nth {
+			act()
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		forward.ServeHTTP(w, r)
+	}))
+	m.t.Cleanup(proxy.Close)
+	return &monitor{m.t, map[string]string{"MUSTER_SERVER": proxy.URL, "MUSTER_KEY": m.env["MUSTER_KEY"]}}
+}
+
+func TestServiceRegister_PrunesNothingThatAnotherCommandApplies(t *testing.T) {
+	t.Parallel()
+	const stopped = "another command has just moved or removed"
+	for name, c := range map[string]struct {
+		older, newer []int // the hosts of the two files
+		operation    string
+		nth          int32
+		want         []string // in the list of services
+	}{
+		"moved back":     {[]int{1}, []int{2}, "ListServices", 2, []string{"127.0.0.1", "not 127.0.0.2"}},
+		"removed":        {[]int{1, 2}, []int{3, 4}, "ServiceByID", 1, []string{"127.0.0.1", "127.0.0.2", "not 127.0.0.3"}},
+		"in that moment": {[]int{1, 2}, []int{3, 4}, "RemoveService", 1, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := startMonitor(t)
+			jobsAt := func(hosts []int) string {
+				var items []string
+				for _, host := range hosts {
+					items = append(items, fmt.Sprintf("{name: job, address: 127.0.0.%d, checks: [{kind: ttl, interval: 25h}]}", host))
+				}
+				return m.applying(items...) + " --prune"
+			}
+			older := jobsAt(c.older)
+			m.muster(exit.OK, older)
+			applyOlder := func() { run(m.env, strings.Fields(older)...) }
+			m.interrupted(c.operation, c.nth, applyOlder).muster(exit.Conflict, jobsAt(c.newer), stopped)
+			m.muster(exit.OK, "service list", c.want...)
+		})
+	}
 }
 
 func TestServiceRegister_CallsAnUnchangedDNSCheckUnchanged(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -71,17 +72,49 @@ type pruner struct {
 	deadline time.Time         // of the wait until they work
 }
 
-// prune removes services, except leases. CONFLICT: it had to keep some, and has said why.
+// prune removes services, except leases. CONFLICT: it had to keep some, and has said why, or another command has changed
+// the services of the file.
 func (p pruner) prune(ctx context.Context, unlisted []*client.Service) error {
-	kept := 0
-	unready := map[string]string{} // the result of awaitItems, by name
+	byName := map[string][]*client.Service{}
 	for _, service := range slices.DeleteFunc(unlisted, isLease) {
-		whyKept, err := p.findObstacle(ctx, service, unready)
-		if err == nil && whyKept == "" {
-			whyKept, err = p.removeService(ctx, service)
-		}
+		byName[service.Name] = append(byName[service.Name], service)
+	}
+	kept := 0
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		keptOfName, err := p.pruneName(ctx, name, byName[name])
 		if err != nil {
 			return err
+		}
+		kept += keptOfName
+	}
+	if kept > 0 {
+		return model.Errorf(model.Conflict, "the file was applied, but --prune has kept %d of the services that it "+
+			"lacks: correct the cause and repeat the command, or use muster service remove", kept)
+	}
+	return nil
+}
+
+// pruneName removes the unlisted services of one name, and returns how many have to stay.
+//
+// If two versions of a file are applied at the same time, each command finds the other's services unlisted. So a command
+// stops if one of its own items has changed. Both commands may pass that test in the same moment, so they repeat it after
+// their removals: the later one then fails, and the loss cannot go unnoticed.
+func (p pruner) pruneName(ctx context.Context, name string, unlisted []*client.Service) (kept int, err error) {
+	whyUnready := ""
+	if slices.ContainsFunc(unlisted, p.needsWorkingItems) {
+		whyUnready, err = p.awaitItems(ctx, name)
+	} else {
+		err = p.readItems(ctx, name)
+	}
+	if err != nil {
+		return 0, err
+	}
+	for _, service := range unlisted {
+		whyKept := p.findObstacle(service, whyUnready)
+		if whyKept == "" {
+			if whyKept, err = p.removeService(ctx, service); err != nil {
+				return 0, err
+			}
 		}
 		if whyKept != "" {
 			kept++
@@ -93,30 +126,27 @@ func (p pruner) prune(ctx context.Context, unlisted []*client.Service) error {
 			p.cli.Notify("%s was in maintenance; no other service has taken that over", service.ID)
 		}
 	}
-	if kept > 0 {
-		return model.Errorf(model.Conflict, "the file was applied, but --prune has kept %d of the services that it "+
-			"lacks: correct the cause and repeat the command, or use muster service remove", kept)
-	}
-	return nil
+	return kept, p.readItems(ctx, name)
 }
 
-// findObstacle returns why a service has to stay, or "". Its removal must neither take away a backend that the file
-// has not replaced, nor end an alert while the outage may last. A file does not say which item replaces which service,
-// so all items of the name have to work.
-func (p pruner) findObstacle(ctx context.Context, service *client.Service, unready map[string]string) (string, error) {
-	if len(service.RegisterWhenStable) == 0 && !isFailing(service) {
-		return "", nil
-	}
+// needsWorkingItems reports whether a service may go only when all items of its name work. Its removal must neither take
+// away a backend that the file has not replaced, nor end an alert while the outage may last. A file does not say which
+// item replaces which service, so all of them count. A service with a lost lookup stays in any case.
+func (p pruner) needsWorkingItems(service *client.Service) bool {
+	isPublishedOrFailing := len(service.RegisterWhenStable) > 0 || isFailing(service)
+	return isPublishedOrFailing && p.findLostLookup(service) == ""
+}
+
+// findObstacle returns why a service has to stay, or "". whyUnready is the result of awaitItems for its name.
+func (p pruner) findObstacle(service *client.Service, whyUnready string) string {
 	if lookup := p.findLostLookup(service); lookup != "" {
 		return fmt.Sprintf("no %s of the file publishes %s; if that is intended, run muster service remove %s",
-			service.Name, lookup, service.ID), nil
+			service.Name, lookup, service.ID)
 	}
-	if whyUnready, isKnown := unready[service.Name]; isKnown {
-		return whyUnready, nil
+	if p.needsWorkingItems(service) {
+		return whyUnready
 	}
-	whyUnready, err := p.awaitItems(ctx, service.Name)
-	unready[service.Name] = whyUnready
-	return whyUnready, err
+	return ""
 }
 
 // findLostLookup returns a lookup that finds a service in the feed now, and would find none of its listed namesakes.
@@ -163,9 +193,12 @@ func (p pruner) removeService(ctx context.Context, service *client.Service) (why
 // wrong with one of them.
 func (p pruner) awaitItems(ctx context.Context, name string) (whyUnready string, err error) {
 	for {
-		whyUnready, err = p.findUnreadyItem(ctx, name)
-		if err != nil || whyUnready == "" || time.Now().After(p.deadline) {
-			return whyUnready, err
+		if err := p.readItems(ctx, name); err != nil {
+			return "", err
+		}
+		whyUnready = p.describeUnreadyItem(name)
+		if whyUnready == "" || time.Now().After(p.deadline) {
+			return whyUnready, nil
 		}
 		if !delay.Sleep(ctx, externalPollPause) {
 			return "", ctx.Err()
@@ -173,24 +206,37 @@ func (p pruner) awaitItems(ctx context.Context, name string) (whyUnready string,
 	}
 }
 
-// findUnreadyItem reads the listed services with a name again, and describes the first that does not work yet.
-func (p pruner) findUnreadyItem(ctx context.Context, name string) (string, error) {
+// readItems reads the listed services with a name again. CONFLICT: one of them has been moved or removed.
+func (p pruner) readItems(ctx context.Context, name string) error {
 	for k, service := range p.listed {
 		if service.Name != name {
 			continue
 		}
 		latest, err := p.api.Service(ctx, service.ID)
-		if err != nil {
-			return "", err
+		if err != nil && model.CodeOf(err) != model.NotFound {
+			return err
+		}
+		isGone := err != nil || latest.Status == model.ServiceRemoved
+		if isGone || identityOfService(latest) != identityOfService(service) {
+			return model.Errorf(model.Conflict, "another command has just moved or removed %s (%s), so --prune has "+
+				"stopped: apply the newest version of the file again", identityOfService(service), service.ID)
 		}
 		p.listed[k] = latest
+	}
+	return nil
+}
+
+// describeUnreadyItem describes the first listed service with a name that does not work yet, or returns "".
+func (p pruner) describeUnreadyItem(name string) string {
+	for _, service := range p.listed {
 		switch {
-		case latest.Maintenance != nil: // an operator has taken it out on purpose
-		case latest.Health != model.HealthOK:
-			return fmt.Sprintf("%s is %s", identityOfService(latest), latest.Health), nil
-		case len(latest.RegisterWhenStable) > 0 && !isInFeed(latest):
-			return identityOfService(latest) + " is not in the discovery feed yet", nil
+		case service.Name != name:
+		case service.Maintenance != nil: // an operator has taken it out on purpose
+		case service.Health != model.HealthOK:
+			return fmt.Sprintf("%s is %s", identityOfService(service), service.Health)
+		case len(service.RegisterWhenStable) > 0 && !isInFeed(service):
+			return identityOfService(service) + " is not in the discovery feed yet"
 		}
 	}
-	return "", nil
+	return ""
 }

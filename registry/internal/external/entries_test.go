@@ -30,6 +30,25 @@ func TestExternal_SaysWhyItHasNoEntry(t *testing.T) {
 	})
 }
 
+func TestExternal_LeavesItsFlapsAtItsOldAddress(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		s.AddServices(healthtest.Database(1), healthtest.Lease(2))
+		for range 9 {
+			s.RenewAs(fixture.Ctx, "svc-2", "")
+			time.Sleep(time.Second)
+			_, err := s.ReportCheck(fixture.Ctx, model.ReportCheckInput{ServiceID: "svc-2", Check: "alive", Status: model.CheckCritical})
+			fixture.NoError(t, err)
+			time.Sleep(time.Second)
+		}
+		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-2", RemoveAfter: new(time.Hour)}, "")
+		s.RenewAs(fixture.Ctx, "svc-2", "")
+		s.WantFeed(10*time.Second, healthtest.Fresh(1))
+		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-2", Address: new(healthtest.HostAt(3))}, "")
+		s.RenewAs(fixture.Ctx, "svc-2", "")
+		s.WantFeed(time.Second, healthtest.Fresh(1, 3))
+	})
+}
+
 func TestExternal_WarnsOfAManualEntry(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		s.AddServices(healthtest.Database(1), healthtest.Database(2))

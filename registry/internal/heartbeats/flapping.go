@@ -104,7 +104,7 @@ func (f *flaps) forget(id model.ServiceID) {
 	delete(f.services, id)
 }
 
-// ForgetFlaps drops the failures of a deleted service, which may have had no node that would notice.
+// ForgetFlaps drops the failures of a service that is deleted, or whose new address or port leads to another program.
 func ForgetFlaps(r *Area, id model.ServiceID) { r.Flaps.forget(id) }
 
 // flapping adds a condition for each flapping service of a node.

@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/feedname"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -92,6 +93,9 @@ func (c externalChange) update(ctx context.Context, v View, w *Writes, service *
 	}
 	keepResults(service, next, state.Stamp(c.area.Opts.Now()))
 	c.area.CheckOutputs.ForgetEdited(service, next)
+	if !hasSameEndpoint(service, next) {
+		heartbeats.ForgetFlaps(c.area.heartbeats, service.ID)
+	}
 	w.Service(next, "its settings were changed")
 	return next, nil
 }

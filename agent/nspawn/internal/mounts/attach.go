@@ -104,7 +104,7 @@ func modeOfEntry(m *Mount, isMountPoint bool) uint32 {
 	switch {
 	case isOfReader && isFile:
 		return unix.S_IFREG | machine.PlaceholderFile
-	case isOfReader:
+	case isOfReader, m.isForImage && isMountPoint && m.holder.isRequested(): // see lacksDirectory
 		return unix.S_IFDIR | machine.PlaceholderDir
 	case isFile:
 		return unix.S_IFREG | 0o644

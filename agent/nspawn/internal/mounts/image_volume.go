@@ -1,7 +1,9 @@
 package mounts
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -19,27 +21,31 @@ import (
 //  3. An image returns to the volume that it has run on. A rollback thus finds its data, even if the rejected release
 //     had no link and wrote to the other volume.
 //
+// A link may also lead the VOLUME to a directory inside the owner's mount. If that directory is missing, the added volume
+// is mounted there, because the link would otherwise lead nowhere.
+//
 // Jobs, migrations and one-off commands follow the choice of their app, and never change it.
 
-// temporaryName matches the names under which a test restore mounts the backups of all volumes.
-var temporaryName = lazy.Regexp(`^muster-\w+-job-\d+-\d+$`)
+// cutName matches a name that model.ImageVolume has shortened. Its owner may be incomplete.
+var cutName = lazy.Regexp(`^.{52,}-[0-9a-f]{8}$`)
 
 // IsAddedForImage reports whether the server has added the n-th volume of a machine for a VOLUME of the image. The
 // owner may mount a volume at that path too, so the name decides.
 //
-// In a test restore the name says nothing, but only the backup of an added volume has a position. A backup from an
-// older agent has none, and so the paths decide between the two volumes, as they did for the app.
+// A volume that has a history was once added, and keeps that role under any name: in a test restore, or when the owner
+// mounts it after renaming a service. A backup from an older agent has no history, and so the paths decide between the
+// two volumes of its test restore, as they did for the app.
 func IsAddedForImage(r machine.Record, n int) bool {
 	volume, at := r.Spec.Volumes[n].Name, r.Spec.Volumes[n].Path
 	if volume == "" || !slices.Contains(r.ImageVolumes, at) {
 		return false
 	}
-	if temporaryName().MatchString(volume) {
-		return readHistory(sourcesOnNode(r)(n)).last != ""
+	if isNamedAfterMachine(r, volume, at) || readHistory(sourcesOnNode(r)(n)).last != "" {
+		return true
 	}
 	// Migrations and one-off commands have other names, but the volumes of their app's first replica.
-	isFirstReplica := func(owner string) bool { return r.Spec.App == "" && strings.HasSuffix(owner, "-1") }
-	return isNamedAfterMachine(r, volume, at) || isNamedAfter(isFirstReplica, volume, at)
+	isFirstReplica := func(owner string) bool { return strings.HasSuffix(owner, "-1") }
+	return r.Spec.App == "" && (isNamedAfter(isFirstReplica, volume, at) || cutName().MatchString(volume))
 }
 
 // isNamedAfterMachine reports whether an added volume belongs to this replica or instance.
@@ -103,6 +109,8 @@ func (p *Plan) choosePosition(added, owners *Mount) position {
 
 	past := readHistory(added.Source)
 	switch {
+	case p.lacksDirectory(owners, added.Target):
+		return front
 	case past.last == guessed:
 		return guess
 	case past.sideOf(image) == inFront:
@@ -124,6 +132,19 @@ func (p *Plan) choosePosition(added, owners *Mount) position {
 	return behind
 }
 
+// lacksDirectory reports whether a mount has nothing at a path below its target, or only an unused mount point.
+func (p *Plan) lacksDirectory(m *Mount, at string) bool {
+	if at == m.Target {
+		return false
+	}
+	entry, info, err := locate(m, at)
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	defer entry.Close()
+	return machine.IsPlaceholder(info) && !p.hasOwnFiles(m, at)
+}
+
 // wasInFrontUnderOlderAgent has the rule of release 0.9.0: the inner mount is visible, or else the later path.
 func wasInFrontUnderOlderAgent(added, owners *Mount) bool {
 	return added.Target != owners.Target || comparePaths(added.Path, owners.Path) > 0
@@ -139,6 +160,7 @@ func (p *Plan) preferOwnersMounts() error {
 		added.position = p.choosePosition(added, owners)
 		p.reportHiddenRival(added, owners)
 		if added.position.isHidden {
+			owners.fixedTarget = owners.Target // the link that leads it there may be in the added volume
 			p.tree.remove(added)
 		} else if added.Target == owners.Target {
 			p.tree.remove(owners)

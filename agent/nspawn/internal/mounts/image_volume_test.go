@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/mounts"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -35,7 +36,10 @@ func TestResolve_PrefersTheOwnersMountToAVolumeOfTheImage(t *testing.T) {
 		"files only in its":    {linked + writtenToAdded, "rows:/app/data", "shop.app-1-data:/data MOUNT_HIDDEN"},
 		"a later path":         {"ln -s data e; " + writtenToAdded, "rows:/e", "shop.app-1-data:/data MOUNT_HIDDEN"},
 		"above, with files":    {below + "mkdir $V/rows/db; : >$V/rows/db/a", "rows:/srv", "rows:/srv"},
-		"above, without files": {below, "rows:/srv", "rows:/srv"},
+		"above, without files": {below + "mkdir $V/rows/db", "rows:/srv", "rows:/srv"},
+		"above, no directory":  {below, "rows:/srv", "rows:/srv shop.app-1-data:/srv/db"},
+		"above, a mount point": {below + "mkdir -m 1755 $V/rows/db", "rows:/srv", "rows:/srv shop.app-1-data:/srv/db"},
+		"above, a used one":    {below + "mkdir -m 1755 $V/rows/db; echo 1 >$V/rows/db/a", "rows:/srv", "rows:/srv"},
 		"above, unused":        {below + writtenToAdded, "rows:/srv", "rows:/srv shop.app-1-data:/srv/db"},
 		"above, but read-only": {below, "rows:/srv:ro", "rows:/srv shop.app-1-data:/srv/db"},
 	} {
@@ -51,6 +55,10 @@ func TestResolve_RecognisesAVolumeOfTheImageByItsName(t *testing.T) {
 	migration := newReplica(t, linked, "rows:/app/data")
 	migration.record.Spec.App, migration.record.Spec.Hostname = "", "app-before-deploy"
 	migration.want("rows:/data")
+
+	cut := newNode(t, linked, "rows:/app/data", model.ImageVolume(strings.Repeat("long", 15)+"-1", "/data")+":/data")
+	cut.record.ImageVolumes = []string{"/data"}
+	cut.want("rows:/data")
 
 	n := newNode(t, linked, "rows:/app/data", "mine:/data")
 	n.record.ImageVolumes = []string{"/data"}
@@ -111,6 +119,20 @@ func TestResolve_KeepsTheDataOfTheLastStartIfBothVolumesHaveFiles(t *testing.T) 
 		upgrade(n)
 		n.record = updated
 		n.want(rowsInFront)
+	})
+	t.Run("the owner mounts the added volume after renaming the service", func(t *testing.T) {
+		n := newReplica(t, linked+writtenToRows, "rows:/app/data")
+		n.want("rows:/data")
+		n.record.Spec.App, n.record.Spec.Hostname = "site", "site-1"
+		n.want("rows:/data")
+	})
+	t.Run("a later image drops a link that the added volume has a copy of", func(t *testing.T) {
+		n := newReplica(t, "mkdir data; ln -s . data/in; cp -P data/in $V/shop.app-1-data", "rows:/data/in")
+		n.want("rows:/data")
+		n.shell("rm data/in; " + writtenToRows)
+		if got := n.outcome(); !strings.HasPrefix(got+" ", "rows:/data ") {
+			t.Errorf("got %q, want rows at /data", got)
+		}
 	})
 	t.Run("a one-off command without the image's volume", func(t *testing.T) {
 		n := newReplica(t, linked+both, "rows:/app/data")

@@ -40,6 +40,8 @@ type Mount struct {
 	position   position       // of a volume that was added for the image
 	seed       *seedmark.Seed // nil until seedOf has looked
 
+	fixedTarget string // replaces Path in the search for Target; empty: none
+
 	holder  *Mount // has the mount point
 	beneath entryKind
 	failure error // why Path leads nowhere

@@ -1,6 +1,7 @@
 package mounts
 
 import (
+	"cmp"
 	"errors"
 	"path"
 	"slices"
@@ -215,7 +216,7 @@ func (t *tree) placeMounts() error {
 }
 
 func (t *tree) placeMount(m *Mount) {
-	w, err := t.resolve(m.Path, m)
+	w, err := t.resolve(cmp.Or(m.fixedTarget, m.Path), m)
 	m.Target, m.holder, m.beneath, m.failure = w.path, w.holder, w.kind, err
 	if err != nil {
 		m.Target, m.holder = "", w.visible

@@ -16,6 +16,7 @@ import (
 
 	"github.com/muster-cloud/muster/graph"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/externalcheck"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
@@ -53,7 +54,7 @@ func newAPIWith(t testing.TB, shortcuts bool, options transport.Options) *api {
 	hub := watch.New(st, watch.Options{})
 	r, err := registry.Open(t.Context(), registry.Deps{
 		Store: st, History: st, Hub: hub, Agents: deafAgents{}, Logger: slog.New(slog.DiscardHandler),
-		HasVolumeTarget: true,
+		HasVolumeTarget: true, NewChecker: externalcheck.New,
 	}, registry.Options{})
 	if err != nil {
 		t.Fatal(err)

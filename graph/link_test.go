@@ -70,6 +70,33 @@ func TestLinks_StayInTheScopeOfTheKey(t *testing.T) {
 	})
 }
 
+func TestLinks_ShowNothingFromTheNewNodeOfAService(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		s.addNode("n2")
+		cursor := s.read(`{ changes { oldest } }`)
+		s.change(`registerService(input: {name: "db", nodeId: "n1", address: "127.0.0.5", port: 1,
+			checks: [{name: "up", kind: TTL, interval: "1h"}]})`)
+		const report = `mutation { reportCheck(input: {serviceId: "db", check: "up", status: CRITICAL, output: %q}) { service { id } } }`
+		s.read(fmt.Sprintf(report, "known"))
+		s.change(`updateService(input: {id: "db", nodeId: "n2", address: "127.0.0.6"})`)
+		s.read(fmt.Sprintf(report, "private"))
+
+		const service = `address checkResults { output } why { summary because changes { service { address } } }`
+		watch := func() string {
+			stream := fmt.Sprintf(`serviceChanges(filter: {name: "db"}, since: %q)`, cursor)
+			return strings.Join(s.subscribe(stream+` { service { `+service+` changes { service { `+service+` } } } }`)(), " ")
+		}
+		if got := watch(); !strings.Contains(got, "127.0.0.6") || !strings.Contains(got, "private") {
+			t.Fatalf("a key without limits gets %s", got)
+		}
+		s.caller = model.Principal{Name: "rack", Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{"n1"}}}
+		got := watch()
+		if !strings.Contains(got, "127.0.0.5") || strings.Contains(got, "127.0.0.6") || strings.Contains(got, "private") {
+			t.Errorf("a key for n1 gets %s", got)
+		}
+	})
+}
+
 // projectLists has the number of objects that each list has of one project, after a backup.
 func projectLists() map[string]int {
 	return map[string]int{

@@ -168,12 +168,16 @@ func (r *serviceResolver) Node(ctx context.Context, service *model.Service) (*mo
 }
 
 func (r *serviceResolver) CheckResults(ctx context.Context, service *model.Service) ([]*model.CheckResult, error) {
-	found := r.at(ctx).CheckResults(service)
-	results := make([]*model.CheckResult, len(found))
-	for k := range found {
-		results[k] = &found[k]
+	if r.hasLeftScope(ctx, service) {
+		return pointers(service.CheckResults), nil
 	}
-	return results, nil
+	return pointers(r.at(ctx).CheckResults(service)), nil
+}
+
+// hasLeftScope reports whether the service of an event has since moved to a node that the caller may not see. The
+// latest runs of its checks are from that node.
+func (r *serviceResolver) hasLeftScope(ctx context.Context, service *model.Service) bool {
+	return r.seen(ctx).Service(service.ID) == nil && r.at(ctx).Service(service.ID) != nil
 }
 
 func (r *serviceResolver) Health(ctx context.Context, service *model.Service) (model.ServiceHealth, error) {
@@ -205,8 +209,11 @@ func (r *serviceResolver) Warnings(ctx context.Context, service *model.Service) 
 }
 
 func (r *serviceResolver) ResponseTimes(
-	_ context.Context, service *model.Service, span *time.Duration,
+	ctx context.Context, service *model.Service, span *time.Duration,
 ) ([]*model.ResponseTimes, error) {
+	if r.hasLeftScope(ctx, service) {
+		return []*model.ResponseTimes{}, nil
+	}
 	return r.registry.ResponseTimes(service, *cmp.Or(span, new(time.Hour)))
 }
 

@@ -84,6 +84,9 @@ func (f facts) ServiceEvidence(service *model.Service) *model.Evidence {
 func (f facts) LastSeen(node *model.Node) time.Time { return f.heartbeats.LastSeen(node) }
 
 func (f facts) CheckResults(service *model.Service) []model.CheckResult {
+	if f.v.HidesService(service.ID) {
+		return slices.Clone(service.CheckResults)
+	}
 	return f.services.CheckResults(service)
 }
 

@@ -101,6 +101,13 @@ func (v View) Service(id model.ServiceID) *model.Service {
 	return s
 }
 
+// HidesService reports whether a service exists, but outside of the scope. A subscriber can still hold an older record of
+// it, and must not get the latest runs of its checks through that record.
+func (v View) HidesService(id model.ServiceID) bool {
+	s := tableService.get(v, byID, id)
+	return s != nil && !v.SeesService(s)
+}
+
 // Services walks all services in order of their number.
 func (v View) Services() iter.Seq[*model.Service] {
 	all := tableService.all(v, byID)

@@ -81,6 +81,19 @@ func TestMaintenance_OfARegistrar(t *testing.T) {
 	})
 }
 
+func TestMaintenance_OfANodeEndsForAServiceThatLeavesIt(t *testing.T) {
+	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+		onNode := healthtest.Database(1)
+		onNode.NodeID = string(s.Join(t, "n1", 1, 1024).ID)
+		s.AddServices(onNode)
+		healthtest.Maintain(t, s.Server, model.SetMaintenanceInput{NodeID: onNode.NodeID})
+		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Address: new(healthtest.HostAt(2))}, "")
+		s.WantEmptyFeed(time.Second)
+		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", NodeID: new("")}, "")
+		s.WantFeed(time.Second, healthtest.Fresh(2))
+	})
+}
+
 func TestExternal_ALookupShowsTheCallersOwnWrite(t *testing.T) {
 	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
 		unchecked := healthtest.Database(1)

@@ -59,9 +59,14 @@ func (r *Area) relocate(v View, w *Writes, next *model.Instance, uid model.NodeU
 	next.NodeUID, next.PinnedNode = uid, ""
 	next.Addr = network.FreeAddressFor(r.network, v, n, "", nil) // without one, its start tries again
 	for _, s := range v.ServicesOf(next.ID) {
-		if len(s.Ports()) > 0 {
-			w.Service(WithoutAssignedPorts(s), "its instance has another node")
+		if len(s.Ports()) == 0 && !state.HasNodeMaintenance(s) {
+			continue
 		}
+		moved := WithoutAssignedPorts(s)
+		if state.HasNodeMaintenance(s) {
+			moved.Maintenance = nil
+		}
+		w.Service(moved, "its instance has another node")
 	}
 	w.Assign(next, "it has moved with its root volume to "+string(n.ID))
 	network.KeepLeftAddress(r.network, v, w, before)

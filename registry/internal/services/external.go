@@ -13,8 +13,8 @@ import (
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/feedname"
+	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -84,6 +84,9 @@ func (c externalChange) update(ctx context.Context, v View, w *Writes, service *
 	}
 	if err := c.locate(principal, v, service, next); err != nil {
 		return nil, err
+	}
+	if state.HasNodeMaintenance(next) && next.External.NodeUID != service.External.NodeUID {
+		next.Maintenance = nil
 	}
 	if err := c.admit(principal, v, service, next); err != nil {
 		return nil, err

@@ -285,7 +285,7 @@ func TestServiceRegister_PrunesNothingThatAnotherCommandApplies(t *testing.T) {
 	}{
 		"moved back":     {[]int{1}, []int{2}, "ListServices", 2, []string{"127.0.0.1", "not 127.0.0.2"}},
 		"removed":        {[]int{1, 2}, []int{3, 4}, "ServiceByID", 1, []string{"127.0.0.1", "127.0.0.2", "not 127.0.0.3"}},
-		"in that moment": {[]int{1, 2}, []int{3, 4}, "RemoveService", 1, nil},
+		"in that moment": {[]int{1, 2}, []int{3, 4}, "RemoveService", 1, []string{"127.0.0.3", "127.0.0.4"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := startMonitor(t)

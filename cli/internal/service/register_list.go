@@ -75,7 +75,8 @@ func registerList(ctx context.Context, cli *kit.CLI, all []spec.Registration, o 
 	case unread != nil:
 		pruneErr = unread
 	default:
-		pruneErr = pruner{cli: cli, api: api, yes: o.yes, listed: applied, deadline: deadline}.prune(ctx, unlisted)
+		p := pruner{cli: cli, api: api, yes: o.yes, items: all, listed: applied, deadline: deadline}
+		pruneErr = p.prune(ctx, unlisted)
 	}
 	waitErr := awaitAll(ctx, api, applied, o.wait, deadline)
 	if err := cli.PrintResult(applied, func(out io.Writer) { printServices(cli, out, applied) }); err != nil {

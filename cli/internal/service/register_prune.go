@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -68,7 +69,8 @@ type pruner struct {
 	cli      *kit.CLI
 	api      *client.Client
 	yes      bool
-	listed   []*client.Service // the services of the file, each replaced by its last known state
+	items    []spec.Registration
+	listed   []*client.Service // the services of the items, each replaced by its last known state
 	deadline time.Time         // of the wait until they work
 }
 
@@ -98,7 +100,7 @@ func (p pruner) prune(ctx context.Context, unlisted []*client.Service) error {
 //
 // If two versions of a file are applied at the same time, each command finds the other's services unlisted. So a command
 // stops if one of its own items has changed. Both commands may pass that test in the same moment, so they repeat it after
-// their removals: the later one then fails, and the loss cannot go unnoticed.
+// their removals. The later one then registers its items again, so that the name is not left without a service.
 func (p pruner) pruneName(ctx context.Context, name string, unlisted []*client.Service) (kept int, err error) {
 	whyUnready := ""
 	if slices.ContainsFunc(unlisted, p.needsWorkingItems) {
@@ -126,7 +128,24 @@ func (p pruner) pruneName(ctx context.Context, name string, unlisted []*client.S
 			p.cli.Notify("%s was in maintenance; no other service has taken that over", service.ID)
 		}
 	}
-	return kept, p.readItems(ctx, name)
+	err = p.readItems(ctx, name)
+	if model.CodeOf(err) == model.Conflict {
+		return kept, errors.Join(err, p.registerAgain(ctx, name))
+	}
+	return kept, err
+}
+
+func (p pruner) registerAgain(ctx context.Context, name string) error {
+	for _, item := range p.items {
+		if item.Input.Name != name {
+			continue
+		}
+		item.Input.RequestID = "" // with the same id, the server would only repeat its first answer
+		if _, err := p.api.RegisterService(ctx, item.Input); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // needsWorkingItems reports whether a service may go only when all items of its name work. Its removal must neither take

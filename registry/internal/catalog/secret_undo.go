@@ -74,13 +74,15 @@ func WarnOfUndoneSecrets(v View, a *model.App, next *model.Release) (warnings []
 }
 
 // warnOfUndoneVariables is WarnOfUndoneSecrets for the stored variables of a project, which can be passwords too. A
-// rollback without data also returns to their earlier values, so a release does not prove an undo.
+// rollback without data also returns to their earlier values, so a release does not prove an undo. The warning lasts
+// until the app gets the newer value, whatever is deployed to other apps meanwhile.
 func warnOfUndoneVariables(v View, a *model.App, current, next *model.Release) (warnings []model.Warning) {
 	v.Scope = state.Scope{}
-	undoneAt := claims.UndoneAt(v, a.Project)
-	if undoneAt == nil {
+	versions := claims.VersionsSinceUndo(v, a.Project)
+	if len(versions) == 0 {
 		return nil
 	}
+	undoneAt := versions[len(versions)-1].CreatedAt
 	coming := placeholder.Value.KeysIn(next.Env)
 	for _, id := range core.Sorted(placeholder.Value.KeysIn(current.Env)) {
 		variable := variables.Get(v, core.ValueOrZero(core.SecretValues.Get(v, id)).Variable)
@@ -89,7 +91,10 @@ func warnOfUndoneVariables(v View, a *model.App, current, next *model.Release) (
 		}
 		earlier, _ := core.LoadSecret(v, id)
 		newer, _ := core.LoadSecret(v, variable.ValueID)
-		if bytes.Equal(earlier, newer) || !variable.UpdatedAt.Before(*undoneAt) {
+		if bytes.Equal(earlier, newer) || !variable.UpdatedAt.Before(undoneAt) {
+			continue
+		}
+		if hasDeployedValue(v, versions, a.ID, variable.ValueID) { // a rollback without data has taken it back since
 			continue
 		}
 		warnings = append(warnings, model.Warning{
@@ -101,6 +106,22 @@ func warnOfUndoneVariables(v View, a *model.App, current, next *model.Release) (
 		})
 	}
 	return warnings
+}
+
+// hasDeployedValue reports whether one of the versions has given an app a stored value, in a release that did not fail.
+func hasDeployedValue(v View, versions []*model.ProjectVersion, app model.AppID, valueID string) bool {
+	for _, version := range versions {
+		for _, member := range version.Apps {
+			if member.AppID != app {
+				continue
+			}
+			release := core.ValueOrZero(v.Release(app, member.Release))
+			if release.Status != model.ReleaseFailed && slices.Contains(placeholder.Value.KeysIn(release.Env), valueID) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // firstCreated returns when a release was created, or the original release if it is a restart.

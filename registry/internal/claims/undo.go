@@ -2,8 +2,8 @@ package claims
 
 import (
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -27,12 +27,29 @@ func PendingUndoPoint(v View, project string) *model.UndoPoint {
 	return nil
 }
 
-// UndoneAt returns when an undo of a project has succeeded, or nil if none has since its last deployment.
-func UndoneAt(v View, project string) *time.Time {
-	if u := appliedOf(v, project).Undo; u != nil && u.Status == model.UndoSucceeded {
-		return u.EndedAt
+// VersionsSinceUndo returns the retained versions of a project that its last undo and later deployments have applied,
+// newest first. It returns none if the project has no record of an undo.
+func VersionsSinceUndo(v View, project string) []*model.ProjectVersion {
+	first := versionOfLastUndo(appliedOf(v, project))
+	if first == 0 {
+		return nil
 	}
-	return nil
+	return slices.DeleteFunc(core.VersionsOf(v, project), func(version *model.ProjectVersion) bool {
+		return version.Number < first
+	})
+}
+
+// versionOfLastUndo returns the number of the version that the last undo has applied, or 0. The next deployment clears
+// the undo itself. But as long as a volume that the undo has set aside exists, the project remembers which version wrote
+// that volume, and the undo has applied the following one.
+func versionOfLastUndo(applied model.AppliedProject) (number int) {
+	if applied.Undo != nil && applied.Undo.Status == model.UndoSucceeded {
+		return applied.Version
+	}
+	for _, writer := range applied.KeptVersions {
+		number = max(number, writer+1)
+	}
+	return number
 }
 
 func findUndoPoints(v View, near Subject) (found []*Operation) {

@@ -1,6 +1,7 @@
 package undo_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -92,4 +93,66 @@ func TestUndo_WarnsBeforeAStoredVariableChangesBack(t *testing.T) {
 		s.Reach(model.ProjectRunning, "")
 		s.Has(fixture.WarningsOfProject(s.Up(file("db1"))), "!changes back")
 	})
+}
+
+func TestUndo_WarnsOfAStoredVariableAsLongAsItChangesBack(t *testing.T) {
+	const said, unsaid = "the variable PW changes back", "!changes back"
+	file := func(db, other string) model.ApplyProjectInput {
+		in := fixture.ShopFile("db="+db+" @data", "other="+other)
+		in.Prune, in.Backup = true, new(true)
+		in.Apps[0].App.Env = model.Map{"PW": "{{muster.env:PW}}"}
+		return in
+	}
+	updateOther := func(s *fixture.UndoShop, command string) {
+		in := file("db1", command)
+		in.Apps[0].Skip = true
+		s.Up(in)
+	}
+	rollBack := func(s *fixture.UndoShop, version int) {
+		s.RollBack(model.RollbackProjectInput{Name: "shop", Version: version})
+		s.Reach(model.ProjectRunning, "")
+	}
+	undo := func(s *fixture.UndoShop) {
+		s.Undo(0)
+		s.Reach(model.ProjectRunning, "")
+	}
+	for title, c := range map[string]struct {
+		steps func(*fixture.UndoShop)
+		want  string
+	}{
+		"an undo and an update of another app": {func(s *fixture.UndoShop) {
+			undo(s)
+			updateOther(s, "other2")
+		}, said},
+		"an undo whose version is no longer retained": {func(s *fixture.UndoShop) {
+			undo(s)
+			for k := range model.KeptVersions + 1 {
+				updateOther(s, fmt.Sprint("other", k+2))
+			}
+		}, said},
+		"a value that was set after the undo": {func(s *fixture.UndoShop) {
+			undo(s)
+			fixture.NoError(s.T, s.SetVariables(model.Map{"PW": "newest"}))
+			s.Advance(time.Second)
+			updateOther(s, "other2")
+		}, unsaid},
+		"a rollback without data": {func(s *fixture.UndoShop) { rollBack(s, 1) }, unsaid},
+		"an undo, the newer value, and a rollback without data": {func(s *fixture.UndoShop) {
+			undo(s)
+			s.Up(file("db1", "other1"))
+			rollBack(s, 1)
+		}, unsaid},
+	} {
+		t.Run(title, func(t *testing.T) {
+			t.Parallel()
+			fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+				fixture.NoError(t, s.SetVariables(model.Map{"PW": "old"}))
+				s.Up(file("db1", "other1"))
+				fixture.NoError(t, s.SetVariables(model.Map{"PW": "new"}))
+				s.Up(file("db2", "other1"))
+				c.steps(s)
+				s.Has(fixture.WarningsOfProject(s.Up(file("db1", "other1"))), c.want)
+			})
+		})
+	}
 }

@@ -8,25 +8,30 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// RollbackAdvice names the ways out of a version that has failed or is broken, the least destructive first.
-func RollbackAdvice(name string, p *model.AppliedProject) string {
-	if p.FormerVersion == 0 {
-		return "correct it and run muster up" + UndoAdvice(name, p)
+// RollbackAdvice is FailureAdvice for a version that has failed or is broken. It names the ways out, the least
+// destructive first.
+func RollbackAdvice(name string, p *model.AppliedProject, outage string) string {
+	advice := "correct it and run muster up"
+	if p.FormerVersion > 0 {
+		advice += fmt.Sprintf(", or return to version %d with muster project rollback %s", p.FormerVersion, name)
 	}
-	return fmt.Sprintf("correct it and run muster up, or return to version %d with muster project rollback %s",
-		p.FormerVersion, name) + UndoAdvice(name, p)
+	return FailureAdvice(name, p, outage, advice)
 }
 
-// UndoAdvice continues the advice for a project that has failed, or is empty.
-func UndoAdvice(name string, p *model.AppliedProject) string {
+// FailureAdvice completes a command's own advice for a project that has failed. outage describes a failed external
+// service that the project uses, or is empty. An outage makes the previous version fail too, so it rules out the advice
+// to roll back with data, which would set good data aside.
+func FailureAdvice(name string, p *model.AppliedProject, outage, advice string) string {
 	switch {
 	case len(p.UndoPoints) > 0 && p.UndoPoints[0].Status == model.JobFailed:
-		return ". To continue without a backup, run muster up --backup=false"
+		return advice + ". To continue without a backup, run muster up --backup=false"
+	case outage != "":
+		return outage + ". Then " + advice
 	case p.UndoVersion > 0:
-		return fmt.Sprintf(". If version %d fails on the present data too, run muster project rollback %s --with-data",
-			p.UndoVersion, name)
+		return fmt.Sprintf("%s. If version %d fails on the present data too, run muster project rollback %s --with-data",
+			advice, p.UndoVersion, name)
 	}
-	return ""
+	return advice
 }
 
 // DescribeStartBackup returns the commands that restore the backup before a start, or why it has failed. b may be nil.

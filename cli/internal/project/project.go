@@ -207,7 +207,7 @@ func printProject(ctx context.Context, cli *kit.CLI, api *client.Client, w io.Wr
 	if p.Applied != nil {
 		shown := *p
 		shown.Applied = WithoutUndoneVersion(ctx, api, p.Name, p.Applied)
-		printApplied(cli, w, &shown)
+		printApplied(ctx, cli, api, w, &shown)
 	}
 	printAccess(w, p)
 	_, _ = fmt.Fprintln(w)

@@ -145,7 +145,7 @@ func describeApplied(name string, p *model.AppliedProject) string {
 }
 
 // printApplied prints the status of a project that muster up has deployed, and what each app waits for.
-func printApplied(cli *kit.CLI, w io.Writer, p *client.Project) {
+func printApplied(ctx context.Context, cli *kit.CLI, api *client.Client, w io.Writer, p *client.Project) {
 	printDetail := func(label, text string) {
 		if text != "" {
 			_, _ = fmt.Fprintln(w, output.OneLine("  "+label+": "+text))
@@ -168,7 +168,7 @@ func printApplied(cli *kit.CLI, w io.Writer, p *client.Project) {
 		printDetail("rollback with data", fmt.Sprintf("%s; %s", u.Status, u.StatusReason))
 	}
 	if hasFailed(p.Applied) && p.Applied.FormerVersion > 0 {
-		printDetail("do", output.RollbackAdvice(p.Name, p.Applied))
+		printDetail("do", output.RollbackAdvice(p.Name, p.Applied, DescribeOutage(ctx, api, p.Name)))
 	}
 	_, _ = fmt.Fprintln(w)
 	if len(p.Apps) == 0 {

@@ -45,14 +45,18 @@ func awaitVersion(
 	case p.Version != plan.Version:
 		return newReplacedError(name)
 	case p.Status == model.ProjectDegraded && p.Verdict.Is(model.VersionBroken):
-		return &exit.WaitError{Text: fmt.Sprintf("version %d of %s is broken: %s; see muster why %[2]s%[4]s",
-			p.Version, name, p.Verdict.Reason, output.UndoAdvice(name, p))}
+		return &exit.WaitError{Text: fmt.Sprintf("version %d of %s is broken: %s; %s",
+			p.Version, name, p.Verdict.Reason, adviseOnFailure(ctx, api, name, p))}
 	case p.Status == model.ProjectDegraded && plan.RollbackOf == 0 && runsExceptStopped(ctx, api, name):
 	case p.Status != model.ProjectRunning:
-		return &exit.WaitError{Text: describeApplied(name, p) + "; see muster why " + name + output.UndoAdvice(name, p)}
+		return &exit.WaitError{Text: describeApplied(name, p) + "; " + adviseOnFailure(ctx, api, name, p)}
 	}
 	timeline.Note("", describeApplied(name, p), "", false)
 	return nil
+}
+
+func adviseOnFailure(ctx context.Context, api *client.Client, name string, p *model.AppliedProject) string {
+	return output.FailureAdvice(name, p, DescribeOutage(ctx, api, name), "see muster why "+name)
 }
 
 // AwaitVerdict returns the state of a project once the version in state has its verdict. It calls show with each new

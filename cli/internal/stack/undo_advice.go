@@ -1,11 +1,17 @@
 package stack
 
 import (
+	"context"
 	"slices"
 
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/project"
 	"github.com/muster-cloud/muster/model"
 )
+
+func (u *up) describeOutage(ctx context.Context) string {
+	return u.project.HideSecrets(project.DescribeOutage(ctx, u.api, u.result.Project))
+}
 
 // withUsefulUndo returns the state from which advice is made. It lacks the undo if the update cannot have changed data.
 func (u *up) withUsefulUndo(state *model.AppliedProject) *model.AppliedProject {

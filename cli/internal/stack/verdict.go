@@ -41,7 +41,7 @@ func (u *up) awaitVerdict(ctx context.Context, deadline time.Time) error {
 	}
 	state = project.WithoutUndoneVersion(ctx, u.api, name, state)
 	return &exit.WaitError{Text: fmt.Sprintf("version %d of %s is broken; %s", state.Version, name,
-		output.RollbackAdvice(name, u.withUsefulUndo(state)))}
+		output.RollbackAdvice(name, u.withUsefulUndo(state), u.describeOutage(ctx)))}
 }
 
 // changedApps returns those that the plan gives a changed release, each after its dependencies.

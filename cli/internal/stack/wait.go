@@ -112,7 +112,7 @@ func (v *timelineView) awaitRollout(ctx context.Context) (err error) {
 	if !v.hasSucceeded(v.state) {
 		v.printFailure(ctx, v.state)
 	}
-	if err := v.judge(project.WithoutUndoneVersion(ctx, v.api, r.Project, v.state)); err != nil {
+	if err := v.judge(ctx, project.WithoutUndoneVersion(ctx, v.api, r.Project, v.state)); err != nil {
 		return errors.Join(err, v.checkFills(ctx), v.printResult())
 	}
 	return nil
@@ -186,7 +186,7 @@ func plannedRelease(plan *model.ProjectPlan, app string) int {
 }
 
 // judge returns a *exit.WaitError unless the version of this run is RUNNING.
-func (u *up) judge(state *model.AppliedProject) error {
+func (u *up) judge(ctx context.Context, state *model.AppliedProject) error {
 	name, version := u.result.Project, u.result.Plan.Version
 	advice := "see muster why " + name
 	switch {
@@ -204,7 +204,7 @@ func (u *up) judge(state *model.AppliedProject) error {
 	case state.Status == model.ProjectFailed:
 		advice = "correct it and run muster up again"
 	}
-	advice += output.UndoAdvice(name, u.withUsefulUndo(state))
+	advice = output.FailureAdvice(name, u.withUsefulUndo(state), u.describeOutage(ctx), advice)
 	if !u.printsAll() && !u.hasSucceeded(state) { // printFailure has printed the cause
 		return &exit.WaitError{Text: fmt.Sprintf("%s is %s; %s", name, state.Status, advice)}
 	}

@@ -28,3 +28,7 @@ func (c *Causes) Shorten(line string) string {
 	}
 	return line
 }
+
+// OutageRemedyTitle is the title of the remedy for a failed external service that an app uses. The server puts that
+// remedy and its reason first in an explanation, and commands recognize the outage by this title.
+const OutageRemedyTitle = "Look at the external service"

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/externaluse"
 	"github.com/muster-cloud/muster/registry/internal/problemcode"
@@ -98,7 +99,7 @@ func (w answer) leadWithCauses(causes []externalCause) {
 		reason, advice := cause.describe(w.labelOf(cause.Use))
 		concealed, _ := cause.describe(cause.Label)
 		service := cause.Services()[0]
-		remedy := model.Remedy{Title: "Look at the external service", Text: advice}
+		remedy := model.Remedy{Title: phrase.OutageRemedyTitle, Text: advice}
 		if w.View.SeesService(service) {
 			remedy.Command, remedy.Object = "muster why "+string(service.ID), string(service.ID)
 			remedy.Text += ": " + remedy.Command

@@ -107,6 +107,8 @@ func (v *serviceSite) turns(since string, f *model.HealthFilter) []string {
 		switch {
 		case e.Type == model.EventSynced:
 			return synced
+		case e.Derived:
+			all = append(all, fmt.Sprintf("derived %s %s", strings.ToLower(string(e.Kind)), e.Severity))
 		case e.Service != nil:
 			all = append(all, "service "+string(e.Service.ReportedHealth))
 		case e.Type == model.EventChange:

@@ -199,7 +199,7 @@ func (v *serviceSite) agentsAreKilled(t *testing.T) {
 	v.reachAll()
 }
 
-// cableIsPulled cuts a node off. Its services go with it, by its one change, and come back so.
+// cableIsPulled cuts a node off. Only the node's record changes, and watchers get derived events for its services.
 func (v *serviceSite) cableIsPulled(t *testing.T) {
 	n, since := v.light[0], v.now()
 	before := v.seen(n, "site")
@@ -219,8 +219,9 @@ func (v *serviceSite) cableIsPulled(t *testing.T) {
 		t.Errorf("a deploy while the node is cut off: %v", err)
 	}
 	of := &model.HealthFilter{ServiceID: &before.ID}
-	if got := v.turns(since, of); !slices.Equal(got, []string{"node UNHEALTHY"}) {
-		t.Errorf("the changes of health were %q", got)
+	want := []string{"node UNHEALTHY", "derived instance CRITICAL", "derived service CRITICAL"}
+	if got := v.turns(since, of); !slices.Equal(got, want) {
+		t.Errorf("the changes of health were %q, want %q", got, want)
 	}
 	v.net.link(t, n.k, "up")
 	v.await(n, 1)
@@ -229,8 +230,9 @@ func (v *serviceSite) cableIsPulled(t *testing.T) {
 			t.Errorf("%s is %+v", name, s)
 		}
 	}
-	if got := v.turns(since, of); !slices.Equal(got, []string{"node UNHEALTHY", "node HEALTHY"}) {
-		t.Errorf("the changes of health were %q", got)
+	want = append(want, "node HEALTHY", "derived instance OK", "derived service OK")
+	if got := v.turns(since, of); !slices.Equal(got, want) {
+		t.Errorf("the changes of health were %q, want %q", got, want)
 	}
 	if after := v.seen(n, "site"); after.Revision != before.Revision {
 		t.Errorf("the service has changed: %+v, before %+v", after, before)

@@ -51,6 +51,8 @@ ldconfig -r "$root"
 if grep -qx dpkg "$work/packages"; then
 	mkdir -p "$root"/var/lib/dpkg/{info,updates,triggers,parts} "$root"/var/lib/apt/lists/partial "$root"/var/cache/apt/archives/partial
 	xargs dpkg-query -s <"$work/packages" >"$root/var/lib/dpkg/status"
+	# Without this file, dpkg overlooks the lists that have an architecture in their name, such as libc6:amd64.list.
+	cp /var/lib/dpkg/info/format "$root/var/lib/dpkg/info/"
 	while read -r package; do
 		cp /var/lib/dpkg/info/"$package"{,:*}.list "$root/var/lib/dpkg/info/" 2>/dev/null || true
 	done <"$work/packages"

@@ -42,7 +42,7 @@ test lint vet check-source check-client check-generated: export GOGC ?= 400
 VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 # The race detector multiplies the CPU time and memory that these tests limit,
 # and its random scheduling changes the work that they count.
-MEASURING := ^Test(Probes_|Growth_|Server_SixteenOfTheWorstBodies)
+MEASURING := ^Test(Probes_|Growth_|Delivery_AllocatesLittle|Server_SixteenOfTheWorstBodies)
 # Where goroutines matter; real instances are slow under the race detector and
 # have their own tests.
 # "ThreadSanitizer: CHECK failed" is a fault of Go's synctest (golang/go#78156),

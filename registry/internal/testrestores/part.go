@@ -7,8 +7,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// partsOf divides a set into those that are tested separately. No other app mounts the anonymous volumes of a one-shot,
-// so they would keep every app from checking its other volumes.
+// partsOf divides a set of volumes into parts that are tested separately. The anonymous volumes of a one-shot get their
+// own part: no other app mounts them, so no app could check a set that contains them.
 func partsOf(set volumes.Set) (parts []volumes.Set) {
 	if set.App == nil || !isOneShot(set.App) {
 		return []volumes.Set{set}

@@ -98,9 +98,10 @@ func (p pruner) prune(ctx context.Context, unlisted []*client.Service) error {
 
 // pruneName removes the unlisted services of one name, and returns how many have to stay.
 //
-// If two versions of a file are applied at the same time, each command finds the other's services unlisted. So a command
-// stops if one of its own items has changed. Both commands may pass that test in the same moment, so they repeat it after
-// their removals. The later one then registers its items again, so that the name is not left without a service.
+// If two commands apply different versions of a file at the same time, each would remove the other's services. So a
+// command first checks that the services of its file are unchanged. Both commands can pass this check before either
+// removes anything, so each command checks again after its removals. If a listed service has been moved or removed by
+// then, the command registers its items again. Otherwise the name could be left without any service.
 func (p pruner) pruneName(ctx context.Context, name string, unlisted []*client.Service) (kept int, err error) {
 	whyUnready := ""
 	if slices.ContainsFunc(unlisted, p.needsWorkingItems) {

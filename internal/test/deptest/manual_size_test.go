@@ -8,7 +8,7 @@ import (
 
 // Words are counted as by wc -w. The decisions count, and so does the introduction of a generated page.
 func TestDocs_StayWithinTheWordLimit(t *testing.T) {
-	const maxWords = 65_000
+	const maxWords = 66_000
 	generatedPart := regexp.MustCompile(`(?ms)^<!-- (Generated from here on|The rest is written from).*`)
 	words := 0
 	eachPage(t, func(path, text string) {

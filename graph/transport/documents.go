@@ -19,8 +19,10 @@ func (d documents) Get(_ context.Context, text string) (*ast.QueryDocument, bool
 	return d.cache.Get(text)
 }
 
-// Add caches a document unless its text is long.
+// Add caches a document unless its text is long. gqlgen calls Add for each new document, after the validation and before
+// any other use, so this is also the one moment at which the document may be changed.
 func (d documents) Add(_ context.Context, text string, doc *ast.QueryDocument) {
+	dropNullLiterals(doc)
 	if len(text) <= maxCachedText {
 		d.cache.Put(text, doc, len(text))
 	}

@@ -64,6 +64,7 @@ func (h *Handler) prepare(ctx context.Context, r rawRequest) (_ *graphql.Operati
 	if found != nil {
 		return nil, nil, h.rejected(ctx, operation, h.withSuggestions(operation, params.Variables, found))
 	}
+	dropNullVariables(h.schema, operation)
 	if e := h.guard.checkPlan(operation); e != nil {
 		return nil, nil, h.rejected(ctx, operation, gqlerror.List{e})
 	}

@@ -1,0 +1,202 @@
+package graph_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"reflect"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/99designs/gqlgen/graphql"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
+)
+
+// Generated clients send null for what a program leaves unset. At each optional argument and input field of the schema,
+// the resolver must then get the same arguments as if the value were absent, including its default.
+func TestNull_MeansTheSameAsAbsent(t *testing.T) {
+	recorder := newArgumentRecorder(t)
+	optionals := optionalValuesOf(generated.ParseSchema())
+	if len(optionals) < 500 {
+		t.Fatalf("found %d optional values in the schema, want several hundred", len(optionals))
+	}
+
+	for _, optional := range optionals {
+		want := recorder.argumentsOf(t, optional.asLiteral(absent{}))
+		withNull := map[string]request{
+			"a literal":            optional.asLiteral(nil),
+			"a variable":           optional.asOwnVariable(),
+			"a part of a variable": optional.withinVariable(nil),
+		}
+		for form, request := range withNull {
+			if got := recorder.argumentsOf(t, request); !reflect.DeepEqual(got, want) {
+				t.Errorf("with null for %s as %s, the resolver gets %+v, want %+v", optional, form, got, want)
+			}
+		}
+	}
+}
+
+// The three shortcuts answer a repeated operation without gqlgen, so they must read null in the same way.
+func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := newAPI(t)
+		api.must(t, register, map[string]any{"id": "a"})
+		validValues := map[string]any{"uid": string(api.registry.Node("a").UID), "address": "127.0.0.1", "code": "DISK_FULL"}
+		selections := map[string]string{
+			"heartbeat":     "epoch peers",
+			"register":      "registration { key port priority annotations ttl }",
+			"registrations": "entries { key }",
+		}
+		stateOfNode := func() string {
+			node := api.registry.Node("a")
+			state, _ := json.Marshal([]any{api.registry.NodeUsage(node), node.Conditions})
+			return string(state)
+		}
+
+		for _, optional := range optionalValuesOf(generated.ParseSchema()) {
+			selection, hasShortcut := selections[optional.fields[0].Name]
+			if !hasShortcut || len(optional.fields) > 1 {
+				continue
+			}
+			optional.selection, optional.validValues = selection, validValues
+			withoutValue, withNull := optional.withinVariable(absent{}), optional.withinVariable(nil)
+			want := api.ask(t, withoutValue.Query, withoutValue.Variables) // the first request teaches the shortcut
+			wantState, shortcutsBefore := stateOfNode(), api.Stats().Shortcuts
+
+			got := api.ask(t, withNull.Query, withNull.Variables)
+
+			if fmt.Sprintf("%s", got) != fmt.Sprintf("%s", want) || stateOfNode() != wantState {
+				t.Errorf("with null for %s, the answer is %s, want %s; the node has %s, want %s",
+					optional, got, want, stateOfNode(), wantState)
+			}
+			if len(want.Errors) == 0 && api.Stats().Shortcuts == shortcutsBefore {
+				t.Errorf("with null for %s, the request took no shortcut", optional)
+			}
+		}
+	})
+}
+
+func TestNull_GivesAVariableItsDefault(t *testing.T) {
+	recorder := newArgumentRecorder(t)
+	const query = `query ($first: Int = 7) { nodes(first: $first) { totalCount } }`
+
+	got := recorder.argumentsOf(t, request{Query: query, Variables: map[string]any{"first": nil}})
+
+	if first := got[0]["first"].(*int); *first != 7 {
+		t.Errorf("the resolver gets first = %d, want 7", *first)
+	}
+}
+
+func TestNull_IsRefusedWhereItIsNotOptional(t *testing.T) {
+	api := newAPI(t)
+	const launchWithInput = `mutation ($input: LaunchInstanceInput!) { launchInstance(input: $input) { revision } }`
+	for _, test := range []struct {
+		name      string
+		request   request
+		wantError string
+	}{
+		{
+			name:      "a literal for a non-null argument",
+			request:   request{Query: `{ node(id: null) { id } }`},
+			wantError: "null",
+		},
+		{
+			name:      "a non-null variable",
+			request:   request{Query: launchWithInput, Variables: map[string]any{"input": nil}},
+			wantError: "cannot be null",
+		},
+		{
+			name: "a non-null field with a default",
+			request: request{
+				Query:     `query ($order: Order) { nodes(orderBy: $order) { totalCount } }`,
+				Variables: map[string]any{"order": map[string]any{"field": "ID", "direction": nil}},
+			},
+			wantError: "cannot be null",
+		},
+		{
+			name:      "a value in a literal Map",
+			request:   request{Query: `mutation { launchInstance(input: {type: NANO, env: {A: null}}) { revision } }`},
+			wantError: `the value of "A" in a Map must be a string`,
+		},
+		{
+			name: "a value in the Map of a variable",
+			request: request{
+				Query:     launchWithInput,
+				Variables: map[string]any{"input": map[string]any{"type": "NANO", "env": map[string]any{"A": nil}}},
+			},
+			wantError: `the value of "A" in a Map must be a string`,
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			got := api.ask(t, test.request.Query, test.request.Variables)
+
+			if len(got.Errors) != 1 || !strings.Contains(got.Errors[0].Message, test.wantError) {
+				t.Errorf("errors = %+v, want one with %q", got.Errors, test.wantError)
+			}
+		})
+	}
+}
+
+type request struct {
+	Query     string         `json:"query"`
+	Variables map[string]any `json:"variables"`
+}
+
+// argumentRecorder is an API that converts the arguments of a request as usual, but runs no resolver.
+type argumentRecorder struct {
+	api      *api
+	recorded []map[string]any
+}
+
+func newArgumentRecorder(t *testing.T) *argumentRecorder {
+	recorder := &argumentRecorder{}
+	replaceResolvers := func(ctx context.Context, next graphql.OperationHandler) graphql.ResponseHandler {
+		graphql.GetOperationContext(ctx).ResolverMiddleware = recorder.record
+		return next(ctx)
+	}
+	recorder.api = newAPIWith(t, false, transport.Options{AroundOperations: []graphql.OperationMiddleware{replaceResolvers}})
+	return recorder
+}
+
+// record stores the arguments of a root field, and those of the first field at each level below it.
+func (r *argumentRecorder) record(ctx context.Context, _ graphql.Resolver) (any, error) {
+	field := graphql.GetFieldContext(ctx)
+	for {
+		r.recorded = append(r.recorded, field.Args)
+		children := graphql.CollectFields(graphql.GetOperationContext(ctx), field.Field.Selections, nil)
+		if len(children) == 0 || children[0].Name == "__typename" {
+			return nil, model.Errorf(model.Invalid, "recorded")
+		}
+		child, err := field.Child(ctx, children[0])
+		if err != nil {
+			return nil, errors.Join(errors.New("converting arguments"), err)
+		}
+		field = child
+	}
+}
+
+// argumentsOf sends a request, and returns the arguments that its resolvers would get, from the root field down.
+func (r *argumentRecorder) argumentsOf(t *testing.T, sent request) []map[string]any {
+	t.Helper()
+	r.recorded = nil
+	body, _ := json.Marshal(sent)
+	httpRequest := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", bytes.NewReader(body))
+	httpRequest.Header.Set("Content-Type", "application/json")
+	if strings.HasPrefix(sent.Query, "subscription") {
+		httpRequest.Header.Set("Accept", "text/event-stream")
+	}
+	response := httptest.NewRecorder()
+	r.api.ServeHTTP(response, httpRequest)
+	if !strings.Contains(response.Body.String(), `"recorded"`) {
+		t.Errorf("%s was refused: %s", body, response.Body)
+	}
+	return r.recorded
+}

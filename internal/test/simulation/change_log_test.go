@@ -145,14 +145,25 @@ func (b *changeLog) verifyStepLocked(row, before *model.Change) {
 		legal = legal || model.InstanceStatus(status).MayBecome(row.Instance.Status)
 	case model.KindService:
 		legal = legal || model.ServiceStatus(status).MayBecome(row.Service.Status)
-	case model.KindCluster, model.KindProblem:
-		legal = status != row.Status || status == model.ProblemNotice // the severity of a notice is not in its status
+	case model.KindCluster:
+		legal = status != row.Status
+	case model.KindProblem:
+		isNotice := status == model.ProblemNotice // the severity of a notice is not in its status
+		legal = status != row.Status || isNotice || onlySetsBeyondRecords(before, row)
 	default:
 		legal = true
 	}
 	if !legal {
 		b.c.fault("revision %d of %s went from %q to %q", row.Revision, row.ObjectID, status, row.Status)
 	}
+}
+
+// onlySetsBeyondRecords reports whether two rows of a problem differ in nothing but that mark. The server hides such a
+// row from its readers, which healthMirror checks.
+func onlySetsBeyondRecords(before, after *model.Change) bool {
+	const mark = `,"beyondRecords":true`
+	unmarked := strings.Replace(after.Object, mark, "", 1)
+	return before != nil && unmarked != after.Object && unmarked == before.Object
 }
 
 // verifyInstanceLocked checks that an instance stays where it is and counts up,

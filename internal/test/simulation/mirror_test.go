@@ -2,6 +2,7 @@ package simulation_test
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"strings"
 
@@ -35,6 +36,9 @@ func (m *healthMirror) catchUp(ctx context.Context, l *serverRun) error {
 		id := e.ObjectID
 		if o := e.Problem(); o != nil {
 			id = o.ID // the event has the id of the subject
+			if e.Type == model.EventChange && m.statuses[id] == e.Status {
+				return fmt.Errorf("the problem %q is announced as %s a second time", o.Summary, e.Status)
+			}
 		}
 		switch {
 		case e.Type == model.EventSynced:

@@ -80,7 +80,7 @@ func (s Scope) seesExternal(v View, service *model.Service) bool {
 // scope sees only the kinds that are listed here.
 func (s Scope) SeesChange(v View, c *model.Change) bool {
 	switch {
-	case c.Internal(), s.blind:
+	case c.Internal(), IsProblemMark(c), s.blind:
 		return false
 	case s.All():
 		return true

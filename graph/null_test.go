@@ -117,7 +117,7 @@ func TestNull_IsRefusedWhereItIsNotOptional(t *testing.T) {
 			name: "a non-null field with a default",
 			request: request{
 				Query:     `query ($order: Order) { nodes(orderBy: $order) { totalCount } }`,
-				Variables: map[string]any{"order": map[string]any{"field": "ID", "direction": nil}},
+				Variables: map[string]any{"order": map[string]any{"field": "NAME", "direction": nil}},
 			},
 			wantError: "cannot be null",
 		},

@@ -12,10 +12,10 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// statusText keeps HEALTHY, which leaves out apps, hosts and jobs, from standing alone above an outage.
+// statusText keeps HEALTHY, which is about the machines alone, from standing unexplained beside a problem.
 func statusText(h *client.ClusterHealth) string {
-	if h.Status == model.ClusterHealthy && len(h.Problems) > 0 && h.Problems[0].Status() == string(model.SeverityCritical) {
-		return "HEALTHY machines, but CRITICAL: " + h.Problems[0].Summary
+	if h.Status == model.ClusterHealthy && h.ProblemCount > 0 {
+		return "HEALTHY machines; the exit code counts services and apps only with --all"
 	}
 	return string(h.Status)
 }

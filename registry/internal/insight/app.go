@@ -12,6 +12,12 @@ func (r *Area) AppVerdict(ctx context.Context, app *model.App) model.Verdict {
 	return r.quickExplainer(ctx).AppVerdict(app)
 }
 
+// AppReason says why an app has a problem, or returns "" if it has none.
+func (r *Area) AppReason(ctx context.Context, app *model.App) string {
+	explainer := r.quickExplainer(ctx)
+	return explainer.AppReason(app, explainer.AppVerdict(app))
+}
+
 // AppStats returns the figures of the apps that the caller may see.
 func (r *Area) AppStats(ctx context.Context) (all []model.AppStats) {
 	explainer := r.quickExplainer(ctx)

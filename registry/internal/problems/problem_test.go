@@ -51,6 +51,7 @@ func TestProblems_EachCode(t *testing.T) {
 func liveThrough(p *healthtest.FaultyCluster, code string, set faultSwitch) {
 	t, start := p.T, p.ServerInfo().Cursor
 	board := healthtest.NewBoard(t, p.Server, model.HealthFilter{})
+	plain := healthtest.NewPlainBoard(t, p.Server)
 	p.On.Store(true)
 	set(p, true)
 	first := awaitProblems(p, code, 1)[0]
@@ -58,6 +59,7 @@ func liveThrough(p *healthtest.FaultyCluster, code string, set faultSwitch) {
 	p.RunFor(50 * time.Second)
 	checkReaders(p, first, true)
 	board.WantAgreement()
+	plain.WantAgreement()
 	head := p.View().Head()
 	if p.RunFor(30 * time.Second); code != "SERVICE_FLAPPING" {
 		fixture.Equal(t, "the head of an idle cluster", head, p.View().Head())
@@ -65,6 +67,7 @@ func liveThrough(p *healthtest.FaultyCluster, code string, set faultSwitch) {
 	healthtest.Reopen(p.AlertCluster, p.Setup)
 	p.RunFor(100 * time.Second)
 	board = healthtest.NewBoard(t, p.Server, model.HealthFilter{})
+	plain = healthtest.NewPlainBoard(t, p.Server)
 	checkReaders(p, first, true)
 	checkCondition(p, code, true)
 	p.On.Store(false)
@@ -73,6 +76,7 @@ func liveThrough(p *healthtest.FaultyCluster, code string, set faultSwitch) {
 	p.RunFor(50 * time.Second)
 	checkReaders(p, first, false)
 	board.WantAgreement()
+	plain.WantAgreement()
 	checkCondition(p, code, false)
 
 	told, _ := ofCode(p.Follow(t, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})(), code)

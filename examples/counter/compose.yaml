@@ -3,6 +3,8 @@
 services:
   page:
     image: minimal
+    cpus: 0.25
+    mem_limit: 128m
     user: root # it reads ./www also in a checkout that only its owner may read
     command: httpd -f -vv -p 8080 -h /www
     environment:
@@ -26,6 +28,8 @@ services:
 
   store:
     image: minimal
+    cpus: 0.25
+    mem_limit: 128m
     command: httpd -f -vv -p 8080 -h /www
     configs:
       - source: count

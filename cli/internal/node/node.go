@@ -85,10 +85,20 @@ func nodeTable(cli *kit.CLI) *output.Table {
 func addNode(cli *kit.CLI, t *output.Table, n *client.Node, note string) {
 	t.AddRow(
 		string(n.ID), nodeStatus(n)+note, cli.ShownAddress(n.Addr), strconv.Itoa(n.Allocated.Instances),
-		fmt.Sprintf("%d%%", n.Free.CPUPercent), fmt.Sprintf("%d MiB", n.Free.MemoryMB),
+		fmt.Sprintf("%d%%%s", n.Free.CPUPercent, overcommitNote(n)), fmt.Sprintf("%d MiB", n.Free.MemoryMB),
 		strings.Join(n.Images, " "), output.FormatSince(time.Now(), n.LastSeen), conditionCodes(n),
 	)
 	t.ShowSeverity(n.Severity, 1)
+}
+
+// overcommitNote explains why a node with two cores can have 400 % of free CPU: the server's --cpu-overcommit lets
+// instances reserve more than the node has. It returns "" if the server doesn't overcommit.
+func overcommitNote(n *client.Node) string {
+	reservable, physical := n.Free.CPUPercent+n.Allocated.CPUPercent, 100*n.CPUCount
+	if n.Free.CPUPercent <= 0 || physical == 0 || reservable <= physical {
+		return ""
+	}
+	return fmt.Sprintf(" (%.3gx overcommit)", float64(reservable)/float64(physical))
 }
 
 // nodeStatus returns the status, with a mark for degraded, cordoned, drained and storage nodes.
@@ -214,7 +224,7 @@ func printNode(cli *kit.CLI, w io.Writer, n *client.Node) {
 		"offers", fmt.Sprintf("%d CPUs, %d MiB", n.CPUCount, n.MemoryMB),
 		"allocated", fmt.Sprintf("%d%% CPU, %d MiB by %s", n.Allocated.CPUPercent,
 			n.Allocated.MemoryMB, output.FormatCount(n.Allocated.Instances, "instance")),
-		"free", fmt.Sprintf("%d%% CPU, %d MiB", n.Free.CPUPercent, n.Free.MemoryMB),
+		"free", fmt.Sprintf("%d%% CPU%s, %d MiB", n.Free.CPUPercent, overcommitNote(n), n.Free.MemoryMB),
 		"network", n.Subnet, "images", strings.Join(n.Images, ", "), "volumes", volume.FormatNodeVolumes(n.Volumes),
 		"bind mounts", strings.Join(n.HostPaths, ", "), "labels", output.FormatPairs(n.Labels),
 		"features", strings.Join(n.Features, ", "),

@@ -37,6 +37,9 @@ const seventhRelease = "0892b60"
 // eighthRelease has neither checks by DNS or ping, nor a memory of expired leases.
 const eighthRelease = "3d51939"
 
+// ninthRelease has no readers of NATS, and doesn't record on which of two linked volumes an app has run.
+const ninthRelease = "3186de8"
+
 // lastRelease stands for the commit of the baseline of internal/test/compat.
 const lastRelease = ""
 
@@ -62,6 +65,13 @@ type upgrade struct {
 func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease, "server first") }
 
 func TestUpgrade_AgentsFirst(t *testing.T) { upgradeWithProject(t, lastRelease, "agents first") }
+
+// TestUpgrade_FromNinthRelease skips the later releases, in both orders.
+func TestUpgrade_FromNinthRelease(t *testing.T) {
+	for _, order := range []string{"agents first", "server first"} {
+		t.Run(order, func(t *testing.T) { upgradeWithProject(t, ninthRelease, order) })
+	}
+}
 
 // TestUpgrade_FromEighthRelease skips the later releases, in both orders.
 func TestUpgrade_FromEighthRelease(t *testing.T) {

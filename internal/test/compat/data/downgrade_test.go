@@ -43,6 +43,9 @@ func TestDowngrade_TheManualsRecipe(t *testing.T) {
 				t.Fatalf("the table names %s, want %s", copies[row], want)
 			}
 			for _, older := range copies[row+1:] {
+				if older == copies[row] { // two releases have this format
+					continue
+				}
 				if err := os.WriteFile(filepath.Join(dir, older), []byte("an earlier upgrade"), 0o600); err != nil {
 					t.Fatal(err)
 				}

@@ -80,8 +80,10 @@ server() {
 	tail "$dir/server.log"
 	exit 1
 }
+# An agent without images builds one from the first busybox in its PATH, which would then be packed with its state.
+install -D /bin/false "$dir/no-busybox/busybox"
 agent() {
-	"$program" agent --listen 127.0.0.1:8080 --state-dir "$dir/agent" --cgroup-prefix $prefix --launcher direct --cpus 4 --memory 4000 \
+	PATH=$dir/no-busybox:$PATH "$program" agent --listen 127.0.0.1:8080 --state-dir "$dir/agent" --cgroup-prefix $prefix --launcher direct --cpus 4 --memory 4000 \
 		--label zone=a --allow-host-path "$dir/srv" --resolv-conf off "$@" >>"$dir/agent.log" 2>&1 &
 	agent=$!
 }

@@ -2,7 +2,6 @@ package check_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -16,242 +15,248 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// checkedService is a service whose checks exit with a code that a test sets, and print something else each time.
-type checkedService struct {
-	code, runs, changes atomic.Int64
-}
+// The exit codes of the command of an exec check, as Nagios plugins define them.
+const (
+	exitOK       = 0
+	exitWarning  = 1
+	exitCritical = 2
+)
 
-func (p *checkedService) exec(ctx context.Context, command []string, out io.Writer) (driver.Exit, error) {
-	fmt.Fprintf(out, "run %d", p.runs.Add(1))
-	if command[0] == "hangs" {
-		<-ctx.Done()
-		return driver.Exit{}, ctx.Err()
-	}
-	return driver.Exit{Code: int(p.code.Load())}, nil
-}
-
-// watch runs a Checker for as long as fn takes, in a bubble of time.
-func watch(t *testing.T, o check.Options, fn func(t *testing.T, p *checkedService, c *check.Checker)) {
+// A check changes its status only after PassAfter passes, or FailAfter failures, in a row.
+func TestChecker_ChangesStatusAfterEnoughResultsInARow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &checkedService{}
-		o.Probe.Exec = p.exec
-		o.Changed = func() { p.changes.Add(1) }
-		if o.Slots != nil { // one of the bubble
-			o.Slots = make(chan struct{}, cap(o.Slots))
+		const initialDelay, interval = 5 * time.Second, 10 * time.Second
+		var exitCode atomic.Int64
+		printRunNumber := func(run int64, output io.Writer) int {
+			fmt.Fprintf(output, "run %d", run)
+			return int(exitCode.Load())
 		}
-		c := check.New(o)
-		ctx, cancel := context.WithCancel(t.Context())
-		var group sync.WaitGroup
-		group.Go(func() {
-			if err := c.Run(ctx); err != nil {
-				t.Error(err)
-			}
-		})
-		synctest.Wait()
-		fn(t, p, c)
-		cancel()
-		group.Wait()
+		checker := startCheckerWithCommand(t, printRunNumber, check.Options{Checks: []model.Check{{
+			Name:         "ready",
+			Kind:         model.ExecCheck,
+			InitialDelay: initialDelay,
+			Interval:     interval,
+			PassAfter:    2,
+			FailAfter:    3,
+		}}})
+		wantProgress(t, checker, progress{Status: model.CheckUnknown, Runs: 0, StatusChanges: 0})
+		if checker.Ran() {
+			t.Error("Ran() = true during the initial delay, want false")
+		}
+
+		// The second pass turns the check OK.
+		exitCode.Store(exitOK)
+		time.Sleep(initialDelay)
+		wantProgress(t, checker, progress{Status: model.CheckUnknown, Runs: 1, StatusChanges: 0})
+		time.Sleep(interval)
+		wantProgress(t, checker, progress{Status: model.CheckOK, Runs: 2, StatusChanges: 1})
+		if !checker.Ran() {
+			t.Error("Ran() = false after two runs, want true")
+		}
+
+		// Two failures update the output and the time of the result, but not its status.
+		exitCode.Store(exitCritical)
+		time.Sleep(2 * interval)
+		wantProgress(t, checker, progress{Status: model.CheckOK, Runs: 4, StatusChanges: 1})
+		if result := checker.Results()[0]; result.Output != "run 4" || !result.At.After(*result.Since) {
+			t.Errorf("result = %+v, want the output of run 4, from after the last change of status", result)
+		}
+
+		// The third failure turns the check CRITICAL.
+		time.Sleep(interval)
+		wantProgress(t, checker, progress{Status: model.CheckCritical, Runs: 5, StatusChanges: 2})
 	})
 }
 
-func execCheck(name string) model.Check {
-	return model.Check{Name: name, Kind: model.ExecCheck, Command: []string{"x"}}
-}
-
-func expect(t *testing.T, p *checkedService, c *check.Checker, status model.CheckStatus, runs, changes int64) {
-	t.Helper()
-	synctest.Wait()
-	r := c.Results()[0]
-	if r.Status != status || p.runs.Load() != runs || p.changes.Load() != changes {
-		t.Errorf("%+v after %d runs and %d changes, want %s after %d and %d", r, p.runs.Load(), p.changes.Load(), status, runs, changes)
-	}
-}
-
-func TestChecker_TurnsAfterItsThresholds(t *testing.T) {
-	one := execCheck("a")
-	one.FailAfter, one.PassAfter, one.InitialDelay = 3, 2, 5*time.Second
-	watch(t, check.Options{Checks: []model.Check{one}}, func(t *testing.T, p *checkedService, c *check.Checker) {
-		expect(t, p, c, model.CheckUnknown, 0, 0)
-		if c.Ran() {
-			t.Error("it says that it has run")
-		}
-		time.Sleep(5 * time.Second)
-		expect(t, p, c, model.CheckUnknown, 1, 0)
-		time.Sleep(10 * time.Second)
-		expect(t, p, c, model.CheckOK, 2, 1)
-		if !c.Ran() {
-			t.Error("it says that it has not run")
-		}
-		p.code.Store(2)
-		time.Sleep(20 * time.Second)
-		expect(t, p, c, model.CheckOK, 4, 1)
-		if r := c.Results()[0]; r.Output != "run 4" || !r.Since.Before(*r.At) {
-			t.Errorf("%+v", r)
-		}
-		time.Sleep(10 * time.Second)
-		expect(t, p, c, model.CheckCritical, 5, 2)
-	})
-}
-
-// TestChecker_LetsAServiceStart has services that don't answer at first: one for a moment, one for longer than an
-// interval, and one that started long ago.
-func TestChecker_LetsAServiceStart(t *testing.T) {
-	for name, c := range map[string]struct {
-		started time.Duration // ago
-		ready   time.Duration // from now
-		found   model.CheckStatus
-		after   time.Duration
-		changes int64
-	}{
-		"soon":     {0, 500 * time.Millisecond, model.CheckOK, time.Second, 1},
-		"late":     {0, 15 * time.Second, model.CheckCritical, 9900 * time.Millisecond, 1},
-		"long ago": {time.Hour, 15 * time.Second, model.CheckCritical, 0, 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				p, ready := &checkedService{}, time.Now().Add(c.ready)
-				o := check.Options{Checks: []model.Check{execCheck("a")}, Started: time.Now().Add(-c.started), Changed: func() { p.changes.Add(1) }}
-				o.Probe.Exec = func(ctx context.Context, command []string, out io.Writer) (driver.Exit, error) {
-					p.code.Store(2)
-					if time.Now().After(ready) {
-						p.code.Store(0)
-					}
-					return p.exec(ctx, command, out)
-				}
-				checker := check.New(o)
-				ctx, cancel := context.WithCancel(t.Context())
-				var group sync.WaitGroup
-				group.Go(func() { _ = checker.Run(ctx) })
-				time.Sleep(c.after)
-				synctest.Wait()
-				if r := checker.Results()[0]; r.Status != c.found || r.At == nil || p.changes.Load() != c.changes {
-					t.Errorf("after %s it is %+v by %d changes, want %s by %d", c.after, r, p.changes.Load(), c.found, c.changes)
-				}
-				time.Sleep(30 * time.Second)
-				if r := checker.Results()[0]; r.Status != model.CheckOK {
-					t.Errorf("at last it is %+v", r)
-				}
-				cancel()
-				group.Wait()
-			})
-		})
-	}
-}
-
-// TestChecker_OutputMakesNoChange is an hour of checks that print something else each time.
-// TestChecker_ClockSetBack has a service that started an hour from now, by the present clock.
-func TestChecker_ClockSetBack(t *testing.T) {
+// A command may print something else on each run. The result has the newest output, but Changed is not called for it.
+func TestChecker_NewOutputIsNoChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &checkedService{}
-		p.code.Store(2)
-		c := check.New(check.Options{Checks: []model.Check{execCheck("a")}, Started: time.Now().Add(time.Hour).Round(0), Probe: check.Probe{Exec: p.exec}})
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		if err := c.Run(ctx); err != nil {
-			t.Error(err)
+		const interval, furtherRuns = 10 * time.Second, 360
+		printRunNumber := func(run int64, output io.Writer) int {
+			fmt.Fprintf(output, "run %d", run)
+			return exitOK
 		}
-		if r := c.Results()[0]; r.Status != model.CheckCritical {
-			t.Errorf("a minute after the clock was set back, a check that fails is %s", r.Status)
+		checker := startCheckerWithCommand(t, printRunNumber, check.Options{
+			Checks: []model.Check{{Name: "ready", Kind: model.ExecCheck, Interval: interval}},
+		})
+		wantProgress(t, checker, progress{Status: model.CheckOK, Runs: 1, StatusChanges: 1})
+
+		time.Sleep(furtherRuns * interval)
+
+		wantProgress(t, checker, progress{Status: model.CheckOK, Runs: 1 + furtherRuns, StatusChanges: 1})
+		if got, want := checker.Results()[0].Output, fmt.Sprint("run ", 1+furtherRuns); got != want {
+			t.Errorf("output = %q, want %q", got, want)
 		}
 	})
 }
 
-func TestChecker_OutputMakesNoChange(t *testing.T) {
-	watch(t, check.Options{Checks: []model.Check{execCheck("a")}}, func(t *testing.T, p *checkedService, c *check.Checker) {
-		expect(t, p, c, model.CheckOK, 1, 1)
-		time.Sleep(time.Hour)
-		expect(t, p, c, model.CheckOK, 361, 1)
-		if r := c.Results()[0]; r.Output != "run 361" {
-			t.Errorf("%+v", r)
+// After a restart of the agent, a check continues from its earlier result. A run that confirms the result is no change.
+func TestChecker_KeepsTheResultFromBeforeARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		okSince := time.Now().Add(-time.Hour)
+		pass := func(int64, io.Writer) int { return exitOK }
+
+		checker := startCheckerWithCommand(t, pass, check.Options{
+			Checks:  []model.Check{{Name: "ready", Kind: model.ExecCheck, FailAfter: 2}},
+			Started: okSince,
+			Before: []model.CheckResult{
+				{Name: "ready", Status: model.CheckOK, Since: &okSince},
+				{Name: "removed", Status: model.CheckCritical},
+			},
+		})
+
+		wantProgress(t, checker, progress{Status: model.CheckOK, Runs: 1, StatusChanges: 0})
+		if got := checker.Results()[0].Since; !got.Equal(okSince) {
+			t.Errorf("the check is OK since %s, want since %s", got, okSince)
 		}
 	})
 }
 
-func TestChecker_HangingOnesHinderNobody(t *testing.T) {
-	hangs := execCheck("a")
-	hangs.Command, hangs.Timeout = []string{"hangs"}, 3*time.Second
-	watch(t, check.Options{Checks: []model.Check{hangs, execCheck("b")}}, func(t *testing.T, p *checkedService, c *check.Checker) {
-		if all := c.Results(); all[0].Status != model.CheckUnknown || all[1].Status != model.CheckOK || c.Ran() {
-			t.Errorf("%+v", all)
-		}
-		time.Sleep(3 * time.Second)
-		synctest.Wait()
-		if all := c.Results(); all[0].Status != model.CheckCritical || !c.Ran() {
-			t.Errorf("%+v", all)
-		}
-	})
-}
-
-func TestChecker_Slots(t *testing.T) {
-	hangs := execCheck("a")
-	hangs.Command, hangs.Timeout = []string{"hangs"}, 3*time.Second
-	second := hangs
-	second.Name = "b"
-	watch(t, check.Options{Checks: []model.Check{hangs, second}, Slots: make(chan struct{}, 1)}, func(t *testing.T, p *checkedService, c *check.Checker) {
-		if p.runs.Load() != 1 {
-			t.Errorf("%d run at a time", p.runs.Load())
-		}
-		time.Sleep(3 * time.Second)
-		synctest.Wait()
-		if p.runs.Load() != 2 {
-			t.Errorf("%d have run", p.runs.Load())
-		}
-	})
-}
-
-func TestChecker_GoesOnFromBefore(t *testing.T) {
-	one := execCheck("a")
-	one.FailAfter = 2
-	since := time.Unix(1000, 0)
-	before := []model.CheckResult{{Name: "a", Status: model.CheckOK, Since: &since}, {Name: "gone", Status: model.CheckCritical}}
-	watch(t, check.Options{Checks: []model.Check{one}, Before: before, Started: time.Now().Add(-time.Hour)}, func(t *testing.T, p *checkedService, c *check.Checker) {
-		expect(t, p, c, model.CheckOK, 1, 0)
-		if r := c.Results()[0]; !r.Since.Equal(since) {
-			t.Errorf("%+v", r)
-		}
-	})
-}
-
-func TestChecker_TTL(t *testing.T) {
-	ttl := model.Check{Name: "a", Kind: model.TTLCheck, Interval: 30 * time.Second}
-	watch(t, check.Options{Checks: []model.Check{ttl, execCheck("b")}}, func(t *testing.T, p *checkedService, c *check.Checker) {
-		report := func(status model.CheckStatus) {
-			t.Helper()
-			if err := c.Report("a", status, "said\x00"); err != nil {
-				t.Error(err)
+// Each check of a service runs by itself, so one that hangs until its timeout does not delay another.
+func TestChecker_AHangingCheckDoesNotDelayAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 3 * time.Second
+		hangOrPass := func(ctx context.Context, command []string, _ io.Writer) (driver.Exit, error) {
+			if command[0] == "hang" {
+				<-ctx.Done()
+				return driver.Exit{}, ctx.Err()
 			}
-			synctest.Wait()
-			if r := c.Results()[0]; r.Status != status || r.Output != "said\uFFFD" {
-				t.Errorf("%+v, want %s", r, status)
-			}
+			return driver.Exit{Code: exitOK}, nil
 		}
-		report(model.CheckOK)
-		time.Sleep(29 * time.Second)
-		report(model.CheckWarning)
-		time.Sleep(29 * time.Second)
-		report(model.CheckOK)
-		time.Sleep(30 * time.Second)
-		synctest.Wait()
-		if r := c.Results()[0]; r.Status != model.CheckCritical || r.Output != "no status reported for 30s" {
-			t.Errorf("%+v", r)
+		checker := check.New(check.Options{
+			Checks: []model.Check{
+				{Name: "hanging", Kind: model.ExecCheck, Command: []string{"hang"}, Timeout: timeout},
+				{Name: "passing", Kind: model.ExecCheck, Command: []string{"pass"}},
+			},
+			Probe: check.Probe{Exec: hangOrPass},
+		})
+
+		runInBackground(t, checker)
+		wantCheckStatus(t, checker, "hanging", model.CheckUnknown)
+		wantCheckStatus(t, checker, "passing", model.CheckOK)
+		if checker.Ran() {
+			t.Error("Ran() = true while a first run hangs, want false")
 		}
-		report(model.CheckOK)
-		for name, code := range map[string]model.Code{"b": model.NotFound, "nosuch": model.NotFound} {
-			if err := c.Report(name, model.CheckOK, ""); model.CodeOf(err) != code {
-				t.Errorf("a report of %s: %v", name, err)
-			}
-		}
-		if err := c.Report("a", "FINE", ""); model.CodeOf(err) != model.Invalid {
-			t.Errorf("a report of FINE: %v", err)
+
+		time.Sleep(timeout)
+		wantCheckStatus(t, checker, "hanging", model.CheckCritical)
+		if !checker.Ran() {
+			t.Error("Ran() = false after the timeout, want true")
 		}
 	})
 }
 
-func TestChecker_WithoutChecksEnds(t *testing.T) {
+// The capacity of Options.Slots limits how many checks run at a time. The others wait for a free slot.
+func TestChecker_SlotsLimitConcurrentRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 3 * time.Second
+		var started atomic.Int64
+		hang := func(ctx context.Context, _ []string, _ io.Writer) (driver.Exit, error) {
+			started.Add(1)
+			<-ctx.Done()
+			return driver.Exit{}, ctx.Err()
+		}
+		checker := check.New(check.Options{
+			Checks: []model.Check{
+				{Name: "first", Kind: model.ExecCheck, Timeout: timeout},
+				{Name: "second", Kind: model.ExecCheck, Timeout: timeout},
+			},
+			Probe: check.Probe{Exec: hang},
+			Slots: make(chan struct{}, 1),
+		})
+
+		runInBackground(t, checker)
+		if got := started.Load(); got != 1 {
+			t.Errorf("%d commands have started with one slot, want 1", got)
+		}
+
+		time.Sleep(timeout)
+		synctest.Wait()
+		if got := started.Load(); got != 2 {
+			t.Errorf("%d commands have started after the first has timed out, want 2", got)
+		}
+	})
+}
+
+// For a service without checks, Run returns without waiting for its context, and nothing is left to wait for.
+func TestChecker_WithoutChecksReturnsAtOnce(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	c := check.New(check.Options{})
-	if err := c.Run(ctx); err != nil || errors.Is(ctx.Err(), context.DeadlineExceeded) || !c.Ran() {
-		t.Errorf("%v, %v", err, ctx.Err())
+	checker := check.New(check.Options{})
+
+	if err := checker.Run(ctx); err != nil {
+		t.Fatal(err)
+	}
+
+	if ctx.Err() != nil {
+		t.Error("Run has waited for the end of its context")
+	}
+	if !checker.Ran() {
+		t.Error("Ran() = false, want true")
+	}
+}
+
+// runInBackground runs a Checker until the test ends, and returns when the first runs have ended or are blocked. It
+// must be called under synctest.
+func runInBackground(t *testing.T, checker *check.Checker) {
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := checker.Run(t.Context()); err != nil {
+			t.Errorf("Run: %v", err)
+		}
+	})
+	t.Cleanup(running.Wait)
+	synctest.Wait()
+}
+
+// wantCheckStatus expects the status of the check with a name, after the runs that are due.
+func wantCheckStatus(t *testing.T, checker *check.Checker, name string, want model.CheckStatus) {
+	t.Helper()
+	synctest.Wait()
+	for _, result := range checker.Results() {
+		if result.Name == name && result.Status == want {
+			return
+		}
+	}
+	t.Errorf("results = %+v, want the check %s to be %s", checker.Results(), name, want)
+}
+
+// countingChecker is a running Checker that counts the runs of its command and its calls of Options.Changed.
+type countingChecker struct {
+	*check.Checker
+	runs, statusChanges atomic.Int64
+}
+
+// fakeCommand stands in for the command of an exec check. run counts from 1.
+type fakeCommand func(run int64, output io.Writer) (exitCode int)
+
+// startCheckerWithCommand runs a Checker until the test ends. Its exec checks call command.
+func startCheckerWithCommand(t *testing.T, command fakeCommand, options check.Options) *countingChecker {
+	checker := &countingChecker{}
+	options.Changed = func() { checker.statusChanges.Add(1) }
+	options.Probe.Exec = func(_ context.Context, _ []string, output io.Writer) (driver.Exit, error) {
+		return driver.Exit{Code: command(checker.runs.Add(1), output)}, nil
+	}
+	checker.Checker = check.New(options)
+	runInBackground(t, checker.Checker)
+	return checker
+}
+
+// progress is the status of a Checker's only check, and what has happened since the start.
+type progress struct {
+	Status              model.CheckStatus
+	Runs, StatusChanges int64
+}
+
+func wantProgress(t *testing.T, checker *countingChecker, want progress) {
+	t.Helper()
+	synctest.Wait()
+	got := progress{
+		Status:        checker.Results()[0].Status,
+		Runs:          checker.runs.Load(),
+		StatusChanges: checker.statusChanges.Load(),
+	}
+	if got != want {
+		t.Errorf("progress = %+v, want %+v", got, want)
 	}
 }

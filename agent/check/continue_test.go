@@ -11,40 +11,85 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-func TestChecker_ContinuesOnlyTheSameTest(t *testing.T) {
-	page := model.Check{Name: "a", Kind: model.HTTPCheck}
-	otherPath, ownPort := page, page
-	otherPath.Path, ownPort.Port = "/other", 9100
-	for name, c := range map[string]struct {
-		before, after model.Check
-		port          int
-		want          model.CheckStatus
+// An update of a service replaces its Checker. Continue keeps the result of a check only if the check still tests the
+// same thing. Otherwise the check is UNKNOWN again.
+func TestContinue_KeepsOnlyResultsOfUnchangedChecks(t *testing.T) {
+	const oldPort, newPort = 80, 81
+	frontPage := model.Check{Name: "http", Kind: model.HTTPCheck}
+	otherPath := model.Check{Name: "http", Kind: model.HTTPCheck, Path: "/other"}
+	withOwnPort := model.Check{Name: "http", Kind: model.HTTPCheck, Port: 9100}
+	for _, test := range []struct {
+		name                    string
+		checkBefore, checkAfter model.Check
+		servicePortAfter        int
+		wantStatus              model.CheckStatus
 	}{
-		"unchanged":                   {page, page, 80, model.CheckOK},
-		"another path":                {page, otherPath, 80, model.CheckUnknown},
-		"another port of the service": {page, page, 81, model.CheckUnknown},
-		"a check with its own port":   {ownPort, ownPort, 81, model.CheckOK},
+		{
+			name:             "nothing changes",
+			checkBefore:      frontPage,
+			checkAfter:       frontPage,
+			servicePortAfter: oldPort,
+			wantStatus:       model.CheckOK,
+		},
+		{
+			name:             "the path changes",
+			checkBefore:      frontPage,
+			checkAfter:       otherPath,
+			servicePortAfter: oldPort,
+			wantStatus:       model.CheckUnknown,
+		},
+		{
+			name:             "the port of the service changes",
+			checkBefore:      frontPage,
+			checkAfter:       frontPage,
+			servicePortAfter: newPort,
+			wantStatus:       model.CheckUnknown,
+		},
+		{
+			name:             "the port of the service changes, but the check has its own",
+			checkBefore:      withOwnPort,
+			checkAfter:       withOwnPort,
+			servicePortAfter: newPort,
+			wantStatus:       model.CheckOK,
+		},
 	} {
-		passed := []model.CheckResult{{Name: "a", Status: model.CheckOK}}
-		next := check.New(check.Options{Checks: []model.Check{c.after}, Probe: check.Probe{Port: c.port}})
-		next.Continue(check.New(check.Options{Checks: []model.Check{c.before}, Probe: check.Probe{Port: 80}, Before: passed}))
-		if got := next.Results()[0].Status; got != c.want {
-			t.Errorf("%s: status = %s, want %s", name, got, c.want)
-		}
+		t.Run(test.name, func(t *testing.T) {
+			previous := check.New(check.Options{
+				Checks: []model.Check{test.checkBefore},
+				Probe:  check.Probe{Port: oldPort},
+				Before: []model.CheckResult{{Name: "http", Status: model.CheckOK}},
+			})
+			next := check.New(check.Options{
+				Checks: []model.Check{test.checkAfter},
+				Probe:  check.Probe{Port: test.servicePortAfter},
+			})
+
+			next.Continue(previous)
+
+			if got := next.Results()[0].Status; got != test.wantStatus {
+				t.Errorf("status = %s, want %s", got, test.wantStatus)
+			}
+		})
 	}
 }
 
-func TestChecker_RunsAtOnceOnANewPort(t *testing.T) {
+// A running service whose port was changed is not starting. Its check runs at once, without its initial delay, and the
+// first failure counts.
+func TestContinue_ChecksANewPortAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		checks := []model.Check{{Name: "a", Kind: model.TCPCheck, Interval: time.Hour, InitialDelay: time.Minute}}
-		passed := []model.CheckResult{{Name: "a", Status: model.CheckOK, At: new(time.Now())}}
+		const oldPort, newPort = 80, 81
+		checks := []model.Check{{Name: "tcp", Kind: model.TCPCheck, Interval: time.Hour, InitialDelay: time.Minute}}
+		previous := check.New(check.Options{
+			Checks: checks,
+			Probe:  check.Probe{Port: oldPort},
+			Before: []model.CheckResult{{Name: "tcp", Status: model.CheckOK, At: new(time.Now())}},
+		})
 		refuse := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
-		next := check.New(check.Options{Checks: checks, Probe: check.Probe{Port: 81, Dial: refuse}})
-		next.Continue(check.New(check.Options{Checks: checks, Probe: check.Probe{Port: 80}, Before: passed}))
-		go func() { _ = next.Run(t.Context()) }()
-		synctest.Wait()
-		if got := next.Results()[0].Status; got != model.CheckCritical {
-			t.Errorf("status = %s, want CRITICAL", got)
-		}
+		next := check.New(check.Options{Checks: checks, Probe: check.Probe{Port: newPort, Dial: refuse}})
+
+		next.Continue(previous)
+		runInBackground(t, next)
+
+		wantCheckStatus(t, next, "tcp", model.CheckCritical)
 	})
 }

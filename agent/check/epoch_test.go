@@ -12,24 +12,37 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-func TestChecker_PassingChecksJoinTheEpoch(t *testing.T) {
+// The checks of a node should run together, so that the agent wakes seldom. After its second pass, a check therefore
+// shortens one pause, and from then on runs at multiples of its interval after Options.Epoch.
+func TestChecker_AlignsPassingChecksWithTheEpoch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		epoch := time.Now()
-		var seconds []float64
-		dial := func(context.Context, string, string) (net.Conn, error) {
-			seconds = append(seconds, time.Since(epoch).Seconds())
+		var runsAt []time.Duration
+		acceptAndRecord := func(context.Context, string, string) (net.Conn, error) {
+			runsAt = append(runsAt, time.Since(epoch))
 			conn, _ := net.Pipe()
 			return conn, nil
 		}
+		checker := check.New(check.Options{
+			Checks: []model.Check{{
+				Name:         "tcp",
+				Kind:         model.TCPCheck,
+				InitialDelay: 3 * time.Second,
+				Interval:     10 * time.Second,
+			}},
+			Probe: check.Probe{Port: 80, Dial: acceptAndRecord},
+			Epoch: epoch,
+		})
+
 		ctx, cancel := context.WithTimeout(t.Context(), 35*time.Second)
 		defer cancel()
-		tcp := model.Check{Name: "tcp", Kind: model.TCPCheck, Tries: 1}
-		tcp.InitialDelay = 3 * time.Second
-		tcp.Interval = 10 * time.Second
-		tcp.Timeout = time.Second
-		err := check.New(check.Options{Checks: []model.Check{tcp}, Probe: check.Probe{Port: 80, Dial: dial}, Epoch: epoch}).Run(ctx)
-		if want := []float64{3, 13, 20, 30}; err != nil || !slices.Equal(seconds, want) {
-			t.Errorf("it ran at %v, want %v: %v", seconds, want, err)
+		if err := checker.Run(ctx); err != nil {
+			t.Fatal(err)
+		}
+
+		want := []time.Duration{3 * time.Second, 13 * time.Second, 20 * time.Second, 30 * time.Second}
+		if !slices.Equal(runsAt, want) {
+			t.Errorf("the check ran at %v after the epoch, want %v", runsAt, want)
 		}
 	})
 }

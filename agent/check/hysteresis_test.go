@@ -1,7 +1,7 @@
 package check_test
 
 import (
-	"strings"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -10,73 +10,139 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// short writes statuses as letters.
-func short(s model.CheckStatus) string { return string(s)[:1] }
-
-func long(c rune) model.CheckStatus {
-	return map[rune]model.CheckStatus{'O': model.CheckOK, 'W': model.CheckWarning, 'C': model.CheckCritical, 'U': model.CheckUnknown}[c]
-}
-
-func TestHysteresis(t *testing.T) {
-	for name, c := range map[string]struct {
-		fail, pass int
-		seen, want string // one letter a run: what was seen, and the status after it
+// The status begins as UNKNOWN. It becomes OK after PassAfter results in a row, and anything else after FailAfter.
+func TestHysteresis_ChangesAfterEnoughResultsInARow(t *testing.T) {
+	const ok, warning, critical, unknown = model.CheckOK, model.CheckWarning, model.CheckCritical, model.CheckUnknown
+	type statuses = []model.CheckStatus
+	for _, test := range []struct {
+		name       string
+		hysteresis check.Hysteresis
+		results    statuses
+		want       statuses // the status after each result
 	}{
-		"at once":                          {0, 0, "OCOWU", "OCOWU"},
-		"two to fail":                      {2, 1, "OCOCCO", "OOOOCO"},
-		"three to pass":                    {1, 3, "COOOCOOCOOO", "CCCOCCCCCCO"},
-		"away from OK all counts":          {3, 1, "OWCU", "OOOU"},
-		"wavering makes no change":         {2, 1, "OCCWCWCWWW", "OOCCCCCCWW"},
-		"from nothing with a threshold":    {2, 2, "COOCC", "UUOOC"},
-		"nothing is what it already is":    {1, 1, "UU", "UU"},
-		"OK in between begins the failing": {3, 1, "OCCOCCC", "OOOOOOC"},
+		{
+			name:    "without thresholds, each result becomes the status",
+			results: statuses{ok, critical, ok, warning, unknown},
+			want:    statuses{ok, critical, ok, warning, unknown},
+		},
+		{
+			name:       "two failures in a row to fail",
+			hysteresis: check.Hysteresis{FailAfter: 2, PassAfter: 1},
+			results:    statuses{ok, critical, ok, critical, critical, ok},
+			want:       statuses{ok, ok, ok, ok, critical, ok},
+		},
+		{
+			name:       "three passes in a row to pass",
+			hysteresis: check.Hysteresis{FailAfter: 1, PassAfter: 3},
+			results: statuses{
+				critical, ok, ok, ok,
+				critical, ok, ok, critical, ok, ok, ok,
+			},
+			want: statuses{
+				critical, critical, critical, ok,
+				critical, critical, critical, critical, critical, critical, ok,
+			},
+		},
+		{
+			name:       "while the status is OK, different failures count together",
+			hysteresis: check.Hysteresis{FailAfter: 3, PassAfter: 1},
+			results:    statuses{ok, warning, critical, unknown},
+			want:       statuses{ok, ok, ok, unknown},
+		},
+		{
+			name:       "after a failure, alternating results change nothing",
+			hysteresis: check.Hysteresis{FailAfter: 2, PassAfter: 1},
+			results: statuses{
+				ok, critical, critical,
+				warning, critical, warning, critical, warning,
+				warning, warning,
+			},
+			want: statuses{
+				ok, ok, critical,
+				critical, critical, critical, critical, critical,
+				warning, warning,
+			},
+		},
+		{
+			name:       "the thresholds also apply to the first status",
+			hysteresis: check.Hysteresis{FailAfter: 2, PassAfter: 2},
+			results:    statuses{critical, ok, ok, critical, critical},
+			want:       statuses{unknown, unknown, ok, ok, critical},
+		},
+		{
+			name:       "UNKNOWN at the start is no change",
+			hysteresis: check.Hysteresis{FailAfter: 1, PassAfter: 1},
+			results:    statuses{unknown, unknown},
+			want:       statuses{unknown, unknown},
+		},
+		{
+			name:       "a pass resets the count of failures",
+			hysteresis: check.Hysteresis{FailAfter: 3, PassAfter: 1},
+			results:    statuses{ok, critical, critical, ok, critical, critical, critical},
+			want:       statuses{ok, ok, ok, ok, ok, ok, critical},
+		},
 	} {
-		h := check.Hysteresis{FailAfter: c.fail, PassAfter: c.pass}
-		var got strings.Builder
-		for _, letter := range c.seen {
-			before := h.Status()
-			if turned := h.Observe(long(letter)); turned != (h.Status() != before) {
-				t.Errorf("%s: turned %v from %s to %s", name, turned, before, h.Status())
+		t.Run(test.name, func(t *testing.T) {
+			var got statuses
+			for _, result := range test.results {
+				before := test.hysteresis.Status()
+				changed := test.hysteresis.Observe(result)
+				after := test.hysteresis.Status()
+				if changed != (after != before) {
+					t.Errorf("Observe(%s) = %t, but the status went from %s to %s", result, changed, before, after)
+				}
+				got = append(got, after)
 			}
-			got.WriteString(short(h.Status()))
-		}
-		if got.String() != c.want {
-			t.Errorf("%s: %s gives %s, want %s", name, c.seen, got.String(), c.want)
-		}
+
+			if !slices.Equal(got, test.want) {
+				t.Errorf("statuses = %v, want %v", got, test.want)
+			}
+		})
 	}
 }
 
-// TestHysteresis_TurnsOnlyAfterEnough compares it with what was seen, whatever that is.
-func TestHysteresis_TurnsOnlyAfterEnough(t *testing.T) {
-	statuses := []model.CheckStatus{model.CheckOK, model.CheckWarning, model.CheckCritical, model.CheckUnknown}
+// For random thresholds and results, the status changes exactly when the latest results in a row reach the threshold.
+func TestHysteresis_ChangesExactlyAtItsThresholdForAnyResults(t *testing.T) {
+	anyThreshold := rapid.IntRange(1, 5)
+	anyResult := rapid.SampledFrom([]model.CheckStatus{
+		model.CheckOK, model.CheckWarning, model.CheckCritical, model.CheckUnknown,
+	})
 	rapid.Check(t, func(t *rapid.T) {
-		fail, pass := rapid.IntRange(1, 5).Draw(t, "fail"), rapid.IntRange(1, 5).Draw(t, "pass")
-		h := check.Hysteresis{FailAfter: fail, PassAfter: pass}
-		var seen []model.CheckStatus
-		last := 0 // the run of the last turn
-		for range rapid.IntRange(1, 60).Draw(t, "runs") {
-			before, now := h.Status(), rapid.SampledFrom(statuses).Draw(t, "status")
-			seen = append(seen, now)
-			turned := h.Observe(now)
-			run := 0 // how many in a row, up to now, speak for a turn
-			for i := len(seen) - 1; i >= last; i-- {
-				if seen[i] == before || before != model.CheckOK && seen[i] != now {
+		hysteresis := check.Hysteresis{
+			FailAfter: anyThreshold.Draw(t, "FailAfter"),
+			PassAfter: anyThreshold.Draw(t, "PassAfter"),
+		}
+		var sinceLastChange []model.CheckStatus
+		for range rapid.IntRange(1, 60).Draw(t, "number of results") {
+			before, result := hysteresis.Status(), anyResult.Draw(t, "result")
+			sinceLastChange = append(sinceLastChange, result)
+
+			// Count the latest results that contradict the status. Unless that is OK, they must also be equal.
+			streak := 0
+			for _, earlier := range slices.Backward(sinceLastChange) {
+				countsTogether := earlier == result || before == model.CheckOK
+				if earlier == before || !countsTogether {
 					break
 				}
-				run++
+				streak++
 			}
-			need := fail
-			if now == model.CheckOK {
-				need = pass
+			threshold := hysteresis.FailAfter
+			if result == model.CheckOK {
+				threshold = hysteresis.PassAfter
 			}
-			if want := now != before && run >= need; turned != want {
-				t.Fatalf("after %v, at %s: turned %v, want %v (%d in a row, %d needed)", seen, before, turned, want, run, need)
+			wantChange, wantStatus := streak >= threshold, before
+			if wantChange {
+				wantStatus = result
 			}
-			if turned && h.Status() != now || !turned && h.Status() != before {
-				t.Fatalf("after %v it is %s", seen, h.Status())
+
+			changed := hysteresis.Observe(result)
+
+			if changed != wantChange || hysteresis.Status() != wantStatus {
+				t.Fatalf("from %s, the results %v give %s (changed: %t), want %s (changed: %t)",
+					before, sinceLastChange, hysteresis.Status(), changed, wantStatus, wantChange)
 			}
-			if turned {
-				last = len(seen)
+			if changed {
+				sinceLastChange = nil
 			}
 		}
 	})

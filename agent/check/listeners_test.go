@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"strings"
 	"testing"
 
 	"github.com/muster-cloud/muster/agent/check"
@@ -12,26 +11,55 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// If the port of a check refuses the connection, the output says where the program listens instead.
 func TestProbe_SaysWhereTheProgramListens(t *testing.T) {
 	closed := netip.MustParseAddrPort(testport.Address(t))
-	fill := strings.NewReplacer("PORT", fmt.Sprint(closed.Port())).Replace
-	for listeners, want := range map[string]string{
-		"":                            "",
-		"0.0.0.0:PORT":                "",
-		"0.0.0.0:81 [::]:81 [::1]:82": "the program listens on port 81 and [::1]:82, not on port PORT",
-		"0.0.0.0:81 [::1]:PORT":       "the program listens only on [::1]:PORT: make it listen on 0.0.0.0:PORT",
+	checkedPort := fmt.Sprint(closed.Port())
+	for _, test := range []struct {
+		name      string
+		listensOn []string
+		wantHint  string
+	}{
+		{
+			name:     "nowhere",
+			wantHint: "",
+		},
+		{
+			name:      "on the checked port, which it has opened just after the refusal",
+			listensOn: []string{"0.0.0.0:" + checkedPort},
+			wantHint:  "",
+		},
+		{
+			name:      "on other ports",
+			listensOn: []string{"0.0.0.0:81", "[::]:81", "[::1]:82"},
+			wantHint:  "the program listens on port 81 and [::1]:82, not on port " + checkedPort,
+		},
+		{
+			name:      "on the checked port, but at another address",
+			listensOn: []string{"0.0.0.0:81", "[::1]:" + checkedPort},
+			wantHint: "the program listens only on [::1]:" + checkedPort +
+				": make it listen on 0.0.0.0:" + checkedPort,
+		},
 	} {
-		p := check.Probe{Addr: closed.Addr(), Port: int(closed.Port())}
-		p.Listeners = func(context.Context) (all []netip.AddrPort, _ error) {
-			for _, text := range strings.Fields(fill(listeners)) {
-				all = append(all, netip.MustParseAddrPort(text))
+		t.Run(test.name, func(t *testing.T) {
+			probe := check.Probe{Addr: closed.Addr(), Port: int(closed.Port())}
+			probe.Listeners = func(context.Context) (listeners []netip.AddrPort, _ error) {
+				for _, address := range test.listensOn {
+					listeners = append(listeners, netip.MustParseAddrPort(address))
+				}
+				return listeners, nil
 			}
-			return all, nil
-		}
-		for _, c := range []model.Check{{Kind: model.TCPCheck}, {Kind: model.HTTPCheck}} {
-			if o := p.Run(t.Context(), c); o.Status != model.CheckCritical || check.ListensElsewhere(o.Output) != fill(want) {
-				t.Errorf("%s with %q: %+v", c.Kind, listeners, o)
+
+			for _, kind := range []model.CheckKind{model.TCPCheck, model.HTTPCheck} {
+				outcome := probe.Run(t.Context(), model.Check{Kind: kind})
+
+				if outcome.Status != model.CheckCritical {
+					t.Errorf("%s: status = %s, want CRITICAL", kind, outcome.Status)
+				}
+				if hint := check.ListensElsewhere(outcome.Output); hint != test.wantHint {
+					t.Errorf("%s: the hint in %q is %q, want %q", kind, outcome.Output, hint, test.wantHint)
+				}
 			}
-		}
+		})
 	}
 }

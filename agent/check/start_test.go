@@ -13,47 +13,100 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// playStart checks a service for an hour that is ready after some time. It returns the times of the runs, and when
-// the check got each status.
-func playStart(t *testing.T, c model.Check, ready time.Duration) ([]time.Duration, map[model.CheckStatus]time.Duration) {
-	var runs []time.Duration
-	turns := map[model.CheckStatus]time.Duration{}
-	synctest.Test(t, func(t *testing.T) {
-		started := time.Now()
-		var checker *check.Checker
-		o := check.Options{Checks: []model.Check{c}}
-		o.Changed = func() { turns[checker.Results()[0].Status] = time.Since(started) }
-		o.Probe.Exec = func(context.Context, []string, io.Writer) (driver.Exit, error) {
-			runs = append(runs, time.Since(started))
-			if time.Since(started) < ready {
-				return driver.Exit{Code: 2}, nil
-			}
-			return driver.Exit{}, nil
-		}
-		checker = check.New(o)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
-		defer cancel()
-		if err := checker.Run(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-	return runs, turns
+// A service that has just started may not answer yet, so its failures don't count during the first interval. Those of a
+// service that started long ago count at once.
+func TestChecker_ExcusesFailuresOnlyInTheFirstInterval(t *testing.T) {
+	const interval = 10 * time.Second
+	for _, test := range []struct {
+		name       string
+		startedAgo time.Duration
+		readyIn    time.Duration
+		wantStatus model.CheckStatus // the first status after UNKNOWN
+		wantWithin time.Duration
+	}{
+		{
+			name:       "a new service that is ready soon is never CRITICAL",
+			readyIn:    500 * time.Millisecond,
+			wantStatus: model.CheckOK,
+			wantWithin: time.Second,
+		},
+		{
+			name:       "a new service that needs longer than an interval is CRITICAL before that ends",
+			readyIn:    15 * time.Second,
+			wantStatus: model.CheckCritical,
+			wantWithin: interval - 100*time.Millisecond,
+		},
+		{
+			name:       "a service that started long ago is CRITICAL at once",
+			startedAgo: time.Hour,
+			readyIn:    15 * time.Second,
+			wantStatus: model.CheckCritical,
+			wantWithin: 0,
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				readyAt := time.Now().Add(test.readyIn)
+				failUntilReady := func(int64, io.Writer) int {
+					if time.Now().After(readyAt) {
+						return exitOK
+					}
+					return exitCritical
+				}
+				checker := startCheckerWithCommand(t, failUntilReady, check.Options{
+					Checks:  []model.Check{{Name: "ready", Kind: model.ExecCheck, Interval: interval}},
+					Started: time.Now().Add(-test.startedAgo),
+				})
+
+				time.Sleep(test.wantWithin)
+				wantCheckStatus(t, checker.Checker, "ready", test.wantStatus)
+				if checker.Results()[0].At == nil {
+					t.Error("the result has no time")
+				}
+				if got := checker.statusChanges.Load(); got != 1 {
+					t.Errorf("the status has changed %d times, want once", got)
+				}
+
+				time.Sleep(3 * interval) // every service is ready by then
+				wantCheckStatus(t, checker.Checker, "ready", model.CheckOK)
+			})
+		})
+	}
 }
 
-func TestChecker_NoticesAStartWhateverItsInterval(t *testing.T) {
+// After the clock was set back, the start of a service lies in the future. Its failures must not be excused until then.
+func TestChecker_FailsAlthoughTheClockWasSetBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fail := func(int64, io.Writer) int { return exitCritical }
+		checker := startCheckerWithCommand(t, fail, check.Options{
+			Checks:  []model.Check{{Name: "ready", Kind: model.ExecCheck}},
+			Started: time.Now().Add(time.Hour).Round(0), // Round(0) leaves only the wall clock
+		})
+
+		time.Sleep(time.Minute)
+
+		wantCheckStatus(t, checker.Checker, "ready", model.CheckCritical)
+	})
+}
+
+// A new service is retried between the regular runs, so its check passes within a second of its being ready, however
+// long the interval is. The retries end with that pass.
+func TestChecker_NoticesAReadyServiceWithinASecond(t *testing.T) {
 	for _, interval := range []time.Duration{5 * time.Second, 30 * time.Second, 10 * time.Minute} {
-		for _, ready := range []time.Duration{16 * time.Second, 31 * time.Second, 4 * time.Minute} {
-			t.Run(fmt.Sprint("every ", interval, ", ready after ", ready), func(t *testing.T) {
-				c := execCheck("a")
-				c.Interval = interval
-				runs, turns := playStart(t, c, ready)
-				passed := turns[model.CheckOK]
-				if passed < ready || passed > ready+time.Second {
-					t.Errorf("it is OK after %s", passed)
+		for _, readyAfter := range []time.Duration{16 * time.Second, 31 * time.Second, 4 * time.Minute} {
+			t.Run(fmt.Sprint("every ", interval, ", ready after ", readyAfter), func(t *testing.T) {
+				readyCheck := model.Check{Name: "ready", Kind: model.ExecCheck, Interval: interval}
+
+				timeline := recordFirstHour(t, readyCheck, startingService{FailsFor: readyAfter})
+
+				passedAt := timeline.StatusReachedAt[model.CheckOK]
+				if passedAt < readyAfter || passedAt > readyAfter+time.Second {
+					t.Errorf("the check is OK after %s, want within a second after %s", passedAt, readyAfter)
 				}
-				for _, at := range runs {
-					if at > passed && (at-passed)%interval != 0 {
-						t.Fatalf("an extra run after %s", at)
+				for _, ranAt := range timeline.RunsAt {
+					isRegular := (ranAt-passedAt)%interval == 0
+					if ranAt > passedAt && !isRegular {
+						t.Fatalf("the check was retried at %s, although it has passed at %s", ranAt, passedAt)
 					}
 				}
 			})
@@ -61,14 +114,53 @@ func TestChecker_NoticesAStartWhateverItsInterval(t *testing.T) {
 	}
 }
 
-func TestChecker_ExtraRunsDoNotCountAndEnd(t *testing.T) {
-	c := execCheck("a")
-	c.Interval, c.FailAfter = 30*time.Second, 3
-	runs, turns := playStart(t, c, 2*time.Hour)
-	if at := turns[model.CheckCritical]; at < 2*c.Interval || at > 3*c.Interval {
-		t.Errorf("it is CRITICAL after %s", at)
+// The quick retries of a new service don't count towards FailAfter, which they would use up in seconds. If the service
+// never becomes ready, they end, and only the regular runs remain.
+func TestChecker_RetriesOfANewServiceDoNotCountAsFailures(t *testing.T) {
+	const interval = 30 * time.Second
+	readyCheck := model.Check{Name: "ready", Kind: model.ExecCheck, Interval: interval, FailAfter: 3}
+
+	timeline := recordFirstHour(t, readyCheck, startingService{FailsFor: 2 * time.Hour})
+
+	if failedAt := timeline.StatusReachedAt[model.CheckCritical]; failedAt < 2*interval || failedAt > 3*interval {
+		t.Errorf("the check is CRITICAL after %s, want in its third interval", failedAt)
 	}
-	if pause := runs[len(runs)-1] - runs[len(runs)-2]; pause != c.Interval {
-		t.Errorf("the last pause is %s", pause)
+	runs := timeline.RunsAt
+	if lastPause := runs[len(runs)-1] - runs[len(runs)-2]; lastPause != interval {
+		t.Errorf("the last two runs are %s apart, want %s", lastPause, interval)
 	}
+}
+
+// startingService fails its check for some time after its start, and then passes.
+type startingService struct{ FailsFor time.Duration }
+
+// checkTimeline has times since the start of a service.
+type checkTimeline struct {
+	RunsAt          []time.Duration
+	StatusReachedAt map[model.CheckStatus]time.Duration
+}
+
+// recordFirstHour runs an exec check against a service for an hour of virtual time.
+func recordFirstHour(t *testing.T, execCheck model.Check, service startingService) checkTimeline {
+	timeline := checkTimeline{StatusReachedAt: map[model.CheckStatus]time.Duration{}}
+	synctest.Test(t, func(t *testing.T) {
+		started := time.Now()
+		var checker *check.Checker
+		options := check.Options{Checks: []model.Check{execCheck}}
+		options.Changed = func() { timeline.StatusReachedAt[checker.Results()[0].Status] = time.Since(started) }
+		options.Probe.Exec = func(context.Context, []string, io.Writer) (driver.Exit, error) {
+			timeline.RunsAt = append(timeline.RunsAt, time.Since(started))
+			if time.Since(started) < service.FailsFor {
+				return driver.Exit{Code: exitCritical}, nil
+			}
+			return driver.Exit{Code: exitOK}, nil
+		}
+		checker = check.New(options)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if err := checker.Run(ctx); err != nil {
+			t.Errorf("Run: %v", err)
+		}
+	})
+	return timeline
 }

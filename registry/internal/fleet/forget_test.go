@@ -1,7 +1,6 @@
 package fleet_test
 
 import (
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,41 +9,35 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// After a restart the server does not say of a node that it beats before it has heard it. It forgets the node once a living
-// one would have been heard.
-func TestForget_AfterARestart(t *testing.T) {
+// A server that has just started can't tell whether a silent node is dead. It refuses to forget the node until a living
+// one would have sent a heartbeat, which takes at most 20 s.
+func TestForgetNode_WaitsForHeartbeatsAfterAServerRestart(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		lives bool
-		after time.Duration // since the server's start
-		code  model.Code    // empty: it is forgotten
-		says  string
-	}{
-		"at once":                          {false, 5 * time.Second, model.Conflict, "has sent no heartbeat since the server started: its agent may need 15s more; try again then"},
-		"once a living one would be heard": {false, 20 * time.Second, "", ""},
-		"one that lives":                   {true, 20 * time.Second, model.Conflict, "n1 still sends heartbeats"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
-			synctest.Test(t, func(t *testing.T) {
-				w := fixture.Open(t, fixture.Setup{Dir: dir})
-				n := w.Join(t, "n1", 4, 4096)
-				w.Stop()
-				time.Sleep(55 * time.Second)
-				w = fixture.Open(t, fixture.Setup{Dir: dir})
-				defer func() { w.Stop() }()
-				time.Sleep(c.after)
-				if c.lives {
-					w.Beat(t, n)
-				}
-				out, _, err := w.ForgetNode(fixture.Ctx, "n1")
-				if model.CodeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.says) {
-					t.Errorf("it says %v, want %s with %q", err, c.code, c.says)
-				}
-				if err == nil && !out.Forgotten {
-					t.Errorf("it is %+v", out)
-				}
-			})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const serverDowntime = 55 * time.Second
+		setup := fixture.Setup{Dir: t.TempDir()}
+		server := fixture.Open(t, setup)
+		joinNode(t, server, nodeSpec{ID: "dead"})
+		living := joinNode(t, server, nodeSpec{ID: "living"})
+		server.Stop()
+		time.Sleep(serverDowntime)
+		server = fixture.Open(t, setup)
+
+		time.Sleep(5 * time.Second)
+		_, _, err := server.ForgetNode(fixture.Ctx, "dead")
+		fixture.WantCode(t, err, model.Conflict)
+		fixture.WantText(t, err,
+			"has sent no heartbeat since the server started: its agent may need 15s more; try again then")
+
+		time.Sleep(15 * time.Second)
+		server.Beat(t, living.Node)
+
+		forgotten, _, err := server.ForgetNode(fixture.Ctx, "dead")
+		fixture.NoError(t, err)
+		fixture.Equal(t, "the dead node is forgotten", true, forgotten.Forgotten)
+
+		_, _, err = server.ForgetNode(fixture.Ctx, "living")
+		fixture.WantCode(t, err, model.Conflict)
+		fixture.WantText(t, err, "living still sends heartbeats")
+	})
 }

@@ -1,8 +1,6 @@
 package fleet_test
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,52 +10,86 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func TestPruneImages_KeepsWhatCanStillRun(t *testing.T) {
+// Pruning removes only images that no instance uses, and that no app can roll back to.
+func TestPruneImages_KeepsImagesThatCanStillRun(t *testing.T) {
 	t.Parallel()
-	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
-		f.Put(t, "imported", fixture.Digest("a"))
+	synctest.Test(t, func(t *testing.T) {
+		const nodeMemoryMB, replicas = 4096, 1
+		cluster := fixture.NewCluster(t, nodeMemoryMB)
+		importImage(t, cluster.Server, "imported", digestA)
+		// The app runs web:1, web:2 and so on, until its first two releases are no longer kept.
 		for tag := 1; tag <= model.KeptReleases+2; tag++ {
-			in := fixture.WebApp(1)
-			in.Image = new(f.PutPulled(t, tag))
-			f.Runs(in)
+			app := fixture.WebApp(replicas)
+			app.Image = new(pullWebImage(t, cluster.Server, tag))
+			cluster.MustDeploy(app)
+			cluster.Advance(3 * time.Second)
+			fixture.Equal(t, "status of the app", model.AppRunning, cluster.Seen(fixture.Ctx).App("web").Status)
 		}
-		f.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "web:2"})
-		f.PutPulled(t, 99)
-		for _, step := range []struct {
-			in   model.PruneImagesInput
-			want string
-		}{
-			{model.PruneImagesInput{Plan: true}, "web:1 web:99"},
-			{model.PruneImagesInput{OlderThan: time.Minute}, "web:1"},
-			{model.PruneImagesInput{Imported: true}, "imported web:99"},
-			{model.PruneImagesInput{Imported: true}, ""},
-		} {
-			images, _, err := f.PruneImages(fixture.Ctx, step.in)
-			fixture.NoError(t, err)
-			var names []string
-			for _, i := range images {
-				names = append(names, i.Name)
-			}
-			fixture.Equal(t, fmt.Sprintf("%+v", step.in), step.want, strings.Join(names, " "))
-		}
-		_, err := f.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "web", Release: 3})
+		cluster.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "web:2"})
+		justPulled := pullWebImage(t, cluster.Server, 99)
+
+		pruned := pruneImages(t, cluster.Server, model.PruneImagesInput{Plan: true})
+		fixture.Equal(t, "planned, but not removed", []string{"web:1", justPulled}, pruned)
+
+		pruned = pruneImages(t, cluster.Server, model.PruneImagesInput{OlderThan: 10 * time.Second})
+		fixture.Equal(t, "removed with a minimum age", []string{"web:1"}, pruned)
+
+		pruned = pruneImages(t, cluster.Server, model.PruneImagesInput{Imported: true})
+		fixture.Equal(t, "removed with imported images", []string{"imported", justPulled}, pruned)
+
+		pruned = pruneImages(t, cluster.Server, model.PruneImagesInput{Imported: true})
+		fixture.Equal(t, "removed by a repetition", nil, pruned)
+
+		const oldestKeptRelease = 3
+		_, err := cluster.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "web", Release: oldestKeptRelease})
 		fixture.NoError(t, err)
 	})
 }
 
+// With the option KeepImages, the server removes an unused image that long after its pull. Imported images never
+// expire, because they can't be pulled again.
 func TestImages_ExpireOnlyWithARetention(t *testing.T) {
 	t.Parallel()
-	for _, keep := range []time.Duration{0, 3 * time.Minute} {
-		synctest.Test(t, func(t *testing.T) {
-			w := fixture.Open(t, fixture.Setup{Opts: registry.Options{KeepImages: keep}})
-			w.Put(t, "imported", fixture.Digest("a"))
-			w.PutPulled(t, 1)
-			time.Sleep(3 * time.Minute)
-			w.PutPulled(t, 2)
-			time.Sleep(2 * time.Minute)
-			for name, stays := range map[string]bool{"imported": true, "web:1": keep == 0, "web:2": true} {
-				fixture.Equal(t, name+" stays", stays, w.Image(name) != nil)
-			}
+	for _, test := range []struct {
+		name            string
+		keepImages      time.Duration
+		wantOldPullKept bool
+	}{
+		{name: "without a retention", keepImages: 0, wantOldPullKept: true},
+		{name: "with a retention of three minutes", keepImages: 3 * time.Minute, wantOldPullKept: false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				options := registry.Options{KeepImages: test.keepImages, SweepInterval: 10 * time.Second}
+				server := fixture.Open(t, fixture.Setup{Opts: options})
+				importImage(t, server, "imported", digestA)
+				oldPull := pullWebImage(t, server, 1)
+				time.Sleep(3 * time.Minute)
+				recentPull := pullWebImage(t, server, 2)
+
+				time.Sleep(2 * time.Minute)
+
+				fixture.Equal(t, "the old import is kept", true, server.Image("imported") != nil)
+				fixture.Equal(t, "the old pull is kept", test.wantOldPullKept, server.Image(oldPull) != nil)
+				fixture.Equal(t, "the recent pull is kept", true, server.Image(recentPull) != nil)
+			})
 		})
 	}
+}
+
+// pullWebImage stores the image web:TAG as a pull does, and returns that name.
+func pullWebImage(t *testing.T, server *fixture.Server, tag int) (name string) {
+	t.Helper()
+	return server.PutPulled(t, tag)
+}
+
+// pruneImages returns the names of the images that PruneImages selects.
+func pruneImages(t *testing.T, server *fixture.Server, input model.PruneImagesInput) (names []string) {
+	t.Helper()
+	images, _, err := server.PruneImages(fixture.Ctx, input)
+	fixture.NoError(t, err)
+	for _, image := range images {
+		names = append(names, image.Name)
+	}
+	return names
 }

@@ -9,177 +9,262 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func TestImages_AreKept(t *testing.T) {
+// The digests of three different images, or of three versions of one.
+const (
+	digestA = "sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+	digestB = "sha256:bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
+	digestC = "sha256:cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc"
+)
+
+// Importing the same image again changes nothing. Another digest under the name replaces the image, and both that and
+// the change log survive a restart of the server.
+func TestPutImage_StoresOneChangeForEachNewDigest(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	w := fixture.Open(t, fixture.Setup{Dir: dir})
-	first := w.Put(t, "web", fixture.Digest("a"))
-	if again := w.Put(t, "web", fixture.Digest("a")); again.Revision != first.Revision {
-		t.Errorf("the same again is revision %d, was %d", again.Revision, first.Revision)
+	setup := fixture.Setup{Dir: t.TempDir()}
+	server := fixture.Open(t, setup)
+	first := importImage(t, server, "web", digestA)
+
+	repeated := importImage(t, server, "web", digestA)
+	fixture.Equal(t, "revision after the same import", first.Revision, repeated.Revision)
+
+	replaced := importImage(t, server, "web", digestB)
+	server.Stop()
+	server = fixture.Open(t, setup)
+	fixture.Equal(t, "the image after a restart", replaced, server.Image("web"))
+	changes := changesOf(t, server, "image/web")
+	if len(changes) != 2 {
+		t.Fatalf("changes = %+v, want the first import and the replacement", changes)
 	}
-	w.Put(t, "base", fixture.Digest("b"))
-	newer := w.Put(t, "web", fixture.Digest("c"))
-	for name, in := range map[string]model.Image{"a name": {Name: "../web", Digest: fixture.Digest("a")}, "a digest": {Name: "web", Digest: "sha256:abc"}} {
-		if _, _, err := w.PutImage(fixture.Ctx, in); model.CodeOf(err) != model.Invalid {
-			t.Errorf("%s that is none: %v", name, err)
-		}
+	fixture.Equal(t, "reason of the replacement", "imported anew", changes[1].Reason)
+	fixture.Equal(t, "revision before the replacement", first.Revision, changes[1].PreviousRevision)
+}
+
+// The name of an image must not be a path, and its digest must be a whole SHA-256.
+func TestPutImage_RefusesInvalidNamesAndDigests(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+
+	_, _, err := server.PutImage(fixture.Ctx, model.Image{Name: "../web", Digest: digestA})
+	fixture.WantCode(t, err, model.Invalid)
+
+	_, _, err = server.PutImage(fixture.Ctx, model.Image{Name: "web", Digest: "sha256:abc"})
+	fixture.WantCode(t, err, model.Invalid)
+}
+
+// Concurrent imports under one name are all logged, and the last one in the log is the one that stays.
+func TestPutImage_TheLastOfConcurrentImportsWins(t *testing.T) {
+	t.Parallel()
+	const imports = 16
+	server := fixture.Open(t, fixture.Setup{})
+
+	var importing sync.WaitGroup
+	for number := range imports {
+		importing.Go(func() { importImage(t, server, "web", fmt.Sprintf("sha256:%064x", number)) })
 	}
-	w.Stop()
-	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	if got := w.Image("web"); got == nil || *got != *newer {
-		t.Errorf("after a restart it is %+v, want %+v", got, newer)
+	importing.Wait()
+
+	changes := changesOf(t, server, "image/web")
+	if len(changes) != imports {
+		t.Fatalf("%d changes, want %d", len(changes), imports)
 	}
-	one := 1
-	page, err := w.Images(model.PageInput{First: &one})
-	if err != nil || len(page.Edges) != 1 || page.Edges[0].Node.Name != "base" || page.TotalCount() != 2 || !page.PageInfo.HasNextPage {
-		t.Fatalf("the first page is %+v, %v", page, err)
+	fixture.Equal(t, "revision of the image", changes[imports-1].Revision, server.Image("web").Revision)
+}
+
+// Images are listed in the order of their names, and a cursor continues the list.
+func TestImages_AreListedByNameInPages(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	importImage(t, server, "web", digestA)
+	importImage(t, server, "base", digestB)
+
+	first, err := server.Images(model.PageInput{First: new(1)})
+	fixture.NoError(t, err)
+	if len(first.Edges) != 1 || first.Edges[0].Node.Name != "base" || !first.PageInfo.HasNextPage {
+		t.Fatalf("first page = %+v, want base and a next page", first)
 	}
-	page, err = w.Images(model.PageInput{First: &one, After: page.PageInfo.EndCursor})
-	if err != nil || len(page.Edges) != 1 || page.Edges[0].Node.Name != "web" || page.PageInfo.HasNextPage {
-		t.Fatalf("the second page is %+v, %v", page, err)
+	fixture.Equal(t, "total count", 2, first.TotalCount())
+
+	second, err := server.Images(model.PageInput{First: new(1), After: first.PageInfo.EndCursor})
+	fixture.NoError(t, err)
+	if len(second.Edges) != 1 || second.Edges[0].Node.Name != "web" || second.PageInfo.HasNextPage {
+		t.Errorf("second page = %+v, want web and no next page", second)
 	}
-	if _, used, _, err := w.RemoveImage(fixture.Ctx, "base"); err != nil || used != 0 {
-		t.Errorf("remove: %d use it, %v", used, err)
-	}
-	_, _, _, err = w.RemoveImage(fixture.Ctx, "base")
+}
+
+// Removing an image succeeds once. After that, its name is not found.
+func TestRemoveImage_DeletesTheName(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	importImage(t, server, "web", digestA)
+
+	_, usedBy, _, err := server.RemoveImage(fixture.Ctx, "web")
+	fixture.NoError(t, err)
+	fixture.Equal(t, "instances that use the image", 0, usedBy)
+
+	_, _, _, err = server.RemoveImage(fixture.Ctx, "web")
 	fixture.WantCode(t, err, model.NotFound)
-	id := "image/web"
-	changes, err := w.Changes(fixture.Ctx, nil, &id, nil)
-	if err != nil || len(changes.Edges) != 2 || changes.Edges[1].Node.Reason != "imported anew" || changes.Edges[1].Node.PreviousRevision != first.Revision {
-		t.Errorf("its changes are %+v, %v", changes, err)
-	}
 }
 
-func TestImages_OfOneNameAtOnce(t *testing.T) {
+// An instance keeps the digest that its image had at the launch, even if the image is replaced and then removed.
+func TestImages_AnInstanceKeepsTheVersionOfItsLaunch(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	var group sync.WaitGroup
-	for k := range 16 {
-		group.Go(func() { w.Put(t, "web", fixture.Digest(fmt.Sprintf("%x", k))) })
-	}
-	group.Wait()
-	id := "image/web"
-	changes, err := w.Changes(fixture.Ctx, nil, &id, nil)
-	if err != nil || len(changes.Edges) != 16 {
-		t.Fatalf("%d changes, %v", len(changes.Edges), err)
-	}
-	if last := w.Image("web"); last.Revision != changes.Edges[15].Node.Revision {
-		t.Errorf("it is that of revision %d, the last change is %d", last.Revision, changes.Edges[15].Node.Revision)
-	}
-}
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, nodeSpec{ID: "n1", Images: []string{"minimal"}})
+	launchWeb := model.LaunchInstanceInput{Type: model.Nano, Image: "web"}
+	importImage(t, server, "web", digestA)
+	older := server.Launch(t, launchWeb)
+	importImage(t, server, "web", digestB)
+	newer := server.Launch(t, launchWeb)
+	local := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal"})
+	fixture.Equal(t, "digest of the older instance", digestA, older.ImageDigest)
+	fixture.Equal(t, "digest of the newer instance", digestB, newer.ImageDigest)
+	fixture.Equal(t, "digest for an image of the node", "", local.ImageDigest)
 
-func TestImages_AnInstanceKeepsItsVersion(t *testing.T) {
-	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 8, 8192)
-	in := fixture.Launch(model.Nano)
-	in.Image = "web"
-	_, _, err := w.LaunchInstance(fixture.Ctx, in)
+	_, usedBy, _, err := server.RemoveImage(fixture.Ctx, "web")
+	fixture.NoError(t, err)
+	fixture.Equal(t, "instances that use the newest version", 1, usedBy)
+	_, _, err = server.LaunchInstance(fixture.Ctx, launchWeb)
 	fixture.WantCode(t, err, model.Invalid)
-	w.Put(t, "web", fixture.Digest("a"))
-	old := w.Launch(t, in)
-	w.Put(t, "web", fixture.Digest("b"))
-	next := w.Launch(t, in)
-	own := w.Launch(t, fixture.Launch(model.Nano))
-	if old.ImageDigest != fixture.Digest("a") || next.ImageDigest != fixture.Digest("b") || own.ImageDigest != "" {
-		t.Errorf("they start from %q, %q and %q", old.ImageDigest, next.ImageDigest, own.ImageDigest)
+
+	restarted, _, err := server.RestartInstance(fixture.Ctx, older.ID)
+	fixture.NoError(t, err)
+	fixture.Equal(t, "digest after a restart", digestA, restarted.ImageDigest)
+	assigned, err := server.Assignments(t.Context(), node.UID, node.Incarnation)
+	fixture.NoError(t, err)
+	if len(assigned.Instances) != 3 || assigned.Instances[0].ImageDigest != digestA {
+		t.Errorf("assignments = %+v, want three, and the first with its old digest", assigned.Instances)
 	}
-	if _, used, _, err := w.RemoveImage(fixture.Ctx, "web"); err != nil || used != 1 {
-		t.Errorf("of the newest version it is said that %d use it, %v", used, err)
-	}
-	_, _, err = w.LaunchInstance(fixture.Ctx, in)
+}
+
+// The server needs the archive of a removed image until the node confirms that the last instance of it is gone.
+func TestImageDigests_HasAVersionUntilItsInstanceIsGone(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, nodeSpec{ID: "n1"})
+	importImage(t, server, "web", digestA)
+	older := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "web"})
+	importImage(t, server, "web", digestB)
+	newer := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "web"})
+	local := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal"}) // needs no archive
+	bothVersions := map[string]bool{digestA: true, digestB: true}
+
+	_, _, _, err := server.RemoveImage(fixture.Ctx, "web")
+	fixture.NoError(t, err)
+	fixture.Equal(t, "needed after the removal", bothVersions, server.ImageDigests())
+
+	_, _, err = server.TerminateInstance(fixture.Ctx, older.ID)
+	fixture.NoError(t, err)
+	fixture.Equal(t, "needed while the older instance terminates", bothVersions, server.ImageDigests())
+
+	node.sendReport(t,
+		instanceReport{ID: newer.ID, Status: model.Running},
+		instanceReport{ID: local.ID, Status: model.Running})
+	fixture.Equal(t, "needed after the older instance is gone", map[string]bool{digestB: true}, server.ImageDigests())
+}
+
+// A launch from a missing image is refused, unless it may queue. The import of the image then places the instance.
+func TestPutImage_PlacesInstancesThatWaitForTheImage(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	joinNode(t, server, nodeSpec{ID: "n1"})
+	_, _, err := server.LaunchInstance(fixture.Ctx, model.LaunchInstanceInput{Type: model.Nano, Image: "web"})
 	fixture.WantCode(t, err, model.Invalid)
-	again, _, err := w.RestartInstance(fixture.Ctx, old.ID)
-	if err != nil || again.ImageDigest != fixture.Digest("a") {
-		t.Errorf("restarted it starts from %q, %v", again.ImageDigest, err)
-	}
-	assigned, err := w.Assignments(t.Context(), n.UID, n.Incarnation)
-	if err != nil || len(assigned.Instances) != 3 || assigned.Instances[0].ImageDigest != fixture.Digest("a") {
-		t.Errorf("assigned is %+v, %v", assigned, err)
-	}
-	// What is needed is what something was launched from, until that is gone.
-	if need := w.ImageDigests(); len(need) != 2 || !need[fixture.Digest("a")] || !need[fixture.Digest("b")] {
-		t.Errorf("needed is %v", need)
-	}
-	if _, _, err := w.TerminateInstance(fixture.Ctx, old.ID); err != nil {
-		t.Fatal(err)
-	}
-	if need := w.ImageDigests(); len(need) != 2 {
-		t.Errorf("while it is terminating needed is %v", need)
-	}
-	w.Report(t, n, 1, map[model.InstanceID]model.InstanceStatus{next.ID: model.Running, own.ID: model.Running})
-	if need := w.ImageDigests(); len(need) != 1 || !need[fixture.Digest("b")] {
-		t.Errorf("once it is terminated needed is %v", need)
-	}
+	queued := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "web", Queue: true})
+	fixture.Equal(t, "status before the import", model.Pending, queued.Status)
+	fixture.Equal(t, "digest before the import", "", queued.ImageDigest)
+
+	importImage(t, server, "web", digestA)
+
+	placed := fixture.WantStatus(t, server, queued.ID, model.Provisioning)
+	fixture.Equal(t, "digest after the import", digestA, placed.ImageDigest)
 }
 
-func TestImages_AnImportPlacesThoseThatWaitForIt(t *testing.T) {
+// While a node fetches the image of an instance, the instance shows the node's reason, and loses it once it runs.
+func TestImages_AnInstanceShowsThatItsImageIsBeingPulled(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	w.Join(t, "n1", 8, 8192)
-	in := fixture.Launch(model.Nano)
-	in.Image, in.Queue = "web", true
-	waits := w.Launch(t, in)
-	if waits.Status != model.Pending || waits.ImageDigest != "" {
-		t.Fatalf("it is %+v", waits)
-	}
-	w.Put(t, "web", fixture.Digest("a"))
-	if got := w.Instance(waits.ID); got.Status != model.Provisioning || got.ImageDigest != fixture.Digest("a") {
-		t.Errorf("after the import it is %s of %q", got.Status, got.ImageDigest)
-	}
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, nodeSpec{ID: "n1"})
+	importImage(t, server, "web", digestA)
+	id := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "web"}).ID
+
+	node.sendReport(t, instanceReport{
+		ID:          id,
+		Status:      model.Provisioning,
+		Reason:      "pulling image web",
+		ImageDigest: digestA,
+	})
+	pulling := fixture.WantStatus(t, server, id, model.Provisioning)
+	fixture.Equal(t, "reason during the pull", "pulling image web", pulling.StatusReason)
+
+	node.sendReport(t, instanceReport{ID: id, Status: model.Running, ImageDigest: digestA})
+	running := fixture.WantStatus(t, server, id, model.Running)
+	fixture.Equal(t, "reason after the start", "", running.StatusReason)
 }
 
-func TestImages_TheReasonOfProvisioningIsShown(t *testing.T) {
+// A node that has fetched an image of the server has it by its digest, under any name. It is no local image of that
+// name.
+func TestImages_ANodeHasAFetchedImageByItsDigest(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 8, 8192)
-	w.Put(t, "web", fixture.Digest("a"))
-	in := fixture.Launch(model.Nano)
-	in.Image = "web"
-	i := w.Launch(t, in)
-	tell := func(sequence int64, status model.InstanceStatus, reason string) {
-		t.Helper()
-		_, _, err := w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-			UID: n.UID, Incarnation: n.Incarnation, Sequence: sequence, Epoch: w.ServerInfo().Epoch, AppliedRevision: w.DesiredRevision(n),
-			Images: []string{"minimal", model.ImageRef("web", fixture.Digest("a"))},
-			Instances: []model.InstanceReportInput{{
-				Machine: i.Machine, Epoch: w.ServerInfo().Epoch, ID: i.ID, Generation: 1, Status: status, Reason: reason, ImageDigest: fixture.Digest("a"),
-			}},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	tell(1, model.Provisioning, "pulling image web")
-	if got := w.Instance(i.ID); got.Status != model.Provisioning || got.StatusReason != "pulling image web" {
-		t.Errorf("it is %s: %s", got.Status, got.StatusReason)
-	}
-	tell(2, model.Running, "")
-	if got := w.Instance(i.ID); got.Status != model.Running || got.StatusReason != "" {
-		t.Errorf("it is %s: %s", got.Status, got.StatusReason)
-	}
-	if !w.Node("n1").HasImage("other name", fixture.Digest("a")) || w.Node("n1").HasImage("web", "") {
-		t.Errorf("the node has %v", w.Node("n1").Images)
-	}
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, nodeSpec{ID: "n1"})
+
+	_, _, err := server.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
+		UID:         node.UID,
+		Incarnation: node.Incarnation,
+		Sequence:    1,
+		Images:      []string{"minimal", model.ImageRef("web", digestA)},
+	})
+	fixture.NoError(t, err)
+
+	const noDigest = ""
+	fixture.Equal(t, "has the digest under another name", true, server.Node("n1").HasImage("other", digestA))
+	fixture.Equal(t, "has a local image web", false, server.Node("n1").HasImage("web", noDigest))
 }
 
-// A machine that another history launched keeps what its disk stands on.
-func TestImages_AnAdoptedInstanceKeepsItsImage(t *testing.T) {
+// An operator can adopt a container that this server has not launched. The instance then has the digest that its node
+// has reported, because its disk is based on that image.
+func TestAdoptInstance_KeepsTheReportedImageDigest(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 8, 8192)
-	_, _, err := w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-		UID: n.UID, Incarnation: n.Incarnation, Sequence: 1, Epoch: w.ServerInfo().Epoch,
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, nodeSpec{ID: "n1"})
+	_, _, err := server.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
+		UID:         node.UID,
+		Incarnation: node.Incarnation,
+		Sequence:    1,
+		Epoch:       server.ServerInfo().Epoch,
 		Instances: []model.InstanceReportInput{{
-			Machine: "other-i-7-1", Epoch: "another", ID: "i-7", Generation: 1, Status: model.Running,
-			BaseImage: "web", ImageDigest: fixture.Digest("a"), CPULimit: 25, MemLimitMB: 128,
+			Machine:     "other-i-7-1",
+			Epoch:       "another", // not that of this server
+			ID:          "i-7",
+			Generation:  1,
+			Status:      model.Running,
+			BaseImage:   "web",
+			ImageDigest: digestA,
+			CPULimit:    25,
+			MemLimitMB:  nanoMB,
 		}},
 	})
-	if err != nil {
-		t.Fatal(err)
+	fixture.NoError(t, err)
+
+	adopted, _, err := server.AdoptInstance(fixture.Ctx, "i-1") // the server has given the container its next free id
+
+	fixture.NoError(t, err)
+	fixture.Equal(t, "digest", digestA, adopted.ImageDigest)
+}
+
+// importImage stores a system image on the server.
+func importImage(t *testing.T, server *fixture.Server, name, digest string) *model.Image {
+	t.Helper()
+	return server.Put(t, name, digest)
+}
+
+// changesOf returns the entries of the change log for an object, oldest first.
+func changesOf(t *testing.T, server *fixture.Server, objectID string) (changes []*model.Change) {
+	t.Helper()
+	page, err := server.Changes(fixture.Ctx, nil, &objectID, nil)
+	fixture.NoError(t, err)
+	for _, edge := range page.Edges {
+		changes = append(changes, edge.Node)
 	}
-	i, _, err := w.AdoptInstance(fixture.Ctx, "i-1")
-	if err != nil || i.ImageDigest != fixture.Digest("a") {
-		t.Errorf("adopted it is %+v, %v", i, err)
-	}
+	return changes
 }

@@ -1,46 +1,158 @@
 package fleet_test
 
 import (
+	"encoding/json"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func TestUserData_HasTheFirstResultOfItsNode(t *testing.T) {
-	type step struct {
-		status         model.InstanceStatus
-		reported, want model.UserDataStatus
-	}
-	const pending, succeeded, failed = model.UserDataPending, model.UserDataSucceeded, model.UserDataFailed
-	for name, steps := range map[string][]step{
-		"a success": {
-			{model.Running, pending, pending}, {model.Running, succeeded, succeeded}, {model.Running, "", succeeded},
+// SSH keys and user data are for the first boot of a system. A launch is refused if they could not work there.
+func TestLaunchInstance_RefusesUnusableFirstBootSettings(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	joinNode(t, server, nodeSpec{ID: "n1", Features: model.Features(), Images: []string{"minimal", "debian"}})
+	for _, test := range []struct {
+		name  string
+		input model.LaunchInstanceInput
+	}{
+		{
+			name:  "a truncated SSH key",
+			input: model.LaunchInstanceInput{Image: "debian", SSHKeys: []string{"ssh-ed25519 AAAA"}},
 		},
-		"a failure":      {{model.Running, failed, failed}, {model.Running, succeeded, failed}},
-		"a quick end":    {{model.Stopped, succeeded, succeeded}},
-		"an older agent": {{model.Provisioning, "", pending}, {model.Running, "", ""}},
+		{
+			name:  "too much user data",
+			input: model.LaunchInstanceInput{Image: "debian", UserData: strings.Repeat("#", model.MaxUserDataBytes+1)},
+		},
+		{
+			name:  "user data with a command in place of a boot",
+			input: model.LaunchInstanceInput{Image: "debian", UserData: "#!/bin/sh", Command: []string{"sh"}},
+		},
+		{
+			name:  "user data in base64",
+			input: model.LaunchInstanceInput{Image: "debian", UserData: "IyEvYmluL3No"},
+		},
+		{
+			name:  "a cloud-config that is no YAML, because of a tab",
+			input: model.LaunchInstanceInput{Image: "debian", UserData: "#cloud-config\nruncmd:\n\t- ls"},
+		},
+		{
+			name:  "user data for the minimal image, which boots no system",
+			input: model.LaunchInstanceInput{Image: "minimal", UserData: "#!/bin/sh"},
+		},
 	} {
-		withGuest(t, "", func(t *testing.T, g guest) {
-			fixture.Equal(t, "the status without user data", nil, g.Instance(g.id).UserDataStatus)
-			i := g.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "debian", UserData: "#!/bin/sh"})
-			node, epoch := g.TheNode, g.ServerInfo().Epoch
-			for _, step := range steps {
-				g.Sequence++
-				_, _, err := g.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-					UID: node.UID, Incarnation: node.Incarnation, Sequence: g.Sequence, Epoch: epoch,
-					Instances: []model.InstanceReportInput{{
-						Machine: i.Machine, Epoch: epoch, ID: i.ID, Generation: i.Generation, Status: step.status,
-						UserDataStatus:     fixture.When(step.reported != "", &step.reported),
-						UserDataFailedUnit: "a.service",
-					}},
+		t.Run(test.name, func(t *testing.T) {
+			test.input.Type = model.Nano
+
+			_, _, err := server.LaunchInstance(fixture.Ctx, test.input)
+
+			fixture.WantCode(t, err, model.Invalid)
+		})
+	}
+}
+
+// User data may contain passwords, so only the node of the instance can fetch it. That node gets it without the byte
+// order mark and the line ends of a Windows editor.
+func TestUserData_IsGivenOnlyToTheNodeOfItsInstance(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		ownNode := joinNode(t, server, nodeSpec{ID: "own", Features: model.Features(), Images: []string{"debian"}})
+		otherNode := joinNode(t, server, nodeSpec{ID: "other"})
+
+		input := model.LaunchInstanceInput{Type: model.Nano, Image: "debian", UserData: "\ufeff#!/bin/sh\r\ns3cret"}
+		instance := server.Launch(t, input)
+		sleepWithHeartbeats(t, ownNode, 3*time.Second) // the cleanup of unused secrets must spare it
+
+		secretID := instance.FirstBoot.UserDataID
+		userData, err := server.AssignedSecret(fixture.Ctx, ownNode.UID, ownNode.Incarnation, secretID)
+		fixture.NoError(t, err)
+		fixture.Equal(t, "user data", "#!/bin/sh\ns3cret", string(userData))
+
+		_, err = server.AssignedSecret(fixture.Ctx, otherNode.UID, otherNode.Incarnation, secretID)
+		fixture.WantCode(t, err, model.NotFound)
+
+		asInChangeLog, err := json.Marshal(instance)
+		fixture.NoError(t, err)
+		if strings.Contains(string(asInChangeLog), "s3cret") {
+			t.Errorf("the JSON of the instance has its user data: %s", asInChangeLog)
+		}
+	})
+}
+
+// An instance without user data has no status for it, not even PENDING.
+func TestUserData_HasNoStatusIfThereIsNone(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, nodeSpec{ID: "n1", Features: model.Features()})
+
+	instance := launchRunningInstance(t, node, fixture.Launch(model.Nano))
+
+	fixture.Equal(t, "status of the user data", nil, instance.UserDataStatus)
+}
+
+// User data runs once, so an instance keeps the first result that its node reports. It has the name of a systemd unit
+// only after a failure.
+func TestUserData_KeepsTheFirstResultThatTheNodeReports(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, nodeSpec{ID: "n1", Features: model.Features(), Images: []string{"debian"}})
+	pending, succeeded, failed := new(model.UserDataPending), new(model.UserDataSucceeded), new(model.UserDataFailed)
+	type report struct {
+		instanceStatus model.InstanceStatus
+		result, want   *model.UserDataStatus
+		wantFailedUnit string
+	}
+	for _, test := range []struct {
+		name    string
+		reports []report
+	}{
+		{
+			name: "a success stays when later reports omit it",
+			reports: []report{
+				{instanceStatus: model.Running, result: pending, want: pending},
+				{instanceStatus: model.Running, result: succeeded, want: succeeded},
+				{instanceStatus: model.Running, result: nil, want: succeeded},
+			},
+		},
+		{
+			name: "a failure stays despite a later success",
+			reports: []report{
+				{instanceStatus: model.Running, result: failed, want: failed, wantFailedUnit: "setup.service"},
+				{instanceStatus: model.Running, result: succeeded, want: failed, wantFailedUnit: "setup.service"},
+			},
+		},
+		{
+			name:    "the result counts although the instance has already stopped",
+			reports: []report{{instanceStatus: model.Stopped, result: succeeded, want: succeeded}},
+		},
+		{
+			name: "with an old agent, which reports no result, the status is cleared once the instance runs",
+			reports: []report{
+				{instanceStatus: model.Provisioning, result: nil, want: pending},
+				{instanceStatus: model.Running, result: nil, want: nil},
+			},
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			input := model.LaunchInstanceInput{Type: model.Nano, Image: "debian", UserData: "#!/bin/sh"}
+			id := server.Launch(t, input).ID
+
+			for _, report := range test.reports {
+				node.sendReport(t, instanceReport{
+					ID:                 id,
+					Status:             report.instanceStatus,
+					UserDataStatus:     report.result,
+					UserDataFailedUnit: "setup.service",
 				})
-				fixture.NoError(t, err)
-				i = g.Instance(i.ID)
-				fixture.Equal(t, "the status with "+name, step.want, core.ValueOrZero(i.UserDataStatus))
-				fixture.Equal(t, "the unit with "+name, fixture.When(step.want == failed, "a.service"),
-					i.UserDataFailedUnit)
+
+				instance := server.Instance(id)
+				fixture.Equal(t, "status of the user data", report.want, instance.UserDataStatus)
+				fixture.Equal(t, "failed unit", report.wantFailedUnit, instance.UserDataFailedUnit)
 			}
 		})
 	}

@@ -9,56 +9,47 @@ import (
 	"github.com/muster-cloud/muster/registry/store"
 )
 
-// TestRestore_ServicesOfInstancesThatChange restores a database while a node runs services of the lost history. Before
-// the node reports them, an operator restarts one of their instances and terminates the other.
-func TestRestore_ServicesOfInstancesThatChange(t *testing.T) {
+// A restored server learns from a node's first report what has happened to services since the backup. It does so even
+// if an operator has restarted or terminated their instances before that report.
+func TestRestore_LearnsOfServicesWhoseInstancesHaveChanged(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	w := fixture.Open(t, fixture.Setup{Dir: dir})
-	a := &fixture.AgentMemory{Node: w.Join(t, "a", 4, 4096)}
-	first, second := w.Launch(t, fixture.Launch(model.Nano)), w.Launch(t, fixture.Launch(model.Nano))
-	a.Fetches(t, w)
-	a.Reports(t, w)
-	deploy := func(name string, in *model.Instance) *model.Service {
-		s, _, err := w.DeployService(fixture.Ctx, model.DeployServiceInput{Name: name, InstanceID: &in.ID, Command: []string{"x"}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return s
-	}
-	kept := deploy("kept", first)
-	a.RunServices(t, w)
-	w.Stop()
-	putBack := fixture.Snapshot(t, dir)
+	setup := fixture.Setup{Dir: t.TempDir()}
+	server := fixture.Open(t, setup)
+	agent := joinAgent(t, server, "n1")
+	toRestart, toTerminate := launchOnNode(t, server, "n1"), launchOnNode(t, server, "n1")
+	agent.startAssignedInstances(t, server)
+	inBackup := deployService(t, server, serviceSpec{Name: "in-backup", Instance: toRestart})
+	agent.startAssignedServices(t, server)
+	server.Stop()
+	restoreBackup := backUpDatabase(t, setup.Dir)
 
-	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	w.Returns(t, a.Node)
-	if _, _, err := w.RestartService(fixture.Ctx, kept.ID); err != nil {
-		t.Fatal(err)
-	}
-	lost := deploy("lost", second)
-	a.RunServices(t, w)
-	w.Stop()
+	// After the backup, that service is restarted as generation 2, and another is deployed.
+	server = fixture.Open(t, setup)
+	agent.reconnect(t, server)
+	_, _, err := server.RestartService(fixture.Ctx, inBackup.ID)
+	fixture.NoError(t, err)
+	afterBackup := deployService(t, server, serviceSpec{Name: "after-backup", Instance: toTerminate})
+	agent.startAssignedServices(t, server)
+	server.Stop()
 
-	putBack()
-	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	w.Returns(t, a.Node)
-	again := deploy("again", first)
-	if again.ID != lost.ID {
-		t.Fatalf("the server issues %s, want %s: it cannot know better", again.ID, lost.ID)
-	}
-	if _, _, err := w.RestartInstance(fixture.Ctx, first.ID); err != nil {
-		t.Fatal(err)
-	}
-	if _, _, err := w.TerminateInstance(fixture.Ctx, second.ID); err != nil {
-		t.Fatal(err)
-	}
-	a.Reports(t, w)
-	if s := a.Assigned(t, w, "kept"); s.ID != kept.ID || s.Generation != 2 {
-		t.Errorf("the restarted service is assigned as %s, generation %d, want 2", s.ID, s.Generation)
-	}
-	if s := a.Assigned(t, w, "again"); s.ID == lost.ID {
-		t.Errorf("the new service has the id %s, which a service of the lost history still has on the node", s.ID)
+	// The restored server knows of neither. It issues the same id again, and the operator changes both instances.
+	restoreBackup()
+	server = fixture.Open(t, setup)
+	agent.reconnect(t, server)
+	afterRestore := deployService(t, server, serviceSpec{Name: "after-restore", Instance: toRestart})
+	fixture.Equal(t, "id issued after the restore", afterBackup.ID, afterRestore.ID)
+	_, _, err = server.RestartInstance(fixture.Ctx, toRestart.ID)
+	fixture.NoError(t, err)
+	_, _, err = server.TerminateInstance(fixture.Ctx, toTerminate.ID)
+	fixture.NoError(t, err)
+
+	agent.reportWhatRuns(t, server)
+
+	restarted := agent.fetchService(t, server, "in-backup")
+	fixture.Equal(t, "id of the restarted service", inBackup.ID, restarted.ID)
+	fixture.Equal(t, "generation of the restarted service", 2, restarted.Generation)
+	if id := agent.fetchService(t, server, "after-restore").ID; id == afterBackup.ID {
+		t.Errorf("the newest service still has the id %s, under which the node runs another", id)
 	}
 }
 
@@ -66,106 +57,140 @@ func TestRestore_ServicesOfInstancesThatChange(t *testing.T) {
 // that, and a new service does not get the node port of the third.
 func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	w := fixture.Open(t, fixture.Setup{Dir: dir})
-	a := &fixture.AgentMemory{Node: w.Join(t, "a", 4, 4096)}
-	host := w.Launch(t, fixture.Launch(model.Nano))
-	a.Fetches(t, w)
-	a.Reports(t, w)
-	must := func(s *model.Service, _ int64, err error) *model.Service {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return s
-	}
-	port := 8000
-	deploy := func(name string) *model.Service {
-		port++
-		return must(w.DeployService(fixture.Ctx, model.DeployServiceInput{
-			Name: name, InstanceID: &host.ID, Command: []string{"x"}, Port: port, Publish: &model.Published{Protocol: model.TCP},
-		}))
-	}
-	kept, started, removed := deploy("kept"), deploy("started"), deploy("removed")
-	a.RunServices(t, w)
-	must(w.StopService(fixture.Ctx, started.ID))
-	w.Stop()
-	putBack := fixture.Snapshot(t, dir)
+	setup := fixture.Setup{Dir: t.TempDir()}
+	server := fixture.Open(t, setup)
+	agent := joinAgent(t, server, "n1")
+	instance := launchOnNode(t, server, "n1")
+	agent.startAssignedInstances(t, server)
+	deployService(t, server, serviceSpec{Name: "untouched", Instance: instance, PublishedPort: 8001})
+	started := deployService(t, server, serviceSpec{Name: "started", Instance: instance, PublishedPort: 8002})
+	removed := deployService(t, server, serviceSpec{Name: "removed", Instance: instance, PublishedPort: 8003})
+	agent.startAssignedServices(t, server)
+	_, _, err := server.StopService(fixture.Ctx, started.ID)
+	fixture.NoError(t, err)
+	server.Stop()
+	restoreBackup := backUpDatabase(t, setup.Dir)
 
-	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	w.Returns(t, a.Node)
-	must(w.StartService(fixture.Ctx, started.ID))
-	must(w.RemoveService(fixture.Ctx, removed.ID))
-	younger := deploy("younger")
-	a.RunServices(t, w)
-	m := &a.Machines[0]
-	m.Services = slices.DeleteFunc(m.Services, func(s model.ServiceReportInput) bool { return s.ID == removed.ID })
-	w.Stop()
+	server = fixture.Open(t, setup)
+	agent.reconnect(t, server)
+	_, _, err = server.StartService(fixture.Ctx, started.ID)
+	fixture.NoError(t, err)
+	_, _, err = server.RemoveService(fixture.Ctx, removed.ID)
+	fixture.NoError(t, err)
+	third := deployService(t, server, serviceSpec{Name: "third", Instance: instance, PublishedPort: 8004})
+	agent.startAssignedServices(t, server)
+	agent.deleteService(removed.ID)
+	server.Stop()
 
-	putBack()
-	if err := store.BeginEpoch(fixture.Ctx, dir, "restored"); err != nil {
-		t.Fatal(err)
+	restoreBackup()
+	fixture.NoError(t, store.BeginEpoch(fixture.Ctx, setup.Dir, "restored")) // as the command to restore does
+	server = fixture.Open(t, setup)
+	added := deployService(t, server, serviceSpec{Name: "new", Instance: instance, PublishedPort: 8005})
+	agent.reportWhatRuns(t, server)
+
+	if added.Publish.Port == third.Publish.Port {
+		t.Errorf("the new service has the node port %d, which the third still uses", added.Publish.Port)
 	}
-	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	if s := deploy("new"); s.Publish.Port == younger.Publish.Port {
-		t.Errorf("the new service has port %d of a service that runs on the node", s.Publish.Port)
+	fixture.Equal(t, "untouched is to run", true, isToRun(agent.fetchService(t, server, "untouched")))
+	fixture.Equal(t, "started is to run", true, isToRun(agent.fetchService(t, server, "started")))
+	fixture.Equal(t, "new is to run", true, isToRun(agent.fetchService(t, server, "new")))
+	fixture.Equal(t, "removed is to run", false, isToRun(agent.fetchService(t, server, "removed")))
+}
+
+// An agent stores the last order for each service on its disk, and reports it even after its own restart, when it knows
+// no status yet. Those orders win over the backup, but not over an order that was given after the restore.
+func TestRestore_FollowsTheOrdersThatTheAgentHasStored(t *testing.T) {
+	t.Parallel()
+	setup := fixture.Setup{Dir: t.TempDir()}
+	server := fixture.Open(t, setup)
+	agent := joinAgent(t, server, "n1")
+	instance := launchOnNode(t, server, "n1")
+	agent.startAssignedInstances(t, server)
+	deployService(t, server, serviceSpec{Name: "untouched", Instance: instance})
+	started := deployService(t, server, serviceSpec{Name: "started", Instance: instance})
+	stopped := deployService(t, server, serviceSpec{Name: "stopped", Instance: instance})
+	restarted := deployService(t, server, serviceSpec{Name: "restarted", Instance: instance})
+	agent.startAssignedServices(t, server)
+	_, _, err := server.StopService(fixture.Ctx, started.ID)
+	fixture.NoError(t, err)
+	server.Stop()
+	restoreBackup := backUpDatabase(t, setup.Dir)
+
+	// After the backup, one service is started, and two are stopped.
+	server = fixture.Open(t, setup)
+	agent.reconnect(t, server)
+	_, _, err = server.StartService(fixture.Ctx, started.ID)
+	fixture.NoError(t, err)
+	_, _, err = server.StopService(fixture.Ctx, stopped.ID)
+	fixture.NoError(t, err)
+	_, _, err = server.StopService(fixture.Ctx, restarted.ID)
+	fixture.NoError(t, err)
+	agent.startAssignedServices(t, server)
+	server.Stop()
+
+	// After the restore, one of those two is restarted before the agent reports.
+	restoreBackup()
+	fixture.NoError(t, store.BeginEpoch(fixture.Ctx, setup.Dir, "restored")) // as the command to restore does
+	server = fixture.Open(t, setup)
+	_, _, err = server.RestartService(fixture.Ctx, restarted.ID)
+	fixture.NoError(t, err)
+	agent.forgetAllButStoredOrders()
+	agent.reportWhatRuns(t, server)
+
+	fixture.Equal(t, "untouched is to run", true, isToRun(agent.fetchService(t, server, "untouched")))
+	fixture.Equal(t, "started is to run", true, isToRun(agent.fetchService(t, server, "started")))
+	fixture.Equal(t, "stopped is to run", false, isToRun(agent.fetchService(t, server, "stopped")))
+	fixture.Equal(t, "restarted is to run", true, isToRun(agent.fetchService(t, server, "restarted")))
+}
+
+type serviceSpec struct {
+	Name          string
+	Instance      *model.Instance
+	PublishedPort int // a port in the instance, for which the server chooses a node port; 0: none
+}
+
+func deployService(t *testing.T, server *fixture.Server, spec serviceSpec) *model.Service {
+	t.Helper()
+	input := model.DeployServiceInput{Name: spec.Name, InstanceID: &spec.Instance.ID, Command: []string{"serve"}}
+	if spec.PublishedPort != 0 {
+		input.Port, input.Publish = spec.PublishedPort, &model.Published{Protocol: model.TCP}
 	}
-	a.Reports(t, w)
-	for name, runs := range map[string]bool{kept.Name: true, started.Name: true, "new": true, removed.Name: false} {
-		if s := a.Assigned(t, w, name); (s.Desired == model.WantRunning && !s.Ended) != runs {
-			t.Errorf("%s is assigned as %s, ended: %t; want it to run: %t", name, s.Desired, s.Ended, runs)
+	service, _, err := server.DeployService(fixture.Ctx, input)
+	fixture.NoError(t, err)
+	return service
+}
+
+// startAssignedServices fetches the assignments, stores the order for each service, and reports all as healthy.
+func (a *lastingAgent) startAssignedServices(t *testing.T, server *fixture.Server) {
+	t.Helper()
+	a.RunServices(t, server)
+}
+
+// fetchService returns the assignment of the service with a name, which must have one.
+func (a *lastingAgent) fetchService(t *testing.T, server *fixture.Server, name string) *model.ServiceAssignment {
+	t.Helper()
+	return a.Assigned(t, server, name)
+}
+
+// deleteService leaves a service out of the agent's next reports.
+func (a *lastingAgent) deleteService(id model.ServiceID) {
+	isDeleted := func(service model.ServiceReportInput) bool { return service.ID == id }
+	for k := range a.Machines {
+		machine := &a.Machines[k]
+		machine.Services = slices.DeleteFunc(machine.Services, isDeleted)
+	}
+}
+
+// forgetAllButStoredOrders restarts the agent: it loses its assignments, and the status of each service.
+func (a *lastingAgent) forgetAllButStoredOrders() {
+	a.Desired = &model.Assignments{}
+	for _, machine := range a.Machines {
+		for k := range machine.Services {
+			machine.Services[k].Status = model.ServicePending
 		}
 	}
 }
 
-// An agent that has restarted knows its services only from their records.
-func TestRestore_LeavesServicesAsTheirRecordsSay(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	w := fixture.Open(t, fixture.Setup{Dir: dir})
-	a := &fixture.AgentMemory{Node: w.Join(t, "a", 4, 4096)}
-	host := w.Launch(t, fixture.Launch(model.Nano))
-	a.Fetches(t, w)
-	a.Reports(t, w)
-	must := func(s *model.Service, _ int64, err error) model.ServiceID {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return s.ID
-	}
-	deploy := func(name string) model.ServiceID {
-		return must(w.DeployService(fixture.Ctx, model.DeployServiceInput{Name: name, InstanceID: &host.ID, Command: []string{"x"}}))
-	}
-	deploy("kept")
-	started, stopped, overruled := deploy("started"), deploy("stopped"), deploy("overruled")
-	a.RunServices(t, w)
-	must(w.StopService(fixture.Ctx, started))
-	w.Stop()
-	putBack := fixture.Snapshot(t, dir)
-
-	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	w.Returns(t, a.Node)
-	must(w.StartService(fixture.Ctx, started))
-	must(w.StopService(fixture.Ctx, stopped))
-	must(w.StopService(fixture.Ctx, overruled))
-	a.RunServices(t, w)
-	w.Stop()
-
-	putBack()
-	if err := store.BeginEpoch(fixture.Ctx, dir, "restored"); err != nil {
-		t.Fatal(err)
-	}
-	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	must(w.RestartService(fixture.Ctx, overruled))
-	a.Desired = &model.Assignments{}
-	for k := range a.Machines[0].Services {
-		a.Machines[0].Services[k].Status = model.ServicePending
-	}
-	a.Reports(t, w)
-	for name, runs := range map[string]bool{"kept": true, "started": true, "stopped": false, "overruled": true} {
-		if s := a.Assigned(t, w, name); (s.Desired == model.WantRunning && !s.Ended) != runs {
-			t.Errorf("%s is assigned as %s, ended: %t; want it to run: %t", name, s.Desired, s.Ended, runs)
-		}
-	}
+func isToRun(service *model.ServiceAssignment) bool {
+	return service.Desired == model.WantRunning && !service.Ended
 }

@@ -1,6 +1,7 @@
 package nodesync_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -8,87 +9,154 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// TestRestore_IsNoticedByWhatNodesReport puts the whole machine of the server back, so that only
-// the nodes know.
-func TestRestore_IsNoticedByWhatNodesReport(t *testing.T) {
+// If the whole disk of the server is put back to a backup, only the nodes know of it. Their reports make the server
+// begin one new epoch. Instances that were launched after the backup keep running, as UNKNOWN.
+func TestRestore_IsNoticedFromTheReportsOfNodes(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	w := fixture.Open(t, fixture.Setup{Dir: dir})
-	a, b := &fixture.AgentMemory{Node: w.Join(t, "a", 4, 4096)}, &fixture.AgentMemory{Node: w.Join(t, "b", 4, 4096)}
-	on := func(w *fixture.Server, node string) *model.Instance {
-		in := fixture.Launch(model.Nano)
-		in.NodeID = &node
-		return w.Launch(t, in)
-	}
-	kept := on(w, "a")
-	a.Fetches(t, w)
-	a.Reports(t, w)
-	w.Stop()
-	putBack := fixture.Snapshot(t, dir)
-	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	w.Returns(t, a.Node)
-	w.Returns(t, b.Node)
-	younger := on(w, "b")
-	b.Fetches(t, w)
-	b.Reports(t, w)
-	ended := on(w, "a") // and terminated after the backup is put back
-	a.Fetches(t, w)
-	a.Reports(t, w)
-	w.Stop()
+	setup := fixture.Setup{Dir: t.TempDir()}
+	server := fixture.Open(t, setup)
+	a, b := joinAgent(t, server, "a"), joinAgent(t, server, "b")
+	inBackup := launchOnNode(t, server, "a")
+	a.startAssignedInstances(t, server)
+	server.Stop()
+	restoreBackup := backUpDatabase(t, setup.Dir)
 
-	putBack()
-	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	epoch := w.ServerInfo().Epoch
-	again := on(w, "b") // before any node has said anything: it gets an id that has been issued
-	if again.ID != younger.ID {
-		t.Fatalf("the server gives out %s, want %s: it cannot know better", again.ID, younger.ID)
+	// After the backup, each node gets a new instance.
+	server = fixture.Open(t, setup)
+	a.reconnect(t, server)
+	b.reconnect(t, server)
+	laterOnB := launchOnNode(t, server, "b")
+	b.startAssignedInstances(t, server)
+	laterOnA := launchOnNode(t, server, "a")
+	a.startAssignedInstances(t, server)
+	server.Stop()
+
+	restoreBackup()
+	server = fixture.Open(t, setup)
+	epochOfBackup := server.ServerInfo().Epoch
+	fixture.Equal(t, "machines that b is to remove", 0, len(b.reportWhatRuns(t, server)))
+	fixture.Equal(t, "machines that a is to remove", 0, len(a.reportWhatRuns(t, server)))
+
+	newEpoch := server.ServerInfo().Epoch
+	if newEpoch == epochOfBackup {
+		t.Error("the server has begun no new epoch")
 	}
-	_, err := w.Assignments(fixture.Ctx, b.Node.UID, 1)
+	fixture.Equal(t, "the condition RESTORED holds", true, server.View().Holds(model.Restored))
+	fixture.WantStatus(t, server, inBackup.ID, model.Running)
+	unknown := unknownInstancesByMachine(server)
+	if len(unknown) != 2 || unknown[laterOnA.Machine] == nil || unknown[laterOnB.Machine] == nil {
+		t.Fatalf("UNKNOWN instances = %v, want %s and %s", unknown, laterOnA.Machine, laterOnB.Machine)
+	}
+
+	// After a restart of the server, the same reports are no further restore.
+	server.Stop()
+	server = fixture.Open(t, setup)
+	a.reportWhatRuns(t, server)
+	b.reportWhatRuns(t, server)
+	fixture.Equal(t, "epoch after a restart", newEpoch, server.ServerInfo().Epoch)
+
+	// Terminating an UNKNOWN instance leaves the instance from the backup alone.
+	_, _, err := server.TerminateInstance(fixture.Ctx, unknown[laterOnB.Machine].ID)
+	fixture.NoError(t, err)
+	fixture.Equal(t, "desired state of a's first instance", model.WantRunning, a.fetch(t, server).Instances[0].Desired)
+}
+
+// A restored server issues an id a second time if no node has reported yet. The node gets no assignments until it has
+// reported. The new instance then gets another machine and address than the one that already runs under its id.
+func TestRestore_SeparatesTwoInstancesWithTheSameID(t *testing.T) {
+	t.Parallel()
+	setup := fixture.Setup{Dir: t.TempDir()}
+	server := fixture.Open(t, setup)
+	agent := joinAgent(t, server, "n1")
+	server.Stop()
+	restoreBackup := backUpDatabase(t, setup.Dir)
+
+	server = fixture.Open(t, setup)
+	agent.reconnect(t, server)
+	beforeRestore := launchOnNode(t, server, "n1")
+	agent.startAssignedInstances(t, server)
+	server.Stop()
+
+	restoreBackup()
+	server = fixture.Open(t, setup)
+	afterRestore := launchOnNode(t, server, "n1")
+	fixture.Equal(t, "id issued after the restore", beforeRestore.ID, afterRestore.ID)
+	_, err := server.Assignments(fixture.Ctx, agent.Node.UID, agent.Node.Incarnation)
 	fixture.WantCode(t, err, model.UnknownNode)
-	if remove := b.Reports(t, w); len(remove) != 0 {
-		t.Errorf("b is to remove %v", remove)
+
+	fixture.Equal(t, "machines to remove", 0, len(agent.reportWhatRuns(t, server)))
+
+	unknown := unknownInstancesByMachine(server)[beforeRestore.Machine]
+	if unknown == nil || unknown.ID == afterRestore.ID {
+		t.Errorf("the machine from before the restore is %+v, want an UNKNOWN instance with a new id", unknown)
 	}
-	if remove := a.Reports(t, w); len(remove) != 0 {
-		t.Errorf("a is to remove %v", remove)
+	moved := fixture.WantStatus(t, server, afterRestore.ID, model.Provisioning)
+	if moved.Machine == beforeRestore.Machine || moved.Addr == beforeRestore.Addr {
+		t.Errorf("the new instance has the machine %s at %s, want both to be its own", moved.Machine, moved.Addr)
 	}
-	second := w.ServerInfo().Epoch
-	if second == epoch {
-		t.Error("nobody noticed")
+	agent.startAssignedInstances(t, server)
+	fixture.WantStatus(t, server, afterRestore.ID, model.Running)
+
+	// From now on, ids skip a range that the server may have used before the restore.
+	const skippedIDs = 10_000
+	next := launchOnNode(t, server, "n1")
+	number, err := strconv.Atoi(strings.TrimPrefix(string(next.ID), "i-"))
+	fixture.NoError(t, err)
+	if number < skippedIDs || number >= 2*skippedIDs {
+		t.Errorf("the next id is %s, want one just above %d", next.ID, skippedIDs)
 	}
-	fixture.WantStatus(t, w, kept.ID, model.Running)
-	found := map[string]*model.Instance{}
-	for i := range w.View().Instances() {
-		if i.Status == model.Unknown {
-			found[i.Machine] = i
-		}
+}
+
+// lastingAgent is a simulated agent whose machines keep running while the server is restarted or restored.
+type lastingAgent struct{ fixture.AgentMemory }
+
+// joinAgent registers a node with a lastingAgent.
+func joinAgent(t *testing.T, server *fixture.Server, name string) *lastingAgent {
+	t.Helper()
+	return &lastingAgent{fixture.AgentMemory{Node: joinNode(t, server, firstRegistration(name)).Node}}
+}
+
+// reconnect sends the first report after a start of the server, without which the agent gets no assignments.
+func (a *lastingAgent) reconnect(t *testing.T, server *fixture.Server) {
+	t.Helper()
+	server.Returns(t, a.Node)
+}
+
+// fetch returns the agent's assignments, and starts the machines among them that are new.
+func (a *lastingAgent) fetch(t *testing.T, server *fixture.Server) *model.Assignments {
+	t.Helper()
+	a.Fetches(t, server)
+	return a.Desired
+}
+
+// reportWhatRuns reports the agent's machines and services. It returns the machines that the agent is told to remove.
+func (a *lastingAgent) reportWhatRuns(t *testing.T, server *fixture.Server) (toRemove []string) {
+	t.Helper()
+	return a.Reports(t, server)
+}
+
+// startAssignedInstances fetches the assignments, and reports their instances as running.
+func (a *lastingAgent) startAssignedInstances(t *testing.T, server *fixture.Server) {
+	t.Helper()
+	a.fetch(t, server)
+	a.reportWhatRuns(t, server)
+}
+
+// backUpDatabase copies the database of a stopped server. restore puts the copy back, and leaves no sign of that.
+func backUpDatabase(t *testing.T, dir string) (restore func()) {
+	t.Helper()
+	return fixture.Snapshot(t, dir)
+}
+
+func launchOnNode(t *testing.T, server *fixture.Server, node string) *model.Instance {
+	t.Helper()
+	return server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: &node})
+}
+
+func unknownInstancesByMachine(server *fixture.Server) map[string]*model.Instance {
+	unknown := map[string]*model.Instance{}
+	for instance := range server.View().InstancesIn(model.Unknown) {
+		unknown[instance.Machine] = instance
 	}
-	if len(found) != 2 || found[younger.Machine] == nil || found[ended.Machine] == nil || found[younger.Machine].ID == younger.ID {
-		t.Errorf("found %+v", found)
-	}
-	if now := fixture.WantStatus(t, w, again.ID, model.Provisioning); now.Machine == younger.Machine || now.Addr == younger.Addr {
-		t.Errorf("%s is to be launched as %s at %s, which is another one", now.ID, now.Machine, now.Addr)
-	}
-	b.Fetches(t, w)
-	b.Reports(t, w)
-	fixture.WantStatus(t, w, again.ID, model.Running)
-	if next := on(w, "a"); strings.TrimPrefix(string(next.ID), "i-1") == string(next.ID) || len(next.ID) != len("i-10000") {
-		t.Errorf("the next id is %s, want one above 10000", next.ID)
-	}
-	if c := w.View().Condition(model.Restored); c == nil || c.Status != model.Holds {
-		t.Errorf("the condition is %+v", c)
-	}
-	w.Stop()
-	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	a.Reports(t, w)
-	b.Reports(t, w)
-	if w.ServerInfo().Epoch != second {
-		t.Error("after a restart one more epoch began")
-	}
-	if _, _, err := w.TerminateInstance(fixture.Ctx, found[younger.Machine].ID); err != nil {
-		t.Fatal(err)
-	}
-	a.Fetches(t, w)
-	if len(a.Desired.Instances) == 0 || a.Desired.Instances[0].Desired != model.WantRunning {
-		t.Errorf("a is told %+v", a.Desired.Instances)
-	}
+	return unknown
 }

@@ -1,56 +1,58 @@
 package nodesync_test
 
 import (
-	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func TestAssignmentChanges_FollowTheLastReceivedAnswer(t *testing.T) {
+// Each answer has a tag. With the tag of the last answer that it has received, a node gets only the instances that have
+// changed since. With any other tag, it gets all of them.
+func TestAssignmentChanges_AreRelativeToTheLastReceivedAnswer(t *testing.T) {
 	t.Parallel()
-	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
-		f.Runs(fixture.WebApp(3))
-		fetch := func(since, want string) string {
-			t.Helper()
-			c, err := f.AssignmentChanges(fixture.Ctx, f.Machines[0].UID, 1, since)
-			fixture.Equal(t, "the error", nil, err)
-			fixture.Equal(t, "complete, and the instances", want, fmt.Sprint(c.Complete, len(c.Assignments.Instances)))
-			return c.Tag
-		}
-		first := fetch("", "true 3")
-		second := fetch(first, "false 0")
-		f.Launch(t, fixture.Launch(model.Nano))
-		fetch(second, "false 1")
-		fetch(second, "false 1") // the answer was lost
-		fetch(first, "true 4")
+	synctest.Test(t, func(t *testing.T) {
+		const nodeMemoryMB, replicas = 4096, 3
+		cluster := fixture.NewCluster(t, nodeMemoryMB)
+		cluster.Runs(fixture.WebApp(replicas)) // deploys the app, and waits until it runs
+		node := &fakeNode{Node: cluster.Machines[0], server: cluster.Server}
+
+		const noTag = ""
+		first := fetchChangesSince(t, node, noTag)
+		wantAnswer(t, first, answer{Complete: true, Instances: replicas})
+
+		second := fetchChangesSince(t, node, first.Tag)
+		wantAnswer(t, second, answer{Complete: false, Instances: 0})
+
+		cluster.Launch(t, fixture.Launch(model.Nano))
+		lost := fetchChangesSince(t, node, second.Tag)
+		wantAnswer(t, lost, answer{Complete: false, Instances: 1})
+
+		// That answer has not arrived, so the node asks with the same tag again.
+		repeated := fetchChangesSince(t, node, second.Tag)
+		wantAnswer(t, repeated, answer{Complete: false, Instances: 1})
+
+		withOutdatedTag := fetchChangesSince(t, node, first.Tag)
+		wantAnswer(t, withOutdatedTag, answer{Complete: true, Instances: replicas + 1})
 	})
 }
 
-func TestReportInstances_WithOnlyChanges(t *testing.T) {
-	t.Parallel()
-	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
-		kept, lost := f.Launch(t, fixture.Launch(model.Nano)), f.Launch(t, fixture.Launch(model.Nano))
-		f.ReportAll()
-		in := f.Reports[0]
-		send := func(since int64, gone ...string) error {
-			in.Sequence++
-			in.Since, in.Gone = since, gone
-			_, _, err := f.ReportInstances(fixture.Ctx, in)
-			return err
-		}
-		in.Instances = nil
-		fixture.Equal(t, "the error", nil, send(in.Sequence, lost.Machine))
-		fixture.Equal(t, "the omitted instance", model.Running, f.Instance(kept.ID).Status)
-		fixture.Equal(t, "the one that is gone", model.Failed, f.Instance(lost.ID).Status)
+func fetchChangesSince(t *testing.T, node *fakeNode, tag string) *model.AssignmentChanges {
+	t.Helper()
+	changes, err := node.server.AssignmentChanges(fixture.Ctx, node.UID, node.Incarnation, tag)
+	fixture.NoError(t, err)
+	return changes
+}
 
-		in.Instances = []model.InstanceReportInput{
-			{Machine: "other-i-99-1", Epoch: in.Epoch, ID: "i-99", Generation: 1, Status: model.Running},
-		}
-		fixture.Equal(t, "the error", nil, send(in.Sequence))
-		fixture.Equal(t, "the foreign machine", model.Unknown, f.Instance("i-3").Status)
-		fixture.Equal(t, "a report after another than the last", model.Conflict, model.CodeOf(send(in.Sequence-1, kept.Machine)))
-		fixture.Equal(t, "the omitted instance", model.Running, f.Instance(kept.ID).Status)
-	})
+// answer summarizes an AssignmentChanges.
+type answer struct {
+	Complete  bool
+	Instances int
+}
+
+func wantAnswer(t *testing.T, changes *model.AssignmentChanges, want answer) {
+	t.Helper()
+	got := answer{Complete: changes.Complete, Instances: len(changes.Assignments.Instances)}
+	fixture.Equal(t, "answer", want, got)
 }

@@ -1,7 +1,6 @@
 package nodesync_test
 
 import (
-	"fmt"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -11,82 +10,164 @@ import (
 	"github.com/muster-cloud/muster/registry/store"
 )
 
-const foundAddr = "10.213.9.9"
+// unknownAddr is the address of a machine that the server has not launched.
+const unknownAddr = "10.213.9.9"
 
-// reportUnassigned registers a node with a machine and services that the server has never assigned.
-func reportUnassigned(w *fixture.Server, t *testing.T, name, addr string, services ...model.ServiceID) *model.Instance {
+// Only the word of its node describes an UNKNOWN machine, and that may be wrong. So the machine and its services get a
+// name in the cluster's DNS only while nothing known has that name.
+func TestUnknownMachine_GetsOnlyFreeDNSNames(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, firstRegistration("n1"))
+		known := launchRunningInstance(t, node)
+		knownWeb := deployService(t, server, serviceSpec{Name: "web", Instance: known})
+		dns := followDirectory(t, node)
+
+		joinNodeWithUnknownMachine(t, server, unknownMachine{
+			Name:     known.Name,
+			Addr:     unknownAddr,
+			Services: []model.ServiceID{"web", "cache"},
+		})
+		fixture.Equal(t, "the name of both instances", []string{known.Addr}, dns.resolve(t, known.Name))
+		fixture.Equal(t, "web, which both have", []string{known.Addr}, dns.resolve(t, "web"))
+		fixture.Equal(t, "cache, which is free", []string{unknownAddr}, dns.resolve(t, "cache"))
+
+		// The known instance gives up web, and gets a service cache.
+		_, _, err := server.RemoveService(fixture.Ctx, knownWeb.ID)
+		fixture.NoError(t, err)
+		node.sendReport(t, instanceReport{ID: known.ID, Status: model.Running, Services: nil})
+		deployService(t, server, serviceSpec{Name: "cache", Instance: known})
+		fixture.Equal(t, "web, which is now free", []string{unknownAddr}, dns.resolve(t, "web"))
+		fixture.Equal(t, "cache, which both now have", []string{known.Addr}, dns.resolve(t, "cache"))
+	})
+}
+
+// A name with a dot could hide a public domain. The service of an UNKNOWN machine gets it only after an operator has
+// adopted the machine.
+func TestUnknownMachine_GetsANameWithADotOnlyAfterItsAdoption(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, firstRegistration("n1"))
+		launchRunningInstance(t, node) // asks the DNS queries
+		dns := followDirectory(t, node)
+
+		unknown := joinNodeWithUnknownMachine(t, server, unknownMachine{
+			Name:     "other",
+			Addr:     unknownAddr,
+			Services: []model.ServiceID{"pay.example"},
+		})
+		fixture.Equal(t, "before the adoption", nil, dns.resolve(t, "pay.example"))
+
+		_, _, err := server.AdoptInstance(fixture.Ctx, unknown.ID)
+		fixture.NoError(t, err)
+		fixture.Equal(t, "after the adoption", []string{unknownAddr}, dns.resolve(t, "pay.example"))
+	})
+}
+
+// Nodes filter traffic by the instance that owns an address. An UNKNOWN machine on another node can't take the address
+// of a known instance.
+func TestUnknownMachine_DoesNotTakeAKnownAddress(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, firstRegistration("n1"))
+		known := launchRunningInstance(t, node)
+		directory := followDirectory(t, node)
+
+		joinNodeWithUnknownMachine(t, server, unknownMachine{Name: "other", Addr: known.Addr})
+
+		fixture.Equal(t, "owner of the address", known.ID, directory.ownerOf(t, known.Addr))
+	})
+}
+
+// After a restore, an UNKNOWN service may be the successor of a known one. It gets the DNS name of the known service
+// once that no longer runs. Being unhealthy is not enough.
+func TestUnknownMachine_TakesTheNameOfAnEndedServiceAfterARestore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		setup := fixture.Setup{Dir: t.TempDir()}
+		server := fixture.Open(t, setup)
+		node := joinNode(t, server, firstRegistration("n1"))
+		known := launchRunningInstance(t, node)
+		knownWeb := deployService(t, server, serviceSpec{Name: "web", Instance: known})
+		server.Stop()
+		fixture.NoError(t, store.BeginEpoch(fixture.Ctx, setup.Dir, "restored")) // as the command to restore does
+		server = fixture.Open(t, setup)
+		node.server = server
+
+		unhealthy := []model.ServiceReportInput{fixture.ServiceReport(knownWeb, model.ServiceRunning, model.HealthBad)}
+		node.sendReport(t, instanceReport{ID: known.ID, Status: model.Running, Services: unhealthy})
+		dns := followDirectory(t, node)
+		joinNodeWithUnknownMachine(t, server, unknownMachine{
+			Name:     "newer",
+			Addr:     unknownAddr,
+			Services: []model.ServiceID{"web"},
+		})
+		fixture.Equal(t, "web, while the known service runs", []string{known.Addr}, dns.resolve(t, "web"))
+
+		failed := []model.ServiceReportInput{fixture.ServiceReport(knownWeb, model.ServiceFailed, model.HealthBad)}
+		node.sendReport(t, instanceReport{ID: known.ID, Status: model.Running, Services: failed})
+		fixture.Equal(t, "web, after the known service has failed", []string{unknownAddr}, dns.resolve(t, "web"))
+	})
+}
+
+// unknownMachine is a running machine, with healthy services, that the server has never assigned.
+type unknownMachine struct {
+	Name, Addr string
+	Services   []model.ServiceID // their ids are also their names
+}
+
+// joinNodeWithUnknownMachine registers a further node, and returns the UNKNOWN instance for its machine.
+func joinNodeWithUnknownMachine(t *testing.T, server *fixture.Server, machine unknownMachine) *model.Instance {
 	t.Helper()
-	m := model.InstanceReportInput{Machine: "unit-1", ID: "unit", Name: name, Addr: addr, Status: model.Running}
-	for _, id := range services {
-		m.Services = append(m.Services, fixture.ServiceReport(&model.Service{ID: id}, model.ServiceRunning, model.HealthOK))
+	report := instanceReport{
+		Machine: "unit-1",
+		ID:      "unit",
+		Name:    machine.Name,
+		Addr:    machine.Addr,
+		Status:  model.Running,
 	}
-	in := fixture.NodeInput("own", 1, 512)
-	in.Instances = []model.InstanceReportInput{m}
-	out, err := w.RegisterNode(fixture.Ctx, in)
-	fixture.NoError(t, err)
-	fixture.SettleDirectory(t, w)
-	for i := range w.View().InstancesOn(out.Node.UID) {
-		return i
+	for _, id := range machine.Services {
+		healthy := fixture.ServiceReport(&model.Service{ID: id}, model.ServiceRunning, model.HealthOK)
+		report.Services = append(report.Services, healthy)
 	}
-	t.Fatal("the machine was not found")
-	return nil
+	registration := firstRegistration("newcomer")
+	registration.Instances = []instanceReport{report}
+	joinNode(t, server, registration)
+	instance := unknownInstancesByMachine(server)[report.Machine]
+	if instance == nil {
+		t.Fatal("the machine has not become an UNKNOWN instance")
+	}
+	return instance
 }
 
-func wantAddresses(c *fixture.NodeCopy, t *testing.T, name string, want ...string) {
+// nodeDirectory is a node's copy of the names and addresses in the cluster, from which it answers DNS queries.
+type nodeDirectory struct {
+	server   *fixture.Server
+	received *fixture.NodeCopy
+}
+
+// followDirectory has a node receive the directory until the test ends.
+func followDirectory(t *testing.T, node *fakeNode) nodeDirectory {
+	const knownVersion = ""
+	return nodeDirectory{server: node.server, received: fixture.FollowAsNode(t, node.server, node.Node, knownVersion)}
+}
+
+// resolve waits for pending updates, and returns the addresses that the first instance gets for a name.
+func (d nodeDirectory) resolve(t *testing.T, name string) (addresses []string) {
 	t.Helper()
-	fixture.Equal(t, name, fmt.Sprint(want), fmt.Sprint(c.Lookup(c.Member("i-1"), name).Addresses))
+	fixture.SettleDirectory(t, d.server)
+	for _, address := range d.received.Lookup(d.received.Member("i-1"), name).Addresses {
+		addresses = append(addresses, address.String())
+	}
+	return addresses
 }
 
-func TestFound_GetsOnlyFreeNames(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		h := fixture.NewHost(t, fixture.Setup{})
-		known := h.Deploy(t, nil)
-		d := fixture.FollowAsNode(t, h.Server, h.TheNode, "")
-		found := reportUnassigned(h.Server, t, "i-1", foundAddr, "web", "cache", "pay.example")
-		wantAddresses(d, t, "i-1", h.TheInstance.Addr)
-		wantAddresses(d, t, "web", h.TheInstance.Addr)
-		wantAddresses(d, t, "cache", foundAddr)
-		wantAddresses(d, t, "pay.example")
-
-		fixture.NoError(t, fixture.ErrOf3(h.RemoveService(fixture.Ctx, known.ID)))
-		h.ReportStatus(t, model.Running)
-		h.Deploy(t, func(in *model.DeployServiceInput) { in.Name = "cache" })
-		fixture.SettleDirectory(t, h.Server)
-		wantAddresses(d, t, "web", foundAddr)
-		wantAddresses(d, t, "cache", h.TheInstance.Addr)
-
-		fixture.NoError(t, fixture.ErrOf3(h.AdoptInstance(fixture.Ctx, found.ID)))
-		fixture.SettleDirectory(t, h.Server)
-		wantAddresses(d, t, "pay.example", foundAddr)
-	})
-}
-
-func TestFound_DoesNotTakeAnAddress(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		h := fixture.NewHost(t, fixture.Setup{})
-		d := fixture.FollowAsNode(t, h.Server, h.TheNode, "")
-		reportUnassigned(h.Server, t, "other", h.TheInstance.Addr)
-		fixture.Equal(t, "whose filter applies", string(h.TheInstance.ID), d.MemberAt(netip.MustParseAddr(h.TheInstance.Addr)).ID)
-	})
-}
-
-func TestFound_ReplacesWhatHasEndedSinceABackup(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := fixture.Setup{Dir: t.TempDir()}
-		h := fixture.NewHost(t, s)
-		known := h.Deploy(t, nil)
-		h.Stop()
-		fixture.NoError(t, store.BeginEpoch(fixture.Ctx, s.Dir, "restored"))
-		h.Server = fixture.Open(t, s)
-		h.ReportStatus(t, model.Running, fixture.ServiceReport(known, model.ServiceRunning, model.HealthBad))
-		d := fixture.FollowAsNode(t, h.Server, h.TheNode, "")
-		reportUnassigned(h.Server, t, "newer", foundAddr, "web")
-		wantAddresses(d, t, "web", h.TheInstance.Addr)
-		h.ReportStatus(t, model.Running, fixture.ServiceReport(known, model.ServiceFailed, model.HealthBad))
-		fixture.SettleDirectory(t, h.Server)
-		wantAddresses(d, t, "web", foundAddr)
-	})
+// ownerOf waits for pending updates, and returns the instance at an address.
+func (d nodeDirectory) ownerOf(t *testing.T, address string) model.InstanceID {
+	t.Helper()
+	fixture.SettleDirectory(t, d.server)
+	return model.InstanceID(d.received.MemberAt(netip.MustParseAddr(address)).ID)
 }

@@ -3,266 +3,406 @@ package nodesync_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// attend is a connected agent, until the returned function is called.
-func attend(a *fixture.LogAgent, t *testing.T, w *fixture.Server, n *model.Node) (leave func() error) {
-	t.Helper()
-	there, stop := context.WithCancel(fixture.Ctx)
-	done := make(chan error, 1)
-	go func() {
-		done <- w.AgentRequests(there, n.UID, n.Incarnation, func(r *model.AgentRequest) error {
-			answer := answer(a, r.Log)
-			answer.UID, answer.Incarnation, answer.ID = n.UID, n.Incarnation, r.ID
-			if _, err := w.AnswerAgentRequest(fixture.Ctx, answer); err != nil {
-				t.Error(err)
-			}
-			return nil
-		})
-	}()
-	leave = sync.OnceValue(func() error { stop(); return <-done })
-	t.Cleanup(func() { _ = leave() })
-	return leave
-}
-
-// come is attend, and waits until the agent is there.
-func come(a *fixture.LogAgent, t *testing.T, w *fixture.Server, n *model.Node) (leave func() error) {
-	t.Helper()
-	leave = attend(a, t, w, n)
-	fixture.Eventually(t, "the agent is there", func() bool { return <-read(w, model.InstanceLogsInput{ID: "i-1"}).done == nil })
-	return leave
-}
-
-func answer(a *fixture.LogAgent, r *model.LogRequest) model.AgentAnswerInput {
-	a.Mu.Lock()
-	defer a.Mu.Unlock()
-	a.Asked = append(a.Asked, *r)
-	text, ok := a.Logs[r.Machine]
-	if !ok {
-		code := model.NotFound
-		return model.AgentAnswerInput{Code: &code, Message: "there is no machine"}
-	}
-	from := max(r.Offset, a.From[r.Machine], 0)
-	data := text[from:min(len(text), int(from)+r.Limit)]
-	return model.AgentAnswerInput{Offset: from, Data: []byte(data), End: int64(len(text)), Ended: a.Ended[r.Machine] && data == ""}
-}
-
-// reading is a log being read.
-type reading struct {
-	mu     sync.Mutex
-	pieces []model.LogPiece
-	done   chan error
-	stop   context.CancelFunc
-}
-
-func read(w *fixture.Server, in model.InstanceLogsInput) *reading {
-	there, stop := context.WithCancel(fixture.Ctx)
-	r := &reading{done: make(chan error, 1), stop: stop}
-	go func() {
-		r.done <- w.InstanceLogs(there, in, func(p *model.LogPiece) error {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.pieces = append(r.pieces, *p)
-			return nil
-		})
-	}()
-	return r
-}
-
-func (r *reading) text() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	var b strings.Builder
-	for _, p := range r.pieces {
-		b.WriteString(p.Text)
-	}
-	return b.String()
-}
-
-func (r *reading) last() model.LogPiece {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.pieces[len(r.pieces)-1]
-}
-
-func TestInstanceLogs_ReadsWhatThereIs(t *testing.T) {
+// The server fetches a log from the agent, and passes it on as valid text. The first piece says how many of the
+// requested bytes the agent no longer has, and the last piece has the position from which to continue.
+func TestInstanceLogs_ReturnsWhatTheAgentHasAsText(t *testing.T) {
 	t.Parallel()
-	long := "x" + strings.Repeat("é", 50_000) // the limit of an answer falls into a character
-	after := "1-7"
-	for name, c := range map[string]struct {
-		log, want string
-		after     *string
-		from      int64 // kept
-		skipped   int64
+	longText := "x" + strings.Repeat("é", 50_000) // takes several answers, which end within a character
+	afterSevenBytes := new(model.LogPlace{Generation: 1, Offset: 7}.String())
+	tests := []struct {
+		name        string
+		log         machineLog
+		after       *string
+		wantText    string
+		wantSkipped int64
 	}{
-		"nothing":                {"", "", nil, 0, 0},
-		"characters of two":      {long, long, nil, 0, 0},
-		"what is no text":        {"a\xffb\x00c\n", "a\uFFFDb\x00c\n", nil, 0, 0},
-		"half a character":       {"a\xc3", "a\uFFFD", nil, 0, 0},
-		"after a place":          {"0123456789", "789", &after, 0, 0},
-		"after a place too old":  {"0123456789", "9", &after, 9, 2},
-		"the end, its start not": {"0123456789", "89", nil, 8, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w, n, i, agent := fixture.OpenWithLogs(t, registry.Options{})
-			agent.Write(i.Machine, c.log)
-			agent.From[i.Machine] = c.from
-			come(agent, t, w, n)
-			r := read(w, model.InstanceLogsInput{ID: i.ID, After: c.after})
-			if err := <-r.done; err != nil {
-				t.Fatal(err)
-			}
-			if got := r.text(); got != c.want {
-				t.Errorf("read %.60q, want %.60q", got, c.want)
-			}
-			if last := r.last(); !last.End || last.Place != (model.LogPlace{Generation: 1, Offset: int64(len(c.log))}).String() {
-				t.Errorf("the last piece is %+v", last)
-			}
-			if r.pieces[0].Skipped != c.skipped {
-				t.Errorf("%d bytes were skipped, want %d", r.pieces[0].Skipped, c.skipped)
-			}
-		})
+		{name: "an empty log", log: machineLog{Text: ""}, wantText: ""},
+		{name: "a long log of two-byte characters", log: machineLog{Text: longText}, wantText: longText},
+		{name: "invalid UTF-8", log: machineLog{Text: "a\xffb\x00c\n"}, wantText: "a\uFFFDb\x00c\n"},
+		{name: "half a character at the end", log: machineLog{Text: "a\xc3"}, wantText: "a\uFFFD"},
+		{name: "a log whose beginning was deleted", log: machineLog{Text: "0123456789", KeptFrom: 8}, wantText: "89"},
+		{name: "from a position", log: machineLog{Text: "0123456789"}, after: afterSevenBytes, wantText: "789"},
+		{
+			name:        "from a position that was deleted",
+			log:         machineLog{Text: "0123456789", KeptFrom: 9},
+			after:       afterSevenBytes,
+			wantText:    "9",
+			wantSkipped: 2,
+		},
 	}
-}
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, firstRegistration("n1"))
+		instance := launchRunningInstance(t, node)
+		agent := connectLogAgent(t, node)
+		for _, test := range tests {
+			agent.setLog(instance.Machine, test.log)
 
-func TestInstanceLogs_FollowsOverARestartToTheEnd(t *testing.T) {
-	t.Parallel()
-	w, n, i, agent := fixture.OpenWithLogs(t, registry.Options{})
-	agent.Write(i.Machine, "one\n")
-	leave := come(agent, t, w, n)
-	r := read(w, model.InstanceLogsInput{ID: i.ID, Follow: true})
-	fixture.Eventually(t, "it is read", func() bool { return r.text() == "one\n" })
-	agent.Write(i.Machine, "two\n")
-	fixture.Eventually(t, "it is followed", func() bool { return r.text() == "one\ntwo\n" })
+			pieces, err := readLog(server, model.InstanceLogsInput{ID: instance.ID, After: test.after})
 
-	again, _, err := w.RestartInstance(fixture.Ctx, i.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	agent.Write(i.Machine, "last words\n")
-	fixture.Eventually(t, "the old start is read to its end", func() bool { return r.text() == "one\ntwo\nlast words\n" })
-	agent.Mu.Lock()
-	agent.Ended[i.Machine] = true
-	agent.Mu.Unlock()
-	agent.Write(again.Machine, "three\n")
-	w.Report(t, n, 2, map[model.InstanceID]model.InstanceStatus{i.ID: model.Running})
-	fixture.Eventually(t, "the new start is followed", func() bool { return strings.HasSuffix(r.text(), "three\n") })
-	if last := r.last(); last.Generation != 2 || last.Offset != 0 || last.Incomplete {
-		t.Errorf("its piece is %+v", last)
-	}
-
-	if _, _, err := w.TerminateInstance(fixture.Ctx, i.ID); err != nil {
-		t.Fatal(err)
-	}
-	agent.Mu.Lock()
-	delete(agent.Logs, again.Machine)
-	agent.Mu.Unlock()
-	w.Report(t, n, 3, nil)
-	if err := <-r.done; err != nil || !r.last().End {
-		t.Errorf("it ended with %v and %+v", err, r.last())
-	}
-	fixture.WantCode(t, w.InstanceLogs(fixture.Ctx, model.InstanceLogsInput{ID: i.ID}, nil), model.NotFound)
-	if err := leave(); !errors.Is(err, context.Canceled) {
-		t.Errorf("the agent's connection ended with %v", err)
-	}
-}
-
-func TestInstanceLogs_SaysThatRunsAreMissing(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		after string
-		ended bool // the node still has the first run, which has ended
-		want  bool
-	}{
-		"the end of the first run was deleted": {"1-4", false, true},
-		"the second run was deleted":           {"1-4", true, true},
-		"the third run is continued":           {"3-0", false, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w, n, i, agent := fixture.OpenWithLogs(t, registry.Options{})
-			for range 2 {
-				if _, _, err := w.RestartInstance(fixture.Ctx, i.ID); err != nil {
-					t.Fatal(err)
-				}
+			fixture.NoError(t, err)
+			if got := pieces.text(); got != test.wantText {
+				t.Errorf("%s: text = %.60q, want %.60q", test.name, got, test.wantText)
 			}
-			third := w.Instance(i.ID)
-			agent.Write(third.Machine, "three\n")
-			if c.ended {
-				agent.Write(i.Machine, "one\n")
-				agent.Ended[i.Machine] = true
-			}
-			come(agent, t, w, n)
-			r := read(w, model.InstanceLogsInput{ID: i.ID, After: &c.after})
-			if err := <-r.done; err != nil {
-				t.Fatal(err)
-			}
-			if first := r.pieces[0]; first.Text != "three\n" || first.Incomplete != c.want {
-				t.Errorf("the first piece is %+v, want it to be incomplete: %t", first, c.want)
-			}
-			if last := r.last(); !last.End || last.Incomplete {
-				t.Errorf("the last piece is %+v", last)
-			}
-		})
-	}
-}
-
-func TestInstanceLogs_Refuses(t *testing.T) {
-	t.Parallel()
-	w, n, i, agent := fixture.OpenWithLogs(t, registry.Options{LogReadersPerNode: 1})
-	no, bad, later := -1, "x", "2-0"
-	for name, c := range map[string]struct {
-		in   model.InstanceLogsInput
-		code model.Code
-	}{
-		"an instance that is not":  {model.InstanceLogsInput{ID: "i-99"}, model.NotFound},
-		"a tail below nothing":     {model.InstanceLogsInput{ID: i.ID, Tail: &no}, model.Invalid},
-		"a place that is none":     {model.InstanceLogsInput{ID: i.ID, After: &bad}, model.Invalid},
-		"a place that is to come":  {model.InstanceLogsInput{ID: i.ID, After: &later}, model.Invalid},
-		"an agent that is away":    {model.InstanceLogsInput{ID: i.ID}, model.Unavailable},
-		"the same, to be followed": {model.InstanceLogsInput{ID: i.ID, Follow: true}, model.Unavailable},
-	} {
-		t.Run(name, func(t *testing.T) { fixture.WantCode(t, <-read(w, c.in).done, c.code) })
-	}
-	agent.Write(i.Machine, "one\n")
-	leave := come(agent, t, w, n)
-	first := read(w, model.InstanceLogsInput{ID: i.ID, Follow: true})
-	fixture.Eventually(t, "one reads", func() bool { return first.text() != "" })
-	fixture.WantCode(t, <-read(w, model.InstanceLogsInput{ID: i.ID}).done, model.Limit)
-	_ = leave()
-	fixture.WantCode(t, <-first.done, model.Unavailable)
-	fixture.WantCode(t, <-read(w, model.InstanceLogsInput{ID: i.ID}).done, model.Unavailable) // the place is free again
-}
-
-func TestAgentRequests_OneAgentANode(t *testing.T) {
-	t.Parallel()
-	w, n, _, agent := fixture.OpenWithLogs(t, registry.Options{})
-	fixture.WantCode(t, w.AgentRequests(fixture.Ctx, "n-0", 1, nil), model.UnknownNode)
-	fixture.WantCode(t, w.AgentRequests(fixture.Ctx, n.UID, n.Incarnation-1, nil), model.Superseded)
-	fixture.WantCode(t, w.AgentRequests(fixture.Ctx, n.UID, n.Incarnation+1, nil), model.UnknownNode)
-	older := make(chan error, 1)
-	go func() { older <- w.AgentRequests(fixture.Ctx, n.UID, n.Incarnation, nil) }()
-	// Whichever comes second takes the other's place: send newer ones until the first is told.
-	fixture.Eventually(t, "the older one is told", func() bool {
-		leave := attend(agent, t, w, n)
-		defer leave()
-		select {
-		case err := <-older:
-			fixture.WantCode(t, err, model.Conflict)
-			return true
-		default:
-			return false
+			fixture.Equal(t, test.name+": skipped bytes", test.wantSkipped, pieces[0].Skipped)
+			endOfLog := model.LogPlace{Generation: 1, Offset: int64(len(test.log.Text))}
+			fixture.Equal(t, test.name+": position of the last piece", endOfLog.String(), pieces.last().Place)
+			fixture.Equal(t, test.name+": the last piece is marked as the end", true, pieces.last().End)
 		}
 	})
-	if wanted, err := w.AnswerAgentRequest(fixture.Ctx, model.AgentAnswerInput{UID: n.UID, Incarnation: n.Incarnation, ID: 77}); wanted || err != nil {
-		t.Errorf("an answer that nobody asked for: %v, %v", wanted, err)
+}
+
+// Each start of an instance has its own machine and log. After a restart, a follower gets the rest of the old log, and
+// then the new one from its beginning.
+func TestInstanceLogs_FollowsAcrossARestart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, firstRegistration("n1"))
+		instance := launchRunningInstance(t, node)
+		agent := connectLogAgent(t, node)
+		agent.setLog(instance.Machine, machineLog{Text: "one\n"})
+
+		follower := followLog(t, server, instance.ID)
+		fixture.Equal(t, "at first", "one\n", follower.received().text())
+
+		agent.setLog(instance.Machine, machineLog{Text: "one\ntwo\n"})
+		fixture.Equal(t, "after more output", "one\ntwo\n", follower.received().text())
+
+		restarted, _, err := server.RestartInstance(fixture.Ctx, instance.ID)
+		fixture.NoError(t, err)
+		agent.setLog(instance.Machine, machineLog{Text: "one\ntwo\nbye\n"})
+		fixture.Equal(t, "while the old machine stops", "one\ntwo\nbye\n", follower.received().text())
+
+		agent.setLog(instance.Machine, machineLog{Text: "one\ntwo\nbye\n", HasEnded: true})
+		agent.setLog(restarted.Machine, machineLog{Text: "three\n"})
+		node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running})
+		pieces := follower.received()
+		fixture.Equal(t, "after the restart", "one\ntwo\nbye\nthree\n", pieces.text())
+		if last := pieces.last(); last.Generation != restarted.Generation || last.Offset != 0 || last.Incomplete {
+			t.Errorf("last piece = %+v, want the beginning of the new generation, with nothing missing", last)
+		}
+	})
+}
+
+// Following a log ends without an error when the instance is terminated. After that, there is no log to read.
+func TestInstanceLogs_FollowingEndsWithTheInstance(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, firstRegistration("n1"))
+		instance := launchRunningInstance(t, node)
+		agent := connectLogAgent(t, node)
+		agent.setLog(instance.Machine, machineLog{Text: "one\n"})
+		follower := followLog(t, server, instance.ID)
+
+		_, _, err := server.TerminateInstance(fixture.Ctx, instance.ID)
+		fixture.NoError(t, err)
+		agent.deleteLog(instance.Machine)
+		node.reportNoInstances(t)
+
+		fixture.NoError(t, <-follower.result)
+		fixture.Equal(t, "the last piece is marked as the end", true, follower.received().last().End)
+		_, err = readLog(server, model.InstanceLogsInput{ID: instance.ID})
+		fixture.WantCode(t, err, model.NotFound)
+	})
+}
+
+// A reader continues from a position after the instance was restarted twice. If the agent no longer has all that came
+// after that position, the first piece is marked as incomplete.
+func TestInstanceLogs_SaysThatOutputOfEarlierStartsIsMissing(t *testing.T) {
+	t.Parallel()
+	endOfFirstLog := model.LogPlace{Generation: 1, Offset: int64(len("one\n"))}
+	startOfThirdLog := model.LogPlace{Generation: 3, Offset: 0}
+	for _, test := range []struct {
+		name           string
+		after          model.LogPlace
+		keepsFirstLog  bool // the second log is deleted in every case
+		wantIncomplete bool
+	}{
+		{name: "from the first log, which was deleted", after: endOfFirstLog, wantIncomplete: true},
+		{name: "from the first log, which is kept", after: endOfFirstLog, keepsFirstLog: true, wantIncomplete: true},
+		{name: "from the third log", after: startOfThirdLog, wantIncomplete: false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := fixture.Open(t, fixture.Setup{})
+				node := joinNode(t, server, firstRegistration("n1"))
+				firstStart := launchRunningInstance(t, node)
+				_, _, err := server.RestartInstance(fixture.Ctx, firstStart.ID)
+				fixture.NoError(t, err)
+				thirdStart, _, err := server.RestartInstance(fixture.Ctx, firstStart.ID)
+				fixture.NoError(t, err)
+				agent := connectLogAgent(t, node)
+				agent.setLog(thirdStart.Machine, machineLog{Text: "three\n"})
+				if test.keepsFirstLog {
+					agent.setLog(firstStart.Machine, machineLog{Text: "one\n", HasEnded: true})
+				}
+
+				request := model.InstanceLogsInput{ID: firstStart.ID, After: new(test.after.String())}
+				pieces, err := readLog(server, request)
+
+				fixture.NoError(t, err)
+				fixture.Equal(t, "text of the first piece", "three\n", pieces[0].Text)
+				fixture.Equal(t, "the first piece is incomplete", test.wantIncomplete, pieces[0].Incomplete)
+				if last := pieces.last(); !last.End || last.Incomplete {
+					t.Errorf("last piece = %+v, want it marked as the end, and not as incomplete", last)
+				}
+			})
+		})
 	}
-	_, err := w.AnswerAgentRequest(fixture.Ctx, model.AgentAnswerInput{UID: n.UID, Data: make([]byte, model.MaxLogData+1), End: 1 << 20})
+}
+
+// A request is checked before the agent is asked. A valid one is UNAVAILABLE while the agent is not connected.
+func TestInstanceLogs_RefusesInvalidRequestsAndNeedsAnAgent(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	id := launchRunningInstance(t, joinNode(t, server, firstRegistration("n1"))).ID
+	nextGeneration := model.LogPlace{Generation: 2}.String()
+	type request = model.InstanceLogsInput
+	for _, test := range []struct {
+		name     string
+		request  request
+		wantCode model.Code
+	}{
+		{name: "an unknown instance", request: request{ID: "i-99"}, wantCode: model.NotFound},
+		{name: "a negative tail", request: request{ID: id, Tail: new(-1)}, wantCode: model.Invalid},
+		{name: "a malformed position", request: request{ID: id, After: new("x")}, wantCode: model.Invalid},
+		{name: "a position in the future", request: request{ID: id, After: &nextGeneration}, wantCode: model.Invalid},
+		{name: "reading without an agent", request: request{ID: id}, wantCode: model.Unavailable},
+		{name: "following without an agent", request: request{ID: id, Follow: true}, wantCode: model.Unavailable},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			_, err := readLog(server, test.request)
+
+			fixture.WantCode(t, err, test.wantCode)
+		})
+	}
+}
+
+// A node serves a limited number of readers. A follower fails when the agent disconnects, and then no longer counts.
+func TestInstanceLogs_LimitsTheReadersOfANode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{Opts: registry.Options{LogReadersPerNode: 1}})
+		node := joinNode(t, server, firstRegistration("n1"))
+		instance := launchRunningInstance(t, node)
+		agent := connectLogAgent(t, node)
+		agent.setLog(instance.Machine, machineLog{Text: "one\n"})
+		follower := followLog(t, server, instance.ID)
+
+		_, err := readLog(server, model.InstanceLogsInput{ID: instance.ID})
+		fixture.WantCode(t, err, model.Limit)
+
+		agent.disconnect()
+		fixture.WantCode(t, <-follower.result, model.Unavailable)
+		_, err = readLog(server, model.InstanceLogsInput{ID: instance.ID})
+		fixture.WantCode(t, err, model.Unavailable) // no longer LIMIT
+	})
+}
+
+// An agent receives the server's requests over a connection that it opens. Only the registered start of an agent, its
+// incarnation, may do so.
+func TestAgentRequests_RefusesAnAgentThatIsNotRegistered(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	for _, test := range []struct {
+		name        string
+		uid         model.NodeUID
+		incarnation int64
+		wantCode    model.Code
+	}{
+		{name: "an unknown node", uid: "n-0", incarnation: node.Incarnation, wantCode: model.UnknownNode},
+		{name: "an earlier start", uid: node.UID, incarnation: node.Incarnation - 1, wantCode: model.Superseded},
+		{name: "a later start", uid: node.UID, incarnation: node.Incarnation + 1, wantCode: model.UnknownNode},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			err := server.AgentRequests(fixture.Ctx, test.uid, test.incarnation, nil)
+
+			fixture.WantCode(t, err, test.wantCode)
+		})
+	}
+}
+
+// A node has one connection for requests. A new one ends the previous one with CONFLICT, and lasts until its agent
+// closes it.
+func TestAgentRequests_ANewConnectionReplacesThePreviousOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, firstRegistration("n1"))
+		previous := connectLogAgent(t, node)
+
+		next := connectLogAgent(t, node)
+		fixture.WantCode(t, <-previous.connectionEnded, model.Conflict)
+
+		next.disconnect()
+		if err := <-next.connectionEnded; !errors.Is(err, context.Canceled) {
+			t.Errorf("the new connection has ended with %v, want %v", err, context.Canceled)
+		}
+	})
+}
+
+// The reader may have left before the agent answers. That is no error: the agent learns that nobody wants the answer.
+func TestAnswerAgentRequest_SaysThatNobodyWaits(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	const unknownRequest = 77
+
+	answer := model.AgentAnswerInput{UID: node.UID, Incarnation: node.Incarnation, ID: unknownRequest}
+	wanted, err := server.AnswerAgentRequest(fixture.Ctx, answer)
+
+	fixture.NoError(t, err)
+	fixture.Equal(t, "the answer is wanted", false, wanted)
+}
+
+// One answer carries at most MaxLogData bytes of a log.
+func TestAnswerAgentRequest_RefusesTooMuchData(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	const size = model.MaxLogData + 1
+
+	answer := model.AgentAnswerInput{UID: node.UID, Data: make([]byte, size), End: size}
+	_, err := server.AnswerAgentRequest(fixture.Ctx, answer)
+
 	fixture.WantCode(t, err, model.Invalid)
+}
+
+// machineLog is what an agent has of the output of one machine.
+type machineLog struct {
+	Text     string // all that the machine has printed
+	KeptFrom int64  // the bytes before this offset were deleted
+	HasEnded bool   // the machine will print no more
+}
+
+// logAgent answers the server's requests for logs.
+type logAgent struct {
+	disconnect      context.CancelFunc
+	connectionEnded chan error
+
+	mu   sync.Mutex
+	logs map[string]machineLog // by machine
+}
+
+// connectLogAgent opens a node's connection for requests, at most until the test ends. It must be called under
+// synctest.
+func connectLogAgent(t *testing.T, node *fakeNode) *logAgent {
+	connection, disconnect := context.WithCancel(fixture.UntilEnd(t))
+	agent := &logAgent{disconnect: disconnect, connectionEnded: make(chan error, 1), logs: map[string]machineLog{}}
+	answerRequest := func(request *model.AgentRequest) error {
+		answer := agent.answer(request.Log)
+		answer.UID, answer.Incarnation, answer.ID = node.UID, node.Incarnation, request.ID
+		if _, err := node.server.AnswerAgentRequest(fixture.Ctx, answer); err != nil {
+			t.Errorf("answer: %v", err)
+		}
+		return nil
+	}
+	var connected sync.WaitGroup
+	connected.Go(func() {
+		agent.connectionEnded <- node.server.AgentRequests(connection, node.UID, node.Incarnation, answerRequest)
+	})
+	t.Cleanup(connected.Wait)
+	synctest.Wait()
+	return agent
+}
+
+func (a *logAgent) setLog(machine string, log machineLog) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.logs[machine] = log
+}
+
+func (a *logAgent) deleteLog(machine string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.logs, machine)
+}
+
+func (a *logAgent) answer(request *model.LogRequest) model.AgentAnswerInput {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	log, exists := a.logs[request.Machine]
+	if !exists {
+		return model.AgentAnswerInput{Code: new(model.NotFound), Message: "there is no machine"}
+	}
+	from := max(request.Offset, log.KeptFrom)
+	data := log.Text[from:min(len(log.Text), int(from)+request.Limit)]
+	return model.AgentAnswerInput{
+		Offset: from,
+		Data:   []byte(data),
+		End:    int64(len(log.Text)),
+		Ended:  log.HasEnded && data == "",
+	}
+}
+
+type logPieces []model.LogPiece
+
+func (pieces logPieces) text() string {
+	var text strings.Builder
+	for _, piece := range pieces {
+		text.WriteString(piece.Text)
+	}
+	return text.String()
+}
+
+func (pieces logPieces) last() model.LogPiece { return pieces[len(pieces)-1] }
+
+// readLog calls InstanceLogs, and collects the pieces until it returns.
+func readLog(server *fixture.Server, input model.InstanceLogsInput) (pieces logPieces, err error) {
+	err = server.InstanceLogs(fixture.Ctx, input, func(piece *model.LogPiece) error {
+		pieces = append(pieces, *piece)
+		return nil
+	})
+	return pieces, err
+}
+
+// logFollower is a call of InstanceLogs with Follow, in the background.
+type logFollower struct {
+	result chan error
+
+	mu     sync.Mutex
+	pieces logPieces
+}
+
+// followLog follows the log of an instance, at most until the test ends. It must be called under synctest.
+func followLog(t *testing.T, server *fixture.Server, id model.InstanceID) *logFollower {
+	follower := &logFollower{result: make(chan error, 1)}
+	collect := func(piece *model.LogPiece) error {
+		follower.mu.Lock()
+		defer follower.mu.Unlock()
+		follower.pieces = append(follower.pieces, *piece)
+		return nil
+	}
+	ctx := fixture.UntilEnd(t)
+	var following sync.WaitGroup
+	following.Go(func() {
+		follower.result <- server.InstanceLogs(ctx, model.InstanceLogsInput{ID: id, Follow: true}, collect)
+	})
+	t.Cleanup(following.Wait)
+	synctest.Wait()
+	return follower
+}
+
+// received gives the server time to ask the agent again, and returns all pieces so far.
+func (f *logFollower) received() logPieces {
+	time.Sleep(2 * time.Second)
+	synctest.Wait()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.pieces)
 }

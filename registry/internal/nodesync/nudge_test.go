@@ -3,7 +3,6 @@ package nodesync_test
 import (
 	"context"
 	"fmt"
-	"maps"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -14,64 +13,101 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func TestNudge_UsesTheSocketOfAnAgentThatExpectsIt(t *testing.T) {
-	for feature, bySocket := range map[string]int64{agentport.SocketNudges: 1, model.FeaturePaths: 1, "other": 0} {
-		synctest.Test(t, func(t *testing.T) {
-			w := fixture.Open(t, fixture.Setup{})
-			in := fixture.NodeInput("n1", 8, 8192)
-			in.Features = []string{feature}
-			out, err := w.RegisterNode(fixture.Ctx, in)
-			if err != nil {
-				t.Fatal(err)
-			}
-			connected, hangUp := context.WithCancel(fixture.Ctx)
-			go func() {
-				_ = w.AgentRequests(connected, out.Node.UID, 1, func(*model.AgentRequest) error { return nil })
-			}()
-			synctest.Wait()
-			fixture.Equal(t, feature+": nudges for a new socket", bySocket, w.SocketNudges())
+// A nudge tells an agent to fetch its assignments. An agent that supports it is nudged over its open WebSocket, when it
+// connects and after each change. Otherwise, and while no socket is open, the server calls the agent by HTTP.
+func TestNudge_UsesTheSocketOfAnAgentThatSupportsIt(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name             string
+		feature          string
+		wantAfterConnect nudgeTotals
+		wantAfterLaunch  nudgeTotals
+	}{
+		{
+			name:             "an agent with nudges by socket",
+			feature:          agentport.SocketNudges,
+			wantAfterConnect: nudgeTotals{BySocket: 1},
+			wantAfterLaunch:  nudgeTotals{BySocket: 2},
+		},
+		{
+			name:             "an agent with a feature that implies them",
+			feature:          model.FeaturePaths,
+			wantAfterConnect: nudgeTotals{BySocket: 1},
+			wantAfterLaunch:  nudgeTotals{BySocket: 2},
+		},
+		{
+			name:             "an old agent",
+			feature:          "other",
+			wantAfterConnect: nudgeTotals{},
+			wantAfterLaunch:  nudgeTotals{ByHTTP: 1},
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := fixture.Open(t, fixture.Setup{})
+				registration := firstRegistration("n1")
+				registration.Features = []string{test.feature}
+				node := joinNode(t, server, registration)
 
-			w.Launch(t, fixture.Launch(model.Nano))
-			synctest.Wait()
-			fixture.Equal(t, feature+": nudges by socket", 2*bySocket, w.SocketNudges())
-			fixture.Equal(t, feature+": calls", 1-bySocket, w.FakeAgents.Nudged.Swap(0))
+				socket, closeSocket := context.WithCancel(fixture.Ctx)
+				ignoreRequest := func(*model.AgentRequest) error { return nil }
+				go func() { _ = server.AgentRequests(socket, node.UID, node.Incarnation, ignoreRequest) }()
+				fixture.Equal(t, "after the connection", test.wantAfterConnect, countNudges(server))
 
-			hangUp()
-			synctest.Wait()
-			w.Launch(t, fixture.Launch(model.Nano))
-			synctest.Wait()
-			fixture.Equal(t, feature+": calls without a socket", 1, w.FakeAgents.Nudged.Load())
+				server.Launch(t, fixture.Launch(model.Nano))
+				fixture.Equal(t, "after a launch", test.wantAfterLaunch, countNudges(server))
+
+				closeSocket()
+				callsBefore := countNudges(server).ByHTTP
+				server.Launch(t, fixture.Launch(model.Nano))
+				fixture.Equal(t, "calls for a launch without a socket", 1, countNudges(server).ByHTTP-callsBefore)
+			})
 		})
 	}
 }
 
-func TestNudge_EachNodeGetsItsNewestAfterABurst(t *testing.T) {
+// While a call to an agent is in progress, the further nudges for that agent merge into one. So after a burst of
+// launches, each agent has had at most two calls, and the last has its newest revision.
+func TestNudge_EachNodeGetsItsNewestRevisionAfterABurst(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const nodes = 20 // more than are called at once
-		w := fixture.Open(t, fixture.Setup{})
+		const nodes = 20 // more than the server calls at a time
+		const launchesPerNode = 4
+		server := fixture.Open(t, fixture.Setup{})
 		var mu sync.Mutex
-		got, want := map[model.NodeUID]int64{}, map[model.NodeUID]int64{}
-		answering := make(chan struct{})
-		w.FakeAgents.OnNudge = func(n registry.Nudge) {
-			<-answering
+		lastReceived := map[model.NodeUID]int64{}
+		burstIsOver := make(chan struct{})
+		server.FakeAgents.OnNudge = func(nudge registry.Nudge) {
+			<-burstIsOver
 			mu.Lock()
 			defer mu.Unlock()
-			got[n.UID] = n.DesiredRevision
+			lastReceived[nudge.UID] = nudge.DesiredRevision
 		}
-		for k := range nodes {
-			n := w.Join(t, fmt.Sprint("n", k), 8, 8192)
-			in := fixture.Launch(model.Nano)
-			in.NodeID = new(string(n.ID))
-			for range 4 {
-				w.Launch(t, in)
+
+		newest := map[model.NodeUID]int64{}
+		for number := range nodes {
+			name := fmt.Sprint("n", number)
+			node := joinNode(t, server, firstRegistration(name))
+			for range launchesPerNode {
+				launchOnNode(t, server, name)
 			}
-			want[n.UID] = w.DesiredRevision(n)
+			newest[node.UID] = server.DesiredRevision(node.Node)
 		}
 		synctest.Wait()
-		close(answering)
-		synctest.Wait()
-		if calls := w.FakeAgents.Nudged.Load(); !maps.Equal(got, want) || calls > 2*nodes {
-			t.Errorf("%d calls delivered %v, want at most two for each of %v", calls, got, want)
+		close(burstIsOver)
+
+		if calls := countNudges(server).ByHTTP; calls > 2*nodes {
+			t.Errorf("%d calls, want at most two for each of %d nodes", calls, nodes)
 		}
+		fixture.Equal(t, "the last revision that each node has received", newest, lastReceived)
 	})
+}
+
+// nudgeTotals counts the nudges since the start of the server.
+type nudgeTotals struct{ BySocket, ByHTTP int64 }
+
+// countNudges waits until the server is idle. It must be called under synctest.
+func countNudges(server *fixture.Server) nudgeTotals {
+	synctest.Wait()
+	return nudgeTotals{BySocket: server.SocketNudges(), ByHTTP: server.FakeAgents.Nudged.Load()}
 }

@@ -11,173 +11,240 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// linkedHost is an instance with five registered services, whose agent transfers only changes.
-type linkedHost struct {
-	*fixture.Host
-	t        *testing.T
-	link     nodelink.Link
-	services []model.ServiceReportInput
-	isOlder  bool // the agent does not see partialTag
-}
-
-func withLinkedHost(t *testing.T, test func(*testing.T, *linkedHost)) {
+// When an instance gets a further service, only that service is transferred, in the assignments and in the report.
+func TestPartialTransfer_HasOnlyTheNewService(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := &linkedHost{Host: fixture.NewHost(t, fixture.Setup{}), t: t}
-		defer h.Stop()
-		for number := range 5 {
-			h.register(fmt.Sprint("api", number))
-		}
-		h.wantFetched(5)
-		h.wantReported(5)
-		test(t, h)
+		agent := startSyncedAgentWithServices(t, "api", "cache", "db")
+
+		added := agent.addHealthyService(t, "added")
+
+		fixture.Equal(t, "services in the assignments", []string{"added"}, agent.fetchChangedServices(t))
+		fixture.Equal(t, "services in the report", []string{"added"}, agent.reportChangedServices(t))
+		wantRunningService(t, agent.server, added, model.HealthOK)
 	})
 }
 
-func (h *linkedHost) register(name string) {
-	input := model.RegisterServiceInput{InstanceID: h.TheInstance.ID, Name: name}
-	service, _, err := h.RegisterService(fixture.Ctx, input)
-	fixture.Equal(h.t, "the error", nil, err)
-	h.services = append(h.services, fixture.ServiceReport(service, model.ServiceRunning, model.HealthOK))
-}
+// A partial report omits unchanged services, so it can't say that a service is gone. A service that is being removed
+// stays REMOVING until a whole report lacks it.
+func TestPartialTransfer_DoesNotTakeAnOmittedServiceForGone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		agent := startSyncedAgentWithServices(t, "api", "cache", "db")
+		server, api := agent.server, agent.serviceID("api")
+		_, _, err := server.RemoveService(fixture.Ctx, api)
+		fixture.NoError(t, err)
+		fixture.Equal(t, "services in the assignments", []string{"api"}, agent.fetchChangedServices(t))
 
-// wantFetched counts the services in the next answer, which is first lost once, and compares the result with the whole.
-func (h *linkedHost) wantFetched(want int) {
-	h.t.Helper()
-	merged, err := h.link.Assignments(func(since string) (answer *model.AssignmentChanges, err error) {
-		for range 2 {
-			if answer, err = h.AssignmentChanges(fixture.Ctx, h.TheNode.UID, 1, since); err != nil {
-				return nil, err
-			}
-			fixture.Equal(h.t, "fetched services", want, len(answer.Assignments.Instances[0].Services))
+		for _, failing := range []string{"cache", "db"} {
+			agent.setHealth(failing, model.HealthBad)
+			fixture.Equal(t, "services in the report", []string{failing}, agent.reportChangedServices(t))
+			wantRunningService(t, server, agent.serviceID(failing), model.HealthBad)
+			fixture.Equal(t, "status of the omitted api", model.ServiceRemoving, server.View().Service(api).Status)
 		}
-		if h.isOlder {
-			answer.PartialTag = ""
-		}
-		return answer, nil
+
+		// Once api is gone, the next transfer in each direction has all services.
+		agent.deleteService("api")
+		fixture.Equal(t, "services in the report", []string{"cache", "db"}, agent.reportChangedServices(t))
+		fixture.Equal(t, "status of api", model.ServiceRemoved, server.View().Service(api).Status)
+		agent.addHealthyService(t, "added")
+		fixture.Equal(t, "services in the assignments", []string{"cache", "db", "added"}, agent.fetchChangedServices(t))
 	})
-	fixture.Equal(h.t, "the error", nil, err)
-	whole, err := h.Assignments(fixture.Ctx, h.TheNode.UID, 1)
-	fixture.Equal(h.t, "the error", nil, err)
-	fixture.Equal(h.t, "the assignments", whole, merged)
 }
 
-func (h *linkedHost) nextReport() model.ReportInstancesInput {
-	instance, epoch := h.Instance(h.TheInstance.ID), h.ServerInfo().Epoch
-	h.Sequence++
-	return model.ReportInstancesInput{
-		UID:             h.TheNode.UID,
-		Incarnation:     1,
-		Sequence:        h.Sequence,
-		Epoch:           epoch,
-		AppliedRevision: h.DesiredRevision(h.TheNode),
-		Instances: []model.InstanceReportInput{{
-			Machine:    instance.Machine,
-			Epoch:      epoch,
-			ID:         instance.ID,
-			Generation: instance.Generation,
-			Status:     model.Running,
-			Services:   slices.Clone(h.services),
-		}},
+// An agent asks for partial assignments by sending back the PartialTag of the last answer. An old agent does not know
+// that field, so all services of a changed instance are transferred.
+func TestPartialTransfer_IsUsedOnlyWithThePartialTag(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		agent := startSyncedAgentWithServices(t, "api", "cache")
+		agent.ignoresPartialTag = true
+
+		// This request still has the PartialTag of an earlier answer.
+		agent.addHealthyService(t, "third")
+		fixture.Equal(t, "services in the assignments", []string{"third"}, agent.fetchChangedServices(t))
+
+		agent.addHealthyService(t, "fourth")
+		all := []string{"api", "cache", "third", "fourth"}
+		fixture.Equal(t, "services in the assignments", all, agent.fetchChangedServices(t))
+		fixture.Equal(t, "services in the report", all, agent.reportChangedServices(t))
+	})
+}
+
+// The server merges a partial report into the last one. It refuses a report that is valid by itself, but can't be
+// merged.
+func TestPartialTransfer_RefusesAReportThatCannotBeMerged(t *testing.T) {
+	t.Parallel()
+	agent := startSyncedAgentWithServices(t, "api", "cache")
+	lastAccepted := agent.lastSequence
+	for _, test := range []struct {
+		name string
+		edit func(*model.ReportInstancesInput)
+	}{
+		{
+			name: "it names no earlier report",
+			edit: func(report *model.ReportInstancesInput) { report.Since = 0 },
+		},
+		{
+			name: "the earlier report lacks its machine",
+			edit: func(report *model.ReportInstancesInput) { report.Instances[0].Machine = "other-i-1-1" },
+		},
+		{
+			name: "both reports together have too many services",
+			edit: func(report *model.ReportInstancesInput) {
+				const firstUnusedID = 100
+				services := slices.Repeat(report.Instances[0].Services[:1], model.MaxServices)
+				for k := range services {
+					services[k].ID = model.ServiceIDOf(int64(firstUnusedID + k))
+				}
+				report.Instances[0].Services = services
+			},
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			report := agent.nextWholeReport()
+			report.Since = lastAccepted
+			test.edit(&report)
+			report.Partial = []string{report.Instances[0].Machine}
+			fixture.NoError(t, report.Validate())
+
+			_, _, err := agent.server.ReportInstances(fixture.Ctx, report)
+
+			fixture.WantCode(t, err, model.Invalid)
+		})
 	}
 }
 
-func (h *linkedHost) wantReported(want int) {
-	h.t.Helper()
-	sent := 0
-	_, err := h.link.Report(h.nextReport(), func(in model.ReportInstancesInput) ([]string, error) {
-		sent += len(in.Instances[0].Services)
-		remove, _, err := h.ReportInstances(fixture.Ctx, in)
-		return remove, err
-	})
-	fixture.Equal(h.t, "the error", nil, err)
-	fixture.Equal(h.t, "reported services", want, sent)
-}
-
-func TestPartial_TransfersOnlyChangedServices(t *testing.T) {
-	withLinkedHost(t, func(t *testing.T, h *linkedHost) {
-		h.register("added")
-		h.wantFetched(1)
-		h.wantReported(1)
-		fixture.WantService(t, h.Host, h.services[5].ID, model.ServiceRunning, model.HealthOK)
-
-		removed := h.services[0].ID
-		_, _, err := h.RemoveService(fixture.Ctx, removed)
-		fixture.Equal(t, "the error", nil, err)
-		h.wantFetched(1)
-		for k := 1; k <= 2; k++ {
-			h.services[k].Health = model.HealthBad
-			h.wantReported(1)
-			fixture.WantService(t, h.Host, h.services[k].ID, model.ServiceRunning, model.HealthBad)
-			fixture.Equal(t, "the omitted service", model.ServiceRemoving, h.View().Service(removed).Status)
-		}
-
-		h.services = h.services[1:]
-		h.wantReported(5)
-		fixture.Equal(t, "the service that is gone", model.ServiceRemoved, h.View().Service(removed).Status)
-		h.register("replacement")
-		h.wantFetched(6)
-	})
-}
-
-func TestPartial_NeedsThePartialTag(t *testing.T) {
-	withLinkedHost(t, func(t *testing.T, h *linkedHost) {
-		h.isOlder = true
-		h.register("sixth")
-		h.wantFetched(1)
-		h.register("seventh")
-		h.wantFetched(7)
-		h.wantReported(7)
-	})
-}
-
-func TestPartial_RefusesWhatCannotBeMerged(t *testing.T) {
-	withLinkedHost(t, func(t *testing.T, h *linkedHost) {
-		accepted := h.Sequence
-		for name, spoil := range map[string]func(*model.ReportInstancesInput){
-			"without since": func(in *model.ReportInstancesInput) { in.Since = 0 },
-			"a new machine": func(in *model.ReportInstancesInput) { in.Instances[0].Machine = "other-i-1-1" },
-			"too many services": func(in *model.ReportInstancesInput) {
-				in.Instances[0].Services = slices.Repeat(h.services[:1], model.MaxServices)
-				for k := range in.Instances[0].Services {
-					in.Instances[0].Services[k].ID = model.ServiceIDOf(int64(100 + k))
-				}
-			},
-		} {
-			in := h.nextReport()
-			in.Since = accepted
-			spoil(&in)
-			in.Partial = []string{in.Instances[0].Machine}
-			fixture.Equal(t, name+", by itself", nil, in.Validate())
-			_, _, err := h.ReportInstances(fixture.Ctx, in)
-			fixture.Equal(t, name, model.Invalid, model.CodeOf(err))
-		}
-	})
-}
-
-// A report is applied while all other commits wait, and it repeats the record of each service.
-func TestReport_DoesNotParseKnownRecordsAgain(t *testing.T) {
+// An agent repeats the record of each service, a text with the server's last order, in every whole report. All other
+// commits wait while a report is applied, so the server must not parse a record that it knows.
+func TestReportInstances_DoesNotParseKnownRecordsAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const services = 40
-		h := &linkedHost{Host: fixture.NewHost(t, fixture.Setup{}), t: t}
-		defer h.Stop()
+		const services, runs, maxAllocationsPerRecord = 40, 10, 2
+		agent := startAgentWithInstance(t)
 		for number := range services {
-			h.register(fmt.Sprint("api", number))
+			agent.addHealthyService(t, fmt.Sprint("api", number))
 		}
-		report := func() {
-			_, _, err := h.ReportInstances(fixture.Ctx, h.nextReport())
-			fixture.NoError(t, err)
+		sendWholeReport := func() {
+			agent.send(t, agent.nextWholeReport())
 			synctest.Wait()
 		}
-		withoutRecords := testing.AllocsPerRun(10, report)
+		withoutRecords := testing.AllocsPerRun(runs, sendWholeReport)
 
-		assigned, err := h.Assignments(fixture.Ctx, h.TheNode.UID, 1)
-		fixture.NoError(t, err)
-		for k, service := range assigned.Instances[0].Services {
-			h.services[k].Record = service.Record
+		for k, assigned := range agent.fetchAssignments(t).Instances[0].Services {
+			agent.services[k].Record = assigned.Record
 		}
-		if each := (testing.AllocsPerRun(10, report) - withoutRecords) / services; each > 2 {
-			t.Errorf("a known record costs %.0f allocations in each report, want at most 2", each)
+		withRecords := testing.AllocsPerRun(runs, sendWholeReport)
+
+		if perRecord := (withRecords - withoutRecords) / services; perRecord > maxAllocationsPerRecord {
+			t.Errorf("%.0f allocations for each known record, want at most %d", perRecord, maxAllocationsPerRecord)
 		}
 	})
+}
+
+// partialAgent has one running instance. Like a real agent, it uses package nodelink to transfer only changes.
+type partialAgent struct {
+	*fakeNode
+	link              nodelink.Link
+	instanceID        model.InstanceID
+	services          []model.ServiceReportInput // what it reports next
+	ignoresPartialTag bool
+}
+
+// startAgentWithInstance starts a server with one node, whose instance has no services.
+func startAgentWithInstance(t *testing.T) *partialAgent {
+	t.Helper()
+	node := joinNode(t, fixture.Open(t, fixture.Setup{}), firstRegistration("n1"))
+	return &partialAgent{fakeNode: node, instanceID: launchRunningInstance(t, node).ID}
+}
+
+// startSyncedAgentWithServices also adds healthy services, and makes the first transfers, which must have all of them.
+func startSyncedAgentWithServices(t *testing.T, names ...string) *partialAgent {
+	t.Helper()
+	agent := startAgentWithInstance(t)
+	for _, name := range names {
+		agent.addHealthyService(t, name)
+	}
+	fixture.Equal(t, "services in the first assignments", names, agent.fetchChangedServices(t))
+	fixture.Equal(t, "services in the first report", names, agent.reportChangedServices(t))
+	return agent
+}
+
+// addHealthyService registers a service in the instance. The agent reports it as healthy from now on.
+func (a *partialAgent) addHealthyService(t *testing.T, name string) model.ServiceID {
+	t.Helper()
+	input := model.RegisterServiceInput{InstanceID: a.instanceID, Name: name}
+	service, _, err := a.server.RegisterService(fixture.Ctx, input)
+	fixture.NoError(t, err)
+	a.services = append(a.services, fixture.ServiceReport(service, model.ServiceRunning, model.HealthOK))
+	return service.ID
+}
+
+func (a *partialAgent) nameOf(service model.ServiceReportInput) string {
+	return a.server.View().Service(service.ID).Name
+}
+
+func (a *partialAgent) indexOf(name string) int {
+	hasName := func(service model.ServiceReportInput) bool { return a.nameOf(service) == name }
+	return slices.IndexFunc(a.services, hasName)
+}
+
+func (a *partialAgent) serviceID(name string) model.ServiceID { return a.services[a.indexOf(name)].ID }
+
+func (a *partialAgent) setHealth(name string, health model.ServiceHealth) {
+	a.services[a.indexOf(name)].Health = health
+}
+
+func (a *partialAgent) deleteService(name string) {
+	k := a.indexOf(name)
+	a.services = slices.Delete(a.services, k, k+1)
+}
+
+// nextWholeReport returns a report with all services.
+func (a *partialAgent) nextWholeReport() model.ReportInstancesInput {
+	return a.nextReport(instanceReport{ID: a.instanceID, Status: model.Running, Services: slices.Clone(a.services)})
+}
+
+// fetchChangedServices fetches the assignments, and returns the names of the services that were transferred. It expects
+// the same services if the answer is lost once, and that the changes add up to the whole assignments.
+func (a *partialAgent) fetchChangedServices(t *testing.T) (names []string) {
+	t.Helper()
+	namesIn := func(changes *model.AssignmentChanges) (names []string) {
+		for _, service := range changes.Assignments.Instances[0].Services {
+			names = append(names, service.Name)
+		}
+		return names
+	}
+	merged, err := a.link.Assignments(func(tag string) (*model.AssignmentChanges, error) {
+		lost := fetchChangesSince(t, a.fakeNode, tag)
+		received := fetchChangesSince(t, a.fakeNode, tag)
+		names = namesIn(received)
+		fixture.Equal(t, "services in the lost answer", names, namesIn(lost))
+		if a.ignoresPartialTag {
+			received.PartialTag = ""
+		}
+		return received, nil
+	})
+	fixture.NoError(t, err)
+	fixture.Equal(t, "merged assignments", a.fetchAssignments(t), merged)
+	return names
+}
+
+// reportChangedServices sends a report, and returns the names of the services that were transferred.
+func (a *partialAgent) reportChangedServices(t *testing.T) (names []string) {
+	t.Helper()
+	_, err := a.link.Report(a.nextWholeReport(), func(report model.ReportInstancesInput) ([]string, error) {
+		for _, service := range report.Instances[0].Services {
+			names = append(names, a.nameOf(service))
+		}
+		return a.send(t, report), nil
+	})
+	fixture.NoError(t, err)
+	return names
+}
+
+func wantRunningService(t *testing.T, server *fixture.Server, id model.ServiceID, health model.ServiceHealth) {
+	t.Helper()
+	service := server.Service(id)
+	fixture.Equal(t, "status of "+service.Name, model.ServiceRunning, service.Status)
+	fixture.Equal(t, "health of "+service.Name, health, server.ServiceHealth(service))
 }

@@ -7,270 +7,216 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func TestReportInstances_PayloadThatEnds(t *testing.T) {
+// When the program of an instance fails, the server stores how it has ended, releases its capacity, and tells the agent
+// not to start it again.
+func TestReportInstances_StoresHowAnInstanceHasFailed(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 2, 1024)
-	i := w.Launch(t, fixture.Launch(model.Nano))
-	seven := 7
-	_, _, err := w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-		UID: n.UID, Incarnation: 1, Sequence: 1, Epoch: w.ServerInfo().Epoch, AppliedRevision: w.DesiredRevision(n),
-		Instances: []model.InstanceReportInput{{
-			Machine: i.Machine, Epoch: w.ServerInfo().Epoch, ID: i.ID, Generation: 1, Status: model.Failed,
-			Reason: "exited with status 7", ExitCode: &seven, Output: "no such file\n\x00\xff",
-		}},
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	instance := server.Launch(t, fixture.Launch(model.Nano))
+
+	node.sendReport(t, instanceReport{
+		ID:       instance.ID,
+		Status:   model.Failed,
+		Reason:   "exited with status 7",
+		ExitCode: new(7),
+		Output:   "no such file\n\x00\xff",
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := fixture.WantStatus(t, w, i.ID, model.Failed)
-	if *got.ExitCode != 7 || got.StatusReason != "exited with status 7" || got.Output != "no such file\n\uFFFD\uFFFD" || got.Reserved {
-		t.Errorf("got %+v", got)
-	}
-	a, err := w.Assignments(t.Context(), n.UID, 1)
-	if err != nil || !a.Instances[0].Ended {
-		t.Errorf("the agent would start it again: %+v, %v", a, err)
-	}
+
+	failed := fixture.WantStatus(t, server, instance.ID, model.Failed)
+	fixture.Equal(t, "exit code", new(7), failed.ExitCode)
+	fixture.Equal(t, "reason", "exited with status 7", failed.StatusReason)
+	fixture.Equal(t, "output, as valid text", "no such file\n\uFFFD\uFFFD", failed.Output)
+	fixture.Equal(t, "capacity is reserved", false, failed.Reserved)
+	fixture.Equal(t, "the assignment says that it has ended", true, node.fetchAssignments(t).Instances[0].Ended)
 }
 
-// Who asked for a stop, and why, outlives the node's word that it has stopped.
-func TestReportInstances_WhatWasAskedForStays(t *testing.T) {
+// A node knows only that an instance has stopped, not who has asked for that. So its reports don't replace the reason
+// of a requested stop.
+func TestReportInstances_KeepsTheReasonOfARequestedStop(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 2, 1024)
-	i := w.Launch(t, fixture.Launch(model.Nano))
-	report := func(sequence int64, status model.InstanceStatus, reason string) {
-		_, _, err := w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-			UID: n.UID, Incarnation: 1, Sequence: sequence, Epoch: w.ServerInfo().Epoch, AppliedRevision: w.DesiredRevision(n),
-			Instances: []model.InstanceReportInput{{Machine: i.Machine, Epoch: w.ServerInfo().Epoch, ID: i.ID, Generation: 1, Status: status, Reason: reason}},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	report(1, model.Running, "")
-	if _, _, err := w.StopInstance(fixture.Ctx, i.ID); err != nil {
-		t.Fatal(err)
-	}
-	report(2, model.Stopped, "stopped")
-	first := fixture.WantStatus(t, w, i.ID, model.Stopped)
-	if first.StatusReason != "a stop was requested" {
-		t.Errorf("it is STOPPED because %q", first.StatusReason)
-	}
-	report(3, model.Stopped, "stopped")
-	if again := fixture.WantStatus(t, w, i.ID, model.Stopped); again.StatusReason != first.StatusReason || again.Revision != first.Revision {
-		t.Errorf("its node's next report changed it to %+v", again)
-	}
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	id := launchRunningInstance(t, node).ID
+	_, _, err := server.StopInstance(fixture.Ctx, id)
+	fixture.NoError(t, err)
+	hasStopped := instanceReport{ID: id, Status: model.Stopped, Reason: "stopped"}
+
+	node.sendReport(t, hasStopped)
+	first := fixture.WantStatus(t, server, id, model.Stopped)
+	fixture.Equal(t, "reason", "a stop was requested", first.StatusReason)
+
+	node.sendReport(t, hasStopped)
+	second := fixture.WantStatus(t, server, id, model.Stopped)
+	fixture.Equal(t, "reason after the next report", "a stop was requested", second.StatusReason)
+	fixture.Equal(t, "revision after the next report", first.Revision, second.Revision)
 }
 
-func TestReportInstances_AbsenceIsNotEvidence(t *testing.T) {
+// An instance that a report lacks has failed only if the agent has already applied the assignment of that instance.
+func TestReportInstances_AMissingInstanceFailsOnlyIfTheAgentKnewOfIt(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 2, 1024)
-	i := w.Launch(t, fixture.Launch(model.Nano))
-	absent := func(sequence, applied int64, epoch string) {
-		t.Helper()
-		if _, _, err := w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-			UID: n.UID, Incarnation: 1, Sequence: sequence, Epoch: epoch, AppliedRevision: applied,
-		}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	epoch := w.ServerInfo().Epoch
-	absent(1, i.DesiredRevision-1, epoch)
-	fixture.WantStatus(t, w, i.ID, model.Provisioning)
-	absent(2, i.DesiredRevision, "another")
-	fixture.WantStatus(t, w, i.ID, model.Provisioning)
-	absent(3, i.DesiredRevision, epoch)
-	fixture.WantStatus(t, w, i.ID, model.Failed)
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	instance := server.Launch(t, fixture.Launch(model.Nano))
+
+	fromBeforeTheLaunch := node.nextReport()
+	fromBeforeTheLaunch.AppliedRevision = instance.DesiredRevision - 1
+	node.send(t, fromBeforeTheLaunch)
+	fixture.WantStatus(t, server, instance.ID, model.Provisioning)
+
+	// The revisions of another epoch, as from before a restore, say nothing about this one.
+	fromAnotherEpoch := node.nextReport()
+	fromAnotherEpoch.AppliedRevision, fromAnotherEpoch.Epoch = instance.DesiredRevision, "another"
+	node.send(t, fromAnotherEpoch)
+	fixture.WantStatus(t, server, instance.ID, model.Provisioning)
+
+	upToDate := node.nextReport()
+	upToDate.AppliedRevision = instance.DesiredRevision
+	node.send(t, upToDate)
+	fixture.WantStatus(t, server, instance.ID, model.Failed)
 }
 
-func TestReportInstances_OlderIsIgnored(t *testing.T) {
+// Reports can overtake each other. One that arrives after a newer one changes nothing.
+func TestReportInstances_IgnoresAnOvertakenReport(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 2, 1024)
-	i := w.Launch(t, fixture.Launch(model.Nano))
-	w.Report(t, n, 5, map[model.InstanceID]model.InstanceStatus{i.ID: model.Running})
-	w.Report(t, n, 4, nil)
-	fixture.WantStatus(t, w, i.ID, model.Running)
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	instance := server.Launch(t, fixture.Launch(model.Nano))
+	olderWithoutInstance := node.nextReport()
+	newer := node.nextReport(instanceReport{ID: instance.ID, Status: model.Running})
+
+	node.send(t, newer)
+	node.send(t, olderWithoutInstance)
+
+	fixture.WantStatus(t, server, instance.ID, model.Running)
 }
 
+// A stopped instance can't run again without an order. The server ignores and counts such a part of a report, and
+// applies the rest.
+func TestReportInstances_IgnoresOnlyTheImpossiblePartOfAReport(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	stopped := server.Launch(t, fixture.Launch(model.Nano))
+	running := server.Launch(t, fixture.Launch(model.Nano))
+	node.sendReport(t,
+		instanceReport{ID: stopped.ID, Status: model.Stopped},
+		instanceReport{ID: running.ID, Status: model.Running})
+
+	node.sendReport(t,
+		instanceReport{ID: stopped.ID, Status: model.Running}, // impossible
+		instanceReport{ID: running.ID, Status: model.Stopped})
+
+	fixture.WantStatus(t, server, stopped.ID, model.Stopped)
+	fixture.WantStatus(t, server, running.ID, model.Stopped)
+	fixture.Equal(t, "ignored parts of reports", 1, server.Stats().Ignored)
+}
+
+// A failed instance has released its capacity, which another may have taken. No report brings it back, or the node
+// would be overbooked.
+func TestReportInstances_CannotReviveAFailedInstance(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	fitsOneInstance := firstRegistration("n1")
+	fitsOneInstance.MemoryMB = nanoMB
+	node := joinNode(t, server, fitsOneInstance)
+	failed := server.Launch(t, fixture.Launch(model.Nano))
+	node.sendReport(t, instanceReport{ID: failed.ID, Status: model.Failed})
+	successor := server.Launch(t, fixture.Launch(model.Nano))
+
+	for _, claimed := range []model.InstanceStatus{model.Provisioning, model.Running, model.Stopping} {
+		node.sendReport(t,
+			instanceReport{ID: failed.ID, Status: claimed},
+			instanceReport{ID: successor.ID, Status: model.Running})
+
+		fixture.WantStatus(t, server, failed.ID, model.Failed)
+	}
+	fixture.CheckCapacity(t, server)
+}
+
+// If the machine of a terminated instance appears in a report again, the answer tells the node to remove it.
+func TestReportInstances_OrdersTheRemovalOfATerminatedMachine(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	instance := server.Launch(t, fixture.Launch(model.Nano))
+	_, _, err := server.TerminateInstance(fixture.Ctx, instance.ID)
+	fixture.NoError(t, err)
+	node.reportNoInstances(t)
+
+	toRemove := node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running})
+
+	fixture.Equal(t, "machines to remove", []string{instance.Machine}, toRemove)
+}
+
+// A report may have only the differences from an earlier one. An instance that it omits is then unchanged, and one is
+// missing only if the report lists it as gone.
+func TestReportInstances_AcceptsDifferencesFromTheLastReport(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	omitted := server.Launch(t, fixture.Launch(model.Nano))
+	gone := server.Launch(t, fixture.Launch(model.Nano))
+	whole := node.nextReport(
+		instanceReport{ID: omitted.ID, Status: model.Running},
+		instanceReport{ID: gone.ID, Status: model.Running})
+	node.send(t, whole)
+
+	oneGone := node.nextReport()
+	oneGone.Since, oneGone.Gone = whole.Sequence, []string{gone.Machine}
+	node.send(t, oneGone)
+	fixture.WantStatus(t, server, omitted.ID, model.Running)
+	fixture.WantStatus(t, server, gone.ID, model.Failed)
+
+	// A machine that the server has not launched becomes an UNKNOWN instance with the next free id.
+	oneAdded := node.nextReport(instanceReport{
+		Machine:    "other-i-99-1",
+		Epoch:      whole.Epoch,
+		ID:         "i-99",
+		Generation: 1,
+		Status:     model.Running,
+	})
+	oneAdded.Since = oneGone.Sequence
+	node.send(t, oneAdded)
+	fixture.WantStatus(t, server, "i-3", model.Unknown)
+	fixture.WantStatus(t, server, omitted.ID, model.Running)
+}
+
+// The server keeps only the last report of a node, so it refuses differences from an earlier one.
+func TestReportInstances_RefusesDifferencesFromAnEarlierReport(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	instance := server.Launch(t, fixture.Launch(model.Nano))
+	earlier := node.nextReport(instanceReport{ID: instance.ID, Status: model.Running})
+	last := node.nextReport(instanceReport{ID: instance.ID, Status: model.Running})
+	node.send(t, earlier)
+	node.send(t, last)
+
+	differences := node.nextReport()
+	differences.Since, differences.Gone = earlier.Sequence, []string{instance.Machine}
+	_, _, err := server.ReportInstances(fixture.Ctx, differences)
+
+	fixture.WantCode(t, err, model.Conflict)
+	fixture.WantStatus(t, server, instance.ID, model.Running)
+}
+
+// The answer to a heartbeat has the sequence number of the newest report that the server has applied, so that the agent
+// can tell whether to report again. A registration resets that number.
 func TestHeartbeat_TellsWhichReportWasApplied(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 2, 1024)
-	applied := func() int64 {
-		t.Helper()
-		beat, err := w.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return beat.ReportSequence
-	}
-	if got := applied(); got != 0 {
-		t.Errorf("after the registration it is %d", got)
-	}
-	w.Report(t, n, 5, nil)
-	w.Report(t, n, 4, nil) // ignored
-	if got := applied(); got != 5 {
-		t.Errorf("after report 5 it is %d", got)
-	}
-	again := fixture.NodeInput("n1", 2, 1024)
-	again.UID = &n.UID
-	if _, err := w.RegisterNode(fixture.Ctx, again); err != nil {
-		t.Fatal(err)
-	}
-	if got := applied(); got != 0 {
-		t.Errorf("after a registration that came once more it is %d", got)
-	}
-}
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, firstRegistration("n1"))
+	fixture.Equal(t, "before any report", 0, node.sendHeartbeat(t).ReportSequence)
 
-func TestRegisterNode_GivesAnOlderAgentSomethingToReport(t *testing.T) {
-	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 2, 1024)
-	w.Launch(t, fixture.Launch(model.Nano))
-	beat := func() *model.Beat {
-		beat, err := w.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1})
-		fixture.NoError(t, err)
-		return beat
-	}
-	again := fixture.NodeInput("n1", 2, 1024)
-	again.UID, again.Epoch, again.AppliedRevision = &n.UID, beat().Epoch, beat().DesiredRevision
-	i := w.View().AnyInstance("i-1")
-	again.Instances = []model.InstanceReportInput{{
-		Machine:    i.Machine,
-		Epoch:      again.Epoch,
-		ID:         i.ID,
-		Generation: i.Generation,
-		Status:     model.Provisioning,
-		CPULimit:   i.CPULimit,
-		MemLimitMB: i.MemLimitMB,
-		BaseImage:  i.BaseImage,
-	}}
-	_, err := w.RegisterNode(fixture.Ctx, again)
+	older, newer := node.nextReport(), node.nextReport()
+	node.send(t, newer)
+	node.send(t, older)
+	fixture.Equal(t, "after two reports in the wrong order", newer.Sequence, node.sendHeartbeat(t).ReportSequence)
+
+	again := firstRegistration("n1")
+	again.UID = &node.UID
+	_, err := server.RegisterNode(fixture.Ctx, again)
 	fixture.NoError(t, err)
-	raised := beat().DesiredRevision
-	fixture.Equal(t, "a newer revision", true, raised > again.AppliedRevision)
-	_, err = w.RegisterNode(fixture.Ctx, again)
-	fixture.NoError(t, err)
-	fixture.Equal(t, "the revision after a repetition", raised, beat().DesiredRevision)
-}
-
-func TestReportInstances_ImpossibleIsCountedNotRefused(t *testing.T) {
-	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 2, 1024)
-	bad, good := w.Launch(t, fixture.Launch(model.Nano)), w.Launch(t, fixture.Launch(model.Nano))
-	w.Report(t, n, 1, map[model.InstanceID]model.InstanceStatus{bad.ID: model.Stopped, good.ID: model.Running})
-	w.Report(t, n, 2, map[model.InstanceID]model.InstanceStatus{bad.ID: model.Running, good.ID: model.Stopped})
-	fixture.WantStatus(t, w, bad.ID, model.Stopped)
-	fixture.WantStatus(t, w, good.ID, model.Stopped)
-	if got := w.Stats().Ignored; got != 1 {
-		t.Errorf("%d parts ignored, want 1", got)
-	}
-}
-
-func TestReportInstances_WhatEndedDoesNotComeBackByItself(t *testing.T) {
-	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 2, 128)
-	ended := w.Launch(t, fixture.Launch(model.Nano))
-	w.Report(t, n, 1, map[model.InstanceID]model.InstanceStatus{ended.ID: model.Failed})
-	next := w.Launch(t, fixture.Launch(model.Nano)) // takes what was freed
-	for sequence, status := range []model.InstanceStatus{model.Provisioning, model.Running, model.Stopping} {
-		w.Report(t, n, int64(sequence+2), map[model.InstanceID]model.InstanceStatus{ended.ID: status, next.ID: model.Running})
-		fixture.WantStatus(t, w, ended.ID, model.Failed)
-	}
-	fixture.CheckCapacity(t, w)
-}
-
-func TestReportInstances_TerminatedMachinesAreNamed(t *testing.T) {
-	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 2, 1024)
-	i := w.Launch(t, fixture.Launch(model.Nano))
-	if _, _, err := w.TerminateInstance(fixture.Ctx, i.ID); err != nil {
-		t.Fatal(err)
-	}
-	w.Report(t, n, 1, nil)
-	if remove := w.Report(t, n, 2, map[model.InstanceID]model.InstanceStatus{i.ID: model.Running}); len(remove) != 1 || remove[0] != i.Machine {
-		t.Errorf("remove %v, want %s", remove, i.Machine)
-	}
-}
-
-func TestReportInstances_StrangersAreKept(t *testing.T) {
-	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 2, 1024)
-	known := w.Launch(t, fixture.Launch(model.Nano))
-	stranger := model.InstanceReportInput{
-		Machine: "ffffff-i-9-1", Epoch: "0123456789abcdef", ID: "i-9", Generation: 1, Status: model.Running, CPULimit: 50, MemLimitMB: 256, BaseImage: "minimal",
-	}
-	report := func(sequence int64, instances ...model.InstanceReportInput) []string {
-		t.Helper()
-		remove, _, err := w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{UID: n.UID, Incarnation: 1, Sequence: sequence, Epoch: w.ServerInfo().Epoch, Instances: instances})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return remove
-	}
-	for sequence := range int64(3) {
-		if remove := report(sequence+1, stranger); len(remove) != 0 {
-			t.Fatalf("a stranger is to be removed: %v", remove)
-		}
-	}
-	got := fixture.WantStatus(t, w, "i-2", model.Unknown)
-	if got.Machine != "ffffff-i-9-1" || got.Type != model.Micro || !got.Reserved {
-		t.Errorf("stranger %+v", got)
-	}
-	if held := w.Allocated(n); held.MemoryMB != 128+256 || held.Instances != 2 {
-		t.Errorf("allocated %+v: the stranger has to count", held)
-	}
-	fixture.WantStatus(t, w, known.ID, model.Provisioning)
-	if next := w.Launch(t, fixture.Launch(model.Nano)); next.ID != "i-3" {
-		t.Errorf("next id %s, want i-3", next.ID)
-	}
-	report(4)
-	fixture.WantStatus(t, w, "i-2", model.Terminated)
-
-	stranger.Machine = "ffffff-i-10-3"
-	stranger.ID, stranger.Generation = "i-10", 3
-	report(5, stranger)
-	adopted, _, err := w.AdoptInstance(fixture.Ctx, "i-4")
-	if err != nil || adopted.Status != model.Running || adopted.Machine != "ffffff-i-10-3" {
-		t.Fatalf("adopted %+v, %v", adopted, err)
-	}
-	_, _, err = w.AdoptInstance(fixture.Ctx, "i-4")
-	fixture.WantCode(t, err, model.Conflict)
-	seven := 7
-	ended := stranger
-	ended.Status, ended.ExitCode = model.Failed, &seven
-	report(6, ended)
-	fixture.WantStatus(t, w, "i-4", model.Failed)
-	again, _, err := w.StartInstance(fixture.Ctx, "i-4")
-	if err != nil || again.Machine != "ffffff-i-10-4" {
-		t.Errorf("started again as %+v, %v; want the machine name to keep the disk's", again, err)
-	}
-	other := stranger
-	other.Machine = "ffffff-i-11-1"
-	report(7, stranger, other)
-	if gone, _, err := w.TerminateInstance(fixture.Ctx, "i-5"); err != nil || gone.Status != model.Terminating {
-		t.Fatalf("terminating a stranger: %+v, %v", gone, err)
-	}
-	report(8, stranger, other)
-	fixture.WantStatus(t, w, "i-5", model.Terminating) // it is there still
-	a, err := w.Assignments(t.Context(), n.UID, 1)
-	if err != nil || a.Instances[len(a.Instances)-1].Machine != other.Machine || a.Instances[len(a.Instances)-1].Desired != model.WantTerminated {
-		t.Errorf("assignments %+v, %v", a, err)
-	}
-	if _, _, err := w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-		UID: n.UID, Incarnation: 1, Sequence: 9, Epoch: w.ServerInfo().Epoch, AppliedRevision: w.DesiredRevision(n), Instances: []model.InstanceReportInput{stranger},
-	}); err != nil {
-		t.Fatal(err)
-	}
-	fixture.WantStatus(t, w, "i-5", model.Terminated)
-	if remove := report(10, stranger, other); len(remove) != 1 || remove[0] != other.Machine {
-		t.Errorf("remove %v, want the terminated stranger", remove)
-	}
+	fixture.Equal(t, "after another registration", 0, node.sendHeartbeat(t).ReportSequence)
 }

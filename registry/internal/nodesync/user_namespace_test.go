@@ -7,62 +7,109 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func TestUserNamespace_RunsOnlyWithAnAgentThatAppliesIt(t *testing.T) {
+// An old agent would ignore a user namespace, and run the instance as root of the node. So the instance is not placed
+// there, and is told to stop if its agent is replaced by an old one.
+func TestUserNamespace_RunsOnlyWithAnAgentThatSupportsIt(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 4, 4096)
-	in := fixture.Launch(model.Nano)
-	in.UserNamespace = new(true)
-	_, _, err := w.LaunchInstance(fixture.Ctx, in)
+	server := fixture.Open(t, fixture.Setup{})
+	oldAgent := firstRegistration("n1")
+	oldAgent.Features = nil
+	node := joinNode(t, server, oldAgent)
+	input := model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", UserNamespace: new(true)}
+
+	_, _, err := server.LaunchInstance(fixture.Ctx, input)
 	fixture.WantCode(t, err, model.NoCapacity)
-	in.Queue = true
-	w.Launch(t, in)
-	for k, agent := range []struct {
-		features []string
-		want     model.DesiredStatus
-	}{{model.Features(), model.WantRunning}, {[]string{model.FeatureLeases}, model.WantStopped}} {
-		_, _, err := w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-			UID: n.UID, Incarnation: 1, Sequence: int64(k + 1), Features: agent.features,
-		})
-		fixture.NoError(t, err)
-		assigned, err := w.Assignments(fixture.Ctx, n.UID, 1)
-		fixture.NoError(t, err)
-		if all := assigned.Instances; len(all) != 1 || all[0].Desired != agent.want || !all[0].Runtime.HasUserNamespace() {
-			t.Fatalf("agent %d gets %+v", k, all)
-		}
-	}
-	fixture.RequireSameOnDisk(t, w)
+
+	input.Queue = true
+	server.Launch(t, input)
+	reportFeatures(t, node, model.Features()) // an upgrade
+	assignment := onlyAssignment(t, node)
+	fixture.Equal(t, "desired state after the upgrade", model.WantRunning, assignment.Desired)
+	fixture.Equal(t, "has a user namespace", true, assignment.Runtime.HasUserNamespace())
+
+	reportFeatures(t, node, []string{model.FeatureLeases}) // a downgrade
+	assignment = onlyAssignment(t, node)
+	fixture.Equal(t, "desired state after the downgrade", model.WantStopped, assignment.Desired)
+	fixture.Equal(t, "still has a user namespace", true, assignment.Runtime.HasUserNamespace())
+	fixture.RequireSameOnDisk(t, server)
 }
 
-func TestUserNamespace_ExcludesFilesOfTheNode(t *testing.T) {
+// With a user namespace, neither a service nor an instance can mount files of the node, except /etc/localtime for
+// reading. A device is refused whatever the mounts are.
+func TestUserNamespace_RefusesFilesAndDevicesOfTheNode(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	for mount, want := range map[model.VolumeMount]model.Code{
-		{HostPath: "/srv", Path: "/a", ReadOnly: true}:           model.Invalid,
-		{HostPath: "/etc/localtime", Path: "/a"}:                 model.Invalid,
-		{HostPath: "/etc/localtime", Path: "/a", ReadOnly: true}: model.NoCapacity,
+	server := fixture.Open(t, fixture.Setup{}) // without nodes, so valid input fails with NO_CAPACITY
+	for _, test := range []struct {
+		name     string
+		mount    model.VolumeMount
+		wantCode model.Code
+	}{
+		{
+			name:     "a directory, read-only",
+			mount:    model.VolumeMount{HostPath: "/srv", Path: "/mounted", ReadOnly: true},
+			wantCode: model.Invalid,
+		},
+		{
+			name:     "the time zone, writable",
+			mount:    model.VolumeMount{HostPath: "/etc/localtime", Path: "/mounted"},
+			wantCode: model.Invalid,
+		},
+		{
+			name:     "the time zone, read-only, is valid",
+			mount:    model.VolumeMount{HostPath: "/etc/localtime", Path: "/mounted", ReadOnly: true},
+			wantCode: model.NoCapacity,
+		},
 	} {
-		in := model.DeployServiceInput{Name: "web", Type: new(model.Nano), Command: []string{"x"}}
-		in.Volumes, in.Runtime.UserNamespace = []model.VolumeMount{mount}, new(true)
-		_, _, err := w.DeployService(fixture.Ctx, in)
-		fixture.WantCode(t, err, want)
-		_, _, err = w.LaunchInstance(fixture.Ctx, in.Launch())
-		fixture.WantCode(t, err, want)
-		in.Runtime.Devices = []string{"/dev/zero"}
-		_, _, err = w.DeployService(fixture.Ctx, in)
-		fixture.WantText(t, err, "cannot use the device")
+		t.Run(test.name, func(t *testing.T) {
+			service := model.DeployServiceInput{Name: "web", Type: new(model.Nano), Command: []string{"serve"}}
+			service.Runtime.UserNamespace = new(true)
+			service.Volumes = []model.VolumeMount{test.mount}
+			instanceWithSameSettings := service.Launch()
+
+			_, _, err := server.DeployService(fixture.Ctx, service)
+			fixture.WantCode(t, err, test.wantCode)
+
+			_, _, err = server.LaunchInstance(fixture.Ctx, instanceWithSameSettings)
+			fixture.WantCode(t, err, test.wantCode)
+
+			service.Runtime.Devices = []string{"/dev/zero"}
+			_, _, err = server.DeployService(fixture.Ctx, service)
+			fixture.WantText(t, err, "cannot use the device")
+		})
 	}
 }
 
-func TestUserNamespace_OfAJobLeavesItsAppAlone(t *testing.T) {
+// A job runs in an instance of its own, with the settings of its app. The job's user namespace applies only to that
+// instance, and not to the replicas of the app.
+func TestUserNamespace_OfAJobDoesNotApplyToItsApp(t *testing.T) {
 	t.Parallel()
-	job := fixture.TidyJob("")
+	job := model.JobInput{JobSettings: model.JobSettings{Name: "tidy", App: "shop/web", Command: []string{"tidy"}}}
 	job.UserNamespace = true
-	fixture.WithJob(t, job, func(t *testing.T, s *fixture.Shop) {
-		s.RunJob()
-		run := s.Attempt().InstanceID
-		for i := range s.View().Instances() {
-			fixture.Equal(t, "the user namespace of "+i.Name, i.ID == run, i.UserNamespace)
+	fixture.WithJob(t, job, func(t *testing.T, shop *fixture.Shop) { // the app shop/web runs, and has this job
+		shop.RunJob()
+
+		instanceOfJob := shop.Service(shop.JobRuns()[0].ServiceID).InstanceID
+		for instance := range shop.View().Instances() {
+			wantUserNamespace := instance.ID == instanceOfJob
+			fixture.Equal(t, instance.Name+" has a user namespace", wantUserNamespace, instance.UserNamespace)
 		}
 	})
+}
+
+// reportFeatures tells the server which features the node's agent has now, and nothing about instances.
+func reportFeatures(t *testing.T, node *fakeNode, features []string) {
+	t.Helper()
+	report := node.nextReport()
+	report.Epoch, report.AppliedRevision, report.Features = "", 0, features
+	node.send(t, report)
+}
+
+// onlyAssignment fetches the assignments of a node, which must have exactly one instance.
+func onlyAssignment(t *testing.T, node *fakeNode) *model.Assignment {
+	t.Helper()
+	instances := node.fetchAssignments(t).Instances
+	if len(instances) != 1 {
+		t.Fatalf("assignments = %+v, want one", instances)
+	}
+	return instances[0]
 }

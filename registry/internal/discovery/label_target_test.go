@@ -1,98 +1,210 @@
 package discovery_test
 
 import (
-	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func scrapeTargets(f *fixture.Cluster, service string) []*model.Entry {
+// The label prometheus.io/scrape makes each replica of an app a scrape target, on the port of prometheus.io/port or
+// else that of the app. If the node publishes that TCP port, the target is the node. Targets are not in the feed.
+func TestLabelTargets_HaveTheAddressOfTheScrapedPort(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name       string
+		portLabel  string
+		published  []model.PortMapping
+		wantAtNode bool // otherwise at the replica
+		wantPort   int
+	}{
+		{
+			name:     "the port of the app",
+			wantPort: 80,
+		},
+		{
+			name:      "another port, which is not published",
+			portLabel: "91",
+			published: []model.PortMapping{{Port: 8080, Target: 80}},
+			wantPort:  91,
+		},
+		{
+			name:       "the second port of a published range",
+			portLabel:  "91",
+			published:  []model.PortMapping{{Port: 8090, Target: 90, Count: 2}},
+			wantAtNode: true,
+			wantPort:   8091,
+		},
+		{
+			name:      "a port that is published only for UDP",
+			portLabel: "91",
+			published: []model.PortMapping{{Port: 8191, Target: 91, Protocol: model.UDP}},
+			wantPort:  91,
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := fixture.NewCluster(t, nodeMemoryMB)
+				app := webAppOnPort80()
+				app.Runtime.Ports = test.published
+				app.Labels = model.Map{
+					"prometheus.io/scrape": "true",
+					"prometheus.io/port":   test.portLabel,
+					"prometheus.io/path":   "/{{", // must not be read as a template
+					"team":                 "a",
+				}
+
+				replica := runApp(t, cluster, app)
+
+				targets := scrapeTargets(t, cluster.Server, "web")
+				if len(targets) != 1 {
+					t.Fatalf("targets = %+v, want one", targets)
+				}
+				wantAddress := cluster.Instance(replica.InstanceID).Addr
+				if test.wantAtNode {
+					wantAddress = cluster.NodeOf(replica).Addr
+				}
+				fixture.Equal(t, "address", wantAddress, targets[0].Address)
+				fixture.Equal(t, "port", &test.wantPort, targets[0].Port)
+				fixture.Equal(t, "owners", []string{string(replica.ID)}, targets[0].Owners)
+				wantAnnotations := model.Map{"prometheus.io/scrape": "true", "prometheus.io/path": "/{{"}
+				fixture.Equal(t, "annotations", wantAnnotations, targets[0].Annotations)
+				fixture.Equal(t, "entries in the feed, with the app's own", 1, len(lookUp(t, cluster.Server, "")))
+			})
+		})
+	}
+}
+
+// Labels make no scrape target if they opt out, if their port is invalid, or if Prometheus would scrape a replica
+// twice.
+func TestLabelTargets_AreOmittedIfUnwantedInvalidOrRedundant(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name    string
+		labels  model.Map
+		entries []model.RegistrationSpec
+	}{
+		{
+			name:   "the app opts out",
+			labels: model.Map{"prometheus.io/scrape": "false"},
+		},
+		{
+			name:   "the port is above 65535",
+			labels: model.Map{"prometheus.io/scrape": "true", "prometheus.io/port": "70000"},
+		},
+		{
+			name:   "an entry of the app is already scraped",
+			labels: model.Map{"prometheus.io/scrape": "true"},
+			entries: []model.RegistrationSpec{
+				{Cluster: "prod", Protocol: "http", Annotations: model.Map{"prometheus.io/scrape": "true"}},
+			},
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := fixture.NewCluster(t, nodeMemoryMB)
+				app := webAppOnPort80()
+				app.Labels, app.RegisterWhenStable = test.labels, test.entries
+
+				runApp(t, cluster, app)
+
+				fixture.Equal(t, "targets", 0, len(scrapeTargets(t, cluster.Server, "web")))
+				fixture.Equal(t, "entries in the feed, with the app's own", 1, len(lookUp(t, cluster.Server, "")))
+			})
+		})
+	}
+}
+
+// Like an entry, the scrape target of an unhealthy replica is withheld, and that of a removed one is gone. A copy of a
+// project has the labels of its original, but must not be scraped in its name.
+func TestLabelTargets_FollowHealthAndOmitCopies(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{nodeMemoryMB}, func(t *testing.T, shop *fixture.Shop) {
+		project := fixture.ShopFile("worker") // the project shop, with one app that runs the command "worker"
+		project.Apps[0].App.Labels = model.Map{"prometheus.io/scrape": "true", "prometheus.io/port": "9100"}
+		shop.Up(project)
+
+		_, _, err := shop.Versions().Copy(fixture.Ctx, model.CopyProjectInput{Name: "shop", As: "try"})
+		fixture.NoError(t, err)
+		wantTargetCounts(t, shop.Cluster, targetCounts{Listed: 1, Withheld: 0})
+		fixture.Equal(t, "commands started for the original and the copy", []string{"worker", "worker"}, shop.Starts)
+
+		shop.Acts["worker"] = "unhealthy" // the node reports each replica with that command as unhealthy
+		wantTargetCounts(t, shop.Cluster, targetCounts{Listed: 0, Withheld: 1})
+
+		_, _, err = shop.Versions().Remove(fixture.Ctx, model.RemoveProjectInput{Name: "shop"})
+		fixture.NoError(t, err)
+		awaitProjectStatus(shop, model.ProjectRemoved)
+		wantTargetCounts(t, shop.Cluster, targetCounts{Listed: 0, Withheld: 0})
+	})
+}
+
+// If all nodes go silent together, the server itself may be cut off. A scrape target then stays, as STALE.
+func TestLabelTargets_StayDuringPartitionProtection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := fixture.NewCluster(t, nodeMemoryMB, nodeMemoryMB, nodeMemoryMB) // three nodes
+		const replicas = 1
+		app := fixture.WebApp(replicas)
+		app.Labels = model.Map{"prometheus.io/scrape": "true"}
+		runApp(t, cluster, app)
+
+		for _, node := range cluster.Machines {
+			cluster.Silent[node.UID] = true
+		}
+		cluster.Advance(time.Minute)
+
+		targets := scrapeTargets(t, cluster.Server, "web")
+		if len(targets) != 1 || targets[0].Status != model.EntryStale {
+			t.Errorf("targets = %+v, want one that is STALE", targets)
+		}
+	})
+}
+
+// webAppOnPort80 returns the app shop/web, with one replica.
+func webAppOnPort80() model.DeployAppInput {
+	app := fixture.WebApp(1)
+	app.Project = "shop"
+	return app
+}
+
+// runApp deploys an app with one replica, and returns that replica after the rollout.
+func runApp(t *testing.T, cluster *fixture.Cluster, input model.DeployAppInput) *model.Service {
+	t.Helper()
+	deployment, err := cluster.DeployApp(fixture.Ctx, input)
+	fixture.NoError(t, err)
+	cluster.SettleApps(t)
+	app := cluster.Seen(fixture.Ctx).App(deployment.App.ID)
+	fixture.Equal(t, "status of the app", model.AppRunning, app.Status)
+	return cluster.ReplicasOf(app)[0]
+}
+
+// awaitProjectStatus lets virtual time pass until the project shop has a status.
+func awaitProjectStatus(shop *fixture.Shop, status model.ProjectStatus) {
+	const anyReason = ""
+	shop.Reach(status, anyReason)
+}
+
+// scrapeTargets returns what Prometheus finds under a service name. An empty name matches all.
+func scrapeTargets(t *testing.T, server *fixture.Server, service string) []*model.Entry {
+	t.Helper()
 	filter := model.RegistrationFilter{Protocol: "prometheus", Service: service}
-	found, err := f.RegistrationsWithLabelTargets(filter, false)
-	fixture.NoError(f.T, err)
+	found, err := server.RegistrationsWithLabelTargets(filter, allPriorities)
+	fixture.NoError(t, err)
 	return found.Entries
 }
 
-func TestLabelTargets_HaveTheAddressOfTheirPort(t *testing.T) {
-	t.Parallel()
-	fixture.WithCluster(t, []int{8192}, func(t *testing.T, f *fixture.Cluster) {
-		scraped := []model.RegistrationSpec{
-			{Cluster: "prod", Protocol: "http", Annotations: model.Map{"prometheus.io/scrape": "true"}},
-		}
-		cases := map[string]struct {
-			scrape, port, want string
-			ports              []model.PortMapping
-			entries            []model.RegistrationSpec
-		}{
-			"own-port":   {scrape: "true", want: "replica:80"},
-			"other-port": {scrape: "true", port: "91", ports: []model.PortMapping{{Port: 8080, Target: 80}}, want: "replica:91"},
-			"published":  {scrape: "true", port: "91", ports: []model.PortMapping{{Port: 8090, Target: 90, Count: 2}}, want: "node:8091"},
-			"udp":        {scrape: "true", port: "91", ports: []model.PortMapping{{Port: 8191, Target: 91, Protocol: model.UDP}}, want: "replica:91"},
-			"has-target": {scrape: "true", entries: scraped},
-			"bad-port":   {scrape: "true", port: "70000"},
-			"opted-out":  {scrape: "false"},
-		}
-		for name, c := range cases {
-			app := fixture.AppAt("shop/"+name, 1, model.Runtime{Ports: c.ports})
-			app.Labels = model.Map{"prometheus.io/scrape": c.scrape, "prometheus.io/port": c.port, "prometheus.io/path": "/{{", "team": "a"}
-			app.RegisterWhenStable = c.entries
-			_, err := f.DeployApp(fixture.Ctx, app)
-			fixture.NoError(t, err)
-		}
-		f.SettleApps(t)
-		for name, c := range cases {
-			got := ""
-			for _, target := range scrapeTargets(f, name) {
-				instance := f.View().Instance(f.Service(model.ServiceID(target.Owners[0])).InstanceID)
-				hosts := map[string]string{instance.Addr: "replica", f.Machines[0].Addr: "node"}
-				got += fmt.Sprint(hosts[target.Address], ":", *target.Port)
-				fixture.Equal(t, "the annotations", model.Map{"prometheus.io/scrape": "true", "prometheus.io/path": "/{{"}, target.Annotations)
-			}
-			fixture.Equal(t, "the target of "+name, c.want, got)
-		}
-		fixture.Equal(t, "entries in the feed", len(cases), len(fixture.Entries(t, f.Server, "")))
-	})
-}
+type targetCounts struct{ Listed, Withheld int }
 
-func TestLabelTargets_FollowHealthAndOmitCopies(t *testing.T) {
-	t.Parallel()
-	fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
-		expect := func(healthy, withheld int) {
-			t.Helper()
-			s.SettleApps(t)
-			unhealthy, err := s.Withheld(model.RegistrationFilter{})
-			fixture.NoError(t, err)
-			fixture.Equal(t, "healthy and withheld targets", []int{healthy, withheld},
-				[]int{len(scrapeTargets(s.Cluster, "")), len(unhealthy)})
-		}
-		file := fixture.ShopFile("worker")
-		file.Apps[0].App.Labels = model.Map{"prometheus.io/scrape": "true", "prometheus.io/port": "9100"}
-		s.Up(file)
-		s.Must(s.Versions().Copy(fixture.Ctx, model.CopyProjectInput{Name: "shop", As: "try"}))
-		expect(1, 0)
-		fixture.Equal(t, "the started replicas", []string{"worker", "worker"}, s.Starts)
-		s.Acts["worker"] = "unhealthy"
-		expect(0, 1)
-		s.Down(false, model.ProjectRemoved)
-		expect(0, 0)
-	})
-}
-
-func TestLabelTargets_StayDuringPartitionProtection(t *testing.T) {
-	t.Parallel()
-	fixture.WithCluster(t, []int{4096, 4096, 4096}, func(t *testing.T, f *fixture.Cluster) {
-		app := fixture.WebApp(1)
-		app.Labels = model.Map{"prometheus.io/scrape": "true"}
-		f.Runs(app)
-		for _, node := range f.Machines {
-			f.Silent[node.UID] = true
-		}
-		f.Advance(time.Minute)
-		if targets := scrapeTargets(f, "web"); len(targets) != 1 || targets[0].Status != model.EntryStale {
-			t.Errorf("targets = %v, want one that is stale", targets)
-		}
-	})
+// wantTargetCounts lets the nodes report for a few seconds, and counts the scrape targets of all apps.
+func wantTargetCounts(t *testing.T, cluster *fixture.Cluster, want targetCounts) {
+	t.Helper()
+	cluster.SettleApps(t)
+	got := targetCounts{
+		Listed:   len(scrapeTargets(t, cluster.Server, "")),
+		Withheld: len(lookUpWithheld(t, cluster.Server, model.RegistrationFilter{})),
+	}
+	fixture.Equal(t, "scrape targets", want, got)
 }

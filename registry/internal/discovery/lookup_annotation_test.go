@@ -1,7 +1,6 @@
 package discovery_test
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 
@@ -11,70 +10,92 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-func withRole(role string) model.RegistrationFilter {
-	return model.RegistrationFilter{Annotations: &model.Map{"role": role}}
+// A lookup first drops foreign duplicates of own entries, then filters by annotations, and only then picks the best
+// priority. In another order, it would find the demoted primary, or nothing.
+func TestRegistrations_FilterByAnnotationsAfterDuplicatesAndBeforePriorities(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const demoted, promoted = "192.0.2.1", "192.0.2.2"
+		const best, secondBest = 1, 2
+		server := fixture.Open(t, fixture.Setup{})
+		// Another publisher still has the entry from when the first database was the primary.
+		outdated := registerDatabase(t, server, database{Address: demoted, Role: "primary", Priority: best})
+		fixture.NoError(t, server.TakeForeign(fixture.Ctx, []registry.Foreign{{Subject: "db", Entry: &outdated}}))
+		registerDatabase(t, server, database{Address: demoted, Role: "standby", Priority: best})
+		registerDatabase(t, server, database{Address: promoted, Role: "primary", Priority: secondBest})
+
+		found := lookUpPreferred(t, server, model.RegistrationFilter{Annotations: &model.Map{"role": "primary"}})
+
+		fixture.Equal(t, "addresses", []string{promoted}, addressesOf(found))
+	})
 }
 
-// registerRole registers a database whose priority is the number of its host.
-func registerRole(t *testing.T, server *fixture.Server, host int, role string) model.Registration {
-	input := model.RegisterInput{Cluster: "prod", Protocol: "tcp", Service: "db"}
-	input.Address, input.Priority = fmt.Sprint("192.0.2.", host), &host
-	if role != "" {
-		input.Annotations = model.Map{"role": role, "zone": "a"}
+// A subscriber with a filter on annotations learns when an entry stops matching, and hears no more of it until it
+// matches again. It gets the same events if it resumes after a restart of the server.
+func TestWatchRegistrations_TellsWhenAnEntryLeavesTheFilter(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const first, second = "192.0.2.1", "192.0.2.2"
+		primaries := model.RegistrationFilter{Annotations: &model.Map{"role": "primary"}}
+		setup := fixture.Setup{Dir: t.TempDir()}
+		server := fixture.Open(t, setup)
+		registerDatabase(t, server, database{Address: first, Role: "primary"})
+		registerDatabase(t, server, database{Address: second})
+		beforeChanges := model.Cursor{Epoch: server.View().Meta().Epoch, Position: server.View().Head()}
+
+		live, err := server.WatchRegistrations(fixture.UntilEnd(t), primaries, watch.Request{Initial: true})
+		fixture.NoError(t, err)
+		fixture.Equal(t, "initial events", []entryEvent{{Address: first}}, receiveEntryEvents(live))
+
+		registerDatabase(t, server, database{Address: first, Role: "standby"})
+		registerDatabase(t, server, database{Address: first, Role: "spare"}) // no event
+		registerDatabase(t, server, database{Address: second, Role: "primary"})
+		registerDatabase(t, server, database{Address: second})
+		want := []entryEvent{{Address: first, Left: true}, {Address: second}, {Address: second, Left: true}}
+		fixture.Equal(t, "live events", want, receiveEntryEvents(live))
+
+		server.Stop()
+		server = fixture.Open(t, setup)
+		resumed, err := server.WatchRegistrations(fixture.UntilEnd(t), primaries, watch.Request{Since: &beforeChanges})
+		fixture.NoError(t, err)
+		fixture.Equal(t, "events after a restart", want, receiveEntryEvents(resumed))
+	})
+}
+
+type database struct {
+	Address  string
+	Role     string // the annotation "role"; empty: the entry has no annotations
+	Priority int    // 0: the default
+}
+
+// registerDatabase adds an entry of the service db by hand, or replaces the one with that address.
+func registerDatabase(t *testing.T, server *fixture.Server, db database) model.Registration {
+	t.Helper()
+	input := model.RegisterInput{Cluster: "prod", Protocol: "tcp", Service: "db", Address: db.Address}
+	if db.Priority != 0 {
+		input.Priority = &db.Priority
 	}
-	fixture.NoError(t, fixture.ErrOf3(server.Register(fixture.Ctx, input)))
+	if db.Role != "" {
+		input.Annotations = model.Map{"role": db.Role, "zone": "a"}
+	}
+	_, _, err := server.Register(fixture.Ctx, input)
+	fixture.NoError(t, err)
 	return input.Registration()
 }
 
-func TestRegistrations_FilterAnnotationsAfterDuplicatesAndBeforePriorities(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		server := fixture.Open(t, fixture.Setup{})
-		outdated := registerRole(t, server, 1, "primary")
-		fixture.NoError(t, server.TakeForeign(fixture.Ctx, []registry.Foreign{{Subject: "s", Entry: &outdated}}))
-		registerRole(t, server, 1, "standby")
-		registerRole(t, server, 2, "primary")
-		found, err := server.Registrations(withRole("primary"), true)
-		fixture.NoError(t, err)
-		if len(found.Entries) != 1 || found.Entries[0].Address != "192.0.2.2" {
-			t.Errorf("entries = %v, want only 192.0.2.2", found.Entries)
-		}
-	})
+type entryEvent struct {
+	Address string
+	Left    bool // the entry no longer matches the filter
 }
 
-func TestWatchRegistrations_DeliversADemotion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		setup := fixture.Setup{Dir: t.TempDir()}
-		server := fixture.Open(t, setup)
-		follow := func(request watch.Request) <-chan *model.Event {
-			events, err := server.WatchRegistrations(fixture.UntilEnd(t), withRole("primary"), request)
-			fixture.NoError(t, err)
-			return events
-		}
-		registerRole(t, server, 1, "primary")
-		registerRole(t, server, 2, "")
-		since := model.Cursor{Epoch: server.View().Meta().Epoch, Position: server.View().Head()}
-		live := follow(watch.Request{Initial: true})
-		fixture.Equal(t, "the present state", []string{"192.0.2.1"}, receiveEntries(live))
-
-		registerRole(t, server, 1, "standby")
-		registerRole(t, server, 1, "spare")
-		registerRole(t, server, 2, "primary")
-		registerRole(t, server, 2, "")
-		want := []string{"192.0.2.1 left", "192.0.2.2", "192.0.2.2 left"}
-		fixture.Equal(t, "the changes", want, receiveEntries(live))
-		server.Stop()
-		server = fixture.Open(t, setup)
-		fixture.Equal(t, "the changes after a restart", want, receiveEntries(follow(watch.Request{Since: &since})))
-	})
-}
-
-func receiveEntries(events <-chan *model.Event) (received []string) {
+// receiveEntryEvents returns the events about entries that a subscription has ready. It must be called under synctest.
+func receiveEntryEvents(events <-chan *model.Event) (received []entryEvent) {
 	for {
 		synctest.Wait()
 		select {
 		case event := <-events:
 			if event.Kind == model.KindRegistration {
-				received = append(received, event.Entry.Address+fixture.When(event.Left, " left"))
+				received = append(received, entryEvent{Address: event.Entry.Address, Left: event.Left})
 			}
 		default:
 			return received

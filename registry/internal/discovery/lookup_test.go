@@ -6,109 +6,130 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// others fills a registry with so many entries of others: ten of each service.
-func others(t testing.TB, w *fixture.Server, entries int) {
-	t.Helper()
-	addr := netip.MustParseAddr("198.18.0.0")
-	var news []registry.Foreign
-	for k := range entries {
-		addr = addr.Next()
-		e := model.Registration{
-			Cluster: "prod", Protocol: "http", Service: fmt.Sprint("s", k/10), Address: addr.String(), Port: new(80), Priority: 1 + k%10, Annotations: model.Map{"k": "v"},
-		}
-		news = append(news, registry.Foreign{Subject: fmt.Sprint("subject-", k), Entry: &e, Origin: "x"})
+// entriesPerService is how many entries addForeignEntries gives each of the services s0, s1 and so on.
+const entriesPerService = 10
+
+// A lookup is answered from an index in memory. Finding the entries of one service takes about as many allocations
+// among 10,000 entries as among 100, no SQL statement and no call to the feed.
+func TestRegistrations_CostDoesNotGrowWithOtherEntries(t *testing.T) {
+	const few, many = 100, 10_000
+	const runs, maxAllocations, maxForDeeperIndex = 100, 100, 10
+	allocationsAmong := map[int]float64{}
+	for _, total := range []int{few, many} {
+		synctest.Test(t, func(t *testing.T) {
+			feed := &fixture.Feed{}
+			server := fixture.Open(t, fixture.Setup{Feed: feed})
+			addForeignEntries(t, server, total)
+			awaitPublishing()
+			statements, feedCalls := server.Database.Statements(), feed.Keeps.Load()+feed.Updates.Load()
+
+			allocationsAmong[total] = testing.AllocsPerRun(runs, func() {
+				filter := model.RegistrationFilter{Cluster: "prod", Protocol: "*", Service: "s3"}
+				found, err := server.Registrations(filter, allPriorities)
+				if err != nil || len(found.Entries) != entriesPerService {
+					t.Fatalf("found %+v, %v; want %d entries", found, err, entriesPerService)
+				}
+			})
+
+			fixture.Equal(t, "SQL statements", statements, server.Database.Statements())
+			fixture.Equal(t, "calls to the feed", feedCalls, feed.Keeps.Load()+feed.Updates.Load())
+		})
 	}
-	for batch := range slices.Chunk(news, 1000) {
-		if err := w.TakeForeign(fixture.Ctx, batch); err != nil {
-			t.Fatal(err)
-		}
+
+	if limit := min(allocationsAmong[few]+maxForDeeperIndex, maxAllocations); allocationsAmong[many] > limit {
+		t.Errorf("allocations by the number of entries = %v, want at most %.0f among %d", allocationsAmong, limit, many)
 	}
 }
 
-// TestRegistrations_CostWhatTheyFind looks one service's ten entries up among few and among very many: that takes
-// as many allocations, no SQL and no word to the feed.
-func TestRegistrations_CostWhatTheyFind(t *testing.T) {
-	cost := func(t *testing.T, entries int) float64 {
-		f := &fixture.Feed{}
-		w := fixture.Open(t, fixture.Setup{Feed: f})
-		others(t, w, entries)
-		time.Sleep(time.Second) // the feed is told meanwhile
-		synctest.Wait()
-		before, kept := w.Database.Statements(), f.Keeps.Load()+f.Updates.Load()
-		look := func() {
-			found, err := w.Registrations(model.RegistrationFilter{Cluster: "prod", Protocol: "*", Service: "s3"}, false)
-			if err != nil || len(found.Entries) != 10 {
-				t.Fatalf("found %+v, %v", found, err)
-			}
-		}
-		allocations := testing.AllocsPerRun(100, look)
-		if after, calls := w.Database.Statements(), f.Keeps.Load()+f.Updates.Load(); after != before || calls != kept {
-			t.Errorf("among %d it took %d SQL statements and spoke %d times to the feed", entries, after-before, calls-kept)
-		}
-		return allocations
-	}
-	var few, many float64
-	synctest.Test(t, func(t *testing.T) { few = cost(t, 100) })
-	synctest.Test(t, func(t *testing.T) { many = cost(t, 10_000) })
-	t.Logf("%.0f allocations among 100 entries, %.0f among 10,000", few, many)
-	if many > few+10 { // the index is deeper
-		t.Errorf("10 of 10,000 entries take %.0f allocations, 10 of 100 take %.0f", many, few)
-	}
-	if many > 100 {
-		t.Errorf("10 entries take %.0f allocations", many)
-	}
+// Before the server has reached the feed, a lookup is marked as incomplete. It still has a time, because the API cannot
+// return a zero one.
+func TestRegistrations_HaveATimeBeforeTheFeedWasReached(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+
+	found, err := server.Registrations(model.RegistrationFilter{}, allPriorities)
+
+	fixture.NoError(t, err)
+	fixture.Equal(t, "the lookup is complete", false, found.Complete)
+	fixture.Equal(t, "its time is zero", false, found.AsOf.IsZero())
 }
 
-// What is not stable is withheld, with its health, and never beside what is in the feed.
-func TestWithheld_IsWhatIsNotStable(t *testing.T) {
+// Withheld lists the entries that a service would have if it were healthy. A service that is in the feed has none, nor
+// has one that was told to stop.
+func TestWithheld_ListsEntriesOfUnhealthyServicesThatShouldRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := fixture.NewHost(t, fixture.Setup{})
-		s := fixture.Registered(t, h, nil)
-		withheld := func(f model.RegistrationFilter) []registry.Withheld {
-			t.Helper()
-			found, err := h.Withheld(f)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return found
+		cluster := startClusterWithOneInstance(t, fixture.Setup{})
+		web := deployService(t, cluster, serviceWithEntry("web"))
+		all := model.RegistrationFilter{}
+
+		reportServices(t, cluster, healthy(web))
+		wantOneEntry(t, cluster.Server, "web")
+		fixture.Equal(t, "withheld while web is healthy", 0, len(lookUpWithheld(t, cluster.Server, all)))
+
+		reportServices(t, cluster, unhealthy(web))
+		wantNoEntry(t, cluster.Server, "web")
+		withheld := lookUpWithheld(t, cluster.Server, model.RegistrationFilter{Service: "web"})
+		if len(withheld) != 1 || withheld[0].Service != "web" || withheld[0].Health != model.HealthBad {
+			t.Errorf("withheld = %+v, want the entry of web, as unhealthy", withheld)
 		}
-		h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK))
-		fixture.WantEntries(t, h.Server, "web", 1)
-		if found := withheld(model.RegistrationFilter{}); len(found) != 0 {
-			t.Errorf("what is in the feed is withheld: %+v", found)
-		}
-		h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthBad))
-		fixture.WantEntries(t, h.Server, "web", 0)
-		if found := withheld(model.RegistrationFilter{Service: "web"}); len(found) != 1 || found[0].Service != "web" || found[0].Health != model.HealthBad {
-			t.Errorf("withheld are %+v", found)
-		}
-		if found := withheld(model.RegistrationFilter{Service: "db"}); len(found) != 0 {
-			t.Errorf("of another service are withheld %+v", found)
-		}
-		if _, _, err := h.StopService(fixture.Ctx, s.ID); err != nil {
-			t.Fatal(err)
-		}
-		if found := withheld(model.RegistrationFilter{}); len(found) != 0 {
-			t.Errorf("of what nobody wants are withheld %+v", found)
-		}
+		ofAnother := lookUpWithheld(t, cluster.Server, model.RegistrationFilter{Service: "db"})
+		fixture.Equal(t, "withheld under another name", 0, len(ofAnother))
+
+		_, _, err := cluster.StopService(fixture.Ctx, web.ID)
+		fixture.NoError(t, err)
+		fixture.Equal(t, "withheld after a stop", 0, len(lookUpWithheld(t, cluster.Server, all)))
 	})
 }
 
+// BenchmarkRegistrations_TenOf10000 looks up the ten entries of one service among 10,000.
 func BenchmarkRegistrations_TenOf10000(b *testing.B) {
-	w := fixture.Open(b, fixture.Setup{})
-	others(b, w, 10_000)
+	server := fixture.Open(b, fixture.Setup{})
+	addForeignEntries(b, server, 10_000)
 	b.ReportAllocs()
 	for b.Loop() {
-		if found, err := w.Registrations(model.RegistrationFilter{Service: "s3"}, false); err != nil || len(found.Entries) != 10 {
-			b.Fatal(found, err)
+		found, err := server.Registrations(model.RegistrationFilter{Service: "s3"}, allPriorities)
+		if err != nil || len(found.Entries) != entriesPerService {
+			b.Fatalf("found %+v, %v; want %d entries", found, err, entriesPerService)
 		}
+	}
+}
+
+func lookUpWithheld(t *testing.T, server *fixture.Server, filter model.RegistrationFilter) []registry.Withheld {
+	t.Helper()
+	withheld, err := server.Withheld(filter)
+	fixture.NoError(t, err)
+	return withheld
+}
+
+// addForeignEntries gives the server entries of another publisher, for the services s0, s1 and so on.
+func addForeignEntries(t testing.TB, server *fixture.Server, total int) {
+	t.Helper()
+	address := netip.MustParseAddr("198.18.0.0")
+	var entries []registry.Foreign
+	for k := range total {
+		address = address.Next()
+		entries = append(entries, registry.Foreign{
+			Subject: fmt.Sprint("subject-", k),
+			Origin:  "other",
+			Entry: &model.Registration{
+				Cluster:     "prod",
+				Protocol:    "http",
+				Service:     fmt.Sprint("s", k/entriesPerService),
+				Address:     address.String(),
+				Port:        new(80),
+				Priority:    1 + k%entriesPerService,
+				Annotations: model.Map{"zone": "a"},
+			},
+		})
+	}
+	for batch := range slices.Chunk(entries, 1000) {
+		fixture.NoError(t, server.TakeForeign(fixture.Ctx, batch))
 	}
 }

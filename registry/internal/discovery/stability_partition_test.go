@@ -1,7 +1,7 @@
 package discovery_test
 
 import (
-	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -9,66 +9,104 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// serve has a service of a node's run and register itself.
-func serve(w *fixture.HeartbeatCluster, k int) {
-	w.T.Helper()
-	node := fmt.Sprint("n", k)
-	i := w.Launch(w.T, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: &node})
-	w.Report(w.T, w.Machines[k], 1, map[model.InstanceID]model.InstanceStatus{i.ID: model.Running})
-	in := fixture.Web(i.ID)
-	in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}}
-	s, _, err := w.DeployService(fixture.Ctx, in)
-	if err != nil {
-		w.T.Fatal(err)
-	}
-	info := w.ServerInfo()
-	_, _, err = w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-		UID: w.Machines[k].UID, Incarnation: 1, Sequence: 2, Epoch: info.Epoch, AppliedRevision: w.DesiredRevision(w.Machines[k]),
-		Instances: []model.InstanceReportInput{{
-			Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: i.Generation, Status: model.Running,
-			Services: []model.ServiceReportInput{fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK)},
-		}},
+// One silent node of five has probably died. Its service loses its entry until the node is back.
+func TestStability_ASingleSilentNodeLosesItsEntries(t *testing.T) {
+	t.Parallel()
+	withWebOnFiveNodes(t, func(t *testing.T, cluster *fixture.HeartbeatCluster) {
+		wantEntryCounts(t, cluster, entryCounts{Fresh: 5})
+
+		stopHeartbeats(cluster, "n0")
+		cluster.Advance(time.Minute)
+		wantEntryCounts(t, cluster, entryCounts{Fresh: 4})
+
+		resumeHeartbeats(cluster, "n0")
+		cluster.Advance(time.Minute)
+		wantEntryCounts(t, cluster, entryCounts{Fresh: 5})
 	})
-	if err != nil {
-		w.T.Fatal(err)
-	}
 }
 
-func TestGate_TheBrakeHoldsEntries(t *testing.T) {
+// If most nodes go silent together, the server may be cut off. Partition protection then keeps their entries, as STALE,
+// until each node is back. Lookups prefer the fresh ones.
+func TestStability_PartitionProtectionKeepsEntriesAsStale(t *testing.T) {
 	t.Parallel()
-	fixture.WithHeartbeats(t, 5, func(w *fixture.HeartbeatCluster) {
-		for k := range w.Machines {
-			serve(w, k)
+	withWebOnFiveNodes(t, func(t *testing.T, cluster *fixture.HeartbeatCluster) {
+		stopHeartbeats(cluster, "n0", "n1", "n2", "n3")
+		cluster.Advance(10 * time.Minute)
+		fixture.Equal(t, "partition protection", model.Holds, cluster.ClusterHealth().Brake.Status)
+		wantEntryCounts(t, cluster, entryCounts{Fresh: 1, Stale: 4})
+		preferred := lookUpPreferred(t, cluster.Server, model.RegistrationFilter{Service: "web"})
+		if len(preferred) != 1 || preferred[0].Status != model.EntryRegistered {
+			t.Errorf("preferred entries = %+v, want only the fresh one", preferred)
 		}
-		w.Advance(15 * time.Second)
-		w.Registered("while all are well", 5, 0)
-		w.Silence(true, 0)
-		w.Advance(time.Minute)
-		w.Registered("without one node", 4, 0)
-		w.Silence(false, 0)
-		w.Advance(time.Minute)
-		w.Registered("when it is back", 5, 0)
-		w.Silence(true, 0, 1, 2, 3)
-		w.Advance(10 * time.Minute)
-		w.WantBrake("after 10 min", model.Holds)
-		w.Registered("while the brake holds", 1, 4)
-		found, err := w.Registrations(model.RegistrationFilter{Service: "web"}, true)
-		if err != nil || len(found.Entries) != 1 || found.Entries[0].Status != model.EntryRegistered {
-			t.Errorf("preferred are %+v, %v", found, err)
-		}
-		w.Silence(false, 0)
-		w.Advance(15 * time.Second)
-		w.Registered("when one returned", 2, 3)
-		w.Silence(false, 1, 2, 3)
-		w.Advance(time.Minute)
-		w.Registered("when all returned", 5, 0)
-		w.Silence(true, 0, 1, 2, 3)
-		w.Advance(10 * time.Minute)
-		w.Registered("while the brake holds again", 1, 4)
-		if _, _, err := w.ReleaseBrake(fixture.Ctx, "they burnt down"); err != nil {
-			t.Fatal(err)
-		}
-		w.Advance(15 * time.Second)
-		w.Registered("once it is released", 1, 0)
+
+		resumeHeartbeats(cluster, "n0")
+		cluster.Advance(15 * time.Second) // a heartbeat is due every 10 s
+		wantEntryCounts(t, cluster, entryCounts{Fresh: 2, Stale: 3})
+
+		resumeHeartbeats(cluster, "n1", "n2", "n3")
+		cluster.Advance(time.Minute)
+		wantEntryCounts(t, cluster, entryCounts{Fresh: 5})
+
+		// A second partition is treated alike, until an operator says that the nodes are really lost.
+		stopHeartbeats(cluster, "n0", "n1", "n2", "n3")
+		cluster.Advance(10 * time.Minute)
+		wantEntryCounts(t, cluster, entryCounts{Fresh: 1, Stale: 4})
+		_, _, err := cluster.ReleaseBrake(fixture.Ctx, "they burnt down") // ends the partition protection
+		fixture.NoError(t, err)
+		cluster.Advance(15 * time.Second)
+		wantEntryCounts(t, cluster, entryCounts{Fresh: 1})
 	})
+}
+
+// withWebOnFiveNodes runs a test in virtual time. The nodes n0 to n4 send heartbeats, and each has a healthy service
+// web with an entry.
+func withWebOnFiveNodes(t *testing.T, test func(*testing.T, *fixture.HeartbeatCluster)) {
+	const nodes = 5
+	fixture.WithHeartbeats(t, nodes, func(cluster *fixture.HeartbeatCluster) {
+		t := cluster.T
+		for _, node := range cluster.Machines {
+			name := string(node.ID)
+			instance := cluster.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: &name})
+			onNode := &fixture.Host{Server: cluster.Server, TheNode: node, TheInstance: instance}
+			reportServices(t, onNode)
+			web := deployService(t, onNode, serviceWithEntry("web"))
+			reportServices(t, onNode, healthy(web))
+		}
+		cluster.Advance(15 * time.Second)
+		test(t, cluster)
+	})
+}
+
+func stopHeartbeats(cluster *fixture.HeartbeatCluster, nodes ...string) {
+	cluster.Silence(true, indexesOf(cluster, nodes)...)
+}
+
+func resumeHeartbeats(cluster *fixture.HeartbeatCluster, nodes ...string) {
+	cluster.Silence(false, indexesOf(cluster, nodes)...)
+}
+
+func indexesOf(cluster *fixture.HeartbeatCluster, nodes []string) (indexes []int) {
+	for k, node := range cluster.Machines {
+		if slices.Contains(nodes, string(node.ID)) {
+			indexes = append(indexes, k)
+		}
+	}
+	return indexes
+}
+
+type entryCounts struct{ Fresh, Stale int }
+
+// wantEntryCounts counts the entries of web by their status.
+func wantEntryCounts(t *testing.T, cluster *fixture.HeartbeatCluster, want entryCounts) {
+	t.Helper()
+	var got entryCounts
+	for _, entry := range lookUp(t, cluster.Server, "web") {
+		switch entry.Status {
+		case model.EntryRegistered:
+			got.Fresh++
+		case model.EntryStale:
+			got.Stale++
+		}
+	}
+	fixture.Equal(t, "entries of web", want, got)
 }

@@ -9,116 +9,205 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// Whatever an entry of a service needs, it is gone when that is missing, and all else is well, and there again with it.
-func TestGate_NeedsEachCondition(t *testing.T) {
+// A service gets its entry only after it has been healthy for its StableFor, and loses it as soon as a check fails.
+func TestStability_EntryComesAfterStableForAndGoesAtOnce(t *testing.T) {
 	t.Parallel()
-	ok := []model.CheckResult{{Name: "one", Status: model.CheckOK}, {Name: "two", Status: model.CheckOK}}
-	for _, c := range []struct {
-		name  string
-		spoil func(t *testing.T, h *fixture.Host, s *model.Service, well model.ServiceReportInput)
+	synctest.Test(t, func(t *testing.T) {
+		feed := &fixture.Feed{}
+		cluster := startClusterWithOneInstance(t, fixture.Setup{Feed: feed})
+		input := serviceWithEntry("web")
+		input.StableFor = 10 * time.Second
+		input.Checks = []model.Check{{Name: "tcp", Kind: model.TCPCheck}}
+		web := deployService(t, cluster, input)
+
+		notCheckedYet := fixture.ServiceReport(web, model.ServiceRunning, model.HealthUnknown)
+		reportServices(t, cluster, notCheckedYet)
+		wantNoEntry(t, cluster.Server, "web")
+
+		passing := healthy(web)
+		passing.Checks = []model.CheckResult{{Name: "tcp", Status: model.CheckOK}}
+		reportServices(t, cluster, passing)
+		wantNoEntry(t, cluster.Server, "web")
+		if cluster.NotRegistered(cluster.Service(web.ID)) == "" {
+			t.Error("NotRegistered gives no reason for the missing entry")
+		}
+
+		time.Sleep(input.StableFor)
+		wantOneEntry(t, cluster.Server, "web")
+		if inFeed := feed.Entries(); len(inFeed) != 1 || !inFeed[0].Refresh {
+			t.Errorf("the feed has %+v, want one entry that it may refresh", inFeed)
+		}
+
+		failing := unhealthy(web)
+		failing.Checks = []model.CheckResult{{Name: "tcp", Status: model.CheckCritical}}
+		reportServices(t, cluster, failing)
+		wantNoEntry(t, cluster.Server, "web")
+		fixture.Equal(t, "entries in the feed", 0, len(feed.Entries()))
+		wantConsistentChangeLog(t, cluster.Server)
+	})
+}
+
+// Any one fault in the report of a service takes its entry away, although all else is well. The entry returns with the
+// next good report.
+func TestStability_EachFaultOfAServiceWithdrawsItsEntry(t *testing.T) {
+	t.Parallel()
+	firstPasses := model.CheckResult{Name: "first", Status: model.CheckOK}
+	secondPasses := model.CheckResult{Name: "second", Status: model.CheckOK}
+	secondWarns := model.CheckResult{Name: "second", Status: model.CheckWarning}
+	for _, test := range []struct {
+		name     string
+		addFault func(*model.ServiceReportInput)
 	}{
-		{"its health", func(t *testing.T, h *fixture.Host, _ *model.Service, well model.ServiceReportInput) {
-			well.Health = model.HealthBad
-			h.ReportStatus(t, model.Running, well)
-		}},
-		{"a check that has run", func(t *testing.T, h *fixture.Host, _ *model.Service, well model.ServiceReportInput) {
-			well.Checks = ok[:1]
-			h.ReportStatus(t, model.Running, well)
-		}},
-		{"a check that is OK", func(t *testing.T, h *fixture.Host, _ *model.Service, well model.ServiceReportInput) {
-			well.Checks = []model.CheckResult{ok[0], {Name: "two", Status: model.CheckWarning}}
-			h.ReportStatus(t, model.Running, well)
-		}},
-		{"a process", func(t *testing.T, h *fixture.Host, _ *model.Service, well model.ServiceReportInput) {
-			well.Status, well.PID = model.ServiceRestarting, nil
-			h.ReportStatus(t, model.Running, well)
-		}},
-		{"an instance that runs", func(t *testing.T, h *fixture.Host, _ *model.Service, well model.ServiceReportInput) {
-			h.ReportStatus(t, model.Failed, well)
-		}},
-		{"somebody who wants it, while it drains", func(t *testing.T, h *fixture.Host, s *model.Service, well model.ServiceReportInput) {
-			if _, _, err := h.StopService(fixture.Ctx, s.ID); err != nil {
-				t.Fatal(err)
-			}
-			h.ReportStatus(t, model.Running, well)
-		}},
+		{
+			name:     "it is unhealthy",
+			addFault: func(report *model.ServiceReportInput) { report.Health = model.HealthBad },
+		},
+		{
+			name:     "a check has no result",
+			addFault: func(report *model.ServiceReportInput) { report.Checks = []model.CheckResult{firstPasses} },
+		},
+		{
+			name: "a check warns",
+			addFault: func(report *model.ServiceReportInput) {
+				report.Checks = []model.CheckResult{firstPasses, secondWarns}
+			},
+		},
+		{
+			name: "its process is restarting",
+			addFault: func(report *model.ServiceReportInput) {
+				report.Status, report.PID = model.ServiceRestarting, nil
+			},
+		},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := &fixture.Feed{}
-				h := fixture.NewHost(t, fixture.Setup{Feed: f})
-				s := fixture.Registered(t, h, func(in *model.DeployServiceInput) {
-					in.Checks = []model.Check{{Name: "one", Kind: model.TCPCheck}, {Name: "two", Kind: model.TCPCheck}}
-				})
-				well := fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK)
-				well.Checks = ok
-				h.ReportStatus(t, model.Running, well)
-				fixture.WantEntries(t, h.Server, "web", 1)
-				c.spoil(t, h, s, well)
-				fixture.WantEntries(t, h.Server, "web", 0)
-				if kept := f.Entries(); len(kept) != 0 {
-					t.Errorf("the feed still keeps %+v", kept)
+				feed := &fixture.Feed{}
+				cluster := startClusterWithOneInstance(t, fixture.Setup{Feed: feed})
+				input := serviceWithEntry("web")
+				input.Checks = []model.Check{
+					{Name: "first", Kind: model.TCPCheck},
+					{Name: "second", Kind: model.TCPCheck},
 				}
-				if now := h.Service(s.ID); now.Desired == model.WantRunning && h.Instance(h.TheInstance.ID).Status == model.Running {
-					h.ReportStatus(t, model.Running, well)
-					fixture.WantEntries(t, h.Server, "web", 1)
-				}
+				good := healthy(deployService(t, cluster, input))
+				good.Checks = []model.CheckResult{firstPasses, secondPasses}
+				reportServices(t, cluster, good)
+				wantOneEntry(t, cluster.Server, "web")
+
+				faulty := good
+				test.addFault(&faulty)
+				reportServices(t, cluster, faulty)
+				wantNoEntry(t, cluster.Server, "web")
+				fixture.Equal(t, "entries in the feed", 0, len(feed.Entries()))
+
+				reportServices(t, cluster, good)
+				wantOneEntry(t, cluster.Server, "web")
 			})
 		})
 	}
 }
 
-// A server that starts believes what it reads of a service, and publishes nothing new of it before its node was heard of.
-func TestGate_OpensOnceANodeIsHeardOf(t *testing.T) {
+// A service loses its entry when its instance fails, even if the same report still calls the service healthy.
+func TestStability_AFailedInstanceWithdrawsTheEntryOfItsService(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		again := fixture.Setup{Dir: t.TempDir(), Feed: &fixture.Feed{}}
-		h := fixture.NewHost(t, again)
-		s := fixture.Registered(t, h, func(in *model.DeployServiceInput) { in.StableFor = 5 * time.Second })
-		h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK))
-		fixture.WantEntries(t, h.Server, "web", 0)
-		h.Stop()
-		w := fixture.Open(t, again)
-		time.Sleep(10 * time.Second)
-		fixture.WantEntries(t, w, "web", 0)
-		if _, err := w.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: 1}); err != nil {
-			t.Fatal(err)
-		}
-		fixture.WantEntries(t, w, "web", 1)
+		feed := &fixture.Feed{}
+		cluster := startClusterWithOneInstance(t, fixture.Setup{Feed: feed})
+		web := deployService(t, cluster, serviceWithEntry("web"))
+		reportServices(t, cluster, healthy(web))
+		wantOneEntry(t, cluster.Server, "web")
+
+		const instanceStatus = model.Failed
+		cluster.ReportStatus(t, instanceStatus, healthy(web))
+
+		wantNoEntry(t, cluster.Server, "web")
+		fixture.Equal(t, "entries in the feed", 0, len(feed.Entries()))
 	})
 }
 
-// A port may be closed to other hosts on purpose: that ends the entries of those services alone that ask for it.
-func TestGate_NeedsAReachablePortWhereThatIsAskedFor(t *testing.T) {
+// A service that was told to stop loses its entry at once, although it keeps running for its last clients.
+func TestStability_AStopWithdrawsTheEntryWhileTheServiceStillRuns(t *testing.T) {
 	t.Parallel()
-	for asked, left := range map[bool]int{true: 0, false: 1} {
-		synctest.Test(t, func(t *testing.T) {
-			h := fixture.NewHost(t, fixture.Setup{Feed: &fixture.Feed{}})
-			s := fixture.Registered(t, h, func(in *model.DeployServiceInput) { in.RequireReachable = asked })
-			h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK))
-			fixture.WantEntries(t, h.Server, "web", 1)
-			beat := func(conditions ...model.NodeConditionInput) {
-				t.Helper()
-				if _, err := h.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: 1, Conditions: &conditions}); err != nil {
-					t.Fatal(err)
-				}
-			}
-			beat(model.NodeConditionInput{Code: model.PortUnreachable, Object: "svc-99"})
-			fixture.WantEntries(t, h.Server, "web", 1)
-			beat(model.NodeConditionInput{Code: model.PortUnreachable, Object: string(s.ID), Notice: true})
-			fixture.WantEntries(t, h.Server, "web", left)
-			beat()
-			fixture.WantEntries(t, h.Server, "web", 1)
+	synctest.Test(t, func(t *testing.T) {
+		feed := &fixture.Feed{}
+		cluster := startClusterWithOneInstance(t, fixture.Setup{Feed: feed})
+		web := deployService(t, cluster, serviceWithEntry("web"))
+		reportServices(t, cluster, healthy(web))
+		wantOneEntry(t, cluster.Server, "web")
+
+		_, _, err := cluster.StopService(fixture.Ctx, web.ID)
+		fixture.NoError(t, err)
+		reportServices(t, cluster, healthy(web))
+
+		wantNoEntry(t, cluster.Server, "web")
+		fixture.Equal(t, "entries in the feed", 0, len(feed.Entries()))
+	})
+}
+
+// After a restart, the server knows the health of a service only from its database. It publishes no new entry for the
+// service until the node has sent a heartbeat.
+func TestStability_NoNewEntryAfterARestartUntilTheNodeIsHeard(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		setup := fixture.Setup{Dir: t.TempDir(), Feed: &fixture.Feed{}}
+		cluster := startClusterWithOneInstance(t, setup)
+		input := serviceWithEntry("web")
+		input.StableFor = 5 * time.Second
+		web := deployService(t, cluster, input)
+		reportServices(t, cluster, healthy(web))
+		wantNoEntry(t, cluster.Server, "web") // StableFor has not passed
+
+		cluster.Stop()
+		restarted := fixture.Open(t, setup)
+		time.Sleep(2 * input.StableFor)
+		wantNoEntry(t, restarted, "web")
+
+		restarted.Beat(t, cluster.TheNode)
+		wantOneEntry(t, restarted, "web")
+	})
+}
+
+// A node can find that the port of a service is closed to other hosts. That may be on purpose, so the service loses its
+// entry only if it has RequireReachable, and only for that time.
+func TestStability_AnUnreachablePortMattersOnlyWithRequireReachable(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name                   string
+		requireReachable       bool
+		wantEntriesWhileClosed int
+	}{
+		{name: "with RequireReachable", requireReachable: true, wantEntriesWhileClosed: 0},
+		{name: "without RequireReachable", requireReachable: false, wantEntriesWhileClosed: 1},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := startClusterWithOneInstance(t, fixture.Setup{Feed: &fixture.Feed{}})
+				input := serviceWithEntry("web")
+				input.RequireReachable = test.requireReachable
+				web := deployService(t, cluster, input)
+				reportServices(t, cluster, healthy(web))
+				wantOneEntry(t, cluster.Server, "web")
+
+				ofAnotherService := model.NodeConditionInput{Code: model.PortUnreachable, Object: "svc-99"}
+				reportNodeConditions(t, cluster, []model.NodeConditionInput{ofAnotherService})
+				wantOneEntry(t, cluster.Server, "web")
+
+				ofWeb := model.NodeConditionInput{Code: model.PortUnreachable, Object: string(web.ID), Notice: true}
+				reportNodeConditions(t, cluster, []model.NodeConditionInput{ofWeb})
+				awaitPublishing()
+				fixture.Equal(t, "entries of web", test.wantEntriesWhileClosed, len(lookUp(t, cluster.Server, "web")))
+
+				reportNodeConditions(t, cluster, nil)
+				wantOneEntry(t, cluster.Server, "web")
+			})
 		})
 	}
 }
 
-// The API cannot return a zero time, and answered INTERNAL.
-func TestRegistrations_BeforeTheFeedWasReached(t *testing.T) {
-	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-	found, err := w.Registrations(model.RegistrationFilter{}, false)
-	if err != nil || found.Complete || found.AsOf.IsZero() {
-		t.Errorf("found %+v, %v", found, err)
-	}
+// reportNodeConditions sends a heartbeat that says that the node has exactly these conditions.
+func reportNodeConditions(t *testing.T, cluster *fixture.Host, conditions []model.NodeConditionInput) {
+	t.Helper()
+	node := cluster.TheNode
+	heartbeat := model.HeartbeatInput{UID: node.UID, Incarnation: node.Incarnation, Conditions: &conditions}
+	_, err := cluster.Heartbeat(fixture.Ctx, heartbeat)
+	fixture.NoError(t, err)
 }

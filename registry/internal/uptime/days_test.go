@@ -2,7 +2,6 @@ package uptime_test
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -13,167 +12,249 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-// diary is a test's own record of a group, with one letter for each second: up, down, idle, removed, or ? for a second
-// without a server.
-type diary struct {
-	start   time.Time
-	seconds []byte
-	state   byte
-	outages []model.Outage
+// For a hundred days, an external service db and an app web go through every kind of incident, with pauses of random
+// length between them. The test notes the true status of both for each second. In the end, the totals, the days and the
+// outages that the server reports must match those notes exactly.
+func TestUptime_AHundredDays(t *testing.T) {
+	withCluster(t, func(t *testing.T, cluster *testCluster) {
+		const replicas = 1
+		cluster.Runs(fixture.WebApp(replicas)) // deploys web, and waits until it runs
+		registerHealthyDB(t, cluster, firstAddress)
+		began := time.Now()
+		db, web := newTrueHistory(up), newTrueHistory(up)
+		random := rand.New(rand.NewPCG(1, 2))
+
+		// In one of three pauses, no server runs.
+		pause := func() {
+			const longestPause = 36 * time.Hour
+			avoidNextFullSecond()
+			cluster.Advance(3 * time.Second)
+			length := time.Duration(1+random.IntN(int(longestPause.Seconds()))) * time.Second
+			if isServerDown := random.IntN(3) == 0; isServerDown {
+				db.noteServerDowntime(length)
+				web.noteServerDowntime(length)
+				cluster.RestartAfter(length)
+			} else {
+				skipObservedTime(cluster, length)
+			}
+			cluster.Advance(3 * time.Second)
+		}
+		failDB := func() {
+			avoidNextFullSecond()
+			reportDB(t, cluster, firstAddress, model.CheckCritical)
+			db.note(down)
+		}
+		recoverDB := func() {
+			reportDB(t, cluster, firstAddress, model.CheckOK)
+			db.note(up)
+		}
+
+		longOutage := func() {
+			failDB()
+			pause()
+			recoverDB()
+		}
+		flappingAfterAnOutage := func() {
+			failDB()
+			cluster.Advance(5 * time.Second)
+			recoverDB()
+			for range 30 { // more outages than the server lists for a day
+				cluster.Advance(time.Second)
+				failDB()
+				cluster.Advance(time.Second)
+				recoverDB()
+			}
+		}
+		maintenanceEndsAnOutage := func() {
+			failDB()
+			cluster.Advance(4 * time.Second)
+			healthtest.Maintain(t, cluster.Server, model.SetMaintenanceInput{ServiceID: "db"})
+			db.note(idle)
+			pause()
+			healthtest.Maintain(t, cluster.Server, model.SetMaintenanceInput{ServiceID: "db", End: true})
+			recoverDB()
+		}
+		oneOfTwoDBsFails := func() { // no outage
+			registerHealthyDB(t, cluster, secondAddress)
+			reportDB(t, cluster, secondAddress, model.CheckCritical)
+			cluster.Advance(5 * time.Second)
+			_, _, err := cluster.RemoveService(fixture.Ctx, "db@"+secondAddress)
+			fixture.NoError(t, err)
+		}
+		dbIsRemovedForAWhile := func() {
+			_, _, err := cluster.RemoveService(fixture.Ctx, "db")
+			fixture.NoError(t, err)
+			db.note(removed)
+			pause()
+			registerHealthyDB(t, cluster, firstAddress)
+			db.note(up)
+		}
+		webIsUpdated := func() { // no outage
+			cluster.Runs(model.DeployAppInput{Env: model.Map{"VERSION": fmt.Sprint(random.Int())}})
+		}
+		webIsUnhealthy := func() {
+			web.note(down)
+			reportReplicasUnhealthyFor(cluster, 7*time.Second)
+			web.note(up)
+		}
+
+		incidents := []func(){
+			longOutage, flappingAfterAnOutage, maintenanceEndsAnOutage, oneOfTwoDBsFails, dbIsRemovedForAWhile,
+			webIsUpdated, webIsUnhealthy,
+		}
+		for k := 0; time.Since(began) < 100*day; k++ {
+			pause()
+			incidents[k%len(incidents)]()
+		}
+		cluster.Advance(3 * time.Second)
+
+		wantUptimeToMatch(t, cluster.Server, "db", db)
+		wantUptimeToMatch(t, cluster.Server, "web", web)
+	})
 }
 
-// nextPass returns when the server sees what the test has just done.
-func nextPass() time.Time { return time.Now().UTC().Truncate(time.Second).Add(time.Second) }
+// reportReplicasUnhealthyFor lets time pass in which the node reports all its services as unhealthy.
+func reportReplicasUnhealthyFor(cluster *testCluster, duration time.Duration) {
+	cluster.Alter = func(_ *model.Node, report *model.InstanceReportInput) {
+		for k := range report.Services {
+			report.Services[k].Health = model.HealthBad
+		}
+	}
+	cluster.Advance(duration)
+	cluster.Alter = nil
+}
 
-// skipImminentPass keeps a pass from falling into the next mutations, each of which waits a moment for the feed.
-func skipImminentPass() {
+// nextFullSecond returns when the server sees what the test has just done.
+func nextFullSecond() time.Time { return time.Now().UTC().Truncate(time.Second).Add(time.Second) }
+
+// avoidNextFullSecond waits if a full second is near. Each mutation waits a moment for the feed, so the server could
+// otherwise judge between the next two.
+func avoidNextFullSecond() {
 	const margin = 300 * time.Millisecond
-	if time.Until(nextPass()) < margin {
+	if time.Until(nextFullSecond()) < margin {
 		time.Sleep(2 * margin)
 	}
 }
 
-func (d *diary) fill(until time.Time, state byte) {
-	for end := int(until.Sub(d.start) / time.Second); len(d.seconds) < end; {
-		d.seconds = append(d.seconds, state)
+// status is the state of a group of services in one second.
+type status = byte
+
+const (
+	up status = iota
+	down
+	idle
+	removed
+	unobserved // no server runs
+)
+
+// trueHistory is the test's own record of a group.
+type trueHistory struct {
+	start   time.Time
+	seconds []status // one for each second since start
+	present status
+	outages []model.Outage
+}
+
+func newTrueHistory(first status) *trueHistory {
+	return &trueHistory{start: nextFullSecond(), present: first}
+}
+
+// extend gives a status to all seconds from the end of the record until a time.
+func (h *trueHistory) extend(until time.Time, with status) {
+	if missing := int(until.Sub(h.start)/time.Second) - len(h.seconds); missing > 0 {
+		h.seconds = append(h.seconds, bytes.Repeat([]status{with}, missing)...)
 	}
 }
 
-func (d *diary) set(state byte) {
-	d.fill(nextPass(), d.state)
+// note records that the group has a status from the next full second on.
+func (h *trueHistory) note(next status) {
+	h.extend(nextFullSecond(), h.present)
 	switch {
-	case state == d.state:
-	case state == 'd':
-		d.outages = append(d.outages, model.Outage{BeganAt: nextPass()})
-	case d.state == 'd':
-		d.outages[len(d.outages)-1].EndedAt = new(nextPass())
+	case next == h.present:
+	case next == down:
+		h.outages = append(h.outages, model.Outage{BeganAt: nextFullSecond()})
+	case h.present == down:
+		h.outages[len(h.outages)-1].EndedAt = new(nextFullSecond())
 	}
-	d.state = state
+	h.present = next
 }
 
-func (d *diary) totals(from, to time.Time) model.UptimeTotals {
-	part := d.seconds[from.Sub(d.start)/time.Second : min(int(to.Sub(d.start)/time.Second), len(d.seconds))]
-	count := func(state string) time.Duration { return time.Duration(bytes.Count(part, []byte(state))) * time.Second }
-	sum := model.UptimeTotals{Up: count("u"), Down: count("d"), Idle: count("i"), Unobserved: count("?"), Unregistered: count("r")}
-	for _, outage := range d.outages {
+// noteServerDowntime records that no server observes the group from now on, for some time. A removed group stays
+// removed.
+func (h *trueHistory) noteServerDowntime(length time.Duration) {
+	h.extend(nextFullSecond().Add(-time.Second), h.present)
+	if h.present != removed {
+		h.extend(nextFullSecond().Add(length), unobserved)
+	}
+}
+
+// totals adds up the record between two times.
+func (h *trueHistory) totals(from, to time.Time) model.UptimeTotals {
+	first, end := int(from.Sub(h.start)/time.Second), min(int(to.Sub(h.start)/time.Second), len(h.seconds))
+	timeIn := func(wanted status) time.Duration {
+		return time.Duration(bytes.Count(h.seconds[first:end], []status{wanted})) * time.Second
+	}
+	totals := model.UptimeTotals{
+		Up:           timeIn(up),
+		Down:         timeIn(down),
+		Idle:         timeIn(idle),
+		Unobserved:   timeIn(unobserved),
+		Unregistered: timeIn(removed),
+	}
+	for _, outage := range h.outages {
 		if outage.BeganAt.Before(to) && outage.EndedAt.After(from) {
-			sum.OutageCount++
+			totals.OutageCount++
 		}
 	}
-	return sum
+	return totals
 }
 
-func (d *diary) compare(t *testing.T, name string, got *model.Uptime) {
-	now := nextPass().Add(-time.Second)
-	d.fill(now, d.state)
-	since := now.Truncate(healthtest.OneDay).Add(-89 * healthtest.OneDay)
+// wantUptimeToMatch compares the 90 days that the server reports for a group with the test's record.
+func wantUptimeToMatch(t *testing.T, server *fixture.Server, name string, history *trueHistory) {
+	t.Helper()
+	got := uptimeOf(t, server, name)
+	now := nextFullSecond().Add(-time.Second)
+	history.extend(now, history.present)
+	since := now.Truncate(day).Add(-(model.MaxUptimeDays - 1) * day)
+
 	fixture.Equal(t, name+": since", since, got.Since)
-	fixture.Equal(t, name+": the totals", d.totals(since, now), got.UptimeTotals)
-	for k, day := range got.Days {
-		start := since.Add(time.Duration(k) * healthtest.OneDay)
-		fixture.Equal(t, name+": a day", model.UptimeDay{UptimeTotals: d.totals(start, start.Add(healthtest.OneDay)), Start: start}, day)
+	fixture.Equal(t, name+": totals", history.totals(since, now), got.UptimeTotals)
+	if got.Down == 0 || got.Unobserved == 0 {
+		t.Errorf("%s: totals = %+v, want some time down, and some not observed", name, got.UptimeTotals)
 	}
-	listed := map[time.Time]model.Outage{}
-	for _, outage := range got.Outages {
-		listed[outage.BeganAt] = outage
+	for k, gotDay := range got.Days {
+		midnight := since.Add(time.Duration(k) * day)
+		wantDay := model.UptimeDay{UptimeTotals: history.totals(midnight, midnight.Add(day)), Start: midnight}
+		fixture.Equal(t, name+": a day", wantDay, gotDay)
 	}
-	for _, want := range d.outages {
-		want.Duration = d.totals(want.BeganAt, *want.EndedAt).Down
-		outage, isListed := listed[want.BeganAt]
-		delete(listed, want.BeganAt)
-		if isListed || want.Duration > time.Second && want.EndedAt.After(since) {
-			want.Reason = cmp.Or(outage.Reason, "a reason")
-			fixture.Equal(t, name+": an outage", want, outage)
-		}
-	}
-	if len(listed) > 0 || len(got.Outages) > 200 || got.Down == 0 || got.Unobserved == 0 {
-		t.Errorf("%s has %+v and lists %d outages, of which %d did not happen", name, got.UptimeTotals, len(got.Outages), len(listed))
-	}
+	wantOutagesToMatch(t, name, got, history)
 }
 
-func TestUptime_AHundredDays(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		s.Runs(fixture.WebApp(1))
-		s.AddDatabase(1)
-		db, web := &diary{start: nextPass(), state: 'u'}, &diary{start: nextPass(), state: 'u'}
-		random := rand.New(rand.NewPCG(1, 2))
-		// wait lets up to a day and a half pass, every third time without a server.
-		wait := func() {
-			skipImminentPass()
-			s.Advance(3 * time.Second)
-			length := time.Duration(1+random.IntN(36*3600)) * time.Second
-			if random.IntN(3) > 0 {
-				s.PassAsFollower(length)
-				s.Advance(3 * time.Second)
-				return
-			}
-			for _, d := range []*diary{db, web} {
-				d.fill(nextPass().Add(-time.Second), d.state)
-				if d.state != 'r' {
-					d.fill(nextPass().Add(length), '?')
-				}
-			}
-			s.RestartAfter(length)
-			s.Advance(3 * time.Second)
+// wantOutagesToMatch expects that each listed outage has happened, and has a reason. The list has a limited length, so
+// it may lack outages of a single second, but no others.
+func wantOutagesToMatch(t *testing.T, name string, got *model.Uptime, history *trueHistory) {
+	t.Helper()
+	const maxListed = 200
+	if len(got.Outages) > maxListed {
+		t.Errorf("%s: %d outages are listed, want at most %d", name, len(got.Outages), maxListed)
+	}
+	unmatched := map[time.Time]model.Outage{}
+	for _, listed := range got.Outages {
+		unmatched[listed.BeganAt] = listed
+		if listed.Reason == "" {
+			t.Errorf("%s: the outage %+v has no reason", name, listed)
 		}
-		fail := func(meanwhile func()) {
-			skipImminentPass()
-			s.ReportDatabase(1, model.CheckCritical)
-			db.set('d')
-			meanwhile()
-			s.ReportDatabase(1, model.CheckOK)
-			db.set('u')
+	}
+	for _, want := range history.outages {
+		listed, isListed := unmatched[want.BeganAt]
+		delete(unmatched, want.BeganAt)
+		want.Duration, want.Reason = history.totals(want.BeganAt, *want.EndedAt).Down, listed.Reason
+		mustBeListed := want.Duration > time.Second && want.EndedAt.After(got.Since)
+		if isListed || mustBeListed {
+			fixture.Equal(t, name+": an outage", want, listed)
 		}
-		events := []func(){
-			func() { fail(wait) },
-			func() { // flapping, after a longer outage
-				fail(func() { s.Advance(5 * time.Second) })
-				for range 30 {
-					s.Advance(time.Second)
-					fail(func() { s.Advance(time.Second) })
-				}
-			},
-			func() { // maintenance ends an outage
-				fail(func() {
-					s.Advance(4 * time.Second)
-					healthtest.Maintain(s.T, s.Server, model.SetMaintenanceInput{ServiceID: "db"})
-					db.set('i')
-					wait()
-					healthtest.Maintain(s.T, s.Server, model.SetMaintenanceInput{ServiceID: "db", End: true})
-				})
-			},
-			func() { // one of two fails
-				s.AddDatabase(2)
-				s.ReportDatabase(2, model.CheckCritical)
-				s.Advance(5 * time.Second)
-				fixture.NoError(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, model.ServiceID("db@"+healthtest.HostAt(2)))))
-			},
-			func() {
-				fixture.NoError(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "db")))
-				db.set('r')
-				wait()
-				s.AddDatabase(1)
-				db.set('u')
-			},
-			func() { s.Runs(model.DeployAppInput{Env: model.Map{"A": fmt.Sprint(random.Int())}}) },
-			func() {
-				s.Alter = func(_ *model.Node, report *model.InstanceReportInput) {
-					for k := range report.Services {
-						report.Services[k].Health = model.HealthBad
-					}
-				}
-				web.set('d')
-				s.Advance(7 * time.Second)
-				s.Alter = nil
-				web.set('u')
-			},
-		}
-		for k := 0; time.Since(db.start) < 100*healthtest.OneDay; k++ {
-			wait()
-			events[k%len(events)]()
-		}
-		s.Advance(3 * time.Second)
-		db.compare(s.T, "db", healthtest.UptimeOf(s.T, s.Server, "db"))
-		web.compare(s.T, "web", healthtest.UptimeOf(s.T, s.Server, "web"))
-	})
+	}
+	if len(unmatched) > 0 {
+		t.Errorf("%s: these outages are listed, but did not happen: %+v", name, unmatched)
+	}
 }

@@ -16,121 +16,157 @@ import (
 	"github.com/muster-cloud/muster/registry/store"
 )
 
+// Only changes of status are stored, so a service that stays healthy causes no writes. The time of a stopped server is
+// stored as not observed, outside the change log. A crash would add at most a minute to that time.
 func TestUptime_WritesNothingWhileIdleAndLogsNoChange(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		countWrites := func() int64 {
-			time.Sleep(90 * time.Second)
-			before, _ := s.Database.RowsChanged(fixture.Ctx)
-			time.Sleep(11 * time.Minute)
-			after, _ := s.Database.RowsChanged(fixture.Ctx)
-			return after - before
-		}
-		withoutServices := countWrites()
-		s.AddServices(healthtest.Database(1))
+	withSimulatedHosts(t, func(t *testing.T, server *healthtest.ExternalSite) {
+		const serverDowntime = time.Hour
+		rowsWithoutServices := countRowsWrittenWhileIdle(t, server.Server)
+		server.AddServices(databaseWithTCPCheck("db", firstAddress))
 		time.Sleep(time.Minute)
-		head := s.View().Head()
-		s.RestartAfter(time.Hour) // records a gap
-		fixture.Equal(t, "the written rows", withoutServices, countWrites())
-		fixture.Equal(t, "the head of the change log", head, s.View().Head())
-		fixture.Equal(t, "not observed", time.Hour, healthtest.UptimeOf(t, s.Server, "db").Unobserved.Round(time.Minute))
-		until, _ := s.Database.ObservedUntil(fixture.Ctx)
-		if age := time.Since(until); age > time.Minute {
-			t.Errorf("a crash would lose %s, want at most a minute", age)
+		endOfChangeLog := server.View().Head()
+
+		server.RestartAfter(serverDowntime)
+
+		rowsWithAService := countRowsWrittenWhileIdle(t, server.Server)
+		fixture.Equal(t, "rows written while idle", rowsWithoutServices, rowsWithAService)
+		fixture.Equal(t, "end of the change log", endOfChangeLog, server.View().Head())
+		fixture.Equal(t, "not observed", serverDowntime, uptimeOf(t, server.Server, "db").Unobserved.Round(time.Minute))
+		observedUntil, err := server.Database.ObservedUntil(fixture.Ctx)
+		fixture.NoError(t, err)
+		if age := time.Since(observedUntil); age > time.Minute {
+			t.Errorf("the stored history is complete until %s ago, want at most a minute", age)
 		}
 	})
 }
 
+// A restored server knows nothing about the time since its backup, so that time is neither up nor down.
 func TestUptime_ARestoreCountsTheLostTimeAsNotObserved(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		s.AddDatabase(1)
-		s.Advance(time.Second)
-		s.PassAsFollower(10 * time.Hour)
-		s.Advance(time.Second)
-		backup := filepath.Join(s.Dir, "backup")
-		fixture.NoError(s.T, s.Database.Snapshot(fixture.Ctx, backup))
-		s.FailFor(5 * time.Second)
-		s.PassAsFollower(3 * time.Hour)
-		s.Stop()
-		fixture.NoError(s.T, os.Rename(backup, filepath.Join(s.Dir, store.FileName)))
-		s.RestartAfter(0)
-		got := healthtest.UptimeOf(s.T, s.Server, "db")
-		fixture.Equal(s.T, "up", 10*time.Hour, got.Up.Round(time.Minute))
-		fixture.Equal(s.T, "not observed", 3*time.Hour, got.Unobserved.Round(time.Minute))
+	withCluster(t, func(t *testing.T, cluster *testCluster) {
+		const beforeBackup, afterBackup = 10 * time.Hour, 3 * time.Hour
+		registerHealthyDB(t, cluster, firstAddress)
+		cluster.Advance(time.Second)
+		skipObservedTime(cluster, beforeBackup)
+		cluster.Advance(time.Second)
+		backup := filepath.Join(cluster.Dir, "backup")
+		fixture.NoError(t, cluster.Database.Snapshot(fixture.Ctx, backup))
+		failDBFor(t, cluster, 5*time.Second)
+		skipObservedTime(cluster, afterBackup)
+
+		cluster.Stop()
+		fixture.NoError(t, os.Rename(backup, filepath.Join(cluster.Dir, store.FileName)))
+		restartServer(cluster)
+
+		got := uptimeOf(t, cluster.Server, "db")
+		fixture.Equal(t, "up", beforeBackup, got.Up.Round(time.Minute))
+		fixture.Equal(t, "not observed", afterBackup, got.Unobserved.Round(time.Minute))
 	})
 }
 
-func TestUptime_AServerThatIsCutOffObservesNothing(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		for host := 1; host <= 3; host++ {
-			in := healthtest.Database(host)
-			in.Name += fmt.Sprint(host)
-			s.AddServices(in)
-			time.Sleep(3 * time.Second)
+// If all external services time out together, the server's own network has probably failed. That time is not observed,
+// and is no outage, not even for the service that has timed out first.
+func TestUptime_AServerThatIsCutOffRecordsNoOutage(t *testing.T) {
+	withSimulatedHosts(t, func(t *testing.T, server *healthtest.ExternalSite) {
+		const cutOffFor, timeToNotice = 2 * time.Minute, 30 * time.Second
+		databases := []model.RegisterServiceInput{
+			databaseWithTCPCheck("db1", firstAddress),
+			databaseWithTCPCheck("db2", secondAddress),
+			databaseWithTCPCheck("db3", thirdAddress),
+		}
+		for _, database := range databases {
+			server.AddServices(database)
+			time.Sleep(3 * time.Second) // so that their checks fail one after another
 		}
 		time.Sleep(time.Minute)
-		s.Outside.Set(outside.Silent, healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
-		time.Sleep(2 * time.Minute)
-		s.Outside.Set(fixture.When(false, outside.Silent), healthtest.HostAt(1), healthtest.HostAt(2), healthtest.HostAt(3))
+
+		server.Outside.Set(outside.Silent, firstAddress, secondAddress, thirdAddress)
+		time.Sleep(cutOffFor)
+		server.Outside.Set(outside.Accepts, firstAddress, secondAddress, thirdAddress)
 		time.Sleep(time.Minute)
-		for _, name := range []string{"db1", "db2", "db3"} {
-			if got := healthtest.UptimeOf(t, s.Server, name); got.OutageCount > 0 || got.Unobserved < 90*time.Second {
-				t.Errorf("%s has %+v, want no outage and about 2m not observed", name, got.UptimeTotals)
+
+		for _, database := range databases {
+			got := uptimeOf(t, server.Server, database.Name)
+			fixture.Equal(t, "outages of "+database.Name, 0, got.OutageCount)
+			if got.Unobserved < cutOffFor-timeToNotice {
+				t.Errorf("%s was not observed for %s, want about %s", database.Name, got.Unobserved, cutOffFor)
 			}
 		}
 	})
 }
 
+// The server's clock may be wrong by a year for a while. What it has recorded in that time is dropped, and the outages
+// before and after that time are kept.
 func TestUptime_SurvivesAWrongClock(t *testing.T) {
-	for name, offset := range map[string]time.Duration{"ahead": 365 * healthtest.OneDay, "behind": -365 * healthtest.OneDay} {
-		t.Run(name, func(t *testing.T) {
-			healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-				s.AddDatabase(1)
-				s.FailFor(5 * time.Second)
-				s.Ahead.Store(int64(offset))
-				s.FailFor(20 * time.Second)
-				s.Ahead.Store(0)
-				s.Advance(2 * time.Second)
-				s.FailFor(7 * time.Second)
-				s.RestartAfter(0)
-				fixture.Equal(s.T, "down", 12*time.Second, healthtest.UptimeOf(s.T, s.Server, "db").Down)
+	for _, test := range []struct {
+		name       string
+		clockError time.Duration
+	}{
+		{name: "a year ahead", clockError: 365 * day},
+		{name: "a year behind", clockError: -365 * day},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, cluster *testCluster) {
+				const outageBefore, outageMeanwhile, outageAfter = 5 * time.Second, 20 * time.Second, 7 * time.Second
+				registerHealthyDB(t, cluster, firstAddress)
+				failDBFor(t, cluster, outageBefore)
+
+				setClockError(cluster, test.clockError)
+				failDBFor(t, cluster, outageMeanwhile)
+				setClockError(cluster, 0)
+				cluster.Advance(2 * time.Second)
+				failDBFor(t, cluster, outageAfter)
+
+				restartServer(cluster) // reads the history from the database
+				fixture.Equal(t, "down", outageBefore+outageAfter, uptimeOf(t, cluster.Server, "db").Down)
 			})
 		})
 	}
 }
 
+// A group of services has one row for each day on which its status changed. The server keeps the rows of 90 days, and
+// one earlier row for the status with which they begin. A group that was removed before those days loses all its rows.
 func TestUptime_DeletesOldDaysAndRemovedGroups(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		countRows := func() (rows int) {
-			fixture.NoError(s.T, s.Database.ReadUptime(fixture.Ctx, func(model.UptimeRow) { rows++ }))
-			return rows - 1 // that of the gaps
-		}
-		s.Stop()
-		plantOutages(s.T, s.Dir, 1, 100)
-		s.RestartAfter(0)
-		s.Advance(time.Second)
-		s.PassAsFollower(2 * time.Hour)
-		s.AddDatabase(1)
-		s.Advance(time.Second)
-		fixture.Equal(s.T, "the rows of 90 days, the day before, and db", 92, countRows())
-		s.PassAsFollower(91 * healthtest.OneDay)
-		s.Advance(time.Second)
-		s.FailFor(time.Second)
-		fixture.Equal(s.T, "the rows of db", 2, countRows())
+	withCluster(t, func(t *testing.T, cluster *testCluster) {
+		cluster.Stop()
+		storePastOutages(t, cluster.Dir, pastOutages{Groups: 1, Days: 100})
+		restartServer(cluster)
+		cluster.Advance(time.Second)
+		// Just after a time without a server, the clock might be wrong, and nothing is deleted.
+		skipObservedTime(cluster, 2*time.Hour)
+
+		// Old rows are deleted when a change is recorded, here the first of db.
+		registerHealthyDB(t, cluster, firstAddress)
+		cluster.Advance(time.Second)
+		wantRows := map[string]int{"service/main/db-0": model.MaxUptimeDays + 1, "service/main/db": 1}
+		fixture.Equal(t, "rows by group", wantRows, countRowsByGroup(t, cluster.Server))
+
+		skipObservedTime(cluster, (model.MaxUptimeDays+1)*day)
+		cluster.Advance(time.Second)
+		failDBFor(t, cluster, time.Second)
+		wantRows = map[string]int{"service/main/db": 2} // today's, and the earlier one
+		fixture.Equal(t, "rows by group, 91 days later", wantRows, countRowsByGroup(t, cluster.Server))
 	})
 }
 
+// At most MaxGroups groups of services have a history. At that limit, a new group replaces one that no longer exists.
 func TestUptime_RemovedGroupsGiveWayAtTheLimit(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		s.Stop()
-		plantOutages(s.T, s.Dir, uptime.MaxGroups, 1)
-		s.RestartAfter(0)
-		s.Advance(time.Second)
-		s.AddDatabase(1)
-		s.FailFor(3 * time.Second)
-		fixture.Equal(s.T, "down", 3*time.Second, healthtest.UptimeOf(s.T, s.Server, "db").Down)
-		all, _ := s.ServiceGroups(fixture.Ctx, &model.ServiceGroupFilter{WithRemoved: true}, model.PageInput{}, false)
-		if all.TotalCount() > uptime.MaxGroups {
-			s.T.Errorf("%d groups have a history", all.TotalCount())
+	withCluster(t, func(t *testing.T, cluster *testCluster) {
+		const outage = 3 * time.Second
+		cluster.Stop()
+		storePastOutages(t, cluster.Dir, pastOutages{Groups: uptime.MaxGroups, Days: 1})
+		restartServer(cluster)
+		cluster.Advance(time.Second)
+
+		registerHealthyDB(t, cluster, firstAddress)
+		failDBFor(t, cluster, outage)
+
+		fixture.Equal(t, "downtime of the new group", outage, uptimeOf(t, cluster.Server, "db").Down)
+		const worstFirst = false
+		withRemoved := &model.ServiceGroupFilter{WithRemoved: true}
+		groups, err := cluster.ServiceGroups(fixture.Ctx, withRemoved, model.PageInput{}, worstFirst)
+		fixture.NoError(t, err)
+		if groups.TotalCount() > uptime.MaxGroups {
+			t.Errorf("%d groups have a history, want at most %d", groups.TotalCount(), uptime.MaxGroups)
 		}
 	})
 }
@@ -138,55 +174,72 @@ func TestUptime_RemovedGroupsGiveWayAtTheLimit(t *testing.T) {
 // BenchmarkUptime reads 90 days of a page of 100 groups, among groups that have failed daily. It also reports the time
 // until the server serves, the time until it has loaded the history, and the memory of that.
 func BenchmarkUptime(b *testing.B) {
-	liveMiB := func() float64 {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&stats)
-		return float64(stats.HeapAlloc) / (1 << 20)
-	}
+	const days = model.MaxUptimeDays
+	const wantOutages = days - 1 // today has none
 	for _, groups := range []int{100, 1000} {
 		b.Run(fmt.Sprint("groups=", groups), func(b *testing.B) {
 			dir := b.TempDir()
-			plantOutages(b, dir, groups, 90)
-			before := liveMiB()
+			storePastOutages(b, dir, pastOutages{Groups: groups, Days: days})
+
+			heapBefore := liveHeapMiB()
 			began := time.Now()
 			server := fixture.Open(b, fixture.Setup{Dir: dir, Opened: healthtest.CheckingHosts(&outside.Hosts{})})
-			started := time.Since(began)
-			healthtest.UptimeOf(b, server, "db-0")
-			loaded := time.Since(began)
-			memory := liveMiB() - before
+			timeToServe := time.Since(began)
+			uptimeOf(b, server, "db-0") // waits for the history
+			timeToLoad := time.Since(began)
+			memoryMiB := liveHeapMiB() - heapBefore
+
 			for group := range groups {
-				in := healthtest.Database(1)
-				in.Name = fmt.Sprint("db-", group)
-				fixture.NoError(b, fixture.ErrOf3(server.RegisterService(fixture.Ctx, in)))
+				database := databaseWithTCPCheck(fmt.Sprint("db-", group), firstAddress)
+				_, _, err := server.RegisterService(fixture.Ctx, database)
+				fixture.NoError(b, err)
 			}
 			for b.Loop() {
 				for _, group := range healthtest.GroupsOf(b, fixture.Ctx, server, model.ServiceGroupFilter{}) {
-					if got, err := group.Uptime(fixture.Ctx, 90); err != nil || got.OutageCount != 89 {
-						b.Fatal(got, err)
+					if got, err := group.Uptime(fixture.Ctx, days); err != nil || got.OutageCount != wantOutages {
+						b.Fatalf("uptime = %+v, %v; want %d outages", got, err, wantOutages)
 					}
 				}
 			}
-			b.ReportMetric(memory, "MiB")
-			b.ReportMetric(float64(started.Milliseconds()), "start-ms")
-			b.ReportMetric(float64(loaded.Milliseconds()), "load-ms")
+			b.ReportMetric(memoryMiB, "MiB")
+			b.ReportMetric(float64(timeToServe.Milliseconds()), "start-ms")
+			b.ReportMetric(float64(timeToLoad.Milliseconds()), "load-ms")
 		})
 	}
 }
 
-// plantOutages stores groups that have failed for a minute on each of some days before today.
-func plantOutages(t testing.TB, dir string, groups, days int) {
-	database := healthtest.OpenDatabase(t, dir)
-	defer database.Close()
-	var rows []model.UptimeRow
-	for group := range groups {
-		for ago := range int64(days) {
-			day := time.Now().Unix()/86400 - 1 - ago
-			body := fmt.Sprintf(`{"since":%d,"status":0,"totals":[3600,60,0,0,0],"count":1,"outages":[{"began":%d,"ended":%[1]d,`+
-				`"reason":"its check tcp is CRITICAL: dial tcp 198.51.100.1:5432: connect: connection refused"}]}`,
-				day*86400+3660, day*86400+3600)
-			rows = append(rows, model.UptimeRow{GroupID: fmt.Sprint("service/main/db-", group), Day: day, Body: body})
-		}
-	}
-	fixture.NoError(t, database.SaveUptime(fixture.Ctx, rows, time.Now()))
+func liveHeapMiB() float64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return float64(stats.HeapAlloc) / (1 << 20)
+}
+
+// restartServer stops the server, if it runs, and starts it again at once.
+func restartServer(cluster *testCluster) { cluster.RestartAfter(0) }
+
+// setClockError puts the server's wall clock ahead of the true time, or behind it if the error is negative.
+func setClockError(cluster *testCluster, ahead time.Duration) { cluster.Ahead.Store(int64(ahead)) }
+
+// countRowsWrittenWhileIdle lets a server finish its start, and counts the rows that it writes in the next 11 minutes.
+// That time includes each kind of regular work.
+func countRowsWrittenWhileIdle(t *testing.T, server *fixture.Server) int64 {
+	t.Helper()
+	time.Sleep(90 * time.Second)
+	before, err := server.Database.RowsChanged(fixture.Ctx)
+	fixture.NoError(t, err)
+	time.Sleep(11 * time.Minute)
+	after, err := server.Database.RowsChanged(fixture.Ctx)
+	fixture.NoError(t, err)
+	return after - before
+}
+
+// countRowsByGroup counts the stored rows of histories. It leaves out the one row with the times without a server.
+func countRowsByGroup(t *testing.T, server *fixture.Server) map[string]int {
+	t.Helper()
+	rows := map[string]int{}
+	fixture.NoError(t, server.Database.ReadUptime(fixture.Ctx, func(row model.UptimeRow) { rows[row.GroupID]++ }))
+	fixture.Equal(t, "rows with the times without a server", 1, rows["gaps"])
+	delete(rows, "gaps")
+	return rows
 }

@@ -83,9 +83,10 @@ func (n *fakeNode) reportNoInstances(t *testing.T) {
 	n.sendReport(t)
 }
 
-// launchRunningInstance launches an instance, which the node then reports as its only one, and as RUNNING.
+// launchRunningInstance launches an instance on a node, which then reports it as its only one, and as RUNNING.
 func launchRunningInstance(t *testing.T, node *fakeNode, input model.LaunchInstanceInput) *model.Instance {
 	t.Helper()
+	input.NodeID = new(string(node.ID))
 	instance := node.server.Launch(t, input)
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running})
 	return node.server.Instance(instance.ID)

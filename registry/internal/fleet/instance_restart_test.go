@@ -1,6 +1,7 @@
 package fleet_test
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,7 +17,7 @@ func TestRestartPolicy_DecidesWhetherAnEndedInstanceStartsAgain(t *testing.T) {
 	crash := instanceReport{Status: model.Failed, ReasonCode: model.BecauseExited}
 	reboot := instanceReport{Status: model.Failed, ReasonCode: model.BecauseRebooted}
 	poweroff := instanceReport{Status: model.Stopped, ReasonCode: model.BecauseExited}
-	for _, test := range []struct {
+	tests := []struct {
 		name           string
 		policy         model.RestartWhen
 		end            instanceReport
@@ -54,31 +55,30 @@ func TestRestartPolicy_DecidesWhetherAnEndedInstanceStartsAgain(t *testing.T) {
 			wantReservedMB: nanoMB,
 			wantStatus:     model.Provisioning,
 		},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				server := fixture.Open(t, fixture.Setup{})
-				node := joinNode(t, server, nodeSpec{ID: "n1", Features: model.Features()})
-				input := model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Restart: test.policy}
-				id := launchRunningInstance(t, node, input).ID
-
-				test.end.ID = id
-				node.sendReport(t, test.end)
-				node.sendReport(t, test.end) // a repeated report must not cancel the restart
-				fixture.Equal(t, "reserved in the pause", test.wantReservedMB, server.Allocated(node.Node).MemoryMB)
-
-				sleepWithHeartbeats(t, node, 3*time.Second) // the first pause lasts a second
-				fixture.WantStatus(t, server, id, test.wantStatus)
-			})
-		})
 	}
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		for number, test := range tests {
+			node := joinNode(t, server, nodeSpec{ID: fmt.Sprint("n", number), Features: model.Features()})
+			input := model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Restart: test.policy}
+			id := launchRunningInstance(t, node, input).ID
+
+			test.end.ID = id
+			node.sendReport(t, test.end)
+			node.sendReport(t, test.end) // a repeated report must not cancel the restart
+			fixture.Equal(t, test.name+": reserved memory", test.wantReservedMB, server.Allocated(node.Node).MemoryMB)
+
+			sleepWithHeartbeats(t, node, 3*time.Second) // the first pause lasts a second
+			fixture.Equal(t, test.name+": status after the pause", test.wantStatus, server.Instance(id).Status)
+		}
+	})
 }
 
 // A crashed instance waits a moment for its restart. Whatever stops it in that pause cancels the restart, and releases
 // its memory.
 func TestRestartPolicy_APlannedRestartCanBeCancelled(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct {
+	tests := []struct {
 		name   string
 		cancel func(t *testing.T, server *fixture.Server, node *fakeNode, id model.InstanceID)
 	}{
@@ -105,31 +105,30 @@ func TestRestartPolicy_APlannedRestartCanBeCancelled(t *testing.T) {
 		},
 		{
 			name: "its node is drained at once",
-			cancel: func(t *testing.T, server *fixture.Server, _ *fakeNode, _ model.InstanceID) {
-				input := model.DrainNodeInput{ID: "n1", Deadline: new(0 * time.Second)}
+			cancel: func(t *testing.T, server *fixture.Server, node *fakeNode, _ model.InstanceID) {
+				input := model.DrainNodeInput{ID: string(node.ID), Deadline: new(0 * time.Second)}
 				_, _, err := server.DrainNode(fixture.Ctx, input)
 				fixture.NoError(t, err)
 			},
 		},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				server := fixture.Open(t, fixture.Setup{})
-				node := joinNode(t, server, nodeSpec{ID: "n1", Features: model.Features()})
-				input := model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Restart: model.RestartAlways}
-				id := launchRunningInstance(t, node, input).ID
-				crash := instanceReport{ID: id, Status: model.Failed, ReasonCode: model.BecauseExited}
-				node.sendReport(t, crash)
-
-				test.cancel(t, server, node, id)
-				sleepWithHeartbeats(t, node, 5*time.Second) // the first pause lasts a second
-				node.sendReport(t, crash)                   // a repeated report must not plan the restart again
-
-				fixture.Equal(t, "generation, which a restart would raise", 1, server.Instance(id).Generation)
-				fixture.Equal(t, "reserved memory", 0, server.Allocated(node.Node).MemoryMB)
-			})
-		})
 	}
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		for number, test := range tests {
+			node := joinNode(t, server, nodeSpec{ID: fmt.Sprint("n", number), Features: model.Features()})
+			input := model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Restart: model.RestartAlways}
+			id := launchRunningInstance(t, node, input).ID
+			crash := instanceReport{ID: id, Status: model.Failed, ReasonCode: model.BecauseExited}
+			node.sendReport(t, crash)
+
+			test.cancel(t, server, node, id)
+			sleepWithHeartbeats(t, node, 5*time.Second) // the first pause lasts a second
+			node.sendReport(t, crash)                   // a repeated report must not plan the restart again
+
+			fixture.Equal(t, test.name+": generation, which a restart would raise", 1, server.Instance(id).Generation)
+			fixture.Equal(t, test.name+": reserved memory", 0, server.Allocated(node.Node).MemoryMB)
+		}
+	})
 }
 
 // The pause before a restart doubles with each reboot in a row, and the sixth is CRITICAL. After the instance has run

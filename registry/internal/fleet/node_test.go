@@ -82,7 +82,8 @@ func TestChanges_FindsARemovedNodeByItsName(t *testing.T) {
 	fixture.Equal(t, "object of the removal", string(node.UID), changes[1].ObjectID)
 }
 
-// Nodes are listed in the order of their names, and each page has the total count.
+// Nodes are listed in the order of their names, and each page has the total count. A page has a limited size, and
+// continues only from a cursor that the server has made.
 func TestNodes_AreListedByNameInPages(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -107,16 +108,9 @@ func TestNodes_AreListedByNameInPages(t *testing.T) {
 	}
 
 	fixture.Equal(t, "nodes of all pages", []model.NodeID{"a", "b", "c", "d", "e"}, listed)
-}
-
-// A page has a limited size, and continues only from a cursor that the server has made.
-func TestNodes_RefusesAHugePageAndAMalformedCursor(t *testing.T) {
-	t.Parallel()
-	server := fixture.Open(t, fixture.Setup{})
 
 	_, err := server.Nodes(nil, model.PageInput{First: new(1_000_000)})
 	fixture.WantCode(t, err, model.Invalid)
-
 	_, err = server.Nodes(nil, model.PageInput{After: new("???")})
 	fixture.WantCode(t, err, model.Invalid)
 }

@@ -84,23 +84,15 @@ func TestUserData_IsGivenOnlyToTheNodeOfItsInstance(t *testing.T) {
 	})
 }
 
-// An instance without user data has no status for it, not even PENDING.
-func TestUserData_HasNoStatusIfThereIsNone(t *testing.T) {
-	t.Parallel()
-	server := fixture.Open(t, fixture.Setup{})
-	node := joinNode(t, server, nodeSpec{ID: "n1", Features: model.Features()})
-
-	instance := launchRunningInstance(t, node, fixture.Launch(model.Nano))
-
-	fixture.Equal(t, "status of the user data", nil, instance.UserDataStatus)
-}
-
 // User data runs once, so an instance keeps the first result that its node reports. It has the name of a systemd unit
-// only after a failure.
+// only after a failure. An instance without user data has no status for it.
 func TestUserData_KeepsTheFirstResultThatTheNodeReports(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	node := joinNode(t, server, nodeSpec{ID: "n1", Features: model.Features(), Images: []string{"debian"}})
+	withoutUserData := launchRunningInstance(t, node, model.LaunchInstanceInput{Type: model.Nano, Image: "debian"})
+	fixture.Equal(t, "status without user data", nil, withoutUserData.UserDataStatus)
+
 	pending, succeeded, failed := new(model.UserDataPending), new(model.UserDataSucceeded), new(model.UserDataFailed)
 	type report struct {
 		instanceStatus model.InstanceStatus

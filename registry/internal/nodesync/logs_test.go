@@ -126,7 +126,7 @@ func TestInstanceLogs_SaysThatOutputOfEarlierStartsIsMissing(t *testing.T) {
 	t.Parallel()
 	endOfFirstLog := model.LogPlace{Generation: 1, Offset: int64(len("one\n"))}
 	startOfThirdLog := model.LogPlace{Generation: 3, Offset: 0}
-	for _, test := range []struct {
+	tests := []struct {
 		name           string
 		after          model.LogPlace
 		keepsFirstLog  bool // the second log is deleted in every case
@@ -135,34 +135,33 @@ func TestInstanceLogs_SaysThatOutputOfEarlierStartsIsMissing(t *testing.T) {
 		{name: "from the first log, which was deleted", after: endOfFirstLog, wantIncomplete: true},
 		{name: "from the first log, which is kept", after: endOfFirstLog, keepsFirstLog: true, wantIncomplete: true},
 		{name: "from the third log", after: startOfThirdLog, wantIncomplete: false},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				server := fixture.Open(t, fixture.Setup{})
-				node := joinNode(t, server, firstRegistration("n1"))
-				firstStart := launchRunningInstance(t, node)
-				_, _, err := server.RestartInstance(fixture.Ctx, firstStart.ID)
-				fixture.NoError(t, err)
-				thirdStart, _, err := server.RestartInstance(fixture.Ctx, firstStart.ID)
-				fixture.NoError(t, err)
-				agent := connectLogAgent(t, node)
-				agent.setLog(thirdStart.Machine, machineLog{Text: "three\n"})
-				if test.keepsFirstLog {
-					agent.setLog(firstStart.Machine, machineLog{Text: "one\n", HasEnded: true})
-				}
-
-				request := model.InstanceLogsInput{ID: firstStart.ID, After: new(test.after.String())}
-				pieces, err := readLog(server, request)
-
-				fixture.NoError(t, err)
-				fixture.Equal(t, "text of the first piece", "three\n", pieces[0].Text)
-				fixture.Equal(t, "the first piece is incomplete", test.wantIncomplete, pieces[0].Incomplete)
-				if last := pieces.last(); !last.End || last.Incomplete {
-					t.Errorf("last piece = %+v, want it marked as the end, and not as incomplete", last)
-				}
-			})
-		})
 	}
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, firstRegistration("n1"))
+		firstStart := launchRunningInstance(t, node)
+		_, _, err := server.RestartInstance(fixture.Ctx, firstStart.ID)
+		fixture.NoError(t, err)
+		thirdStart, _, err := server.RestartInstance(fixture.Ctx, firstStart.ID)
+		fixture.NoError(t, err)
+		agent := connectLogAgent(t, node)
+		agent.setLog(thirdStart.Machine, machineLog{Text: "three\n"})
+		for _, test := range tests {
+			agent.deleteLog(firstStart.Machine)
+			if test.keepsFirstLog {
+				agent.setLog(firstStart.Machine, machineLog{Text: "one\n", HasEnded: true})
+			}
+
+			pieces, err := readLog(server, model.InstanceLogsInput{ID: firstStart.ID, After: new(test.after.String())})
+
+			fixture.NoError(t, err)
+			fixture.Equal(t, test.name+": text of the first piece", "three\n", pieces[0].Text)
+			fixture.Equal(t, test.name+": the first piece is incomplete", test.wantIncomplete, pieces[0].Incomplete)
+			if last := pieces.last(); !last.End || last.Incomplete {
+				t.Errorf("%s: last piece = %+v, want it marked as the end, and not as incomplete", test.name, last)
+			}
+		}
+	})
 }
 
 // A request is checked before the agent is asked. A valid one is UNAVAILABLE while the agent is not connected.

@@ -82,7 +82,7 @@ func (d *Driver) recordOlderMounts() error {
 	for _, name := range names {
 		machines = append(machines, d.machine(name))
 	}
-	mounts.NoteOlderImageVolumes(machines)
+	mounts.NoteOlderImageVolumes(d.opts.StateDir, machines)
 	return mounts.RecordOlder(d.opts.StateDir, machines, volumes)
 }
 

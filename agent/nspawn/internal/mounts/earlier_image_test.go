@@ -122,7 +122,7 @@ func TestResolve_AdmitsAGuess(t *testing.T) {
 	n := newReplica(t, linked+writtenToRows+writtenToAdded, "rows:/app/data")
 	n.wantMessage("muster cannot tell")
 	n.check(n.machine.Write("machine.json", n.record))
-	mounts.NoteOlderImageVolumes([]machine.Machine{n.machine})
+	mounts.NoteOlderImageVolumes(n.machine.State, []machine.Machine{n.machine})
 	n.wantMessage("muster cannot tell")
 }
 

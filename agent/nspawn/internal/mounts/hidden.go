@@ -63,7 +63,10 @@ func (dir marks) noteVisible(m *Mount) {
 }
 
 // ForgetVolume drops what is known about a volume that is deleted.
-func ForgetVolume(state, volume string) { _ = os.Remove(marksIn(state).ofUnused(volume)) }
+func ForgetVolume(state, volume string) {
+	_ = os.Remove(marksIn(state).ofUnused(volume))
+	_ = os.Remove(idleMark(state, volume))
+}
 
 // RecordOlder notes which mounts the machines of an older agent had hidden, unless it has done so before. It has to
 // run before a machine or a volume is created or deleted.

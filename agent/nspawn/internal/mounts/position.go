@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode"
 
 	"golang.org/x/sys/unix"
 
@@ -116,30 +115,31 @@ func writePosition(volume string, p position) {
 // borrows from its app, because the app may be running on them.
 func recordPositions(state string, r machine.Record, requested []*Mount, write func(volume string, p position)) {
 	for _, m := range requested {
+		if m.role == namedVolume {
+			_ = os.Remove(idleMark(state, m.Volume))
+		}
 		if m.isForImage && isNamedAfterMachine(r, m.Volume, m.Path) {
 			write(m.Source, m.position)
+			writeAddedPath(m)
 		}
 	}
 	if r.Spec.App == "" || !slices.ContainsFunc(requested, (*Mount).isOwnersData) {
 		return
 	}
 	// After a rollback to an image without the VOLUME, a replica writes to the owner's mount again.
-	prefix := strings.ToLower(strings.TrimPrefix(r.Spec.Project+"."+r.Spec.Hostname+"-", "."))
 	dir := filepath.Join(state, "volumes")
 	volumes, _ := os.ReadDir(dir)
 	for _, volume := range volumes {
-		rest, hasPrefix := strings.CutPrefix(strings.ToLower(volume.Name()), prefix)
-		isOfOtherApp := strings.IndexFunc(rest, unicode.IsDigit) == 0 // one whose name ends with a number
-		// A volume such as NAME.kept-* keeps the position of its own last start.
-		isSetAside := strings.Contains(rest, ".")
-		if hasPrefix && !isOfOtherApp && !isSetAside && !r.Spec.Uses(volume.Name()) {
+		if !r.Spec.Uses(volume.Name()) && wasAddedForReplica(state, r, volume.Name()) {
 			write(filepath.Join(dir, volume.Name()), position{side: noRival, isHidden: true})
 		}
 	}
 }
 
 // NoteOlderImageVolumes records the positions of the added volumes in the machines that an older agent has started.
-func NoteOlderImageVolumes(machines []machine.Machine) {
+// It has to run before a machine or a volume is created.
+func NoteOlderImageVolumes(state string, machines []machine.Machine) {
+	listIdleVolumes(state, machines)
 	writeIfMissing := func(volume string, p position) {
 		if readHistory(volume).last == "" {
 			writePosition(volume, p)

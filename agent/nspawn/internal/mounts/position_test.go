@@ -73,7 +73,7 @@ func (l *life) play(step string) {
 	case "upgrade": // of the agent, while a release runs
 		l.configure(object)
 		l.check(l.machine.Write("machine.json", l.record))
-		mounts.NoteOlderImageVolumes([]machine.Machine{l.machine})
+		mounts.NoteOlderImageVolumes(l.machine.State, []machine.Machine{l.machine})
 	case "downgrade": // release 0.9.0 starts the app on the added volume
 		progress := machine.Progress{MountTargets: map[string]string{"/data": "/data"}}
 		l.check(l.machine.Write(machine.ProgressFile, progress))

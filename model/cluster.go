@@ -212,7 +212,7 @@ const (
 	// MountFull: another file system to which an instance writes is full. Object is the instance.
 	MountFull = "MOUNT_FULL"
 	// MountHidden: a mount of an instance covers files that the app wrote, or is left out because it would, or
-	// another mount has its target. Object is the instance.
+	// another mount has its target, or it covers the link that leads to it. Object is the instance.
 	MountHidden = "MOUNT_HIDDEN"
 	// DataNotKept: a symbolic link leads a VOLUME of an instance's image out of all volumes. Object is the instance.
 	DataNotKept = "DATA_NOT_KEPT"

@@ -14,7 +14,7 @@ const FeatureKeysAside = "keys-aside"
 const (
 	// WarnVolumeMoments: the volumes of an instance have data from different times.
 	WarnVolumeMoments = "VOLUME_MOMENTS"
-	// WarnVolumeTakenOver: an instance becomes the owner of another instance's volume.
+	// WarnVolumeTakenOver: an instance gets another instance's volume, or a copy that may have ssh keys.
 	WarnVolumeTakenOver = "VOLUME_TAKEN_OVER"
 	// WarnMountsUnknown: a restored server could not verify the mounts of an instance.
 	WarnMountsUnknown = "MOUNTS_UNKNOWN"
@@ -45,12 +45,12 @@ type VolumeOrigin struct {
 	IsImport bool `json:"isImport,omitempty"`
 	// KeysDigest identifies the last known ssh keys in the volume, together with their instance; empty: unknown.
 	KeysDigest string `json:"keysDigest,omitempty"`
-	// Takeover is the last change of its owner. Like KeysDigest, it outlasts restores and imports.
+	// Takeover is the last change of its owner. It outlasts restores and imports.
 	Takeover VolumeTakeover `json:"takeover,omitzero"`
 	// InheritedFrom is set in a root. It is the instance that ran on the root before, if the present one was launched
 	// without ssh keys and has therefore kept the keys of that instance.
 	InheritedFrom MachineIdentity `json:"inheritedFrom,omitzero"`
-	// HasKeysOfFormerOwner reports that the backup was made after a takeover, but before the ssh keys were set aside.
+	// HasKeysOfFormerOwner reports that the backup was made before a start that was going to set the ssh keys aside.
 	HasKeysOfFormerOwner bool `json:"hasKeysOfFormerOwner,omitempty"`
 }
 

@@ -142,8 +142,7 @@ func checkKeysReplaced(v View, j *model.VolumeJob, volume model.JobVolume) error
 	if i == nil || j.Kind != model.RestoreJob {
 		return nil
 	}
-	source := volumes.SourceOfRestore(v, volume)
-	if reason := volumes.WhyKeysStayIn(v, v.NodeByUID(j.NodeUID), i, volume.As, source); reason != "" {
+	if reason := volumes.WhyKeysStayAfterRestore(v, v.NodeByUID(j.NodeUID), i, volume); reason != "" {
 		return model.Errorf(model.Conflict, "node %s: %s", j.Node, reason)
 	}
 	return nil

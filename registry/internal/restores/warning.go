@@ -40,7 +40,7 @@ func RestoreWarnings(v View, j *model.VolumeJob) []model.Warning {
 		}
 		return warnings
 	}
-	warnings := momentWarnings(v, j)
+	warnings := append(momentWarnings(v, j), volumes.RestoredKeysWarnings(v, j)...)
 	for _, i := range state.PersistentUsers(v, claims.ReplacedNames(j)...) {
 		warnings = append(warnings, volumes.UnknownMountsWarnings(i)...)
 	}

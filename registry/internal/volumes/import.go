@@ -54,7 +54,10 @@ func recordedSource(job *model.VolumeJob) model.MachineIdentity {
 func mayHaveOriginalKeys(v View, job *model.VolumeJob) bool {
 	name := job.Volumes[0].As
 	instance := InstanceOf(v, name)
-	if instance == nil || recordedSource(job).ID != "" || !needsKeys(v, instance, name, importedMachine("")) {
+	if instance == nil || len(instance.SSHKeys()) == 0 || recordedSource(job).ID != "" {
+		return false
+	}
+	if !needsKeys(v, instance, recordOf(v, name), importedMachine("")) {
 		return false
 	}
 	isCopied := func(name string) bool {
@@ -71,12 +74,35 @@ func replacesKeys(v View, job *model.VolumeJob) bool {
 func ImportCaution(v View, job *model.VolumeJob) string {
 	switch {
 	case !mayHaveOriginalKeys(v, job):
-		return ""
+		return describeImportedKeys(v, job)
 	case replacesKeys(v, job):
 		return "these files may come from another instance, so the next start replaces the ssh keys in them"
 	}
 	return "the agent of " + string(job.Node) + " is too old to replace the ssh keys of another instance: " +
 		"check the authorized_keys in these files"
+}
+
+// describeImportedKeys says what happens to the ssh keys that an import brings into the volume of a persistent
+// instance. A volume without an owner is mostly for an app, so its warning waits until an instance mounts it.
+func describeImportedKeys(v View, job *model.VolumeJob) string {
+	record := recordOf(v, job.Volumes[0].As).Clone()
+	noteImport(v, record, job, job.CreatedAt)
+	if instance := InstanceOf(v, record.Name); instance != nil {
+		if warning, applies := copyWarning(v, instance, record); applies {
+			return warning.Message
+		}
+	}
+	isOfMachine := state.OwningMachine(record).ID != "" && !IsRoot(v, record.Name)
+	if isOfMachine && recordedSource(job).ID == "" && hasKeysOfOwner(record) {
+		return "it has the files of an unknown source, and " + keysStayValid
+	}
+	return ""
+}
+
+// isUnusedImportOfUnknownOrigin reports whether a volume was imported while it had no owner, from files that name no
+// instance, and no owner has run on it since.
+func isUnusedImportOfUnknownOrigin(record *model.VolumeRecord) bool {
+	return record.Origin.IsImport && record.Origin.Machine.ID == "" && record.Moment == ""
 }
 
 // noteImport records whose ssh keys an import brings. record must be a copy.
@@ -92,10 +118,7 @@ func noteImport(v View, record *model.VolumeRecord, job *model.VolumeJob, now ti
 		source = importedMachine("")
 	}
 	origin := model.VolumeOrigin{Volume: record.Origin.Volume, At: now, IsImport: true}
-	origin.Machine = cmp.Or(source, sourceOf(v, record.Name), owner)
-	if origin.Machine.ID == "" {
-		return
-	}
+	origin.Machine = cmp.Or(source, sourceOf(record), owner)
 	if origin.Machine == record.Origin.TakenOverBy { // it stays known as the volume of a clone
 		origin.Machine, origin.TakenOverBy = record.Origin.Machine, record.Origin.TakenOverBy
 	}

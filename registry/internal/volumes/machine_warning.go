@@ -22,6 +22,8 @@ func PlanMounts(v View, in model.PlanMountsInput) ([]model.Warning, error) {
 			warnings = append(warnings, plannedTakeoverWarning(v, in, self.Name, m))
 		} else if warning, applies := otherMachineWarning(v, self, m); applies {
 			warnings = append(warnings, warning)
+		} else if warning, applies := plannedCopyWarning(v, in, self, m); applies && mayChange {
+			warnings = append(warnings, warning)
 		}
 	}
 	return warnings, nil
@@ -41,9 +43,7 @@ func plannedTakeoverWarning(v View, in model.PlanMountsInput, name string, m mod
 	case hasRootOf(v, withoutKeys, holderAtTakeover(record)):
 		warning.Message += ". If it has other ssh keys, they replace those in the volume"
 	default:
-		warning.Message += ". Unless it has the same ssh keys, it sets those in the volume aside, " +
-			"which can lock out a user who has no other key"
-		warning.Acknowledge += ". " + describeKeyReturn(name, m.Path)
+		addPlannedKeyChange(&warning, name, m.Path)
 	}
 	return warning
 }

@@ -25,7 +25,7 @@ func NoteRun(w *Writes, before, i *model.Instance) {
 				if OwningMachine(v, name) == machine {
 					record.Moment = fmt.Sprintf("run %d of %s", i.Generation, i.ID)
 				}
-				if hasReplacedKeys && isCopyOfOther(v, i, name, sourceOf(v, name)) {
+				if hasReplacedKeys && isCopyOfOther(v, i, name, sourceOf(record)) {
 					if name == i.Root.Volume {
 						noteInheritedKeys(record, i, machine)
 					}
@@ -35,6 +35,12 @@ func NoteRun(w *Writes, before, i *model.Instance) {
 		}
 		return nil
 	})
+	if hasReplacedKeys {
+		w.Then(func(v View, w *Writes) error {
+			noteKeysDigests(v, w, i)
+			return nil
+		})
+	}
 }
 
 // NoteKeptCopy is NoteOwnerOfCopy for a copy that has the present data of its volume.
@@ -68,7 +74,7 @@ func MismatchedMounts(v View, i *model.Instance) (mismatched []model.MismatchedM
 		if k < 0 || m.Name == "" || AwaitsCreation(v, m.Name) || momentOf(v, m.Name) == moment {
 			continue
 		}
-		isNewCopy := previous[k].Name != m.Name && sourceOf(v, m.Name) == machine
+		isNewCopy := previous[k].Name != m.Name && sourceOf(recordOf(v, m.Name)) == machine
 		isOfOtherRoot := previous[0].Name != i.Root.Volume && previous[k].Name == m.Name && !m.ReadOnly
 		if OwningMachine(v, m.Name) == machine || isNewCopy || isOfOtherRoot {
 			matching := copyAtMoment(v, previous[k].Name, moment)

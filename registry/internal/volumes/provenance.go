@@ -19,6 +19,10 @@ type Provenance struct {
 	Machine model.MachineIdentity `json:"machine,omitzero"` // the owner
 	// KeysOf is the instance whose ssh keys the volume had, unless that is the owner.
 	KeysOf model.MachineIdentity `json:"keysOf,omitzero"`
+	// KeysDigest is VolumeOrigin.KeysDigest. It shows whether a later instance has the same ssh keys.
+	KeysDigest string `json:"keysDigest,omitempty"`
+	// HasKeysToReplace reports that the next start of the volume's instance was going to replace those of KeysOf.
+	HasKeysToReplace bool `json:"hasKeysToReplace,omitempty"`
 	// Mounts has those of a root, itself first. It is empty for other volumes, and if they are too many.
 	Mounts []BackedUpMount `json:"mounts,omitempty"`
 	// TakenOverAt is when the owner took the volume from another instance; zero if it has not.
@@ -83,8 +87,12 @@ func NoteProvenance(v View, job *model.VolumeJob) {
 			continue
 		}
 		p := Provenance{Machine: state.OwningMachine(record), TakenOverAt: record.Origin.Takeover.At}
-		if holder := keyHolder(record); holder != p.Machine {
+		if holder := keyHolder(record); holder != p.Machine && holder != record.Origin.Takeover.SameKeysAs {
 			p.KeysOf = holder
+		}
+		p.KeysDigest = record.Origin.KeysDigest
+		if i := InstanceOf(v, volume.Name); i != nil {
+			p.HasKeysToReplace = needsKeys(v, i, record, sourceOf(record))
 		}
 		_, mounts := RootMounts(v, volume.Name)
 		for _, m := range mounts {
@@ -129,27 +137,49 @@ func SourceOfRestore(v View, volume model.JobVolume) model.MachineIdentity {
 func NoteOrigin(w *Writes, job *model.VolumeJob, volume model.JobVolume, now time.Time) {
 	w.Then(func(v View, w *Writes) error {
 		ChangeRecord(v, w, volume.As, "its data has another origin", func(record *model.VolumeRecord) {
-			if job.Kind == model.ImportJob {
+			switch job.Kind {
+			case model.ImportJob:
 				noteImport(v, record, job, now)
+			case model.RestoreJob:
+				noteRestore(v, record, volume)
 			}
-			source, backup := SourceOfRestore(v, volume), BackupOf(v, volume)
-			if job.Kind != model.RestoreJob || source.ID == "" || backup == nil {
-				return
-			}
-			p := ProvenanceOf(backup)
-			setOrigin(record, model.VolumeOrigin{Volume: volume.Name, At: backup.At, Machine: source})
-			record.Origin.HasKeysOfFormerOwner = p.KeysOf.ID != "" && !p.TakenOverAt.IsZero()
-			record.Moment = "backup of " + backup.At.UTC().Format(time.RFC3339Nano)
-			restoreOwner(v, record, p)
 		})
 		return nil
 	})
 }
 
-// setOrigin replaces what a record says about its data, and keeps what it says about its owner. record must be a copy.
+// noteRestore records whose data and ssh keys a restore brings. record must be a copy.
+func noteRestore(v View, record *model.VolumeRecord, volume model.JobVolume) {
+	source, backup := SourceOfRestore(v, volume), BackupOf(v, volume)
+	if source.ID == "" || backup == nil {
+		return
+	}
+	p := ProvenanceOf(backup)
+	setOrigin(record, model.VolumeOrigin{Volume: volume.Name, At: backup.At, Machine: source, KeysDigest: p.KeysDigest})
+	isFromTakeover := p.KeysOf.ID != "" && !p.TakenOverAt.IsZero()
+	record.Origin.HasKeysOfFormerOwner = isFromTakeover || p.HasKeysToReplace
+	record.Moment = "backup of " + backup.At.UTC().Format(time.RFC3339Nano)
+	restoreOwner(v, record, p)
+}
+
+// recordAfterRestore returns the record that a volume will have when a job has restored it.
+func recordAfterRestore(v View, volume model.JobVolume) *model.VolumeRecord {
+	record := recordOf(v, volume.As).Clone()
+	noteRestore(v, record, volume)
+	return record
+}
+
+// setOrigin replaces what a record says about its data, and keeps what it says about its owner. If the data has the
+// owner's ssh keys, the record also keeps what it says about those. record must be a copy.
 func setOrigin(record *model.VolumeRecord, origin model.VolumeOrigin) {
-	origin.KeysDigest, origin.Takeover = record.Origin.KeysDigest, record.Origin.Takeover
+	before := record.Origin
+	origin.Takeover = before.Takeover
+	hadKeysOfOwner := hasKeysOfOwner(record)
 	record.Origin = origin
+	if hadKeysOfOwner && hasKeysOfOwner(record) {
+		record.Origin.KeysDigest = cmp.Or(before.KeysDigest, origin.KeysDigest)
+		record.Origin.InheritedFrom = before.InheritedFrom
+	}
 }
 
 // restoreOwner gives a restored root on which nothing has run the instance and the mounts of its backup. Any other

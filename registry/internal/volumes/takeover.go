@@ -69,7 +69,7 @@ func holderAtTakeover(record *model.VolumeRecord) model.MachineIdentity {
 func keepsKeys(v View, record *model.VolumeRecord, i *model.Instance) bool {
 	holder := holderAtTakeover(record)
 	isOwn := holder == MachineOf(v, i) // the volume returns before its next owner has started with it
-	return isOwn || hasSameKeys(v, record, holder, knownKeys(i)) || hasRootOf(v, i, holder)
+	return isOwn || admitsKeysOf(v, i, record, holder)
 }
 
 // withNewOwner returns a copy of a record in which an instance has taken the volume over.
@@ -103,17 +103,21 @@ func PredatesTakeover(v View, name string, backup *model.VolumeBackup) bool {
 	return backup != nil && !at.IsZero() && ProvenanceOf(backup).TakenOverAt.Before(at)
 }
 
-// takeoverWarnings names the volumes that an instance has taken over, until it has started with them.
+// takeoverWarnings names the volumes that an instance has taken over, and the copies of other instances' volumes, until
+// it has started with them.
 func takeoverWarnings(v View, i *model.Instance) (warnings []model.Warning) {
 	for _, name := range NamesOf(i.Volumes) {
-		takeover := TakeoverOf(v, name)
+		record, takeover := recordOf(v, name), TakeoverOf(v, name)
 		isStarting := i.Generation == takeover.Generation && i.StartedAt == nil
 		hasStarted := i.Generation >= takeover.Generation && !isStarting
 		if takeover.Instance != i.ID || hasStarted {
+			if warning, applies := copyWarning(v, i, record); applies && i.Status != model.Running {
+				warnings = append(warnings, warning)
+			}
 			continue
 		}
 		warning := takeoverWarning(v, i.Name, takeover.From, name)
-		if needsKeys(v, i, name, sourceOf(v, name)) {
+		if needsKeys(v, i, record, sourceOf(record)) {
 			addKeyChange(&warning, i, i.Volumes[slices.IndexFunc(i.Volumes, isOfVolume(name))].Path)
 		}
 		warnings = append(warnings, warning)
@@ -133,6 +137,13 @@ func addKeyChange(warning *model.Warning, i *model.Instance, path string) {
 	}
 	warning.Message += ", and sets the ssh keys in it aside at its start, which can lock out a user who has no other " +
 		"key. " + describeKeyReturn(i.Name, path)
+}
+
+// addPlannedKeyChange is addKeyChange for a launch, whose ssh keys a plan does not know.
+func addPlannedKeyChange(warning *model.Warning, instance, path string) {
+	warning.Message += ". Unless it has the same ssh keys, it sets those in the volume aside, " +
+		"which can lock out a user who has no other key"
+	warning.Acknowledge += ". " + describeKeyReturn(instance, path)
 }
 
 // describeKeyReturn has the command that undoes the renaming of the authorized_keys files below a path. The command

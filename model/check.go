@@ -238,6 +238,9 @@ type CheckResult struct {
 	Output string `json:"output,omitempty"`
 	// At is the time of the last run; not in the change log.
 	At *time.Time `json:"at,omitempty"`
+	// Unconfirmed reports that the status of a check that connects is OK, although its last run has failed, or it has
+	// not run with its present settings. Checkers tell it to the server; it is not in the change log.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 
 	// Only the results of external services have these.
 

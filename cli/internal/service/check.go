@@ -20,6 +20,8 @@ interval, the check becomes CRITICAL.
 
 STATUS is ok, warning, critical or unknown, or an exit code. As in Nagios plugins, 0 is
 OK, 1 is WARNING, 2 is CRITICAL and 3 is UNKNOWN. All higher codes are CRITICAL.
+Most other programs exit with 1 when they fail, and a WARNING is no downtime. So for a
+job, report ok or critical instead of its exit code.
 
 With --every, give a command after -- in place of STATUS. muster runs that command at
 each interval, on this machine and as your user, and reports each result. Here exit code

@@ -42,11 +42,11 @@ changed file, add --replace.
 Changing an address or a port in the file registers a new service. Add --prune to remove
 the old one. It removes every external service whose name is in the file, but not with
 that address and port, except leases (services with --remove-after). If the old service
-is published or failing, --prune first waits until all items of its name are healthy and
-have their entries in the discovery feed. It waits 10 s, or until --wait-timeout if you
-add --wait. It keeps a service in the feed if no item publishes its name, cluster and
-protocol. An old service that is not in the feed, such as a job, is updated in place
-instead if exactly one new item replaces it.`
+is published or failing, --prune first waits until all items of its name are healthy,
+have passed the last run of their checks, and have their entries in the discovery feed.
+It waits 10 s, or until --wait-timeout if you add --wait. It keeps a service in the feed
+if no item publishes its name, cluster and protocol. An old service that is not in the
+feed, such as a job, is updated in place instead if exactly one new item replaces it.`
 
 const registerExamples = `  muster service register shop https://shop.example/health
   muster service register db --address 10.0.0.6 --port 5432 --check kind=tcp

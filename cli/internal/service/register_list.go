@@ -3,7 +3,6 @@ package service
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"time"
 
@@ -142,23 +141,4 @@ func explainItemError(one spec.Registration, err error) error {
 		return explained
 	}
 	return one.Origin.File.Errorf("", "%w", err)
-}
-
-// awaitAll waits for services until a deadline, and replaces each by its last known state. wait may be nil.
-func awaitAll(
-	ctx context.Context, api *client.Client, services []*client.Service, wait *Wait, deadline time.Time,
-) error {
-	if wait == nil {
-		return nil
-	}
-	const lastLook = 2 * time.Second // for each service after the deadline
-	var failures []error
-	for k, service := range services {
-		timed, cancel := context.WithTimeout(ctx, max(time.Until(deadline), lastLook))
-		latest, err := wait.Run(timed, api, service, func(*client.Service) {})
-		cancel()
-		services[k] = latest
-		failures = append(failures, err)
-	}
-	return errors.Join(failures...)
 }

@@ -92,9 +92,7 @@ func differingSettings(input model.RegisterServiceInput, service *client.Service
 	}
 	add("port", input.Port <= 0 || input.Port == service.Port)
 	add("node port", input.Publish == nil || hasNodePort(service, input.Publish.Port))
-	add("checks", slices.EqualFunc(input.Checks, service.Checks, func(a, b model.Check) bool {
-		return isSameJSON(a.WithDefaults(), b.WithDefaults())
-	}))
+	add("checks", slices.EqualFunc(input.Checks, service.Checks, isSameCheck))
 	add("entries", hasEntries(service, input.RegisterWhenStable))
 	add("--stable-for", input.StableFor == service.StableFor)
 	add("--remove-after", input.RemoveAfter == service.RemoveAfter)
@@ -122,6 +120,8 @@ func hasEntries(service *client.Service, wanted []model.RegistrationSpec) bool {
 	})
 }
 
+func isSameCheck(a, b model.Check) bool { return isSameJSON(a.WithDefaults(), b.WithDefaults()) }
+
 func isSameJSON(a, b any) bool {
 	left, _ := json.Marshal(a) // inputs of the API always encode
 	right, _ := json.Marshal(b)
@@ -135,7 +135,7 @@ func noteName(
 	wantsNoEntries := input.RegisterWhenStable != nil && len(input.RegisterWhenStable) == 0 // a URL, or --register none
 	if names := dnsNames(service); names != "" {
 		cli.Notify("%s is published as %s while it is healthy", service.Name, names)
-	} else if service.NoEntryBecause != "" && !wantsNoEntries {
+	} else if service.NoEntryBecause != "" && !wantsNoEntries && !isOnlyMonitored(service) {
 		cli.Notify("%s is not published: %s", service.Name, service.NoEntryBecause)
 	}
 	if service.Address == "" {
@@ -144,6 +144,12 @@ func noteName(
 	if count := len(externalsNamed(ctx, api, service.Name)); count > 1 {
 		cli.Notify("%s now has %d addresses: see muster service list --name %[1]s", service.Name, count)
 	}
+}
+
+// isOnlyMonitored reports whether a service is a pinged machine or a job, to which no client would connect.
+func isOnlyMonitored(service *client.Service) bool {
+	suggestsPort := func(check model.Check) bool { return check.Kind != model.PingCheck && check.Kind != model.TTLCheck }
+	return service.Port == 0 && len(service.Checks) > 0 && !slices.ContainsFunc(service.Checks, suggestsPort)
 }
 
 // externalsNamed returns the external services with a name. A REGISTRAR gets none.

@@ -220,7 +220,7 @@ func (p pruner) awaitItems(ctx context.Context, name string) (whyUnready string,
 		if whyUnready == "" || time.Now().After(p.deadline) {
 			return whyUnready, nil
 		}
-		if !delay.Sleep(ctx, externalPollPause) {
+		if !delay.Sleep(ctx, pollPause) {
 			return "", ctx.Err()
 		}
 	}
@@ -254,6 +254,9 @@ func (p pruner) describeUnreadyItem(name string) string {
 		case service.Maintenance != nil: // an operator has taken it out on purpose
 		case service.Health != model.HealthOK:
 			return fmt.Sprintf("%s is %s", identityOfService(service), service.Health)
+		case len(service.UnconfirmedChecks) > 0:
+			return fmt.Sprintf("%s is HEALTHY only by earlier runs: %s",
+				identityOfService(service), describeUnconfirmed(service))
 		case len(service.RegisterWhenStable) > 0 && !isInFeed(service):
 			return identityOfService(service) + " is not in the discovery feed yet"
 		}

@@ -21,8 +21,8 @@ For the keys of --check and --register, see muster service register --help.
 
 --check without a kind changes only the keys that you give. If the service has several
 checks, select one with the key name. --check with a kind replaces all checks. The
-command then lists the settings that you would drop, and asks for a confirmation on a
-terminal. --check none removes all checks.
+command then prints the checks that you would change or lose, and asks for a confirmation
+on a terminal. --check none removes all checks.
 
 --file applies the file with which you registered the service. Settings that the file
 omits return to their defaults. If you leave out SERVICE, the command changes the
@@ -69,7 +69,7 @@ func serviceUpdateCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	x.DeclareForUpdate(c.Flags())
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for a confirmation if --check drops settings")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for a confirmation if --check replaces a check")
 	return c
 }
 

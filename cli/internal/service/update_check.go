@@ -11,8 +11,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// applyCheckFlags completes the checks of an update from the stored service, or asks before it drops some of their
-// settings. before is nil if the service could not be read, and unread is then the reason.
+// applyCheckFlags completes the checks of an update from the stored service, or asks before it replaces stored
+// checks. before is nil if the service could not be read, and unread is then the reason.
 func (u *serviceUpdate) applyCheckFlags(ctx context.Context, cli *kit.CLI, before *client.Service, unread error) error {
 	if len(u.checkFlags) == 0 {
 		return nil
@@ -23,7 +23,7 @@ func (u *serviceUpdate) applyCheckFlags(ctx context.Context, cli *kit.CLI, befor
 	if before == nil {
 		return nil
 	}
-	return u.confirmDroppedKeys(ctx, cli, before)
+	return u.confirmReplacedChecks(ctx, cli, before)
 }
 
 func (u *serviceUpdate) editChecks(before *client.Service, unread error) (err error) {
@@ -39,18 +39,20 @@ func (u *serviceUpdate) editChecks(before *client.Service, unread error) (err er
 	return err
 }
 
-// confirmDroppedKeys names the settings that a new list of checks lacks, and asks on a terminal. A check without its
-// path or keyword could pass although the service is down.
-func (u *serviceUpdate) confirmDroppedKeys(ctx context.Context, cli *kit.CLI, before *client.Service) error {
+// confirmReplacedChecks prints the stored checks that a new list doesn't repeat, and asks on a terminal. A check that has
+// lost its path or keyword could pass although the service is down.
+func (u *serviceUpdate) confirmReplacedChecks(ctx context.Context, cli *kit.CLI, before *client.Service) error {
 	if before.Replica != nil || !before.Announced { // the server refuses the update, and says why
 		return nil
 	}
-	dropped, err := spec.DescribeDropped(before.Checks, u.checkFlags)
-	if err != nil || len(dropped) == 0 {
-		return err
+	replaced := slices.DeleteFunc(slices.Clone(before.Checks), func(stored model.Check) bool {
+		return slices.ContainsFunc(u.input.Checks, func(check model.Check) bool { return isSameCheck(stored, check) })
+	})
+	if len(replaced) == 0 {
+		return nil
 	}
-	for _, phrase := range dropped {
-		cli.Notify("warning: this update drops %s", phrase)
+	for _, check := range replaced {
+		cli.Notify("warning: this update replaces the check %s", spec.FormatCheck(check))
 	}
 	cli.Notify("a --check with a kind replaces all checks; without a kind, it changes only the keys that you give")
 	if u.yes {

@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -86,88 +88,37 @@ func hasHeader(check model.Check, name string) bool {
 	return slices.ContainsFunc(check.Headers, func(h model.CheckHeader) bool { return strings.EqualFold(h.Name, name) })
 }
 
-// DescribeDropped says what the stored checks of a service lose when values of --check with a kind replace them. It
-// returns one phrase for each check that loses something, such as "path and body from the check http". A key that the
-// values set to something else is changed, and does not count as dropped.
-func DescribeDropped(stored []model.Check, texts []string) (phrases []string, err error) {
-	next := make([]model.Check, len(texts))
-	for k, text := range texts {
-		if next[k], err = ParseCheck(text); err != nil {
-			return nil, err
-		}
-	}
-	successors := pairChecks(stored, next)
-	for _, check := range stored {
-		k, hasSuccessor := successors[check.Name]
-		if !hasSuccessor {
-			phrases = append(phrases, describeWholeCheck(check))
-			continue
-		}
-		edited, err := overwriteKeys(check, texts[k])
-		if err != nil {
-			return nil, err
-		}
-		if keys := differingKeys(edited, next[k]); len(keys) > 0 {
-			phrases = append(phrases, output.JoinWords(keys, "and")+" from the check "+check.Name)
-		}
-	}
-	return phrases, nil
-}
-
-// pairChecks returns the position of each stored check's successor, by the name of the stored check. A successor has
-// the same kind, and preferably the same name.
-func pairChecks(stored, next []model.Check) map[string]int {
-	successors, isTaken := map[string]int{}, map[int]bool{}
-	for _, needsName := range []bool{true, false} {
-		for _, check := range stored {
-			for k, candidate := range next {
-				_, isPaired := successors[check.Name]
-				nameFits := !needsName || candidate.Name == check.Name
-				if !isPaired && !isTaken[k] && nameFits && candidate.Kind == check.Kind {
-					successors[check.Name], isTaken[k] = k, true
-				}
-			}
-		}
-	}
-	return successors
-}
-
-func describeWholeCheck(check model.Check) string {
-	keys := differingKeys(check, model.Check{Name: check.Name, Kind: check.Kind})
-	if len(keys) == 0 {
-		return "the check " + check.Name
-	}
-	return "the check " + check.Name + ", with its " + output.JoinWords(keys, "and")
-}
-
-// differingKeys returns the keys of --check for the settings that a check has, and that a plainer check lacks.
-func differingKeys(check, plain model.Check) (keys []string) {
-	check, plain = check.WithDefaults(), plain.WithDefaults()
-	check, plain = withoutDefaultTimeout(check), withoutDefaultTimeout(plain)
-	if len(check.Command) == 0 { // the API returns an empty list, and the parser of --check leaves nil
-		check.Command = nil
-	}
+// FormatCheck writes a check with the keys of --check, except those that have their defaults. It hides the values of
+// headers, bodies and JSON fields, which may hold tokens.
+func FormatCheck(check model.Check) string {
+	kind := strings.ToLower(string(check.Kind))
+	check = withoutDefaultTimeout(check.WithDefaults())
+	defaults := withoutDefaultTimeout(model.Check{Name: kind, Kind: check.Kind}.WithDefaults())
+	keys := []string{"kind=" + kind}
 	for _, rule := range model.CheckKeys() {
-		isNamed := strings.HasSuffix(rule.Key, ".")
-		isSame := reflect.DeepEqual(checkField(&check, rule), checkField(&plain, rule))
-		if !isNamed && !isSame {
-			keys = append(keys, rule.Key)
+		value := fmt.Sprint(reflect.ValueOf(checkField(&check, rule)).Elem())
+		isDefault := value == fmt.Sprint(reflect.ValueOf(checkField(&defaults, rule)).Elem())
+		switch {
+		case isDefault, strings.HasSuffix(rule.Key, "."):
+		case strings.HasSuffix(rule.Key, "body"):
+			keys = append(keys, rule.Key+"=…")
+		case rule.Key == "command":
+			keys = append(keys, "command="+phrase.Words(check.Command))
+		case rule.Key == "statuses":
+			keys = append(keys, "statuses="+strings.Join(check.Statuses, ","))
+		default:
+			keys = append(keys, rule.Key+"="+phrase.ShortDuration(value))
 		}
 	}
 	for _, header := range check.Headers {
-		if hasHeader(plain, header.Name) {
-			continue
-		}
-		prefix := "header."
 		if header.Secret != "" {
-			prefix = "secret-header."
+			keys = append(keys, "secret-header."+header.Name+"="+header.Secret)
+		} else {
+			keys = append(keys, "header."+header.Name+"=…")
 		}
-		keys = append(keys, prefix+header.Name)
 	}
 	for _, path := range slices.Sorted(maps.Keys(check.JSON)) {
-		if _, isKept := plain.JSON[path]; !isKept {
-			keys = append(keys, "json."+path)
-		}
+		keys = append(keys, "json."+path+"=…")
 	}
-	return keys
+	return strings.Join(keys, ",")
 }

@@ -79,25 +79,19 @@ func TestEditChecks_RefusesToGuess(t *testing.T) {
 	}
 }
 
-func TestDescribeDropped_NamesOnlyKeysThatAreNotGiven(t *testing.T) {
-	for name, c := range map[string]struct{ stored, given, want string }{
-		"only defaults":     {"kind=http", "kind=http,interval=2s", ""},
-		"changed values":    {"kind=http,path=/a,tls,status=200", "kind=http,path=/,tls=false,statuses=204", ""},
-		"another order":     {"kind=http,name=a,tls;kind=http,name=b", "kind=http,name=b;kind=http,name=a,tls", ""},
-		"an added check":    {"kind=http,tls", "kind=tcp;kind=http,tls", ""},
-		"plain keys":        {"kind=http,path=/a,tls,body=b", "kind=http", "path, tls and body from the check http"},
-		"a short interval":  {"kind=tcp,interval=2s", "kind=tcp", "interval from the check tcp"},
-		"the name of a job": {"kind=ttl,name=ran", "kind=ttl,interval=26h", "name from the check ran"},
-		"another kind":      {"kind=http,body=b", "kind=tcp", "the check http, with its body"},
-		"a second check":    {"kind=http;kind=tcp", "kind=http", "the check tcp"},
-		"named keys": {
-			"kind=http,header.A=1,secret-header.B=s,json.c=1,json.d=2", "kind=http,header.a=2,json.d=3",
-			"secret-header.B and json.c from the check http",
-		},
+func TestFormatCheck_ShowsWhatIsSetButNoHeaderValueOrBody(t *testing.T) {
+	for stored, want := range map[string]string{
+		"kind=http":                              "kind=http",
+		"kind=tcp,interval=2s":                   "kind=tcp,interval=2s",
+		"kind=ttl,name=ran,interval=25h":         "kind=ttl,name=ran,interval=25h",
+		"kind=http,tls,path=/a,statuses=200,302": "kind=http,path=/a,tls=true,statuses=200,302",
+		"kind=exec,command='pg_isready -q'":      "kind=exec,command=pg_isready -q",
+
+		"kind=http,body=hidden,method=POST,request-body=hidden":         "kind=http,body=…,method=POST,request-body=…",
+		"kind=http,header.A=hidden,secret-header.B=token,json.c=hidden": "kind=http,header.A=…,secret-header.B=token,json.c=…",
 	} {
-		got, err := spec.DescribeDropped(storedChecks(t, c.stored), strings.Split(c.given, ";"))
-		if err != nil || strings.Join(got, ";") != c.want {
-			t.Errorf("%s: got %q and %v, want %q", name, got, err, c.want)
+		if got := spec.FormatCheck(storedChecks(t, stored)[0]); got != want {
+			t.Errorf("%s: got %q, want %q", stored, got, want)
 		}
 	}
 }

@@ -17,14 +17,17 @@ import (
 type checkOutputs struct {
 	mu   sync.RWMutex
 	last map[model.ServiceID][]model.CheckResult
+	// ranWith has the service with the settings that the last results belong to, or nil if those are unknown.
+	ranWith map[model.ServiceID]*model.Service
 	// failed has the last results that were not OK, which explain a flap after the check has recovered.
 	failed map[model.ServiceID][]model.CheckResult
 	// durations has the response times of external services, by check.
 	durations map[model.ServiceID]map[string]*series.Series
 }
 
-// Store stores the results of a service's checks, whose output has passed core.HideOutput.
-func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
+// Store stores the results of a service's checks, whose output has passed core.HideOutput. ranWith is the service with
+// the settings that the checks have used, or nil if those may be outdated.
+func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult, ranWith *model.Service) {
 	results = slices.Clone(results)
 	for k := range results {
 		results[k].Output = model.Storable(results[k].Output, model.MaxOutputBytes)
@@ -34,9 +37,10 @@ func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
 	if o.last == nil {
 		o.last, o.failed = map[model.ServiceID][]model.CheckResult{}, map[model.ServiceID][]model.CheckResult{}
 		o.durations = map[model.ServiceID]map[string]*series.Series{}
+		o.ranWith = map[model.ServiceID]*model.Service{}
 	}
 	o.addDurations(id, results)
-	o.last[id] = results
+	o.last[id], o.ranWith[id] = results, ranWith
 	var failed []model.CheckResult
 	for _, result := range results {
 		if result.Status != model.CheckOK && result.Output != "" {
@@ -88,8 +92,7 @@ func (r *Area) ResponseTimes(service *model.Service, span time.Duration) ([]*mod
 func (o *checkOutputs) ForgetEdited(before, next *model.Service) {
 	isOutdated := func(result model.CheckResult) bool {
 		return slices.ContainsFunc(next.Checks, func(check model.Check) bool {
-			isEdited := !hasCheck(before, check) || !hasSameEndpoint(before, next) || hasNewRules(before, next, check)
-			return check.Name == result.Name && check.Connects() && isEdited
+			return check.Name == result.Name && check.Connects() && isEdited(before, next, check)
 		})
 	}
 	o.mu.Lock()
@@ -100,6 +103,36 @@ func (o *checkOutputs) ForgetEdited(before, next *model.Service) {
 	maps.DeleteFunc(o.durations[next.ID], func(name string, _ *series.Series) bool {
 		return !slices.ContainsFunc(next.Checks, func(check model.Check) bool { return check.Name == name })
 	})
+}
+
+// isEdited reports whether a check of next tests anything else than it did in before.
+func isEdited(before, next *model.Service, check model.Check) bool {
+	return !hasCheck(before, check) || !hasSameEndpoint(before, next) || hasNewRules(before, next, check)
+}
+
+// UnconfirmedChecks returns the names of the checks that connect to a service, and whose last run with their present
+// settings has not passed. The status OK doesn't prove such a run: it outlasts an edit of the check, a restart of the
+// server, and the failures before FailAfter is reached.
+func (r *Area) UnconfirmedChecks(id model.ServiceID) []string {
+	names := []string{}
+	service := r.View().Service(id)
+	if service == nil {
+		return names
+	}
+	r.CheckOutputs.mu.RLock()
+	defer r.CheckOutputs.mu.RUnlock()
+	ranWith := r.CheckOutputs.ranWith[id]
+	for _, check := range service.Checks {
+		if !check.Connects() {
+			continue
+		}
+		last := resultOf(r.CheckOutputs.last[id], check.Name)
+		hasPassed := last.Status == model.CheckOK && !last.Unconfirmed
+		if !hasPassed || ranWith == nil || isEdited(ranWith, service, check) {
+			names = append(names, check.Name)
+		}
+	}
+	return names
 }
 
 // FailedChecks returns the last results of a service's checks that were not OK.
@@ -114,6 +147,7 @@ func (o *checkOutputs) Forget(id model.ServiceID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	delete(o.last, id)
+	delete(o.ranWith, id)
 	delete(o.failed, id)
 	delete(o.durations, id)
 }

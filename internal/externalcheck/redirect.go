@@ -261,10 +261,16 @@ func (r *route) judgeEnd(got answer) *finding {
 
 // isLogin reports whether redirects have led to a page that asks a visitor to log in, which shows that the site works.
 // A 401 for the check's own path and credentials is no such page: the service has rejected those credentials.
+//
+// A check that names its statuses has said what it expects. The only login that it accepts besides those is a 401, and
+// only if the check has no credentials with which it should have got in.
 func (r *route) isLogin(code int) bool {
 	switch {
 	case r.hops == 0:
 		return false
+	case len(r.namedStatuses()) > 0:
+		hasCredentials := r.hasSentCredentials() || slices.ContainsFunc(r.check.Headers, mayBeCredential)
+		return code == http.StatusUnauthorized && !hasCredentials
 	case code == http.StatusUnauthorized:
 		return r.hasChangedPath() || !r.hasSentCredentials()
 	}

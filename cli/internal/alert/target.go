@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"regexp"
 	"strings"
 	"time"
 
@@ -91,6 +92,9 @@ func addTarget(ctx context.Context, cli *kit.CLI, in model.AddAlertTargetInput) 
 	if err != nil {
 		return withFlagName(err)
 	}
+	if writesToAllRooms(in.URL) {
+		cli.Notify("warning: without rooms=ROOM in its URL, this target writes to every room that its user has joined")
+	}
 	if e, err := api.Encryption(ctx); err == nil && e.Status == model.EncryptionSecretsOnly {
 		cli.Notify("warning: the database has this URL in plain text until you run muster encryption enable")
 	}
@@ -101,6 +105,12 @@ func addTarget(ctx context.Context, cli *kit.CLI, in model.AddAlertTargetInput) 
 			_, _ = fmt.Fprintln(w, "its signing key, which is not shown again:", output.OneLine(added.SigningKey))
 		}
 	})
+}
+
+var roomsOption = regexp.MustCompile(`(?i)[?&]rooms?=[^&#]`)
+
+func writesToAllRooms(url string) bool {
+	return strings.HasPrefix(strings.ToLower(url), "matrix:") && !roomsOption.MatchString(url)
 }
 
 // withFlagName replaces the field in a validation error by its flag.

@@ -58,6 +58,9 @@ func sendMail(ctx context.Context, u *url.URL, m *notify.Message) error {
 		return nil
 	}
 	if e, ok := errors.AsType[*mail.SendError](err); ok && e.ErrorCode() != 0 {
+		if e.ErrorCode()/100 == 4 { // as with greylisting or a rate limit
+			return fmt.Errorf("it defers the message with code %d (%s)", e.ErrorCode(), e.Reason)
+		}
 		return fmt.Errorf("%w with code %d (%s)", notify.ErrRejected, e.ErrorCode(), e.Reason)
 	}
 	if e, ok := errors.AsType[*textproto.Error](err); ok {
@@ -72,7 +75,8 @@ func sendMail(ctx context.Context, u *url.URL, m *notify.Message) error {
 // mailOptions requires TLS, unless the mail server is on this machine or the URL says tls=no.
 func mailOptions(ctx context.Context, u *url.URL) []mail.Option {
 	policy := mail.TLSMandatory
-	login := mail.SMTPAuthAutoDiscover
+	// A server that stores hashed passwords may offer CRAM-MD5 and its like, but can check only these two.
+	login := mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin)
 	port := cmp.Or(u.Port(), "587")
 	dial := new(net.Dialer).DialContext
 	switch {
@@ -82,9 +86,10 @@ func mailOptions(ctx context.Context, u *url.URL) []mail.Option {
 		dial = new(tls.Dialer).DialContext
 	case u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback():
 		policy = mail.NoTLS
-		login = mail.SMTPAuthPlainNoEnc
+		login = mail.WithSMTPAuth(mail.SMTPAuthPlainNoEnc)
 	case u.Query().Has("tls"):
 		policy = mail.NoTLS
+		login = mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover) // which sends no password without encryption
 	}
 	connect := func(context.Context, string, string) (net.Conn, error) {
 		conn, err := dial(ctx, "tcp", net.JoinHostPort(u.Hostname(), port))
@@ -98,5 +103,5 @@ func mailOptions(ctx context.Context, u *url.URL) []mail.Option {
 		return options
 	}
 	password, _ := u.User.Password()
-	return append(options, mail.WithSMTPAuth(login), mail.WithUsername(u.User.Username()), mail.WithPassword(password))
+	return append(options, login, mail.WithUsername(u.User.Username()), mail.WithPassword(password))
 }

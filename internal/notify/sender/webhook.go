@@ -106,12 +106,13 @@ func checkStatus(answer *http.Response) error {
 	if pause := retryAfter(answer.Header); pause > 0 && code >= http.StatusBadRequest {
 		return &notify.BusyError{Status: status, RetryAfter: pause}
 	}
-	switch code / 100 {
-	case 2:
+	isTemporary := code == http.StatusRequestTimeout || code == http.StatusTooManyRequests
+	switch class := code / 100; {
+	case class == 2:
 		return nil
-	case 3:
+	case class == 3:
 		return fmt.Errorf("it redirects with %s, which is not followed; use the final URL", status)
-	case 4:
+	case class == 4 && !isTemporary:
 		return fmt.Errorf("%w with %s", notify.ErrRejected, status)
 	}
 	return fmt.Errorf("it answers %s", status)

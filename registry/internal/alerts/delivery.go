@@ -32,15 +32,13 @@ func (w *watcher) collectResults(v View, all []*target) {
 	})
 	for _, t := range all {
 		links := w.linksOf(t)
-		for key, m := range w.messagesToSettle(v, t, links) {
+		toSettle, doneFor := w.messagesToSettle(v, t, links)
+		for key, m := range toSettle {
 			reached := slices.Clone(m.Reached)
-			waits := false
-			for _, l := range links {
-				if l.delivered == key {
-					reached = append(reached, l.id)
-				}
-				waits = waits || !slices.Contains(reached, l.id)
+			if doneFor != nil && !slices.Contains(reached, doneFor.id) {
+				reached = append(reached, doneFor.id)
 			}
+			waits := slices.ContainsFunc(links, func(l *link) bool { return !slices.Contains(reached, l.id) })
 			if len(reached) > len(m.Reached) && waits {
 				w.ledger.unsaved[key] = &queued{m.Message, reached, cmp.Or(m.ReachedAt, w.now())}
 			} else if !waits || len(reached) > 0 && w.now().Sub(m.ReachedAt) > partialKept {
@@ -53,17 +51,27 @@ func (w *watcher) collectResults(v View, all []*target) {
 	}
 }
 
-// messagesToSettle returns the message that a target has just accepted, or else all of its messages. A long queue is
-// thus not read again after each delivery.
-func (w *watcher) messagesToSettle(v View, t *target, links []*link) map[string]*queued {
-	all := map[string]*queued{}
+// messagesToSettle returns the messages that one recipient no longer needs, and that recipient: the message that it has
+// just accepted, and the all-clears which that message makes obsolete. A long queue is thus not read again after each
+// delivery. If no recipient has accepted a message, it returns all messages of the target, and nil.
+func (w *watcher) messagesToSettle(v View, t *target, links []*link) (map[string]*queued, *link) {
+	found := map[string]*queued{}
 	for key, m := range w.ledger.queue(v, t, true) {
-		if slices.ContainsFunc(links, func(l *link) bool { return l.delivered == key }) {
-			return map[string]*queued{key: m}
+		if k := slices.IndexFunc(links, func(l *link) bool { return l.delivered == key }); k >= 0 {
+			maps.DeleteFunc(found, func(_ string, earlier *queued) bool { return !makesObsolete(m, earlier) })
+			found[key] = m
+			return found, links[k]
 		}
-		all[key] = m
+		found[key] = m
 	}
-	return all
+	return found, nil
+}
+
+// makesObsolete reports whether a delivered alert has overtaken the all-clear of the same problem, as it can after a
+// rejection. That all-clear would arrive last, and call the subject well while it is down.
+func makesObsolete(delivered, earlier *queued) bool {
+	isSameProblem := delivered.Subject == earlier.Subject && delivered.Code == earlier.Code
+	return isSameProblem && delivered.Type == notify.Problem && earlier.Type == notify.Resolved
 }
 
 // startAttempts makes one attempt at a time for each target, to the recipient that has waited longest.

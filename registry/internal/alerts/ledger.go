@@ -48,7 +48,7 @@ func (r *record) awaitsAllClear(t *target) bool { return r.isOpen() && r.Told[t.
 // queued is a message that not all recipients of its target have accepted.
 type queued struct {
 	notify.Message
-	Reached   []string  `json:"reached,omitempty"`  // the ids of the links that have
+	Reached   []string  `json:"reached,omitempty"`  // the ids of the links that have, or that no longer need it
 	ReachedAt time.Time `json:"reachedAt,omitzero"` // when the first one did
 }
 

@@ -24,7 +24,7 @@ func TestExternal_LosesMostAndThenAllAcrossAFailover(t *testing.T) {
 		s.startWeb(address)
 		serveAt(t, address+":8081", func(http.ResponseWriter, *http.Request) {})
 		s.muster("service", "register", "web", "--address", address, "--port", "8080", "--wait",
-			"--check", "kind=tcp,port=8081,interval=2s,timeout=2s", "--register", "cluster=prod,protocol=http")
+			"--check", "kind=tcp,port=8081,interval=2s,timeout=2s", "--register", "cluster=main,protocol=http")
 	}
 	s.startNginx()
 	servedBy := func(want ...string) {

@@ -40,7 +40,7 @@ func TestExternal_BehindNginx(t *testing.T) {
 	for _, address := range []string{firstWeb, secondWeb} {
 		s.muster("service", "register", "web", "--address", address, "--port", "8080", "--wait",
 			"--check", "kind=http,path=/health,interval=1s,fail-after=3,secret-header.Authorization=token",
-			"--register", "cluster=prod,protocol=http")
+			"--register", "cluster=main,protocol=http")
 	}
 	stopDatabase := s.startDatabase()
 	s.startNginx()
@@ -196,7 +196,7 @@ func (s *outsideShop) agreeOn(database string, webs ...string) {
 			works, _ := s.watched.Load(address)
 			return works != true
 		})
-		got = fmt.Sprintf(format, watched, slices.Concat(s.resolve("web.prod"), s.resolve("db.main")), s.visit())
+		got = fmt.Sprintf(format, watched, slices.Concat(s.resolve("web.main"), s.resolve("db.main")), s.visit())
 		return got == want
 	})
 	if !agrees {

@@ -99,14 +99,14 @@ func proxiesOf(h *hosts) *proxies {
 	return p
 }
 
-// example is one of the templates that are in examples.
+// example is one of the templates that are in examples, for the cluster prod.
 func example(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("../../../examples/templates", name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(text)
+	return strings.ReplaceAll(string(text), `"main"`, `"prod"`)
 }
 
 func (p *proxies) write(name, text string) (path string) {

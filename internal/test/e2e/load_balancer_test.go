@@ -67,7 +67,7 @@ func TestLoadBalancers_FollowTheExamples(t *testing.T) {
 	}
 	t.Logf("%d requests, none of which failed", s.requests)
 
-	s.muster("registration", "add", "prod", "http", "web", "127.0.0.20") // it has no port
+	s.muster("registration", "add", "main", "http", "web", "127.0.0.20") // it has no port
 	webs[0].isBroken.Store(true)
 	until(t, "Traefik has no server", func() bool { return visitDomain(s.balancers["Traefik"]) == "503" })
 }
@@ -86,7 +86,7 @@ func (s *balancedSite) registerWeb(address string) *balancedWeb {
 	})
 	s.muster("service", "register", "web", "--address", address, "--port", "8000", "--wait",
 		"--check", "kind=http,interval=1s,fail-after=3",
-		"--register", "cluster=prod,protocol=http,annotation.prometheus.io/scrape=true")
+		"--register", "cluster=main,protocol=http,annotation.prometheus.io/scrape=true")
 	return web
 }
 

@@ -94,3 +94,30 @@ func withoutFailureCodes(results []model.VolumeTaskResult) []model.VolumeTaskRes
 	}
 	return out
 }
+
+func hasUnconfirmedChecks(reports []model.InstanceReportInput) bool {
+	for _, instance := range reports {
+		for _, service := range instance.Services {
+			if slices.ContainsFunc(service.Checks, func(r model.CheckResult) bool { return r.Unconfirmed }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// withoutUnconfirmedMarks returns reports for a server before 0.11.0, which knows only the status of a check.
+func withoutUnconfirmedMarks(reports []model.InstanceReportInput) []model.InstanceReportInput {
+	out := slices.Clone(reports)
+	for i := range out {
+		out[i].Services = slices.Clone(out[i].Services)
+		for k := range out[i].Services {
+			service := &out[i].Services[k]
+			service.Checks = slices.Clone(service.Checks)
+			for n := range service.Checks {
+				service.Checks[n].Unconfirmed = false
+			}
+		}
+	}
+	return out
+}

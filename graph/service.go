@@ -174,6 +174,13 @@ func (r *serviceResolver) CheckResults(ctx context.Context, service *model.Servi
 	return pointers(r.at(ctx).CheckResults(service)), nil
 }
 
+func (r *serviceResolver) UnconfirmedChecks(ctx context.Context, service *model.Service) ([]string, error) {
+	if r.hasLeftScope(ctx, service) {
+		return []string{}, nil
+	}
+	return r.at(ctx).UnconfirmedChecks(service), nil
+}
+
 // hasLeftScope reports whether the service of an event has since moved to a node that the caller may not see. The
 // latest runs of its checks are from that node.
 func (r *serviceResolver) hasLeftScope(ctx context.Context, service *model.Service) bool {

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
@@ -18,7 +19,8 @@ func (u *unit) tell(w wanted, r model.ServiceReportInput) {
 			r.Checks = u.checking.checker.Results()
 		}
 		found := statuses(r.Checks)
-		news = news || !slices.Equal(found, u.checking.told)
+		news = news || !slices.Equal(found, u.checking.told) || !slices.EqualFunc(r.Checks, u.checking.judged,
+			func(a, b model.CheckResult) bool { return a.Unconfirmed == b.Unconfirmed })
 		u.checking.told, u.checking.judged = found, r.Checks
 	}
 	r.Checks = nil // report adds them while the checks run
@@ -70,6 +72,16 @@ func (u *unit) report(machine string) (model.ServiceReportInput, bool) {
 	r := u.told
 	if u.checking != nil {
 		r.Checks = u.checking.reportedResults(r.Health)
+		if u.checking.isOutdatedBy(u.want.service) { // the report already names the revision of the new settings
+			for k := range r.Checks {
+				r.Checks[k].Unconfirmed = r.Checks[k].Status == model.CheckOK
+			}
+		}
 	}
 	return r, true
+}
+
+// isOutdatedBy reports whether an assignment, which may be nil, updates a registered service to other checks.
+func (c *checking) isOutdatedBy(s *model.ServiceAssignment) bool {
+	return s != nil && s.Announced && (c.port != s.Port || !reflect.DeepEqual(c.checks, s.Checks))
 }

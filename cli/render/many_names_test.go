@@ -21,7 +21,7 @@ import (
 func manyNames(count int) []*client.Entry {
 	all := entries(count)
 	for i, e := range all {
-		e.Service = fmt.Sprint("web", i)
+		e.Cluster, e.Service = "main", fmt.Sprint("web", i)
 		e.Annotations = &model.Map{"site": e.Service}
 	}
 	return all
@@ -51,13 +51,13 @@ func TestOnce_WorkGrowsLinearlyWithTheNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	forEachName := func(body string) string { return `{{ range services "prod" "http" }}` + body + `{{ end }}` }
+	forEachName := func(body string) string { return `{{ range services "main" "http" }}` + body + `{{ end }}` }
 	for name, template := range map[string]string{
 		"the example for nginx": string(nginx),
 		"by name":               forEachName(`{{ len (registrations "*" "*" . "*" "preferred") }}`),
-		"by annotation":         forEachName(`{{ len (registrations "prod" "*" "*" "*" (print "site=" .)) }}`),
+		"by annotation":         forEachName(`{{ len (registrations "main" "*" "*" "*" (print "site=" .)) }}`),
 		"by address": forEachName(
-			`{{ range registrations "*" "*" . "*" }}{{ len (registrations "prod" "http" "*" .Address) }}{{ end }}`),
+			`{{ range registrations "*" "*" . "*" }}{{ len (registrations "main" "http" "*" .Address) }}{{ end }}`),
 	} {
 		t.Run(name, func(t *testing.T) {
 			fewSteps, fewAllocations := workOf(t, template, 40)

@@ -35,7 +35,7 @@ func newBackend(t *testing.T) *backend {
 	t.Cleanup(s.Close)
 	at := netip.MustParseAddrPort(s.Listener.Addr().String())
 	port := int(at.Port())
-	b.RegisterInput = model.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: at.Addr().String(), Port: &port}
+	b.RegisterInput = model.RegisterInput{Cluster: "main", Protocol: "http", Service: "web", Address: at.Addr().String(), Port: &port}
 	return b
 }
 
@@ -76,7 +76,7 @@ func TestNginx_FollowsTheFeed(t *testing.T) {
 	s.register(second.RegisterInput)
 	eventually(t, "the second gets requests", func() bool { want(); return second.served.Load() > 3 })
 	if _, err := s.api.Deregister(t.Context(), model.DeregisterInput{
-		Cluster: "prod", Protocol: "http", Service: "web", Address: first.Address, Port: first.Port,
+		Cluster: "main", Protocol: "http", Service: "web", Address: first.Address, Port: first.Port,
 	}); err != nil {
 		t.Fatal(err)
 	}

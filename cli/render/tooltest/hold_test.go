@@ -52,9 +52,22 @@ func (b *backend) awaitRequest(t *testing.T, address string) {
 	})
 }
 
+// readReleasedTemplate returns an example of 0.7.0, set to the cluster of the present ones.
+func readReleasedTemplate(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile("testdata/0.7.0/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.ReplaceAll(string(text), `"prod"`, `"main"`)
+}
+
 func TestNginx_FollowsWhileAServiceIsStopped(t *testing.T) {
 	t.Parallel()
-	const released = "testdata/0.7.0/nginx.tmpl"
+	released := filepath.Join(t.TempDir(), "nginx.tmpl")
+	if err := os.WriteFile(released, []byte(readReleasedTemplate(t, "nginx.tmpl")), 0o644); err != nil {
+		t.Fatal(err)
+	}
 	for _, test := range []struct {
 		name, template, flag string
 		exitCode, blogStatus int
@@ -94,7 +107,7 @@ func TestNginx_FollowsWhileAServiceIsStopped(t *testing.T) {
 // haproxyBlog is a second backend for the example.
 const haproxyBlog = `
 backend blog
-{{- range registrations "prod" "http" "blog" "*" }}
+{{- range registrations "main" "http" "blog" "*" }}
     server {{ .Address }}_{{ .Port }} {{ .HostPort }}
 {{- end }}
 `
@@ -102,13 +115,10 @@ backend blog
 func TestHAProxy_FollowsWhileAServiceIsStopped(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	released, err := os.ReadFile("testdata/0.7.0/haproxy.tmpl")
-	if err != nil {
-		t.Fatal(err)
-	}
+	released := readReleasedTemplate(t, "haproxy.tmpl")
 	address := testport.Address(t)
 	template, config := filepath.Join(s.dir, "haproxy.tmpl"), filepath.Join(s.dir, "haproxy.cfg")
-	text := strings.NewReplacer("127.0.0.1:8080", address, "maxconn 10000", "maxconn 100").Replace(string(released))
+	text := strings.NewReplacer("127.0.0.1:8080", address, "maxconn 10000", "maxconn 100").Replace(released)
 	if err := os.WriteFile(template, []byte(text+haproxyBlog), 0o644); err != nil {
 		t.Fatal(err)
 	}

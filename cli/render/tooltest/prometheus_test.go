@@ -34,14 +34,14 @@ func TestPrometheus_ScrapesWhatTheFeedNames(t *testing.T) {
 		jobs := map[string]bool{}
 		for _, found := range p.targets(t) {
 			labels := found.Labels
-			if found.URL == want && labels.Cluster == "prod" && labels.Zone == target.Annotations["zone"] && !found.LastScrape.IsZero() {
+			if found.URL == want && labels.Cluster == "main" && labels.Zone == target.Annotations["zone"] && !found.LastScrape.IsZero() {
 				jobs[labels.Job] = true
 			}
 		}
 		return jobs["asked"] && jobs["read"]
 	})
 	if _, err := s.api.Deregister(t.Context(), model.DeregisterInput{
-		Cluster: "prod", Protocol: "metrics", Service: "web", Address: target.Address, Port: target.Port,
+		Cluster: "main", Protocol: "metrics", Service: "web", Address: target.Address, Port: target.Port,
 	}); err != nil {
 		t.Fatal(err)
 	}

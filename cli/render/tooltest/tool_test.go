@@ -31,7 +31,7 @@ type sample struct {
 }
 
 func web(address string, annotations model.Map) model.RegisterInput {
-	return model.RegisterInput{Cluster: "prod", Service: "web", Address: address, Port: new(8080), Annotations: annotations}
+	return model.RegisterInput{Cluster: "main", Service: "web", Address: address, Port: new(8080), Annotations: annotations}
 }
 
 func samples() []sample {
@@ -52,7 +52,7 @@ func samples() []sample {
 			"[2001:db8::5]:8080", "[::ffff:10.0.0.7]:8080", "10.0.0.1:8080",
 		}},
 		{name: "no port", entries: []model.RegisterInput{
-			{Cluster: "prod", Service: "web", Address: "10.0.0.3"}, web("10.0.0.4", nil),
+			{Cluster: "main", Service: "web", Address: "10.0.0.3"}, web("10.0.0.4", nil),
 		}, want: []string{"10.0.0.4:8080"}},
 		{name: "quotes and unicode", entries: []model.RegisterInput{
 			hostile("10.0.0.1", `"double" 'single' \back\ $dollar {{ braces }} %percent`),
@@ -193,7 +193,7 @@ func (s *site) targets(l sample) {
 	}
 	for _, g := range groups {
 		scraped -= len(g.Targets)
-		if g.Labels["cluster"] != "prod" || g.Labels["service"] != "web" || g.Labels["odd-key"] != "" {
+		if g.Labels["cluster"] != "main" || g.Labels["service"] != "web" || g.Labels["odd-key"] != "" {
 			s.t.Errorf("the labels are %v", g.Labels)
 		}
 	}

@@ -66,7 +66,7 @@ func (w *namesWorld) lookUp(name string) map[string]string {
 	}
 	sent := w.server().sentDirectory()
 	for _, kind := range []uint16{dns.TypeA, dns.TypeSRV} {
-		query := new(dns.Msg).SetQuestion(name+".prod.feed.internal.", kind)
+		query := new(dns.Msg).SetQuestion(name+".main.feed.internal.", kind)
 		answers["the server's "+dns.TypeToString[kind]] = nameserver.ReplyWithEntries(query, entries).String()
 		reply := nameserver.AnswerFeed(sent, &directory.Member{Project: model.DefaultProject}, query)
 		if reply != nil || slices.ContainsFunc(w.members(name, (*backend).works), (*backend).isHost) {

@@ -67,7 +67,7 @@ func (b *backend) id() model.ServiceID {
 }
 
 func (b *backend) entries() []model.RegistrationSpec {
-	return []model.RegistrationSpec{{Cluster: "prod", Protocol: "http", Service: b.name, Address: b.address}}
+	return []model.RegistrationSpec{{Cluster: "main", Protocol: "http", Service: b.name, Address: b.address}}
 }
 
 type namesWorld struct {

@@ -19,3 +19,6 @@ func Both(k *Keeper, f Follower) Follower { return both{k, f} }
 
 // Join has a keeper compare itself with a mirror, as in a feed.
 func Join(m *Mirror, k *Keeper) { m.keeper = k }
+
+// Secret returns the token of connections within this process.
+func (e *Embedded) Secret() string { return e.secret }

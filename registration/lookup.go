@@ -81,8 +81,7 @@ type reader struct {
 	stop     context.CancelFunc     // cancels the fetch
 	identity streamIdentity         // of the stream when the reader was opened
 	opened   time.Time              // when the reader was opened, by the stream's clock; zero: unknown
-	settled  bool                   // at some moment, every message had been read
-	last     bool                   // according to the last message, none follows it
+	first    *firstReading          // nil: the reader has caught up
 	seq      uint64                 // of the last message read
 	read     uint64                 // number of messages read
 }
@@ -109,20 +108,9 @@ func (s *Stream) openReader(ctx context.Context, name, subjects string) (*reader
 	}
 	return &reader{
 		stream: s, name: name, subjects: subjects, consumer: consumer, stop: func() {}, ahead: readAhead,
-		identity: identityOfStream(info), opened: info.TimeStamp, last: consumer.CachedInfo().NumPending == 0,
+		identity: identityOfStream(info), opened: info.TimeStamp,
+		first: newFirstReading(info.State.LastSeq, consumer.CachedInfo().NumPending),
 	}, nil
-}
-
-// caughtUp reports whether there was a moment at which every message had been read. It is not sufficient to have read
-// the message that was last at the beginning, because another one may have been replaced by a later one since. The
-// number of pending messages that comes with each message is not reliable either, because the server miscounts while
-// messages are replaced. So that number only determines when to ask the server.
-func (r *reader) caughtUp(ctx context.Context) (bool, error) {
-	if r.settled || !r.last {
-		return r.settled, nil
-	}
-	r.last = false
-	return r.ask(ctx)
 }
 
 // next returns the next message, or nil when none arrived within `wait`. After an error the reader cannot be used;
@@ -149,7 +137,9 @@ func (r *reader) next(ctx context.Context, wait time.Duration) (*Message, error)
 				return nil, err
 			}
 		case <-enough.C:
-			r.last = true // the expected message may have been removed
+			if r.first != nil {
+				r.first.mayBeDone = true // the expected message may have been removed
+			}
 			return nil, nil
 		case <-ctx.Done():
 			return nil, ctx.Err()
@@ -181,18 +171,12 @@ func (r *reader) accept(msg jetstream.Msg) (*Message, error) {
 		return nil, fmt.Errorf("messages are missing: number %d came as number %d", r.read, meta.Sequence.Consumer)
 	}
 	r.seq = meta.Sequence.Stream
-	r.last = meta.NumPending == 0
 	m := read(msg.Subject(), msg.Headers(), msg.Data(), r.author)
 	m.Sequence, m.At = r.seq, meta.Timestamp
+	if r.first != nil {
+		r.first.noteMessage(&m, meta.NumPending)
+	}
 	return &m, nil
-}
-
-// ask reports whether the stream has no message after the last one read. Every message that exists at that moment has
-// then been read.
-func (r *reader) ask(ctx context.Context) (bool, error) {
-	behind, err := r.stream.has(ctx, r.subjects, r.seq+1)
-	r.settled = err == nil && !behind
-	return r.settled, err
 }
 
 // close stops the reader and deletes its consumer.

@@ -312,7 +312,9 @@ func TestFeed_LookupNeedsNoPermissionToWrite(t *testing.T) {
 		{user: writer, password: w},
 		{user: refused, password: r, permissions: {subscribe: "_INBOX.>", publish: "other"}},
 		{user: reader, password: r, permissions: {subscribe: "_INBOX.>", publish: [
-			"$JS.API.STREAM.INFO.REGISTRATION", "$JS.API.STREAM.MSG.GET.REGISTRATION", "$JS.API.CONSUMER.>"]}}]}`)
+			"$JS.API.STREAM.INFO.REGISTRATION", "$JS.API.STREAM.MSG.GET.REGISTRATION",
+			"$JS.API.CONSUMER.CREATE.REGISTRATION.>", "$JS.API.CONSUMER.MSG.NEXT.REGISTRATION.*",
+			"$JS.API.CONSUMER.DELETE.REGISTRATION.*"]}}]}`)
 	other := otherPublisher{t, connect(t, registration.ConnectOptions{URL: "nats://writer:w@" + server.addr})}
 	other.createStream()
 	other.register("prod.http.web", "10.0.0.1", 80, "a")
@@ -325,8 +327,9 @@ func TestFeed_LookupNeedsNoPermissionToWrite(t *testing.T) {
 	if !errors.Is(err, registration.ErrUnavailable) || !contains(err, "it refuses the credentials") {
 		t.Errorf("a wrong password gives %v", err)
 	}
-	const advice = "give it publish on $JS.API.STREAM.INFO.REGISTRATION, $JS.API.STREAM.MSG.GET.REGISTRATION and " +
-		"$JS.API.CONSUMER.>, and subscribe on _INBOX.>"
+	const advice = "give it publish on $JS.API.STREAM.INFO.REGISTRATION, $JS.API.STREAM.MSG.GET.REGISTRATION, " +
+		"$JS.API.CONSUMER.CREATE.REGISTRATION.>, $JS.API.CONSUMER.MSG.NEXT.REGISTRATION.* and " +
+		"$JS.API.CONSUMER.DELETE.REGISTRATION.*, and subscribe on _INBOX.>"
 	_, err = registration.Lookup(t.Context(), streamOf("refused:r"), model.RegistrationFilter{})
 	if !errors.Is(err, registration.ErrUnavailable) || !contains(err, advice) || contains(err, registration.Prefix) {
 		t.Errorf("a missing permission gives %v, want only the advice %q", err, advice)

@@ -34,11 +34,13 @@ func (d *denial) Error() string {
 		d.verb, d.what, Prefix)
 }
 
-// explainToReader is Error for a program that only reads a stream, and so should not be given the right to write.
+// explainToReader is Error for a program that only reads a stream, and so should not be given the right to write. Each
+// advised subject names the stream: the right to create a consumer of any stream is the right to read that stream.
 func (d *denial) explainToReader(stream *Stream) string {
-	needed := fmt.Sprintf("%[1]sSTREAM.INFO.%[2]s, %[1]sSTREAM.MSG.GET.%[2]s and %[1]sCONSUMER.>",
-		stream.conn.api(), stream.opts.Name)
-	return fmt.Sprintf("the NATS user may not %s %s; to read the feed, give it publish on %s, and subscribe on _INBOX.>",
+	needed := fmt.Sprintf("%[1]sSTREAM.INFO.%[2]s, %[1]sSTREAM.MSG.GET.%[2]s, %[1]sCONSUMER.CREATE.%[2]s.>, "+
+		"%[1]sCONSUMER.MSG.NEXT.%[2]s.* and %[1]sCONSUMER.DELETE.%[2]s.*", stream.conn.api(), stream.opts.Name)
+	return fmt.Sprintf("the NATS user may not %s %s; to read the feed, give it publish on %s, and subscribe on _INBOX.>; "+
+		"keep the feed in a separate NATS account, because _INBOX.> shows the replies to all clients of an account",
 		d.verb, d.what, needed)
 }
 

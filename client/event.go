@@ -7,8 +7,8 @@ import (
 )
 
 // EventRestart is added by the client. It means that all events so far are void and that the current state follows from
-// the beginning. It occurs when the connection was lost before the current state was complete, and when the log no
-// longer reaches back to the cursor (WatchOptions.StartOver).
+// the beginning. It occurs when the connection was lost after only a part of the current state was delivered, and when
+// the log no longer reaches back to the cursor (WatchOptions.StartOver).
 const EventRestart model.EventType = "RESTART"
 
 // Event is an event of a watch. Its type determines which fields are set, as described for HealthChange, NodeChange,

@@ -116,7 +116,7 @@ func TestWatch_AnswersPingsOfTheProtocol(t *testing.T) {
 	})
 }
 
-func TestWatch_BeginsThePresentStateAgainWhenItWasCut(t *testing.T) {
+func TestWatch_DeliversNothingOfAPresentStateThatWasCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked []string
 		keep := func(p *peer) { asked = append(asked, jsonOf(p.asks)) }
@@ -133,10 +133,10 @@ func TestWatch_BeginsThePresentStateAgainWhenItWasCut(t *testing.T) {
 			opened(func(p *peer) { keep(p); p.event("SYNCED", 8); p.drain() }),
 		)
 		var got []string
-		if err := c.WatchHealth(t.Context(), nil, client.WatchOptions{}, until(7, &got)); !errors.Is(err, errEnough) {
+		if err := c.WatchHealth(t.Context(), nil, client.WatchOptions{}, until(4, &got)); !errors.Is(err, errEnough) {
 			t.Error(err)
 		}
-		want := []string{"PRESENT 3", "PRESENT 4", "RESTART 0", "PRESENT 4", "SYNCED 6", "CHANGE 7", "SYNCED 8"}
+		want := []string{"PRESENT 4", "SYNCED 6", "CHANGE 7", "SYNCED 8"}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Error(diff)
 		}

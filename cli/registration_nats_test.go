@@ -25,19 +25,22 @@ import (
 type natsFeed struct {
 	t            *testing.T
 	dir, address string
+	flags        []string // with which commands reach the server
 	server       *registration.Embedded
 	conn         *registration.Conn
 }
 
 func startNATSFeed(t *testing.T) *natsFeed {
 	f := &natsFeed{t: t, dir: t.TempDir(), address: testport.Address(t)}
+	f.flags = []string{"--nats-url", "nats://" + f.address, "--nats-token-file", f.path("token")}
 	f.check(os.WriteFile(f.path("token"), []byte("secret\n"), 0o600))
-	f.check(os.WriteFile(f.path("template"),
-		[]byte(`{{ range registrations "prod" "prometheus" "web" "*" }}{{ .Port }} {{ end }}`), 0o600))
+	f.check(os.WriteFile(f.path("template"), []byte(portsTemplate), 0o600))
 	f.start()
 	t.Cleanup(f.stop)
 	return f
 }
+
+const portsTemplate = `{{ range registrations "prod" "prometheus" "web" "*" }}{{ .Port }} {{ end }}`
 
 func (f *natsFeed) check(err error) {
 	f.t.Helper()
@@ -96,7 +99,7 @@ func (f *natsFeed) publish(header nats.Header, ports ...int) {
 // arguments returns a command line that reads this feed. The word FILE stands for an output file.
 func (f *natsFeed) arguments(line string) []string {
 	line = strings.NewReplacer("FILE", f.path("out"), "TEMPLATE", f.path("template")).Replace(line)
-	return append(strings.Fields(line), "--nats-url", "nats://"+f.address, "--nats-token-file", f.path("token"))
+	return append(strings.Fields(line), f.flags...)
 }
 
 // want runs a command, and compares its exit code and a part of all that it prints.

@@ -89,8 +89,11 @@ type EventType string
 // The types of events.
 const (
 	// EventRegister reports an entry that exists at the start, is new, or has changed. A refresh that changes nothing
-	// causes no event.
+	// causes no such event.
 	EventRegister EventType = "REGISTER"
+	// EventRefresh reports that an entry was published again unchanged, which shows that its publisher is running. It
+	// is sent only with StreamOptions.ReportRefreshes.
+	EventRefresh EventType = "REFRESH"
 	// EventRemove reports that an entry was removed, has expired, or no longer matches the filter.
 	EventRemove EventType = "REMOVE"
 	// EventSynced reports that the events so far describe the whole stream. It follows the entries that exist at the
@@ -108,13 +111,13 @@ const Unmatched Reason = "Unmatched"
 // Event is a message of Watch. The fields that its Type does not use are empty.
 type Event struct {
 	Type EventType
-	// Entry is the new entry of an EventRegister, or the last known entry of an EventRemove. Its Key identifies it in
-	// later events. [Listing] describes its fields. Do not modify it.
+	// Entry is the new entry of an EventRegister or EventRefresh, or the last known entry of an EventRemove. Its Key
+	// identifies it in later events. [Listing] describes its fields. Do not modify it.
 	Entry *model.Entry
 	// Reason is the cause of an EventRemove: Removed, Expired, Purged or Unmatched. An entry that an invalid message
 	// has replaced counts as Purged.
 	Reason Reason
-	// At is the time of an EventRegister or EventRemove: when NATS received its message, or else when it was noticed.
+	// At is the time of an event with an Entry: when NATS received its message, or else when it was noticed.
 	At time.Time
 	// StreamID identifies the stream in an EventSynced; see [Listing].
 	StreamID string
@@ -193,7 +196,7 @@ func (w *watcher) run(ctx context.Context, stream *Stream) error {
 	return cmp.Or(w.err, err)
 }
 
-// Put sends the event for a message, unless the message is only a refresh.
+// Put sends the event for a message. A refresh has one only if the options ask for it.
 func (w *watcher) Put(m Message) {
 	if !w.filter.Matches(m.Entry) {
 		w.Gone(Departure{Subject: m.Subject, Reason: Unmatched, At: m.At})
@@ -211,8 +214,11 @@ func (w *watcher) Put(m Message) {
 	}
 	w.entries[m.Subject] = entry
 	isRefresh := known != nil && known.Origin == m.Origin && reflect.DeepEqual(&known.Registration, m.Entry)
-	if !isRefresh {
+	switch {
+	case !isRefresh:
 		w.send(Event{Type: EventRegister, Entry: entry, At: entry.RegisteredAt})
+	case w.mirror.stream.opts.ReportRefreshes:
+		w.send(Event{Type: EventRefresh, Entry: entry, At: entry.RegisteredAt})
 	}
 }
 

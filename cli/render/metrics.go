@@ -36,25 +36,26 @@ func newMetrics(path string) *metrics {
 	return m
 }
 
-// note records the result of a render.
-func (m *metrics) note(o *output) {
+// note records the result of a render. A file that is rendered while expired entries are kept counts as failing.
+func (m *metrics) note(o *output, hasExpired bool) {
 	outcome := "unchanged"
 	switch e, ok := errors.AsType[*Error](o.problem); {
 	case ok:
 		outcome = string(e.Kind)
 	case o.problem != nil:
 		outcome = "failed"
-	default:
-		if o.written {
-			outcome = "written"
-		}
+	case o.written:
+		outcome = "written"
+	}
+	isFailing := o.problem != nil || hasExpired
+	if !isFailing {
 		m.good.WithLabelValues(o.Output).SetToCurrentTime()
 	}
 	m.renders.WithLabelValues(o.Output, outcome).Inc()
 	m.entries.WithLabelValues(o.Output).Set(float64(o.file.Entries.total()))
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.hasFailed[o.Output] = o.problem != nil
+	m.hasFailed[o.Output] = isFailing
 }
 
 // noteConnection records whether the watch is connected. Without it, no file is known to be up to date.

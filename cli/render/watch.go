@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -26,39 +27,58 @@ const (
 // HAProxy drops that signal while it still handles the previous one.
 const reloadGap = time.Second
 
+// slowStart is the time after which a watch that has rendered nothing logs the reason.
+const slowStart = 10 * time.Second
+
 // Run renders all files now and after each change, until ctx ends or the server permanently refuses the watch. Failures
 // are logged and retried. After a lost connection the watch resumes; the files are kept meanwhile. From o, only the
 // hooks are used.
+//
+// With a StreamSource, the files keep the expired entries of a muster cluster until 30 s after that cluster has
+// published again, and at most for 24 hours.
 func (r *Renderer) Run(ctx context.Context, o client.WatchOptions) (err error) {
 	if err := r.open(); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
-	f := newFeed(r.source)
+	f := newFeed(r.source, r.opts.Log)
 	r.whole = r.whole || f.stream != nil
 	o.Since, o.FromNow, o.StartOver = "", false, true
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return r.source.WatchRegistrations(ctx, nil, r.withConnectionMetric(o), f.take) })
+	g.Go(func() error { return r.source.WatchRegistrations(ctx, nil, r.withConnectionHooks(o, f), f.take) })
+	g.Go(func() error { return r.explainSlowStart(ctx, f) })
 	g.Go(func() error { return r.keep(ctx, f) })
 	return g.Wait()
 }
 
-// withConnectionMetric returns options whose hooks also tell the metrics whether the watch is connected.
-func (r *Renderer) withConnectionMetric(o client.WatchOptions) client.WatchOptions {
-	note := func(isConnected bool) {
-		if err := r.metrics.noteConnection(isConnected); err != nil {
+// explainSlowStart logs why the first state of the feed has not arrived after slowStart.
+func (r *Renderer) explainSlowStart(ctx context.Context, f *feed) error {
+	if !delay.Sleep(ctx, slowStart) {
+		return ctx.Err()
+	}
+	if reason := f.whyIncomplete(); reason != "" {
+		r.opts.Log.Warn("no file has been rendered yet", "reason", reason)
+	}
+	return nil
+}
+
+// withConnectionHooks returns options whose hooks also tell the feed and the metrics whether the watch is connected.
+func (r *Renderer) withConnectionHooks(o client.WatchOptions, f *feed) client.WatchOptions {
+	note := func(lost error) {
+		f.noteConnection(lost)
+		if err := r.metrics.noteConnection(lost == nil); err != nil {
 			r.opts.Log.Error("the metrics were not written", "err", err)
 		}
 	}
 	extended := o
 	extended.OnConnect = func() {
-		note(true)
+		note(nil)
 		if o.OnConnect != nil {
 			o.OnConnect()
 		}
 	}
 	extended.OnDisconnect = func(err error, pause time.Duration) {
-		note(false)
+		note(err)
 		if o.OnDisconnect != nil {
 			o.OnDisconnect(err, pause)
 		}
@@ -66,7 +86,7 @@ func (r *Renderer) withConnectionMetric(o client.WatchOptions) client.WatchOptio
 	return extended
 }
 
-// keep renders after changes, and retries after failures.
+// keep renders after changes and when an expired entry is dropped, and retries after failures.
 func (r *Renderer) keep(ctx context.Context, f *feed) error {
 	pauses := &backoff.ExponentialBackOff{InitialInterval: firstPause, MaxInterval: longestPause, Multiplier: 2, RandomizationFactor: 0.2}
 	pauses.Reset()
@@ -77,6 +97,7 @@ func (r *Renderer) keep(ctx context.Context, f *feed) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-again:
+		case <-f.nextDrop():
 		case <-f.changed:
 			if err := r.settle(ctx, f); err != nil {
 				return err

@@ -46,7 +46,7 @@ func openNATS(cli *kit.CLI, flags *natsFlags, log *slog.Logger) (render.Source, 
 	if err := connect.Validate(); err != nil {
 		return nil, nil, err
 	}
-	stream := registration.StreamOptions{Name: flags.stream, Logger: log}
+	stream := registration.StreamOptions{Name: flags.stream, ReportRefreshes: true, Logger: log}
 	if err := stream.Validate(); err != nil {
 		return nil, nil, err
 	}
@@ -164,7 +164,10 @@ func (w *natsWatch) forward(event registration.Event) error {
 		Left:         event.Type == registration.EventRemove,
 		Registration: clientEntry(event.Entry),
 	}
-	if !w.isSynced && !change.Left {
+	switch {
+	case event.Type == registration.EventRefresh:
+		change.Type = model.EventProgress
+	case !w.isSynced && !change.Left:
 		change.Type = model.EventPresent
 	}
 	return w.deliver(change)

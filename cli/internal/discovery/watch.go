@@ -70,6 +70,9 @@ func watchRegistrations(
 ) error {
 	_, isStream := source.(render.StreamSource)
 	printEvent := func(e client.Event) error {
+		if isStream && e.Type == model.EventProgress { // a refresh
+			return nil
+		}
 		if !isStream || e.Registration != nil || cli.Format != output.AsTable {
 			return printFeedEvent(cli, e)
 		}

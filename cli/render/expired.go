@@ -1,0 +1,106 @@
+package render
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// reasonExpired is the reason of an event whose entry was not refreshed within its time to live.
+const reasonExpired = "MaxAge"
+
+// Limits of the time for which an expired entry is kept.
+const (
+	// refreshTime is the time that a server gets after its return to publish all of its entries again.
+	refreshTime = 30 * time.Second
+	// longestAbsence ends the wait for a cluster that never returns.
+	longestAbsence = 24 * time.Hour
+)
+
+// expiredEntries keeps the expired entries of muster clusters for a watch that reads the stream.
+//
+// A running server refreshes its entries, and removes those of failed services. So if such an entry expires, its server
+// is away, and the service probably still works. The guard can't protect these entries: they expire one by one, and
+// each loss looks like the failure of one service.
+type expiredEntries struct {
+	log    *slog.Logger
+	byKey  map[string]*expiredEntry
+	isAway map[string]bool // by origin: the cluster has published nothing since one of its entries expired
+}
+
+type expiredEntry struct {
+	*model.Entry
+	expiredAt time.Time // time of its event, which is compared only with those of other events
+	keptUntil time.Time // by the clock of this machine
+}
+
+func newExpiredEntries(log *slog.Logger) *expiredEntries {
+	return &expiredEntries{log: log, byKey: map[string]*expiredEntry{}, isAway: map[string]bool{}}
+}
+
+// keep adds an entry that has just expired.
+func (x *expiredEntries) keep(entry *model.Entry, expiredAt time.Time) {
+	x.byKey[entry.Key] = &expiredEntry{Entry: entry, expiredAt: expiredAt, keptUntil: time.Now().Add(longestAbsence)}
+	if !x.isAway[entry.Origin] {
+		x.log.Warn("entries of a muster cluster have expired, so its server is probably down; the files keep them",
+			"origin", entry.Origin, "service", serviceOf(entry))
+	}
+	x.isAway[entry.Origin] = true
+}
+
+// notePublication records a message with a new, changed or refreshed entry, which replaces an expired one with its key.
+// It reports whether the message shows that a cluster has returned, so that its entries are kept for a shorter time.
+func (x *expiredEntries) notePublication(key, origin string, at time.Time) (hasReturned bool) {
+	delete(x.byKey, key)
+	if !x.isAway[origin] {
+		return false
+	}
+	delete(x.isAway, origin)
+	for _, kept := range x.byKey {
+		switch {
+		case kept.Origin != origin:
+		case at.After(kept.expiredAt):
+			kept.keptUntil = earlier(kept.keptUntil, time.Now().Add(refreshTime))
+			hasReturned = true
+		default: // an old message, which is read after an interruption of the watch
+			x.isAway[origin] = true
+		}
+	}
+	if !x.isAway[origin] {
+		x.log.Info("the muster cluster whose entries had expired publishes again", "origin", origin)
+	}
+	return hasReturned
+}
+
+// dropOverdue drops the entries that have been kept long enough.
+func (x *expiredEntries) dropOverdue() {
+	before, now := len(x.byKey), time.Now()
+	for key, kept := range x.byKey {
+		if !now.Before(kept.keptUntil) {
+			delete(x.byKey, key)
+		}
+	}
+	if dropped := before - len(x.byKey); dropped > 0 {
+		x.log.Warn("expired entries were not published again, and are no longer kept", "entries", dropped)
+	}
+}
+
+// nextDrop returns a channel that fires when the next entry is overdue, or nil if no entry is kept.
+func (x *expiredEntries) nextDrop() <-chan time.Time {
+	if len(x.byKey) == 0 {
+		return nil
+	}
+	next := time.Now().Add(longestAbsence)
+	for _, kept := range x.byKey {
+		next = earlier(next, kept.keptUntil)
+	}
+	return time.After(time.Until(next))
+}
+
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}

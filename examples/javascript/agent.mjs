@@ -168,9 +168,11 @@ async function observeService({ id, generation, record, announced, port, checks 
   for (const check of checks) {
     report.checks.push({ name: check.name, status: await runCheck(check.kind, check.port || port) });
   }
-  if (report.checks.some((check) => check.status === 'UNKNOWN')) report.health = 'UNKNOWN';
-  if (report.checks.some((check) => check.status === 'CRITICAL')) report.health = 'UNHEALTHY';
-  return report;
+  const checkWith = (status) => report.checks.find((check) => check.status === status);
+  const worst = checkWith('CRITICAL') ?? checkWith('UNKNOWN');
+  if (!worst) return report;
+  const health = worst.status === 'CRITICAL' ? 'UNHEALTHY' : 'UNKNOWN';
+  return { ...report, health, healthReason: `its check ${worst.name} is ${worst.status}` };
 }
 
 /** @type {(machine: Machine) => Promise<object>} */
@@ -201,7 +203,7 @@ async function join() {
 /** @type {(port: number) => Promise<void>} */
 async function registerNode(port) {
   const node = { id: options.id, hostname: hostname(), addr: options.addr, port };
-  const offer = { cpuCount: 1, memoryMb: 512, images: ['minimal'] };
+  const offer = { cpuCount: 1, memoryMb: 512, images: ['minimal'], features: ['service-updates'] };
   const { remove } = await mutate('registerNode', { ...node, ...offer, ...(await inventory()) }, 'remove');
   remove.forEach(drop);
   console.log(`registered as ${options.id}`);

@@ -18,7 +18,7 @@ export const keyFields = {
   Problem: 'id',
   Project: 'id',
   ProjectMove: 'id',
-  Registration: 'key',
+  Registration: 'id',
   Rehearsal: 'id',
   Release: 'id',
   Secret: 'id',

@@ -18,7 +18,7 @@ const keyFields: Record<string, string> = {
   Problem: 'id',
   Project: 'id',
   ProjectMove: 'id',
-  Registration: 'key',
+  Registration: 'id',
   Rehearsal: 'id',
   Release: 'id',
   Secret: 'id',

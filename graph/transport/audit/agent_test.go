@@ -85,6 +85,20 @@ func TestExample_Agent(t *testing.T) {
 	await("SERVICE page OK")
 	s.visitPublishedPage(ctx)
 
+	// The agent applies new checks, and says which one fails. It can't run a command.
+	page := last.Service.ID
+	portCheck := model.Check{Name: "port", Kind: model.TCPCheck}
+	commandCheck := model.Check{Name: "command", Kind: model.ExecCheck, Command: []string{"true"}}
+	_, err = s.api.UpdateService(ctx, model.UpdateServiceInput{ID: page, Checks: []model.Check{portCheck, commandCheck}})
+	check(t, err)
+	await("SERVICE page CRITICAL")
+	if want := "its check command is UNKNOWN"; !strings.Contains(last.Reason, want) {
+		t.Errorf("reason = %q, want %q", last.Reason, want)
+	}
+	_, err = s.api.UpdateService(ctx, model.UpdateServiceInput{ID: page, Checks: []model.Check{portCheck}})
+	check(t, err)
+	await("SERVICE page OK")
+
 	check(t, syscall.Kill(pid, syscall.SIGKILL))
 	await("SERVICE page CRITICAL")
 	s.end(os.Kill)

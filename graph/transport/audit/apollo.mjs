@@ -27,6 +27,13 @@ console.log('version then', stateAt.secrets.nodes[0].version, 'now', cached(secr
 await read('{ serverInfo { epoch } }');
 console.log('merged', cached('{ serverInfo { cursor epoch } }') !== null);
 
+const entry = 'cluster: "prod", protocol: "tcp", service: "db", address: "127.0.0.1"';
+const entries = '{ registrations { entries { id priority } } }';
+await change(`register(input: {${entry}, priority: 10}) { revision }`);
+await read(entries);
+await change(`register(input: {${entry}, priority: 20}) { registration { id priority } }`);
+console.log('cached priority', cached(entries).registrations.entries[0].priority);
+
 const { types } = (await read('{ __schema { types { name fields { name } } } }')).__schema;
 const fieldsOf = (name) => types.find((type) => type.name === name)?.fields.map((field) => field.name);
 const wrong = Object.keys(keyFields).filter((type) => !fieldsOf(type)?.includes(keyFields[type]));

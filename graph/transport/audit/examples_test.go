@@ -43,6 +43,7 @@ without key a b c
 with key a b c
 version then 1 now 2
 merged true
+cached priority 20
 not in the schema:
 `
 	if out := node(t, filepath.Join(installExamples(t), "apollo.mjs"), serve(t).http); out != want {

@@ -29,7 +29,8 @@ func TestExample_TypeScript(t *testing.T) {
 		sed -i 's/why { subjectId/why { id/' instances.ts
 		grep -q 'why { id' instances.ts
 		npm ci --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel=error
-		npm run build`, dir, typedScalars)
+		npm run build
+		npm run build # finds the output of the first build`, dir, typedScalars)
 	build.Dir = "../../.."
 	build.Stdout, build.Stderr = t.Output(), t.Output()
 	check(t, build.Run())

@@ -91,7 +91,7 @@ func TestExample_Agent(t *testing.T) {
 	commandCheck := model.Check{Name: "command", Kind: model.ExecCheck, Command: []string{"true"}}
 	_, err = s.api.UpdateService(ctx, model.UpdateServiceInput{ID: page, Checks: []model.Check{portCheck, commandCheck}})
 	check(t, err)
-	await("SERVICE page CRITICAL")
+	await("SERVICE page BUSY")
 	if want := "its check command is UNKNOWN"; !strings.Contains(last.Reason, want) {
 		t.Errorf("reason = %q, want %q", last.Reason, want)
 	}
@@ -112,6 +112,9 @@ func TestExample_Agent(t *testing.T) {
 	await("NODE js CRITICAL")
 	startAgent(t, s.http, "", state)
 	await("NODE js OK")
+	await("INSTANCE box CRITICAL") // its process has ended with the agent
+	_, err = s.api.StartInstance(ctx, "box")
+	check(t, err)
 	await("SERVICE page OK")
 }
 

@@ -116,6 +116,8 @@ before_reboot() {
 	write_project
 	muster up --yes --wait
 	await have_started
+	muster instance launch --name extra --image minimal --wait
+	muster service register unmanaged --instance extra --port 5000 # the plans for shutdown and boot leave it out
 
 	: >$events
 	systemctl stop muster-agent 'muster-shutdown-*'
@@ -135,6 +137,7 @@ after_reboot() {
 		in_order 'db ready' "$worker started" ||
 			{ systemd-detect-virt --container --quiet || journalctl -b -u muster-agent; } | grep 'starts before its dependencies'
 	done
+	muster instance terminate extra --wait
 	muster down --yes # later tests need the machine without muster
 	await test ! -e /run/muster-agent/shutdown-*.json
 	systemctl disable --quiet --now "${surroundings[@]}" muster-server muster-agent

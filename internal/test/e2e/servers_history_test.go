@@ -99,19 +99,7 @@ func (c *trio) countSyncs(writes int) {
 	dir := c.t.TempDir()
 	var tracers []*exec.Cmd
 	for k, server := range c.servers {
-		tracer := exec.Command("strace", "-ff", "-qq", "-y", "-ttt", "-T", "-e", "trace=fsync,fdatasync", "-e", "signal=none",
-			"-o", dir+"/"+serverName(k), "-p", fmt.Sprint(server.Process.Pid))
-		c.check(tracer.Start())
-		c.t.Cleanup(func() { _ = tracer.Process.Kill() })
-		tracers = append(tracers, tracer)
-		until(c.t, "strace has attached to all threads", func() bool {
-			tasks := fmt.Sprint("/proc/", server.Process.Pid, "/task/")
-			threads, _ := os.ReadDir(tasks)
-			return !slices.ContainsFunc(threads, func(thread os.DirEntry) bool {
-				status, _ := os.ReadFile(tasks + thread.Name() + "/status")
-				return strings.Contains(string(status), "TracerPid:\t0\n")
-			})
-		})
+		tracers = append(tracers, traceSyncs(c.t, server.Process.Pid, dir+"/"+serverName(k)))
 	}
 	now := func() float64 { return float64(time.Now().UnixMicro()) / 1e6 }
 	var spans [][2]float64

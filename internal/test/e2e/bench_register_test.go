@@ -15,8 +15,6 @@ import (
 )
 
 const (
-	benchServices  = 200
-	benchInstances = 10
 	// benchSettleTime covers the work after the last answer: fetches, reports, the feed and the release of memory.
 	benchSettleTime = 2 * time.Second
 	// benchIdleTime covers one heartbeat.
@@ -28,31 +26,43 @@ const (
 // Each case runs once: repeat it with -count.
 func BenchmarkRegisterAndReport(b *testing.B) {
 	const gap = 100 * time.Millisecond
-	b.Run("burst/instances", func(b *testing.B) { measureRegistrations(b, benchInstances, 0) })
-	b.Run("burst/external", func(b *testing.B) { measureRegistrations(b, 0, 0) })
-	b.Run("spaced/instances", func(b *testing.B) { measureRegistrations(b, benchInstances, gap) })
-	b.Run("spaced/external", func(b *testing.B) { measureRegistrations(b, 0, gap) })
+	for _, load := range []registerLoad{
+		{name: "burst/instances", services: 200, instances: 10},
+		{name: "burst/crowded", services: 2000, instances: 40},
+		{name: "burst/external", services: 200},
+		{name: "spaced/instances", services: 200, instances: 10, gap: gap},
+		{name: "spaced/external", services: 200, gap: gap},
+	} {
+		b.Run(load.name, func(b *testing.B) { measureRegistrations(b, load) })
+	}
 }
 
-// measureRegistrations spreads the services over instances; with none, they are external. gap follows each call.
-func measureRegistrations(b *testing.B, instances int, gap time.Duration) {
-	r := &registerBench{benchCluster: newBenchCluster(b), b: b}
+// registerLoad is a case of the benchmark.
+type registerLoad struct {
+	name      string
+	services  int
+	instances int           // over which the services are spread; 0: the services are external
+	gap       time.Duration // follows each call
+}
+
+func measureRegistrations(b *testing.B, load registerLoad) {
+	r := &registerBench{benchCluster: newBenchCluster(b), b: b, load: load}
 	r.caller.Transport = r.net.transport(hostServer)
 	defer r.caller.CloseIdleConnections()
-	if instances > 0 {
+	if load.instances > 0 {
 		r.startAgent(b)
 	}
-	for range instances {
+	for range load.instances {
 		r.instances = append(r.instances, r.launch(b, model.Nano))
 	}
 	delay.Sleep(b.Context(), 2*benchSettleTime)
 	r.measureIdle("CPU-ms/empty-second")
-	r.measureCalls("register", r.register, gap, benchSettleTime)
+	r.measureCalls("register", r.register, benchSettleTime)
 	r.wantEntries(0)
 	r.measureIdle("CPU-ms/waiting-second")
-	r.measureCalls("first-report", r.report, gap, benchSettleTime)
-	r.wantEntries(benchServices)
-	r.measureCalls("unchanged-report", r.report, gap, 0)
+	r.measureCalls("first-report", r.report, benchSettleTime)
+	r.wantEntries(load.services)
+	r.measureCalls("unchanged-report", r.report, 0)
 	b.ReportMetric(0, "ns/op")
 }
 
@@ -60,6 +70,7 @@ func measureRegistrations(b *testing.B, instances int, gap time.Duration) {
 type registerBench struct {
 	*benchCluster
 	b         *testing.B
+	load      registerLoad
 	caller    http.Client
 	instances []model.InstanceID
 }
@@ -70,17 +81,17 @@ func (r *registerBench) measureIdle(unit string) {
 	r.b.ReportMetric((r.cpuTime(r.b)-before).Seconds()*1000/benchIdleTime.Seconds(), unit)
 }
 
-func (r *registerBench) measureCalls(name string, call func(service int), gap, settleTime time.Duration) {
+func (r *registerBench) measureCalls(name string, call func(service int), settleTime time.Duration) {
 	before := r.cpuTime(r.b)
 	var waits []time.Duration
-	for service := range benchServices {
+	for service := range r.load.services {
 		began := time.Now()
 		call(service)
 		waits = append(waits, time.Since(began))
-		delay.Sleep(r.b.Context(), gap)
+		delay.Sleep(r.b.Context(), r.load.gap)
 	}
 	delay.Sleep(r.b.Context(), settleTime)
-	r.b.ReportMetric((r.cpuTime(r.b)-before).Seconds()*1000/benchServices, "CPU-ms/"+name)
+	r.b.ReportMetric((r.cpuTime(r.b)-before).Seconds()*1000/float64(r.load.services), "CPU-ms/"+name)
 	slices.Sort(waits)
 	r.b.ReportMetric(waits[len(waits)/2].Seconds()*1000, "median-ms/"+name)
 }

@@ -47,7 +47,7 @@ func (c *benchCluster) startAgent(b *testing.B) {
 	state := filepath.Join(c.dir, "agent")
 	command(b, "muster", "image", "build-minimal", "--state-dir", state)
 	c.start("agent", "--id", "bench", "--state-dir", state, "--launcher", "direct",
-		"--cgroup-prefix", c.net.id, "--cpus", "8")
+		"--cgroup-prefix", c.net.id, "--cpus", "16")
 	until(b, "the node is HEALTHY", func() bool {
 		node, err := c.api.Node(b.Context(), "bench")
 		return err == nil && node.Status == model.Healthy

@@ -55,6 +55,7 @@ func measureRegistrations(b *testing.B, load registerLoad) {
 	for range load.instances {
 		r.instances = append(r.instances, r.launch(b, model.Nano))
 	}
+	defer r.terminateInstances()
 	delay.Sleep(b.Context(), 2*benchSettleTime)
 	r.measureIdle("CPU-ms/empty-second")
 	r.measureCalls("register", r.register, benchSettleTime)
@@ -73,6 +74,14 @@ type registerBench struct {
 	load      registerLoad
 	caller    http.Client
 	instances []model.InstanceID
+}
+
+// terminateInstances lets all instances drain at once. The clean-ups of launch would wait for one after the other.
+func (r *registerBench) terminateInstances() {
+	for _, id := range r.instances {
+		_, err := r.api.TerminateInstance(r.b.Context(), id)
+		must(r.b, err)
+	}
 }
 
 func (r *registerBench) measureIdle(unit string) {

@@ -31,6 +31,8 @@ func BenchmarkRegisterAndReport(b *testing.B) {
 		{name: "burst/crowded", services: 2000, instances: 40},
 		{name: "burst/external", services: 200},
 		{name: "spaced/instances", services: 200, instances: 10, gap: gap},
+		// 2,000 spaced calls would take minutes, so this case measures the 200 in the middle.
+		{name: "spaced/crowded", services: 200, present: 900, instances: 40, gap: gap},
 		{name: "spaced/external", services: 200, gap: gap},
 	} {
 		b.Run(load.name, func(b *testing.B) { measureRegistrations(b, load) })
@@ -41,6 +43,7 @@ func BenchmarkRegisterAndReport(b *testing.B) {
 type registerLoad struct {
 	name      string
 	services  int
+	present   int           // further services, which are registered before the measurement
 	instances int           // over which the services are spread; 0: the services are external
 	gap       time.Duration // follows each call
 }
@@ -56,6 +59,9 @@ func measureRegistrations(b *testing.B, load registerLoad) {
 		r.instances = append(r.instances, r.launch(b, model.Nano))
 	}
 	defer r.terminateInstances()
+	for k := range load.present {
+		r.register(load.services + k)
+	}
 	delay.Sleep(b.Context(), 2*benchSettleTime)
 	r.measureIdle("CPU-ms/empty-second")
 	r.measureCalls("register", r.register, benchSettleTime)

@@ -132,6 +132,9 @@ type Member struct {
 	// RetriedRelease is the release of a one-shot without a restart policy that runs again after a failure; 0 for none.
 	// It is not part of the API.
 	RetriedRelease int `json:"retriedRelease,omitempty"`
+	// FailedRelease is a release whose failure lasts although the previous one was restarted or rolled back since; 0 for
+	// none. It is not part of the API.
+	FailedRelease int `json:"failedRelease,omitempty"`
 	// WebPort is that of its ProjectAppInput. It is not part of the API.
 	WebPort int `json:"webPort,omitempty"`
 }
@@ -249,4 +252,7 @@ const (
 	WarnOneShotRestart = "ONE_SHOT_RESTART"
 	// WarnImageRejected: an app keeps its image, because the named one has failed or was rolled back.
 	WarnImageRejected = "IMAGE_REJECTED"
+	// WarnHostDeferred: a domain keeps its app or a restriction until the update has succeeded, or an earlier move
+	// stops waiting.
+	WarnHostDeferred = "HOST_DEFERRED"
 )

@@ -86,7 +86,7 @@ const (
 	BecauseMigrationOverdue ReasonCode = "MIGRATION_OVERDUE"
 	// BecauseSlowStart: a new replica may be migrating data, and gets more time than the deadline.
 	BecauseSlowStart ReasonCode = "SLOW_START"
-	// BecauseCrashing: a replica of the first release has crashed, and is started again.
+	// BecauseCrashing: a replica of a release that is being rolled out has crashed, and is started again.
 	BecauseCrashing ReasonCode = "CRASHING"
 	// BecauseUnavailable: a new replica answers its front page with status 503, and without Retry-After.
 	BecauseUnavailable ReasonCode = "PAGE_UNAVAILABLE"

@@ -46,6 +46,11 @@ func await[ID any](
 	}
 }
 
+// DeferredWarnings returns those warnings of a deployment which say that the change of a domain waits for its rollouts.
+func DeferredWarnings(all []model.Warning) []model.Warning {
+	return slices.DeleteFunc(slices.Clone(all), func(w model.Warning) bool { return w.Code != model.WarnHostDeferred })
+}
+
 // Describe returns the link of a host, with the reason if it does not work yet or not on all nodes.
 func Describe(h model.Host) string {
 	switch {

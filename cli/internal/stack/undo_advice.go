@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/project"
+	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -38,11 +39,7 @@ func (u *up) mayHaveChangedData() bool {
 		if s == nil || a.Plan == nil || u.isOneShot(a.Name) {
 			return true
 		}
-		isData := func(o model.PlannedVolume) bool {
-			isReadOnly := func(m model.VolumeMount) bool { return m.Path == o.Path && m.ReadOnly }
-			return o.Use != model.UseTemporary && !slices.ContainsFunc(s.App.Volumes, isReadOnly)
-		}
-		if slices.ContainsFunc(a.Plan.Volumes, isData) {
+		if writesData(s, a.Plan) {
 			return true
 		}
 		for _, d := range s.DependsOn {
@@ -50,6 +47,14 @@ func (u *up) mayHaveChangedData() bool {
 		}
 	}
 	return false
+}
+
+// writesData reports whether a service has a writable volume that outlasts its replicas.
+func writesData(s *compose.Service, plan *model.AppPlan) bool {
+	return slices.ContainsFunc(plan.Volumes, func(o model.PlannedVolume) bool {
+		isReadOnly := func(m model.VolumeMount) bool { return m.Path == o.Path && m.ReadOnly }
+		return o.Use != model.UseTemporary && !slices.ContainsFunc(s.App.Volumes, isReadOnly)
+	})
 }
 
 // isOneShot reports whether a service waits for an app to complete, as for a migration.

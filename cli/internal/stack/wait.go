@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/app"
 	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/project"
 	"github.com/muster-cloud/muster/client"
@@ -27,7 +28,7 @@ type progress struct {
 	timeline  *output.Timeline
 	changing  map[string]bool // by app
 	watched   map[string]bool // the apps that were said to be watched
-	crashed   map[string]bool // the apps whose crash was shown
+	crashed   map[string]bool // the reasons of the crashes that were shown
 	hasFailed bool            // a failed release was shown
 }
 
@@ -40,8 +41,8 @@ func (p *progress) show(e client.Event) error {
 		p.watched[o.Name] = true
 		p.timeline.Note(o.Name, string(o.Status), o.StatusReason, true)
 	case o.ReasonCode == model.BecauseCrashing:
-		p.timeline.Note(o.Name, string(o.Status), p.hide(o.StatusReason), !p.crashed[o.Name])
-		p.crashed[o.Name] = true
+		p.timeline.Note(o.Name, string(o.Status), p.hide(o.StatusReason), !p.crashed[o.StatusReason])
+		p.crashed[o.StatusReason] = true
 	case o.ReasonCode == model.BecauseReleaseFailed && p.isBrief: // the result names the others
 		if !p.hasFailed {
 			p.timeline.Note(o.Name, string(o.Status), p.hide(o.StatusReason), true)
@@ -163,6 +164,11 @@ func (u *up) hasSucceeded(state *model.AppliedProject) bool {
 	}
 	if state.Status == model.ProjectRunning {
 		return true
+	}
+	isPaused := func(o *client.App) bool { return o.Status == model.AppPaused }
+	isHeldUp := state.Status == model.ProjectFailed || slices.ContainsFunc(u.result.Apps, isPaused)
+	if isHeldUp && len(host.DeferredWarnings(u.result.Plan.Warnings)) > 0 { // its domains wait for other services too
+		return false
 	}
 	isBroken := state.Status == model.ProjectDegraded && state.Verdict.Is(model.VersionBroken)
 	judgesApps := len(u.flags.services) > 0 || isBroken

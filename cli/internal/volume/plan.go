@@ -14,9 +14,13 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// PrintWarnings prints warnings on standard error.
+// PrintWarnings prints warnings on standard error. Those that describe the usual course get one line.
 func PrintWarnings(cli *kit.CLI, warnings []model.Warning) {
 	for _, w := range warnings {
+		if w.Code == model.WarnHostDeferred || w.Code == model.WarnRepeatedWork {
+			cli.Notify("note: %s", output.OneLine(w.Message))
+			continue
+		}
 		cli.Notify("warning: %s", output.OneLine(w.Message))
 		_, _ = fmt.Fprintf(cli.Std.Err, "  to avoid that, %s\n  if it is intended, %s\n",
 			output.OneLine(w.Avoid), output.OneLine(w.Acknowledge))

@@ -57,7 +57,8 @@ func (w *world) expectDrain(p *project, variant string) goal {
 
 func (w *world) expectDrainWithData(p *project, variant string) goal {
 	isUnclear := func(p *project) bool { return !p.isAbsent && !(w.isUndisturbed(p) && w.isCurrent(p)) }
-	if len(w.hosts) == 1 || w.wiki.home != nil || slices.ContainsFunc(w.projects, isUnclear) { // a path cannot move
+	hasOtherProjects := w.wiki.home != nil || w.portal.app != nil // a path cannot move, and portal may be paused
+	if len(w.hosts) == 1 || hasOtherProjects || slices.ContainsFunc(w.projects, isUnclear) {
 		return nil
 	}
 	h := w.chooseHost(p, variant)

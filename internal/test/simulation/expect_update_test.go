@@ -31,6 +31,7 @@ func updateExpectations() map[string]expectation {
 		"new-tag":       ifCurrent((*world).expectNewImage),
 		"prune":         ifServing((*world).expectSameBuilds),
 		"in-place":      (*world).expectWiki,
+		"portal":        (*world).expectPortal,
 	}
 }
 
@@ -92,7 +93,7 @@ func (w *world) expectFailedUpdate(p *project, variant string) goal {
 	if variant == badDatabase {
 		database = before.database.build.number
 	}
-	if variant == badWeb || variant == sickWeb {
+	if variant == badWeb || variant == badPublicWeb || variant == sickWeb {
 		schema = len(w.builds) + 1
 	}
 	g := allOf(w.runsBuilds(p.name, before.web, database), w.hasSchema(p, schema), w.hasStatus(p, model.ProjectFailed))

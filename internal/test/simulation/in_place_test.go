@@ -119,23 +119,23 @@ func (w *world) finishWiki() {
 	if w.wiki.home == nil {
 		return
 	}
-	w.awaitWiki(model.ProjectRunning, func() { w.deployWiki(goodUpdate) })
-	w.awaitWiki(model.ProjectRemoved, func() { w.changeWiki(nil, "remove") })
+	w.awaitStatus(wikiName, model.ProjectRunning, func() { w.deployWiki(goodUpdate) })
+	w.awaitStatus(wikiName, model.ProjectRemoved, func() { w.changeWiki(nil, "remove") })
 }
 
-// awaitWiki sends a request, and again whenever wiki has settled in another status.
-func (w *world) awaitWiki(want model.ProjectStatus, send func()) {
+// awaitStatus sends a request, and again whenever a project has settled in another status.
+func (w *world) awaitStatus(name string, want model.ProjectStatus, send func()) {
 	send()
 	w.await(func() []finding {
-		applied := w.applied(&project{name: wikiName})
+		applied := w.applied(&project{name: name})
 		if applied.Status == want {
 			return nil
 		}
 		if applied.Status != model.ProjectDeploying {
 			send()
 		}
-		text := fmt.Sprintf("wiki is %s, not %s: %s; the last refusal: %v",
-			applied.Status, want, applied.StatusReason, w.refusal)
+		text := fmt.Sprintf("%s is %s, not %s: %s; the last refusal: %v",
+			name, applied.Status, want, applied.StatusReason, w.refusal)
 		return []finding{{invariant: remediesWork, text: text}}
 	})
 }

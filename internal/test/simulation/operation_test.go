@@ -70,6 +70,7 @@ func projectOperations() []operation {
 		{"cancel", 3, (*world).cancel, "cancelVolumeJob cancelProjectMove cancelRehearsal", "", ""},
 		{"cancel-operation", 3, (*world).cancelOperation, "cancelOperation", "", ""},
 		{"in-place", 6, (*world).changeWiki, inPlaceMutations, inPlaceVariants, ""},
+		{"portal", 12, (*world).changePortal, portalMutations, portalVariants, ""},
 	}
 }
 

@@ -95,7 +95,7 @@ func (p *program) exits() bool {
 	if p.kind() == "db" {
 		return p.build.variant == badDatabase
 	}
-	return p.build.variant == badWeb || strings.HasPrefix(p.machine.ImageDigest, brokenDigest)
+	return p.build.variant == badWeb || p.build.variant == badPublicWeb || strings.HasPrefix(p.machine.ImageDigest, brokenDigest)
 }
 
 func (p *program) serves() bool {

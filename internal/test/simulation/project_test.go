@@ -2,6 +2,7 @@ package simulation_test
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -151,8 +152,9 @@ const (
 	newDatabase   = "new-db"
 	newImage      = "new-image"
 	renamedWeb    = "renamed"
-	badWeb        = "bad-web"  // it exits
-	sickWeb       = "sick-web" // its check fails
+	badWeb        = "bad-web"    // it exits
+	sickWeb       = "sick-web"   // its check fails
+	badPublicWeb  = "bad-public" // it exits, and its domain lacks the login
 	badDatabase   = "bad-db"
 	badMigration  = "bad-migration"
 )
@@ -160,6 +162,7 @@ const (
 func updateVariants() []string {
 	return []string{
 		goodUpdate, withoutBackup, slowMigration, newDatabase, renamedWeb, badWeb, sickWeb, badDatabase, badMigration,
+		badPublicWeb,
 	}
 }
 
@@ -172,6 +175,8 @@ type build struct {
 	database int
 	sentAt   time.Time
 	image    string // the digest of its web app
+	// isPublic and isBehindProxy report that its file gave the domain no login, and to another app.
+	isPublic, isBehindProxy bool
 	// forbidden reports that it was refused or only rehearsed, or cannot pass its rehearsal.
 	forbidden bool
 	// migrated reports that its migration has changed the data of the project.
@@ -189,7 +194,7 @@ func (b *build) String() string { return fmt.Sprint("build ", b.number) }
 func (b *build) isBad() bool { return isBadVariant(b.variant) }
 
 func isBadVariant(variant string) bool {
-	return variant == badWeb || variant == sickWeb || variant == badDatabase || variant == badMigration
+	return slices.Contains([]string{badWeb, badPublicWeb, sickWeb, badDatabase, badMigration}, variant)
 }
 
 func (w *world) newBuild(p *project, variant string) *build {
@@ -202,6 +207,7 @@ func (w *world) newBuild(p *project, variant string) *build {
 		web:      p.web,
 		database: p.database,
 		sentAt:   time.Now(),
+		isPublic: variant == badPublicWeb,
 	}
 	b.image, _ = w.tags.Digest(w.ctx, p.tag(), model.RegistryLogin{})
 	if variant == newDatabase || variant == badDatabase {
@@ -250,6 +256,9 @@ func (p *project) webService(b *build) fields {
 	web["name"] = b.web
 	web["port"] = 80
 	web["hosts"] = []fields{{"host": p.host(), "logins": []string{hashedLogin}}}
+	if b.isPublic {
+		web["hosts"] = []fields{{"host": p.host()}}
+	}
 	web["runtime"] = fields{"secretEnv": []fields{{"variable": "PASSWORD", "name": "password"}}}
 	if b.variant == sickWeb {
 		web["checks"] = checkThatExits("2")

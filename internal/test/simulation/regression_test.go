@@ -54,6 +54,13 @@ func TestScripts(t *testing.T) {
 			5666, "+0s up shop good; +30s backup shop project; +30s cordon shop next; +0s verify shop; " +
 				"@verify:WAITING wait shop; +1s cordon shop home",
 		},
+		"the app changes together with the proxy that takes its domain, and that proxy fails": {
+			5666, "+0s portal shop private; +30s portal shop bad-both-public-proxy; +3s portal shop only-app",
+		},
+		"the old app is restarted and deployed alone while its domain waits to move": {
+			5666, "+0s portal shop private; +30s portal shop bad-public-proxy; +10s portal shop restart; " +
+				"+10s portal shop only-app",
+		},
 		"a project begins during a restore that fails": {
 			5666, "+0s up shop good; +20s down shop volumes; +30s restore shop idle; +0s up shop good",
 		},

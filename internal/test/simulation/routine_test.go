@@ -62,6 +62,8 @@ func routines() []string {
 		"new-tag broken",
 		"up slow-migration; @update:MIGRATING up new-db; up good",
 		"up slow-migration; @update:MIGRATING up no-backup; up good",
+		"up bad-public; up good; portal private; portal bad-public; portal public",
+		"portal private; portal bad-public-proxy; portal bad-proxy; portal public-proxy",
 	}
 }
 

@@ -26,6 +26,7 @@ type world struct {
 	tags              *imageTags
 	data              *dataLedger
 	wiki              wiki
+	portal            portal
 	system            *system // nil: there is no persistent instance
 	exclusiveReplicas *exclusiveReplicas
 	idle              chan *operator // the operators without a task
@@ -180,7 +181,9 @@ func (w *world) playSteps(steps script.Script) {
 			return
 		}
 	}
-	for _, phase := range []func(){w.check, w.followRemedies, w.repair, w.finishWiki, w.removeAll, w.checkFleet} {
+	for _, phase := range []func(){
+		w.check, w.followRemedies, w.repair, w.finishWiki, w.finishPortal, w.removeAll, w.checkFleet,
+	} {
 		if phase(); w.hasFailed() {
 			return
 		}

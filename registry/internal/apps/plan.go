@@ -31,7 +31,7 @@ func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput, source mode
 	var d *Deployment
 	deploy := func(v View, w *Writes) error {
 		before := v.AppAt(model.AppPath(in.Project, in.Name))
-		d, err = r.deployApp(v, w, &in, origin{})
+		d, err = r.deploySingleApp(v, w, &in, "")
 		if err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput, source mode
 		if before == nil || d.Release.Number > before.LatestRelease {
 			plan.Release = d.Release.Number
 		}
-		plan.Volumes, plan.Warnings = d.Volumes, d.Warnings
+		plan.Volumes = d.Volumes
 		if !d.App.HasCompleted() {
 			r.planReplicas(v, w, d, plan)
 		}
@@ -55,6 +55,7 @@ func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput, source mode
 	if err = cmp.Or(err, failed); err != nil {
 		return nil, err
 	}
+	plan.Warnings = d.Warnings
 	if inspected == nil {
 		plan.Warnings = append(plan.Warnings, r.tagWarnings(ctx, &in, d)...)
 	}

@@ -101,13 +101,16 @@ func (r *Area) checkRelease(v View, release *model.Release) error {
 
 // addRelease numbers a release, makes it the target of a, and deletes the releases that are no longer retained.
 func (r *Area) addRelease(v View, w *Writes, a *model.App, release *model.Release, actor string) {
+	if release.RestartOf != 0 {
+		keepFailure(v, a)
+	}
 	a.LatestRelease++
 	release.ID, release.AppID, release.Number = model.ReleaseID(a.ID, a.LatestRelease), a.ID, a.LatestRelease
 	release.Actor, release.CreatedAt = actor, state.Stamp(r.Opts.Now())
 	release.Prepared = release.Prepared || len(release.BeforeDeploy) == 0
 	superseded := a.TargetRelease
 	r.setTargetRelease(v, w, a, release, fmt.Sprintf("release %d was deployed", release.Number))
-	used := map[int]bool{superseded: true, a.CurrentRelease: true, a.PreviousRelease: true}
+	used := map[int]bool{superseded: true, a.CurrentRelease: true, a.PreviousRelease: true, keptFailure(a): true}
 	for s := range v.ReplicasOf(a.ID) {
 		used[s.Replica.Release] = used[s.Replica.Release] || !s.Gone()
 	}

@@ -28,6 +28,7 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 				w.ForgetRelease(release, "its app was removed")
 			}
 		}
+		state.ForgetFailureWithData(v, w, o.app.ID)
 		w.ForgetApp(o.app, "its last replica is gone")
 		r.network.FreeAppAddress(w, o.app)
 		return
@@ -107,7 +108,7 @@ func (o *observedApp) status(v View, updated int) (model.AppStatus, model.Reason
 		return model.AppRunning,
 			model.Reasonf("", "release %d is rolled out when the app has replicas", a.TargetRelease)
 	case a.RollsOut(), inTransit, o.member.awaits != "", claims.IsHeld(v, claims.ExpectReplicas, claims.Apps(a)):
-		return model.AppDeploying, cmp.Or(o.watchReason(v), o.withTroubleCode(awaited))
+		return model.AppDeploying, cmp.Or(o.watchReason(v), o.withTroubleCode(v, awaited))
 	case updated < a.Replicas:
 		return model.AppDegraded, awaited
 	case o.needsOtherNode(): // a drain waits for room

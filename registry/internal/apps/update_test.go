@@ -46,7 +46,7 @@ func TestSlowStart_AnImageThatMayMigrateGetsAnHour(t *testing.T) {
 	}
 }
 
-func TestSlowStart_FailsAfterAnHourAndNamesTheUndo(t *testing.T) {
+func TestSlowStart_FailsAfterAnHourAndNamesTheData(t *testing.T) {
 	t.Parallel()
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
 		s.Up(s.WithImage(1, fixture.Untested(fixture.ShopFile("web=web1 db:STARTED", "db @data"))))
@@ -59,7 +59,7 @@ func TestSlowStart_FailsAfterAnHourAndNamesTheUndo(t *testing.T) {
 		s.Advance(59 * time.Minute)
 		fixture.Equal(t, "whether it still runs", true, isRunning(s.Shop, "web2"))
 		s.Reach(model.ProjectFailed, "The failed release may have changed the data")
-		s.Has(s.Explain("shop"), "fails too", "muster project rollback shop --with-data", "!undo the update")
+		s.Has(s.Explain("shop"), "run muster up again", "!--with-data") // because the previous release serves
 	})
 }
 

@@ -12,7 +12,7 @@ func (w answer) explainOperations(all []*model.Operation) {
 	for _, o := range all[:min(len(all), named)] {
 		w.because("%s: %s", o.Summary, o.Step)
 		if o.WaitsFor != "" && !strings.Contains(o.Step, o.WaitsFor) {
-			w.because("that waits: %s", o.WaitsFor)
+			w.because("%s", o.WaitsFor)
 		}
 		if o.CancelCommand == "" || w.Well {
 			continue

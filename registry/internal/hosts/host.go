@@ -78,6 +78,13 @@ func removes(in *model.DeployAppInput, h *model.Host) bool {
 	return slices.Contains(in.RemoveHosts, keyOf(h)) || in.Replace && !h.Pinned && !named
 }
 
+// waitsToLeave reports whether an input lacks a host only because an earlier update has given it to an app that does not
+// work yet. The host then stays until that move.
+func waitsToLeave(v View, in *model.DeployAppInput, h *model.Host) bool {
+	d, waits := findDeferredMove(v, projectOf(h), keyOf(h))
+	return waits && d.From == h.AppID && !slices.Contains(in.RemoveHosts, keyOf(h))
+}
+
 // Apply writes the hosts of a deployment that Prepare has seen, and returns what changes. CONFLICT: a host is taken.
 func Apply(
 	v View, w *Writes, a *model.App, release *model.Release, in *model.DeployAppInput,
@@ -100,7 +107,7 @@ func applyTo(
 	}
 	for _, h := range Of(v, o.id) {
 		own[keyOf(h)] = h
-		if removes(in, h) {
+		if removes(in, h) && !waitsToLeave(v, in, h) {
 			remove(h)
 		}
 	}
@@ -129,15 +136,20 @@ func applyTo(
 			change.To += " with another password"
 		}
 		changes = append(changes, change)
-		if former := storedHosts.Get(v, given.Host); former != nil && !inSameProject(former, h) {
-			// Its app is being removed. The watchers of that project do not get the next change.
-			storedHosts.Delete(v, w, given.Host, "removed from "+former.AppName)
-		}
-		if err := storedHosts.Put(w, given.Host, h, seal(secrets), "set for "+h.AppName); err != nil {
+		if err := putHost(v, w, hostForm{h, secrets}, "set for "+h.AppName); err != nil {
 			return nil, err
 		}
 	}
 	return changes, checkTargets(v, own, defaultPort)
+}
+
+func putHost(v View, w *Writes, f hostForm, reason string) error {
+	key := keyOf(f.Host)
+	if former := storedHosts.Get(v, key); former != nil && !inSameProject(former, f.Host) {
+		// Its app is being removed. The watchers of that project do not get the next change.
+		storedHosts.Delete(v, w, key, "removed from "+former.AppName)
+	}
+	return storedHosts.Put(w, key, f.Host, seal(f.Secrets), reason)
 }
 
 func mergeHost(v View, before *model.Host, given model.HostInput, replace bool) (*model.Host, hostSecrets) {

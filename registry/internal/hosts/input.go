@@ -53,15 +53,32 @@ func Prepare(v View, inputs ...*model.DeployAppInput) error {
 	}
 	for _, in := range inputs {
 		for k := range in.Hosts {
-			in.Hosts[k].TakeFrom = givenUp[in.Hosts[k].Host]
-			if h := &in.Hosts[k]; h.TakeFrom != "" {
-				former := inputOf(v, storedHosts.Get(v, h.Host))
+			h := &in.Hosts[k]
+			h.TakeFrom = givenUp[h.Host]
+			continueMove(v, in, h)
+			if stored := storedHosts.Get(v, h.Host); stored != nil && h.TakeFrom != "" {
+				former := inputOf(v, stored)
 				InheritWaiver(h, former)
 				Inherit(h, former)
 			}
 		}
 	}
 	return nil
+}
+
+// continueMove lets an app take a host that waits to move to it, also without an input for the old app. An input that
+// is merged starts from the settings that the host would get, with its old restrictions.
+func continueMove(v View, in *model.DeployAppInput, h *model.HostInput) {
+	a := v.AppAt(model.AppPath(in.Project, in.Name))
+	if a == nil {
+		return
+	}
+	if d, waits := findDeferredMove(v, a.Project, h.Host); waits && d.To == a.ID {
+		h.TakeFrom = d.From
+		if !in.Replace {
+			*h = h.WithDefaults(d.secrets.Moved.input())
+		}
+	}
 }
 
 func normalizeInput(v View, in *model.DeployAppInput) error {

@@ -14,7 +14,10 @@ func InputsOf(v View, app model.AppID) (all []model.HostInput) {
 	return all
 }
 
-func inputOf(v View, h *model.Host) model.HostInput {
+func inputOf(v View, h *model.Host) model.HostInput { return formOf(v, h).input() }
+
+func (f hostForm) input() model.HostInput {
+	h := f.Host
 	in := model.HostInput{
 		Host:       keyOf(h),
 		Port:       new(h.Port),
@@ -50,9 +53,8 @@ func inputOf(v View, h *model.Host) model.HostInput {
 	if names := slices.Concat(h.Withheld, h.Waived); len(names) > 0 {
 		in.Untranslated = &model.UntranslatedInput{Names: names}
 	}
-	hashes := secretsOf(v, in.Host).Users
 	for _, user := range h.Users {
-		in.Logins = append(in.Logins, user+":"+hashes[user])
+		in.Logins = append(in.Logins, user+":"+f.Secrets.Users[user])
 	}
 	return in
 }

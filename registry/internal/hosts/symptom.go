@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/internal/net/pagecheck"
 	"github.com/muster-cloud/muster/internal/net/routing"
@@ -187,7 +188,7 @@ func judgeApp(v View, h *model.Host, a *model.App) (word, reason string) {
 }
 
 // listOutages returns the reported outages by host. It omits those of silent nodes, which could never end.
-func (f *feed) listOutages(v View) map[string][]nodeOutage {
+func (f *feed) listOutages(v View, now time.Time) map[string][]nodeOutage {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	byHost := map[string][]nodeOutage{}
@@ -195,6 +196,9 @@ func (f *feed) listOutages(v View) map[string][]nodeOutage {
 		for _, o := range report.Outages {
 			n := v.NodeByUID(uid)
 			if n == nil || n.Status != model.Healthy || !sendsTo(v, storedHosts.Get(v, o.Host), o.App) {
+				continue
+			}
+			if routing.Cause(o.Cause) == routing.NoReplica && hasJustBecomeReady(v.App(o.App), now) {
 				continue
 			}
 			isDenial := routing.Cause(o.Cause) == routing.DeniedPages
@@ -207,6 +211,13 @@ func (f *feed) listOutages(v View) map[string][]nodeOutage {
 		}
 	}
 	return byHost
+}
+
+// hasJustBecomeReady reports whether an app, which may be nil, has got all of its replicas a moment ago. An ingress goes
+// on reporting a fault for ten seconds after its end.
+func hasJustBecomeReady(a *model.App, now time.Time) bool {
+	const reportTime = 20 * time.Second
+	return a != nil && a.Status == model.AppRunning && a.ReadyReplicas > 0 && now.Sub(a.ProgressAt).Abs() < reportTime
 }
 
 // isBeingUpdated reports whether an app or its project is in a rollout. Some pages may fail during a migration.

@@ -88,7 +88,7 @@ func (r *Area) placeAttempt(v View, j *state.Job, run *state.Run) (*model.Servic
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := checkRollout(v, a, release); err != nil {
+	if err := checkRollout(v, a, release, run.Actor == ""); err != nil {
 		return nil, nil, err
 	}
 	if o := claims.Holder(v, claims.Run, claims.Project(j.Project).And(claims.Apps(a))); o != nil {

@@ -43,8 +43,11 @@ func (r *Area) Create(ctx context.Context, given model.JobInput, replace bool) (
 			return model.Errorf(model.Conflict,
 				"the job %s exists with other settings: use --replace, or choose another name", j.Path())
 		}
-		j, err = r.writeSettings(v, w, in, j != nil && j.Applied && j.App == in.App)
-		return err
+		isApplied := j != nil && j.Applied && j.App == in.App
+		if j, err = r.withSettings(v, in, isApplied); err != nil {
+			return err
+		}
+		return storeSettings(v, w, j, in.Env)
 	})
 	if err != nil {
 		return nil, 0, err
@@ -52,30 +55,37 @@ func (r *Area) Create(ctx context.Context, given model.JobInput, replace bool) (
 	return describeJob(r.core.View(), j), revision, nil
 }
 
-// writeSettings creates or changes a job from a complete input.
-func (r *Area) writeSettings(v View, w *Writes, in model.JobInput, applied bool) (*state.Job, error) {
+// withSettings returns a new job or a changed copy, from a complete input.
+func (r *Area) withSettings(v View, in model.JobInput, applied bool) (*state.Job, error) {
 	a, _, err := r.releaseOf(v, in)
 	if err := cmp.Or(err, volumes.CheckJobMounts(v, &in.JobSettings)); err != nil {
 		return nil, err
 	}
-	now, reason := r.now(), "created"
+	now := r.now()
 	j := &state.Job{Job: model.Job{CreatedAt: now}, LogKey: "job-" + strings.ToLower(rand.Text())}
 	if before := state.Jobs.Get(v, state.JobKey(in.Path())); before != nil {
 		*j = *before
-		reason = "its settings were changed"
 	} else if len(state.JobsIn(v, "")) >= maxJobs {
 		return nil, model.Errorf(model.Limit, "the cluster has %d jobs, which is the maximum: remove some", maxJobs)
 	}
 	keepsTimes := j.Schedule == in.Schedule && j.TimeZone == in.TimeZone
-	j.JobSettings = in.JobSettings
+	j.JobSettings, j.NextCommand = in.JobSettings, nil
 	j.AppID = a.ID
 	j.Applied = applied
 	j.EnvNames = model.EnvNamesOf(in.Env)
 	if !keepsTimes {
 		continueSchedule(j, now)
 	}
-	sealed, _ := json.Marshal(in.Env) // cannot fail for text
-	return j, state.Jobs.Put(w, j.Key(), j, sealed, reason)
+	return j, nil
+}
+
+func storeSettings(v View, w *Writes, j *state.Job, env model.Map) error {
+	reason := "its settings were changed"
+	if state.Jobs.Get(v, j.Key()) == nil {
+		reason = "created"
+	}
+	sealed, _ := json.Marshal(env) // cannot fail for text
+	return state.Jobs.Put(w, j.Key(), j, sealed, reason)
 }
 
 // Remove deletes the job [PROJECT/]NAME with its history, and stops its runs.

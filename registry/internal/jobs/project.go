@@ -15,16 +15,20 @@ func (r *Area) Apply(v View, w *Writes, given model.JobInput) (model.PlannedJob,
 	switch same := hasSettings(v, j, in); {
 	case j == nil:
 		action = model.ActionCreate
-	case same && j.Applied:
+	case same && j.Applied && !hasOutdatedCommand(v, j):
 		return planJob(j, model.ActionKeep), nil
 	case !same && !j.Applied:
 		return model.PlannedJob{}, model.Errorf(model.Conflict,
 			"muster job create has made another job of this name: rename one, or run muster job remove %s", j.Path())
 	}
-	if j, err = r.writeSettings(v, w, in, true); err != nil {
+	next, err := r.withSettings(v, in, true)
+	if err != nil {
 		return model.PlannedJob{}, err
 	}
-	return planJob(j, action), nil
+	if j != nil {
+		deferCommand(v, j, next)
+	}
+	return planJob(next, action), storeSettings(v, w, next, in.Env)
 }
 
 // Prune deletes the selected jobs of a project.

@@ -59,10 +59,14 @@ func (r *Area) advanceSchedule(v View, w *Writes, j *state.Job) (err error) {
 		return nil
 	}
 	j = new(*j)
+	overtaken := model.RunMissed
+	if awaitsNewRelease(v, v.App(j.AppID)) { // a usual part of an update, which needs no alert
+		overtaken = model.RunSkipped
+	}
 	for _, run := range openRuns(v, j) {
 		if run.Attempts == 0 && run.Actor == "" {
 			reason := "the next run was due before it could start: " + cmp.Or(run.StatusReason, whyLate)
-			err = errors.Join(err, r.setStatus(w, new(*run), model.RunMissed, reason))
+			err = errors.Join(err, r.setStatus(w, new(*run), overtaken, reason))
 		}
 	}
 	newest, count := dueTimes(j, now)

@@ -133,7 +133,7 @@ func (t *Target) warnOfNewerData(v View) {
 	var unfinished []string
 	for _, m := range t.members {
 		a := v.App(m.restores.AppID)
-		if a != nil && !m.ended && runsNewerImage(v, a, m.restores) {
+		if a != nil && !m.ended && apps.RunsNewerImage(v, a, m.restores) {
 			t.newerData = append(t.newerData, a.Name)
 		}
 	}
@@ -167,21 +167,6 @@ func (t *Target) warnOfNewerData(v View) {
 		Avoid:       advice,
 		Acknowledge: "do nothing",
 	})
-}
-
-// runsNewerImage reports whether an app with data has started a later release with another image.
-func runsNewerImage(v View, a *model.App, former *model.Release) bool {
-	if !apps.ReachesData(v, a) {
-		return false
-	}
-	for s := range v.ReplicasOf(a.ID) {
-		r := v.Release(a.ID, s.Replica.Release)
-		isNewer := r != nil && r.Number > former.Number && r.ImageDigest != former.ImageDigest
-		if isNewer && s.StartedAt != nil && !s.Gone() {
-			return true
-		}
-	}
-	return false
 }
 
 // hasUnfinishedMigration reports whether a one-shot has started a release that a rollback takes back, without success.

@@ -101,9 +101,13 @@ func RememberNodes(applied *model.AppliedProject, removed []*model.App) {
 	applied.Nodes = nodes
 }
 
-// leavesFailureAlone reports whether the request of compose run or scale has changed nothing after a failed update.
-// The apps then differ from the last version, but a new one would say that the rejected commit has run.
+// leavesFailureAlone reports whether the request of compose run, scale or restart has deployed nothing after a failed
+// update. The apps then differ from the last version, but a new one would say that the rejected commit has run.
 func (c *change) leavesFailureAlone(v View, applied *model.AppliedProject) bool {
+	if c.Restart != nil {
+		hasNewRelease := slices.Contains(slices.Collect(maps.Values(c.rolled)), true)
+		return !hasNewRelease && hasFailedVersion(v, c.Name)
+	}
 	isForCommand := c.AvoidRejectedImages && len(c.skipped) > 0
 	return applied.Status == model.ProjectFailed && isForCommand && v.Head().Revision == c.head
 }

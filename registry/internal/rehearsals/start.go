@@ -199,7 +199,7 @@ func (r *Area) newRehearsal(v View, by model.Principal, project string) *state.R
 			By:       access.LastingActor(v, by),
 			StepAt:   r.now(),
 			Original: identifyReleases(v, project),
-			Before:   rehearsedApps(v, project),
+			Before:   rehearsedApps(v, project, func(v View, a *model.App) []*model.Host { return hosts.Of(v, a.ID) }),
 			Update:   rand.Text(),
 		},
 	}
@@ -241,11 +241,11 @@ func releasesOf(v View, project string) iter.Seq2[*model.App, *model.Release] {
 	}
 }
 
-func rehearsedApps(v View, project string) (all []state.RehearsedApp) {
+func rehearsedApps(v View, project string, hostsOf func(View, *model.App) []*model.Host) (all []state.RehearsedApp) {
 	for a, release := range releasesOf(v, project) {
 		app := state.RehearsedApp{Name: a.Name, Command: a.Member.RehearsalCheck, Ports: publishedPorts(release)}
 		app.OtherPorts = len(release.Spec.Ports()) - len(app.Ports)
-		for _, h := range hosts.Of(v, a.ID) {
+		for _, h := range hostsOf(v, a) {
 			if port := cmp.Or(h.Port, release.Spec.Port); port != 0 && h.RedirectTo == "" && len(h.Withheld) == 0 {
 				app.Hosts = append(app.Hosts, model.Host{
 					Name:      h.Name,
@@ -267,7 +267,7 @@ func rehearsedApps(v View, project string) (all []state.RehearsedApp) {
 // recordUpdate notes how to check the update, and what the server has to retain for it.
 func recordUpdate(after View, o *state.Rehearsal) {
 	work := o.Work
-	work.After = rehearsedApps(after, o.Project)
+	work.After = rehearsedApps(after, o.Project, hosts.AfterUpdate)
 	for k, old := range work.Before { // a changed command may be the repair of one that cannot pass
 		stays := func(a state.RehearsedApp) bool { return a.Name == old.Name && slices.Equal(a.Command, old.Command) }
 		if !slices.ContainsFunc(work.After, stays) {

@@ -36,6 +36,9 @@ type Batch struct {
 	broken        error            // applying a mutation panicked half-way: the batch must be aborted
 	panics        []error          // of nested mutations, whose errors no caller gets
 	unchanged     []string         // ids that AddResult has named
+
+	draft     *draft          // nil outside of BeginDraft and EndDraft
+	discarded []*model.Change // by EndDraft; they are not logged
 }
 
 func newBatch(committed *tables, now time.Time, seen func(model.NodeUID) time.Time) *Batch {

@@ -25,7 +25,7 @@ func RowTypes() []RowType {
 		Projects.RowType(""), ProjectVersions.RowType(""), Copies.RowType(""), Followings.RowType(""),
 		Moves.RowType(""), Rehearsals.RowType(""),
 		formerCopies.RowType(formerCopiesKey("")), formerProjects.RowType(formerProjectKey("")),
-		handovers.RowType(handoverKey("")),
+		handovers.RowType(handoverKey("")), failuresWithData.RowType(failureWithDataKey("")),
 	}
 }
 

@@ -27,7 +27,7 @@ func (k untypedKind) put(w *Writes, key string, value any, sealed []byte, reason
 		Sealed:  sealed,
 		Decoded: new(atomic.Value), // readers get what a restart would give them
 	}
-	w.add(objects(o.Kind).write(o, reason))
+	w.add(sharedEdit{objects(o.Kind).write(o, reason)})
 	return nil
 }
 
@@ -35,7 +35,7 @@ func (k untypedKind) put(w *Writes, key string, value any, sealed []byte, reason
 func (k untypedKind) delete(v *View, w *Writes, key, reason string) bool {
 	o := k.row(v, key)
 	if o != nil {
-		w.add(objects(o.Kind).remove(o, reason))
+		w.add(sharedEdit{objects(o.Kind).remove(o, reason)})
 	}
 	return o != nil
 }

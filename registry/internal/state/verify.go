@@ -2,6 +2,7 @@ package state
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -34,7 +35,8 @@ func (b *Batch) applyVerified(actor model.Actor, w *Writes) error {
 	if b.broken != nil { // nothing of the batch is committed
 		return nil
 	}
-	err := w.verify(View{tables: before}, b.View, b.Changes[len(saved.Changes):])
+	changes := slices.Concat(b.Changes[len(saved.Changes):], b.discarded[len(saved.discarded):])
+	err := w.verify(View{tables: before}, b.View, changes)
 	if err != nil {
 		*b = saved
 		*b.View.tables = *before

@@ -41,8 +41,11 @@ func (w *Writes) add(s step) { w.steps = append(w.steps, s) }
 // Empty reports whether the mutation has changed nothing so far.
 func (w *Writes) Empty() bool {
 	return !slices.ContainsFunc(w.steps, func(s step) bool {
-		_, onlyNames := s.(resultStep)
-		return !onlyNames
+		switch s.(type) {
+		case resultStep, draftStep:
+			return false
+		}
+		return true
 	})
 }
 

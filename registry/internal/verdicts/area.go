@@ -130,9 +130,14 @@ func isStalled(v View, project string) bool {
 	return false
 }
 
-// hasRolloutEnded also waits for retired replicas, to which a proxy may still have connections.
+// hasRolloutEnded also waits for retired replicas, to which a proxy may still have connections. Unless the version has
+// failed, it waits for its domains too, because their pages may still be those of another app.
 func hasRolloutEnded(v View, project string) bool {
-	if projects.AppliedOf(v, project).Status == model.ProjectDeploying {
+	applied := projects.AppliedOf(v, project)
+	if applied.Status == model.ProjectDeploying {
+		return false
+	}
+	if applied.Status != model.ProjectFailed && hosts.AwaitsDeferred(v, project, applied.Version) {
 		return false
 	}
 	for _, a := range projects.MembersOf(v, project) {

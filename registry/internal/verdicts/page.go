@@ -84,7 +84,9 @@ func domainPages(v View, project string) (all []*page) {
 		s := chooseReplica(v, a)
 		if s != nil {
 			for _, h := range hosts.FrontsOf(v, s) {
-				all = append(all, &page{name: h.Name + h.Path, app: a, host: h, replica: s})
+				if route := hosts.RouteOf(v, h.Name, h.Path); route == nil || route.AppID == a.ID { // else its move waits
+					all = append(all, &page{name: h.Name + h.Path, app: a, host: h, replica: s})
+				}
 			}
 			continue
 		}

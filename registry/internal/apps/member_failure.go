@@ -1,0 +1,65 @@
+package apps
+
+import (
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// keepFailure lets the failed release of a project's app stay failed, although the app is about to repeat or roll back
+// its previous release. That is no repair: the version of the project still does not run. a must be a copy.
+func keepFailure(v View, a *model.App) {
+	stored := v.App(a.ID)
+	if stored == nil || a.Member == nil {
+		return
+	}
+	// A repetition that has failed, as with a wrong secret, is repaired by the next one.
+	if failed := v.UnresolvedFailure(stored); failed != nil && failed.RestartOf == 0 {
+		a.EditMember().FailedRelease = failed.Number
+	}
+}
+
+// keptFailure returns the release that keepFailure has recorded, or 0.
+func keptFailure(a *model.App) int { return core.ValueOrZero(a.Member).FailedRelease }
+
+// settleFailure decides whether a deployment resolves the failure of its app, and reports whether it does. a is the copy
+// that the deployment writes, and isNew says that release gets a rollout.
+func (from origin) settleFailure(v View, a *model.App, release *model.Release, isNew bool) (isResolved bool) {
+	failed := v.UnresolvedFailure(a)
+	switch {
+	case failed == nil:
+		return false
+	case a.Member == nil:
+		return true
+	case from.restarts:
+		isResolved = differOnlyInFiles(failed, release)
+	default:
+		isResolved = from.project || isNew
+	}
+	if isResolved {
+		a.EditMember().FailedRelease = 0
+	} else {
+		keepFailure(v, a)
+	}
+	return isResolved
+}
+
+// differOnlyInFiles reports whether a restart could turn one release into another, because it reads only files again.
+func differOnlyInFiles(a, b *model.Release) bool {
+	a = a.Clone()
+	own, other := &a.Spec.Runtime, b.Spec.Runtime
+	own.MountFiles, own.Secrets, own.VolumeFills = other.MountFiles, other.Secrets, other.VolumeFills
+	own.NamedSecrets, own.SecretEnv = other.NamedSecrets, other.SecretEnv // their values may have changed since
+	return a.SameReplicas(b)
+}
+
+// RestartDeployer returns DeployMember for a restart that reads the files of an app again.
+func RestartDeployer(r *Area) MemberDeployer {
+	return func(v View, w *Writes, in *model.DeployAppInput, old *model.Release, actor string) (*Deployment, error) {
+		return r.deployApp(v, w, in, origin{
+			actor:    actor,
+			project:  true,
+			restores: old,
+			restarts: true,
+		})
+	}
+}

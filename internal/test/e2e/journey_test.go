@@ -31,6 +31,7 @@ func (j *journey) runSteps() {
 	j.step("render follows an external primary", j.followPrimary)
 	j.step("check the sites from a file", j.checkSites)
 	j.step("an update breaks the front page", j.breakFrontPage)
+	j.step("a domain waits for its proxy", j.failToMoveADomain)
 	j.step("a clone without .env", j.deployFromClone)
 	j.step("local paths, import and export", j.protectLocalPath)
 	j.step("the commands of docker compose", j.followInstructions)

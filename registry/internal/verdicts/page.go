@@ -19,7 +19,7 @@ type page struct {
 	app     *model.App
 	host    model.Host
 	replica *model.Service // nil: none can be asked
-	isPort  bool           // a published port in place of a domain
+	isPort  bool           // a forwarded port in place of a domain
 
 	fromNode  bool
 	hasResult bool // false if its agent could not be asked
@@ -39,7 +39,7 @@ func (p *page) refusesOurName() bool {
 	return p.isPort && pagecheck.Classify(p.status) == pagecheck.Rejected
 }
 
-// pagesOf lists the front pages of a project's domains, or without any, those of its published ports.
+// pagesOf lists the front pages of a project's domains, or without any, those of its forwarded ports.
 func pagesOf(v View, project string) []*page {
 	if all := domainPages(v, project); len(all) > 0 {
 		return all

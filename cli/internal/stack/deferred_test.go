@@ -1,0 +1,41 @@
+package stack_test
+
+import (
+	"fmt"
+	"testing"
+)
+
+// guardedSite has a domain with some settings, and a backend with a command and the time for which it is watched.
+const guardedSite = `services:
+  web:
+    image: stand-in
+    x-muster: {stable_for: 0s, drain_for: 0s, hosts: [{host: shop.localhost%s}]}
+  api:
+    image: stand-in
+    command: %s
+    x-muster: {stable_for: %s, drain_for: 0s}
+`
+
+func TestUp_OfOneServiceFailsWhileItsDomainWaitsForAnother(t *testing.T) {
+	const waitFailed = 7 // the exit code
+	c := newCluster(t, 1)
+	c.enter("shop", fmt.Sprintf(guardedSite, ", allow_from: [192.0.2.0/24]", "one", "0s"))
+	c.muster(0, "up"+wait)
+	c.write("compose.yaml", fmt.Sprintf(guardedSite, "", "two", "1h"))
+	c.muster(0, "up api")
+	c.muster(0, "app pause shop/api")
+
+	c.muster(waitFailed, "up web --acknowledge PATH_OPENED"+wait,
+		"note: shop.localhost keeps its allowed networks until the update has succeeded", "not to avoid that")
+}
+
+func TestUp_DoesNotAdviseStartFirstForAServiceWithData(t *testing.T) {
+	const file = "services: {db: {image: minimal, command: %s, volumes: ['data:/data'], x-muster: {stable_for: 0s}}}\n" +
+		"volumes: {data: }"
+	c := newCluster(t, 1)
+	c.enter("shop", fmt.Sprintf(file, "one"))
+	c.muster(0, "up"+wait)
+	c.write("compose.yaml", fmt.Sprintf(file, "two"))
+
+	c.muster(0, "up --plan", "stops first", "not start-first")
+}

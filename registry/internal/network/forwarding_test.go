@@ -152,3 +152,20 @@ func TestReservedPorts_AnAppKeepsThatOfTheTunnel(t *testing.T) {
 		fixture.Equal(t, "the release", 2, f.View().App(a.ID).CurrentRelease)
 	})
 }
+
+func TestRollback_DoesNotRepeatTheWarningAboutTheFeed(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, nil, func(t *testing.T, s *fixture.Shop) {
+		addWith(s.Cluster, model.FeatureForwarding, model.FeatureDirectoryReports)
+		fixture.NoError(t, setForwarding(s.Cluster, model.ForwardPublished))
+		withAPI, withoutAPI := fixture.ShopFile("web", "api"), fixture.ShopFile("web")
+		withAPI.Apps[1].App.Port, withoutAPI.Prune = new(80), true
+		withAPI.Apps[1].App.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "shop", Protocol: "prometheus"}}
+		s.Has(s.Up(withAPI).Warnings, model.WarnFeedPrivate)
+		s.Up(withoutAPI)
+
+		plan := s.RollBack(model.RollbackProjectInput{})
+
+		s.Has(plan.Warnings, "!"+model.WarnFeedPrivate)
+	})
+}

@@ -26,3 +26,18 @@ func TestVerdict_WaitsUntilTheDomainHasMoved(t *testing.T) {
 		fixture.Equal(t, "the verdict after the move", model.VersionWorked, f.Applied().Verdict.Result)
 	})
 }
+
+func TestVerdict_AFailedVersionIsNotSaidToBeStarting(t *testing.T) {
+	behindProxy(t, func(_ *testing.T, f *frontPageShop) {
+		f.Acts["bad"] = "fail"
+		in := fixture.HostedAt(80, fixture.ShopFile("proxy web:STARTED", "web=slow", "worker=bad"))
+		in.Apps[1].App.Deadline = nil
+
+		f.Apply(in)
+		f.Reach(model.ProjectFailed, "")
+		f.Advance(20 * time.Second)
+
+		f.Has(f.Applied().Verdict.Reason, "the front page of")
+		f.Has(f.Explain("shop"), "project shop is FAILED", "!may still be starting")
+	})
+}

@@ -3,22 +3,26 @@ package stack_test
 import (
 	"fmt"
 	"testing"
+
+	"github.com/muster-cloud/muster/agent/driver"
 )
 
 // guardedSite has a domain with some settings, and a backend with a command and the time for which it is watched.
 const guardedSite = `services:
   web:
     image: stand-in
+    command: web shop 200
+    healthcheck: {disable: true}
     x-muster: {stable_for: 0s, drain_for: 0s, hosts: [{host: shop.localhost%s}]}
   api:
-    image: stand-in
-    command: %s
+    image: minimal
+    command: api shop %s
     x-muster: {stable_for: %s, drain_for: 0s}
 `
 
 func TestUp_OfOneServiceFailsWhileItsDomainWaitsForAnother(t *testing.T) {
 	const waitFailed = 7 // the exit code
-	c := newCluster(t, 1)
+	c := newClusterWith(t, 1, func(d withHostPaths) driver.Driver { return withSites{d} })
 	c.enter("shop", fmt.Sprintf(guardedSite, ", allow_from: [192.0.2.0/24]", "one", "0s"))
 	c.muster(0, "up"+wait)
 	c.write("compose.yaml", fmt.Sprintf(guardedSite, "", "two", "1h"))
@@ -26,7 +30,7 @@ func TestUp_OfOneServiceFailsWhileItsDomainWaitsForAnother(t *testing.T) {
 	c.muster(0, "app pause shop/api")
 
 	c.muster(waitFailed, "up web --acknowledge PATH_OPENED"+wait,
-		"note: shop.localhost keeps its allowed networks until the update has succeeded", "not to avoid that")
+		"note: shop.localhost keeps its allowed networks until the update has succeeded", "not to avoid that, run")
 }
 
 func TestUp_DoesNotAdviseStartFirstForAServiceWithData(t *testing.T) {

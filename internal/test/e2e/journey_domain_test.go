@@ -1,9 +1,9 @@
 package e2e_test
 
 import (
-	"strings"
 	"fmt"
 	"os"
+	"strings"
 )
 
 // failToMoveADomain gives a restricted domain to a proxy that exits, and then corrects that proxy. It needs the image

@@ -39,7 +39,10 @@ func whyDeferred(v View, h *model.Host) string {
 	var sentences []string
 	for _, d := range deferredIn(v, projectOf(h)) {
 		name, _, _ := strings.Cut(d.Key, "/")
-		if d.Key == keyOf(h) || name == h.Name && RouteOf(v, name, d.Key[len(name):]) == h {
+		if name != h.Name || !model.Within(d.Key, keyOf(h)) {
+			continue
+		}
+		if d.Key == keyOf(h) || keyOf(cmp.Or(RouteOf(v, name, d.Key[len(name):]), h)) == keyOf(h) {
 			sentences = append(sentences, d.describe(v))
 		}
 	}

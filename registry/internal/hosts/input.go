@@ -76,7 +76,7 @@ func continueMove(v View, in *model.DeployAppInput, h *model.HostInput) {
 	if d, waits := findDeferredMove(v, a.Project, h.Host); waits && d.To == a.ID {
 		h.TakeFrom = d.From
 		if !in.Replace {
-			*h = h.WithDefaults(d.secrets.Moved.input())
+			*h = h.WithDefaults(deferredSecretsIn(v, a.Project)[h.Host].Moved.input())
 		}
 	}
 }

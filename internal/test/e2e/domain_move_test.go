@@ -62,6 +62,7 @@ func TestDomainMove_LosesNoRequest(t *testing.T) {
 			t.Errorf("the visitors of %s got %q, want web and then proxy", node, got)
 		}
 	}
+	p.runInSource(0, "muster", "down", "--wait")
 }
 
 // visitEachNode requests the page from each ingress again and again. The function that it returns ends that after one

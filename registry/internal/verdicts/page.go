@@ -19,7 +19,7 @@ type page struct {
 	app     *model.App
 	host    model.Host
 	replica *model.Service // nil: none can be asked
-	isPort  bool           // a published port in place of a domain
+	isPort  bool           // a forwarded port in place of a domain
 
 	fromNode  bool
 	hasResult bool // false if its agent could not be asked
@@ -39,7 +39,7 @@ func (p *page) refusesOurName() bool {
 	return p.isPort && pagecheck.Classify(p.status) == pagecheck.Rejected
 }
 
-// pagesOf lists the front pages of a project's domains, or without any, those of its published ports.
+// pagesOf lists the front pages of a project's domains, or without any, those of its forwarded ports.
 func pagesOf(v View, project string) []*page {
 	if all := domainPages(v, project); len(all) > 0 {
 		return all
@@ -84,7 +84,9 @@ func domainPages(v View, project string) (all []*page) {
 		s := chooseReplica(v, a)
 		if s != nil {
 			for _, h := range hosts.FrontsOf(v, s) {
-				all = append(all, &page{name: h.Name + h.Path, app: a, host: h, replica: s})
+				if route := hosts.RouteOf(v, h.Name, h.Path); route == nil || route.AppID == a.ID { // else its move waits
+					all = append(all, &page{name: h.Name + h.Path, app: a, host: h, replica: s})
+				}
 			}
 			continue
 		}

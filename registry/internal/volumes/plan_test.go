@@ -58,7 +58,7 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 		f.DeployText("db data")
 		d, err := f.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "db"})
 		fixture.NoError(t, err)
-		fixture.Equal(t, "the rollback", "db-1-data-db:/data/db KEPT, db-1-data:/data LEFT_BEHIND, VOLUME_LEFT_BEHIND", fixture.OutcomeText(d.Volumes, d.Warnings))
+		fixture.Equal(t, "the rollback", "db-1-data-db:/data/db KEPT, db-1-data:/data LEFT_BEHIND, VOLUME_LEFT_BEHIND, NEWER_DATA", fixture.OutcomeText(d.Volumes, d.Warnings))
 
 		f.DeployText("web plain v:/v")
 		d, err = f.ScaleAppWithWarnings(fixture.Ctx, model.ScaleAppInput{ID: "web", Replicas: 2})

@@ -70,15 +70,13 @@ func (c externalChange) update(ctx context.Context, v View, w *Writes, service *
 	if !c.input.IsExternal() {
 		return nil, model.InvalidField("address", "it is empty; an external service needs an address or a node")
 	}
-	complete, err := c.area.completeRegistration(c.input)
+	principal := model.PrincipalOf(ctx)
+	v.Scope = state.Scope{}
+	next, err := c.area.withSettings(v, service, c.input)
 	if err != nil {
 		return nil, err
 	}
-	principal := model.PrincipalOf(ctx)
-	v.Scope = state.Scope{}
-	next := withExposure(service, c.area.NewService(v, complete))
 	next.External = new(*service.External)
-	next.RemoveAfter = c.input.RemoveAfter
 	if c.input.Replace && hasOwnMaintenance(next) {
 		next.Maintenance = nil
 	}

@@ -23,8 +23,7 @@ func (r *Area) RegisterService(
 		return nil, 0, err
 	}
 	return r.createService(ctx, input.RequestID, input, func(v View, w *Writes) (*model.Service, error) {
-		service := r.NewService(v, complete)
-		service.Announced, service.RemoveAfter = true, input.RemoveAfter
+		service := r.newRegistered(v, &input, complete)
 		if input.IsExternal() {
 			change := externalChange{area: r, input: &input, checkEntries: checkEntries}
 			return change.register(ctx, v, w, service)
@@ -76,6 +75,17 @@ func (r *Area) completeRegistration(input *model.RegisterServiceInput) (*model.D
 		return nil, err
 	}
 	return input.Service()
+}
+
+// newRegistered returns a new service with the settings of a registration. complete is the result of
+// completeRegistration, which has the settings that deployments have too.
+func (r *Area) newRegistered(
+	v View, input *model.RegisterServiceInput, complete *model.DeployServiceInput,
+) *model.Service {
+	service := r.NewService(v, complete)
+	service.Announced = true
+	service.RemoveAfter = input.RemoveAfter
+	return service
 }
 
 // setRegistrant records the caller's NODE key in a service, if that key may register it.

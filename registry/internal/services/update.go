@@ -43,13 +43,11 @@ type hostedChange externalChange
 
 // update replaces the settings of the service. It writes nothing if they are unchanged.
 func (c hostedChange) update(ctx context.Context, v View, w *Writes, s *model.Service) (*model.Service, error) {
-	complete, err := c.area.completeRegistration(c.input)
+	v.Scope = state.Scope{} // the names and ports of what the caller cannot see count too
+	next, err := c.area.withSettings(v, s, c.input)
 	if err != nil {
 		return nil, err
 	}
-	v.Scope = state.Scope{} // the names and ports of what the caller cannot see count too
-	next := withExposure(s, c.area.NewService(v, complete))
-	next.RemoveAfter = c.input.RemoveAfter
 	i, err := c.area.admitUpdate(ctx, v, next)
 	if err != nil {
 		return nil, err
@@ -147,9 +145,15 @@ func retarget(ports []model.PortMapping, previous, next int) []model.PortMapping
 	return ports
 }
 
-// withExposure returns a copy of a registered service with the settings of a new one.
-func withExposure(s, settings *model.Service) *model.Service {
-	next := s.Clone()
+// withSettings returns a copy of a registered service that has the settings of a registration. Every update and every
+// replacement passes through here.
+func (r *Area) withSettings(v View, s *model.Service, input *model.RegisterServiceInput) (*model.Service, error) {
+	complete, err := r.completeRegistration(input)
+	if err != nil {
+		return nil, err
+	}
+	settings, next := r.newRegistered(v, input, complete), s.Clone()
+	next.RemoveAfter = settings.RemoveAfter
 	next.Port, next.Publish, next.Runtime.Ports = settings.Port, settings.Publish, settings.Runtime.Ports
 	next.Checks, next.RegisterWhenStable = settings.Checks, settings.RegisterWhenStable
 	next.StableFor, next.RequireReachable = settings.StableFor, settings.RequireReachable
@@ -158,7 +162,7 @@ func withExposure(s, settings *model.Service) *model.Service {
 		return !slices.ContainsFunc(next.Checks, func(c model.Check) bool { return c.Name == result.Name })
 	})
 	keepAssignedPorts(s, next)
-	return next
+	return next, nil
 }
 
 // keepAssignedPorts keeps the node ports that the server has chosen for s, so that an update does not move a service

@@ -11,9 +11,9 @@ import (
 	"github.com/muster-cloud/muster/internal/protocol/checkhealth"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
-	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -193,5 +193,5 @@ func AwaitsListener(v View, s *model.Service) bool {
 		return false
 	}
 	_, plainReason, _ := checkhealth.Worst(s.CheckResults)
-	return services.HealthOf(v, s).Reason == plainReason
+	return explain.EffectiveHealth(v, s).Reason == plainReason
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
-	"github.com/muster-cloud/muster/registry/internal/services"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -241,7 +241,7 @@ func WhyNotReady(v View, s *model.Service) model.Reason {
 }
 
 func whyNotReadyOnHealthyNode(v View, s *model.Service, i *model.Instance) string {
-	switch h := services.HealthOf(v, s); {
+	switch h := explain.EffectiveHealth(v, s); {
 	case i.Status == model.Provisioning, s.Status == model.ServiceDeploying && s.StatusReason == "":
 		return "it is starting"
 	case i.Status != model.Running:

@@ -7,7 +7,7 @@ import (
 	"github.com/muster-cloud/muster/internal/feed/scrapelist"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/services"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -117,7 +117,7 @@ func (r *Area) withheldLabelTargets(v View, filter model.RegistrationFilter) (ta
 	stable := r.labelEntries(v)
 	for replica, target := range r.labelTargets(v) {
 		if filter.Matches(target) && stable[model.OwnEntryKey(target)] == nil {
-			targets = append(targets, Withheld{target, services.HealthOf(v, replica).Health})
+			targets = append(targets, Withheld{target, explain.EffectiveHealth(v, replica).Health})
 		}
 	}
 	return targets

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/services"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/watch"
 )
@@ -116,7 +116,7 @@ func (r *Area) Withheld(filter model.RegistrationFilter) ([]Withheld, error) {
 		}
 		for _, entry := range r.entriesOf(v, service) {
 			if filter.Matches(&entry) && v.Entry(model.OwnEntryKey(&entry)) == nil {
-				withheld = append(withheld, Withheld{&entry, services.HealthOf(v, service).Health})
+				withheld = append(withheld, Withheld{&entry, explain.EffectiveHealth(v, service).Health})
 			}
 		}
 	}

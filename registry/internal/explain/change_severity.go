@@ -14,18 +14,18 @@ func ChangeSeverity(c *model.Change) model.Severity {
 	case model.KindNode:
 		return state.NodeVerdict(c.Node).Severity
 	case model.KindInstance:
-		return state.InstanceVerdict(c.Instance).Severity
+		return state.InstanceRecordVerdict(c.Instance).Severity
 	case model.KindService:
-		return state.ServiceVerdict(c.Service).Severity
+		return state.ServiceRecordVerdict(c.Service).Severity
 	case model.KindApp:
-		return state.AppVerdict(c.App).Severity
+		return state.AppRecordVerdict(c.App).Severity
 	case model.KindProject:
-		return state.ProjectVerdict(state.Projects.Changed(c)).Severity
+		return state.ProjectRecordVerdict(state.Projects.Changed(c)).Severity
 	case model.KindHost:
 		return state.HostSeverity(c.Status)
 	case model.KindCluster:
 		if c.Condition.Status == model.Holds {
-			return conditionSeverity(c.Condition.Name)
+			return severityOfConditionName(c.Condition.Name)
 		}
 	}
 	return model.SeverityOK
@@ -102,11 +102,11 @@ func subjectRecordSeverity(v state.View, p *model.Problem) model.Severity {
 		}
 	case model.KindApp:
 		if a := v.App(model.AppID(p.SubjectID)); a != nil {
-			return state.AppVerdict(a).Severity
+			return state.AppRecordVerdict(a).Severity
 		}
 	case model.KindProject:
 		if project := state.Projects.Get(v, p.Project); project != nil {
-			return state.ProjectVerdict(project).Severity
+			return state.ProjectRecordVerdict(project).Severity
 		}
 	default:
 		return model.SeverityOK

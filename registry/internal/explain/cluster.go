@@ -14,7 +14,7 @@ import (
 // IsCondition reports whether the code of a problem is a condition of the cluster.
 func IsCondition(code string) bool { return problemcode.Title(code) != "" }
 
-func conditionSeverity(name model.ConditionName) model.Severity {
+func severityOfConditionName(name model.ConditionName) model.Severity {
 	if problemcode.Has(name, problemcode.Critical) {
 		return model.SeverityCritical
 	}
@@ -26,7 +26,7 @@ const theServer = "the server"
 
 // condition explains a condition of the cluster.
 func (e Explainer) condition(c *model.Condition) *model.Why {
-	w := e.begin(model.KindCluster, string(c.Name), string(c.Name), is(c.Name, conditionSeverity(c.Name)))
+	w := e.begin(model.KindCluster, string(c.Name), string(c.Name), is(c.Name, severityOfConditionName(c.Name)))
 	w.Summary, w.Evidence = problemcode.Title(c.Name), &model.Evidence{Reason: c.Reason}
 	w.because("%s", c.Reason)
 	if problemcode.Has(c.Name, problemcode.HasSymptoms) { // which have the remedies

@@ -55,9 +55,9 @@ func (e Explainer) projectVerdict(p *model.Project, apps []*model.App, hasOwnPro
 	for _, a := range apps {
 		ofApps = append(ofApps, e.AppVerdict(a).Severity)
 	}
-	v := state.ProjectVerdict(p)
+	v := state.ProjectRecordVerdict(p)
 	if p.Applied == nil && len(apps) > 0 {
-		v = state.ProjectVerdict(&model.Project{Applied: &model.AppliedProject{Status: statusOfApps(ofApps)}})
+		v = state.ProjectRecordVerdict(&model.Project{Applied: &model.AppliedProject{Status: statusOfApps(ofApps)}})
 	}
 	isChanging := v.Severity == model.SeverityBusy && v.State != state.Checking
 	switch {

@@ -18,7 +18,7 @@ func (e Explainer) maintenanceNotices(s *model.Service, i *model.Instance) []*Fi
 	f.Key, f.Code = keyOf(f.Key, problemcode.ServiceInMaintenance), problemcode.ServiceInMaintenance
 	f.Notice, f.trace = true, nil
 	f.Explain = func() *model.Why {
-		w := e.begin(model.KindService, string(s.ID), s.Name, state.ServiceVerdict(s))
+		w := e.begin(model.KindService, string(s.ID), s.Name, state.ServiceRecordVerdict(s))
 		w.Summary = fmt.Sprintf("service %s is out of the discovery feed, and raises no alert", label(s.ID, s.Name))
 		w.explainMaintenance(s)
 		w.explainManualEntries(s)

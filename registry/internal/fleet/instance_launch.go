@@ -17,6 +17,9 @@ import (
 // LaunchInstance creates an instance and places it on a node. If no node fits and Queue is set, the instance waits for
 // one. It returns after the commit; the node provisions the instance afterwards. A repeated requestId returns the
 // instance that it created, in its present state.
+//
+// A launch calls the areas for images, volumes, domains and addresses directly. Hooks that those areas register would
+// shorten this package's imports, but they would hide about 150 calls whose order matters.
 func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInput) (*model.Instance, int64, error) {
 	if err := input.Validate(); err != nil {
 		return nil, 0, err

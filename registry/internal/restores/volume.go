@@ -26,7 +26,6 @@ func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (
 	})
 }
 
-// enqueueRestore returns the job of RestoreVolume. set has the volumes that may be restored together.
 // chooseRestoreNode is backups.ResticNode for the restore of a volume. It refuses a node whose agent is too old for it.
 func chooseRestoreNode(v View, id *string, name string, preferred func(*model.Node) bool) (*model.Node, error) {
 	isRecent := func(n *model.Node) bool { return volumes.WhyAgentTooOld(v, n, name) == "" }
@@ -40,6 +39,7 @@ func chooseRestoreNode(v View, id *string, name string, preferred func(*model.No
 	return n, err
 }
 
+// enqueueRestore returns the job of RestoreVolume. set has the volumes that may be restored together.
 func (r *Area) enqueueRestore(v View, w *Writes, in model.RestoreVolumeInput, set volumes.Set) (*model.VolumeJob, error) {
 	name := cmp.Or(in.As, in.Name)
 	if err := claims.Check(v, claims.Restore, claims.Volumes(name)); err != nil {

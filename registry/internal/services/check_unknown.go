@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -65,7 +66,8 @@ func (r *Area) hasOverdueCheck(v View, service *model.Service) bool {
 		expiresByItself := check.Kind == model.TTLCheck && latest.At == nil
 		return latest.Status == model.CheckUnknown && !expiresByItself
 	}
-	return slices.ContainsFunc(service.Checks, isOverdue) && HealthOf(v, service).Health == model.HealthUnknown
+	return slices.ContainsFunc(service.Checks, isOverdue) &&
+		explain.EffectiveHealth(v, service).Health == model.HealthUnknown
 }
 
 // timeToDecide returns how long a check may need for its first status.

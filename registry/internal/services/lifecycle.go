@@ -119,7 +119,7 @@ func MarkStopping(service *model.Service, reason string) {
 	case model.ServicePending:
 		service.Status, service.StatusReason = model.ServiceStopped, reason
 	}
-	service.Health = state.HealthOf(service)
+	service.Health = state.HealthByStatus(service)
 	service.HealthReason = ""
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -113,7 +114,7 @@ func ServiceMatcher(v View, filter *model.ServiceFilter) (func(*model.Service) b
 		case filter.Project != nil && !isInProject(v, service, model.ProjectName(*filter.Project)):
 			return false
 		}
-		return len(filter.Health) == 0 || slices.Contains(filter.Health, HealthOf(v, service).Health)
+		return len(filter.Health) == 0 || slices.Contains(filter.Health, explain.EffectiveHealth(v, service).Health)
 	}, nil
 }
 

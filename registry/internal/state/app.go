@@ -29,7 +29,7 @@ func apps() kind[model.AppID, model.App] {
 		indexes:  appIndexes,
 		sequence: model.AppSequence,
 		status:   func(a *model.App) (string, string) { return string(a.Status), a.StatusReason },
-		facets:   func(a *model.App) *model.Facets { return &model.Facets{Severity: AppVerdict(a).Severity} },
+		facets:   func(a *model.App) *model.Facets { return &model.Facets{Severity: AppRecordVerdict(a).Severity} },
 		changed: func(b *Batch, c change[model.App]) {
 			b.countAddress(c.before, c.after)
 			b.appChanged(c)

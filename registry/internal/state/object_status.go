@@ -40,7 +40,7 @@ func objectFacets(o *model.Object) *model.Facets {
 	case model.KindHost: // an app of another project can get the host next
 		return &model.Facets{App: Kind[model.Host](o.Kind).decode(o).AppName}
 	case model.KindProject:
-		return &model.Facets{Severity: ProjectVerdict(Projects.decode(o)).Severity}
+		return &model.Facets{Severity: ProjectRecordVerdict(Projects.decode(o)).Severity}
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ func serviceFacets(v View, before, after *model.Service) *model.Facets {
 	facets := &model.Facets{
 		Health:      before.Health,
 		Paused:      IsPaused(before),
-		Severity:    ServiceVerdict(before).Severity,
+		Severity:    ServiceRecordVerdict(before).Severity,
 		Maintenance: IsInMaintenance(before),
 	}
 	if before.External != nil && after.External != nil && before.External.NodeUID != after.External.NodeUID {

@@ -29,7 +29,7 @@ func RunInside(leader Process, fn func() error) error {
 	return RunInsideAfter(leader, func() error { return nil }, fn)
 }
 
-// RunInsideAfter is inside. It calls prepare before the thread loses its privileges.
+// RunInsideAfter is RunInside. It calls prepare before the thread loses its privileges.
 func RunInsideAfter(leader Process, prepare, fn func() error) error {
 	return thread.Run(func() error {
 		bound, err := Enter(leader)

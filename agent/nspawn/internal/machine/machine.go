@@ -188,7 +188,7 @@ func (m Machine) Reserve() error { return replace.Reserve(m.Path(reserveFile)) }
 // anyway.
 func (m Machine) SetProgress(progress any) error { return m.ReplaceOrKeep(ProgressFile, progress) }
 
-// ReplaceOrKeep is replace, but stores the record in memory if the disk refuses it.
+// ReplaceOrKeep is Replace, but stores the record in memory if the disk refuses it.
 func (m Machine) ReplaceOrKeep(name string, from any) error {
 	text, err := json.Marshal(from)
 	if err != nil {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Makes a screenshot of the README: starts a cluster in its own network namespace, registers external services, deploys
-# two projects, sends them requests for ten minutes, and opens the console in Chromium. It needs root, Node.js and
-# chromium-headless-shell. With PAGE=playground, it runs the tabs of the playground instead, in half a minute.
+# Makes a screenshot of the README: starts a cluster in its own network namespace, makes what the README makes, visits
+# the example for ten minutes, and opens the console in Chromium. It needs root, Node.js and chromium-headless-shell.
+# With PAGE=playground, it runs the tabs of the playground instead, in half a minute.
 #
 #   internal/build/screenshot/run.sh [MUSTER [SECONDS]]
 set -euo pipefail
@@ -12,6 +12,7 @@ seconds=${2:-600}
 cd "$(dirname "$0")"
 page=${PAGE:-console}
 picture=$(realpath "../../../docs/start/$page.png")
+example=$(realpath ../../../examples/counter/compose.yaml)
 dir=$(mktemp -d /var/tmp/muster-screenshot.XXXXXX)
 export HOME=$dir MUSTER_RUN_DIR=$dir/run
 
@@ -30,51 +31,26 @@ if [ "$page" = playground ]; then
 	exit
 fi
 
-# send_requests URL RATE WAVE sends about RATE requests. The number rises and falls within WAVE seconds.
-send_requests() {
-	local count
-	count=$(awk "BEGIN { print int(1 + $2 * (0.7 + 0.35 * sin(6.28 * $SECONDS / $3) + $RANDOM / 50000)) }")
-	curl --silent --noproxy '*' "http://$1?[1-$count]" >/dev/null
-}
-
-# send_traffic SECONDS
+# send_traffic SECONDS visits the example. The number of requests rises and falls.
 send_traffic() {
-	local end=$((SECONDS + $1))
+	local count end=$((SECONDS + $1))
 	while ((SECONDS < end)); do
-		send_requests shop.localhost/ 40 420
-		send_requests api.shop.localhost/ 25 260
-		send_requests blog.localhost/ 12 700
-		send_requests comments.blog.localhost/ 4 170
-		((RANDOM % 20)) || send_requests api.shop.localhost/cgi-bin/fail 2 100
+		count=$(awk "BEGIN { print int(1 + 8 * (0.7 + 0.35 * sin(6.28 * $SECONDS / 260) + $RANDOM / 50000)) }")
+		curl --silent --noproxy '*' "http://counter.localhost/?[1-$count]" >/dev/null
 		sleep 4
 	done
 }
 
-# serve ADDRESS PORT stands for a program outside muster.
-serve() {
-	busybox httpd -f -p "$1:$2" -h "$dir/www" &
-}
+# report_check STATUS
+report_check() { "$muster" service check play-api alive "$1"; }
 
-# register NAME ADDRESS PORT KIND
-register() {
-	serve "$2" "$3"
-	"$muster" service register "$1" --address "$2" --port "$3" --check "kind=$4,interval=2s" --wait
-}
-
-mkdir "$dir/www"
-echo Hello >"$dir/www/index.html"
-register auth 127.0.1.11 8080 http
-register auth 127.0.1.12 8080 http
-register db 127.0.1.6 5432 tcp
-register cache 127.0.1.7 6379 tcp
-cache=$!
-
-"$muster" up -f blog.yaml --wait
-"$muster" up -f shop.yaml --wait
+"$muster" up -f "$example" --wait
+"$muster" instance launch --type nano --name play-box --wait
+"$muster" service register play-api --instance play-box --port 8080 --check name=alive,kind=ttl,interval=1h \
+	--register cluster=playground,protocol=http
+report_check ok
+"$muster" service register visitor http://counter.localhost/ --wait
 send_traffic $((seconds * 2 / 3))
-kill $cache
-sleep 4
-serve 127.0.1.7 6379
-VERSION=2 "$muster" up -f shop.yaml
+report_check critical
 send_traffic $((seconds / 3))
 node capture.mjs "$("$muster" console)" "$picture"

@@ -227,7 +227,9 @@ func (c *scriptedCluster) readOverview() []judgedObject {
 	stream := ssetest.Open(c.t, c.http, c.url+"/graphql", `subscription { overview { updated { id severity reason } } }`)
 	defer stream.Close()
 	var first struct {
-		Data struct{ Overview struct{ Updated []judgedObject } }
+		Data struct {
+			Overview struct{ Updated []judgedObject }
+		}
 	}
 	if err := json.Unmarshal([]byte(stream.Await("updated").Data), &first); err != nil {
 		c.t.Fatal(err)
@@ -347,9 +349,14 @@ func (a *scriptedAgent) change(edit func()) {
 	edit()
 }
 
-func (a *scriptedAgent) fallSilent()                     { a.change(func() { a.isSilent = true }) }
-func (a *scriptedAgent) report(id string, fields object) { a.change(func() { a.overrides[id] = fields }) }
-func (a *scriptedAgent) reportOutage(outage object)      { a.change(func() { a.outages = []object{outage} }) }
+func (a *scriptedAgent) fallSilent() { a.change(func() { a.isSilent = true }) }
+func (a *scriptedAgent) report(id string, fields object) {
+	a.change(func() { a.overrides[id] = fields })
+}
+
+func (a *scriptedAgent) reportOutage(outage object) {
+	a.change(func() { a.outages = []object{outage} })
+}
 
 func (a *scriptedAgent) reportCondition(condition object) {
 	a.change(func() { a.conditions = []object{condition} })

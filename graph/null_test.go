@@ -56,6 +56,7 @@ func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 			"registrations": "entries { key }",
 		}
 		stateOfNode := func() string {
+			synctest.Wait() // the conditions of a heartbeat are committed after its answer
 			node := api.registry.Node("a")
 			state, _ := json.Marshal([]any{api.registry.NodeUsage(node), node.Conditions})
 			return string(state)

@@ -83,5 +83,9 @@ func (u *unit) report(machine string) (model.ServiceReportInput, bool) {
 
 // isOutdatedBy reports whether an assignment, which may be nil, updates a registered service to other checks.
 func (c *checking) isOutdatedBy(s *model.ServiceAssignment) bool {
-	return s != nil && s.Announced && (c.port != s.Port || !reflect.DeepEqual(c.checks, s.Checks))
+	if s == nil || !s.Announced {
+		return false
+	}
+	// This runs for every service in each report. Pointers spare the two allocations that the slices would cost.
+	return c.port != s.Port || !reflect.DeepEqual(&c.checks, &s.Checks)
 }

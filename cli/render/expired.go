@@ -43,7 +43,7 @@ func newExpiredEntries(log *slog.Logger) *expiredEntries {
 func (x *expiredEntries) keep(entry *model.Entry, expiredAt time.Time) {
 	x.byKey[entry.Key] = &expiredEntry{Entry: entry, expiredAt: expiredAt, keptUntil: time.Now().Add(longestAbsence)}
 	if !x.isAway[entry.Origin] {
-		x.log.Warn("entries of a muster cluster have expired, so its server is probably down; the files keep them",
+		x.log.Warn("entries of a cluster have expired, so its server is probably down; the files keep them",
 			"origin", entry.Origin, "service", serviceOf(entry))
 	}
 	x.isAway[entry.Origin] = true
@@ -68,7 +68,7 @@ func (x *expiredEntries) notePublication(key, origin string, at time.Time) (hasR
 		}
 	}
 	if !x.isAway[origin] {
-		x.log.Info("the muster cluster whose entries had expired publishes again", "origin", origin)
+		x.log.Info("the cluster whose entries had expired publishes again", "origin", origin)
 	}
 	return hasReturned
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/outside"
@@ -28,6 +29,7 @@ func wantFilledFor(s *healthtest.ExternalSite, span time.Duration, entries int) 
 	s.T.Helper()
 	for range span / time.Second {
 		time.Sleep(time.Second)
+		synctest.Wait() // the checks of several services fail at this very moment, and commit one after the other
 		if got := fixture.Entries(s.T, s.Server, "db"); len(got) != entries {
 			s.T.Fatalf("db has %d entries, want %d", len(got), entries)
 		}

@@ -143,8 +143,11 @@ func (l *dataLedger) checkWriters(p *program, volume string) {
 func (l *dataLedger) isChosen(state *volumeState, volume, found string) bool {
 	if found == "" {
 		state.mayBeNew = true
-		return l.w.excuse(emptyVolume, state.use(func(c *consent) bool { return c.to == mayEmpty }) != nil)
+		if l.w.excuse(emptyVolume, state.use(func(c *consent) bool { return c.to == mayEmpty }) != nil) {
+			return true
+		}
 	}
+	// A backup is empty too if it was made before the database's first write.
 	sources := slices.DeleteFunc(l.w.place.Made(), func(s *snapshottest.Snapshot) bool {
 		return s.Volume != volume || s.Draft || s.Files[rowsFile] != found
 	})

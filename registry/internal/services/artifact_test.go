@@ -8,50 +8,55 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// TestService_IsMadeOfWhatCameFirst has its node tell what it fetched, which is wanted of it from then on.
-func TestService_IsMadeOfWhatCameFirst(t *testing.T) {
+// The file behind a deployUrl can change. So the first checksum that a node reports for its download is stored, and the
+// node is told to accept only that file from then on. A checksum from the user is stored in lower case, and also stays.
+func TestArtifact_KeepsItsFirstChecksum(t *testing.T) {
 	t.Parallel()
-	h := fixture.NewHost(t, fixture.Setup{})
-	first, later := strings.Repeat("a", 64), strings.Repeat("b", 64)
-	open := h.Deploy(t, func(in *model.DeployServiceInput) { in.DeployURL = "http://h/app" })
-	given := h.Deploy(t, func(in *model.DeployServiceInput) {
-		in.Name, in.Port, in.DeployURL, in.SHA256 = "given", 81, "http://h/app", strings.ToUpper(first)
-	})
-	report := func(checksum string) {
+	firstChecksum, laterChecksum := strings.Repeat("a", 64), strings.Repeat("b", 64)
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, "n1")
+	instance := launchRunningInstance(t, node)
+	input := webServiceIn(instance)
+	input.DeployURL = "http://h/app"
+	unpinned := deployService(t, server, input)
+	input.Name, input.Port, input.SHA256 = "pinned", 81, strings.ToUpper(firstChecksum)
+	pinned := deployService(t, server, input)
+	reportChecksumOfBoth := func(checksum string) {
 		t.Helper()
-		one, other := fixture.ServiceReport(h.Service(open.ID), model.ServiceRunning, model.HealthOK), fixture.ServiceReport(h.Service(given.ID), model.ServiceRunning, model.HealthOK)
-		one.SHA256, other.SHA256 = checksum, checksum
-		h.ReportStatus(t, model.Running, one, other)
+		reports := []serviceReport{healthyReport(unpinned), healthyReport(pinned)}
+		reports[0].SHA256, reports[1].SHA256 = checksum, checksum
+		node.reportServices(t, instance.ID, reports...)
 	}
-	report("")
-	if got := h.Service(open.ID).SHA256; got != "" {
-		t.Errorf("before it is known, it is made of %q", got)
+
+	reportChecksumOfBoth("")
+	fixture.Equal(t, "checksum before the download", "", server.Service(unpinned.ID).SHA256)
+
+	for _, reported := range []string{firstChecksum, laterChecksum, ""} {
+		reportChecksumOfBoth(reported)
+		fixture.Equal(t, "unpinned, after a report of "+reported, firstChecksum, server.Service(unpinned.ID).SHA256)
+		fixture.Equal(t, "pinned, after a report of "+reported, firstChecksum, server.Service(pinned.ID).SHA256)
 	}
-	for _, checksum := range []string{first, later, ""} {
-		report(checksum)
-		for _, id := range []model.ServiceID{open.ID, given.ID} {
-			if got := h.Service(id).SHA256; got != first {
-				t.Errorf("after a report of %.2q, %s is made of %q, want %q", checksum, id, got, first)
-			}
-		}
-	}
-	assigned, err := h.Assignments(fixture.Ctx, h.TheNode.UID, 1)
-	if err != nil || assigned.Instances[0].Services[0].SHA256 != first {
-		t.Errorf("assigned: %+v, %v", assigned, err)
-	}
-	before := h.ServerInfo().Revision
-	report(first)
-	if after := h.ServerInfo().Revision; after != before {
-		t.Errorf("the same report made %d changes", after-before)
-	}
-	bad := fixture.ServiceReport(h.Service(open.ID), model.ServiceRunning, model.HealthOK)
-	bad.SHA256 = "x"
-	i := h.Instance(h.TheInstance.ID)
-	_, _, err = h.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-		UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation, Sequence: h.Sequence + 1, Epoch: h.ServerInfo().Epoch,
-		Instances: []model.InstanceReportInput{{Machine: i.Machine, ID: i.ID, Generation: i.Generation, Status: model.Running, Services: []model.ServiceReportInput{bad}}},
-	})
-	if model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), "not a SHA-256 checksum") {
-		t.Errorf("a report of no checksum: %v", err)
-	}
+	fixture.Equal(t, "checksum for the node", firstChecksum, node.fetchOnlyAssignment(t).Services[0].SHA256)
+
+	revision := server.ServerInfo().Revision
+	reportChecksumOfBoth(firstChecksum)
+	fixture.Equal(t, "revision after a repeated report", revision, server.ServerInfo().Revision)
+}
+
+// A reported checksum would be stored for good, so the server refuses a malformed one.
+func TestArtifact_RefusesAReportWithAMalformedChecksum(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, "n1")
+	instance := launchRunningInstance(t, node)
+	input := webServiceIn(instance)
+	input.DeployURL = "http://h/app"
+	report := healthyReport(deployService(t, server, input))
+	report.SHA256 = "x"
+
+	err := node.trySendReport(server.DesiredRevision(node.Node),
+		instanceReport{ID: instance.ID, Status: model.Running, Services: []serviceReport{report}})
+
+	fixture.WantCode(t, err, model.Invalid)
+	fixture.WantText(t, err, "not a SHA-256 checksum")
 }

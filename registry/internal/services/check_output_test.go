@@ -7,51 +7,55 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func TestService_ChecksAndReasonsHideValues(t *testing.T) {
+// A program may print an environment variable that holds a password. In the output of a check and in the reason of a
+// status, the server replaces such a value, or a part of it, with the name of the variable.
+func TestCheckOutput_HidesTheValuesOfEnvironmentVariables(t *testing.T) {
 	t.Parallel()
-	const url = "postgres://shop:hunter2@db/shop"
-	h := fixture.NewHost(t, fixture.Setup{})
-	s := h.Deploy(t, func(in *model.DeployServiceInput) { in.Env = model.Map{"URL": url, "N": "1"} })
-	for printed, want := range map[string]string{
-		"no answer from " + url:  "no answer from $URL",
-		url[8:] + " was cut":     "$URL was cut",
-		"wrong password hunter2": "wrong password $URL",
-		"1 of 2 are ready":       "1 of 2 are ready",
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, "n1")
+	instance := launchRunningInstance(t, node)
+	input := webServiceIn(instance)
+	input.Env = model.Map{"URL": "postgres://shop:hunter2@db/shop", "N": "1"}
+	web := deployService(t, server, input)
+
+	for _, test := range []struct{ name, printed, want string }{
+		{name: "a whole value", printed: "no answer from postgres://shop:hunter2@db/shop", want: "no answer from $URL"},
+		{name: "the end of a value", printed: "://shop:hunter2@db/shop was cut", want: "$URL was cut"},
+		{name: "the password in a URL", printed: "wrong password hunter2", want: "wrong password $URL"},
+		{name: "a value too short for a secret", printed: "1 of 2 are ready", want: "1 of 2 are ready"},
 	} {
-		m := fixture.ServiceReport(s, model.ServiceRunning, model.HealthBad)
-		m.Reason = printed
-		m.Checks = []model.CheckResult{{Name: "db", Status: model.CheckCritical, Output: printed}}
-		h.ReportStatus(t, model.Running, m)
-		now := fixture.WantService(t, h, s.ID, model.ServiceRunning, model.HealthBad)
-		if output := h.CheckResults(now)[0].Output; output != want || now.StatusReason != want {
-			t.Errorf("the output is %q and the reason %q, want %q", output, now.StatusReason, want)
-		}
+		t.Run(test.name, func(t *testing.T) {
+			report := fixture.ServiceReport(web, model.ServiceRunning, model.HealthBad)
+			report.Reason = test.printed
+			report.Checks = []model.CheckResult{{Name: "db", Status: model.CheckCritical, Output: test.printed}}
+
+			node.reportServices(t, instance.ID, report)
+
+			stored := wantService(t, server, web.ID, model.ServiceRunning, model.HealthBad)
+			fixture.Equal(t, "output of the check", test.want, server.CheckResults(stored)[0].Output)
+			fixture.Equal(t, "reason of the status", test.want, stored.StatusReason)
+		})
 	}
 }
 
-// A quick node confirms a removal before the caller's answer is written, which still has the results of the checks.
+// A quick node confirms a removal before the server has written its answer to removeService. That answer still lists
+// the checks, so their outputs must outlast the removal.
 func TestCheckOutput_OutlastsTheRemoval(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	a := &fixture.AgentMemory{Node: w.Join(t, "a", 4, 4096)}
-	s, _, err := w.DeployService(fixture.Ctx, model.DeployServiceInput{
-		Name:       "web",
-		InstanceID: &w.Launch(t, fixture.Launch(model.Nano)).ID,
-		Command:    []string{"x"},
-		Checks:     []model.Check{{Name: "tcp", Kind: model.TCPCheck, Port: 80}},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	a.RunServices(t, w)
-	a.Machines[0].Services[0].Checks = []model.CheckResult{{Name: "tcp", Status: model.CheckOK, Output: "connected"}}
-	a.Reports(t, w)
-	if s, _, err = w.RemoveService(fixture.Ctx, s.ID); err != nil {
-		t.Fatal(err)
-	}
-	a.Fetches(t, w)
-	a.Machines[0].Services = nil
-	a.Reports(t, w)
-	fixture.Equal(t, "the status", model.ServiceRemoved, w.Service(s.ID).Status)
-	fixture.Equal(t, "the output", "connected", w.CheckResults(s)[0].Output)
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, "n1")
+	instance := launchRunningInstance(t, node)
+	input := webServiceIn(instance)
+	input.Checks = []model.Check{{Name: "tcp", Kind: model.TCPCheck, Port: 80}}
+	web := deployService(t, server, input)
+	report := healthyReport(web)
+	report.Checks = []model.CheckResult{{Name: "tcp", Status: model.CheckOK, Output: "connected"}}
+	node.reportServices(t, instance.ID, report)
+
+	answer, _, err := server.RemoveService(fixture.Ctx, web.ID)
+	fixture.NoError(t, err)
+	node.reportRunningWithoutServices(t, instance.ID)
+
+	fixture.Equal(t, "stored status", model.ServiceRemoved, server.Service(web.ID).Status)
+	fixture.Equal(t, "output in the answer", "connected", server.CheckResults(answer)[0].Output)
 }

@@ -1,253 +1,339 @@
 package services_test
 
 import (
-	"slices"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// drains is what the node is told of how much longer things go on: the instance, and its services.
-func drains(h *fixture.Host, t *testing.T) (instance time.Duration, services []time.Duration) {
-	t.Helper()
-	a, err := h.Assignments(fixture.Ctx, h.TheNode.UID, 1)
-	if err != nil || len(a.Instances) != 1 {
-		t.Fatalf("assigned %+v, %v", a, err)
-	}
-	for _, s := range a.Instances[0].Services {
-		services = append(services, s.Drain)
-	}
-	return a.Instances[0].Drain, services
+// Clients remember the addresses that they have looked up. So a published service drains before it ends: it leaves the
+// feed at once, but its node keeps it running for its DrainFor.
+
+// drainingService describes a service for deployHealthyServices.
+type drainingService struct {
+	Name        string
+	DrainFor    time.Duration
+	IsPublished bool
 }
 
-// deployTwo deploys two services into the instance that are in the feed, and one that nobody looks up.
-func deployTwo(h *fixture.Host, t *testing.T) (quick, slow *model.Service) {
+// deployHealthyServices deploys services into an instance, reports them as healthy, and waits for their entries. It
+// returns their ids by name.
+func deployHealthyServices(
+	t *testing.T, node *fakeNode, instance *model.Instance, services ...drainingService,
+) map[string]model.ServiceID {
 	t.Helper()
-	named := func(name string, port int, drain time.Duration) func(*model.DeployServiceInput) {
-		return func(in *model.DeployServiceInput) { in.Name, in.Port, in.DrainFor = name, port, &drain }
+	ids := map[string]model.ServiceID{}
+	var reports []serviceReport
+	for k, service := range services {
+		input := webServiceIn(instance)
+		if service.IsPublished {
+			input = publishedWebServiceIn(instance)
+		}
+		input.Name, input.Port, input.DrainFor = service.Name, input.Port+k, &service.DrainFor
+		deployed := deployService(t, node.server, input)
+		ids[service.Name] = deployed.ID
+		reports = append(reports, healthyReport(deployed))
 	}
-	quick, slow = fixture.Registered(t, h, named("quick", 80, 2*time.Second)), fixture.Registered(t, h, named("slow", 81, 7*time.Second))
-	alone := h.Deploy(t, named("alone", 82, time.Minute))
-	h.ReportStatus(t, model.Running, fixture.ServiceReport(quick, model.ServiceRunning, model.HealthOK), fixture.ServiceReport(slow, model.ServiceRunning, model.HealthOK),
-		fixture.ServiceReport(alone, model.ServiceRunning, model.HealthOK))
-	fixture.WantEntries(t, h.Server, "quick", 1)
-	fixture.WantEntries(t, h.Server, "slow", 1)
-	return quick, slow
+	node.reportServices(t, instance.ID, reports...)
+	for _, service := range services {
+		if service.IsPublished {
+			fixture.WantEntries(t, node.server, service.Name, 1)
+		}
+	}
+	return ids
 }
 
-// awaitEntry waits until a service is published.
-func awaitEntry(h *fixture.Host, t *testing.T, s *model.Service) {
+// drainTimes holds how much longer a node must keep some services running, by name.
+type drainTimes map[string]time.Duration
+
+// fetchServiceDrainTimes returns what the server tells the node about those services that drain.
+func (n *fakeNode) fetchServiceDrainTimes(t *testing.T) drainTimes {
 	t.Helper()
-	fixture.Eventually(t, "the entry of "+s.Name, func() bool { return len(fixture.Entries(t, h.Server, s.Name)) > 0 })
+	synctest.Wait()
+	times := drainTimes{}
+	for _, service := range n.fetchOnlyAssignment(t).Services {
+		if service.Drain != 0 {
+			times[service.Name] = service.Drain
+		}
+	}
+	return times
 }
 
-// orders are those that end what runs of an instance.
-func orders() map[string]func(h *fixture.Host) error {
-	now := time.Duration(0)
-	return map[string]func(h *fixture.Host) error{
-		"stop":    func(h *fixture.Host) error { _, _, err := h.StopInstance(fixture.Ctx, h.TheInstance.ID); return err },
-		"restart": func(h *fixture.Host) error { _, _, err := h.RestartInstance(fixture.Ctx, h.TheInstance.ID); return err },
-		"terminate": func(h *fixture.Host) error {
-			_, _, err := h.TerminateInstance(fixture.Ctx, h.TheInstance.ID)
-			return err
+// wayToEndAnInstance is a request that ends the processes of an instance on the node n1.
+type wayToEndAnInstance struct {
+	name        string
+	request     func(*fixture.Server, model.InstanceID) error
+	statusAfter model.InstanceStatus
+}
+
+func waysToEndAnInstance() []wayToEndAnInstance {
+	return []wayToEndAnInstance{
+		{
+			name: "stop",
+			request: func(server *fixture.Server, id model.InstanceID) error {
+				_, _, err := server.StopInstance(fixture.Ctx, id)
+				return err
+			},
+			statusAfter: model.Stopping,
 		},
-		"drain of the node": func(h *fixture.Host) error {
-			_, _, err := h.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", Deadline: &now})
-			time.Sleep(time.Second) // of the sweep
-			return err
+		{
+			name: "restart",
+			request: func(server *fixture.Server, id model.InstanceID) error {
+				_, _, err := server.RestartInstance(fixture.Ctx, id)
+				return err
+			},
+			statusAfter: model.Provisioning,
+		},
+		{
+			name: "terminate",
+			request: func(server *fixture.Server, id model.InstanceID) error {
+				_, _, err := server.TerminateInstance(fixture.Ctx, id)
+				return err
+			},
+			statusAfter: model.Terminating,
+		},
+		{
+			name: "drain of the node",
+			request: func(server *fixture.Server, _ model.InstanceID) error {
+				_, _, err := server.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", Deadline: new(time.Duration(0))})
+				time.Sleep(registry.DefaultSweepInterval) // the next sweep stops the instance
+				return err
+			},
+			statusAfter: model.Stopping,
 		},
 	}
 }
 
-func TestInstance_DrainsAsLongAsTheLastOfItsServices(t *testing.T) {
+// An instance that is to end drains for the longest DrainFor of its published services, whose entries are withdrawn at
+// once. Neither a second request nor a restart of the server moves the end of that drain.
+func TestDrain_AnInstanceWaitsForItsSlowestPublishedService(t *testing.T) {
 	t.Parallel()
-	reasons := map[string]string{
-		"stop": "its instance is STOPPING", "restart": "its instance is PROVISIONING",
-		"terminate": "its instance is TERMINATING", "drain of the node": "its instance is STOPPING",
-	}
-	for name, order := range orders() {
-		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
+	for _, way := range waysToEndAnInstance() {
+		t.Run(way.name, func(t *testing.T) {
+			setup := fixture.Setup{Dir: t.TempDir()}
 			synctest.Test(t, func(t *testing.T) {
-				h := fixture.NewHost(t, fixture.Setup{Dir: dir})
-				quick, _ := deployTwo(h, t)
-				if err := order(h); err != nil {
-					t.Fatal(err)
-				}
+				server := fixture.Open(t, setup)
+				node := joinNode(t, server, "n1")
+				instance := launchRunningInstance(t, node)
+				ids := deployHealthyServices(t, node, instance,
+					drainingService{Name: "quick", DrainFor: 2 * time.Second, IsPublished: true},
+					drainingService{Name: "slow", DrainFor: 7 * time.Second, IsPublished: true},
+					drainingService{Name: "private", DrainFor: time.Minute, IsPublished: false})
+
+				fixture.NoError(t, way.request(server, instance.ID))
 				synctest.Wait()
-				began := time.Now()
-				i := h.Instance(h.TheInstance.ID)
-				if i.DrainUntil == nil || i.DrainUntil.Sub(began) != 7*time.Second {
-					t.Fatalf("ordered at %s, it drains until %v", began, i.DrainUntil)
+				requestedAt := time.Now()
+				fixture.Equal(t, "end of the drain", new(requestedAt.Add(7*time.Second)), server.Instance(instance.ID).DrainUntil)
+
+				time.Sleep(4 * time.Second)
+				fixture.Equal(t, "entries in the feed", 0, len(fixture.Entries(t, server, anyName)))
+				withdrawal := firstWithdrawalInChangeLog(t, server)
+				wantReason := fmt.Sprintf("%s: its instance is %s", ids["quick"], way.statusAfter)
+				fixture.Equal(t, "reason of the withdrawal", wantReason, withdrawal.Reason)
+				if delay := withdrawal.At.Sub(requestedAt); delay > time.Second/2 {
+					t.Errorf("the entry was withdrawn %s after the request, want at once", delay)
 				}
-				fixture.WantEntries(t, h.Server, "quick", 0) // 2 s later
-				fixture.WantEntries(t, h.Server, "slow", 0)
-				_, changes := fixture.Replay(t, h.Server, h.View().Meta().Head.Revision)
-				last := changes[slices.IndexFunc(changes, func(c *model.Change) bool { return c.Kind == model.KindRegistration && c.Deleted })]
-				if last.Reason != string(quick.ID)+": "+reasons[name] || last.At.Sub(began) > time.Second/2 {
-					t.Errorf("%s after the order an entry was withdrawn because %q", last.At.Sub(began), last.Reason)
-				}
-				if left, services := drains(h, t); left != 3*time.Second || slices.Max(services) != 0 {
-					t.Errorf("after 4 s it is told to drain for %s more, and its services for %v", left, services)
-				}
-				if _, _, err := h.TerminateInstance(fixture.Ctx, h.TheInstance.ID); err != nil {
-					t.Fatal(err)
-				}
-				h.Stop()
-				h.Server = fixture.Open(t, fixture.Setup{Dir: dir})
-				h.Returns(t, h.TheNode)
-				if left, _ := drains(h, t); left != 3*time.Second {
-					t.Errorf("terminated, after a restart of the server it is told to drain for %s more", left)
-				}
+				fixture.Equal(t, "drain left after 4 of 7 s", 3*time.Second, node.fetchOnlyAssignment(t).Drain)
+				fixture.Equal(t, "services with a drain of their own", drainTimes{}, node.fetchServiceDrainTimes(t))
+
+				_, _, err := server.TerminateInstance(fixture.Ctx, instance.ID)
+				fixture.NoError(t, err)
+				restartServer(t, server, setup)
+				node.reconnect(t)
+				fixture.Equal(t, "drain left after the restart", 3*time.Second, node.fetchOnlyAssignment(t).Drain)
+
 				time.Sleep(3 * time.Second)
-				if left, _ := drains(h, t); left != 0 {
-					t.Errorf("drained, it is told to drain for %s more", left)
-				}
-				fixture.CheckLog(t, h.Server)
+				fixture.Equal(t, "drain left after 7 s", 0, node.fetchOnlyAssignment(t).Drain)
+				wantConsistentChangeLog(t, server)
 			})
 		})
 	}
 }
 
-func TestInstance_EndsAtOnceWhatNobodyLooksUp(t *testing.T) {
+// firstWithdrawalInChangeLog returns the first change that has deleted an entry of the feed.
+func firstWithdrawalInChangeLog(t *testing.T, server *fixture.Server) *model.Change {
+	t.Helper()
+	_, changes := fixture.Replay(t, server, server.View().Head().Revision)
+	for _, change := range changes {
+		if change.Kind == model.KindRegistration && change.Deleted {
+			return change
+		}
+	}
+	t.Fatal("no entry was withdrawn")
+	return nil
+}
+
+// An instance ends without a drain if each of its services is private, has failed, or has a DrainFor of zero.
+func TestDrain_AnInstanceEndsAtOnceIfNoServiceNeedsADrain(t *testing.T) {
 	t.Parallel()
-	for name, order := range orders() {
-		t.Run(name, func(t *testing.T) {
+	for _, way := range waysToEndAnInstance() {
+		t.Run(way.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := fixture.NewHost(t, fixture.Setup{})
-				alone := h.Deploy(t, nil)
-				down := fixture.Registered(t, h, func(in *model.DeployServiceInput) { in.Name, in.Port = "down", 81 })
-				never := time.Duration(0)
-				hasty := fixture.Registered(t, h, func(in *model.DeployServiceInput) { in.Name, in.Port, in.DrainFor = "hasty", 82, &never })
-				h.ReportStatus(t, model.Running, fixture.ServiceReport(alone, model.ServiceRunning, model.HealthOK), fixture.ServiceReport(down, model.ServiceFailed, model.HealthBad),
-					fixture.ServiceReport(hasty, model.ServiceRunning, model.HealthOK))
-				if err := order(h); err != nil {
-					t.Fatal(err)
-				}
+				server := fixture.Open(t, fixture.Setup{})
+				node := joinNode(t, server, "n1")
+				instance := launchRunningInstance(t, node)
+				private := deployService(t, server, webServiceIn(instance))
+				input := publishedWebServiceIn(instance)
+				input.Name, input.Port = "failed", 81
+				failed := deployService(t, server, input)
+				input.Name, input.Port, input.DrainFor = "no-drain", 82, new(time.Duration(0))
+				withoutDrain := deployService(t, server, input)
+				node.reportServices(t, instance.ID,
+					healthyReport(private),
+					fixture.ServiceReport(failed, model.ServiceFailed, model.HealthBad),
+					healthyReport(withoutDrain))
+
+				fixture.NoError(t, way.request(server, instance.ID))
 				synctest.Wait()
-				i := h.Instance(h.TheInstance.ID)
-				if left, _ := drains(h, t); left != 0 || i.DrainUntil != nil || i.Status == model.Running {
-					t.Errorf("it is %s, drains until %v, and its node is told to drain it for %s", i.Status, i.DrainUntil, left)
-				}
+
+				ending := fixture.WantStatus(t, server, instance.ID, way.statusAfter)
+				fixture.Equal(t, "end of the drain", nil, ending.DrainUntil)
+				fixture.Equal(t, "drain that the node is told of", 0, node.fetchOnlyAssignment(t).Drain)
 			})
 		})
 	}
 }
 
-func TestService_IsDrainedOnce(t *testing.T) {
+// The drain of a service begins with the first request that ends it. Later requests, to the service or to its instance,
+// get only the time that is left.
+func TestDrain_IsNotRenewedByLaterRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := fixture.NewHost(t, fixture.Setup{})
-		quick, slow := deployTwo(h, t)
-		left := func(want ...time.Duration) {
-			t.Helper()
-			synctest.Wait()
-			_, services := drains(h, t)
-			if !slices.Equal(services, want) {
-				t.Errorf("they are told to drain for %v more, want %v", services, want)
-			}
-		}
-		do := func(_ *model.Service, _ int64, err error) {
-			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-		do(h.StopService(fixture.Ctx, slow.ID))
-		left(0, 7*time.Second, 0)
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, "n1")
+		instance := launchRunningInstance(t, node)
+		ids := deployHealthyServices(t, node, instance,
+			drainingService{Name: "quick", DrainFor: 2 * time.Second, IsPublished: true},
+			drainingService{Name: "slow", DrainFor: 7 * time.Second, IsPublished: true},
+			drainingService{Name: "private", DrainFor: time.Minute, IsPublished: false})
+
+		_, _, err := server.StopService(fixture.Ctx, ids["slow"])
+		fixture.NoError(t, err)
+		fixture.Equal(t, "after the stop", drainTimes{"slow": 7 * time.Second}, node.fetchServiceDrainTimes(t))
+
 		time.Sleep(time.Second)
-		do(h.RestartService(fixture.Ctx, slow.ID))
-		left(0, 6*time.Second, 0)
-		if _, _, err := h.StopInstance(fixture.Ctx, h.TheInstance.ID); err != nil {
-			t.Fatal(err)
-		}
-		if i, _ := drains(h, t); i != 6*time.Second {
-			t.Errorf("with a service that drains already its instance drains for %s", i)
-		}
-		do(h.RemoveService(fixture.Ctx, slow.ID))
-		do(h.RemoveService(fixture.Ctx, quick.ID)) // which goes on with its instance
-		left(2*time.Second, 6*time.Second, 0)
+		_, _, err = server.RestartService(fixture.Ctx, ids["slow"])
+		fixture.NoError(t, err)
+		fixture.Equal(t, "after the restart", drainTimes{"slow": 6 * time.Second}, node.fetchServiceDrainTimes(t))
+
+		_, _, err = server.StopInstance(fixture.Ctx, instance.ID)
+		fixture.NoError(t, err)
+		fixture.Equal(t, "drain of the instance", 6*time.Second, node.fetchOnlyAssignment(t).Drain)
+
+		// quick still runs in the draining instance, so its removal gives it a drain of its own.
+		_, _, err = server.RemoveService(fixture.Ctx, ids["slow"])
+		fixture.NoError(t, err)
+		_, _, err = server.RemoveService(fixture.Ctx, ids["quick"])
+		fixture.NoError(t, err)
+		want := drainTimes{"quick": 2 * time.Second, "slow": 6 * time.Second}
+		fixture.Equal(t, "after the removals", want, node.fetchServiceDrainTimes(t))
 	})
 }
 
-// TestInstance_TellsItsFormerStartFromItsPresentOne has both machines of an instance in a report, while one drains.
-func TestInstance_TellsItsFormerStartFromItsPresentOne(t *testing.T) {
+// While a restarted instance drains, its node reports two containers: the previous one, which still runs, and the next
+// one. The statuses follow the next container, but a removal waits until the service has left the previous one.
+func TestDrain_KeepsThePreviousAndTheNextContainerApart(t *testing.T) {
 	t.Parallel()
-	h := fixture.NewHost(t, fixture.Setup{})
-	s := fixture.Registered(t, h, nil)
-	h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK))
-	awaitEntry(h, t, s)
-	former := h.Instance(h.TheInstance.ID)
-	if _, _, err := h.RestartInstance(fixture.Ctx, h.TheInstance.ID); err != nil {
-		t.Fatal(err)
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, "n1")
+	instance := launchRunningInstance(t, node)
+	web := deployService(t, server, publishedWebServiceIn(instance))
+	node.reportServices(t, instance.ID, healthyReport(web))
+	waitUntilPublished(t, server, "web")
+	_, _, err := server.RestartInstance(fixture.Ctx, instance.ID)
+	fixture.NoError(t, err)
+	previous := instanceReport{
+		ID:         instance.ID,
+		Machine:    instance.Machine, // as it was before the restart
+		Generation: instance.Generation,
+		Status:     model.Running,
 	}
-	present := h.Instance(h.TheInstance.ID)
-	both := func(services ...model.ServiceReportInput) {
-		t.Helper()
-		info := h.ServerInfo()
-		h.Sequence++
-		_, _, err := h.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-			UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation, Sequence: h.Sequence, Epoch: info.Epoch, AppliedRevision: h.DesiredRevision(h.TheNode),
-			Instances: []model.InstanceReportInput{
-				{Machine: former.Machine, Epoch: info.Epoch, ID: former.ID, Generation: former.Generation, Status: model.Running, Services: services},
-				{Machine: present.Machine, Epoch: info.Epoch, ID: present.ID, Generation: present.Generation, Status: model.Provisioning, Reason: "draining"},
-			},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
+	next := instanceReport{ID: instance.ID, Status: model.Provisioning, Reason: "draining"}
+
+	previous.Services = []serviceReport{healthyReport(web)}
+	node.sendReport(t, previous, next)
+	wantService(t, server, web.ID, model.ServicePending, model.HealthBad)
+	draining := fixture.WantStatus(t, server, instance.ID, model.Provisioning)
+	if draining.DrainUntil == nil || draining.StatusReason != "draining" {
+		t.Errorf("instance = %+v, want it draining", draining)
 	}
-	both(fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK))
-	fixture.WantService(t, h, s.ID, model.ServicePending, model.HealthBad)
-	if i := fixture.WantStatus(t, h.Server, present.ID, model.Provisioning); i.DrainUntil == nil || i.StatusReason != "draining" {
-		t.Errorf("while it drains it is %+v", i)
-	}
-	if _, _, err := h.RemoveService(fixture.Ctx, s.ID); err != nil {
-		t.Fatal(err)
-	}
-	both(fixture.ServiceReport(s, model.ServiceRemoving, model.HealthUnknown))
-	fixture.WantService(t, h, s.ID, model.ServiceRemoving, model.HealthUnknown)
-	both()
-	fixture.WantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
-	h.ReportStatus(t, model.Running)
-	if i := fixture.WantStatus(t, h.Server, present.ID, model.Running); i.DrainUntil != nil {
-		t.Errorf("started anew, it drains until %v", i.DrainUntil)
-	}
+
+	_, _, err = server.RemoveService(fixture.Ctx, web.ID)
+	fixture.NoError(t, err)
+	previous.Services = []serviceReport{fixture.ServiceReport(web, model.ServiceRemoving, model.HealthUnknown)}
+	node.sendReport(t, previous, next)
+	wantService(t, server, web.ID, model.ServiceRemoving, model.HealthUnknown)
+
+	previous.Services = nil
+	node.sendReport(t, previous, next)
+	wantService(t, server, web.ID, model.ServiceRemoved, model.HealthUnknown)
+
+	node.reportRunningWithoutServices(t, instance.ID)
+	started := fixture.WantStatus(t, server, instance.ID, model.Running)
+	fixture.Equal(t, "end of the drain after the start", nil, started.DrainUntil)
 }
 
-// TestService_DrainsOnlyIfItWasPublished ends a service that runs without entries, after a restart of the server.
-func TestService_DrainsOnlyIfItWasPublished(t *testing.T) {
+// Clients may still know an unhealthy service that was in the feed earlier, so it drains. One that was never in the
+// feed does not. The server remembers that difference across a restart.
+func TestDrain_AnUnhealthyServiceDrainsOnlyIfItWasEverPublished(t *testing.T) {
 	t.Parallel()
-	for name, order := range map[string]func(*fixture.Host) error{
-		"stop":                 func(h *fixture.Host) error { _, _, err := h.StopService(fixture.Ctx, "svc-1"); return err },
-		"restart":              func(h *fixture.Host) error { _, _, err := h.RestartService(fixture.Ctx, "svc-1"); return err },
-		"remove":               func(h *fixture.Host) error { _, _, err := h.RemoveService(fixture.Ctx, "svc-1"); return err },
-		"stop of its instance": orders()["stop"],
-	} {
-		for past, want := range map[string]time.Duration{"never": 0, "once": model.DefaultDrainFor} {
-			t.Run(name+", published "+past, func(t *testing.T) {
-				dir := t.TempDir()
+	requests := []struct {
+		name string
+		send func(*fixture.Server, *model.Service) error
+	}{
+		{name: "stop", send: func(server *fixture.Server, service *model.Service) error {
+			_, _, err := server.StopService(fixture.Ctx, service.ID)
+			return err
+		}},
+		{name: "restart", send: func(server *fixture.Server, service *model.Service) error {
+			_, _, err := server.RestartService(fixture.Ctx, service.ID)
+			return err
+		}},
+		{name: "remove", send: func(server *fixture.Server, service *model.Service) error {
+			_, _, err := server.RemoveService(fixture.Ctx, service.ID)
+			return err
+		}},
+		{name: "stop of its instance", send: func(server *fixture.Server, service *model.Service) error {
+			_, _, err := server.StopInstance(fixture.Ctx, service.InstanceID)
+			return err
+		}},
+	}
+	histories := []struct {
+		name         string
+		wasPublished bool
+		wantDrain    time.Duration
+	}{
+		{name: "never published", wasPublished: false, wantDrain: 0},
+		{name: "once published", wasPublished: true, wantDrain: model.DefaultDrainFor},
+	}
+	for _, request := range requests {
+		for _, history := range histories {
+			t.Run(request.name+", "+history.name, func(t *testing.T) {
+				setup := fixture.Setup{Dir: t.TempDir()}
 				synctest.Test(t, func(t *testing.T) {
-					h := fixture.NewHost(t, fixture.Setup{Dir: dir})
-					s := fixture.Registered(t, h, nil)
-					if want > 0 {
-						h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK))
-						fixture.WantEntries(t, h.Server, "web", 1)
+					server := fixture.Open(t, setup)
+					node := joinNode(t, server, "n1")
+					instance := launchRunningInstance(t, node)
+					web := deployService(t, server, publishedWebServiceIn(instance))
+					if history.wasPublished {
+						node.reportServices(t, instance.ID, healthyReport(web))
+						wantOnlyEntryInFeed(t, server, "web")
 					}
-					h.ReportStatus(t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthBad))
-					fixture.WantEntries(t, h.Server, "web", 0)
-					h.Stop()
-					h.Server = fixture.Open(t, fixture.Setup{Dir: dir})
-					h.Returns(t, h.TheNode)
-					if err := order(h); err != nil {
-						t.Fatal(err)
-					}
-					if instance, services := drains(h, t); max(instance, services[0]) != want {
-						t.Errorf("it drains for %s and its instance for %s, want %s", services[0], instance, want)
-					}
+					node.reportServices(t, instance.ID, fixture.ServiceReport(web, model.ServiceRunning, model.HealthBad))
+					wantEmptyFeed(t, server)
+					restartServer(t, server, setup)
+					node.reconnect(t)
+
+					fixture.NoError(t, request.send(server, web))
+
+					assignment := node.fetchOnlyAssignment(t)
+					drain := max(assignment.Drain, assignment.Services[0].Drain)
+					fixture.Equal(t, "drain of the service or its instance", history.wantDrain, drain)
 				})
 			})
 		}

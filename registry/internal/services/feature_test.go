@@ -1,7 +1,6 @@
 package services_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -9,63 +8,79 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func restartingOnCheck(in *model.DeployServiceInput) {
-	in.Checks = []model.Check{{Name: "alive", Kind: model.TTLCheck}}
-	in.Restart = &model.RestartPolicy{OnCheck: true}
-}
-
+// An old agent would ignore a setting that it does not know. So a queued service with such a setting waits until an
+// agent reports the feature, and does not hold up the instances behind it in the queue.
 func TestDeploy_WaitsForAnAgentWithTheFeature(t *testing.T) {
 	t.Parallel()
-	for feature, use := range map[string]func(*model.DeployServiceInput){
-		model.FeatureRestartOnCheck: restartingOnCheck,
-		model.FeatureServiceVolumes: func(in *model.DeployServiceInput) {
-			in.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
-		},
+	for _, test := range []struct {
+		feature string
+		use     func(*model.DeployServiceInput)
+	}{
+		{feature: model.FeatureRestartOnCheck, use: func(input *model.DeployServiceInput) {
+			input.Checks = []model.Check{{Name: "alive", Kind: model.TTLCheck}}
+			input.Restart = &model.RestartPolicy{OnCheck: true}
+		}},
+		{feature: model.FeatureServiceVolumes, use: func(input *model.DeployServiceInput) {
+			input.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
+		}},
 	} {
-		t.Run(feature, func(t *testing.T) {
-			w := fixture.Open(t, fixture.Setup{})
-			in := model.DeployServiceInput{Name: "web", Type: new(model.Nano), Command: []string{"x"}, Queue: true}
-			use(&in)
-			s, _, err := w.DeployService(fixture.Ctx, in)
-			fixture.NoError(t, err)
-			plain := fixture.Launch(model.Nano)
-			plain.Queue = true
-			behind := w.Launch(t, plain)
+		t.Run(test.feature, func(t *testing.T) {
+			server := fixture.Open(t, fixture.Setup{})
+			input := model.DeployServiceInput{Name: "web", Type: new(model.Nano), Command: []string{"x"}, Queue: true}
+			test.use(&input)
+			web := deployService(t, server, input)
+			queuedBehind := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Queue: true})
 
-			n := w.Join(t, "old", 4, 4096)
-			fixture.WantStatus(t, w, behind.ID, model.Provisioning)
-			why, err := w.Seen(fixture.Ctx).PendingBecause(fixture.WantStatus(t, w, s.InstanceID, model.Pending), nil)
-			if err != nil || len(why) != 1 || !strings.Contains(why[0].Reason, "lacks the feature "+feature) {
-				t.Fatalf("it waits because of %+v, %v", why, err)
+			oldNode := joinNode(t, server, "without-features")
+			fixture.WantStatus(t, server, queuedBehind.ID, model.Provisioning)
+			waiting := fixture.WantStatus(t, server, web.InstanceID, model.Pending)
+			refusals, err := server.Seen(fixture.Ctx).PendingBecause(waiting, nil)
+			fixture.NoError(t, err)
+			if len(refusals) != 1 || !strings.Contains(refusals[0].Reason, "lacks the feature "+test.feature) {
+				t.Fatalf("refusals = %+v, want one that names the feature", refusals)
 			}
 
-			_, _, err = w.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-				UID: n.UID, Incarnation: 1, Sequence: 1, Features: []string{"of-a-later-release", feature},
+			// The agent is upgraded.
+			_, _, err = server.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
+				UID:         oldNode.UID,
+				Incarnation: oldNode.Incarnation,
+				Sequence:    1,
+				Features:    []string{"of-a-later-release", test.feature},
 			})
 			fixture.NoError(t, err)
-			fixture.WantStatus(t, w, s.InstanceID, model.Provisioning)
-			fixture.RequireSameOnDisk(t, w)
+			fixture.WantStatus(t, server, web.InstanceID, model.Provisioning)
+			fixture.RequireSameOnDisk(t, server)
 		})
 	}
 }
 
+// A service in an existing instance can't move to another node. So it is refused unless the agent that runs there now
+// has the feature, also if an earlier agent had it.
 func TestDeploy_IntoAnInstanceNeedsTheFeatureOfItsPresentAgent(t *testing.T) {
 	t.Parallel()
-	w := fixture.Open(t, fixture.Setup{})
-	n := w.Join(t, "n1", 4, 4096)
-	in := fixture.Web(w.Launch(t, fixture.Launch(model.Nano)).ID)
-	restartingOnCheck(&in)
-	node := fixture.NodeInput("n1", 4, 4096)
-	node.UID = &n.UID
-	for _, features := range [][]string{nil, model.Features(), nil} {
-		node.Features = features
-		_, err := w.RegisterNode(fixture.Ctx, node)
+	const refusal = "is on node n1, and its agent lacks the feature restart-on-check"
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, "n1")
+	input := webServiceIn(server.Launch(t, fixture.Launch(model.Nano)))
+	input.Checks = []model.Check{{Name: "alive", Kind: model.TTLCheck}}
+	input.Restart = &model.RestartPolicy{OnCheck: true}
+	registerAgentWithFeatures := func(features []string) {
+		t.Helper()
+		registration := nodeRegistration("n1")
+		registration.UID, registration.Features = &node.UID, features
+		_, err := server.RegisterNode(fixture.Ctx, registration)
 		fixture.NoError(t, err)
-		s, _, err := w.DeployService(fixture.Ctx, in)
-		if !slices.Contains(features, model.FeatureRestartOnCheck) {
-			fixture.WantText(t, err, "is on node n1, and its agent lacks the feature restart-on-check")
-		} else if err != nil || !s.Restart.OnCheck {
-			t.Errorf("got %+v, %v", s, err)
-		}
 	}
+
+	registerAgentWithFeatures(nil)
+	_, _, err := server.DeployService(fixture.Ctx, input)
+	fixture.WantText(t, err, refusal)
+
+	registerAgentWithFeatures(model.Features())
+	web := deployService(t, server, input)
+	fixture.Equal(t, "restart on a failed check", true, web.Restart.OnCheck)
+
+	registerAgentWithFeatures(nil)
+	_, _, err = server.DeployService(fixture.Ctx, input)
+	fixture.WantText(t, err, refusal)
 }

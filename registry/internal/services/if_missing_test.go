@@ -2,23 +2,41 @@ package services_test
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
+// With IfMissing, a repeated request returns the existing service. It never returns a deployed service for a
+// registration, or an operator's service to a node.
 func TestIfMissing_ReturnsOnlyAServiceOfTheSameKindAndOwner(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		ifMissing := func(in *model.DeployServiceInput) { in.IfMissing = true }
-		fixture.Equal(t, "the second deployment", n.Deploy(t, ifMissing).ID, n.Deploy(t, ifMissing).ID)
-		in := n.cache()
-		in.IfMissing = true
-		fixture.Equal(t, "the second registration", n.publish(in).ID, n.publish(in).ID)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		instance := launchRunningInstance(t, node)
 
-		in.Name, in.Port = "web", 81
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(fixture.Ctx, in)), model.AlreadyExists)
-		in.Name = "of-an-operator"
-		fixture.NoError(t, fixture.ErrOf3(n.RegisterService(fixture.Ctx, in)))
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), in)), model.Forbidden)
+		deployment := webServiceIn(instance)
+		deployment.IfMissing = true
+		web := deployService(t, server, deployment)
+		fixture.Equal(t, "id after a second deployment", web.ID, deployService(t, server, deployment).ID)
+
+		registration := publishedCacheIn(instance)
+		registration.IfMissing = true
+		cache := registerAndPublishAsAgent(t, node, registration)
+		fixture.Equal(t, "id after a second registration", cache.ID, registerAndPublishAsAgent(t, node, registration).ID)
+
+		// Another kind: web was deployed, and not registered.
+		registration.Name, registration.Port = "web", 81
+		_, _, err := server.RegisterService(fixture.Ctx, registration)
+		fixture.WantCode(t, err, model.AlreadyExists)
+
+		// Another owner: an operator registers first, and then the node.
+		registration.Name = "of-an-operator"
+		_, _, err = server.RegisterService(fixture.Ctx, registration)
+		fixture.NoError(t, err)
+		_, _, err = server.RegisterService(node.asAgent(), registration)
+		fixture.WantCode(t, err, model.Forbidden)
 	})
 }

@@ -1,7 +1,6 @@
 package services_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,204 +10,260 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-const ownAddr, foreignAddr = "192.0.2.1", "192.0.2.99"
+// The agent of a node can register services in its own instances. The grants of its key say which names it may publish.
 
-// nodeSite has a node that has joined with grants, and a running instance on it.
-type nodeSite struct {
-	*fixture.Host
-	t      *testing.T
-	caller model.Principal
+// foreignAddress belongs neither to the node nor to its instances.
+const foreignAddress = "192.0.2.99"
+
+// changeGrants adds grants to the node's key or removes them, as an ADMIN.
+func changeGrants(t *testing.T, node *fakeNode, change model.GrantAccessKeyInput) {
+	t.Helper()
+	change.ID = string(node.key.Key)
+	_, _, err := node.server.GrantAccessKey(fixture.Ctx, change)
+	fixture.NoError(t, err)
 }
 
-func onGrantedNode(t *testing.T, test func(*testing.T, *nodeSite)) {
+// wantWithdrawnBecause expects an empty feed, and a text among the reasons why a service has no entry.
+func wantWithdrawnBecause(t *testing.T, server *fixture.Server, service *model.Service, reason string) {
+	t.Helper()
+	wantEmptyFeed(t, server)
+	if got := strings.Join(server.EntryProblems(service), "; "); !strings.Contains(got, reason) {
+		t.Errorf("the entry is withdrawn because %q, want %q", got, reason)
+	}
+}
+
+// A node's service is published with the address of its instance, until the node removes it. Unlike its instance, it
+// gets no name in the cluster's DNS.
+func TestNodeService_IsPublishedUntilItsNodeRemovesIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := &nodeSite{Host: &fixture.Host{Server: fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})}, t: t}
-		_, token := n.Host.JoinTokenWith(t, model.CreateJoinTokenInput{Grants: []string{"feed=prod/cache", "feed=Main/WEB"}})
-		n.useKey(n.Host.MustJoin(t, token, fixture.NewMachine(t), "n1").Key)
-		n.claim(ownAddr)
-		n.TheInstance = n.Launch(t, fixture.Launch(model.Nano))
-		n.ReportStatus(t, model.Running)
-		test(t, n)
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		instance := launchRunningInstance(t, node)
+
+		cache := registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
+		fixture.Equal(t, "address of the entry", instance.Addr, fixture.Entries(t, server, "cache")[0].Address)
+		dnsOfNode := fixture.FollowAsNode(t, server, node.Node, "")
+		fixture.Equal(t, "the instance is in DNS", true, dnsOfNode.Lookup(nil, string(instance.ID)).Found)
+		fixture.Equal(t, "the service is in DNS", false, dnsOfNode.Lookup(nil, "cache").Found)
+
+		_, _, err := server.RemoveService(node.asAgent(), cache.ID)
+		fixture.NoError(t, err)
+		wantEmptyFeed(t, server)
+		node.reportRunningWithoutServices(t, instance.ID)
+		wantService(t, server, cache.ID, model.ServiceRemoved, model.HealthUnknown)
 	})
 }
 
-func (n *nodeSite) useKey(text string) {
-	var err error
-	n.caller, err = n.Authenticate(text, ownAddr)
-	fixture.NoError(n.t, err)
-}
+// A node must not draw the traffic of others. It may publish only granted names that no app has, and only with its own
+// address or that of its instance.
+func TestNodeService_RefusesForeignNamesAndAddresses(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache", "feed=Main/WEB")
+		instance := launchRunningInstance(t, node)
+		otherNode := joinNode(t, server, "n2")
+		otherInstance := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: new("n2")})
+		deployAppWithoutReplicas(t, server, "web")
 
-func (n *nodeSite) agent() context.Context { return model.WithPrincipal(fixture.Ctx, n.caller) }
-
-// claim registers the node with an address.
-func (n *nodeSite) claim(addr string) {
-	in := fixture.NodeInput("n1", 4, 4096)
-	in.Addr, in.Features = addr, append(model.Features(), "reserves-server-tcp-9000")
-	out, err := n.RegisterNode(n.agent(), in)
-	fixture.NoError(n.t, err)
-	n.TheNode = out.Node
-}
-
-func (n *nodeSite) cache() model.RegisterServiceInput {
-	return model.RegisterServiceInput{
-		InstanceID: n.TheInstance.ID, Name: "cache", Port: 6379,
-		RegisterWhenStable: []model.RegistrationSpec{{Cluster: "prod", Protocol: "tcp"}},
-	}
-}
-
-func (n *nodeSite) publish(in model.RegisterServiceInput) *model.Service {
-	n.t.Helper()
-	s, _, err := n.RegisterService(n.agent(), in)
-	fixture.NoError(n.t, err)
-	n.ReportStatus(n.t, model.Running, fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK))
-	fixture.WantEntries(n.t, n.Server, "", 1)
-	return s
-}
-
-func (n *nodeSite) grant(add, remove []string) error {
-	return fixture.ErrOf3(n.GrantAccessKey(fixture.Ctx, model.GrantAccessKeyInput{ID: string(n.caller.Key), Add: add, Remove: remove}))
-}
-
-func (n *nodeSite) wantWithdrawn(s *model.Service, reason string) {
-	n.t.Helper()
-	fixture.WantEntries(n.t, n.Server, "", 0)
-	if got := strings.Join(n.EntryProblems(s), "; "); !strings.Contains(got, reason) {
-		n.t.Errorf("the entry is withdrawn because %q, want %q", got, reason)
-	}
-}
-
-func TestNodeService_IsPublishedAndRemoved(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		s := n.publish(n.cache())
-		fixture.Equal(t, "the address", n.TheInstance.Addr, fixture.Entries(t, n.Server, "cache")[0].Address)
-		names := fixture.FollowAsNode(t, n.Server, n.TheNode, "")
-		fixture.Equal(t, "its instance has a name in DNS", true, names.Lookup(nil, string(n.TheInstance.ID)).Found)
-		fixture.Equal(t, "it has a name in DNS", false, names.Lookup(nil, "cache").Found)
-		fixture.NoError(t, fixture.ErrOf3(n.RemoveService(n.agent(), s.ID)))
-		fixture.WantEntries(t, n.Server, "", 0)
-		n.ReportStatus(t, model.Running)
-		fixture.WantService(t, n.Host, s.ID, model.ServiceRemoved, model.HealthUnknown)
-	})
-}
-
-func TestNodeService_RefusesWhatIsNotGranted(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		other := n.Join(t, "n2", 4, 4096)
-		elsewhere := fixture.Launch(model.Nano)
-		elsewhere.NodeID = new("n2")
-		foreign := n.Launch(t, elsewhere)
-		fixture.NoError(t, fixture.ErrOf(n.DeployApp(fixture.Ctx, fixture.WebApp(0))))
 		for name, entry := range map[string]model.RegistrationSpec{
-			"another service":       {Cluster: "prod", Service: "db"},
-			"another cluster":       {Cluster: "test"},
-			"an app's granted name": {Cluster: "Main", Service: "WEB"},
-			"a foreign address":     {Cluster: "prod", Address: foreignAddr},
-			"another node":          {Cluster: "prod", Address: other.Addr},
-			"another instance":      {Cluster: "prod", Address: foreign.Addr},
-			"a template":            {Cluster: "prod", Address: "{{ .Node.Addr }}0"},
+			"a service without a grant":       {Cluster: "prod", Service: "db"},
+			"a cluster without a grant":       {Cluster: "test"},
+			"a granted name that an app has":  {Cluster: "Main", Service: "WEB"},
+			"a foreign address":               {Cluster: "prod", Address: foreignAddress},
+			"the address of another node":     {Cluster: "prod", Address: otherNode.Addr},
+			"the address of another instance": {Cluster: "prod", Address: otherInstance.Addr},
+			"a template for another address":  {Cluster: "prod", Address: "{{ .Node.Addr }}0"},
 		} {
-			in := n.cache()
 			entry.Protocol = "http"
-			in.RegisterWhenStable = append(in.RegisterWhenStable, entry)
-			fixture.Equal(t, name, model.Forbidden, model.CodeOf(fixture.ErrOf3(n.RegisterService(n.agent(), in))))
+			input := publishedCacheIn(instance)
+			input.RegisterWhenStable = append(input.RegisterWhenStable, entry)
+			_, _, err := server.RegisterService(node.asAgent(), input)
+			fixture.Equal(t, "an entry with "+name, model.Forbidden, model.CodeOf(err))
 		}
-		in := n.cache()
-		in.Publish = &model.Published{Protocol: model.TCP, Address: foreignAddr}
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), in)), model.Forbidden)
-		in = model.RegisterServiceInput{InstanceID: n.TheInstance.ID, Name: "web"}
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), in)), model.Forbidden)
-		in = model.RegisterServiceInput{InstanceID: foreign.ID, Name: "cache"}
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), in)), model.NotFound)
 
-		in = n.cache()
-		in.Checks = []model.Check{{Name: "own", Kind: model.TTLCheck}}
-		ofOperator, _, err := n.RegisterService(fixture.Ctx, in)
-		fixture.NoError(t, err)
-		fixture.WantCode(t, fixture.ErrOf3(n.RemoveService(n.agent(), ofOperator.ID)), model.Forbidden)
-		result := model.ReportCheckInput{ServiceID: ofOperator.ID, Check: "own", Status: model.CheckOK}
-		fixture.WantCode(t, fixture.ErrOf(n.ReportCheck(n.agent(), result)), model.Forbidden)
+		input := publishedCacheIn(instance)
+		input.Publish = &model.Published{Protocol: model.TCP, Address: foreignAddress}
+		_, _, err := server.RegisterService(node.asAgent(), input)
+		fixture.Equal(t, "a node port on a foreign address", model.Forbidden, model.CodeOf(err))
 
-		n.caller.NodeUID = other.UID // as the key of another machine that once had the name
-		in = model.RegisterServiceInput{InstanceID: n.TheInstance.ID, Name: "late"}
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), in)), model.Forbidden)
+		_, _, err = server.RegisterService(node.asAgent(), model.RegisterServiceInput{InstanceID: instance.ID, Name: "web"})
+		fixture.Equal(t, "a service with the name of an app", model.Forbidden, model.CodeOf(err))
 	})
 }
 
-func TestNodeService_FollowsItsKey(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		s, name := n.publish(n.cache()), []string{"feed=prod/cache"}
-		fixture.NoError(t, n.grant(nil, name))
-		n.wantWithdrawn(s, "may not publish prod/cache")
-		fixture.Equal(t, "the agent stays connected", true, n.Admitted(n.caller))
-		again := n.cache()
-		again.Name, again.Port, again.RegisterWhenStable[0].Service = "again", 1, "cache"
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), again)), model.Forbidden)
-
-		fixture.WantCode(t, n.grant([]string{"host=shop.example"}, nil), model.Invalid)
-		fixture.NoError(t, n.grant(name, nil))
-		fixture.WantEntries(t, n.Server, "", 1)
-		fixture.NoError(t, fixture.ErrOf3(n.RevokeAccessKey(fixture.Ctx, n.caller.Key)))
-		n.wantWithdrawn(s, "no longer valid")
-	})
+func deployAppWithoutReplicas(t *testing.T, server *fixture.Server, name string) {
+	t.Helper()
+	input := fixture.WebApp(0)
+	input.Name = name
+	_, err := server.DeployApp(fixture.Ctx, input)
+	fixture.NoError(t, err)
 }
 
-func TestNodeService_NeedsAGrantAndEndsWithItsKey(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		_, text := n.MustCreateKey(t, model.CreateAccessKeyInput{
-			Name: "brief", Role: model.NodeAgent, Scope: &model.KeyScope{Nodes: []string{"n*"}},
-			ExpiresAt: new(time.Now().Add(10 * time.Second)),
+// A node's key reaches only the instances of that node, and only the services that the node has registered in them.
+func TestNodeService_RefusesForeignInstancesAndServices(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+	node := joinNodeWithGrants(t, server, "feed=prod/cache")
+	instance := launchRunningInstance(t, node)
+	otherNode := joinNode(t, server, "n2")
+	otherInstance := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: new("n2")})
+	input := publishedCacheIn(instance)
+	input.Checks = []model.Check{{Name: "alive", Kind: model.TTLCheck}}
+	ofOperator, _, err := server.RegisterService(fixture.Ctx, input)
+	fixture.NoError(t, err)
+
+	inOtherInstance := model.RegisterServiceInput{InstanceID: otherInstance.ID, Name: "cache"}
+	_, _, err = server.RegisterService(node.asAgent(), inOtherInstance)
+	fixture.WantCode(t, err, model.NotFound)
+
+	_, _, err = server.RemoveService(node.asAgent(), ofOperator.ID)
+	fixture.WantCode(t, err, model.Forbidden)
+
+	result := model.ReportCheckInput{ServiceID: ofOperator.ID, Check: "alive", Status: model.CheckOK}
+	_, err = server.ReportCheck(node.asAgent(), result)
+	fixture.WantCode(t, err, model.Forbidden)
+
+	// The key of another machine, which once had the name n1, does not count as this node's.
+	node.key.NodeUID = otherNode.UID
+	_, _, err = server.RegisterService(node.asAgent(), model.RegisterServiceInput{InstanceID: instance.ID, Name: "late"})
+	fixture.WantCode(t, err, model.Forbidden)
+}
+
+// The entry of a node's service stays in the feed only while the node's key is valid and has the grant.
+func TestNodeService_IsPublishedOnlyWhileItsKeyHasTheGrant(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache", "feed=prod/other")
+		instance := launchRunningInstance(t, node)
+		cache := registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
+
+		changeGrants(t, node, model.GrantAccessKeyInput{Remove: []string{"feed=prod/cache"}})
+		wantWithdrawnBecause(t, server, cache, "may not publish prod/cache")
+		fixture.Equal(t, "the agent stays connected", true, server.Admitted(node.key))
+		_, _, err := server.RegisterService(node.asAgent(), model.RegisterServiceInput{
+			InstanceID:         instance.ID,
+			Name:               "second-cache",
+			Port:               6380,
+			RegisterWhenStable: []model.RegistrationSpec{{Cluster: "prod", Protocol: "tcp", Service: "cache"}},
 		})
-		n.useKey(text)
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), n.cache())), model.Forbidden)
-		fixture.NoError(t, n.grant([]string{"feed=prod/cache"}, nil))
-		s := n.publish(n.cache())
-		time.Sleep(10 * time.Second)
-		n.wantWithdrawn(s, "no longer valid")
-	})
-}
+		fixture.WantCode(t, err, model.Forbidden)
 
-func TestNodeService_DoesNotFollowAClaimedAddress(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		in := n.cache()
-		in.Publish = &model.Published{Protocol: model.TCP}
-		s := n.publish(in)
-		fixture.Equal(t, "the address", ownAddr, fixture.Entries(t, n.Server, "cache")[0].Address)
-		n.claim(foreignAddr)
-		n.wantWithdrawn(s, "its request came from "+ownAddr)
-		in.Name, in.Port, in.RegisterWhenStable[0].Service = "again", 1, "cache"
-		fixture.WantCode(t, fixture.ErrOf3(n.RegisterService(n.agent(), in)), model.Forbidden)
-		fixture.NoError(t, n.grant([]string{"address=" + foreignAddr}, nil))
-		fixture.Equal(t, "the confirmed address", foreignAddr, fixture.WantEntries(t, n.Server, "cache", 1)[0].Address)
-	})
-}
+		// The key of a node can't be granted a domain.
+		domainGrant := model.GrantAccessKeyInput{ID: string(node.key.Key), Add: []string{"host=shop.example"}}
+		_, _, err = server.GrantAccessKey(fixture.Ctx, domainGrant)
+		fixture.WantCode(t, err, model.Invalid)
 
-func TestNodeService_YieldsToALaterApp(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		in := n.cache()
-		in.Name = "web"
-		in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "Main", Protocol: "tcp", Service: "WEB"}}
-		s := n.publish(in)
-		fixture.NoError(t, fixture.ErrOf(n.DeployApp(fixture.Ctx, fixture.WebApp(0))))
-		n.wantWithdrawn(s, "the name of an app")
-		why, err := n.Why(fixture.Ctx, "web", false)
+		changeGrants(t, node, model.GrantAccessKeyInput{Add: []string{"feed=prod/cache"}})
+		wantOnlyEntryInFeed(t, server, "cache")
+
+		_, _, err = server.RevokeAccessKey(fixture.Ctx, node.key.Key)
 		fixture.NoError(t, err)
-		fixture.Equal(t, "what the name means", model.KindApp, why.Kind)
-		fixture.NoError(t, fixture.ErrOf3(n.RemoveApp(fixture.Ctx, "web")))
-		fixture.WantEntries(t, n.Server, "", 1)
+		wantWithdrawnBecause(t, server, cache, "no longer valid")
 	})
 }
 
+// A key that an operator has made for nodes needs a grant, too. Its entries are withdrawn when it expires.
+func TestNodeService_NeedsAGrantAndIsWithdrawnWhenItsKeyExpires(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const keyLifetime = 10 * time.Second
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		instance := launchRunningInstance(t, node)
+		_, keyWithoutGrants := server.MustCreateKey(t, model.CreateAccessKeyInput{
+			Name:      "short-lived",
+			Role:      model.NodeAgent,
+			Scope:     &model.KeyScope{Nodes: []string{"n*"}},
+			ExpiresAt: new(time.Now().Add(keyLifetime)),
+		})
+		node.useKey(t, keyWithoutGrants)
+
+		_, _, err := server.RegisterService(node.asAgent(), publishedCacheIn(instance))
+		fixture.WantCode(t, err, model.Forbidden)
+
+		changeGrants(t, node, model.GrantAccessKeyInput{Add: []string{"feed=prod/cache"}})
+		cache := registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
+
+		time.Sleep(keyLifetime)
+		wantWithdrawnBecause(t, server, cache, "no longer valid")
+	})
+}
+
+// A node port is published with the node's address, and an agent can claim any address. So the server publishes only
+// the address that the agent's request came from, or one that an ADMIN has granted.
+func TestNodeService_IsNotPublishedAtAnAddressThatItsNodeOnlyClaims(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		input := publishedCacheIn(launchRunningInstance(t, node))
+		input.Publish = &model.Published{Protocol: model.TCP} // any node port
+		cache := registerAndPublishAsAgent(t, node, input)
+		fixture.Equal(t, "address of the entry", nodeAddress, fixture.Entries(t, server, "cache")[0].Address)
+
+		node.registerWithAddress(t, foreignAddress)
+		wantWithdrawnBecause(t, server, cache, "its request came from "+nodeAddress)
+		input.Name, input.Port = "second-cache", 6380
+		input.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "prod", Protocol: "tcp", Service: "cache"}}
+		_, _, err := server.RegisterService(node.asAgent(), input)
+		fixture.WantCode(t, err, model.Forbidden)
+
+		changeGrants(t, node, model.GrantAccessKeyInput{Add: []string{"address=" + foreignAddress}})
+		fixture.Equal(t, "address after the grant", foreignAddress, wantOnlyEntryInFeed(t, server, "cache").Address)
+	})
+}
+
+// An app owns its name in the cluster main, in any case of letters. A node's service that had the name first is
+// withdrawn for as long as the app exists.
+func TestNodeService_YieldsItsNameToALaterApp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=Main/WEB")
+		service := registerAndPublishAsAgent(t, node, model.RegisterServiceInput{
+			InstanceID:         launchRunningInstance(t, node).ID,
+			Name:               "web",
+			Port:               80,
+			RegisterWhenStable: []model.RegistrationSpec{{Cluster: "Main", Protocol: "tcp", Service: "WEB"}},
+		})
+
+		deployAppWithoutReplicas(t, server, "web")
+		wantWithdrawnBecause(t, server, service, "the name of an app")
+		explanation, err := server.Why(fixture.Ctx, "web", false)
+		fixture.NoError(t, err)
+		fixture.Equal(t, "what `muster why web` explains", model.KindApp, explanation.Kind)
+
+		_, _, err = server.RemoveApp(fixture.Ctx, "web")
+		fixture.NoError(t, err)
+		wantOnlyEntryInFeed(t, server, "WEB")
+	})
+}
+
+// If a node's service and an operator's ask for the same entry, the operator's settings count, although the node was
+// first.
 func TestNodeService_DoesNotOverwriteAnOperatorsEntry(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		first := n.publish(n.cache())
-		second := n.Deploy(t, func(in *model.DeployServiceInput) {
-			in.RegisterWhenStable = []model.RegistrationSpec{
-				{Cluster: "prod", Protocol: "tcp", Service: "cache", Port: new(6379), Priority: new(200)},
-			}
-		})
-		n.ReportStatus(t, model.Running,
-			fixture.ServiceReport(first, model.ServiceRunning, model.HealthOK), fixture.ServiceReport(second, model.ServiceRunning, model.HealthOK))
-		fixture.Equal(t, "the priority", 200, fixture.WantEntries(t, n.Server, "cache", 1)[0].Priority)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const operatorsPriority = 200
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		instance := launchRunningInstance(t, node)
+		ofNode := registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
+
+		input := webServiceIn(instance)
+		input.RegisterWhenStable = []model.RegistrationSpec{{
+			Cluster:  "prod",
+			Protocol: "tcp",
+			Service:  "cache",
+			Port:     new(ofNode.Port),
+			Priority: new(operatorsPriority),
+		}}
+		ofOperator := deployService(t, server, input)
+		node.reportServices(t, instance.ID, healthyReport(ofNode), healthyReport(ofOperator))
+
+		fixture.Equal(t, "priority", operatorsPriority, wantOnlyEntryInFeed(t, server, "cache").Priority)
 	})
 }

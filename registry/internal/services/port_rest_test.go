@@ -1,7 +1,6 @@
 package services_test
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,63 +10,75 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// TestService_AssignedPortRests has a retention of removed objects that is shorter than the rest.
-func TestService_AssignedPortRests(t *testing.T) {
+// A node port that the server has chosen rests after its service has ended, because clients may still connect to it.
+// The rest outlasts the record of the removed service, and a restart of the server.
+func TestNodePort_RestsBeforeItIsAssignedAgain(t *testing.T) {
 	t.Parallel()
-	for name, end := range map[string]func(*testing.T, *fixture.Host, *model.Service){
-		"removed": removeService,
-		"terminated with its instance": func(t *testing.T, h *fixture.Host, _ *model.Service) {
-			if _, _, err := h.TerminateInstance(fixture.Ctx, h.TheInstance.ID); err != nil {
-				t.Fatal(err)
-			}
-			h.Sequence++
-			h.Report(t, h.TheNode, h.Sequence, nil)
-			fixture.WantStatus(t, h.Server, h.TheInstance.ID, model.Terminated)
-			h.TheInstance = h.Launch(t, fixture.Launch(model.Nano))
-		},
+	for _, test := range []struct {
+		name string
+		// endService returns an instance in which further services can be deployed.
+		endService func(*testing.T, *fakeNode, *model.Service) *model.Instance
+	}{
+		{name: "removed", endService: func(t *testing.T, node *fakeNode, service *model.Service) *model.Instance {
+			removeAndConfirm(t, node, service)
+			return node.server.Instance(service.InstanceID)
+		}},
+		{name: "instance terminated", endService: func(t *testing.T, node *fakeNode, service *model.Service) *model.Instance {
+			_, _, err := node.server.TerminateInstance(fixture.Ctx, service.InstanceID)
+			fixture.NoError(t, err)
+			node.reportNoInstances(t)
+			fixture.WantStatus(t, node.server, service.InstanceID, model.Terminated)
+			return node.server.Launch(t, fixture.Launch(model.Nano))
+		}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			s := fixture.Setup{Dir: t.TempDir(), Opts: registry.Options{AddressRest: 20 * time.Second, TerminatedTTL: time.Second}}
+		t.Run(test.name, func(t *testing.T) {
+			const rest = 20 * time.Second
+			setup := fixture.Setup{Dir: t.TempDir(), Opts: registry.Options{AddressRest: rest, TerminatedTTL: time.Second}}
 			synctest.Test(t, func(t *testing.T) {
-				h := fixture.NewHost(t, s)
-				end(t, h, exposed(t, h, 0, 30000))
-				time.Sleep(19 * time.Second)
-				h.Stop()
-				h.Server = fixture.Open(t, s)
-				h.Returns(t, h.TheNode)
-				exposed(t, h, 0, 30001)
+				server := fixture.Open(t, setup)
+				node := joinNode(t, server, "n1")
+				ended := deployWithNodePort(t, server, launchRunningInstance(t, node), anyPort)
+				fixture.Equal(t, "first port", firstNodePort, ended.Publish.Port)
+				instance := test.endService(t, node, ended)
+
+				time.Sleep(rest - time.Second)
+				restartServer(t, server, setup)
+				node.reconnect(t)
+				duringRest := deployWithNodePort(t, server, instance, anyPort)
+				fixture.Equal(t, "port during the rest", firstNodePort+1, duringRest.Publish.Port)
+
 				time.Sleep(time.Second)
-				exposed(t, h, 0, 30000)
+				afterRest := deployWithNodePort(t, server, instance, anyPort)
+				fixture.Equal(t, "port after the rest", firstNodePort, afterRest.Publish.Port)
 			})
 		})
 	}
 }
 
-func TestService_PortByNumberIsFreeAtOnce(t *testing.T) {
+// The rest of a port concerns only the server's own choices. A port that was requested by number does not rest, and a
+// port that rests can be requested by number.
+func TestNodePort_ARequestByNumberIgnoresTheRest(t *testing.T) {
 	t.Parallel()
-	h := fixture.NewHost(t, fixture.Setup{})
-	removeService(t, h, exposed(t, h, 30000, 30000))
-	removeService(t, h, exposed(t, h, 0, 30000)) // a port that was requested by number does not rest
-	exposed(t, h, 30000, 30000)                  // a port that rests can be requested by number
+	server := fixture.Open(t, fixture.Setup{})
+	node := joinNode(t, server, "n1")
+	instance := launchRunningInstance(t, node)
+	requested := deployWithNodePort(t, server, instance, firstNodePort)
+	fixture.Equal(t, "requested port", firstNodePort, requested.Publish.Port)
+
+	removeAndConfirm(t, node, requested)
+	chosen := deployWithNodePort(t, server, instance, anyPort)
+	fixture.Equal(t, "port that the server chooses next", firstNodePort, chosen.Publish.Port)
+
+	removeAndConfirm(t, node, chosen)
+	requestedAgain := deployWithNodePort(t, server, instance, firstNodePort)
+	fixture.Equal(t, "port requested during its rest", firstNodePort, requestedAgain.Publish.Port)
 }
 
-// exposed deploys a service that asks for a node port, and checks which port it gets.
-func exposed(t *testing.T, h *fixture.Host, asked, want int) *model.Service {
+// removeAndConfirm removes the only service of an instance, and lets the node report that it is gone.
+func removeAndConfirm(t *testing.T, node *fakeNode, service *model.Service) {
 	t.Helper()
-	s := h.Deploy(t, func(in *model.DeployServiceInput) {
-		in.Name, in.Port, in.Publish = fmt.Sprint("web", want), want, &model.Published{Port: asked, Protocol: model.TCP}
-	})
-	if s.Publish.Port != want {
-		t.Fatalf("%s has port %d, want %d", s.ID, s.Publish.Port, want)
-	}
-	return s
-}
-
-func removeService(t *testing.T, h *fixture.Host, s *model.Service) {
-	t.Helper()
-	if _, _, err := h.RemoveService(fixture.Ctx, s.ID); err != nil {
-		t.Fatal(err)
-	}
-	h.ReportStatus(t, model.Running)
-	fixture.WantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
+	_, _, err := node.server.RemoveService(fixture.Ctx, service.ID)
+	fixture.NoError(t, err)
+	node.reportRunningWithoutServices(t, service.InstanceID)
+	wantService(t, node.server, service.ID, model.ServiceRemoved, model.HealthUnknown)
 }

@@ -1,6 +1,7 @@
 package services_test
 
 import (
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,78 +12,156 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// onePort returns a server with one node port, and a function that sets its clock ahead by the rest of a port.
-func onePort(t *testing.T) (w *fixture.Server, rest func()) {
-	var ahead atomic.Int64
-	now := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	w = fixture.Open(t, fixture.Setup{Opts: registry.Options{PublishFrom: 30000, PublishTo: 30000, Now: now}})
-	return w, func() { ahead.Add(int64(registry.DefaultAddressRest + time.Second)) }
+const (
+	// anyPort lets the server choose a node port. A service also has that value until the server has chosen.
+	anyPort = 0
+	// firstNodePort is the port that the server chooses first.
+	firstNodePort = model.DefaultPortFrom
+)
+
+// deployWithNodePort deploys another service into an instance, and asks for a TCP port of the node for it.
+func deployWithNodePort(t *testing.T, server *fixture.Server, instance *model.Instance, nodePort int) *model.Service {
+	t.Helper()
+	unique := int(server.ServerInfo().Revision)
+	input := webServiceIn(instance)
+	input.Name, input.Port = fmt.Sprint("web", unique), 1000+unique
+	input.Publish = &model.Published{Port: nodePort, Protocol: model.TCP}
+	return deployService(t, server, input)
 }
 
-// TestService_GetsItsPortLater has a service placed where no port is free, and started once there is one.
-func TestService_GetsItsPortLater(t *testing.T) {
+// queueServiceWithAnyNodePort deploys a service with an instance of its own, which waits until a node joins.
+func queueServiceWithAnyNodePort(t *testing.T, server *fixture.Server, name string) *model.Service {
+	t.Helper()
+	return deployService(t, server, model.DeployServiceInput{
+		Name:    name,
+		Type:    new(model.Nano),
+		Queue:   true,
+		Command: []string{"x"},
+		Port:    80,
+		Publish: &model.Published{Port: anyPort, Protocol: model.TCP},
+	})
+}
+
+// adjustableClock is the real clock, which a test can set ahead.
+type adjustableClock struct{ ahead atomic.Int64 }
+
+func (c *adjustableClock) now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
+
+func (c *adjustableClock) advance(duration time.Duration) { c.ahead.Add(int64(duration)) }
+
+// A node gives each port of a protocol to one service. A service with an instance of its own goes to a node on which
+// its port is free.
+func TestNodePort_BelongsToOneServiceOfANode(t *testing.T) {
 	t.Parallel()
-	w, rest := onePort(t)
-	in := model.DeployServiceInput{Type: new(model.Nano), Queue: true, Command: []string{"x"}, Port: 80, Publish: &model.Published{Protocol: model.TCP}}
-	var all []*model.Service
-	for _, name := range []string{"first", "second"} {
-		in.Name = name
-		s, _, err := w.DeployService(fixture.Ctx, in)
-		if err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, s)
+	const takenPort = 8080
+	server := fixture.Open(t, fixture.Setup{})
+	instance := launchRunningInstance(t, joinNode(t, server, "n1"))
+
+	first := deployWithNodePort(t, server, instance, anyPort)
+	second := deployWithNodePort(t, server, instance, anyPort)
+	if first.Publish.Port == second.Publish.Port {
+		t.Errorf("both services have the port %d", first.Publish.Port)
 	}
-	w.Join(t, "n1", 4, 4096)
-	first, second := w.Service(all[0].ID), w.Service(all[1].ID)
-	if first.Publish.Port != 30000 || second.Publish.Port != 0 || second.Status != model.ServiceFailed || !strings.Contains(second.StatusReason, "every port") {
-		t.Fatalf("placed they are %+v and %+v", first, second)
+
+	deployWithNodePort(t, server, instance, takenPort)
+	inSameInstance := webServiceIn(instance)
+	inSameInstance.Publish = &model.Published{Port: takenPort, Protocol: model.TCP}
+	_, _, err := server.DeployService(fixture.Ctx, inSameInstance)
+	fixture.WantCode(t, err, model.Conflict)
+
+	inSameInstance.Publish = &model.Published{Port: takenPort, Protocol: model.UDP}
+	_, _, err = server.DeployService(fixture.Ctx, inSameInstance)
+	fixture.NoError(t, err)
+
+	inOwnInstance := model.DeployServiceInput{
+		Name:    "elsewhere",
+		Type:    new(model.Nano),
+		Command: []string{"x"},
+		Port:    80,
+		Publish: &model.Published{Port: takenPort, Protocol: model.TCP},
 	}
-	_, _, err := w.StartService(fixture.Ctx, second.ID)
+	_, _, err = server.DeployService(fixture.Ctx, inOwnInstance)
 	fixture.WantCode(t, err, model.NoCapacity)
-	if _, _, err := w.RemoveService(fixture.Ctx, first.ID); err != nil {
-		t.Fatal(err)
-	}
-	w.Report(t, w.Node("n1"), 1, map[model.InstanceID]model.InstanceStatus{second.InstanceID: model.Running})
-	if _, _, err = w.StartService(fixture.Ctx, second.ID); err == nil || !strings.Contains(err.Error(), "--address-rest") {
-		t.Errorf("started while the port rests: %v", err)
-	}
-	rest()
-	started, _, err := w.StartService(fixture.Ctx, second.ID)
-	if err != nil || started.Publish.Port != 30000 {
-		t.Errorf("started, it is %+v, %v", started, err)
-	}
-	fixture.CheckLog(t, w)
+
+	secondNode := joinNode(t, server, "n2")
+	placed := deployService(t, server, inOwnInstance)
+	fixture.Equal(t, "node", secondNode.UID, server.Instance(placed.InstanceID).NodeUID)
 }
 
-// TestService_GetsItsPortWithItsInstance is TestService_GetsItsPortLater for one whose instance is started again.
-func TestService_GetsItsPortWithItsInstance(t *testing.T) {
+// A queued service has no node yet, so it gets its node port when its instance is placed.
+func TestNodePort_IsAssignedWhenAQueuedInstanceIsPlaced(t *testing.T) {
 	t.Parallel()
-	w, rest := onePort(t)
-	in := model.DeployServiceInput{Type: new(model.Nano), Queue: true, Command: []string{"x"}, Port: 80, Publish: &model.Published{Protocol: model.TCP}}
-	in.Name = "first"
-	first, _, err := w.DeployService(fixture.Ctx, in)
-	if err != nil {
-		t.Fatal(err)
+	server := fixture.Open(t, fixture.Setup{})
+	web := queueServiceWithAnyNodePort(t, server, "web")
+	fixture.Equal(t, "status in the queue", model.ServicePending, web.Status)
+	fixture.Equal(t, "port in the queue", anyPort, web.Publish.Port)
+
+	joinNode(t, server, "n1")
+
+	fixture.WantStatus(t, server, web.InstanceID, model.Provisioning)
+	fixture.Equal(t, "port on the node", firstNodePort, server.Service(web.ID).Publish.Port)
+	wantConsistentChangeLog(t, server)
+}
+
+// A service fails if its node has no free port. It gets a port at a later start, once another service has released one
+// and that port has rested.
+func TestNodePort_IsAssignedAtALaterStartOfTheService(t *testing.T) {
+	t.Parallel()
+	const onlyPort = 30000
+	var clock adjustableClock
+	options := registry.Options{PublishFrom: onlyPort, PublishTo: onlyPort, Now: clock.now}
+	server := fixture.Open(t, fixture.Setup{Opts: options})
+	first := queueServiceWithAnyNodePort(t, server, "first")
+	second := queueServiceWithAnyNodePort(t, server, "second")
+
+	node := joinNode(t, server, "n1")
+	fixture.Equal(t, "port of the first", onlyPort, server.Service(first.ID).Publish.Port)
+	second = server.Service(second.ID)
+	fixture.Equal(t, "port of the second", anyPort, second.Publish.Port)
+	if second.Status != model.ServiceFailed || !strings.Contains(second.StatusReason, "every port") {
+		t.Fatalf("the second is %s (%s), want FAILED for lack of a port", second.Status, second.StatusReason)
 	}
-	in.Name = "second"
-	second, _, err := w.DeployService(fixture.Ctx, in)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.Join(t, "n1", 4, 4096)
-	w.Report(t, w.Node("n1"), 1, nil)
-	fixture.WantStatus(t, w, second.InstanceID, model.Failed)
-	if _, _, err := w.RemoveService(fixture.Ctx, first.ID); err != nil {
-		t.Fatal(err)
-	}
-	w.Report(t, w.Node("n1"), 2, nil)
-	rest()
-	if _, _, err := w.StartInstance(fixture.Ctx, second.InstanceID); err != nil {
-		t.Fatal(err)
-	}
-	if s := w.Service(second.ID); s.Status != model.ServicePending || s.Publish.Port != 30000 {
-		t.Errorf("with its instance, it is %+v", s)
-	}
-	fixture.CheckLog(t, w)
+	_, _, err := server.StartService(fixture.Ctx, second.ID)
+	fixture.WantCode(t, err, model.NoCapacity)
+
+	// The first service releases the port, which then rests.
+	_, _, err = server.RemoveService(fixture.Ctx, first.ID)
+	fixture.NoError(t, err)
+	node.sendReport(t, instanceReport{ID: second.InstanceID, Status: model.Running})
+	_, _, err = server.StartService(fixture.Ctx, second.ID)
+	fixture.WantText(t, err, "--address-rest")
+
+	clock.advance(registry.DefaultAddressRest + time.Second)
+	started, _, err := server.StartService(fixture.Ctx, second.ID)
+	fixture.NoError(t, err)
+	fixture.Equal(t, "port of the second after the rest", onlyPort, started.Publish.Port)
+	wantConsistentChangeLog(t, server)
+}
+
+// A service for which no port was free also gets one when its instance is started again.
+func TestNodePort_IsAssignedAtALaterStartOfTheInstance(t *testing.T) {
+	t.Parallel()
+	const onlyPort = 30000
+	var clock adjustableClock
+	options := registry.Options{PublishFrom: onlyPort, PublishTo: onlyPort, Now: clock.now}
+	server := fixture.Open(t, fixture.Setup{Opts: options})
+	withPort := queueServiceWithAnyNodePort(t, server, "first")
+	withoutPort := queueServiceWithAnyNodePort(t, server, "second")
+	node := joinNode(t, server, "n1")
+	node.reportNoInstances(t)
+	fixture.WantStatus(t, server, withoutPort.InstanceID, model.Failed)
+
+	// The first service releases the port, and the rest of that port passes.
+	_, _, err := server.RemoveService(fixture.Ctx, withPort.ID)
+	fixture.NoError(t, err)
+	node.reportNoInstances(t)
+	clock.advance(registry.DefaultAddressRest + time.Second)
+
+	_, _, err = server.StartInstance(fixture.Ctx, withoutPort.InstanceID)
+	fixture.NoError(t, err)
+
+	started := server.Service(withoutPort.ID)
+	fixture.Equal(t, "status", model.ServicePending, started.Status)
+	fixture.Equal(t, "port", onlyPort, started.Publish.Port)
+	wantConsistentChangeLog(t, server)
 }

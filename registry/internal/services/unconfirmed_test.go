@@ -2,48 +2,53 @@ package services_test
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func TestService_ACheckInAnInstanceIsConfirmedOnlyByAReportOnItsPresentSettings(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		n.publish(n.cache())
-		s := n.update(model.UpdateServiceInput{Checks: []model.Check{{Name: "http", Kind: model.HTTPCheck, FailAfter: 3}}})
-		report := func(appliedRevision int64, results ...model.CheckResult) {
+// A check can be OK without proof: its last run has failed, but not often enough in a row, or it has not run since an
+// edit. Such a check is listed as unconfirmed, until a node that has applied the present settings reports a pass.
+func TestUnconfirmedChecks_NeedAPassWithThePresentSettings(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		instance := launchRunningInstance(t, node)
+		registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
+		cache := updateServiceAsAgent(t, node, model.UpdateServiceInput{
+			ID:     "cache",
+			Checks: []model.Check{{Name: "http", Kind: model.HTTPCheck, FailAfter: 3}},
+		})
+		reportResultsAsOf := func(appliedRevision int64, results []model.CheckResult) {
 			t.Helper()
-			healthy := fixture.ServiceReport(s, model.ServiceRunning, model.HealthOK)
-			healthy.Checks = results
-			instance, epoch := n.Instance(n.TheInstance.ID), n.ServerInfo().Epoch
-			n.Sequence++
-			fixture.NoError(t, fixture.ErrOf3(n.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
-				UID: n.TheNode.UID, Incarnation: n.TheNode.Incarnation, Sequence: n.Sequence,
-				Epoch: epoch, AppliedRevision: appliedRevision,
-				Instances: []model.InstanceReportInput{{
-					Machine: instance.Machine, Epoch: epoch, ID: instance.ID, Generation: instance.Generation,
-					Status: model.Running, Services: []model.ServiceReportInput{healthy},
-				}},
-			})))
+			report := healthyReport(cache)
+			report.Checks = results
+			node.sendReportAsOf(t, appliedRevision,
+				instanceReport{ID: instance.ID, Status: model.Running, Services: []serviceReport{report}})
 		}
-		passed := model.CheckResult{Name: "http", Status: model.CheckOK} // also all that an older agent says
-		justFailed := model.CheckResult{Name: "http", Status: model.CheckOK, Unconfirmed: true}
-		none, http := []string{}, []string{"http"}
+		passed := []model.CheckResult{{Name: "http", Status: model.CheckOK}} // also all that an older agent says
+		failedOnce := []model.CheckResult{{Name: "http", Status: model.CheckOK, Unconfirmed: true}}
+		noResults := []model.CheckResult(nil)
 
-		beforeEdit := n.View().Head().Revision
-		report(beforeEdit, justFailed)
-		fixture.Equal(t, "after a failed run", http, n.UnconfirmedChecks(s))
-		report(beforeEdit, passed)
-		fixture.Equal(t, "after a pass", none, n.UnconfirmedChecks(s))
+		beforeEdit := server.View().Head().Revision
+		reportResultsAsOf(beforeEdit, failedOnce)
+		fixture.Equal(t, "unconfirmed after a failed run", []string{"http"}, server.UnconfirmedChecks(cache))
+		reportResultsAsOf(beforeEdit, passed)
+		fixture.Equal(t, "unconfirmed after a pass", []string{}, server.UnconfirmedChecks(cache))
 
-		n.update(model.UpdateServiceInput{Checks: []model.Check{{Name: "http", Kind: model.HTTPCheck, Path: "/helth"}}})
-		afterEdit := n.View().Head().Revision
-		fixture.Equal(t, "after an edit", http, n.UnconfirmedChecks(s))
-		report(beforeEdit, passed)
-		fixture.Equal(t, "after a pass with the old settings", http, n.UnconfirmedChecks(s))
-		report(afterEdit)
-		fixture.Equal(t, "while the agent leaves out the edited check", http, n.UnconfirmedChecks(s))
-		report(afterEdit, passed)
-		fixture.Equal(t, "after a pass with the new settings", none, n.UnconfirmedChecks(s))
+		updateServiceAsAgent(t, node, model.UpdateServiceInput{
+			ID:     "cache",
+			Checks: []model.Check{{Name: "http", Kind: model.HTTPCheck, Path: "/edited"}},
+		})
+		afterEdit := server.View().Head().Revision
+		fixture.Equal(t, "unconfirmed after an edit", []string{"http"}, server.UnconfirmedChecks(cache))
+		reportResultsAsOf(beforeEdit, passed)
+		fixture.Equal(t, "unconfirmed after a pass with the old settings", []string{"http"}, server.UnconfirmedChecks(cache))
+		reportResultsAsOf(afterEdit, noResults)
+		fixture.Equal(t, "unconfirmed before its first new run", []string{"http"}, server.UnconfirmedChecks(cache))
+		reportResultsAsOf(afterEdit, passed)
+		fixture.Equal(t, "unconfirmed after a pass with the new settings", []string{}, server.UnconfirmedChecks(cache))
 	})
 }

@@ -6,100 +6,173 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-func (n *nodeSite) update(in model.UpdateServiceInput) *model.Service {
-	n.t.Helper()
-	in.ID = "cache"
-	s, _, err := n.UpdateService(n.agent(), in)
-	fixture.NoError(n.t, err)
-	synctest.Wait()
-	return s
-}
+// An update changes only what it names. The service keeps its id, its node port and its entry in the feed, so that its
+// clients notice nothing.
+func TestUpdateService_KeepsWhatItDoesNotName(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const secondPort, thirdPort, metricsPort = 6380, 6381, 9100
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		input := publishedCacheIn(launchRunningInstance(t, node))
+		input.Publish = &model.Published{Port: anyPort, Protocol: model.TCP}
+		original := registerAndPublishAsAgent(t, node, input)
+		nodePort := original.Publish.Port
+		originalEntry := fixture.Entries(t, server, "cache")[0]
 
-func TestUpdateService_KeepsWhatIsUnchanged(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		in := n.cache()
-		in.Publish = &model.Published{Protocol: model.TCP}
-		before := n.publish(in)
-		entry := fixture.Entries(t, n.Server, "cache")[0]
+		checks := []model.Check{{Name: "port", Kind: model.TCPCheck}}
+		withCheck := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Checks: checks})
+		fixture.Equal(t, "id", original.ID, withCheck.ID)
+		fixture.Equal(t, "generation", original.Generation, withCheck.Generation)
+		fixture.Equal(t, "ports", original.Ports(), withCheck.Ports())
 
-		s := n.update(model.UpdateServiceInput{Checks: []model.Check{{Name: "port", Kind: model.TCPCheck}}})
-		fixture.Equal(t, "id and generation", []any{before.ID, before.Generation}, []any{s.ID, s.Generation})
-		fixture.Equal(t, "the ports", before.Ports(), s.Ports())
-		fixture.Equal(t, "the revision after no change", s.Revision, n.update(model.UpdateServiceInput{}).Revision)
+		unchanged := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache"})
+		fixture.Equal(t, "revision after an empty update", withCheck.Revision, unchanged.Revision)
 
-		s = n.update(model.UpdateServiceInput{Port: new(6380)})
-		fixture.Equal(t, "the node port and its target", []int{before.Publish.Port, 6380}, []int{s.Publish.Port, s.Ports()[0].Target})
-		s = n.update(model.UpdateServiceInput{Ports: []model.PortMapping{{Target: 9100}, {Target: 6380}}})
-		fixture.Equal(t, "the node port beside another", before.Publish.Port, s.Ports()[1].Port)
-		fixture.Equal(t, "both ports", s.Ports(), n.update(model.UpdateServiceInput{RequireReachable: new(true)}).Ports())
-		moved := n.update(model.UpdateServiceInput{Port: new(6381)}).Ports()
-		fixture.Equal(t, "the targets after a new port", []int{9100, 6381}, []int{moved[0].Target, moved[1].Target})
-		fixture.Equal(t, "the checks", 1, len(s.Checks))
-		fixture.Equal(t, "the revision of the entry", entry.Revision, fixture.WantEntries(t, n.Server, "cache", 1)[0].Revision)
+		// The node port follows the service to another port.
+		moved := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Port: new(secondPort)})
+		fixture.Equal(t, "node port", nodePort, moved.Publish.Port)
+		fixture.Equal(t, "target of the node port", secondPort, moved.Ports()[0].Target)
 
-		n.update(model.UpdateServiceInput{Ports: []model.PortMapping{}})
-		fixture.Equal(t, "the port of the entry", 6381, *fixture.WantEntries(t, n.Server, "cache", 1)[0].Port)
-		n.update(model.UpdateServiceInput{RegisterWhenStable: []model.RegistrationSpec{}})
-		fixture.WantEntries(t, n.Server, "", 0)
+		// It also stays when a second node port is added before it.
+		mappings := []model.PortMapping{{Target: metricsPort}, {Target: secondPort}}
+		withMetrics := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Ports: mappings})
+		fixture.Equal(t, "node port beside another", nodePort, withMetrics.Ports()[1].Port)
+		fixture.Equal(t, "number of checks", 1, len(withMetrics.Checks))
+
+		unrelated := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", RequireReachable: new(true)})
+		fixture.Equal(t, "ports after an unrelated update", withMetrics.Ports(), unrelated.Ports())
+
+		movedAgain := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Port: new(thirdPort)})
+		fixture.Equal(t, "target for the metrics", metricsPort, movedAgain.Ports()[0].Target)
+		fixture.Equal(t, "target for the service", thirdPort, movedAgain.Ports()[1].Target)
+		fixture.Equal(t, "revision of the entry", originalEntry.Revision, wantOnlyEntryInFeed(t, server, "cache").Revision)
+
+		// An empty list does name a setting, and clears it.
+		updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Ports: []model.PortMapping{}})
+		fixture.Equal(t, "port in the entry without a node port", thirdPort, *wantOnlyEntryInFeed(t, server, "cache").Port)
+		updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", RegisterWhenStable: []model.RegistrationSpec{}})
+		wantEmptyFeed(t, server)
 	})
 }
 
-func TestUpdateService_ADroppedPortRests(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		anyPort := &model.Published{Protocol: model.TCP}
-		in := n.cache()
-		in.Publish = anyPort
-		dropped := n.publish(in).Publish.Port
-		n.update(model.UpdateServiceInput{Ports: []model.PortMapping{}})
-		if n.Deploy(t, func(in *model.DeployServiceInput) { in.Publish = anyPort }).Publish.Port == dropped {
-			t.Errorf("another service has got port %d at once", dropped)
+// Clients may still connect to a node port that an update has dropped, so that port rests before it is assigned again.
+func TestUpdateService_ADroppedNodePortRests(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		instance := launchRunningInstance(t, node)
+		anyNodePort := &model.Published{Port: anyPort, Protocol: model.TCP}
+		input := publishedCacheIn(instance)
+		input.Publish = anyNodePort
+		dropped := registerAndPublishAsAgent(t, node, input).Publish.Port
+
+		updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Ports: []model.PortMapping{}})
+		if other := deployWithNodePort(t, server, instance, anyPort); other.Publish.Port == dropped {
+			t.Errorf("another service has got the port %d at once", dropped)
 		}
-		for range 200 {
+
+		for end := time.Now().Add(registry.DefaultAddressRest); !time.Now().After(end); {
 			time.Sleep(10 * time.Second)
-			n.Beat(t, n.TheNode)
+			server.Beat(t, node.Node) // a heartbeat keeps the node alive
 		}
-		fixture.Equal(t, "the port after its rest", dropped, n.update(model.UpdateServiceInput{Publish: anyPort}).Publish.Port)
+		updated := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Publish: anyNodePort})
+		fixture.Equal(t, "port after the rest", dropped, updated.Publish.Port)
 	})
 }
 
-func TestUpdateService_HasTheChecksOfARegistration(t *testing.T) {
-	onGrantedNode(t, func(t *testing.T, n *nodeSite) {
-		n.publish(n.cache())
-		fixed := &model.Published{Port: 8000, Protocol: model.TCP}
-		n.Deploy(t, func(in *model.DeployServiceInput) { in.Publish = fixed })
-		ofOperator := model.RegisterServiceInput{InstanceID: n.TheInstance.ID, Name: "other"}
-		fixture.NoError(t, fixture.ErrOf3(n.RegisterService(fixture.Ctx, ofOperator)))
-		entry := func(service string, ttl time.Duration) []model.RegistrationSpec {
-			return []model.RegistrationSpec{{Cluster: "prod", Protocol: "tcp", Service: service, TTL: &ttl}}
-		}
-		for text, in := range map[string]model.UpdateServiceInput{
-			"this port in the instance": {ID: "cache", Port: new(80)},
-			"this port of the node":     {ID: "cache", Publish: fixed},
-			"reserved for muster's":     {ID: "cache", Publish: &model.Published{Port: 9000, Protocol: model.TCP}},
-			"70000":                     {ID: "cache", Port: new(70000)},
-			"may not publish prod/db":   {ID: "cache", RegisterWhenStable: entry("db", time.Hour)},
-			"too long":                  {ID: "cache", RegisterWhenStable: entry("cache", 48*time.Hour)},
-			"its node has registered":   {ID: "other"},
+// An update is no way around the rules of a registration: ports must be free and valid, entries must be granted and
+// valid, and a node changes only its own services. A deployed service can't be updated at all.
+func TestUpdateService_RefusesWhatARegistrationWouldRefuse(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
+		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		instance := launchRunningInstance(t, node)
+		registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
+		web := webServiceIn(instance)
+		web.Publish = &model.Published{Port: 8000, Protocol: model.TCP}
+		deployService(t, server, web)
+		ofOperator := model.RegisterServiceInput{InstanceID: instance.ID, Name: "of-an-operator"}
+		_, _, err := server.RegisterService(fixture.Ctx, ofOperator)
+		fixture.NoError(t, err)
+
+		for _, test := range []struct {
+			update    model.UpdateServiceInput
+			wantError string
+		}{
+			{
+				update:    model.UpdateServiceInput{ID: "cache", Port: new(web.Port)},
+				wantError: "this port in the instance",
+			},
+			{
+				update:    model.UpdateServiceInput{ID: "cache", Publish: web.Publish},
+				wantError: "this port of the node",
+			},
+			{
+				update:    model.UpdateServiceInput{ID: "cache", Publish: &model.Published{Port: serverPort, Protocol: model.TCP}},
+				wantError: "reserved for muster's",
+			},
+			{
+				update:    model.UpdateServiceInput{ID: "cache", Port: new(70000)}, // above the highest port
+				wantError: "70000",
+			},
+			{
+				update: model.UpdateServiceInput{ID: "cache", RegisterWhenStable: []model.RegistrationSpec{
+					{Cluster: "prod", Protocol: "tcp", Service: "db"},
+				}},
+				wantError: "may not publish prod/db",
+			},
+			{
+				update: model.UpdateServiceInput{ID: "cache", RegisterWhenStable: []model.RegistrationSpec{
+					{Cluster: "prod", Protocol: "tcp", TTL: new(48 * time.Hour)}, // this feed allows one day
+				}},
+				wantError: "too long",
+			},
+			{
+				update:    model.UpdateServiceInput{ID: "of-an-operator"},
+				wantError: "its node has registered",
+			},
 		} {
-			fixture.WantText(t, fixture.ErrOf3(n.UpdateService(n.agent(), in)), text)
+			_, _, err := server.UpdateService(node.asAgent(), test.update)
+			fixture.WantText(t, err, test.wantError)
 		}
-		fixture.WantText(t, fixture.ErrOf3(n.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: "web"})), "was deployed")
+
+		_, _, err = server.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: "web"})
+		fixture.WantText(t, err, "was deployed")
 	})
 }
 
-func TestUpdateService_RefusesReplicas(t *testing.T) {
-	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
-		f.Runs(fixture.WebApp(1))
-		fixture.WantText(t, fixture.ErrOf3(f.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: f.First().ID})), "is a replica")
+// A replica gets its settings from its app, so it can't be updated by itself.
+func TestUpdateService_RefusesAReplica(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const nodeMemoryMB, replicas = 4096, 1
+		cluster := fixture.NewCluster(t, nodeMemoryMB)
+		cluster.Runs(fixture.WebApp(replicas))
+		replica := cluster.First()
+
+		_, _, err := cluster.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: replica.ID})
+
+		fixture.WantText(t, err, "is a replica")
 	})
 }
 
-func TestUpdateService_RefusesAnOlderAgent(t *testing.T) {
-	h := fixture.NewHost(t, fixture.Setup{})
-	s, _, err := h.RegisterService(fixture.Ctx, model.RegisterServiceInput{InstanceID: h.TheInstance.ID, Name: "db"})
+// An old agent would keep the previous settings of a service, so the server refuses the update.
+func TestUpdateService_RefusesAServiceOfAnOldAgent(t *testing.T) {
+	t.Parallel()
+	server := fixture.Open(t, fixture.Setup{})
+	oldNode := joinNode(t, server, "without-features")
+	instance := launchRunningInstance(t, oldNode)
+	db, _, err := server.RegisterService(fixture.Ctx, model.RegisterServiceInput{InstanceID: instance.ID, Name: "db"})
 	fixture.NoError(t, err)
-	fixture.WantText(t, fixture.ErrOf3(h.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: s.ID})), "upgrade muster")
+
+	_, _, err = server.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: db.ID})
+
+	fixture.WantText(t, err, "upgrade muster")
 }

@@ -1,50 +1,55 @@
 package external_test
 
 import (
-	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
+	"github.com/muster-cloud/muster/registry/internal/problemcode"
 )
 
-// largestBurst waits, and returns the most connections that checks have opened within a quarter of a second.
-func largestBurst(s *healthtest.ExternalSite, span time.Duration) (largest int64) {
+// measureLargestBurst waits for a span, and returns the most connections that checks have opened within 250 ms.
+func measureLargestBurst(hosts *outside.Hosts, span time.Duration) (largest int64) {
 	const step = 250 * time.Millisecond
 	for range span / step {
-		before := s.Outside.Dials.Load()
+		before := hosts.Dials.Load()
 		time.Sleep(step)
-		largest = max(largest, s.Outside.Dials.Load()-before)
+		largest = max(largest, hosts.Dials.Load()-before)
 	}
 	return largest
 }
 
-// The resolver of a small network refuses a burst of queries, and working sites would then fail their checks.
+// The resolver of a small network refuses a burst of queries, and working sites would then fail their checks. So the
+// server spreads the checks over their interval, even if all services were registered together, or recover together.
 func TestExternal_ChecksDoNotRunInABurst(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		const services, allowed = 100, 64 // two slots can overlap
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const serviceCount = 100
+		const allowedBurst = 2 * 32 // the server starts checks in groups of 32, and two groups can overlap
+		server, hosts := openWithSimulatedHosts(t)
+		var services []*model.Service
 		var addresses []string
-		for host := 1; host <= services; host++ {
-			s.AddServices(healthtest.Database(host))
-			addresses = append(addresses, healthtest.HostAt(host))
-		}
-		time.Sleep(25 * time.Second)
-		if burst := largestBurst(s, 10*time.Second); burst > allowed {
-			t.Errorf("after they were registered together, %d checks still run at once, want at most %d", burst, allowed)
+		for number := 1; number <= serviceCount; number++ {
+			services = append(services, register(t, server, tcpCheckedDB(hostAddress(number))))
+			addresses = append(addresses, hostAddress(number))
 		}
 
-		s.Outside.Set(outside.Silent, addresses...)
-		time.Sleep(40 * time.Second)
-		s.WantCauses("SERVER_CUT_OFF")
-		s.Outside.Set(outside.Accepts, addresses...)
-		if burst := largestBurst(s, 40*time.Second); burst > allowed {
-			t.Errorf("after an outage, %d checks run at once, want at most %d", burst, allowed)
+		time.Sleep(2*checkInterval + checkInterval/2)
+		if burst := measureLargestBurst(hosts, checkInterval); burst > allowedBurst {
+			t.Errorf("after they were registered together, %d checks run at once, want at most %d", burst, allowedBurst)
 		}
-		for number := 1; number <= services; number++ {
-			fixture.Equal(t, "the health", model.HealthOK, s.Service(model.ServiceID(fmt.Sprint("svc-", number))).Health)
+
+		hosts.Set(outside.Silent, addresses...)
+		time.Sleep(4 * checkInterval)
+		wantProblems(t, server, problemcode.ServerCutOff)
+		hosts.Set(outside.Accepts, addresses...)
+		if burst := measureLargestBurst(hosts, 4*checkInterval); burst > allowedBurst {
+			t.Errorf("after an outage, %d checks run at once, want at most %d", burst, allowedBurst)
+		}
+		for _, service := range services {
+			wantHealth(t, server, service.ID, model.HealthOK)
 		}
 	})
 }

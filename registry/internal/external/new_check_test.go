@@ -2,89 +2,129 @@ package external_test
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-// storeChecks gives the first service some checks without validation, as an older release could have stored them.
-func storeChecks(s *healthtest.ExternalSite, checks ...model.Check) {
-	fixture.Commit(s.T, s.Registry, func(v state.View, w *state.Writes) error {
-		service := v.Service("svc-1").Clone()
-		service.Checks = nil
-		for _, check := range checks {
-			service.Checks = append(service.Checks, check.WithDefaults())
-		}
+// checkOfJSON returns an HTTP check that expects a value at a path in a JSON answer.
+func checkOfJSON(path, value string) model.Check {
+	return model.Check{Name: "c", Kind: model.HTTPCheck, JSON: model.Map{path: value}}
+}
+
+// storeCheckWithoutValidation gives a service one check, as an older release could have stored it.
+func storeCheckWithoutValidation(t *testing.T, server *fixture.Server, id model.ServiceID, check model.Check) {
+	t.Helper()
+	fixture.Commit(t, server.Registry, func(v state.View, w *state.Writes) error {
+		service := v.Service(id).Clone()
+		service.Checks = []model.Check{check.WithDefaults()}
 		w.Service(service, "made older")
 		return nil
 	})
 }
 
-func expectingJSON(path, value string) model.Check {
-	return model.Check{Name: "c", Kind: model.HTTPCheck, JSON: model.Map{path: value}}
-}
-
+// A JSON condition only tests whether a field equals a value. One with the $ or the operators of another tool could
+// never pass, so the server refuses it, and shows the right spelling. Values that only look similar are accepted.
 func TestExternal_RefusesNewJSONConditionsThatCannotPass(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		s.AddServices(healthtest.Database(1))
-		for _, c := range []struct{ path, value, spelling string }{
-			{"$.status", "UP", "write json.status"},
-			{"q", "<100", "write json.q=VALUE"},
-			{"q", ">= 0.5", "write json.q=VALUE"},
-			{"q<", "100", "write json.q=VALUE"},
-			{"status", "=UP", "write json.status=VALUE"},
-			{"status!", "DOWN", "write json.status=VALUE"},
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		db := register(t, server, tcpCheckedDB(hostA))
+
+		for _, refused := range []struct{ path, value, wantAdvice string }{
+			{path: "$.status", value: "UP", wantAdvice: "write json.status"},
+			{path: "q", value: "<100", wantAdvice: "write json.q=VALUE"},
+			{path: "q", value: ">= 0.5", wantAdvice: "write json.q=VALUE"},
+			{path: "q<", value: "100", wantAdvice: "write json.q=VALUE"},
+			{path: "status", value: "=UP", wantAdvice: "write json.status=VALUE"},
+			{path: "status!", value: "DOWN", wantAdvice: "write json.status=VALUE"},
 		} {
-			check := expectingJSON(c.path, c.value)
-			fixture.WantText(t, fixture.ErrOf3(s.RegisterService(fixture.Ctx, healthtest.WithChecks(healthtest.Database(2), check))), c.spelling)
-			s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-1", Checks: []model.Check{check}}, model.Invalid)
+			check := checkOfJSON(refused.path, refused.value)
+			_, _, err := server.RegisterService(fixture.Ctx, dbWithCheck(hostB, check))
+			fixture.WantText(t, err, refused.wantAdvice)
+			_, _, err = server.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: db.ID, Checks: []model.Check{check}})
+			fixture.WantCode(t, err, model.Invalid)
 		}
-		for path, value := range map[string]string{"$schema": "v1", "title": "<none>", "hash": "YQ==", "q": "-1"} {
-			s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-1", Checks: []model.Check{expectingJSON(path, value)}}, "")
+
+		for _, accepted := range []struct{ path, value string }{
+			{path: "$schema", value: "v1"},
+			{path: "title", value: "<none>"},
+			{path: "hash", value: "YQ=="},
+			{path: "q", value: "-1"},
+		} {
+			check := checkOfJSON(accepted.path, accepted.value)
+			update(t, server, model.UpdateServiceInput{ID: db.ID, Checks: []model.Check{check}})
 		}
 	})
 }
 
+// An older release accepted JSON conditions that are refused today. A service that has one can still be updated and
+// registered again, as long as that condition itself stays the same.
 func TestExternal_KeepsStoredJSONConditionsThatANewCheckCannotHave(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		stored := expectingJSON("$.q", "<100")
-		s.AddServices(healthtest.Database(1))
-		storeChecks(s, stored)
-		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Port: new(8080)}, "")
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const newPort = 8080
+		server, _ := openWithSimulatedHosts(t)
+		db := register(t, server, tcpCheckedDB(hostA))
+		oldCheck := checkOfJSON("$.q", "<100")
+		storeCheckWithoutValidation(t, server, db.ID, oldCheck)
 
-		stored.Name, stored.Path = "renamed", "/other"
-		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: []model.Check{stored}}, "")
-		again := healthtest.WithChecks(healthtest.Database(1), stored)
-		again.Port, again.Replace = 8080, true
-		s.AddServices(again)
+		update(t, server, model.UpdateServiceInput{ID: "db", Port: new(newPort)})
 
-		changed := []model.Check{expectingJSON("$.q", "<200")}
-		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: changed}, model.Invalid)
+		oldCheck.Name, oldCheck.Path = "renamed", "/other"
+		update(t, server, model.UpdateServiceInput{ID: "db", Checks: []model.Check{oldCheck}})
+
+		oldCheck.Name = "renamed-again"
+		again := dbWithCheck(hostA, oldCheck)
+		again.Port, again.Replace = newPort, true
+		register(t, server, again)
+
+		changedCondition := []model.Check{checkOfJSON("$.q", "<200")}
+		_, _, err := server.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: changedCondition})
+		fixture.WantCode(t, err, model.Invalid)
 	})
 }
 
+// A check without a port uses that of its service. If another check shows that this port speaks HTTP or TLS, a new DNS
+// check gets port 53 instead. A DNS check that is already stored without a port stays as it is.
 func TestExternal_ANewDNSCheckBesideAWebsiteUsesPort53(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		// The delay outlasts the test, because the simulated hosts have no UDP.
-		dns := model.Check{Name: "dns", Kind: model.DNSCheck, Query: "shop.example", InitialDelay: model.MaxCheckInterval}
-		ownPort := dns
-		ownPort.Port = 5353
-		web, tcp := model.Check{Name: "c", Kind: model.HTTPCheck}, model.Check{Name: "c", Kind: model.TCPCheck}
-		secure, webElsewhere := tcp, web
-		secure.TLS, webElsewhere.Port = true, 8080
-		register := func(checks ...model.Check) (dnsPort int) {
-			in := healthtest.Database(1)
-			in.Checks, in.Replace = checks, true
-			return s.RegisterAs(fixture.Ctx, in, "").Checks[0].Port
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const portOfService = 0
+		server, _ := openWithSimulatedHosts(t)
+		website := model.Check{Name: "c", Kind: model.HTTPCheck}
+		websiteOnOtherPort := model.Check{Name: "c", Kind: model.HTTPCheck, Port: 8080}
+		tcp := model.Check{Name: "c", Kind: model.TCPCheck}
+		tls := model.Check{Name: "c", Kind: model.TCPCheck, TLS: true}
+
+		// Each step replaces the registration of the step before.
+		for _, step := range []struct {
+			name                string
+			otherCheck          model.Check
+			givenPort, wantPort int
+		}{
+			{name: "beside a website", otherCheck: website, wantPort: 53},
+			{name: "after the same registration", otherCheck: website, wantPort: 53},
+			{name: "beside TLS", otherCheck: tls, wantPort: 53},
+			{name: "that was given", otherCheck: website, givenPort: 5353, wantPort: 5353},
+			{name: "beside a website on another port", otherCheck: websiteOnOtherPort, wantPort: portOfService},
+			{name: "beside TCP", otherCheck: tcp, wantPort: portOfService},
+			{name: "of a check that is stored without one", otherCheck: website, wantPort: portOfService},
+		} {
+			input := dbWithCheck(hostA, model.Check{
+				Name:         "dns",
+				Kind:         model.DNSCheck,
+				Query:        "shop.example",
+				Port:         step.givenPort,
+				InitialDelay: model.MaxCheckInterval, // outlasts the test, because the simulated hosts have no UDP
+			})
+			input.Checks, input.Replace = append(input.Checks, step.otherCheck), true
+
+			db := register(t, server, input)
+
+			fixture.Equal(t, "port "+step.name, step.wantPort, db.Checks[0].Port)
 		}
-		fixture.Equal(t, "the port beside a website", 53, register(dns, web))
-		fixture.Equal(t, "the port after the same registration", 53, register(dns, web))
-		fixture.Equal(t, "the port beside TLS", 53, register(dns, secure))
-		fixture.Equal(t, "a port that was given", 5353, register(ownPort, web))
-		fixture.Equal(t, "the port beside a website on another port", 0, register(dns, webElsewhere))
-		fixture.Equal(t, "the port beside TCP", 0, register(dns, tcp))
-		fixture.Equal(t, "the port of a stored check", 0, register(dns, web))
 	})
 }

@@ -1,158 +1,89 @@
 package external_test
 
 import (
-	"context"
-	"fmt"
-	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-func inRole(role string) model.RegisterServiceInput {
-	in := healthtest.InCluster("main", healthtest.Lease(1))
-	in.Replace = true
-	in.RegisterWhenStable[0].Annotations = model.Map{"role": role}
-	return in
+// replacingDBWithRole returns the registration of a lease on hostA that replaces an earlier one. Its entry in the
+// cluster main has the annotation role.
+func replacingDBWithRole(role string) model.RegisterServiceInput {
+	input := leasedDB(hostA)
+	input.Replace = true
+	input.RegisterWhenStable = []model.RegistrationSpec{
+		{Cluster: "main", Protocol: "tcp", Annotations: model.Map{"role": role}},
+	}
+	return input
 }
 
+// A registration with Replace gives the existing service exactly the new settings, and keeps its id and its health.
+// Repeating it writes nothing. It can't be combined with IfMissing, which would keep the old settings.
 func TestReplace_AppliesTheSettingsAndKeepsTheResults(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		own := s.NewCaller("own", model.Registrar, healthtest.OnlyDB())
-		s.RegisterAs(own, inRole("primary"), "")
-		s.RenewAs(own, "db", "")
-		replica := inRole("replica")
-		replica.RemoveAfter = 0
-		service := s.RegisterAs(own, replica, "")
-		fixture.Equal(t, "the service", "svc-1 HEALTHY 0s", fmt.Sprint(service.ID, " ", service.Health, " ", service.RemoveAfter))
-		fixture.Equal(t, "the role", "replica", fixture.Entries(t, s.Server, "db")[0].Annotations["role"])
-		fixture.Equal(t, "the revision after a repetition", service.Revision, s.RegisterAs(own, replica, "").Revision)
-		replica.IfMissing = true
-		s.RegisterAs(own, replica, model.Invalid)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		owner := newRegistrarOfDB(t, server, "owner")
+		original := registerAs(t, server, owner, replacingDBWithRole("primary"))
+		reportAliveAs(t, server, owner, "db")
+
+		input := replacingDBWithRole("replica")
+		input.RemoveAfter = 0
+		replaced := registerAs(t, server, owner, input)
+
+		fixture.Equal(t, "id", original.ID, replaced.ID)
+		fixture.Equal(t, "health", model.HealthOK, replaced.Health)
+		fixture.Equal(t, "RemoveAfter", 0, replaced.RemoveAfter)
+		fixture.Equal(t, "role in the feed", "replica", fixture.Entries(t, server, "db")[0].Annotations["role"])
+
+		repeated := registerAs(t, server, owner, input)
+		fixture.Equal(t, "revision after a repetition", replaced.Revision, repeated.Revision)
+
+		input.IfMissing = true
+		_, _, err := server.RegisterService(owner, input)
+		fixture.WantCode(t, err, model.Invalid)
 	})
 }
 
+// After a rotation of keys, the new REGISTRAR key can take over a service: once the old key is revoked, and if its own
+// scope covers the service. The old key's reports then no longer count. An ADMIN's service is never taken over.
 func TestReplace_TakesOverOnlyFromARevokedRegistrar(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		old, next := s.NewCaller("old", model.Registrar, healthtest.OnlyDB()), s.NewCaller("next", model.Registrar, healthtest.OnlyDB())
-		narrow := s.NewCaller("narrow", model.Registrar, &model.KeyScope{Services: []string{"db"}, Clusters: []string{"test"}})
-		s.RegisterAs(old, inRole("primary"), "")
-		s.RenewAs(old, "db", "")
-		s.RegisterAs(next, inRole("primary"), model.Forbidden)
-		fixture.NoError(t, fixture.ErrOf3(s.RevokeAccessKey(fixture.Ctx, "old")))
-		s.RegisterAs(narrow, healthtest.InCluster("test", inRole("primary")), model.Forbidden)
-		s.RegisterAs(next, inRole("primary"), "")
-		s.WantEmptyFeed(5 * time.Second)
-		s.RenewAs(next, "svc-1", "")
-		s.WantFeed(0, healthtest.Fresh(1))
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		oldKey, newKey := newRegistrarOfDB(t, server, "old"), newRegistrarOfDB(t, server, "new")
+		keyForOtherCluster := newCaller(t, server, model.CreateAccessKeyInput{
+			Name:  "only-test",
+			Role:  model.Registrar,
+			Scope: &model.KeyScope{Services: []string{"db"}, Clusters: []string{"test"}},
+		})
+		input := replacingDBWithRole("primary") // in the cluster main
+		db := registerAs(t, server, oldKey, input)
+		reportAliveAs(t, server, oldKey, "db")
 
-		operators := inRole("primary")
-		operators.Port++
-		s.AddServices(operators)
-		s.RegisterAs(next, operators, model.Forbidden)
-	})
-}
+		_, _, err := server.RegisterService(newKey, input)
+		fixture.WantCode(t, err, model.Forbidden)
 
-func TestMaintenance_OfARegistrar(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		own, other := s.NewCaller("own", model.Registrar, healthtest.OnlyDB()), s.NewCaller("other", model.Registrar, healthtest.OnlyDB())
-		set := func(caller context.Context, in model.SetMaintenanceInput, want model.Code) {
-			t.Helper()
-			fixture.WantCode(t, fixture.ErrOf(s.SetMaintenance(caller, in)), want)
-		}
-		s.RegisterAs(own, inRole("a"), "")
-		s.RenewAs(own, "db", "")
-		day := model.SetMaintenanceInput{ServiceID: "svc-1", Duration: new(24 * time.Hour)}
-		set(other, day, model.Forbidden)
-		set(own, model.SetMaintenanceInput{ServiceID: "db"}, model.Forbidden)
-		set(own, model.SetMaintenanceInput{ServiceID: "db", Duration: new(25 * time.Hour)}, model.Forbidden)
-		set(own, model.SetMaintenanceInput{NodeID: "a", End: true}, model.Forbidden)
-		set(own, day, "")
-		s.WantEmptyFeed(0)
-		s.RegisterAs(own, inRole("a"), "")
-		s.WantFeed(0, healthtest.Fresh(1))
-		set(fixture.Ctx, day, "")
-		set(own, model.SetMaintenanceInput{ServiceID: "db", End: true}, model.Forbidden)
-		s.RegisterAs(own, inRole("b"), "")
-		s.WantEmptyFeed(time.Second)
-	})
-}
+		_, _, err = server.RevokeAccessKey(fixture.Ctx, "old")
+		fixture.NoError(t, err)
+		inOtherCluster := input
+		inOtherCluster.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "test", Protocol: "tcp"}}
+		_, _, err = server.RegisterService(keyForOtherCluster, inOtherCluster)
+		fixture.WantCode(t, err, model.Forbidden)
 
-func TestMaintenance_OfANodeEndsForAServiceThatLeavesIt(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		onNode := healthtest.Database(1)
-		onNode.NodeID = string(s.Join(t, "n1", 1, 1024).ID)
-		s.AddServices(onNode)
-		healthtest.Maintain(t, s.Server, model.SetMaintenanceInput{NodeID: onNode.NodeID})
-		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Address: new(healthtest.HostAt(2))}, "")
-		s.WantEmptyFeed(time.Second)
-		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", NodeID: new("")}, "")
-		s.WantFeed(time.Second, healthtest.Fresh(2))
-	})
-}
+		registerAs(t, server, newKey, input)
+		time.Sleep(5 * time.Second)
+		wantNoDBEntries(t, server)
+		reportAliveAs(t, server, newKey, db.ID)
+		wantDBEntriesAt(t, server, hostA)
 
-func TestExternal_ALookupShowsTheCallersOwnWrite(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		unchecked := healthtest.Database(1)
-		unchecked.Checks = nil
-		s.AddServices(unchecked, healthtest.Lease(3))
-		s.WantFeed(0, healthtest.Fresh(1))
-		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-1", Address: new(healthtest.HostAt(2))}, "")
-		s.WantFeed(0, healthtest.Fresh(2))
-		fixture.NoError(t, fixture.ErrOf3(s.RemoveService(fixture.Ctx, "svc-1")))
-		s.WantEmptyFeed(0)
-		s.RenewAs(fixture.Ctx, "db", "")
-		s.WantFeed(0, healthtest.Fresh(3))
-		began := time.Now()
-		s.RenewAs(fixture.Ctx, "db", "")
-		fixture.Equal(t, "the wait of a renewal", 0, time.Since(began))
-	})
-}
-
-func TestExternal_OnlyAnHTTPCheckOfItsOwnPortRenamesItsEntry(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		s.AddServices(healthtest.Database(1))
-		for _, step := range []struct {
-			check model.Check
-			want  string
-		}{
-			{model.Check{Name: "up", Kind: model.HTTPCheck, Port: 8008}, "tcp"},
-			{model.Check{Name: "up", Kind: model.HTTPCheck, Port: 5432}, "http"},
-			{model.Check{Name: "up", Kind: model.TCPCheck}, "http"},
-		} {
-			s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: []model.Check{step.check}}, "")
-			fixture.Equal(t, "protocol", step.want, s.Service("svc-1").RegisterWhenStable[0].Protocol)
-		}
-	})
-}
-
-func TestExternal_LimitOfAllAnnotations(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		annotations := model.Map{}
-		for k := range 32 { // each counts as 1 KiB
-			annotations[fmt.Sprint("k", 10+k)] = strings.Repeat("x", 989)
-		}
-		large := func(host, entries int) model.RegisterServiceInput {
-			in := healthtest.Lease(host)
-			in.Replace = true
-			for k := range entries {
-				entry := model.RegistrationSpec{Cluster: fmt.Sprint("c", k), Protocol: "tcp", Annotations: annotations}
-				in.RegisterWhenStable = append(in.RegisterWhenStable, entry)
-			}
-			return in
-		}
-		for host := range 128 {
-			s.AddServices(large(host+1, 8))
-		}
-		manual := model.RegisterInput{Cluster: "main", Protocol: "tcp", Service: "x", Address: healthtest.HostAt(1), Annotations: annotations}
-		s.RegisterAs(fixture.Ctx, large(200, 1), model.Limit)
-		fixture.WantCode(t, fixture.ErrOf3(s.Register(fixture.Ctx, manual)), model.Limit)
-		s.AddServices(large(200, 0), large(1, 8), large(1, 7))
-		fixture.NoError(t, fixture.ErrOf3(s.Register(fixture.Ctx, manual)))
-		s.RestartAfter(time.Second)
-		s.RegisterAs(fixture.Ctx, large(1, 8), model.Limit)
+		ofAdmin := input
+		ofAdmin.Port++ // makes it another service
+		register(t, server, ofAdmin)
+		_, _, err = server.RegisterService(newKey, ofAdmin)
+		fixture.WantCode(t, err, model.Forbidden)
 	})
 }

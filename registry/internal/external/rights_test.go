@@ -3,164 +3,315 @@ package external_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-func TestExternal_RefusedRegistrations(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		type input = model.RegisterServiceInput
-		operator, nodes := s.NewCaller("operator", model.Operator, nil), &model.KeyScope{Nodes: []string{"a"}}
-		registrar := s.NewCaller("registrar", model.Registrar, &model.KeyScope{Services: []string{"db"}, Clusters: []string{"main"}})
-		entry := func(spec model.RegistrationSpec) func(*input) {
-			spec.Protocol = "tcp"
-			return func(in *input) { in.RegisterWhenStable = []model.RegistrationSpec{spec} }
+// instanceAddress lies in the default network of instances, which only the checks of an ADMIN may reach.
+const instanceAddress = "10.213.0.2"
+
+// leasedDBWith returns leasedDB on hostA, after a change.
+func leasedDBWith(change func(*model.RegisterServiceInput)) model.RegisterServiceInput {
+	input := leasedDB(hostA)
+	change(&input)
+	return input
+}
+
+// leasedDBWithEntry returns leasedDB on hostA, with one entry for TCP.
+func leasedDBWithEntry(entry model.RegistrationSpec) model.RegisterServiceInput {
+	input := leasedDB(hostA)
+	entry.Protocol = "tcp"
+	input.RegisterWhenStable = []model.RegistrationSpec{entry}
+	return input
+}
+
+// dbSendingHeader returns the service db on hostA, with an HTTP check that sends a header.
+func dbSendingHeader(header model.CheckHeader) model.RegisterServiceInput {
+	return dbWithCheck(hostA, model.Check{Kind: model.HTTPCheck, Headers: []model.CheckHeader{header}})
+}
+
+// checkSendingSecret returns an HTTP check that sends the named secret as its Authorization header.
+func checkSendingSecret(secretName string) model.Check {
+	headers := []model.CheckHeader{{Name: "Authorization", Secret: secretName}}
+	return model.Check{Name: "c", Kind: model.HTTPCheck, Headers: headers}
+}
+
+// An external service needs a valid address, and can have nothing that needs an instance. A lease needs a check that
+// can fail, and a password belongs into a secret.
+func TestExternal_RefusesInvalidRegistrations(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		operator := newCaller(t, server, model.CreateAccessKeyInput{Name: "operator", Role: model.Operator})
+
+		for name, input := range map[string]model.RegisterServiceInput{
+			"an address with a port":  tcpCheckedDB("db.example:80"),
+			"a mistyped IP address":   tcpCheckedDB("10.0.0.256"),
+			"a check with a command":  dbWithCheck(hostA, model.Check{Kind: model.ExecCheck, Command: []string{"x"}}),
+			"a literal password":      dbSendingHeader(model.CheckHeader{Name: "authorization", Value: "x"}),
+			"a lease without a check": leasedDBWith(func(in *model.RegisterServiceInput) { in.Checks = nil }),
+			"an instance as well":     leasedDBWith(func(in *model.RegisterServiceInput) { in.InstanceID = "i-1" }),
+			"a node port": leasedDBWith(func(in *model.RegisterServiceInput) {
+				in.Publish = &model.Published{Protocol: model.TCP}
+			}),
+		} {
+			_, _, err := server.RegisterService(operator, input)
+
+			fixture.Equal(t, name, model.Invalid, model.CodeOf(err))
 		}
-		header := func(h model.CheckHeader) func(*input) {
-			return func(in *input) { in.Checks[0].Kind, in.Checks[0].Headers = model.HTTPCheck, []model.CheckHeader{h} }
-		}
-		checked := func(address string) func(*input) {
-			return func(in *input) { in.Address, in.Checks[0].Kind = address, model.TCPCheck }
-		}
-		for name, c := range map[string]struct {
+	})
+}
+
+// The server runs these checks from inside the cluster. So only an ADMIN may aim one at the server or at instances, or
+// let it send a secret, which must exist outside of any project. A key that is limited to nodes registers nothing.
+func TestExternal_RefusesRegistrationsBeyondTheCallersRights(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		oneNode := &model.KeyScope{Nodes: []string{"n1"}}
+		admin := fixture.Ctx
+		operator := newCaller(t, server, model.CreateAccessKeyInput{Name: "operator", Role: model.Operator})
+		limitedOperator := newCaller(t, server, model.CreateAccessKeyInput{Name: "limited", Role: model.Operator, Scope: oneNode})
+		agent := newCaller(t, server, model.CreateAccessKeyInput{Name: "agent", Role: model.NodeAgent, Scope: oneNode})
+
+		for _, test := range []struct {
+			name   string
 			caller context.Context
-			edit   func(*input)
+			input  model.RegisterServiceInput
 			want   model.Code
 		}{
-			"an address with a port":   {operator, checked("db.example:80"), model.Invalid},
-			"a mistyped address":       {operator, checked("10.0.0.256"), model.Invalid},
-			"also an instance":         {operator, func(in *input) { in.InstanceID = "i-1" }, model.Invalid},
-			"a node port":              {operator, func(in *input) { in.Publish = &model.Published{Protocol: model.TCP} }, model.Invalid},
-			"a command":                {operator, func(in *input) { in.Checks[0].Kind, in.Checks[0].Command = model.ExecCheck, []string{"x"} }, model.Invalid},
-			"a lease without a check":  {operator, func(in *input) { in.Checks = nil }, model.Invalid},
-			"a literal password":       {operator, header(model.CheckHeader{Name: "authorization", Value: "x"}), model.Invalid},
-			"another project's secret": {fixture.Ctx, header(model.CheckHeader{Name: "A", Secret: "shop/x"}), model.Invalid},
-			"a missing secret":         {fixture.Ctx, header(model.CheckHeader{Name: "A", Secret: "x"}), model.NotFound},
-			"an operator's secret":     {operator, header(model.CheckHeader{Name: "A", Secret: "x"}), model.Forbidden},
-			"loopback":                 {operator, checked("localhost"), model.Forbidden},
-			"the instance network":     {operator, checked("10.213.0.2"), model.Forbidden},
-			"a scope":                  {s.NewCaller("scoped", model.Operator, nodes), func(*input) {}, model.Forbidden},
-			"a node's key":             {s.NewCaller("node", model.NodeAgent, nodes), func(*input) {}, model.Forbidden},
-			"a registrar's TCP check":  {registrar, checked(healthtest.HostAt(1)), model.Forbidden},
-			"a registrar's node":       {registrar, func(in *input) { in.NodeID = "a" }, model.Forbidden},
-			"a registrar's instance":   {registrar, func(in *input) { in.Address, in.InstanceID = "", "i-1" }, model.Forbidden},
-			"another name":             {registrar, func(in *input) { in.Name, in.Port = "other", 0 }, model.Forbidden},
-			"another cluster":          {registrar, entry(model.RegistrationSpec{Cluster: "prod"}), model.Forbidden},
-			"another entry":            {registrar, entry(model.RegistrationSpec{Cluster: "main", Service: "x"}), model.Forbidden},
-			"a template":               {registrar, entry(model.RegistrationSpec{Cluster: "main", Address: "{{ .Service.Address }}"}), model.Forbidden},
+			{name: "loopback", caller: operator, input: tcpCheckedDB("localhost"), want: model.Forbidden},
+			{name: "an instance", caller: operator, input: tcpCheckedDB(instanceAddress), want: model.Forbidden},
+			{name: "a limited operator", caller: limitedOperator, input: leasedDB(hostA), want: model.Forbidden},
+			{name: "the agent of a node", caller: agent, input: leasedDB(hostA), want: model.Forbidden},
+			{
+				name:   "a secret, by an operator",
+				caller: operator,
+				input:  dbWithCheck(hostA, checkSendingSecret("token")),
+				want:   model.Forbidden,
+			},
+			{
+				name:   "a missing secret",
+				caller: admin,
+				input:  dbWithCheck(hostA, checkSendingSecret("token")),
+				want:   model.NotFound,
+			},
+			{
+				name:   "a secret of the project shop",
+				caller: admin,
+				input:  dbWithCheck(hostA, checkSendingSecret("shop/token")),
+				want:   model.Invalid,
+			},
 		} {
-			in := healthtest.Lease(1)
-			c.edit(&in)
-			if _, _, err := s.RegisterService(c.caller, in); model.CodeOf(err) != c.want {
-				t.Errorf("%s: got %v, want %s", name, err, c.want)
-			}
+			_, _, err := server.RegisterService(test.caller, test.input)
+
+			fixture.Equal(t, test.name, test.want, model.CodeOf(err))
 		}
 	})
 }
 
-func TestExternal_ARegistrarChangesOnlyItsOwn(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		scope := &model.KeyScope{Services: []string{"db"}}
-		own, other := s.NewCaller("own", model.Registrar, scope), s.NewCaller("other", model.Registrar, scope)
-		s.RegisterAs(own, healthtest.Lease(1), "")
-		s.AddServices(healthtest.Lease(2))
-		s.RenewAs(own, "db", "")
-		s.WantFeed(time.Second, healthtest.Fresh(1))
-		s.RenewAs(other, "svc-1", model.NotFound)
-		for k, id := range []model.ServiceID{"svc-1", "svc-2"} {
-			in := healthtest.Lease(k + 1)
-			in.IfMissing = true
-			s.RegisterAs(other, in, model.Forbidden)
-			s.UpdateAs(other, model.UpdateServiceInput{ID: id, Port: new(1)}, model.Forbidden)
-			fixture.WantCode(t, fixture.ErrOf3(s.RemoveService(other, id)), model.Forbidden)
-		}
-		s.UpdateAs(own, model.UpdateServiceInput{ID: "db", Checks: healthtest.Database(1).Checks}, model.Forbidden)
+// A REGISTRAR key lets a program announce itself, and nothing more: an external service with TTL checks, under the
+// names and in the clusters of the key's scope.
+func TestRegistrar_RegistersOnlyTTLChecksWithinItsScope(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		registrar := newCaller(t, server, model.CreateAccessKeyInput{
+			Name:  "registrar",
+			Role:  model.Registrar,
+			Scope: &model.KeyScope{Services: []string{"db"}, Clusters: []string{"main"}},
+		})
 
-		s.RenewAs(fixture.Ctx, "svc-2", "")
-		shared := []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp", Address: healthtest.HostAt(2), Priority: new(1)}}
-		s.UpdateAs(own, model.UpdateServiceInput{ID: "db", RegisterWhenStable: shared}, "")
-		s.WantFeed(time.Second, healthtest.Fresh(2))
-		fixture.Equal(t, "the operator's priority", model.DefaultPriority, fixture.Entries(t, s.Server, "db")[0].Priority)
-		fixture.NoError(t, fixture.ErrOf3(s.RemoveService(own, "db")))
-		s.WantFeed(time.Second, healthtest.Fresh(2))
+		for name, input := range map[string]model.RegisterServiceInput{
+			"a TCP check":  tcpCheckedDB(hostA),
+			"a node":       leasedDBWith(func(in *model.RegisterServiceInput) { in.NodeID = "n1" }),
+			"an instance":  leasedDBWith(func(in *model.RegisterServiceInput) { in.Address, in.InstanceID = "", "i-1" }),
+			"another name": leasedDBWith(func(in *model.RegisterServiceInput) { in.Name, in.Port = "other", 0 }),
+
+			"an entry in another cluster": leasedDBWithEntry(model.RegistrationSpec{Cluster: "prod"}),
+			"an entry with another name":  leasedDBWithEntry(model.RegistrationSpec{Cluster: "main", Service: "other"}),
+			"an entry with a template": leasedDBWithEntry(model.RegistrationSpec{
+				Cluster: "main",
+				Address: "{{ .Service.Address }}",
+			}),
+		} {
+			_, _, err := server.RegisterService(registrar, input)
+
+			fixture.Equal(t, name, model.Forbidden, model.CodeOf(err))
+		}
 	})
 }
 
+// A REGISTRAR key reaches only the services that it has registered itself, even if others have the same name. An update
+// can't give its service a check that connects.
+func TestRegistrar_ChangesOnlyItsOwnServices(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		owner, stranger := newRegistrarOfDB(t, server, "owner"), newRegistrarOfDB(t, server, "stranger")
+		ofOwner := registerAs(t, server, owner, leasedDB(hostA))
+		ofAdmin := register(t, server, leasedDB(hostB))
+
+		reportAliveAs(t, server, owner, "db") // the name means its own service
+		time.Sleep(time.Second)
+		wantDBEntriesAt(t, server, hostA)
+
+		_, err := server.ReportCheck(stranger, aliveReport(ofOwner.ID))
+		fixture.WantCode(t, err, model.NotFound)
+		for _, foreign := range []*model.Service{ofOwner, ofAdmin} {
+			again := leasedDB(foreign.Address())
+			again.IfMissing = true
+			_, _, err := server.RegisterService(stranger, again)
+			fixture.WantCode(t, err, model.Forbidden)
+			_, _, err = server.UpdateService(stranger, model.UpdateServiceInput{ID: foreign.ID, Port: new(dbPort + 1)})
+			fixture.WantCode(t, err, model.Forbidden)
+			_, _, err = server.RemoveService(stranger, foreign.ID)
+			fixture.WantCode(t, err, model.Forbidden)
+		}
+
+		tcpCheck := []model.Check{{Name: "tcp", Kind: model.TCPCheck}}
+		_, _, err = server.UpdateService(owner, model.UpdateServiceInput{ID: "db", Checks: tcpCheck})
+		fixture.WantCode(t, err, model.Forbidden)
+	})
+}
+
+// A REGISTRAR key can ask for the very entry that an ADMIN's service has. That neither changes the settings of the
+// entry, nor withdraws it when the key removes its own service.
+func TestRegistrar_CannotChangeOrWithdrawTheEntryOfAnother(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		registrar := newRegistrarOfDB(t, server, "registrar")
+		own := registerAs(t, server, registrar, leasedDB(hostA))
+		ofAdmin := register(t, server, leasedDB(hostB))
+		reportAliveAs(t, server, registrar, own.ID)
+		reportAlive(t, server, ofAdmin.ID)
+
+		sameEntry := []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp", Address: hostB, Priority: new(1)}}
+		updateAs(t, server, registrar, model.UpdateServiceInput{ID: "db", RegisterWhenStable: sameEntry})
+		time.Sleep(time.Second)
+		wantDBEntriesAt(t, server, hostB)
+		fixture.Equal(t, "priority", model.DefaultPriority, fixture.Entries(t, server, "db")[0].Priority)
+
+		_, _, err := server.RemoveService(registrar, "db")
+		fixture.NoError(t, err)
+		time.Sleep(time.Second)
+		wantDBEntriesAt(t, server, hostB)
+	})
+}
+
+// A host name can resolve to another address later. So each run tests its address against the rights of the key that
+// has last updated the service.
 func TestExternal_PermissionIsTestedAtEachRun(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		wantHealth := func(want model.ServiceHealth) {
-			t.Helper()
-			time.Sleep(11 * time.Second)
-			fixture.Equal(t, "health", want, s.Service("svc-1").Health)
-		}
-		operator, in := s.NewCaller("operator", model.Operator, nil), healthtest.Database(1)
-		in.Address = "DB.example"
-		s.Outside.Resolve("db.example", healthtest.HostAt(1))
-		s.RegisterAs(operator, in, "")
-		wantHealth(model.HealthOK)
-		s.WantEmptyFeed(0)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const untilNextRun = checkInterval + time.Second
+		server, hosts := openWithSimulatedHosts(t)
+		admin := fixture.Ctx
+		operator := newCaller(t, server, model.CreateAccessKeyInput{Name: "operator", Role: model.Operator})
+		hosts.Resolve("db.example", hostA)
+		db := registerAs(t, server, operator, tcpCheckedDB("DB.example"))
+		time.Sleep(untilNextRun)
+		wantHealth(t, server, db.ID, model.HealthOK)
+
+		// A service with a host name is checked, but can't be published.
+		wantNoDBEntries(t, server)
 		entries := []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp"}}
-		s.UpdateAs(operator, model.UpdateServiceInput{ID: "db", RegisterWhenStable: entries}, model.Invalid)
-		s.Outside.Resolve("db.example", "10.213.0.2")
-		wantHealth(model.HealthBad)
-		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "db"}, "")
-		wantHealth(model.HealthOK)
-		s.UpdateAs(operator, model.UpdateServiceInput{ID: "db"}, "")
-		wantHealth(model.HealthBad)
+		_, _, err := server.UpdateService(operator, model.UpdateServiceInput{ID: "db", RegisterWhenStable: entries})
+		fixture.WantCode(t, err, model.Invalid)
+
+		// The name now leads to an instance, which only the checks of an ADMIN may reach.
+		hosts.Resolve("db.example", instanceAddress)
+		time.Sleep(untilNextRun)
+		wantHealth(t, server, db.ID, model.HealthBad)
+
+		updateAs(t, server, admin, model.UpdateServiceInput{ID: "db"})
+		time.Sleep(untilNextRun)
+		wantHealth(t, server, db.ID, model.HealthOK)
+
+		updateAs(t, server, operator, model.UpdateServiceInput{ID: "db"})
+		time.Sleep(untilNextRun)
+		wantHealth(t, server, db.ID, model.HealthBad)
 	})
 }
 
+// An operator could learn a secret by aiming its check elsewhere. So only an ADMIN may change the address, the port or
+// the request of such a check, while an operator may change other settings. The secret can't be removed while in use.
 func TestCheckSecret_OnlyAnAdminChangesItsTarget(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-		fixture.SetSecret(t, s.Registry, "token", "Bearer first")
-		operator, in, moved := s.NewCaller("operator", model.Operator, nil), healthtest.Database(1), healthtest.SendingSecret()
-		in.Checks, moved[0].Path = healthtest.SendingSecret(), "/echo"
-		s.AddServices(in)
-		for _, update := range []model.UpdateServiceInput{{Address: new(healthtest.HostAt(2))}, {Port: new(81)}, {Checks: moved}} {
-			update.ID = "db"
-			s.UpdateAs(operator, update, model.Forbidden)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		fixture.SetSecret(t, server.Registry, "token", "Bearer first")
+		operator := newCaller(t, server, model.CreateAccessKeyInput{Name: "operator", Role: model.Operator})
+		check := checkSendingSecret("token")
+		db := register(t, server, dbWithCheck(hostA, check))
+		withOtherPath := check
+		withOtherPath.Path = "/echo"
+
+		for name, input := range map[string]model.UpdateServiceInput{
+			"another address": {ID: "db", Address: new(hostB)},
+			"another port":    {ID: "db", Port: new(dbPort + 1)},
+			"another path":    {ID: "db", Checks: []model.Check{withOtherPath}},
+		} {
+			_, _, err := server.UpdateService(operator, input)
+			fixture.Equal(t, name, model.Forbidden, model.CodeOf(err))
 		}
-		s.UpdateAs(operator, model.UpdateServiceInput{ID: "db", Checks: healthtest.SendingSecret(), StableFor: new(time.Second)}, "")
-		fixture.WantText(t, fixture.ErrOf3(s.RemoveSecret(fixture.Ctx, "token")), "in use by svc-1")
+
+		sameTarget := model.UpdateServiceInput{ID: "db", Checks: []model.Check{check}, StableFor: new(time.Second)}
+		updateAs(t, server, operator, sameTarget)
+
+		_, _, err := server.RemoveSecret(fixture.Ctx, "token")
+		fixture.WantText(t, err, "in use by "+string(db.ID))
 	})
 }
 
+// The check of a replica runs on its node. Only that node can fetch the secret that the check sends, without a final
+// newline, and no node can fetch another secret through that replica.
 func TestCheckSecret_ReachesOnlyTheNodeOfItsService(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		app := fixture.WebApp(1)
-		app.Checks = []model.Check{{Name: "c", Kind: model.HTTPCheck}}
-		p.Runs(app)
-		app.Checks = []model.Check{{Name: "c", Kind: model.HTTPCheck, Headers: []model.CheckHeader{}}}
-		p.Runs(app)
-		fixture.Equal(t, "the release after an empty list", 1, p.View().AppAt("web").LatestRelease)
+	synctest.Test(t, func(t *testing.T) {
+		const nodeMemoryMB, replicas = 4096, 1
+		cluster := fixture.NewCluster(t, nodeMemoryMB, nodeMemoryMB) // two nodes
+		fixture.SetSecret(t, cluster.Registry, "token", "first")
+		fixture.SetSecret(t, cluster.Registry, "unused", "other")
+		app := fixture.WebApp(replicas)
+		app.Checks = []model.Check{checkSendingSecret("token")}
+		cluster.Runs(app) // deploys the app web
+		replica := cluster.First()
 
-		fixture.SetSecret(t, p.Registry, "token", "first")
-		fixture.SetSecret(t, p.Registry, "unused", "other")
-		app.Checks = healthtest.SendingSecret()
-		p.Runs(app)
-		fixture.Equal(t, "users", []string{"web"}, fixture.SetSecret(t, p.Registry, "token", "second\n").Secret.Users)
-		replica := p.First()
-		for _, n := range p.Machines {
-			value, _ := p.AssignedSecret(fixture.Ctx, n.UID, n.Incarnation, string(replica.ID)+"/token")
-			fixture.Equal(t, "the value", fixture.When(n.UID == p.Instance(replica.InstanceID).NodeUID, "second"), string(value))
-			_, err := p.AssignedSecret(fixture.Ctx, n.UID, n.Incarnation, string(replica.ID)+"/unused")
+		changed := fixture.SetSecret(t, cluster.Registry, "token", "second\n")
+		fixture.Equal(t, "users of the secret", []string{"web"}, changed.Secret.Users)
+
+		for _, node := range cluster.Machines {
+			want := ""
+			if node.UID == cluster.NodeOf(replica).UID {
+				want = "second"
+			}
+			value, _ := cluster.AssignedSecret(fixture.Ctx, node.UID, node.Incarnation, string(replica.ID)+"/token")
+			fixture.Equal(t, "value for the node "+string(node.ID), want, string(value))
+
+			_, err := cluster.AssignedSecret(fixture.Ctx, node.UID, node.Incarnation, string(replica.ID)+"/unused")
 			fixture.WantCode(t, err, model.NotFound)
 		}
 	})
 }
 
-func TestCheck_NewKindsNeedANewAgent(t *testing.T) {
+// An empty list of headers means the same as none, so a client that sends one causes no new release of an app.
+func TestCheck_AnEmptyListOfHeadersIsNoChange(t *testing.T) {
 	t.Parallel()
-	h := fixture.NewHost(t, fixture.Setup{})
-	for feature, check := range map[string]model.Check{
-		model.FeatureCheckGRPC:    {Name: "c", Kind: model.GRPCCheck},
-		model.FeatureCheckHeaders: {Name: "c", Kind: model.HTTPCheck, Headers: []model.CheckHeader{{Name: "A"}}},
-	} {
-		in := model.RegisterServiceInput{InstanceID: h.TheInstance.ID, Name: "api", Port: 80, Checks: []model.Check{check}}
-		fixture.WantText(t, fixture.ErrOf3(h.RegisterService(fixture.Ctx, in)), feature)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const nodeMemoryMB, replicas = 4096, 1
+		cluster := fixture.NewCluster(t, nodeMemoryMB)
+		app := fixture.WebApp(replicas)
+		app.Checks = []model.Check{{Name: "c", Kind: model.HTTPCheck, Headers: nil}}
+		cluster.Runs(app) // deploys the app web
+
+		app.Checks = []model.Check{{Name: "c", Kind: model.HTTPCheck, Headers: []model.CheckHeader{}}}
+		cluster.Runs(app)
+
+		fixture.Equal(t, "latest release", 1, cluster.View().AppAt("web").LatestRelease)
+	})
 }

@@ -3,60 +3,71 @@ package external_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-// wantEntriesFor requires that the feed keeps a number of entries at all times.
-func wantEntriesFor(s *healthtest.ExternalSite, span time.Duration, want int) {
-	s.T.Helper()
-	const step = 100 * time.Millisecond
+// wantEntryCountThroughout waits for a span, and expects that the feed has that many entries every 100 ms.
+func wantEntryCountThroughout(t *testing.T, server *fixture.Server, span time.Duration, want int) {
+	t.Helper()
+	const step, anyName = 100 * time.Millisecond, ""
 	for elapsed := step; elapsed <= span; elapsed += step {
 		time.Sleep(step)
-		if got := len(fixture.Entries(s.T, s.Server, "")); got != want {
-			s.T.Fatalf("after %s, the feed has %d entries, want %d", elapsed, got, want)
+		if got := len(fixture.Entries(t, server, anyName)); got != want {
+			t.Fatalf("after %s, the feed has %d entries, want %d", elapsed, got, want)
 		}
 	}
 }
 
-func TestExternal_ACutOffEmptiesNoNameOfASmallCluster(t *testing.T) {
-	for name, c := range map[string]struct {
-		lasts    time.Duration
-		restarts bool
+// The checks of a small cluster run together, even if its services were registered at different times. So when the
+// server is cut off, it sees the majority at once, and no site leaves the feed for even a moment. A single site that
+// dies afterwards is withdrawn as usual.
+func TestCutOff_EmptiesNoNameOfASmallCluster(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name          string
+		cutOffFor     time.Duration
+		restartsFirst bool
 	}{
-		"short":           {lasts: 4 * time.Second},
-		"long":            {lasts: 40 * time.Second},
-		"after a restart": {lasts: 40 * time.Second, restarts: true},
+		{name: "short", cutOffFor: 4 * time.Second},
+		{name: "long", cutOffFor: 40 * time.Second},
+		{name: "after a restart", cutOffFor: 40 * time.Second, restartsFirst: true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
-				const sites = 10
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				const siteCount = 10
+				setup, hosts := setupWithSimulatedHosts(t)
+				server := fixture.Open(t, setup)
+				shortlyBeforeARun := time.Now().Add(4*checkInterval - 2*time.Second)
 				var addresses []string
-				for host := 1; host <= sites; host++ {
-					site := healthtest.Database(host)
-					site.Name = fmt.Sprint("site", host)
-					site.Checks[0].Timeout = 5*time.Second + time.Duration(host)*15*time.Millisecond // as on a busy machine
-					s.AddServices(site)
+				for number := 1; number <= siteCount; number++ {
+					site := tcpCheckedDB(hostAddress(number))
+					site.Name = fmt.Sprint("site", number)
+					// On a busy machine, the timeouts do not end at the same moment.
+					site.Checks[0].Timeout = checkTimeout + time.Duration(number)*15*time.Millisecond
+					register(t, server, site)
 					addresses = append(addresses, site.Address)
-					time.Sleep(700 * time.Millisecond)
+					time.Sleep(700 * time.Millisecond) // spreads the registrations over most of an interval
 				}
-				time.Sleep(31 * time.Second) // until 2 s before the checks run
-				if c.restarts {
-					s.RestartAfter(time.Second)
+				time.Sleep(time.Until(shortlyBeforeARun))
+				if test.restartsFirst {
+					restartAfterDowntime(t, server, setup, time.Second)
 					time.Sleep(time.Second)
 				}
-				s.Outside.Set(outside.Silent, addresses...)
-				wantEntriesFor(s, c.lasts, sites)
-				s.Outside.Set(outside.Accepts, addresses...)
-				wantEntriesFor(s, 30*time.Second, sites)
-				s.WantCauses()
 
-				s.Outside.Set(outside.Silent, addresses[0])
-				time.Sleep(15500 * time.Millisecond)
-				fixture.Equal(t, "the entries of a site that has died", 0, len(fixture.Entries(t, s.Server, "site1")))
+				hosts.Set(outside.Silent, addresses...)
+				wantEntryCountThroughout(t, server, test.cutOffFor, siteCount)
+				hosts.Set(outside.Accepts, addresses...)
+				wantEntryCountThroughout(t, server, 3*checkInterval, siteCount)
+				wantNoProblems(t, server)
+
+				hosts.Set(outside.Silent, hostAddress(1))
+				time.Sleep(checkInterval + checkTimeout + time.Second/2)
+				fixture.Equal(t, "entries of the site that has died", 0, len(fixture.Entries(t, server, "site1")))
 			})
 		})
 	}

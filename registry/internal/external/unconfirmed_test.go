@@ -2,44 +2,50 @@ package external_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
+// A check can be OK without proof: its last run has failed, but not often enough in a row, or it has not run since an
+// edit. The service stays healthy, and lists that check as unconfirmed until a run with the present settings passes.
 func TestExternal_ACheckIsConfirmedOnlyByItsLastRunWithItsPresentSettings(t *testing.T) {
-	healthtest.WithExternals(t, func(t *testing.T, s *healthtest.ExternalSite) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const untilNextRun = checkInterval + time.Second
+		server, hosts := openWithSimulatedHosts(t)
 		tcp := model.Check{Name: "tcp", Kind: model.TCPCheck, FailAfter: 3}
 		ttl := model.Check{Name: "alive", Kind: model.TTLCheck, Interval: time.Hour}
-		in := healthtest.Database(1)
-		in.Checks = []model.Check{tcp, ttl}
-		s.AddServices(in)
-		s.RenewAs(fixture.Ctx, "svc-1", "")
-		wantHealthyWithUnconfirmed := func(when string, want ...string) {
+		input := model.RegisterServiceInput{Name: "db", Address: hostA, Port: dbPort, Checks: []model.Check{tcp, ttl}}
+		db := register(t, server, input)
+		wantHealthyWithUnconfirmed := func(wantChecks []string) {
 			t.Helper()
-			service := s.Service("svc-1")
-			fixture.Equal(t, "the health "+when, model.HealthOK, service.Health)
-			fixture.Equal(t, "the unconfirmed checks "+when, append([]string{}, want...), s.UnconfirmedChecks(service))
+			wantHealth(t, server, db.ID, model.HealthOK)
+			fixture.Equal(t, "unconfirmed checks", wantChecks, server.UnconfirmedChecks(server.Service(db.ID)))
 		}
+		none, onlyTCP := []string{}, []string{"tcp"}
+		reportAlive(t, server, db.ID)
 		time.Sleep(time.Minute)
-		wantHealthyWithUnconfirmed("after passed runs")
+		wantHealthyWithUnconfirmed(none)
 
-		s.Outside.Set(outside.Refuses, healthtest.HostAt(1))
-		time.Sleep(11 * time.Second)
-		wantHealthyWithUnconfirmed("after a failed run", "tcp")
-		s.Outside.Set(outside.Accepts, healthtest.HostAt(1))
-		time.Sleep(11 * time.Second)
-		wantHealthyWithUnconfirmed("after the next pass")
+		// One run fails, and the next one passes.
+		hosts.Set(outside.Refuses, hostA)
+		time.Sleep(untilNextRun)
+		wantHealthyWithUnconfirmed(onlyTCP)
+		hosts.Set(outside.Accepts, hostA)
+		time.Sleep(untilNextRun)
+		wantHealthyWithUnconfirmed(none)
 
-		tcp.InitialDelay = 10 * time.Minute // keeps the edited check from running
-		s.UpdateAs(fixture.Ctx, model.UpdateServiceInput{ID: "svc-1", Checks: []model.Check{tcp, ttl}}, "")
-		wantHealthyWithUnconfirmed("after an edit", "tcp")
-		s.RenewAs(fixture.Ctx, "svc-1", "")
-		wantHealthyWithUnconfirmed("after a report to another check", "tcp")
-		time.Sleep(10 * time.Minute)
-		wantHealthyWithUnconfirmed("after the edited check has run")
+		// The check is edited, and runs only after a delay. A report to the other check does not confirm it.
+		tcp.InitialDelay = 10 * time.Minute
+		update(t, server, model.UpdateServiceInput{ID: db.ID, Checks: []model.Check{tcp, ttl}})
+		wantHealthyWithUnconfirmed(onlyTCP)
+		reportAlive(t, server, db.ID)
+		wantHealthyWithUnconfirmed(onlyTCP)
+		time.Sleep(tcp.InitialDelay)
+		wantHealthyWithUnconfirmed(none)
 	})
 }

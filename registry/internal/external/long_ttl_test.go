@@ -60,7 +60,8 @@ func TestLongTTL_KeepsItsDeadlineAcrossARestart(t *testing.T) {
 	})
 }
 
-// If a deadline passes while the server is down, the job may have tried to report. It gets graceAfterStart to try again.
+// If a deadline passes while the server is down, the job may have tried to report. It gets graceAfterStart to try
+// again.
 func TestLongTTL_AwaitsAReportThatFellIntoADowntime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -80,7 +81,7 @@ func TestLongTTL_AwaitsAReportThatFellIntoADowntime(t *testing.T) {
 	})
 }
 
-// A daily job with FailAfter 2 that never reports fails two days after it was registered, whatever restarts lie between.
+// A daily job with FailAfter 2 that never reports fails two days after it was registered, despite restarts.
 func TestLongTTL_CountsMissedIntervalsFromItsCreation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

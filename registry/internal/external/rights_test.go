@@ -74,7 +74,7 @@ func TestExternal_RefusesRegistrationsBeyondTheCallersRights(t *testing.T) {
 		oneNode := &model.KeyScope{Nodes: []string{"n1"}}
 		admin := fixture.Ctx
 		operator := newCaller(t, server, model.CreateAccessKeyInput{Name: "operator", Role: model.Operator})
-		limitedOperator := newCaller(t, server, model.CreateAccessKeyInput{Name: "limited", Role: model.Operator, Scope: oneNode})
+		limited := newCaller(t, server, model.CreateAccessKeyInput{Name: "limited", Role: model.Operator, Scope: oneNode})
 		agent := newCaller(t, server, model.CreateAccessKeyInput{Name: "agent", Role: model.NodeAgent, Scope: oneNode})
 
 		for _, test := range []struct {
@@ -85,7 +85,7 @@ func TestExternal_RefusesRegistrationsBeyondTheCallersRights(t *testing.T) {
 		}{
 			{name: "loopback", caller: operator, input: tcpCheckedDB("localhost"), want: model.Forbidden},
 			{name: "an instance", caller: operator, input: tcpCheckedDB(instanceAddress), want: model.Forbidden},
-			{name: "a limited operator", caller: limitedOperator, input: leasedDB(hostA), want: model.Forbidden},
+			{name: "a limited operator", caller: limited, input: leasedDB(hostA), want: model.Forbidden},
 			{name: "the agent of a node", caller: agent, input: leasedDB(hostA), want: model.Forbidden},
 			{
 				name:   "a secret, by an operator",
@@ -299,7 +299,8 @@ func TestCheckSecret_ReachesOnlyTheNodeOfItsService(t *testing.T) {
 	})
 }
 
-// An empty list of headers means the same as none, so a client that sends one causes no new release of an app.
+// An empty list of headers means the same as none, so a client that sends one causes no new release of an app. A header
+// does cause one.
 func TestCheck_AnEmptyListOfHeadersIsNoChange(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -311,7 +312,11 @@ func TestCheck_AnEmptyListOfHeadersIsNoChange(t *testing.T) {
 
 		app.Checks = []model.Check{{Name: "c", Kind: model.HTTPCheck, Headers: []model.CheckHeader{}}}
 		cluster.Runs(app)
+		fixture.Equal(t, "release after an empty list", 1, cluster.View().AppAt("web").LatestRelease)
 
-		fixture.Equal(t, "latest release", 1, cluster.View().AppAt("web").LatestRelease)
+		fixture.SetSecret(t, cluster.Registry, "token", "first")
+		app.Checks = []model.Check{checkSendingSecret("token")}
+		cluster.Runs(app)
+		fixture.Equal(t, "release after a header", 2, cluster.View().AppAt("web").LatestRelease)
 	})
 }

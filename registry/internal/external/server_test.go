@@ -160,7 +160,9 @@ func reportAliveAs(t *testing.T, server *fixture.Server, caller context.Context,
 }
 
 // setMaintenance begins or ends a maintenance as an ADMIN.
-func setMaintenance(t *testing.T, server *fixture.Server, input model.SetMaintenanceInput) *model.SetMaintenancePayload {
+func setMaintenance(
+	t *testing.T, server *fixture.Server, input model.SetMaintenanceInput,
+) *model.SetMaintenancePayload {
 	t.Helper()
 	return healthtest.Maintain(t, server, input)
 }

@@ -57,8 +57,10 @@ func TestUpdate_ANewAddressIsPublishedOnlyAfterItsChecksPass(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, hosts := openWithSimulatedHosts(t)
-		register(t, server, tcpCheckedDB(hostA))
-		time.Sleep(time.Second)
+		input := tcpCheckedDB(hostA)
+		input.Checks = append(input.Checks, model.Check{Name: "needs-two-runs", Kind: model.TCPCheck, PassAfter: 2})
+		register(t, server, input)
+		time.Sleep(checkInterval + time.Second)
 		wantDBEntriesAt(t, server, hostA)
 		hosts.Set(outside.Silent, hostB)
 
@@ -95,11 +97,14 @@ func TestUpdate_KeepsAServiceUnpublishedUntilItsEntriesAreReset(t *testing.T) {
 }
 
 // An external service may name the node on which it runs, but the server checks it directly. So it stays healthy, and
-// can still be updated, after that node was lost.
+// can still be updated, after that node was lost with the replica of an app.
 func TestUpdate_WorksAfterTheLossOfTheServicesNode(t *testing.T) {
 	t.Parallel()
 	withAlertingCluster(t, func(t *testing.T, cluster *healthtest.FaultyCluster, _ *outside.Hosts) {
-		node := cluster.Machines[0]
+		const replicas = 1
+		cluster.Runs(fixture.WebApp(replicas)) // deploys the app web
+		replica := cluster.First()
+		node := cluster.NodeOf(replica)
 		input := tcpCheckedDB(hostA)
 		input.NodeID = string(node.ID)
 		register(t, cluster.Server, input)

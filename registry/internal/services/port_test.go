@@ -22,7 +22,7 @@ const (
 // deployWithNodePort deploys another service into an instance, and asks for a TCP port of the node for it.
 func deployWithNodePort(t *testing.T, server *fixture.Server, instance *model.Instance, nodePort int) *model.Service {
 	t.Helper()
-	unique := int(server.ServerInfo().Revision)
+	unique := len(server.ServicesOf(instance))
 	input := webServiceIn(instance)
 	input.Name, input.Port = fmt.Sprint("web", unique), 1000+unique
 	input.Publish = &model.Published{Port: nodePort, Protocol: model.TCP}

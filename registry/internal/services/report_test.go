@@ -58,7 +58,7 @@ func TestReport_DoesNotReviveAServiceInAFailedInstance(t *testing.T) {
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Failed})
 	wantService(t, server, web.ID, model.ServicePending, model.HealthBad)
 
-	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running, Services: []serviceReport{healthyReport(web)}})
+	node.reportServices(t, instance.ID, healthyReport(web))
 
 	wantService(t, server, web.ID, model.ServicePending, model.HealthBad)
 	wantConsistentChangeLog(t, server)

@@ -18,7 +18,9 @@ func webServiceIn(instance *model.Instance) model.DeployServiceInput {
 // publishedWebServiceIn is like webServiceIn, but the service gets an entry in the feed while it is healthy.
 func publishedWebServiceIn(instance *model.Instance) model.DeployServiceInput {
 	input := webServiceIn(instance)
-	input.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}}
+	input.RegisterWhenStable = []model.RegistrationSpec{
+		{Cluster: "prod", Protocol: "http", Annotations: model.Map{"node": "{{ .Node.ID }}"}},
+	}
 	return input
 }
 

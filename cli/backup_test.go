@@ -5,10 +5,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestBackupCreate_RefusesABucket(t *testing.T) {
-	if code, _, said := run(nil, "backup", "create", "s3://bucket/prefix/name"); code != 2 || !strings.Contains(said, "--backup-to") {
+	if code, _, said := run(nil, "backup", "create", "s3://bucket/prefix/name"); code != exit.Usage || !strings.Contains(said, "--backup-to") {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }
@@ -26,7 +28,7 @@ func TestDev_RefusesARestoredDirectory(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "muster.db"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, said := run(nil, "dev", "--data-dir", dir); code != 2 || !strings.Contains(said, filepath.Join(dir, "server")) {
+	if code, _, said := run(nil, "dev", "--data-dir", dir); code != exit.Usage || !strings.Contains(said, filepath.Join(dir, "server")) {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }

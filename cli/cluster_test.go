@@ -3,6 +3,8 @@ package cli_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestClusterHealth_SaysWhyItIsDegraded(t *testing.T) {
@@ -19,7 +21,7 @@ func TestClusterHealth_SaysWhyItIsDegraded(t *testing.T) {
 	if !strings.Contains(out, "notice:       it is open\n") {
 		t.Errorf("the notice is missing in %q", out)
 	}
-	if code != 8 || said != "" || !strings.Contains(out, want) {
+	if code != exit.Degraded || said != "" || !strings.Contains(out, want) {
 		t.Errorf("it ended with %d, said %q and printed %q, want %q in it", code, said, out, want)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // pages returns the text of the documentation by path.
@@ -116,7 +118,7 @@ func TestDocs_CommandsAreThere(t *testing.T) {
 			code, out, said := run(nil, append(args, "--help", "--help")...) // a last flag may take one as its value
 			usage := regexp.MustCompile(`(?m)^Usage:\n  (muster.*)$`).FindStringSubmatch(out)
 			switch {
-			case code != 0:
+			case code != exit.OK:
 				t.Errorf("%s: muster %s: %s", path, line, said)
 			case usage == nil:
 				t.Errorf("%s: muster %s has no usage: %s", path, line, out)

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/terminaltest"
 	"github.com/muster-cloud/muster/local"
 	"github.com/muster-cloud/muster/registry/auth"
@@ -123,7 +124,7 @@ func TestKey_GoesToItsServerAlone(t *testing.T) {
 		to  *recordingServer
 		key auth.Key
 	}{"there": {there, other}, "here": {here, own}} {
-		if code, _, said := d.run(login.key.Text()+"\n", nil, "login", login.to.url, "--name", name); code != 0 {
+		if code, _, said := d.run(login.key.Text()+"\n", nil, "login", login.to.url, "--name", name); code != exit.OK {
 			t.Fatal(said)
 		}
 	}
@@ -157,7 +158,7 @@ func TestKey_GoesToItsServerAlone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			code, _, said := d.run("", c.env, append([]string{"node", "list"}, c.args...)...)
 			gotHere, gotThere := here.seen(), there.seen()
-			if code != 0 || gotHere != c.here || gotThere != c.there {
+			if code != exit.OK || gotHere != c.here || gotThere != c.there {
 				t.Errorf("it ended with %d, said %q, and presented %q here and %q there", code, said, gotHere, gotThere)
 			}
 			warning := ""
@@ -169,7 +170,7 @@ func TestKey_GoesToItsServerAlone(t *testing.T) {
 			}
 		})
 	}
-	if code, _, said := d.run("", nil, "node", "list", "--context", "there", "--server", here.url); code != 2 || !strings.Contains(said, "remove one of them") {
+	if code, _, said := d.run("", nil, "node", "list", "--context", "there", "--server", here.url); code != exit.Usage || !strings.Contains(said, "remove one of them") {
 		t.Errorf("a context of another server: it ended with %d and said %q", code, said)
 	}
 }
@@ -194,7 +195,7 @@ func TestKey_OfTheServerOfThisMachine(t *testing.T) {
 				args = append(args, "--server", c.server)
 			}
 			code, _, said := d.run("", nil, args...)
-			if gotHere, gotThere := here.seen(), there.seen(); code != 0 || gotHere != c.here || gotThere != c.there {
+			if gotHere, gotThere := here.seen(), there.seen(); code != exit.OK || gotHere != c.here || gotThere != c.there {
 				t.Errorf("it ended with %d, said %q, and presented %q here and %q there", code, said, gotHere, gotThere)
 			}
 		})
@@ -207,8 +208,8 @@ func TestKey_OfAServerThatStartsAfterTheCommand(t *testing.T) {
 		code   int
 		want   string
 	}{
-		"this server starts":    {true, 6, "was still starting; run the command again"},
-		"another server starts": {false, 1, "requires an access key, and none was found"},
+		"this server starts":    {true, exit.Unavailable, "was still starting; run the command again"},
+		"another server starts": {false, exit.Failure, "requires an access key, and none was found"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, other := newUserHome(t), newRecordingServer(t)
@@ -269,7 +270,7 @@ func TestKey_IsRefusedBeforeAnybodySeesIt(t *testing.T) {
 			d, w := newUserHome(t), newRecordingServer(t)
 			env := c.prepare(d, w.url)
 			code, out, said := d.run("", env, "node", "list", "--server", w.url)
-			if code == 0 || !strings.Contains(said, c.want) || out != "" {
+			if code == exit.OK || !strings.Contains(said, c.want) || out != "" {
 				t.Errorf("it ended with %d, printed %q and said %q", code, out, said)
 			}
 			if strings.Contains(said, key.Text()[10:30]) {
@@ -310,7 +311,7 @@ func TestLogin_AsksOnATerminalWithoutShowingTheKey(t *testing.T) {
 		t.Error("it left the terminal quiet")
 	}
 	shown := read()
-	if code != 0 || strings.Contains(shown, key.Text()[10:30]) || w.seen() != key.Text() || !strings.Contains(shown, "Access key for "+w.url+": ") {
+	if code != exit.OK || strings.Contains(shown, key.Text()[10:30]) || w.seen() != key.Text() || !strings.Contains(shown, "Access key for "+w.url+": ") {
 		t.Errorf("it ended with %d and showed %q", code, shown)
 	}
 	if want := "logged in to " + w.url + " as me (k-1, VIEWER); the context is 127.0.0.1\n"; out.String() != want {
@@ -335,7 +336,7 @@ func TestLogin_KeepsNothingThatWasRefused(t *testing.T) {
 		"no key at all":          {"hello", "muster: this is not an access key: it must begin with muster_\n"},
 	} {
 		code, _, said := d.run(c.in, nil, "login", refuses.URL)
-		if code == 0 || said != c.want {
+		if code == exit.OK || said != c.want {
 			t.Errorf("%s: it ended with %d and said %q", name, code, said)
 		}
 	}

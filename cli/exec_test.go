@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -116,7 +117,7 @@ func TestExec_PassesStreamsAndStatusOn(t *testing.T) {
 		"a signal":   {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Code: 137}, code: 137},
 		"not found": {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Code: 127, Failure: "there is none"}, code: 127, said: "muster: x could not be run: there is none\n" +
 			"muster: muster exec --tools brings a shell and common programs\n"},
-		"not to be run":  {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Failure: "exec format\x1b"}, code: 126, said: "muster: x could not be run: exec format·\n"},
+		"not to be run":  {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Failure: "exec format\x1b"}, code: exit.CannotRun, said: "muster: x could not be run: exec format·\n"},
 		"all flags":      {args: "-u nobody:www -w /srv -e A=b=c -e SECRET -- x", want: model.ExecRequest{Command: []string{"x"}, User: "nobody:www", Dir: "/srv", Env: model.Map{"A": "b=c", "SECRET": "of mine"}}},
 		"no input":       {args: "--stdin=false -- x", stdin: "for others", want: model.ExecRequest{Command: []string{"x"}}},
 		"as with others": {args: "-it -- x", stdin: "keys", want: model.ExecRequest{Command: []string{"x"}, Terminal: true, Rows: 24, Columns: 80}, read: "keys"},
@@ -167,7 +168,7 @@ func TestExec_BesideAService(t *testing.T) {
 			code := cli.Main(t.Context(), append([]string{"exec"}, strings.Fields(c.args)...), cli.Std{
 				Program: "muster", In: strings.NewReader(""), Out: io.Discard, Err: io.Discard, LookupEnv: env,
 			})
-			if code != 0 {
+			if code != exit.OK {
 				t.Errorf("it ended with %d", code)
 			}
 		})
@@ -203,7 +204,7 @@ func TestExec_EndsWith125WhenMusterFails(t *testing.T) {
 			code := cli.Main(t.Context(), append([]string{"exec"}, strings.Fields(c.args)...), cli.Std{
 				Program: "muster", In: strings.NewReader(""), Out: &stdout, Err: &stderr, LookupEnv: lookup,
 			})
-			if code != 125 || stdout.String() != "" || !strings.HasPrefix(stderr.String(), c.want) || strings.Count(stderr.String(), "\n") != 1 {
+			if code != exit.ExecFailed || stdout.String() != "" || !strings.HasPrefix(stderr.String(), c.want) || strings.Count(stderr.String(), "\n") != 1 {
 				t.Errorf("it ended with %d, printed %q and said %q, want %q", code, stdout.String(), stderr.String(), c.want)
 			}
 		})
@@ -225,7 +226,7 @@ func TestExec_KillsItsCommandWhenInterrupted(t *testing.T) {
 	code := cli.Main(ctx, []string{"exec", "i-1", "--", "sleep", "1000"}, cli.Std{
 		Program: "muster", In: stdin, Out: &stdout, Err: &stderr, LookupEnv: lookup,
 	})
-	if code != 130 || stderr.String() != "muster: interrupted; the command was killed\n" {
+	if code != exit.Interrupted || stderr.String() != "muster: interrupted; the command was killed\n" {
 		t.Errorf("it ended with %d and said %q", code, stderr.String())
 	}
 }
@@ -289,20 +290,21 @@ func grabbed(t *testing.T, inner *os.File) {
 }
 
 func TestExec_GivesTheTerminalBackAsItWas(t *testing.T) {
+	const statusOfCommand = 3 // muster exec passes it on
 	for name, c := range map[string]struct {
 		end  func(s *session, interrupt func()) // of the command
 		code int
 		said string
 	}{
-		"it ends":                {func(s *session, _ func()) { s.exit(model.ExecExited{Code: 3}) }, 3, ""},
-		"the connection is lost": {func(*session, func()) {}, 125, "muster: "},
-		"an interrupt":           {func(s *session, interrupt func()) { interrupt(); s.next() }, 130, "muster: interrupted; the command was killed\n"},
+		"it ends":                {func(s *session, _ func()) { s.exit(model.ExecExited{Code: statusOfCommand}) }, statusOfCommand, ""},
+		"the connection is lost": {func(*session, func()) {}, exit.ExecFailed, "muster: "},
+		"an interrupt":           {func(s *session, interrupt func()) { interrupt(); s.next() }, exit.Interrupted, "muster: interrupted; the command was killed\n"},
 		"a hang-up": {func(s *session, _ func()) {
 			if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
 				t.Error(err)
 			}
 			s.next()
-		}, 130, "muster: interrupted; the command was killed\n"},
+		}, exit.Interrupted, "muster: interrupted; the command was killed\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inner, outer := duplex(t)

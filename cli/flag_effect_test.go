@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 var flagInHelp = regexp.MustCompile(`(?m)^  (?:-\w,|   ) --([a-z0-9-]+)`)
@@ -18,7 +19,7 @@ func flagsInHelp(t *testing.T, c *cobra.Command) (names []string) {
 	t.Helper()
 	code, out, said := run(nil, append(strings.Fields(c.CommandPath())[1:], "--help")...)
 	_, flags, found := strings.Cut(out, "\nFlags:\n")
-	if code != 0 || !found {
+	if code != exit.OK || !found {
 		t.Fatalf("%s --help: %s%s", c.CommandPath(), out, said)
 	}
 	for _, m := range flagInHelp.FindAllStringSubmatch(flags, -1) {
@@ -67,7 +68,7 @@ func TestFlags_WithoutEffectStayAccepted(t *testing.T) {
 	if _, out, _ := run(nil, "version", "--help"); strings.Contains(out, "--server") {
 		t.Errorf("the help is %s", out)
 	}
-	if code, _, said := run(nil, "version", "--server", "x", "--timeout", "5s", "--no-color"); code != 0 {
+	if code, _, said := run(nil, "version", "--server", "x", "--timeout", "5s", "--no-color"); code != exit.OK {
 		t.Error(said)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/remote"
 	"github.com/muster-cloud/muster/internal/test/terminaltest"
@@ -151,7 +152,7 @@ func TestService_AsksBeforeAppsLoseTheLastOfAName(t *testing.T) {
 				args := strings.Fields(command + " " + c.flag + " --server " + serveUsedService(t, &mutations))
 				code := cli.Main(t.Context(), args, std)
 				isWarned := strings.Count(said.String(), "warning: db is used by shop/web") == 1
-				if !isWarned || mutations.Load() != c.mutations || (code == 0) != (c.mutations == 1) {
+				if !isWarned || mutations.Load() != c.mutations || (code == exit.OK) != (c.mutations == 1) {
 					t.Errorf("it ended with %d after %d mutations, and said %q", code, mutations.Load(), said.String())
 				}
 			})

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // withSSH makes a script the program ssh, and returns its directory. The end-to-end tests use a real sshd.
@@ -35,7 +37,7 @@ func TestInit_RefusesBeforeItSendsAnything(t *testing.T) {
 printf '@muster %s\n' 'fact machine `+runtime.GOARCH+`' 'fact systemd 252' 'site listen :9000' '`+finding+`' ready
 cat >received`)
 			code, _, said := run(map[string]string{"HOME": dir}, "init", "root@b")
-			if code != 4 || !strings.Contains(said, want) {
+			if code != exit.Conflict || !strings.Contains(said, want) {
 				t.Errorf("it ended with %d and %q, want %q", code, said, want)
 			}
 			if received, err := os.ReadFile(dir + "/received"); err != nil || len(received) > 0 {
@@ -52,7 +54,7 @@ func TestSSH_FailuresNameTheMachine(t *testing.T) {
 	} {
 		withSSH(t, "echo "+words+" >&2; exit 255")
 		code, _, said := run(map[string]string{"MUSTER_SERVER": "ssh://ci@b", "MUSTER_KEY": someKey}, "ps")
-		if code == 0 || !strings.Contains(said, want) {
+		if code == exit.OK || !strings.Contains(said, want) {
 			t.Errorf("it ended with %d and %q, want %q", code, said, want)
 		}
 	}

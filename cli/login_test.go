@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/terminaltest"
 	"github.com/muster-cloud/muster/registry/auth"
 )
@@ -65,7 +66,7 @@ func TestLogin_AsksToCompareThePinOfAStranger(t *testing.T) {
 				Program: "muster", In: screen, Out: &out, Err: screen, LookupEnv: func(name string) (string, bool) { v, ok := d.env[name]; return v, ok },
 			})
 			shown := read()
-			if (code == 0) != trusted || (presented.Load() > 0) != trusted || !strings.Contains(shown, "\n    "+pin.String()+"\n") {
+			if (code == exit.OK) != trusted || (presented.Load() > 0) != trusted || !strings.Contains(shown, "\n    "+pin.String()+"\n") {
 				t.Fatalf("it ended with %d, presented %d keys and showed %q", code, presented.Load(), shown)
 			}
 			text, err := os.ReadFile(d.path(".config/muster/config.yaml"))
@@ -76,7 +77,7 @@ func TestLogin_AsksToCompareThePinOfAStranger(t *testing.T) {
 				return
 			}
 			// From then on nothing is asked, and what was kept is what counts.
-			if code, out, said := d.run("", nil, "whoami"); code != 0 || !strings.Contains(out, "from:     context 127.0.0.1") {
+			if code, out, said := d.run("", nil, "whoami"); code != exit.OK || !strings.Contains(out, "from:     context 127.0.0.1") {
 				t.Errorf("it ended with %d, printed %q and said %q", code, out, said)
 			}
 		})
@@ -88,7 +89,7 @@ func TestLogin_ByAPinThatIsNotTheServers(t *testing.T) {
 	url, _, presented := secureWitness(t)
 	_, other, _ := secureWitness(t)
 	code, _, said := d.run(newKey("k-1").Text(), nil, "login", url, "--ca-pin", other.String())
-	if code != 1 || presented.Load() != 0 || !strings.Contains(said, "the certificate at this address is not from the trusted cluster") {
+	if code != exit.Failure || presented.Load() != 0 || !strings.Contains(said, "the certificate at this address is not from the trusted cluster") {
 		t.Errorf("it ended with %d, presented %d keys and said %q", code, presented.Load(), said)
 	}
 }

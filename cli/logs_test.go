@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestLogs_SaysWhatIsMissing(t *testing.T) {
@@ -18,7 +20,7 @@ func TestLogs_SaysWhatIsMissing(t *testing.T) {
 	defer s.Close()
 	code, out, said := run(map[string]string{"MUSTER_SERVER": s.URL, "MUSTER_KEY": someKey}, "logs", "-f", "i-1")
 	const want = "muster: i-1 restarted\nmuster: output of earlier runs of i-1 may be missing: the node no longer has it\n"
-	if code != 0 || out != "one\nthree\n" || said != want {
+	if code != exit.OK || out != "one\nthree\n" || said != want {
 		t.Errorf("it ended with %d, printed %q and said %q, want %q", code, out, said, want)
 	}
 }

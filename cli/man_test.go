@@ -6,12 +6,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // The reference names every command, and the page on the command line every exit code.
 func TestDocs_NameEveryCommandAndExitCode(t *testing.T) {
 	dir := t.TempDir()
-	if code, _, said := run(nil, "man", dir); code != 0 {
+	if code, _, said := run(nil, "man", dir); code != exit.OK {
 		t.Fatalf("it ended with %d and said %q", code, said)
 	}
 	commands, err := os.ReadFile("../docs/reference/commands.md")

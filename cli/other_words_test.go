@@ -3,6 +3,8 @@ package cli_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestOtherWords_NameTheRightCommand(t *testing.T) {
@@ -22,7 +24,7 @@ func TestOtherWords_NameTheRightCommand(t *testing.T) {
 		"backup restore shop.backup":    "the backup cannot be read",
 	} {
 		t.Run(line, func(t *testing.T) {
-			if code, _, said := run(nil, strings.Fields(line)...); code != 2 || !strings.Contains(said, want) {
+			if code, _, said := run(nil, strings.Fields(line)...); code != exit.Usage || !strings.Contains(said, want) {
 				t.Errorf("it exited with %d and said %q, want 2 and %q", code, said, want)
 			}
 		})

@@ -3,6 +3,8 @@ package cli_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestProjectFollow_RefusesFlagsThatWouldBeIgnored(t *testing.T) {
@@ -13,7 +15,7 @@ func TestProjectFollow_RefusesFlagsThatWouldBeIgnored(t *testing.T) {
 		"--schedule=":           "use --stop",
 	} {
 		code, _, said := run(nil, strings.Fields("project follow shop --server http://127.0.0.1:0 "+flags)...)
-		if code == 0 || !strings.Contains(said, want) {
+		if code == exit.OK || !strings.Contains(said, want) {
 			t.Errorf("%s ends with %d: %s", flags, code, said)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/backup/inventory"
@@ -81,7 +82,7 @@ func (m *serverMachine) url() string {
 
 func (m *serverMachine) answers() bool {
 	code, _, _ := run(m.env, "node", "list", "--server", m.url())
-	return code == 0
+	return code == exit.OK
 }
 
 // expect runs a command with an input, and returns both of its streams.
@@ -101,7 +102,7 @@ func (m *serverMachine) expect(code int, text, input string, args ...string) str
 func (m *serverMachine) importImage(name string, seed byte) {
 	layer := ocitest.Layer(m.t, ocitest.File("program", ocitest.Noise(seed, 200_000)))
 	dir, _ := ocitest.Layout(m.t, ocitest.Image{Layers: [][]byte{layer}, Config: map[string]any{"Cmd": []string{"/program"}}})
-	m.expect(0, "", "", "image", "import", name, dir)
+	m.expect(exit.OK, "", "", "image", "import", name, dir)
 }
 
 type setupOutput struct {
@@ -112,7 +113,7 @@ type setupOutput struct {
 func (m *serverMachine) setUp(place string) (result setupOutput) {
 	m.t.Helper()
 	code, out, said := run(m.env, "backup", "setup", place, "-o", "json", "--server", m.url())
-	if err := json.Unmarshal([]byte(out), &result); code != 0 || err != nil {
+	if err := json.Unmarshal([]byte(out), &result); code != exit.OK || err != nil {
 		m.t.Fatal(code, err, said)
 	}
 	return result
@@ -131,11 +132,11 @@ func TestBackupSetup_SendsEachImageOnce(t *testing.T) {
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
 	m.importImage("web", 1)
-	m.expect(2, "no backup destination yet", "", "backup", "setup")
+	m.expect(exit.Usage, "no backup destination yet", "", "backup", "setup")
 	first := m.setUp(place)
 	stop()
 	m.start("--backup-keep", "1")
-	m.expect(0, "warning: the backup destination "+place, "", "backup", "setup", place)
+	m.expect(exit.OK, "warning: the backup destination "+place, "", "backup", "setup", place)
 	m.importImage("api", 2)
 	second, third := m.setUp(place), m.setUp(place)
 	if first.FilesSent < 200_000 || second.FilesSent != second.FilesSize-first.FilesSize || third.FilesSent != 0 ||
@@ -147,15 +148,15 @@ func TestBackupSetup_SendsEachImageOnce(t *testing.T) {
 			t.Errorf("%s is not encrypted", path)
 		}
 	}
-	m.expect(0, "_server/muster-", "", "backup", "list", place)
-	m.expect(0, "destination: "+place, "", "backup", "setup")
-	m.expect(0, "They are in "+place, "", "backup", "list")
+	m.expect(exit.OK, "_server/muster-", "", "backup", "list", place)
+	m.expect(exit.OK, "destination: "+place, "", "backup", "setup")
+	m.expect(exit.OK, "They are in "+place, "", "backup", "list")
 	next := t.TempDir()
-	m.expect(0, place+" gets no more backups", "", "backup", "setup", next)
-	blankMachine{newServerMachine(t), place, first.Key}.refuses(4, "newer backups at "+next, "--yes")
+	m.expect(exit.OK, place+" gets no more backups", "", "backup", "setup", next)
+	blankMachine{newServerMachine(t), place, first.Key}.refuses(exit.Conflict, "newer backups at "+next, "--yes")
 	m.check(os.RemoveAll(place + "/_server"))
 	m.check(os.WriteFile(place+"/_server", nil, 0o600))
-	m.expect(1, "not backed up: the server", "", "backup", "setup", place)
+	m.expect(exit.Failure, "not backed up: the server", "", "backup", "setup", place)
 }
 
 func TestBackupSetup_RepairsADamagedImage(t *testing.T) {
@@ -164,11 +165,11 @@ func TestBackupSetup_RepairsADamagedImage(t *testing.T) {
 	m.importImage("web", 1)
 	blank := blankMachine{newServerMachine(t), place, m.setUp(place).Key}
 	blank.damage(poolObjects(place + "/_server")[0])
-	m.expect(0, "damaged copies", "", "backup", "setup")
-	if said := m.expect(0, "", "", "backup", "setup"); strings.Contains(said, "damaged copies") {
+	m.expect(exit.OK, "damaged copies", "", "backup", "setup")
+	if said := m.expect(exit.OK, "", "", "backup", "setup"); strings.Contains(said, "damaged copies") {
 		t.Errorf("the copy is still damaged:\n%s", said)
 	}
-	blank.recover(0, "", "--drill")
+	blank.recover(exit.OK, "", "--drill")
 	blank.start()
 	blank.lacks()
 }
@@ -178,9 +179,9 @@ func TestBackupRestore_TakesImagesFromBesideTheBackup(t *testing.T) {
 	stop := m.start()
 	m.importImage("v1", 1)
 	m.importImage("unused", 2)
-	m.expect(0, "", "", "deploy", "web", "--image", "v1", "--replicas", "0", "--wait")
+	m.expect(exit.OK, "", "", "deploy", "web", "--image", "v1", "--replicas", "0", "--wait")
 	m.importImage("web", 3)
-	m.expect(0, "", "", "deploy", "web", "--image", "web", "--wait")
+	m.expect(exit.OK, "", "", "deploy", "web", "--image", "web", "--wait")
 	stop()
 	stop = m.start("--backup-to", place)
 	m.await("a backup", func() bool { return len(matches(place+"/*.backup")) > 0 })
@@ -188,15 +189,15 @@ func TestBackupRestore_TakesImagesFromBesideTheBackup(t *testing.T) {
 	file := matches(place + "/*.backup")[0]
 
 	whole := newServerMachine(t)
-	whole.expect(0, "web (left out: unused)", "", "backup", "restore", file)
+	whole.expect(exit.OK, "web (left out: unused)", "", "backup", "restore", file)
 	whole.start()
-	whole.expect(0, "", "", "app", "rollback", "web", "1")
+	whole.expect(exit.OK, "", "", "app", "rollback", "web", "1")
 
 	m.check(os.RemoveAll(matches(place + "/files-*")[0]))
 	alone := newServerMachine(t)
-	alone.expect(0, "Import these images again: unused, v1, web", "", "backup", "restore", file)
+	alone.expect(exit.OK, "Import these images again: unused, v1, web", "", "backup", "restore", file)
 	alone.start()
-	alone.expect(4, "no longer in the cluster", "", "app", "rollback", "web", "1")
+	alone.expect(exit.Conflict, "no longer in the cluster", "", "app", "rollback", "web", "1")
 }
 
 // blankMachine is a blank machine with a copy of a place.
@@ -269,7 +270,7 @@ func TestBackupRecover(t *testing.T) {
 	original.importImage("web", 1)
 	key := original.setUp(place).Key
 	stop()
-	blankMachine{original, place, key}.recover(4, "already has a cluster", "--yes")
+	blankMachine{original, place, key}.recover(exit.Conflict, "already has a cluster", "--yes")
 	for _, cases := range []map[string]func(blankMachine){recoverRefusals(), recoverChoices()} {
 		for name, try := range cases {
 			t.Run(name, func(t *testing.T) {
@@ -284,39 +285,41 @@ func TestBackupRecover(t *testing.T) {
 func recoverRefusals() map[string]func(blankMachine) {
 	return map[string]func(blankMachine){
 		"a wrong key": func(b blankMachine) {
-			blankMachine{b.serverMachine, b.place, "wrong"}.refuses(2, "the key opens no backup")
+			blankMachine{b.serverMachine, b.place, "wrong"}.refuses(exit.Usage, "the key opens no backup")
 		},
-		"no key":         func(b blankMachine) { blankMachine{b.serverMachine, b.place, ""}.refuses(2, "type the key") },
-		"an empty place": func(b blankMachine) { blankMachine{b.serverMachine, b.t.TempDir(), b.key}.refuses(3, "has no backup") },
+		"no key": func(b blankMachine) { blankMachine{b.serverMachine, b.place, ""}.refuses(exit.Usage, "type the key") },
+		"an empty place": func(b blankMachine) {
+			blankMachine{b.serverMachine, b.t.TempDir(), b.key}.refuses(exit.NotFound, "has no backup")
+		},
 		"a missing place": func(b blankMachine) {
-			blankMachine{b.serverMachine, b.place + "/x", b.key}.refuses(3, "does not exist")
+			blankMachine{b.serverMachine, b.place + "/x", b.key}.refuses(exit.NotFound, "does not exist")
 		},
 		"a bucket without credentials": func(b blankMachine) {
-			blankMachine{b.serverMachine, "s3://bucket?endpoint=http://127.0.0.1:1", b.key}.refuses(2, "AWS_ACCESS_KEY_ID")
+			blankMachine{b.serverMachine, "s3://bucket?endpoint=http://127.0.0.1:1", b.key}.refuses(exit.Usage, "AWS_ACCESS_KEY_ID")
 		},
-		"a cluster that may run": func(b blankMachine) { b.refuses(4, "add --drill") },
-		"an unknown backup":      func(b blankMachine) { b.refuses(3, "muster backup list", "--from", "monday") },
+		"a cluster that may run": func(b blankMachine) { b.refuses(exit.Conflict, "add --drill") },
+		"an unknown backup":      func(b blankMachine) { b.refuses(exit.NotFound, "muster backup list", "--from", "monday") },
 		"only damaged backups": func(b blankMachine) {
 			for _, path := range matches(b.place + "/_server/*.backup") {
 				b.damage(path)
 			}
-			b.refuses(2, "no intact backup", "--yes")
+			b.refuses(exit.Usage, "no intact backup", "--yes")
 		},
 		"a machine with volumes": func(b blankMachine) {
 			b.check(os.MkdirAll(b.env["MUSTER_STATE_DIR"]+"/volumes/shop.data", 0o700))
-			b.refuses(4, "newer data", "--yes")
+			b.refuses(exit.Conflict, "newer data", "--yes")
 		},
 		"another architecture": func(b blankMachine) {
 			b.editInventory(func(i *inventory.Inventory) { i.Cluster.Architectures = []string{"riscv64"} })
-			b.refuses(4, "are for riscv64", "--yes")
+			b.refuses(exit.Conflict, "are for riscv64", "--yes")
 		},
 		"a small disk": func(b blankMachine) {
 			b.editInventory(func(i *inventory.Inventory) { i.Cluster.UnpackedSize = 1 << 60 })
-			b.refuses(4, "is too small", "--yes")
+			b.refuses(exit.Conflict, "is too small", "--yes")
 		},
 		"a file outside of the directory": func(b blankMachine) {
 			b.editInventory(func(i *inventory.Inventory) { i.Files[0].Name = "../outside" })
-			b.refuses(2, "is damaged", "--yes", "--from", newestBackup(b.place))
+			b.refuses(exit.Usage, "is damaged", "--yes", "--from", newestBackup(b.place))
 		},
 	}
 }
@@ -326,50 +329,50 @@ func recoverChoices() map[string]func(blankMachine) {
 		"the backup before a damaged one": func(b blankMachine) {
 			older := b.addOlder("")
 			b.damage(newestBackup(b.place))
-			b.refuses(4, "the newest backup cannot be used: to use the backup above, add --from", "--yes")
-			b.recover(0, "The server is restored", "--yes", "--from", older)
+			b.refuses(exit.Conflict, "the newest backup cannot be used: to use the backup above, add --from", "--yes")
+			b.recover(exit.OK, "The server is restored", "--yes", "--from", older)
 		},
 		"the key as printed": func(b blankMachine) {
 			b.key = "  place: " + b.place + "\r\n  key:   " + b.key + "\r"
-			b.recover(0, "the drill leaves them alone", "--drill")
+			b.recover(exit.OK, "the drill leaves them alone", "--drill")
 		},
 		"the key in lower case": func(b blankMachine) {
 			b.key = strings.ToLower(b.key)
-			b.recover(0, "The server is restored", "--yes")
+			b.recover(exit.OK, "The server is restored", "--yes")
 		},
 		"two lines side by side": func(b blankMachine) {
 			b.addOlder("")
-			b.refuses(4, "--from "+b.addOlder("0123456789abcdef"), "--yes")
+			b.refuses(exit.Conflict, "--from "+b.addOlder("0123456789abcdef"), "--yes")
 		},
-		"a line after another": func(b blankMachine) { b.recover(0, "--from "+b.addOlder("0123456789abcdef"), "--yes") },
+		"a line after another": func(b blankMachine) { b.recover(exit.OK, "--from "+b.addOlder("0123456789abcdef"), "--yes") },
 		"setup instead of recover": func(b blankMachine) {
 			b.start()
-			b.expect(0, "another cluster: keep its key", "", "backup", "setup", b.place)
+			b.expect(exit.OK, "another cluster: keep its key", "", "backup", "setup", b.place)
 		},
 		"a missing image": func(b blankMachine) {
 			b.check(os.Remove(poolObjects(b.place + "/_server")[0]))
-			b.refuses(4, "the image web has no intact copy")
+			b.refuses(exit.Conflict, "the image web has no intact copy")
 		},
 		"a damaged image": func(b blankMachine) {
 			b.damage(poolObjects(b.place + "/_server")[0])
-			b.recover(0, "", "--yes")
+			b.recover(exit.OK, "", "--yes")
 			b.start()
 			b.lacks("the image web has no intact copy at the destination: import or deploy it again")
 			b.importImage("web", 1)
 			b.lacks()
 		},
 		"a drill stays one": func(b blankMachine) {
-			b.recover(0, "", "--drill")
-			b.recover(4, "cannot become the real cluster", "--yes")
+			b.recover(exit.OK, "", "--drill")
+			b.recover(exit.Conflict, "cannot become the real cluster", "--yes")
 			b.start()
-			b.recover(0, "Continuing", "--drill")
-			b.expect(4, "drill", "", "backup", "setup", b.place)
+			b.recover(exit.OK, "Continuing", "--drill")
+			b.expect(exit.Conflict, "drill", "", "backup", "setup", b.place)
 		},
 		"settings, and no admin.key": func(b blankMachine) {
 			b.editInventory(func(i *inventory.Inventory) {
 				i.Settings += "MUSTER_LISTEN=192.0.2.1:9000\nMUSTER_TLS_CERT=/gone\nMUSTER_TLS_KEY=/\n"
 			})
-			b.recover(0, "MUSTER_TLS_KEY is left out: this machine lacks /gone", "--yes")
+			b.recover(exit.OK, "MUSTER_TLS_KEY is left out: this machine lacks /gone", "--yes")
 			settings := b.hasFile("settings.env", `MUSTER_ALLOWED_HOSTS="a.example,b.example"`)
 			for line := range strings.Lines(settings) {
 				name, value, _ := strings.Cut(line, "=")
@@ -379,7 +382,7 @@ func recoverChoices() map[string]func(blankMachine) {
 				b.t.Errorf("the settings are %s", settings)
 			}
 			b.start()
-			b.expect(0, "web", "", "image", "list")
+			b.expect(exit.OK, "web", "", "image", "list")
 		},
 	}
 }
@@ -412,7 +415,7 @@ func TestBackupRestore_PrintsTheSettingsWithoutSecrets(t *testing.T) {
 	stop()
 
 	blank := newServerMachine(t)
-	said := blank.expect(0, `MUSTER_LISTEN="127.0.0.1:0"`, "", "backup", "restore", matches(place + "/*.backup")[0])
+	said := blank.expect(exit.OK, `MUSTER_LISTEN="127.0.0.1:0"`, "", "backup", "restore", matches(place + "/*.backup")[0])
 	if strings.Contains(said, "hunter2") || !strings.Contains(said, "MUSTER_ACME_DIRECTORY has a secret") {
 		t.Errorf("the restore has printed:\n%s", said)
 	}

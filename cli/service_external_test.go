@@ -134,7 +134,7 @@ func TestServiceUpdate_KeepsOrNamesTheKeysOfACheck(t *testing.T) {
 	job := m.asRegistrar()
 	job.muster(exit.OK, "service register backup --address 127.0.0.1 --check kind=ttl,name=ran")
 	_, _, said := run(job.env, "service", "update", "backup", "--check", "interval=26h")
-	m.expect("service update", 0, 0, said, []string{"this key cannot read the checks of backup"})
+	m.expect("service update", exit.OK, exit.OK, said, []string{"this key cannot read the checks of backup"})
 	job.muster(exit.OK, "service update backup --check kind=ttl,name=ran,interval=26h")
 	m.muster(exit.OK, "service update backup --check name=done", "renamed the check ran to done")
 }
@@ -168,7 +168,7 @@ func TestServiceRegister_PrunesOnlyWhatAFileHasMoved(t *testing.T) {
 	refused := m.applying(fmt.Sprintf(job, 2), "{name: other, nodeId: absent}")
 	m.muster(exit.NotFound, refused+" --prune", "--prune has removed nothing")
 	_, _, said := run(m.asRegistrar().env, strings.Fields(moved+" --prune")...)
-	m.expect(moved, 0, 0, said, []string{"--prune has to list services"})
+	m.expect(moved, exit.OK, exit.OK, said, []string{"--prune has to list services"})
 
 	m.muster(exit.OK, moved+" --prune", "removed backup@127.0.0.1 (svc-1)")
 	m.muster(exit.OK, "service list", "not svc-1", "svc-2 dump", "svc-3 backup", "svc-4 backup")

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/terminaltest"
 )
 
@@ -28,7 +29,7 @@ func TestMain_WrapsItsHelp(t *testing.T) {
 		LookupEnv: func(string) (string, bool) { return "", false },
 	})
 	_, flags, _ := strings.Cut(read(), "\nFlags:\n")
-	if code != 0 || !strings.Contains(flags, "[MUSTER_UNHEALTHY_AFTER]") {
+	if code != exit.OK || !strings.Contains(flags, "[MUSTER_UNHEALTHY_AFTER]") {
 		t.Fatalf("it ended with %d and printed %q", code, flags)
 	}
 	for line := range strings.Lines(flags) {
@@ -75,7 +76,7 @@ func TestMain_FitsATableIntoATerminal(t *testing.T) {
 				LookupEnv: func(name string) (string, bool) { v, ok := test.env[name]; return v, ok },
 			})
 			text := read()
-			if code != 0 || !strings.Contains(text, test.want) {
+			if code != exit.OK || !strings.Contains(text, test.want) {
 				t.Errorf("it ended with %d, said %q and printed\n%s\nwithout %q", code, said.String(), text, test.want)
 			}
 			for line := range strings.Lines(text) {

@@ -3,6 +3,8 @@ package cli_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestInstanceTop_AddsProjectsToEqualNames(t *testing.T) {
@@ -38,7 +40,7 @@ func TestInstanceTop_AddsProjectsToEqualNames(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, said := answers(t, c.data, "instance", "top")
-			if code != 0 || !containsAll(strings.Join(strings.Fields(out), " "), c.want) {
+			if code != exit.OK || !containsAll(strings.Join(strings.Fields(out), " "), c.want) {
 				t.Errorf("it ended with %d, said %q and printed\n%s", code, said, out)
 			}
 		})

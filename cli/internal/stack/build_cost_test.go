@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 )
 
@@ -57,7 +58,7 @@ func (c *cluster) checkCosts(builder, exports string, calls func() string, chang
 	read := c.addMeter()
 	up := func(when, says string, least, most int) {
 		c.t.Helper()
-		c.muster(0, "up --builder "+builder, says)
+		c.muster(exit.OK, "up --builder "+builder, says)
 		sent, called := read().imageBytes, calls()
 		buildsOnce := strings.Count(called, "build --tag") == 1 && strings.Contains(called, "--tag=shop-worker")
 		if sent < least || sent > most || !buildsOnce || strings.Contains(called, exports) != (most > 0) {
@@ -85,7 +86,7 @@ func TestBuild_SendsOnlyWhatTheServerLacks(t *testing.T) {
 	c.write("app/library", library())
 	calls := c.addBuilder("buildah", "exec "+buildah+` "$@"`)
 	c.checkCosts("buildah", "push --quiet", calls, func() { c.write("app/page", "two") })
-	c.muster(0, "image show shop.worker -o json", "serve --check")
+	c.muster(exit.OK, "image show shop.worker -o json", "serve --check")
 }
 
 // changingDocker gives each build another id, as attestations do. Its image is in the files of setDockerImage.
@@ -114,11 +115,11 @@ func TestDockerBuild_IsRecognisedByItsContent(t *testing.T) {
 	calls := c.addBuilder("docker", changingDocker)
 	c.checkCosts("docker", "save --output", calls, func() { c.setDockerImage("0", library(), "two") })
 	c.setDockerImage("1", library(), "two")
-	c.muster(0, "up --builder docker", "2 to update")
+	c.muster(exit.OK, "up --builder docker", "2 to update")
 
 	other, _ := ocitest.Layout(t, ocitest.Image{Layers: [][]byte{ocitest.Layer(t, ocitest.File("theirs", ""))}})
-	c.muster(0, "image import shop.web "+other)
-	c.muster(0, "up --builder docker", "no changes")
+	c.muster(exit.OK, "image import shop.web "+other)
+	c.muster(exit.OK, "up --builder docker", "no changes")
 }
 
 func TestDockerBuild_IsSharedOnlyIfEqualAndNotTooEarly(t *testing.T) {
@@ -133,7 +134,7 @@ func TestDockerBuild_IsSharedOnlyIfEqualAndNotTooEarly(t *testing.T) {
 `)
 	c.setDockerImage("0", "one")
 	c.addBuilder("docker", changingDocker)
-	c.muster(0, "compose build --builder docker",
+	c.muster(exit.OK, "compose build --builder docker",
 		"building shop.a and shop.d", "building shop.b", "building shop.c", "building shop.e")
 }
 
@@ -148,7 +149,7 @@ func TestImport_CompressesWhatDockerHasSaved(t *testing.T) {
 	check(t, os.WriteFile(file, ocitest.Layer(t, ocitest.File(name+".tar", string(layer)), ocitest.File(name+".json", config),
 		ocitest.File("manifest.json", `[{"Config":"`+name+`.json","Layers":["`+name+`.tar"]}]`)), 0o600))
 	for _, most := range []int{3 << 20, 4 << 10} {
-		c.muster(0, "image import saved "+file)
+		c.muster(exit.OK, "image import saved "+file)
 		if sent := read().imageBytes; sent > most {
 			t.Errorf("it has sent %d bytes, want at most %d", sent, most)
 		}

@@ -3,6 +3,8 @@ package stack_test
 import (
 	"fmt"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // useOwnStorage gives buildah an empty cache.
@@ -36,13 +38,13 @@ ignored
 		if value == "unset" {
 			delete(c.env, "API")
 		}
-		c.muster(0, "compose build --builder buildah")
-		c.muster(0, "image show shop.web -o json", "api-"+value)
+		c.muster(exit.OK, "compose build --builder buildah")
+		c.muster(exit.OK, "image show shop.web -o json", "api-"+value)
 	}
-	before := c.muster(0, "image show shop.web -o json")
+	before := c.muster(exit.OK, "image show shop.web -o json")
 	c.write("ignored", "new")
-	c.muster(0, "compose build --builder buildah")
-	if c.muster(0, "image show shop.web -o json") != before {
+	c.muster(exit.OK, "compose build --builder buildah")
+	if c.muster(exit.OK, "image show shop.web -o json") != before {
 		t.Error("an unchanged build has made another image")
 	}
 }
@@ -53,14 +55,14 @@ func TestDockerBuild_IsNotDeployedAgainAfterItsRejection(t *testing.T) {
 	c.addBuilder("docker", changingDocker)
 	const up = "up --builder docker" + wait
 	c.setDockerImage("0", "one")
-	c.muster(0, up)
+	c.muster(exit.OK, up)
 	c.setDockerImage("0", "two")
-	c.muster(2, up+" --rehearse --accept shop.9", "~ image", "has no rehearsal")
-	c.muster(0, "compose up -d", "no changes")
-	c.muster(0, "compose up --plan --rehearse --accept shop.9", "~ image")
-	c.muster(0, up, "~ image")
-	c.muster(0, "app rollback shop/web --wait")
-	c.muster(0, "compose scale web=2", "web keeps its present image", "not ~ image")
+	c.muster(exit.Usage, up+" --rehearse --accept shop.9", "~ image", "has no rehearsal")
+	c.muster(exit.OK, "compose up -d", "no changes")
+	c.muster(exit.OK, "compose up --plan --rehearse --accept shop.9", "~ image")
+	c.muster(exit.OK, up, "~ image")
+	c.muster(exit.OK, "app rollback shop/web --wait")
+	c.muster(exit.OK, "compose scale web=2", "web keeps its present image", "not ~ image")
 }
 
 func TestBuild_WithBuildah(t *testing.T) {
@@ -86,12 +88,12 @@ func TestBuild_WithBuildah(t *testing.T) {
 one
 `)
 	const up = "up --builder buildah"
-	c.muster(3, "up --no-build", "was never built")
-	c.muster(0, up, "2 to create", "+ worker shop.web")
-	c.muster(0, up, "no changes")
+	c.muster(exit.NotFound, "up --no-build", "was never built")
+	c.muster(exit.OK, up, "2 to create", "+ worker shop.web")
+	c.muster(exit.OK, up, "no changes")
 	c.env["FILE"] = "b"
-	c.muster(2, up, "compose.yaml:6: services.web.build: buildah build failed")
-	c.muster(0, "up --no-build", "it keeps version 1")
+	c.muster(exit.Usage, up, "compose.yaml:6: services.web.build: buildah build failed")
+	c.muster(exit.OK, "up --no-build", "it keeps version 1")
 	c.write("app/b", "two")
-	c.muster(0, up, "2 to update", "~ image")
+	c.muster(exit.OK, up, "2 to update", "~ image")
 }

@@ -3,6 +3,8 @@ package stack_test
 import (
 	"os/exec"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 const wait = " --wait --wait-timeout 1m"
@@ -43,42 +45,42 @@ func TestUp_FromASecondCheckout(t *testing.T) {
 	c.enter("shop", repository)
 	c.sh(`git init; git add .; git -c user.name=u -c user.email=u@shop.test commit -m one
 		umask 077; git clone . ../ci/shop; [ $(id -u) != 0 ] || chown -R 70 ../ci`)
-	c.muster(0, "up"+wait)
+	c.muster(exit.OK, "up"+wait)
 	t.Chdir("../ci/shop")
-	c.muster(4, "up --yes", "needs --acknowledge VARIABLE_UNSET:", "EXTRA, KEY, PASSED")
+	c.muster(exit.Conflict, "up --yes", "needs --acknowledge VARIABLE_UNSET:", "EXTRA, KEY, PASSED")
 	c.write("extra.env", "EXTRA=1")
 	c.write(".env", "KEY=\nPASSED=2")
-	c.muster(4, "up --yes", "VARIABLE_UNSET,VARIABLE_CHANGED", "none here: KEY;", "development: PASSED")
+	c.muster(exit.Conflict, "up --yes", "VARIABLE_UNSET,VARIABLE_CHANGED", "none here: KEY;", "development: PASSED")
 	c.sh("cp ../../shop/.env .")
-	c.muster(0, "up", "no changes")
-	c.muster(0, "up", "no changes")
+	c.muster(exit.OK, "up", "no changes")
+	c.muster(exit.OK, "up", "no changes")
 
 	c.sh("chmod 640 db.conf; echo LEVEL=2 >tracked.env")
-	c.muster(0, "up"+wait, "~ mounted files", "~ env.LEVEL")
+	c.muster(exit.OK, "up"+wait, "~ mounted files", "~ env.LEVEL")
 	c.env["PASSED"] = "from the environment"
-	c.muster(0, "up"+wait, "~ env.PASSED")
+	c.muster(exit.OK, "up"+wait, "~ env.PASSED")
 	c.sh("rm .env")
-	c.muster(2, "up --acknowledge ALL", "VARIABLE_UNSET")
-	c.muster(0, "up --acknowledge variable-unset"+wait, "~ env.KEY")
-	c.muster(0, "up", "no changes")
-	c.muster(0, "project rollback shop"+wait)
-	c.muster(4, "up", "none here: KEY")
-	c.muster(0, "app restart shop/db", "muster up")
+	c.muster(exit.Usage, "up --acknowledge ALL", "VARIABLE_UNSET")
+	c.muster(exit.OK, "up --acknowledge variable-unset"+wait, "~ env.KEY")
+	c.muster(exit.OK, "up", "no changes")
+	c.muster(exit.OK, "project rollback shop"+wait)
+	c.muster(exit.Conflict, "up", "none here: KEY")
+	c.muster(exit.OK, "app restart shop/db", "muster up")
 
 	c.sh("mkdir shop; cp -r compose.yaml *.env db.conf conf.d shop")
 	t.Chdir("shop")
-	c.muster(4, "up", "TAKE_OVER")
+	c.muster(exit.Conflict, "up", "TAKE_OVER")
 }
 
 func TestUp_AfterTheRepositoryGetsARemote(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", repository)
 	c.sh("git init; git add .; git -c user.name=u -c user.email=u@shop.test commit -m one")
-	c.muster(0, "up"+wait)
+	c.muster(exit.OK, "up"+wait)
 	c.sh("git remote add origin git@forge.test:shop; mkdir ../ci; cp -a . ../ci/shop")
-	c.muster(0, "up", "no changes")
+	c.muster(exit.OK, "up", "no changes")
 	t.Chdir("../ci/shop")
-	c.muster(0, "up", "no changes")
+	c.muster(exit.OK, "up", "no changes")
 }
 
 func TestUp_NamesPathsThatAreNotShared(t *testing.T) {
@@ -90,10 +92,10 @@ func TestUp_NamesPathsThatAreNotShared(t *testing.T) {
 a
 `)
 	c.sh("ln -s site.pem certs/link.pem")
-	c.muster(0, "up", "./certs/site.pem is a part of ./certs", "link.pem is a separate copy", "volume export")
-	c.muster(0, "up -p play --plan", "project fetch has its own copy of ./certs")
-	c.muster(2, "up --keep-data other", "the project has ./certs")
-	c.muster(2, "up --keep-data certs/ --replace-data ./certs", "choose one")
+	c.muster(exit.OK, "up", "./certs/site.pem is a part of ./certs", "link.pem is a separate copy", "volume export")
+	c.muster(exit.OK, "up -p play --plan", "project fetch has its own copy of ./certs")
+	c.muster(exit.Usage, "up --keep-data other", "the project has ./certs")
+	c.muster(exit.Usage, "up --keep-data certs/ --replace-data ./certs", "choose one")
 }
 
 func TestUp_AsksBeforeASecondCheckoutReplacesASecretFile(t *testing.T) {
@@ -106,19 +108,19 @@ a
 `)
 	c.sh("git init; git add .; git -c user.name=u -c user.email=u@shop.test commit -m one; git clone . ../ci/shop")
 	c.write("pw.txt", "first")
-	c.muster(0, "up"+wait)
+	c.muster(exit.OK, "up"+wait)
 	c.write("pw.txt", secret)
-	c.muster(0, "compose restart", "~ secrets")
+	c.muster(exit.OK, "compose restart", "~ secrets")
 
 	t.Chdir("../ci/shop")
 	for _, value := range []string{"development", "first", ""} {
 		c.write("pw.txt", value)
-		c.muster(4, "up --yes", "VARIABLE_CHANGED", "secrets/pw")
-		c.muster(1, "compose restart", "VARIABLE_CHANGED")
+		c.muster(exit.Conflict, "up --yes", "VARIABLE_CHANGED", "secrets/pw")
+		c.muster(exit.Failure, "compose restart", "VARIABLE_CHANGED")
 	}
 	c.write("pw.txt", secret)
 	c.write("tracked.txt", "b")
-	c.muster(0, "up"+wait, "~ secrets")
+	c.muster(exit.OK, "up"+wait, "~ secrets")
 	c.write("pw.txt", "next")
-	c.muster(0, "up --acknowledge VARIABLE_CHANGED", "~ secrets")
+	c.muster(exit.OK, "up --acknowledge VARIABLE_CHANGED", "~ secrets")
 }

@@ -1,6 +1,10 @@
 package stack_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+)
 
 func TestUp_RefusesACloneThatLacksLiveContent(t *testing.T) {
 	c := newCluster(t, 1)
@@ -15,18 +19,18 @@ func TestUp_RefusesACloneThatLacksLiveContent(t *testing.T) {
 `)
 		c.sh("(cd html/theme; git init -q; " + commit + "theme); git init -q; git submodule -q add ./t html/theme; " +
 			commit + "one; git submodule -q absorbgitdirs; echo '*.png filter=lfs' >.gitattributes")
-		c.muster(0, "up", "not lacks")
+		c.muster(exit.OK, "up", "not lacks")
 		c.sh(lose)
-		c.muster(4, "up --yes", "--acknowledge CONTENT_MISSING", "git submodule update", "LFS files (html/")
-		c.muster(0, "up -p new-"+project, "the mount html is incomplete")
-		c.muster(0, "up --acknowledge CONTENT_MISSING")
+		c.muster(exit.Conflict, "up --yes", "--acknowledge CONTENT_MISSING", "git submodule update", "LFS files (html/")
+		c.muster(exit.OK, "up -p new-"+project, "the mount html is incomplete")
+		c.muster(exit.OK, "up --acknowledge CONTENT_MISSING")
 		c.write("html/index.html", "new")
-		c.muster(0, "up", "the mount html is incomplete")
+		c.muster(exit.OK, "up", "the mount html is incomplete")
 
 		c.write("compose.yaml", "services: {web: {build: {dockerfile_inline: FROM scratch}}}")
-		c.muster(0, "up --plan", "which services may need")
+		c.muster(exit.OK, "up --plan", "which services may need")
 		c.write("compose.yaml", "services: {web: {image: stand-in}}")
-		c.muster(0, "up --plan", "not lacks the content")
+		c.muster(exit.OK, "up --plan", "not lacks the content")
 	}
 }
 
@@ -34,8 +38,8 @@ func TestUp_KeepsItsGuardsIfGitFails(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", teamFiles)
 	c.sh("git init -q; " + commit + "one")
-	c.muster(0, "up")
+	c.muster(exit.OK, "up")
 	c.write("compose.override.yaml", `services: {web: {ports: ["8081:80"]}}`)
 	c.write(".git/config", "[broken")
-	c.muster(4, "up --yes", "git cannot read this checkout", "OVERRIDE_OPENS", "may lack the live commit")
+	c.muster(exit.Conflict, "up --yes", "git cannot read this checkout", "OVERRIDE_OPENS", "may lack the live commit")
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 	"github.com/muster-cloud/muster/internal/test/terminaltest"
@@ -98,7 +99,7 @@ func newClusterWith(t *testing.T, nodes int, wrap func(withHostPaths) driver.Dri
 		check(t, err)
 		running.Go(func() { _ = a.Run(t.Context()) })
 	}
-	c.until(func() bool { return strings.Count(c.muster(0, "node list"), " HEALTHY ") == nodes })
+	c.until(func() bool { return strings.Count(c.muster(exit.OK, "node list"), " HEALTHY ") == nodes })
 	layout, _ := ocitest.Layout(t, ocitest.Image{
 		Config: map[string]any{
 			"Cmd":          []string{"/serve"},
@@ -107,7 +108,7 @@ func newClusterWith(t *testing.T, nodes int, wrap func(withHostPaths) driver.Dri
 		},
 		Layers: [][]byte{ocitest.Layer(t, ocitest.File("serve", ""))},
 	})
-	c.muster(0, "image import stand-in "+layout)
+	c.muster(exit.OK, "image import stand-in "+layout)
 	return c
 }
 

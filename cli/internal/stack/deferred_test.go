@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // guardedSite has a domain with some settings, and a backend with a command and the time for which it is watched.
@@ -21,15 +22,14 @@ const guardedSite = `services:
 `
 
 func TestUp_OfOneServiceFailsWhileItsDomainWaitsForAnother(t *testing.T) {
-	const waitFailed = 7 // the exit code
 	c := newClusterWith(t, 1, func(d withHostPaths) driver.Driver { return withSites{d} })
 	c.enter("shop", fmt.Sprintf(guardedSite, ", allow_from: [192.0.2.0/24]", "one", "0s"))
-	c.muster(0, "up"+wait)
+	c.muster(exit.OK, "up"+wait)
 	c.write("compose.yaml", fmt.Sprintf(guardedSite, "", "two", "1h"))
-	c.muster(0, "up api")
-	c.muster(0, "app pause shop/api")
+	c.muster(exit.OK, "up api")
+	c.muster(exit.OK, "app pause shop/api")
 
-	c.muster(waitFailed, "up web --acknowledge PATH_OPENED"+wait,
+	c.muster(exit.Wait, "up web --acknowledge PATH_OPENED"+wait,
 		"note: shop.localhost keeps its allowed networks until the update has succeeded", "not to avoid that, run")
 }
 
@@ -38,8 +38,8 @@ func TestUp_DoesNotAdviseStartFirstForAServiceWithData(t *testing.T) {
 		"volumes: {data: }"
 	c := newCluster(t, 1)
 	c.enter("shop", fmt.Sprintf(file, "one"))
-	c.muster(0, "up"+wait)
+	c.muster(exit.OK, "up"+wait)
 	c.write("compose.yaml", fmt.Sprintf(file, "two"))
 
-	c.muster(0, "up --plan", "stops first", "not start-first")
+	c.muster(exit.OK, "up --plan", "stops first", "not start-first")
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 )
 
@@ -28,27 +29,27 @@ func TestDown_DeletesOnlyTheVolumesOfItsFiles(t *testing.T) {
 		Config: map[string]any{"Volumes": map[string]any{"/state": struct{}{}}},
 		Layers: [][]byte{ocitest.Layer(t, ocitest.File("serve", ""))},
 	})
-	c.muster(0, "image import database "+layout)
+	c.muster(exit.OK, "image import database "+layout)
 	c.env["IMAGE"] = "database"
 	c.enter("shop", withVolumes)
-	c.muster(0, "compose --profile tools up -d")
-	c.until(func() bool { return strings.Count(c.muster(0, "down -p shop -v --plan"), "is deleted") == 5 })
-	c.muster(0, "down -v --plan", "not is kept")
-	c.muster(0, "compose --profile tools down -v --dry-run", "not is kept")
-	c.muster(0, "down -f test.yaml -v --plan", "not is deleted")
-	c.muster(0, "compose -p shop -f test.yaml down -v --remove-orphans", "not is deleted")
-	c.muster(0, "volume list", "shop.db-1-old", "shop.db-1-state", "shop.db-scratch", "shop.tool", "fixed")
+	c.muster(exit.OK, "compose --profile tools up -d")
+	c.until(func() bool { return strings.Count(c.muster(exit.OK, "down -p shop -v --plan"), "is deleted") == 5 })
+	c.muster(exit.OK, "down -v --plan", "not is kept")
+	c.muster(exit.OK, "compose --profile tools down -v --dry-run", "not is kept")
+	c.muster(exit.OK, "down -f test.yaml -v --plan", "not is deleted")
+	c.muster(exit.OK, "compose -p shop -f test.yaml down -v --remove-orphans", "not is deleted")
+	c.muster(exit.OK, "volume list", "shop.db-1-old", "shop.db-1-state", "shop.db-scratch", "shop.tool", "fixed")
 
 	delete(c.env, "IMAGE")
-	c.muster(0, "down -v --plan", "fixed is deleted", "shop.tool is kept")
+	c.muster(exit.OK, "down -v --plan", "fixed is deleted", "shop.tool is kept")
 	c.write("invalid.yaml", "services: {db: {image: minimal, volumes: 3}}")
-	c.muster(1, "compose -f invalid.yaml down -v", "do not load here", "muster down -p shop --volumes")
+	c.muster(exit.Failure, "compose -f invalid.yaml down -v", "do not load here", "muster down -p shop --volumes")
 	c.env["IMAGE"] = "database"
 	c.env["ROWS"] = "new"
-	c.muster(0, "compose -f compose.yaml -f external.yaml down -v", "fixed is kept: the files mark it as external")
-	c.muster(0, "volume list", "shop.db-1-old", "not shop.db-1-state", "not shop.db-scratch", "shop.tool", "fixed")
+	c.muster(exit.OK, "compose -f compose.yaml -f external.yaml down -v", "fixed is kept: the files mark it as external")
+	c.muster(exit.OK, "volume list", "shop.db-1-old", "not shop.db-1-state", "not shop.db-scratch", "shop.tool", "fixed")
 
-	c.muster(0, "compose -p shop down -v")
-	c.muster(0, "volume list", "not shop.", "not fixed")
-	c.muster(0, "project list", "not shop")
+	c.muster(exit.OK, "compose -p shop down -v")
+	c.muster(exit.OK, "volume list", "not shop.", "not fixed")
+	c.muster(exit.OK, "project list", "not shop")
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestExchanges_OfEverydayCommands(t *testing.T) {
@@ -17,9 +19,9 @@ services:
   worker: *app
 volumes: {data: {}}
 `)
-	c.muster(0, "up --wait --wait-timeout 1m")
+	c.muster(exit.OK, "up --wait --wait-timeout 1m")
 	read()
-	c.muster(0, "up --wait", "no changes", "address of web")
+	c.muster(exit.OK, "up --wait", "no changes", "address of web")
 	if sent := read().exchanges; len(sent) > 8 {
 		t.Errorf("an unchanged up: %v", sent)
 	}

@@ -15,17 +15,17 @@ func TestExposure_CommandsShowWhatTheServerFinds(t *testing.T) {
 	c.enter("shop", `services:
   web: {image: stand-in, ports: ["8088:80"], x-muster: {hosts: [{host: a.internal/admin, allow_from: [192.0.2.1]}]}}
 `)
-	c.muster(0, "deploy front --image minimal --replicas 0 --host a.internal,port=80 -- serve")
+	c.muster(exit.OK, "deploy front --image minimal --replicas 0 --host a.internal,port=80 -- serve")
 	for _, line := range []string{"up --plan", "up", "up", "deploy shop/web"} {
-		c.muster(0, line, bypassed)
+		c.muster(exit.OK, line, bypassed)
 	}
 	c.onTerminal(exit.Conflict, "down", "n\n", opened, "Continue?")
 	c.onTerminal(exit.Conflict, "rm shop/web", "n\n", opened, "Continue?")
-	c.muster(0, "down --wait=false", opened)
+	c.muster(exit.OK, "down --wait=false", opened)
 
 	for _, name := range []string{"first", "second"} {
-		c.muster(0, "deploy main/"+name+" --image stand-in --replicas 0 --host a.internal/"+name+",allow-from=192.0.2.1")
+		c.muster(exit.OK, "deploy main/"+name+" --image stand-in --replicas 0 --host a.internal/"+name+",allow-from=192.0.2.1")
 	}
-	c.muster(0, "app remove main/first", opened)
-	c.onTerminal(0, "app remove main/second --yes", "", opened, "not Continue?")
+	c.muster(exit.OK, "app remove main/first", opened)
+	c.onTerminal(exit.OK, "app remove main/second --yes", "", opened, "not Continue?")
 }

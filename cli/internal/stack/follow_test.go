@@ -1,10 +1,14 @@
 package stack_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+)
 
 func TestFollow_SaysThatAProjectFollowsNothing(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", copiedFile)
-	c.muster(0, "up")
-	c.muster(3, "project follow shop", "has no automatic updates")
+	c.muster(exit.OK, "up")
+	c.muster(exit.NotFound, "project follow shop", "has no automatic updates")
 }

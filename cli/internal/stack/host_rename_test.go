@@ -3,6 +3,8 @@ package stack_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestUp_KeepsTheProtectionsOfAHost(t *testing.T) {
@@ -16,41 +18,41 @@ func TestUp_KeepsTheProtectionsOfAHost(t *testing.T) {
 	}
 	isServedBy := func(app string) {
 		t.Helper()
-		c.muster(0, "host list -o yaml", "appName: wiki/"+app, "- ann")
+		c.muster(exit.OK, "host list -o yaml", "appName: wiki/"+app, "- ann")
 	}
 	c.enter("wiki", "")
 	c.write("users", "ann:"+secret)
 	describe(service("web", "serve"))
-	c.muster(0, "up --host web=wiki.localhost,logins=users")
+	c.muster(exit.OK, "up --host web=wiki.localhost,logins=users")
 
 	describe(service("app", "serve"))
-	c.muster(0, "up --prune", "serves wiki.localhost", "not warning: the domain")
+	c.muster(exit.OK, "up --prune", "serves wiki.localhost", "not warning: the domain")
 	isServedBy("app")
 
 	describe(service("site", "serve"))
-	c.muster(0, "up")
-	c.muster(4, "up --prune --yes", "add --host site=wiki.localhost", "HOST_LEFT_BEHIND")
-	c.muster(0, "rm wiki/site --wait")
+	c.muster(exit.OK, "up")
+	c.muster(exit.Conflict, "up --prune --yes", "add --host site=wiki.localhost", "HOST_LEFT_BEHIND")
+	c.muster(exit.OK, "rm wiki/site --wait")
 	describe(service("site", "other"))
-	c.muster(4, "up --prune --yes", "add --host site=wiki.localhost", "HOST_LEFT_BEHIND")
-	c.muster(0, "up --prune --host site=wiki.localhost")
+	c.muster(exit.Conflict, "up --prune --yes", "add --host site=wiki.localhost", "HOST_LEFT_BEHIND")
+	c.muster(exit.OK, "up --prune --host site=wiki.localhost")
 	isServedBy("site")
 
 	describe()
-	c.muster(0, "up --prune", "wiki.localhost goes offline")
-	c.until(func() bool { return !strings.Contains(c.muster(0, "ps"), "site") })
-	c.muster(0, "up", "no changes")
+	c.muster(exit.OK, "up --prune", "wiki.localhost goes offline")
+	c.until(func() bool { return !strings.Contains(c.muster(exit.OK, "ps"), "site") })
+	c.muster(exit.OK, "up", "no changes")
 	describe(service("back", "serve"))
-	c.muster(0, "up --host back=wiki.localhost")
+	c.muster(exit.OK, "up --host back=wiki.localhost")
 	isServedBy("back")
 
-	c.muster(0, "up --remove-host back=wiki.localhost --host db=wiki.localhost")
+	c.muster(exit.OK, "up --remove-host back=wiki.localhost --host db=wiki.localhost")
 	isServedBy("db")
-	c.muster(0, "rm wiki/db --wait")
-	c.muster(0, "deploy wiki/back --host wiki.localhost")
+	c.muster(exit.OK, "rm wiki/db --wait")
+	c.muster(exit.OK, "deploy wiki/back --host wiki.localhost")
 	isServedBy("back")
 
-	c.muster(0, "deploy wiki/back --host www.wiki.localhost --acknowledge PATH_OPENED")
-	c.muster(0, "up", "not - host")
-	c.muster(0, "host list", "www.wiki.localhost")
+	c.muster(exit.OK, "deploy wiki/back --host www.wiki.localhost --acknowledge PATH_OPENED")
+	c.muster(exit.OK, "up", "not - host")
+	c.muster(exit.OK, "host list", "www.wiki.localhost")
 }

@@ -3,6 +3,8 @@ package stack_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestCommands_InferTheProjectOfTheDirectory(t *testing.T) {
@@ -11,27 +13,27 @@ func TestCommands_InferTheProjectOfTheDirectory(t *testing.T) {
   web: {image: minimal, command: serve, x-muster: {stable_for: 0s, drain_for: 0s}}
   api: {image: minimal, command: serve, x-muster: {stable_for: 0s, drain_for: 0s}}
 `)
-	c.muster(0, "up"+wait)
-	c.muster(0, "why web", "app shop/web")
-	c.muster(0, "app show web", "project: shop")
-	c.muster(0, "project history", "2 apps")
-	c.muster(0, "project show", "version 1 of shop")
-	c.muster(0, "project env list")
-	c.muster(0, "job create tidy --app web -- true", "shop/tidy")
-	c.muster(4, "project backup", "shop")
-	c.muster(3, "why nothing")
+	c.muster(exit.OK, "up"+wait)
+	c.muster(exit.OK, "why web", "app shop/web")
+	c.muster(exit.OK, "app show web", "project: shop")
+	c.muster(exit.OK, "project history", "2 apps")
+	c.muster(exit.OK, "project show", "version 1 of shop")
+	c.muster(exit.OK, "project env list")
+	c.muster(exit.OK, "job create tidy --app web -- true", "shop/tidy")
+	c.muster(exit.Conflict, "project backup", "shop")
+	c.muster(exit.NotFound, "why nothing")
 
-	c.muster(3, "rm web", "write muster rm shop/web")
-	c.muster(3, "app rollback web", "muster app rollback shop/web")
-	c.muster(2, "project rollback", "begin with muster project rollback shop")
+	c.muster(exit.NotFound, "rm web", "write muster rm shop/web")
+	c.muster(exit.NotFound, "app rollback web", "muster app rollback shop/web")
+	c.muster(exit.Usage, "project rollback", "begin with muster project rollback shop")
 
-	c.muster(0, "deploy api --stable-for 0s --wait -- serve")
-	c.muster(0, "app show api", "not project: shop")
-	c.muster(0, "why api", "not app shop/api")
+	c.muster(exit.OK, "deploy api --stable-for 0s --wait -- serve")
+	c.muster(exit.OK, "app show api", "not project: shop")
+	c.muster(exit.OK, "why api", "not app shop/api")
 
 	t.Chdir(t.TempDir())
-	c.muster(3, "why web")
-	c.muster(2, "project history", "takes the name of a project")
+	c.muster(exit.NotFound, "why web")
+	c.muster(exit.Usage, "project history", "takes the name of a project")
 }
 
 func TestCommands_NameBothMeaningsOfAName(t *testing.T) {
@@ -40,8 +42,8 @@ func TestCommands_NameBothMeaningsOfAName(t *testing.T) {
   web: {image: minimal, command: serve, x-muster: {stable_for: 0s, drain_for: 0s}}
   shop: {image: minimal, command: serve, x-muster: {stable_for: 0s, drain_for: 0s}}
 `)
-	c.muster(0, "up"+wait)
-	c.muster(0, "deploy main/web --stable-for 0s --drain-for 0s --wait -- serve")
+	c.muster(exit.OK, "up"+wait)
+	c.muster(exit.OK, "deploy main/web --stable-for 0s --drain-for 0s --wait -- serve")
 	const warning = "warning: web means main/web, not shop/web of this directory"
 	for _, line := range []string{
 		"app show web", "app scale web 1", "why web", "logs web", "exec web true", "cp web:/a .", "cp compose.yaml web:/",
@@ -56,14 +58,14 @@ func TestCommands_NameBothMeaningsOfAName(t *testing.T) {
 			t.Errorf("%s prints %s", line, output)
 		}
 	}
-	c.onTerminal(0, "job create tidy --app web -- true", "1", "shop/tidy")
-	c.muster(0, "job show tidy", "tidy means main/tidy, not shop/tidy")
+	c.onTerminal(exit.OK, "job create tidy --app web -- true", "1", "shop/tidy")
+	c.muster(exit.OK, "job show tidy", "tidy means main/tidy, not shop/tidy")
 
-	c.onTerminal(2, "rm web", "", "1 shop/web", "2 main/web", "nothing was done")
-	c.onTerminal(0, "app show web", "2", "not project: shop")
-	c.onTerminal(0, "app stop web"+wait, "1")
-	c.muster(0, "app show shop/web", "STOPPED")
-	c.muster(0, "app show main/web", "not STOPPED")
-	c.muster(0, "app stop web"+wait, warning)
-	c.muster(0, "app show main/web", "STOPPED")
+	c.onTerminal(exit.Usage, "rm web", "", "1 shop/web", "2 main/web", "nothing was done")
+	c.onTerminal(exit.OK, "app show web", "2", "not project: shop")
+	c.onTerminal(exit.OK, "app stop web"+wait, "1")
+	c.muster(exit.OK, "app show shop/web", "STOPPED")
+	c.muster(exit.OK, "app show main/web", "not STOPPED")
+	c.muster(exit.OK, "app stop web"+wait, warning)
+	c.muster(exit.OK, "app show main/web", "STOPPED")
 }

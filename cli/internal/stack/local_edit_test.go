@@ -1,12 +1,16 @@
 package stack_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+)
 
 func TestComposeExec_NamesAnEditThatHasNotArrived(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", threeServices+"-- db.conf --\na\n-- conf/site --\na\n-- conf/other --\na")
 	c.write("compose.override.yaml", "services: {db: {volumes: ['./db.conf:/a:ro', './conf:/b:ro', './dumps:/c']}}")
-	c.muster(0, "compose up -d db")
+	c.muster(exit.OK, "compose up -d db")
 	for _, step := range []struct {
 		edit, command string
 		noted         bool
@@ -21,7 +25,7 @@ func TestComposeExec_NamesAnEditThatHasNotArrived(t *testing.T) {
 		_, said := c.try(step.command + " reload") // a simulated node runs no command
 		mentions(t, said, "muster compose restart db", step.noted)
 		if step.noted {
-			c.muster(0, "compose restart db")
+			c.muster(exit.OK, "compose restart db")
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -99,8 +100,8 @@ func TestUp_ComparesEachKindOfInput(t *testing.T) {
 				c, name := &cluster{t, shared.env}, fmt.Sprint(strings.ToLower(string(kind)), k)
 				c.enter(name, teamFiles)
 				c.sh("git init -q; " + commit + "one\n" + one.first + "\ngit clone -q . ../second/" + name)
-				c.muster(0, "up", "not warning: the live", "not warning: this checkout would add")
-				defer c.muster(0, "down -p "+name)
+				c.muster(exit.OK, "up", "not warning: the live", "not warning: this checkout would add")
+				defer c.muster(exit.OK, "down -p "+name)
 				t.Chdir("../second/" + name)
 				c.sh(one.second)
 				c.checkGuard(one.want)
@@ -113,13 +114,13 @@ func (c *cluster) checkGuard(want guard) {
 	c.t.Helper()
 	switch {
 	case want.code == "":
-		c.onTerminal(0, "up", "", "not Continue?", "not to avoid that, select")
+		c.onTerminal(exit.OK, "up", "", "not Continue?", "not to avoid that, select")
 	case want.isRefusal:
-		c.muster(4, "up --yes", "to avoid that,", "needs --acknowledge "+want.code)
+		c.muster(exit.Conflict, "up --yes", "to avoid that,", "needs --acknowledge "+want.code)
 	default:
-		c.muster(0, "up --plan -o json", want.code)
-		c.onTerminal(4, "up", "n\n", "to avoid that,", "Continue?", "nothing has changed")
-		c.muster(0, "up", "warning:")
+		c.muster(exit.OK, "up --plan -o json", want.code)
+		c.onTerminal(exit.Conflict, "up", "n\n", "to avoid that,", "Continue?", "nothing has changed")
+		c.muster(exit.OK, "up", "warning:")
 	}
 }
 
@@ -130,40 +131,40 @@ func TestUp_WarnsOfOtherInputsOnlyIfTheyMayBeASlip(t *testing.T) {
 	c.write("staging.yaml", "services: {web: {ports: ['8081:80']}}")
 	c.sh("git init -q; " + commit + "one; git clone -q . ../second/shop")
 	const plan, more, quiet = " --plan -o json", "up -f compose.yaml -f more.yaml", "not " + model.WarnOtherInputs
-	c.muster(0, "up")
-	c.muster(0, "up -f compose.yaml -f staging.yaml"+plan, model.WarnOtherInputs)
+	c.muster(exit.OK, "up")
+	c.muster(exit.OK, "up -f compose.yaml -f staging.yaml"+plan, model.WarnOtherInputs)
 	c.write("staging.env", "MODE=other")
-	c.muster(0, "up --env-file staging.env"+plan, model.WarnOtherInputs)
+	c.muster(exit.OK, "up --env-file staging.env"+plan, model.WarnOtherInputs)
 	c.write(".env", "MODE=other")
-	c.muster(0, "up"+plan, quiet)
+	c.muster(exit.OK, "up"+plan, quiet)
 	c.sh("rm .env staging.env")
-	c.muster(0, "up --profile debug -o json", quiet)
-	c.muster(0, more+" -o json", quiet)
-	c.muster(0, "up"+plan, model.WarnOtherInputs)
+	c.muster(exit.OK, "up --profile debug -o json", quiet)
+	c.muster(exit.OK, more+" -o json", quiet)
+	c.muster(exit.OK, "up"+plan, model.WarnOtherInputs)
 	t.Chdir("../second/shop")
 	c.write("more.yaml", "services: {web: {labels: {a: c}}}")
-	c.onTerminal(4, more+" --profile debug", "n\n", "adds profiles that the live version lacks: debug")
+	c.onTerminal(exit.Conflict, more+" --profile debug", "n\n", "adds profiles that the live version lacks: debug")
 }
 
 func TestUp_SaysWhereItComesFromAndGoes(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", teamFiles)
 	c.sh("git init -q; " + commit + "first; git clone -q . ../stale/shop; echo b >site.conf; " + commit + "fix")
-	c.muster(0, "up"+wait, "cluster "+c.env["MUSTER_SERVER"], "project shop", "files compose.yaml commit ", " fix ")
+	c.muster(exit.OK, "up"+wait, "cluster "+c.env["MUSTER_SERVER"], "project shop", "files compose.yaml commit ", " fix ")
 
 	t.Chdir("../stale/shop")
-	c.onTerminal(4, "up", "n\n", " first live ", "lacks the live commit", "(fix)", "pull or merge")
+	c.onTerminal(exit.Conflict, "up", "n\n", " first live ", "lacks the live commit", "(fix)", "pull or merge")
 	c.sh("git fetch -q")
-	c.onTerminal(4, "up", "n\n", "lacks the live commit")
+	c.onTerminal(exit.Conflict, "up", "n\n", "lacks the live commit")
 	c.sh("git clone -q --depth 1 file://$PWD ../../shallow/shop; cd ../../shallow/shop; git remote set-url origin " +
 		"$(git -C ../../stale/shop remote get-url origin)")
 	t.Chdir("../../shallow/shop")
-	c.muster(0, "up --plan", "not lacks the live commit", "not TAKE_OVER")
+	c.muster(exit.OK, "up --plan", "not lacks the live commit", "not TAKE_OVER")
 
 	t.Chdir("../../stale/shop")
-	c.onTerminal(0, "up --yes"+wait, "", "lacks the live commit", "not Continue?")
+	c.onTerminal(exit.OK, "up --yes"+wait, "", "lacks the live commit", "not Continue?")
 	c.sh("git pull -q")
-	c.onTerminal(0, "up", "", "not warning")
+	c.onTerminal(exit.OK, "up", "", "not warning")
 }
 
 func TestUp_AsksNothingOfAServerWithItsOwnFiles(t *testing.T) {
@@ -174,35 +175,35 @@ func TestUp_AsksNothingOfAServerWithItsOwnFiles(t *testing.T) {
 		c.write(".env", fmt.Sprint("MODE=", round))
 		c.write("compose.override.yaml", fmt.Sprintf(`services: {web: {ports: ["808%d:80"]}}`, round))
 		c.sh(fmt.Sprint("echo ", round, " >site.conf; ", commit, "next"))
-		c.onTerminal(0, "up --verbose", "", "compose.override.yaml (not in git), .env (not in git)", "not Continue?")
+		c.onTerminal(exit.OK, "up --verbose", "", "compose.override.yaml (not in git), .env (not in git)", "not Continue?")
 	}
-	c.muster(0, "project history", "(clean, with compose.override.yaml)")
+	c.muster(exit.OK, "project history", "(clean, with compose.override.yaml)")
 }
 
 func TestUp_AddsNoVariablesAfterTheLiveOnesHaveMovedToTheServer(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", "services: {web: {image: minimal, command: serve, env_file: .env, x-muster: {stable_for: 0s, drain_for: 0s}}}")
 	c.sh("git init -q; " + commit + "one; git clone -q . ../laptop/shop; echo MODE=live >.env")
-	c.muster(0, "up"+wait)
-	c.muster(0, "project env set shop --file .env --apply")
+	c.muster(exit.OK, "up"+wait)
+	c.muster(exit.OK, "project env set shop --file .env --apply")
 	t.Chdir("../laptop/shop")
 	c.write(".env", "DEBUG=1")
-	c.muster(4, "up --yes", "VARIABLE_CHANGED", "development: DEBUG")
+	c.muster(exit.Conflict, "up --yes", "VARIABLE_CHANGED", "development: DEBUG")
 }
 
 func TestUp_ComparesWithTheVersionBeforeDown(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", teamFiles)
 	c.sh("git init -q; " + commit + "one; git clone -q . ../laptop/shop")
-	c.muster(0, "up")
-	c.muster(0, "down")
+	c.muster(exit.OK, "up")
+	c.muster(exit.OK, "down")
 	t.Chdir("../laptop/shop")
 	c.write(".env", "MODE=test")
 	c.write("compose.override.yaml", `services: {web: {ports: ["8081:80"]}}`)
-	c.muster(4, "up --yes", "VARIABLE_CHANGED,OVERRIDE_OPENS")
-	c.muster(0, "up --acknowledge VARIABLE_CHANGED,OVERRIDE_OPENS")
-	c.muster(0, "down")
-	c.onTerminal(0, "up", "", "not Continue?")
+	c.muster(exit.Conflict, "up --yes", "VARIABLE_CHANGED,OVERRIDE_OPENS")
+	c.muster(exit.OK, "up --acknowledge VARIABLE_CHANGED,OVERRIDE_OPENS")
+	c.muster(exit.OK, "down")
+	c.onTerminal(exit.OK, "up", "", "not Continue?")
 }
 
 func TestUp_AsksBeforeStagingGetsValuesOfProduction(t *testing.T) {
@@ -210,29 +211,29 @@ func TestUp_AsksBeforeStagingGetsValuesOfProduction(t *testing.T) {
 	c.enter("shop", "services: {web: {image: stand-in, env_file: .env}}")
 	c.sh("git init -q; " + commit + "one")
 	c.write(".env", "MODE=live\nPAY="+secret)
-	c.muster(0, "project env set shop --file .env")
-	c.muster(0, "up")
-	c.muster(0, "project env set staging MODE=test")
-	c.onTerminal(4, "up -p staging", "n\n", "values of the project shop, from a file that is not in git: PAY")
+	c.muster(exit.OK, "project env set shop --file .env")
+	c.muster(exit.OK, "up")
+	c.muster(exit.OK, "project env set staging MODE=test")
+	c.onTerminal(exit.Conflict, "up -p staging", "n\n", "values of the project shop, from a file that is not in git: PAY")
 
 	colleague := &cluster{t, maps.Clone(c.env)}
-	words := strings.Fields(c.muster(0, "key create bea --project staging --grant image=stand-in"))
+	words := strings.Fields(c.muster(exit.OK, "key create bea --project staging --grant image=stand-in"))
 	colleague.env["MUSTER_KEY"] = words[len(words)-1]
-	colleague.muster(0, "up -p staging --plan", "not values of the project")
+	colleague.muster(exit.OK, "up -p staging --plan", "not values of the project")
 
-	c.muster(4, "up -p staging --yes", "values of the project shop", "--acknowledge VARIABLE_CHANGED")
-	c.muster(0, "up -p staging --acknowledge VARIABLE_CHANGED")
-	c.onTerminal(0, "up -p staging", "", "not values of the project")
+	c.muster(exit.Conflict, "up -p staging --yes", "values of the project shop", "--acknowledge VARIABLE_CHANGED")
+	c.muster(exit.OK, "up -p staging --acknowledge VARIABLE_CHANGED")
+	c.onTerminal(exit.OK, "up -p staging", "", "not values of the project")
 }
 
 func TestUp_NamesTheSafeWayBeforeABuild(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", teamFiles)
 	c.sh("git init -q; " + commit + "one")
-	c.muster(0, "up"+wait)
+	c.muster(exit.OK, "up"+wait)
 	c.write("Dockerfile", "FROM scratch")
 	c.write("compose.override.yaml", `services: {web: {ports: ["8081:80"]}, built: {build: .}}`)
-	c.muster(4, "up", "cluster ", "name the other files with -f", "OVERRIDE_OPENS", "not building")
+	c.muster(exit.Conflict, "up", "cluster ", "name the other files with -f", "OVERRIDE_OPENS", "not building")
 }
 
 func TestDown_AsksOnATerminalBeforeItDeletesVolumes(t *testing.T) {
@@ -241,9 +242,9 @@ func TestDown_AsksOnATerminalBeforeItDeletesVolumes(t *testing.T) {
   db: {image: minimal, command: serve, volumes: ["data:/data"], x-muster: {stable_for: 0s, drain_for: 0s}}
 volumes: {data: {}}
 `)
-	c.muster(0, "up"+wait)
-	c.until(func() bool { return strings.Contains(c.muster(0, "down --volumes --plan"), "is deleted") })
-	c.onTerminal(4, "down --volumes", "n\n", "shop.data has no backup", "on the cluster "+c.env["MUSTER_SERVER"])
-	c.onTerminal(1, "compose down -v", "n\n", "Continue?")
-	c.onTerminal(0, "down --volumes", "y\n", "shop was removed")
+	c.muster(exit.OK, "up"+wait)
+	c.until(func() bool { return strings.Contains(c.muster(exit.OK, "down --volumes --plan"), "is deleted") })
+	c.onTerminal(exit.Conflict, "down --volumes", "n\n", "shop.data has no backup", "on the cluster "+c.env["MUSTER_SERVER"])
+	c.onTerminal(exit.Failure, "compose down -v", "n\n", "Continue?")
+	c.onTerminal(exit.OK, "down --volumes", "y\n", "shop was removed")
 }

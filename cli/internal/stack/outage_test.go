@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 func TestUp_NamesTheOutageOfAnExternalService(t *testing.T) {
@@ -15,14 +16,14 @@ func TestUp_NamesTheOutageOfAnExternalService(t *testing.T) {
 	}
 	c := newClusterWith(t, 1, func(d withHostPaths) driver.Driver { return withSites{d} })
 	// The server never connects to a service that has only a ttl check.
-	c.muster(0, "service register ledger --address 192.0.2.5 --port 5432 --check name=ready,kind=ttl,interval=1h")
-	c.muster(0, "service check ledger ready ok")
+	c.muster(exit.OK, "service register ledger --address 192.0.2.5 --port 5432 --check name=ready,kind=ttl,interval=1h")
+	c.muster(exit.OK, "service check ledger ready ok")
 	c.enter("shop", file("200"))
-	c.muster(0, "up --wait")
+	c.muster(exit.OK, "up --wait")
 
-	c.muster(0, "service check ledger ready critical")
+	c.muster(exit.OK, "service check ledger ready critical")
 	c.write("compose.yaml", file("500"))
 	const outage = "shop/web uses the external service at 192.0.2.5:5432, which is down"
-	c.muster(7, "up --wait", outage)
-	c.muster(0, "project show shop", outage)
+	c.muster(exit.Wait, "up --wait", outage)
+	c.muster(exit.OK, "project show shop", outage)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/registry"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -87,8 +88,8 @@ func TestApplyCompose_HasTheResultOfUp(t *testing.T) {
 	in.Variables = "\ufeff" + strings.ReplaceAll(in.Variables, "\n", "\r\n")
 	c.send(applyCompose, in, "version:1,changed:false")
 
-	c.muster(0, "up --yes", "version 2: 2 to keep", "deployed from a pasted file", "not ~")
-	c.muster(0, "host list", "shop.test")
+	c.muster(exit.OK, "up --yes", "version 2: 2 to keep", "deployed from a pasted file", "not ~")
+	c.muster(exit.OK, "host list", "shop.test")
 	c.send(composeFile, in, "composeFile:null")
 	c.send(planCompose, in, "takesOver:project shop", "name:web,action:KEEP", "name:db,action:KEEP")
 	c.send(applyCompose, in, "CONFLICT", "takeOver")
@@ -118,7 +119,7 @@ func TestPlanCompose_NamesRisksToData(t *testing.T) {
 	in := model.ComposeInput{Name: "shop", File: shop, Variables: "PASSWORD=" + secret}
 	c.send(planCompose, in, "risks:[]")
 	c.send(applyCompose, in, "version:1")
-	c.until(func() bool { return strings.Contains(c.muster(0, "project list"), "RUNNING") })
+	c.until(func() bool { return strings.Contains(c.muster(exit.OK, "project list"), "RUNNING") })
 	in.File = strings.ReplaceAll(shop, "data:", "rows:")
 	c.send(planCompose, in, "shop.data is left behind")
 }
@@ -209,8 +210,8 @@ func TestApplyCompose_EncryptsItsVariables(t *testing.T) {
 	c.send(applyCompose, in, "version:3")
 	c.send(stored, in, "variables:[],pasted:[IMAGE,STEM]")
 
-	c.muster(0, "deploy other/web -- serve")
+	c.muster(exit.OK, "deploy other/web -- serve")
 	in.Name, in.Variables = "other", "IMAGE=stand-in\nPW="+secret
 	c.send(applyCompose, in, "takeOver")
-	c.muster(0, "project env list other", "not PW")
+	c.muster(exit.OK, "project env list other", "not PW")
 }

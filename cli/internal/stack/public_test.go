@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/internal/compose/composefile"
 )
@@ -49,13 +50,13 @@ func TestUp_PlansACollection(t *testing.T) {
 					c.addStandIn(path["path"], path["kind"])
 				}
 			}
-			if code, _ := c.try("up --check"); code != 0 && row["verdict"] != "run" {
-				c.muster(2, "up --check", refusalsFor(t, row["why"])...)
+			if code, _ := c.try("up --check"); code != exit.OK && row["verdict"] != "run" {
+				c.muster(exit.Usage, "up --check", refusalsFor(t, row["why"])...)
 				counts[row["verdict"]+": refused"]++
 				return
 			}
-			c.muster(0, "up --check", "nothing refused")
-			c.muster(0, "up --plan"+c.replaceImages(dir), "to create", "not waits:")
+			c.muster(exit.OK, "up --check", "nothing refused")
+			c.muster(exit.OK, "up --plan"+c.replaceImages(dir), "to create", "not waits:")
 			counts[row["verdict"]+": planned"]++
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // watchedOutput calls act when a write has the text.
@@ -35,11 +36,11 @@ FROM scratch
 COPY Dockerfile /theirs
 `)
 	said := &watchedOutput{text: "1 to create"}
-	said.act = func() { c.muster(0, "image build theirs --as shop.web --builder buildah") }
+	said.act = func() { c.muster(exit.OK, "image build theirs --as shop.web --builder buildah") }
 	code := cli.Main(t.Context(), strings.Fields("up --builder buildah"),
 		cli.Std{Program: "muster", In: strings.NewReader(""), Out: io.Discard, Err: said, LookupEnv: c.lookUp})
-	if code != 4 || !strings.Contains(said.String(), "has replaced the image shop.web") {
+	if code != exit.Conflict || !strings.Contains(said.String(), "has replaced the image shop.web") {
 		t.Fatalf("exit code %d:\n%s", code, said)
 	}
-	c.muster(0, "up --builder buildah", "1 to create")
+	c.muster(exit.OK, "up --builder buildah", "1 to create")
 }

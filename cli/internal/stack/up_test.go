@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/registry"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 )
 
@@ -38,26 +39,26 @@ volumes: {data: }
 func TestUp_FromPlanToDown(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", shop)
-	c.muster(2, "deploy -f compose.yaml", "muster up -f compose.yaml")
-	c.muster(0, "up --plan", "2 to create", "+ web minimal on n0, after db", "+ shop.data new")
-	c.muster(0, "up --plan -o json", `"field": "command"`)
-	c.muster(0, "deploy other -- serve")
-	c.muster(0, "ps", "other", "not shop")
-	c.muster(0, "up -d --wait --wait-timeout 1m", "shop/web RUNNING")
-	c.muster(0, "up", "no changes: it keeps version 1")
-	c.muster(0, "ps", "shop/db", "not other")
-	c.muster(0, "ps -a", "shop/db", "other")
+	c.muster(exit.Usage, "deploy -f compose.yaml", "muster up -f compose.yaml")
+	c.muster(exit.OK, "up --plan", "2 to create", "+ web minimal on n0, after db", "+ shop.data new")
+	c.muster(exit.OK, "up --plan -o json", `"field": "command"`)
+	c.muster(exit.OK, "deploy other -- serve")
+	c.muster(exit.OK, "ps", "other", "not shop")
+	c.muster(exit.OK, "up -d --wait --wait-timeout 1m", "shop/web RUNNING")
+	c.muster(exit.OK, "up", "no changes: it keeps version 1")
+	c.muster(exit.OK, "ps", "shop/db", "not other")
+	c.muster(exit.OK, "ps -a", "shop/db", "other")
 
 	c.env["PASSWORD"] = secret + "2"
-	c.muster(0, "up --wait --wait-timeout 1m", "version 2: 2 to update", "~ command", "~ env.PASSWORD", "stops first")
+	c.muster(exit.OK, "up --wait --wait-timeout 1m", "version 2: 2 to update", "~ command", "~ env.PASSWORD", "stops first")
 	c.write("compose.override.yaml", "services: {web: !reset null}")
-	c.muster(0, "up --plan", "--prune removes it")
-	c.muster(0, "up --prune --verbose --wait --wait-timeout 1m", "1 to remove", "not shop/web RUNNING")
-	c.muster(0, "down", "shop.data is kept", "shop was removed")
-	c.muster(0, "down --volumes --plan", "shop.data is deleted")
-	c.muster(0, "down")
-	c.muster(0, "down -p other", "has nothing")
-	c.muster(0, "ps -a", "other", "not shop")
+	c.muster(exit.OK, "up --plan", "--prune removes it")
+	c.muster(exit.OK, "up --prune --verbose --wait --wait-timeout 1m", "1 to remove", "not shop/web RUNNING")
+	c.muster(exit.OK, "down", "shop.data is kept", "shop was removed")
+	c.muster(exit.OK, "down --volumes --plan", "shop.data is deleted")
+	c.muster(exit.OK, "down")
+	c.muster(exit.OK, "down -p other", "has nothing")
+	c.muster(exit.OK, "ps -a", "other", "not shop")
 }
 
 func TestUp_SendsMoreThanAnOrdinaryRequest(t *testing.T) {
@@ -65,58 +66,58 @@ func TestUp_SendsMoreThanAnOrdinaryRequest(t *testing.T) {
 	c.enter("shop", shop+"secrets: {key: {file: key}}\n")
 	c.write("key", strings.Repeat("k", 200_000))
 	c.write("compose.override.yaml", "services: {db: {secrets: [key]}}")
-	c.muster(0, "up", "2 to create")
+	c.muster(exit.OK, "up", "2 to create")
 }
 
 func TestUp_NeedsConsent(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", shop)
-	c.muster(0, "deploy shop/manual -- serve")
-	c.muster(4, "up", "needs --acknowledge CLOSE_PROJECT", "--open")
-	c.muster(0, "up --open")
-	c.muster(0, "project list", "shop open")
+	c.muster(exit.OK, "deploy shop/manual -- serve")
+	c.muster(exit.Conflict, "up", "needs --acknowledge CLOSE_PROJECT", "--open")
+	c.muster(exit.OK, "up --open")
+	c.muster(exit.OK, "project list", "shop open")
 
 	c.enter("shop", shop)
-	c.muster(4, "up", "needs --acknowledge TAKE_OVER", "-p chooses another")
-	c.muster(4, "down", "another directory")
-	c.muster(0, "up --yes")
-	c.muster(0, "down")
-	c.muster(0, "ps", "shop/manual", "not shop/db")
+	c.muster(exit.Conflict, "up", "needs --acknowledge TAKE_OVER", "-p chooses another")
+	c.muster(exit.Conflict, "down", "another directory")
+	c.muster(exit.OK, "up --yes")
+	c.muster(exit.OK, "down")
+	c.muster(exit.OK, "ps", "shop/manual", "not shop/db")
 
 	c.enter("large", "services: {web: {image: stand-in, volumes: ['./data:/data']}}\n-- data/file --")
 	check(t, os.Truncate("data/file", 101_000_000))
-	c.muster(4, "up", "./data is not the live data", "of ./data would be copied")
+	c.muster(exit.Conflict, "up", "./data is not the live data", "of ./data would be copied")
 }
 
 func TestUp_AsksBeforeARiskToData(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", shop)
 	edit := func(pairs ...string) { c.write("compose.yaml", strings.NewReplacer(pairs...).Replace(shop)) }
-	c.muster(0, "up --wait --wait-timeout 1m")
+	c.muster(exit.OK, "up --wait --wait-timeout 1m")
 	edit("db", "mysql")
-	c.muster(4, "up --yes", "service db is no longer in the file", "--prune")
-	c.muster(0, "up --prune --plan", "not warning", "not confirmation")
+	c.muster(exit.Conflict, "up --yes", "service db is no longer in the file", "--prune")
+	c.muster(exit.OK, "up --prune --plan", "not warning", "not confirmation")
 	edit("db", "mysql", "data:", "rows:")
-	c.muster(4, "up", "needs --acknowledge VOLUME_LEFT_BEHIND", "no longer mounts shop.data")
-	c.muster(4, "up --prune", "needs --acknowledge VOLUME_LEFT_BEHIND", "shop.data of a removed service")
+	c.muster(exit.Conflict, "up", "needs --acknowledge VOLUME_LEFT_BEHIND", "no longer mounts shop.data")
+	c.muster(exit.Conflict, "up --prune", "needs --acknowledge VOLUME_LEFT_BEHIND", "shop.data of a removed service")
 	edit("environment: [PASSWORD]", "scale: 2")
-	c.muster(4, "up", "needs --acknowledge VOLUME_SHARED", "2 replicas", "not --volume")
+	c.muster(exit.Conflict, "up", "needs --acknowledge VOLUME_SHARED", "2 replicas", "not --volume")
 	edit("{data: }", "{rows: {name: shop.data}}", "data:", "rows:")
-	c.muster(0, "up", "it keeps version 1")
+	c.muster(exit.OK, "up", "it keeps version 1")
 	edit("data:", "rows:")
-	c.muster(4, "up", "needs --acknowledge VOLUME_LEFT_BEHIND", "shop.data is left behind", "not --yes", "not muster deploy")
-	c.muster(0, "up --yes", "version 2")
+	c.muster(exit.Conflict, "up", "needs --acknowledge VOLUME_LEFT_BEHIND", "shop.data is left behind", "not --yes", "not muster deploy")
+	c.muster(exit.OK, "up --yes", "version 2")
 
-	c.muster(0, "volume create one")
-	c.muster(0, "volume create two")
-	c.muster(3, "volume remove one absent two", "absent")
-	c.muster(0, "volume list", "not one (", "not two (")
+	c.muster(exit.OK, "volume create one")
+	c.muster(exit.OK, "volume create two")
+	c.muster(exit.NotFound, "volume remove one absent two", "absent")
+	c.muster(exit.OK, "volume list", "not one (", "not two (")
 }
 
 func TestUp_RefusesBeforeAnyChange(t *testing.T) {
 	c := newCluster(t, 1)
-	c.muster(0, "deploy other -p 82:80 -- serve")
-	c.until(func() bool { return strings.Contains(c.muster(0, "service list"), "other-1") })
+	c.muster(exit.OK, "deploy other -p 82:80 -- serve")
+	c.until(func() bool { return strings.Contains(c.muster(exit.OK, "service list"), "other-1") })
 	c.enter("shop", shop)
 	for override, code := range map[string]int{
 		"image: $PASSWORD":                 2,
@@ -128,9 +129,9 @@ func TestUp_RefusesBeforeAnyChange(t *testing.T) {
 		c.muster(code, "up", "compose.override.yaml:2", "services.web")
 	}
 	c.write("compose.override.yaml", "services: {web: {secrets: [a]}}\nsecrets: {a: {environment: UNSET}}")
-	c.muster(0, "up --plan", "UNSET is required to deploy")
-	c.muster(2, "up", "UNSET is required to deploy")
-	c.muster(0, "ps -a", "not shop")
+	c.muster(exit.OK, "up --plan", "UNSET is required to deploy")
+	c.muster(exit.Usage, "up", "UNSET is required to deploy")
+	c.muster(exit.OK, "ps -a", "not shop")
 }
 
 func TestUp_TwoAtOnce(t *testing.T) {
@@ -148,22 +149,22 @@ func TestUp_TwoAtOnce(t *testing.T) {
 	}))
 	defer proxy.Close()
 	c.write("compose.override.yaml", "services: {web: {scale: 2}}")
-	c.muster(4, "up --server "+proxy.URL, "version")
-	c.muster(0, "up -f compose.yaml", "it keeps version 1")
+	c.muster(exit.Conflict, "up --server "+proxy.URL, "version")
+	c.muster(exit.OK, "up -f compose.yaml", "it keeps version 1")
 }
 
 func TestUp_RemembersHosts(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", shop)
-	c.muster(2, "up --host shop.localhost", "SERVICE=NAME", "db and web")
-	c.muster(0, "up --host web=shop.localhost", "serves shop.localhost")
-	c.muster(0, "up", "no changes")
-	c.muster(0, "down", "not forgotten")
-	c.muster(0, "up", "serves shop.localhost")
-	c.muster(0, "down -v --plan", "shop.localhost of web is forgotten")
-	c.muster(0, "host list", "shop.localhost")
-	c.muster(0, "up --remove-host web=shop.localhost")
-	c.muster(0, "host list", "not shop.localhost")
+	c.muster(exit.Usage, "up --host shop.localhost", "SERVICE=NAME", "db and web")
+	c.muster(exit.OK, "up --host web=shop.localhost", "serves shop.localhost")
+	c.muster(exit.OK, "up", "no changes")
+	c.muster(exit.OK, "down", "not forgotten")
+	c.muster(exit.OK, "up", "serves shop.localhost")
+	c.muster(exit.OK, "down -v --plan", "shop.localhost of web is forgotten")
+	c.muster(exit.OK, "host list", "shop.localhost")
+	c.muster(exit.OK, "up --remove-host web=shop.localhost")
+	c.muster(exit.OK, "host list", "not shop.localhost")
 }
 
 func TestUp_PullPolicy(t *testing.T) {
@@ -184,7 +185,7 @@ func TestUp_PullPolicy(t *testing.T) {
 	} {
 		pushImage(t, s.URL+"/v2/web", step[0]+step[1]+step[2])
 		c.env["POLICY"] = step[0]
-		c.muster(0, step[1], step[2])
+		c.muster(exit.OK, step[1], step[2])
 	}
 }
 

@@ -1,6 +1,10 @@
 package stack_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+)
 
 const readsVariables = `services:
   web:
@@ -24,8 +28,8 @@ func TestVariables_ApplyAsTheNextUpWould(t *testing.T) {
 	c.env["LOCAL"] = "here"
 	c.enter("shop", readsVariables)
 	c.sh("git init -q; " + commit + "one; git clone -q . ../ci/shop")
-	c.muster(0, "project env set shop KEY=one TOKEN=one")
-	c.muster(0, "up"+wait)
+	c.muster(exit.OK, "project env set shop KEY=one TOKEN=one")
+	c.muster(exit.OK, "up"+wait)
 	t.Chdir("../ci/shop")
 	for _, step := range []struct{ change, replaced string }{
 		{"set shop KEY=two", "web"},
@@ -35,31 +39,31 @@ func TestVariables_ApplyAsTheNextUpWould(t *testing.T) {
 		{"set shop TOKEN=two", "db and web"},
 		{"unset shop NEW DEBUG PASSED", "web and worker"},
 	} {
-		c.muster(0, "project env "+step.change+" --apply", ": "+step.replaced+" to replace", "is RUNNING")
-		c.muster(0, "project env list", "not PENDING")
-		c.muster(0, "up", "no changes")
+		c.muster(exit.OK, "project env "+step.change+" --apply", ": "+step.replaced+" to replace", "is RUNNING")
+		c.muster(exit.OK, "project env list", "not PENDING")
+		c.muster(exit.OK, "up", "no changes")
 	}
-	c.muster(0, "project env set shop --apply", "no running app")
-	c.muster(0, "project history", "(clean) one")
+	c.muster(exit.OK, "project env set shop --apply", "no running app")
+	c.muster(exit.OK, "project history", "(clean) one")
 
-	c.muster(4, "project env set shop LATER=1 --apply", "reads LATER together with LOCAL")
-	c.muster(0, "project env unset shop LATER KEY")
-	c.muster(0, "up"+wait, "- env.KEY", "not warning: environment variables")
-	c.muster(4, "project env unset shop TOKEN --apply", "TOKEN is required")
+	c.muster(exit.Conflict, "project env set shop LATER=1 --apply", "reads LATER together with LOCAL")
+	c.muster(exit.OK, "project env unset shop LATER KEY")
+	c.muster(exit.OK, "up"+wait, "- env.KEY", "not warning: environment variables")
+	c.muster(exit.Conflict, "project env unset shop TOKEN --apply", "TOKEN is required")
 }
 
 func TestVariables_ReachAnAppThatWasStopped(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", readsVariables)
-	c.muster(0, "project env set shop KEY=one TOKEN=one")
-	c.muster(0, "up"+wait)
-	c.muster(0, "app stop shop/db"+wait)
-	c.muster(0, "app stop shop/worker"+wait)
-	c.muster(0, "project env set shop TOKEN=two PASSED=1 --apply", "stopped apps keep their values")
-	c.muster(0, "project env list", "TOKEN PENDING")
-	c.muster(0, "app start shop/db"+wait)
-	c.muster(0, "app start shop/worker"+wait)
-	c.muster(0, "project env set shop --apply", ": db and worker to replace")
-	c.muster(0, "project env list", "not PENDING")
-	c.muster(0, "up", "no changes")
+	c.muster(exit.OK, "project env set shop KEY=one TOKEN=one")
+	c.muster(exit.OK, "up"+wait)
+	c.muster(exit.OK, "app stop shop/db"+wait)
+	c.muster(exit.OK, "app stop shop/worker"+wait)
+	c.muster(exit.OK, "project env set shop TOKEN=two PASSED=1 --apply", "stopped apps keep their values")
+	c.muster(exit.OK, "project env list", "TOKEN PENDING")
+	c.muster(exit.OK, "app start shop/db"+wait)
+	c.muster(exit.OK, "app start shop/worker"+wait)
+	c.muster(exit.OK, "project env set shop --apply", ": db and worker to replace")
+	c.muster(exit.OK, "project env list", "not PENDING")
+	c.muster(exit.OK, "up", "no changes")
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // withSites runs the commands "ROLE PROJECT ANSWER". A migrate ends at once, a web gives the status ANSWER, and a proxy
@@ -145,15 +146,15 @@ func (s siteShape) checkUpdates(c *cluster, project string) {
 	}
 	for _, answer := range good {
 		c.write(path, s.file(project, answer, "2m"))
-		c.muster(0, line)
+		c.muster(exit.OK, line)
 	}
 	c.write(path, s.file(project, "500", "15s"))
 	c.muster(failure, line, "used to work, and now gets a server error (500)")
 	if s.proxy == "unchanged" {
-		c.muster(0, "project history "+project, "3 broken", "2 yes")
+		c.muster(exit.OK, "project history "+project, "3 broken", "2 yes")
 		c.muster(failure, line, "is broken", "return to version 2")
 	}
-	c.muster(0, "project rollback --wait "+project, "version 2")
+	c.muster(exit.OK, "project rollback --wait "+project, "version 2")
 	if s.migrates && s.command != "up" {
 		c.write(path, s.file(project, "slow", "2m"))
 		c.checkKeepsMigration(project, line, "compose -f "+path+" scale web=2", "compose -f "+path+" scale web=1")
@@ -162,11 +163,11 @@ func (s siteShape) checkUpdates(c *cluster, project string) {
 
 func (c *cluster) checkKeepsMigration(project string, lines ...string) {
 	release := func() string {
-		return regexp.MustCompile(`"targetRelease": ?\d+`).FindString(c.muster(0, "app show -o json "+project+"/migrate"))
+		return regexp.MustCompile(`"targetRelease": ?\d+`).FindString(c.muster(exit.OK, "app show -o json "+project+"/migrate"))
 	}
 	before := release()
 	for _, line := range lines {
-		said := c.muster(0, line)
+		said := c.muster(exit.OK, line)
 		if after := release(); after == "" || after != before {
 			c.t.Fatalf("%s: the migration went from %s to %s\n%s", line, before, after, said)
 		}
@@ -188,7 +189,7 @@ func TestVerdict_AFirstStartGetsItsDeadline(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", `services: {web: {image: minimal, command: serve,
   x-muster: {stable_for: 0s, hosts: [{host: a.localhost, port: 1}]}}}`)
-	c.muster(0, "up")
-	c.until(func() bool { return strings.Contains(c.muster(0, "app show shop/web"), "CRITICAL") })
-	c.muster(1, "compose up --wait --wait-timeout 2", "not is unhealthy", "application not healthy after")
+	c.muster(exit.OK, "up")
+	c.until(func() bool { return strings.Contains(c.muster(exit.OK, "app show shop/web"), "CRITICAL") })
+	c.muster(exit.Failure, "compose up --wait --wait-timeout 2", "not is unhealthy", "application not healthy after")
 }

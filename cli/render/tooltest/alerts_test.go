@@ -7,13 +7,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
 )
 
 // TestAlerts_FireForAnAppWithoutRoom evaluates the example rules on the metrics of a real server.
 func TestAlerts_FireForAnAppWithoutRoom(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	s.muster(0, "deploy", "shop/web", "--", "serve")
+	s.muster(exit.OK, "deploy", "shop/web", "--", "serve")
 	var metrics, series string
 	eventually(t, "the app waits", func() bool {
 		metrics = s.ask("/metrics")

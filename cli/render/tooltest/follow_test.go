@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/model"
 )
@@ -52,7 +53,7 @@ func TestNginx_FollowsTheFeed(t *testing.T) {
 	rendered := make(chan struct{})
 	go func() {
 		defer close(rendered)
-		s.musterUntil(ctx, 0, "render", "-t", example("nginx.tmpl"), "-o", s.dir+"/upstreams.conf", "--watch", "--quiet", "100ms",
+		s.musterUntil(ctx, exit.OK, "render", "-t", example("nginx.tmpl"), "-o", s.dir+"/upstreams.conf", "--watch", "--quiet", "100ms",
 			"--check", "nginx -t -c "+s.dir+"/nginx.conf", "--reload", "nginx -s reload -c "+s.dir+"/nginx.conf")
 	}()
 	defer func() { cancel(); <-rendered }()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -73,7 +74,7 @@ func TestNginx_WritesOneOfTheNamesThatDifferInCase(t *testing.T) {
 		if err := os.WriteFile(template, []byte(edited), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		s.muster(0, "render", "-t", template, "-o", output, "--check", "nginx -t -c "+s.dir+"/nginx.conf")
+		s.muster(exit.OK, "render", "-t", template, "-o", output, "--check", "nginx -t -c "+s.dir+"/nginx.conf")
 		content, err := os.ReadFile(output)
 		text := string(content)
 		hasOneServer := strings.Count(text, "server ") == 1

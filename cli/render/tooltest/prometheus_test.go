@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/model"
 )
@@ -24,7 +25,7 @@ func TestPrometheus_ScrapesWhatTheFeedNames(t *testing.T) {
 	target.Protocol, target.Annotations = "metrics", model.Map{"prometheus.io/scrape": "true", "prometheus.io/path": "/stats", "zone": "ä \"1\""}
 	s.register(target)
 	file := filepath.Join(s.dir, "targets.json")
-	s.muster(0, "registration", "prometheus", "-o", file)
+	s.muster(exit.OK, "registration", "prometheus", "-o", file)
 	p := s.startPrometheus(fmt.Sprintf(`scrape_configs:
   - {job_name: asked, scrape_interval: 200ms, scrape_timeout: 100ms, http_sd_configs: [{url: %q, refresh_interval: 200ms}]}
   - {job_name: read, scrape_interval: 200ms, scrape_timeout: 100ms, file_sd_configs: [{files: [%q], refresh_interval: 200ms}]}
@@ -45,7 +46,7 @@ func TestPrometheus_ScrapesWhatTheFeedNames(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	s.muster(0, "registration", "prometheus", "-o", file, "--allow-empty")
+	s.muster(exit.OK, "registration", "prometheus", "-o", file, "--allow-empty")
 	eventually(t, "it is forgotten", func() bool { return len(p.targets(t)) == 0 })
 }
 

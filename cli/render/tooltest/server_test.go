@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
@@ -95,7 +96,7 @@ func (s *site) musterUntil(ctx context.Context, code int, args ...string) (out, 
 func (s *site) render(template, name, check string) string {
 	s.t.Helper()
 	path := filepath.Join(s.dir, name)
-	s.muster(0, "render", "-t", example(template), "-o", path, "--check", check, "--allow-empty", "--max-shrink", "100")
+	s.muster(exit.OK, "render", "-t", example(template), "-o", path, "--check", check, "--allow-empty", "--max-shrink", "100")
 	accepted(s.t, strings.ReplaceAll(check, "{}", path))
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
@@ -113,7 +114,7 @@ func TestMetrics_AreAccepted(t *testing.T) {
 	s.register(sample{entries: []model.RegisterInput{web("10.0.0.1", nil), web("2001:db8::5", model.Map{"note": `"quoted" \ ü`})}}.over("http")...)
 	file := filepath.Join(s.dir, `odd "name" \ ü.conf`)
 	ours := filepath.Join(s.dir, "render.prom")
-	s.muster(0, "render", "-t", example("nginx.tmpl"), "-o", file, "--metrics-file", ours)
+	s.muster(exit.OK, "render", "-t", example("nginx.tmpl"), "-o", file, "--metrics-file", ours)
 	accepted(t, "promtool check metrics <"+ours)
 	served := filepath.Join(s.dir, "server.prom")
 	text := s.ask("/metrics")
@@ -164,7 +165,7 @@ func (s *site) ask(path string) string {
 func (s *site) targets(l sample) {
 	s.t.Helper()
 	path := filepath.Join(s.dir, "targets.json")
-	s.muster(0, "registration", "prometheus", "-o", path, "--protocol", "metrics")
+	s.muster(exit.OK, "registration", "prometheus", "-o", path, "--protocol", "metrics")
 	config := filepath.Join(s.dir, "sd.yml")
 	text := "scrape_configs:\n  - job_name: muster\n    file_sd_configs: [{files: [" + strconv.Quote(path) + "]}]\n"
 	if err := os.WriteFile(config, []byte(text), 0o644); err != nil {

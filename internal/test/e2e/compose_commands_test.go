@@ -34,26 +34,26 @@ func TestComposeCommands(t *testing.T) {
 	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
 	site.mustCLI("image", "import", "redis", stackLayout(t, "redis"))
 	runComposeSteps(t, site, commandsProject, []composeStep{
-		{`echo first | tee both >conf; c run --rm web sh -c 'echo $VIA >/data/a; exit 4'`, 4, "shop-db-1 Started"},
-		{`echo dump | c exec -T db cat /data/a -`, 0, "entrypoint\ndump"},
-		{`c run --rm -e UNSET=given web env`, 0, "UNSET=given"},
-		{`c exec web true`, 1, "not running"},
-		{`c up -d && V=new c run --rm web sh -c 'echo $V' && c exec web sh -c 'echo $V'`, 0, "new\nold"},
-		{`muster project rollback shop --plan || echo none`, 0, "none"},
-		{`c port web 80`, 0, "127.0.0.1:8000"},
-		{`c cp conf web:kept && echo second >conf && c restart web && c exec web cat /kept /conf`, 0, "first\nsecond"},
-		{`echo broken >conf; c restart web`, 1, "of web has failed"},
-		{`c stop web && echo third >conf && c start && c exec web cat /conf`, 0, "third"},
-		{`c exec cache touch /data/live /own/live && c run --rm cache sh -c '! ls /*/live'`, 0, "No such file"},
-		{`c run --rm setup touch /only/a && V=next c up -d web && echo V=next >.env`, 0, "shop-web-1 Started"},
-		{`echo edited >both; c restart web`, 1, "db can write to it too"},
-		{`c up --exit-code-from tests tests`, 3, "tests-1  | tested"},
-		{`c up --attach-dependencies seed`, 0, "| seeded"},
-		{`c up -d after`, 1, "dependency failed to start"},
-		{`CODE=0 c up tests && CODE=3 c up -d after`, 1, "dependency failed to start"},
-		{`for _ in $(seq 60); do c ps -a tests | grep Exited: && break; sleep 1; done`, 0, "status 3"},
-		{`c exec db sh -c 'echo row >/rows/a' && c --profile tools down -v`, 0, "muster volume remove shop.bind-both"},
-		{`c up --dry-run`, 0, "./rows is missing or empty here"},
+		{`echo first | tee both >conf; c run --rm web sh -c 'echo $VIA >/data/a; exit 4'`, 4 /* the command's own */, "shop-db-1 Started"},
+		{`echo dump | c exec -T db cat /data/a -`, exitOK, "entrypoint\ndump"},
+		{`c run --rm -e UNSET=given web env`, exitOK, "UNSET=given"},
+		{`c exec web true`, exitFailure, "not running"},
+		{`c up -d && V=new c run --rm web sh -c 'echo $V' && c exec web sh -c 'echo $V'`, exitOK, "new\nold"},
+		{`muster project rollback shop --plan || echo none`, exitOK, "none"},
+		{`c port web 80`, exitOK, "127.0.0.1:8000"},
+		{`c cp conf web:kept && echo second >conf && c restart web && c exec web cat /kept /conf`, exitOK, "first\nsecond"},
+		{`echo broken >conf; c restart web`, exitFailure, "of web has failed"},
+		{`c stop web && echo third >conf && c start && c exec web cat /conf`, exitOK, "third"},
+		{`c exec cache touch /data/live /own/live && c run --rm cache sh -c '! ls /*/live'`, exitOK, "No such file"},
+		{`c run --rm setup touch /only/a && V=next c up -d web && echo V=next >.env`, exitOK, "shop-web-1 Started"},
+		{`echo edited >both; c restart web`, exitFailure, "db can write to it too"},
+		{`c up --exit-code-from tests tests`, 3 /* that of tests */, "tests-1  | tested"},
+		{`c up --attach-dependencies seed`, exitOK, "| seeded"},
+		{`c up -d after`, exitFailure, "dependency failed to start"},
+		{`CODE=0 c up tests && CODE=3 c up -d after`, exitFailure, "dependency failed to start"},
+		{`for _ in $(seq 60); do c ps -a tests | grep Exited: && break; sleep 1; done`, exitOK, "status 3"},
+		{`c exec db sh -c 'echo row >/rows/a' && c --profile tools down -v`, exitOK, "muster volume remove shop.bind-both"},
+		{`c up --dry-run`, exitOK, "./rows is missing or empty here"},
 	})
 }
 
@@ -74,10 +74,10 @@ func TestComposeCommands_AMigrationHasNoOtherWriter(t *testing.T) {
 	site := newAppSite(t, 1)
 	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
 	runComposeSteps(t, site, migratedProject, []composeStep{
-		{`V=1 c up -d`, 0, "shop-web-1 Started"},
-		{`V=2 c up -d && c exec web env`, 0, "V=2"},
-		{`V=bad c up -d`, 1, "dependency failed to start"},
-		{`for _ in $(seq 120); do c exec web env && break; sleep 1; done`, 0, "V=2"},
+		{`V=1 c up -d`, exitOK, "shop-web-1 Started"},
+		{`V=2 c up -d && c exec web env`, exitOK, "V=2"},
+		{`V=bad c up -d`, exitFailure, "dependency failed to start"},
+		{`for _ in $(seq 120); do c exec web env && break; sleep 1; done`, exitOK, "V=2"},
 	})
 }
 

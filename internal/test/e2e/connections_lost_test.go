@@ -73,7 +73,7 @@ func (l *lasting) isTold(t *testing.T) {
 		t.Fatalf("the caller waits on after %s", noticed)
 	}
 	t.Logf("the caller ended after %s: %s", time.Since(began).Round(time.Second), l.said.String())
-	if code := l.caller.ProcessState.ExitCode(); code != 125 || l.said.Len() == 0 {
+	if code := l.caller.ProcessState.ExitCode(); code != exitExecFailed || l.said.Len() == 0 {
 		t.Errorf("it ended with %d, and said %q", code, l.said.String())
 	}
 }

@@ -28,10 +28,7 @@ const pageService = `
 // An update gives a domain to a new service. Visitors of both nodes keep the old service while the new one fails, and
 // lose no request when it works. One of the nodes has an older agent.
 func TestDomainMove_LosesNoRequest(t *testing.T) {
-	const (
-		domain     = "{host: blog.internal, port: 80, allow_http: true}"
-		waitFailed = 7 // the exit code
-	)
+	const domain = "{host: blog.internal, port: 80, allow_http: true}"
 	u := newUpgrade(t, releaseWithoutWaitingDomains)
 	u.upgradeServer()
 	before := u.await(u.light[0], 1)
@@ -41,7 +38,7 @@ func TestDomainMove_LosesNoRequest(t *testing.T) {
 	p := &upgradedProject{upgrade: u, source: filepath.Join(u.dir, "blog")}
 	check(t, os.MkdirAll(p.source, 0o755))
 	p.writeSource("compose.yaml", "services:"+fmt.Sprintf(pageService, "web", "true", domain))
-	p.runInSource(0, "muster", "up", "--wait")
+	p.runInSource(exitOK, "muster", "up", "--wait")
 	p.awaitPage("web")
 	withProxy := func(command string) string {
 		return "services:" + fmt.Sprintf(pageService, "web", "true", "") + fmt.Sprintf(pageService, "proxy", command, domain)
@@ -49,11 +46,11 @@ func TestDomainMove_LosesNoRequest(t *testing.T) {
 
 	stopVisits := p.visitEachNode()
 	p.writeSource("compose.yaml", withProxy("exit 1"))
-	p.runInSource(waitFailed, "muster", "up", "--wait")
+	p.runInSource(exitWait, "muster", "up", "--wait")
 	p.awaitPage("web")
 
 	p.writeSource("compose.yaml", withProxy("true"))
-	p.runInSource(0, "muster", "up", "--wait")
+	p.runInSource(exitOK, "muster", "up", "--wait")
 	p.awaitPage("proxy")
 
 	for node, pages := range stopVisits() {
@@ -62,7 +59,7 @@ func TestDomainMove_LosesNoRequest(t *testing.T) {
 			t.Errorf("the visitors of %s got %q, want web and then proxy", node, got)
 		}
 	}
-	p.runInSource(0, "muster", "down", "--wait")
+	p.runInSource(exitOK, "muster", "down", "--wait")
 }
 
 // visitEachNode requests the page from each ingress again and again. The function that it returns ends that after one

@@ -206,7 +206,7 @@ func (f *feedSite) doctor(args ...string) (found []model.FeedFinding) {
 	f.t.Helper()
 	doctor := exec.Command("muster", append([]string{"doctor", "--verify-feed", "-o", "json", "--server", f.url}, args...)...)
 	out, err := doctor.Output()
-	if code := doctor.ProcessState.ExitCode(); code != 0 && code != 8 {
+	if code := doctor.ProcessState.ExitCode(); code != exitOK && code != exitDegraded {
 		f.t.Fatalf("the doctor ends with %v: %s", err, out)
 	}
 	if err := json.Unmarshal(out, &found); err != nil {

@@ -158,7 +158,7 @@ func (h *hosts) keyRevoked(t *testing.T) {
 		t.Errorf("its stream ended after %s", took)
 	}
 	err = l.agent.Wait()
-	if l.agent.ProcessState.ExitCode() != 4 {
+	if l.agent.ProcessState.ExitCode() != exitConflict {
 		t.Errorf("its agent ended with %v, after which its unit would restart it", err)
 	}
 	l.agent = nil

@@ -32,7 +32,7 @@ func TestLogs(t *testing.T) {
 	}
 	_ = c.agent.Wait()
 	_, err := c.try("logs", i.ID)
-	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 6 || !strings.Contains(err.Error(), "the agent of node e2e is not connected") {
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != exitUnavailable || !strings.Contains(err.Error(), "the agent of node e2e is not connected") {
 		t.Errorf("with its node away: %v", err)
 	}
 	c.startAgent()
@@ -56,7 +56,7 @@ func TestLogs(t *testing.T) {
 	}
 	f.check(t)
 	_, err = c.try("logs", i.ID)
-	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 3 {
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != exitNotFound {
 		t.Errorf("after it was terminated: %v", err)
 	}
 }

@@ -111,7 +111,7 @@ func (c *cloud) anotherAgent(t *testing.T, api *client.Client) {
 	if err == nil || !strings.Contains(err.Error(), "another agent uses the state directory "+filepath.Join(c.dir, "agent")) || !strings.Contains(err.Error(), "choose another directory with --state-dir") {
 		t.Errorf("it ended with %v", err)
 	}
-	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 4 {
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != exitConflict {
 		t.Errorf("it ended with %v, want the exit code of a conflict", err)
 	}
 	if after := c.show(i.ID); after.Status != "RUNNING" || *after.PID != *i.PID {

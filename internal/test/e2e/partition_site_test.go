@@ -284,7 +284,7 @@ func (w *partitionSite) databaseStalls(t *testing.T) {
 	}
 	w.until("the lock is ours", func() bool { _, err := held.ExecContext(t.Context(), "BEGIN IMMEDIATE"); return err == nil })
 	began := time.Now()
-	if code, said := w.muster("--timeout", "20s", "node", "cordon", "a1-1"); code != 6 || !strings.Contains(said, "another process holds the database") {
+	if code, said := w.muster("--timeout", "20s", "node", "cordon", "a1-1"); code != exitUnavailable || !strings.Contains(said, "another process holds the database") {
 		t.Errorf("a mutation ended with %d: %s", code, said)
 	}
 	pass(2*weatherUnhealthy - time.Since(began))
@@ -297,8 +297,8 @@ func (w *partitionSite) databaseStalls(t *testing.T) {
 	if _, err := held.ExecContext(t.Context(), "ROLLBACK"); err != nil {
 		t.Fatal(err)
 	}
-	w.until("mutations are taken again", func() bool { code, _ := w.muster("node", "cordon", "a1-1"); return code == 0 })
-	if code, said := w.muster("node", "uncordon", "a1-1"); code != 0 {
+	w.until("mutations are taken again", func() bool { code, _ := w.muster("node", "cordon", "a1-1"); return code == exitOK })
+	if code, said := w.muster("node", "uncordon", "a1-1"); code != exitOK {
 		t.Errorf("uncordon ended with %d: %s", code, said)
 	}
 	w.wantExactly()

@@ -138,21 +138,21 @@ func TestRender_KilledInTheMiddle(t *testing.T) {
 			r := newRendered(t)
 			r.add(1)
 			r.add(2)
-			r.once(0, test.mayMount, "true", "true")
+			r.once(exitOK, test.mayMount, "true", "true")
 			r.add(3)
 			mark := r.dir + "/mark"
 			r.killAt(test.mayMount, strings.ReplaceAll(test.check, "MARK", mark), strings.ReplaceAll(test.reload, "MARK", mark), mark)
 			if got := r.read(); got != text(test.left) {
 				t.Errorf("it left:\n%s", got)
 			}
-			said := r.once(10, test.mayMount, "false", "true")
+			said := r.once(exitCheckFailed, test.mayMount, "false", "true")
 			if got := r.read(); got != text(2) {
 				t.Errorf("what the check refuses is in place:\n%s", got)
 			}
 			if repaired := strings.Contains(said, "an earlier run did not finish"); repaired != (test.left == 3) {
 				t.Errorf("it said: %s", said)
 			}
-			r.once(0, test.mayMount, "true", "echo >>"+r.dir+"/reloads")
+			r.once(exitOK, test.mayMount, "true", "echo >>"+r.dir+"/reloads")
 			if got := r.read(); got != text(3) {
 				t.Errorf("at last there is:\n%s", got)
 			}
@@ -171,7 +171,7 @@ func TestRender_OwesAReload(t *testing.T) {
 	mark := r.dir + "/mark"
 	r.killAt(true, "true", "touch "+mark+"; while [ -e "+mark+" ]; do sleep 0.05; done", mark)
 	for range 2 {
-		r.once(0, true, "true", "echo >>"+r.dir+"/reloads")
+		r.once(exitOK, true, "true", "echo >>"+r.dir+"/reloads")
 	}
 	if reloads, err := os.ReadFile(r.dir + "/reloads"); string(reloads) != "\n" || r.read() != text(1) {
 		t.Errorf("%d reloads, %v, of:\n%s", len(reloads), err, r.read())
@@ -183,7 +183,7 @@ func TestRender_OwesAReload(t *testing.T) {
 func TestRender_KilledAtAnyMoment(t *testing.T) {
 	r := newRendered(t)
 	r.add(1)
-	r.once(0, true, "true", "true")
+	r.once(exitOK, true, "true", "true")
 	moments := rand.New(rand.NewPCG(renderSeed, renderSeed))
 	for n := 2; n < 30; n++ {
 		r.add(n)
@@ -203,7 +203,7 @@ func TestRender_KilledAtAnyMoment(t *testing.T) {
 			t.Fatalf("after kill %d there is:\n%s", n, got)
 		}
 	}
-	r.once(0, true, "true", "true")
+	r.once(exitOK, true, "true", "true")
 	if got := r.read(); got != text(29) {
 		t.Errorf("at last there is:\n%s", got)
 	}
@@ -218,7 +218,7 @@ func TestRender_KilledAtAnyMoment(t *testing.T) {
 func TestRender_ShowsTheNewTextToItsCheckAlone(t *testing.T) {
 	r := newRendered(t)
 	r.add(1)
-	r.once(0, true, "true", "true")
+	r.once(exitOK, true, "true", "true")
 	r.add(2)
 	seen := r.dir + "/seen"
 	c := r.command(true, "cp "+r.path+" "+seen+".new; mv "+seen+".new "+seen+"; while [ -e "+seen+" ]; do sleep 0.05; done", "true")

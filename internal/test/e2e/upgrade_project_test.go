@@ -49,8 +49,8 @@ func (u *upgrade) keepProject() *upgradedProject {
 	p.writeSource("token", "secret\n")
 	p.writeSource("data/config.txt", "one\n")
 	p.writeSource("data/app.db", "rows\x00")
-	p.runInSource(0, p.released, "secret", "set", "blog/token", "--file", "token")
-	p.runInSource(0, p.released, "up", "--wait")
+	p.runInSource(exitOK, p.released, "secret", "set", "blog/token", "--file", "token")
+	p.runInSource(exitOK, p.released, "up", "--wait")
 	p.awaitPage("secret one rows start")
 	return p
 }
@@ -58,7 +58,7 @@ func (u *upgrade) keepProject() *upgradedProject {
 // checkUnchanged applies the same files with both versions of the command line, which must restart nothing.
 func (p *upgradedProject) checkUnchanged() {
 	for _, program := range []string{p.released, "muster"} {
-		p.runInSource(0, program, "up", "--wait")
+		p.runInSource(exitOK, program, "up", "--wait")
 		p.awaitPage("secret one rows start")
 	}
 }
@@ -66,25 +66,24 @@ func (p *upgradedProject) checkUnchanged() {
 // checkUpdates changes the project after the upgrade. No step may cost it the data that its service has written.
 func (p *upgradedProject) checkUpdates() {
 	p.checkUnchanged()
-	p.runInSource(0, "muster", "job", "run", "blog/check")
+	p.runInSource(exitOK, "muster", "job", "run", "blog/check")
 
 	p.writeSource("data/app.db", "stale\x00")
-	const conflict = 4
 	for _, program := range []string{p.released, "muster"} {
-		p.runInSource(conflict, program, "up", "--wait", "--yes")
+		p.runInSource(exitConflict, program, "up", "--wait", "--yes")
 	}
 	p.writeSource("data/app.db", "rows\x00")
 
 	p.writeSource("data/config.txt", "two\n")
-	p.runInSource(0, "muster", "up", "--wait")
+	p.runInSource(exitOK, "muster", "up", "--wait")
 	p.awaitPage("secret two rows start start")
-	p.runInSource(0, "muster", "project", "rollback", "blog", "--to", "1", "--wait")
+	p.runInSource(exitOK, "muster", "project", "rollback", "blog", "--to", "1", "--wait")
 	p.awaitPage("secret one rows start start start")
 
 	p.writeSource("data/config.txt", "three\n")
-	p.runInSource(0, p.released, "up", "--wait")
+	p.runInSource(exitOK, p.released, "up", "--wait")
 	p.awaitPage("secret three rows start start start start")
-	p.runInSource(0, "muster", "down", "--wait")
+	p.runInSource(exitOK, "muster", "down", "--wait")
 }
 
 func (p *upgradedProject) writeSource(name, content string) {

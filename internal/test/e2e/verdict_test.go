@@ -43,15 +43,15 @@ func TestVerdict_BehindNginx(t *testing.T) {
 	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
 	site.mustCLI("image", "import", "nginx", stackLayout(t, "nginx"))
 	runComposeSteps(t, site, proxiedProject, []composeStep{
-		{`STATUS=200 PAUSE=0 DEADLINE=2m muster up --wait`, 0, "shop.localhost"},
+		{`STATUS=200 PAUSE=0 DEADLINE=2m muster up --wait`, exitOK, "shop.localhost"},
 		{
 			`STATUS=500 PAUSE=0 DEADLINE=15s muster up --rehearse 2>&1 | grep -oE '^  (web|proxy) [|]' | uniq`,
-			0, "  web |\n  proxy |",
+			exitOK, "  web |\n  proxy |",
 		},
-		{`STATUS=200 PAUSE=8 DEADLINE=2m c up --wait && muster project history shop | grep '^2 *yes'`, 0, "~web"},
-		{`STATUS=500 PAUSE=0 DEADLINE=15s muster up --wait`, 7, "| the page gives 500"},
-		{`muster why shop`, 0, "(500)"},
-		{`muster project rollback shop --wait`, 0, "returns to version 2"},
+		{`STATUS=200 PAUSE=8 DEADLINE=2m c up --wait && muster project history shop | grep '^2 *yes'`, exitOK, "~web"},
+		{`STATUS=500 PAUSE=0 DEADLINE=15s muster up --wait`, exitWait, "| the page gives 500"},
+		{`muster why shop`, exitOK, "(500)"},
+		{`muster project rollback shop --wait`, exitOK, "returns to version 2"},
 	})
 }
 
@@ -70,9 +70,9 @@ func TestVerdict_ACrashIsToldBriefly(t *testing.T) {
 	site := newAppSite(t, 1)
 	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
 	runComposeSteps(t, site, crashingProject, []composeStep{
-		{`cp '` + recorded + `' crash && END=0 muster up --wait`, 0, "COMPLETED"},
-		{`END=1 muster up --wait 2>&1 | tee out && test $(wc -l <out) -le 22 && grep -q 'status 1: .*"mailed"' out`, 0, "FAILED"},
-		{`END=2 c up -d 2>&1 | grep 'migrate-1 | '`, 0, `column "mailed"`},
+		{`cp '` + recorded + `' crash && END=0 muster up --wait`, exitOK, "COMPLETED"},
+		{`END=1 muster up --wait 2>&1 | tee out && test $(wc -l <out) -le 22 && grep -q 'status 1: .*"mailed"' out`, exitOK, "FAILED"},
+		{`END=2 c up -d 2>&1 | grep 'migrate-1 | '`, exitOK, `column "mailed"`},
 	})
 }
 
@@ -99,11 +99,11 @@ func TestVerdict_AFailureNamesItsErrorAndOnlyUsefulAdvice(t *testing.T) {
 		badSite = `API='sleep 1d' SITE=true DEADLINE=15s `
 	)
 	runComposeSteps(t, site, splitProject, []composeStep{
-		{`cp '` + recorded + `' crash && ` + good + `muster up --plan`, 0, "the discovery feed has"},
-		{badAPI + `muster up --wait >out 2>&1; ! grep 'discovery feed' out && grep DEPLOYING out`, 0, "KeyError"},
-		{good + `muster up --wait`, 0, "RUNNING"},
-		{badSite + `muster up --backup --wait 2>&1 | tee out && ! grep -q with-data out`, 0, "FAILED"},
-		{good + `muster up --wait`, 0, "RUNNING"},
-		{badAPI + `muster up --backup --wait`, 7, "--with-data"},
+		{`cp '` + recorded + `' crash && ` + good + `muster up --plan`, exitOK, "the discovery feed has"},
+		{badAPI + `muster up --wait >out 2>&1; ! grep 'discovery feed' out && grep DEPLOYING out`, exitOK, "KeyError"},
+		{good + `muster up --wait`, exitOK, "RUNNING"},
+		{badSite + `muster up --backup --wait 2>&1 | tee out && ! grep -q with-data out`, exitOK, "FAILED"},
+		{good + `muster up --wait`, exitOK, "RUNNING"},
+		{badAPI + `muster up --backup --wait`, exitWait, "--with-data"},
 	})
 }

@@ -122,8 +122,7 @@ func followSetting(t *testing.T, plain model.RegisterServiceInput, setting regis
 	server := openServerForSettings(t)
 	withSetting := plain
 	reflect.ValueOf(&withSetting).Elem().FieldByName(setting.field).Set(reflect.ValueOf(setting.value))
-	register := func(input model.RegisterServiceInput, replace bool) *model.Service {
-		input.Replace = replace
+	register := func(input model.RegisterServiceInput) *model.Service {
 		service, _, err := server.RegisterService(fixture.Ctx, input)
 		fixture.NoError(t, err)
 		return service
@@ -133,23 +132,29 @@ func followSetting(t *testing.T, plain model.RegisterServiceInput, setting regis
 		fixture.NoError(t, err)
 		return service
 	}
-	want := func(path string, service *model.Service, wantValue bool) {
-		if got := setting.isStored(service); got != wantValue {
-			t.Errorf("after %s, the service has the value of %s: %t, want %t", path, setting.field, got, wantValue)
+	wantSetAfter := func(path string, service *model.Service) {
+		if !setting.isStored(service) {
+			t.Errorf("after %s, the service lacks the value of %s", path, setting.field)
+		}
+	}
+	wantUnsetAfter := func(path string, service *model.Service) {
+		if setting.isStored(service) {
+			t.Errorf("after %s, the service still has the value of %s", path, setting.field)
 		}
 	}
 
-	service := register(withSetting, false)
-	want("a registration", service, true)
-	want("an update that names nothing", update(model.UpdateServiceInput{ID: service.ID}), true)
-	want("a restart", loadService(t, server, service.ID), true)
-	want("an update to the plain registration", update(plain.AsUpdate(service.ID)), false)
-	want("an update with the setting", update(withSetting.AsUpdate(service.ID)), true)
+	service := register(withSetting)
+	wantSetAfter("a registration", service)
+	wantSetAfter("an update that names nothing", update(model.UpdateServiceInput{ID: service.ID}))
+	wantSetAfter("a restart", loadService(t, server, service.ID))
+	wantUnsetAfter("an update to the plain registration", update(plain.AsUpdate(service.ID)))
+	wantSetAfter("an update with the setting", update(withSetting.AsUpdate(service.ID)))
 
 	// An external service with another endpoint is another service, so replace can't change those two fields.
 	if isEndpoint := setting.field == "Address" || setting.field == "Port"; !isEndpoint || !plain.IsExternal() {
-		want("a replacement by the plain registration", register(plain, true), false)
-		want("a replacement with the setting", register(withSetting, true), true)
+		plain.Replace, withSetting.Replace = true, true
+		wantUnsetAfter("a replacement by the plain registration", register(plain))
+		wantSetAfter("a replacement with the setting", register(withSetting))
 	}
 }
 

@@ -2,7 +2,7 @@ package registration_test
 
 import (
 	"context"
-	"errors"
+	"maps"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,79 +13,78 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// Each message of a batch has its own headers and its own result, and followers get what they would have decoded.
+// The feed sends many entries in one batch. Each message still has its own headers and its own result, and the follower
+// gets the same as if it had decoded the stored message.
 func TestFeed_PublishesInBatches(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		var sendings atomic.Int64
-		f, r, _ := opened(t, registration.FeedOptions{Permit: func(context.Context) error { sendings.Add(1); return nil }})
-		time.Sleep(5 * time.Second)
-		_, _, s := f.Parts()
-		refused, taken := entry("refused", "10.0.0.1", 80, time.Millisecond), entry("taken", "10.0.0.1", 80, 0)
-		if _, err := registration.NewJetStream(s, "uid-2").Publish(t.Context(), taken, 0); err != nil {
-			t.Fatal(err)
-		}
+	inVirtualTime(t, func(t *testing.T) {
+		var batches atomic.Int64 // the feed asks for a permit once for each batch
+		feed := startFeed(t, registration.FeedOptions{Permit: func(context.Context) error {
+			batches.Add(1)
+			return nil
+		}})
+		time.Sleep(5 * time.Second)                          // the feed creates its stream
+		invalid := entryWithTTL("invalid", time.Millisecond) // NATS refuses a TTL under a second
+		contested := entryWithoutTTL("contested")            // another cluster has published it first
+		publishEntries(t, registration.NewJetStream(feed.Stream(), otherOrigin), contested)
 		time.Sleep(time.Second)
-		annotated, bare := entry("annotated", "::1", 80, model.RegistrationTTLForever), entry("bare", "10.0.0.1", 0, 0)
-		annotated.Annotations, bare.Annotations = model.Map{"a": "<b>"}, model.Map{}
-		all := manyDesired(100)
-		for subject, e := range wanted(refused, taken, annotated, bare) {
-			all[subject] = e
-		}
-		f.Replace(all)
+		annotated := entryWithTTL("annotated", model.RegistrationTTLForever)
+		annotated.Address, annotated.Annotations = "::1", model.Map{"a": "<b>"}
+		bare := entryWithoutTTL("bare")
+		bare.Port, bare.Annotations = nil, model.Map{}
+		desired := manyEntries(100)
+		maps.Copy(desired, bySubject(invalid, contested, annotated, bare))
+
+		feed.Replace(desired)
 		time.Sleep(100 * time.Millisecond)
-		if c := f.Counts(); c.Publishes != 103 || c.Overtaken != 1 || sendings.Load() != 2 {
-			t.Errorf("after %d sendings: %+v", sendings.Load(), c)
-		}
-		if err := f.Refused()[registration.Subject(refused)]; !errors.Is(err, registration.ErrRefused) {
-			t.Errorf("the invalid entry has %v", err)
-		}
-		if findings, err := f.Verify(t.Context(), false); err != nil || len(findings) > 0 {
-			t.Errorf("got %v, %v", findings, err)
-		}
-		held := live(t, s)
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		for subject, m := range held {
-			if diff := cmp.Diff(*m, r.there[subject]); diff != "" {
-				t.Error(diff)
+
+		wantEqual(t, "batches: one for all, one to retry the contested entry", batches.Load(), 2)
+		wantEqual(t, "publishes: all but the invalid entry", feed.Counts().Publishes, len(desired)-1)
+		wantEqual(t, "messages that another publisher overtook", feed.Counts().Overtaken, 1)
+		wantErrorIs(t, feed.Refused()[registration.Subject(invalid)], registration.ErrRefused)
+		wantStreamAsDesired(t, feed)
+		followed := feed.follower.messages()
+		for subject, stored := range storedMessages(t, feed.Stream()) {
+			if diff := cmp.Diff(stored, followed[subject]); diff != "" {
+				t.Errorf("%s (-stored +followed):\n%s", subject, diff)
 			}
 		}
 	})
 }
 
+// After a restart, the feed sends nothing for the entries that its stream already has. It publishes only those that
+// have changed or were removed, and keeps all of them alive.
 func TestFeed_AdoptsItsEntriesAfterARestart(t *testing.T) {
-	virtually(t, func(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		const ttl = 4 * time.Minute
 		options := registration.FeedOptions{Embedded: registration.EmbeddedOptions{Dir: t.TempDir()}}
-		named := func(service string) *model.Registration { return entry(service, "10.0.0.1", 80, 4*time.Minute) }
-		early, late, changed, removed := named("early"), named("late"), named("changed"), named("removed")
-		f, _, stop := opened(t, options)
-		f.Replace(wanted(early, late, named("changed"), removed))
-		wait(t, f.Keeper)
-		stop()
+		early, late := entryWithTTL("early", ttl), entryWithTTL("late", ttl)
+		changed, removed := entryWithTTL("changed", ttl), entryWithTTL("removed", ttl)
+		feed := startFeed(t, options)
+		feed.Replace(bySubject(early, late, changed, removed))
+		waitUntilWritten(t, feed.Keeper)
+		feed.stop(t)
 
-		var sendings atomic.Int64
-		options.Permit = func(context.Context) error { sendings.Add(1); return nil }
-		f, _, _ = opened(t, options)
-		for _, e := range []*model.Registration{early, late} {
-			f.Set(wanted(e))
-			wait(t, f.Keeper)
+		var batches atomic.Int64 // the feed asks for a permit once for each batch
+		options.Permit = func(context.Context) error {
+			batches.Add(1)
+			return nil
 		}
-		if n := sendings.Load(); n != 0 {
-			t.Errorf("%d sendings for entries that the stream has", n)
-		}
-		_, _, s := f.Parts()
-		subject := registration.Subject(removed)
-		if _, err := registration.NewJetStream(s, "uid-2").Remove(t.Context(), subject, live(t, s)[subject].Sequence); err != nil {
-			t.Fatal(err)
-		}
+		feed = startFeed(t, options)
+		feed.Set(bySubject(early)) // while the feed still reads its stream
+		waitUntilWritten(t, feed.Keeper)
+		feed.Set(bySubject(late))
+		waitUntilWritten(t, feed.Keeper)
+		wantEqual(t, "batches for entries that the stream has", batches.Load(), 0)
+
+		removeEntry(t, registration.NewJetStream(feed.Stream(), otherOrigin), removed)
 		time.Sleep(time.Second)
-		changed.Priority = 7
-		f.Set(wanted(changed, removed))
-		for _, pause := range []time.Duration{time.Second, 5 * time.Minute} {
-			time.Sleep(pause)
-			if findings, err := f.Verify(t.Context(), false); err != nil || len(findings) > 0 || f.Counts().Publishes != 2 {
-				t.Errorf("after %s: %v, %v, %+v", pause, findings, err, f.Counts())
-			}
-		}
+		feed.Set(bySubject(withPriority(changed, 7), removed))
+		time.Sleep(time.Second)
+		wantStreamAsDesired(t, feed)
+		wantEqual(t, "publishes of the changed and the removed entry", feed.Counts().Publishes, 2)
+
+		time.Sleep(ttl + time.Minute)
+		wantStreamAsDesired(t, feed)
+		wantEqual(t, "publishes after the TTL", feed.Counts().Publishes, 2)
 	})
 }

@@ -1,45 +1,48 @@
 package registration_test
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/muster-cloud/muster/registration"
 )
 
-// Entries that are replaced while somebody reads are never missing, neither from what is
-// looked up nor from what is followed.
-func TestFeed_NothingIsMissedWhileItIsRefreshed(t *testing.T) { virtually(t, readWhileRefreshing) }
+// An entry whose message is replaced while somebody reads the stream never seems to be missing, neither to Held nor to
+// a Mirror.
+func TestFeed_NothingIsMissedWhileItIsRefreshed(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		const entryCount, rounds = 200, 20
+		stream, js := startServerWithStream(t)
+		keeper, _ := startKeeper(t, registration.NewJetStream(stream, ourOrigin), registration.KeeperOptions{})
+		entries := manyEntries(entryCount)
+		keeper.Replace(entries)
+		waitUntilWritten(t, keeper)
+		_, follower := startMirror(t, stream)
 
-func readWhileRefreshing(t *testing.T) {
-	s, conn := stream(t, registration.StreamOptions{})
-	js := conn.JetStream()
-	pub := registration.NewJetStream(s, "uid-1")
-	k := registration.NewKeeper(pub, registration.KeeperOptions{Origin: "uid-1", Logger: quiet()})
-	running(t, k.Run)
-	all := manyDesired(200)
-	k.Replace(all)
-	wait(t, k)
-	r := newRecorder()
-	running(t, registration.NewMirror(s, r, registration.MirrorOptions{Logger: quiet()}).Run)
-	for round := range 20 {
-		again := desired{} // a change of each, which replaces its message
-		for subject, e := range all {
-			c := *e
-			c.Priority = 1 + round
-			again[subject] = &c
+		for round := range rounds {
+			// Change each entry, and read while the keeper replaces the messages.
+			changed := entriesBySubject{}
+			for subject, entry := range entries {
+				changed[subject] = withPriority(entry, 1+round)
+			}
+			keeper.Replace(changed)
+			held, err := registration.Held(t.Context(), stream)
+			noError(t, err)
+			wantEqual(t, "messages that Held returns", len(held), entryCount)
+
+			// Without its consumer, the mirror reads the stream again from the beginning.
+			follower.waitUntil(t, "the mirror is in sync again", func() bool { return follower.syncCount() > round })
+			for consumer := range natsStream(t, js).ConsumerNames(t.Context()).Name() {
+				_ = natsStream(t, js).DeleteConsumer(t.Context(), consumer)
+			}
 		}
-		k.Replace(again)
-		if held, err := registration.Held(t.Context(), s); err != nil || len(held) != len(all) {
-			t.Fatalf("round %d: %d of %d are held, %v", round, len(held), len(all), err)
+
+		follower.waitUntil(t, "the mirror is in sync, with all entries", func() bool {
+			return follower.syncCount() > rounds && follower.entryCount() == entryCount
+		})
+		for _, call := range follower.takeCalls() {
+			if call.Method == "Gone" {
+				t.Errorf("the mirror reported %s as gone", call.Service)
+			}
 		}
-		r.until(t, "it follows again", inSync(round+1))
-		for name := range mustStream(t, js).ConsumerNames(t.Context()).Name() {
-			_ = mustStream(t, js).DeleteConsumer(t.Context(), name) // the mirror begins anew
-		}
-	}
-	r.until(t, "it follows at the end", func(r *recorder) bool { return r.synced > 20 && len(r.there) == len(all) })
-	if i := slices.IndexFunc(r.since(), func(s string) bool { return len(s) > 4 && s[:4] == "gone" }); i >= 0 {
-		t.Error("something seemed gone")
-	}
+	})
 }

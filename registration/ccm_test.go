@@ -15,19 +15,19 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// ccm is the program of choria-io/ccm, connected to a server of ours.
-type ccm struct {
+// ccmProgram is the program of choria-io/ccm, connected to a server of ours.
+type ccmProgram struct {
 	bin string
 	env []string
 }
 
-func (c *ccm) command(args ...string) *exec.Cmd {
+func (c *ccmProgram) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(c.bin, append([]string{"registration"}, args...)...)
 	cmd.Env = append(os.Environ(), c.env...)
 	return cmd
 }
 
-func (c *ccm) run(t testing.TB, args ...string) string {
+func (c *ccmProgram) run(t testing.TB, args ...string) string {
 	t.Helper()
 	cmd := c.command(args...)
 	var log strings.Builder
@@ -39,8 +39,8 @@ func (c *ccm) run(t testing.TB, args ...string) string {
 	return string(out)
 }
 
-// query returns what ccm finds, by address.
-func (c *ccm) query(t testing.TB) map[string]string {
+// query returns the JSON of each entry that ccm finds, by "SERVICE ADDRESS".
+func (c *ccmProgram) query(t testing.TB) map[string]string {
 	t.Helper()
 	var found []json.RawMessage
 	if err := json.Unmarshal([]byte(c.run(t, "query", "*", "*", "*", "*", "--json")), &found); err != nil {
@@ -61,8 +61,8 @@ func (c *ccm) query(t testing.TB) map[string]string {
 	return entries
 }
 
-// watch collects the lines of ccm's watch.
-func (c *ccm) watch(t testing.TB) func() string {
+// startWatch runs ccm's watch, and returns a function with its output so far.
+func (c *ccmProgram) startWatch(t testing.TB) (output func() string) {
 	t.Helper()
 	cmd := c.command("watch")
 	out, err := cmd.StderrPipe()
@@ -96,81 +96,91 @@ func (c *ccm) watch(t testing.TB) func() string {
 	}
 }
 
-// What muster and ccm write, the other reads, watches and removes.
-func TestCCM_BothWays(t *testing.T) {
+// newCCMProgram gives ccm a NATS context that names a server of ours.
+func newCCMProgram(t testing.TB, bin, serverAddress string) *ccmProgram {
+	t.Helper()
+	home := t.TempDir()
+	contexts := filepath.Join(home, "nats", "context")
+	noError(t, os.MkdirAll(contexts, 0o700))
+	writeJSON(t, filepath.Join(contexts, "muster.json"), natsContext{URL: "nats://" + serverAddress, Token: serverToken})
+	return &ccmProgram{bin: bin, env: []string{"XDG_CONFIG_HOME=" + home, "HOME=" + home, "NATS_CONTEXT=muster"}}
+}
+
+// The real ccm program reads and watches the entries that muster publishes, and muster follows those of ccm.
+func TestCCM_AndMusterReadEachOthersEntries(t *testing.T) {
 	bin := os.Getenv("MUSTER_CCM_BIN")
 	if bin == "" {
 		t.Log("left out: MUSTER_CCM_BIN does not name a ccm program")
 		return
 	}
-	f, r, _ := opened(t, registration.FeedOptions{
-		Embedded: registration.EmbeddedOptions{Listen: "127.0.0.1:0", Token: "token"},
-		Stream:   registration.StreamOptions{CheckEvery: time.Second}, Mirror: registration.MirrorOptions{CheckEvery: time.Second},
+	feed := startFeed(t, registration.FeedOptions{
+		Embedded: registration.EmbeddedOptions{Listen: "127.0.0.1:0", Token: serverToken},
+		Stream:   registration.StreamOptions{CheckEvery: time.Second},
+		Mirror:   registration.MirrorOptions{CheckEvery: time.Second},
 	})
-	eventually(t, "the feed is up", func() bool { return f.State().Up })
-	config := t.TempDir()
-	if err := os.MkdirAll(filepath.Join(config, "nats", "context"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	text, _ := json.Marshal(map[string]string{"url": "nats://" + f.Addr(), "token": "token"})
-	if err := os.WriteFile(filepath.Join(config, "nats", "context", "muster.json"), text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	other := &ccm{bin, []string{"XDG_CONFIG_HOME=" + config, "HOME=" + config, "NATS_CONTEXT=muster"}}
-	seen := other.watch(t)
-	_, conn, _ := f.Parts()
-	eventually(t, "ccm watches", func() bool {
-		found, err := conn.JetStream().Stream(t.Context(), "REGISTRATION")
-		return err == nil && found.CachedInfo().State.Consumers == 2
+	waitUntilUp(t, feed)
+	ccm := newCCMProgram(t, bin, feed.Addr())
+	watchOutput := ccm.startWatch(t)
+	waitUntil(t, "ccm's watch has a consumer beside that of our mirror", func() bool {
+		stream, err := feed.Conn().JetStream().Stream(t.Context(), "REGISTRATION")
+		return err == nil && stream.CachedInfo().State.Consumers == 2
 	})
 
-	all := desired{}
-	payloads := map[string]string{}
-	for _, v := range vectors()[1:] { // the annotations stand for the first, too
-		all[registration.Subject(&v.entry)] = &v.entry
-		payloads[v.entry.Service+" "+v.entry.Address] = v.payload
+	// ccm reads what muster publishes. Of two examples with one subject, the later one counts.
+	desired, payloads := entriesBySubject{}, map[string]string{}
+	for _, example := range ccmExamples() {
+		desired[registration.Subject(&example.entry)] = &example.entry
+		payloads[example.entry.Service+" "+example.entry.Address] = example.payload
 	}
-	f.Replace(all)
-	wait(t, f.Keeper)
-	found := other.query(t)
+	feed.Replace(desired)
+	waitUntilWritten(t, feed.Keeper)
+	found := ccm.query(t)
+	wantEqual(t, "entries that ccm finds", len(found), len(payloads))
 	for key, payload := range payloads {
-		var ours, theirs any
-		if json.Unmarshal([]byte(payload), &ours) != nil || json.Unmarshal([]byte(found[key]), &theirs) != nil || !sameJSON(ours, theirs) {
-			t.Errorf("%s: ccm reads %s, want %s", key, found[key], payload)
-		}
+		wantSameJSON(t, found[key], payload)
 	}
-	if len(found) != len(payloads) {
-		t.Errorf("ccm finds %d, want %d", len(found), len(payloads))
-	}
-	f.Replace(nil)
-	wait(t, f.Keeper)
-	if found := other.query(t); len(found) != 0 {
-		t.Errorf("ccm still finds %v", found)
-	}
-	eventually(t, "ccm's watch tells of all and of their removal", func() bool { // a line each
-		return strings.Count(seen(), "Updated entry") >= len(payloads) && strings.Count(seen(), "Removed entry") >= len(payloads)
+
+	// ccm notices when muster removes them.
+	feed.Replace(nil)
+	waitUntilWritten(t, feed.Keeper)
+	wantEqual(t, "entries that ccm still finds", ccm.query(t), nil)
+	waitUntil(t, "ccm's watch has printed each entry and each removal", func() bool {
+		return strings.Count(watchOutput(), "Updated entry") >= len(payloads) &&
+			strings.Count(watchOutput(), "Removed entry") >= len(payloads)
 	})
 
-	theirs := &model.Registration{Cluster: "production", Protocol: "http", Service: "web", Address: "10.9.0.1", Port: ptr(8080), Priority: 7, TTL: ptr(36 * time.Hour)}
-	where := []string{"--cluster", "production", "--protocol", "http", "--service", "web", "--address", "10.9.0.1", "--port", "8080"}
-	other.run(t, append([]string{"create", "--priority", "7", "--ttl", "1d12h"}, where...)...)
-	r.until(t, "we see ccm's", has(theirs))
-	want, _ := registration.Encode(theirs)
-	if m := r.at(registration.Subject(theirs)); string(m.Data) != string(want) || m.Origin != "" || m.TTL != "36h0m0s" {
-		t.Errorf("got %s %q %q, want %s", m.Data, m.Origin, m.TTL, want)
+	// muster follows what ccm publishes and removes.
+	entryOfCCM := &model.Registration{
+		Cluster:  "production",
+		Protocol: "http",
+		Service:  "web",
+		Address:  "10.9.0.1",
+		Port:     new(8080),
+		Priority: 7,
+		TTL:      new(36 * time.Hour),
 	}
-	other.run(t, append([]string{"rm", "--force"}, where...)...)
-	r.until(t, "we see that ccm removed it", has())
+	entryFlags := strings.Fields("--cluster production --protocol http --service web --address 10.9.0.1 --port 8080")
+	ccm.run(t, append([]string{"create", "--priority", "7", "--ttl", "1d12h"}, entryFlags...)...)
+	feed.follower.waitForExactly(t, entryOfCCM)
+	message := feed.follower.messageOf(entryOfCCM)
+	wantEqual(t, "payload", string(message.Data), encode(t, entryOfCCM))
+	wantEqual(t, "origin", message.Origin, "")
+	wantEqual(t, "TTL", message.TTL, "36h0m0s")
+	ccm.run(t, append([]string{"rm", "--force"}, entryFlags...)...)
+	feed.follower.waitUntilEmpty(t)
 
-	other.run(t, "init")
-	eventually(t, "what ccm's init switches off is on again", func() bool {
-		found, err := conn.JetStream().Stream(t.Context(), "REGISTRATION")
-		return err == nil && found.CachedInfo().Config.AllowDirect
+	// ccm's init switches off allow_direct, which muster needs.
+	ccm.run(t, "init")
+	waitUntil(t, "allow_direct is on again", func() bool {
+		stream, err := feed.Conn().JetStream().Stream(t.Context(), "REGISTRATION")
+		return err == nil && stream.CachedInfo().Config.AllowDirect
 	})
 }
 
-func sameJSON(a, b any) bool {
-	one, _ := json.Marshal(a)
-	two, _ := json.Marshal(b)
-	return string(one) == string(two)
+func wantSameJSON(t testing.TB, got, want string) {
+	t.Helper()
+	var gotValue, wantValue any
+	noError(t, json.Unmarshal([]byte(got), &gotValue))
+	noError(t, json.Unmarshal([]byte(want), &wantValue))
+	wantEqual(t, "JSON", gotValue, wantValue)
 }

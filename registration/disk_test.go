@@ -11,58 +11,55 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// limitFiles has every write fail that makes a file of this process larger than so many bytes, as a
-// full disk does, until the returned function is called.
-func limitFiles(t testing.TB, bytes uint64) (lift func()) {
+// limitFileSize imitates a full disk: until lift is called, each write fails that makes a file larger than maxBytes.
+func limitFileSize(t testing.TB, maxBytes uint64) (lift func()) {
 	t.Helper()
 	var before syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_FSIZE, &before); err != nil {
-		t.Fatal(err)
-	}
-	limit := syscall.Rlimit{Cur: bytes, Max: before.Max}
-	if err := syscall.Setrlimit(syscall.RLIMIT_FSIZE, &limit); err != nil {
-		t.Fatal(err)
-	}
-	return func() {
-		if err := syscall.Setrlimit(syscall.RLIMIT_FSIZE, &before); err != nil {
-			t.Error(err)
-		}
-	}
+	noError(t, syscall.Getrlimit(syscall.RLIMIT_FSIZE, &before))
+	noError(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: maxBytes, Max: before.Max}))
+	return func() { noError(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &before)) }
 }
 
-// A store that could not write once refuses everything until it is opened again, and says nothing
-// to those who publish.
+// After one failed write, the store of NATS silently refuses all messages until it is opened again. The feed reports
+// the full disk, and publishes its entries by itself once the disk has space.
 func TestFeed_HealsAfterAFullDisk(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		var states []registration.State
-		f, _, _ := opened(t, registration.FeedOptions{OnState: func(s registration.State) { states = append(states, s) }})
-		first := entry("first", "10.0.0.1", 80, time.Hour)
-		f.Replace(wanted(first))
-		wait(t, f.Keeper)
-		lift := limitFiles(t, 64<<10)
-		defer lift()
-		all := wanted(first)
+	inVirtualTime(t, func(t *testing.T) {
+		const kilobyte = 1024
+		var stateChanges []registration.State
+		feed := startFeed(t, registration.FeedOptions{
+			OnState: func(state registration.State) { stateChanges = append(stateChanges, state) },
+		})
+		first := entryWithTTL("first", time.Hour)
+		feed.Replace(bySubject(first))
+		waitUntilWritten(t, feed.Keeper)
+
+		// 100 entries of 2 KB don't fit on the disk.
+		freeTheDisk := limitFileSize(t, 64*kilobyte)
+		defer freeTheDisk()
+		desired := bySubject(first)
 		for i := range 100 {
-			e := entry(fmt.Sprintf("s%d", i), "10.0.0.1", 80, time.Hour)
-			e.Annotations = model.Map{"text": strings.Repeat("x", 2000)}
-			all[registration.Subject(e)] = e
+			large := entryWithTTL(fmt.Sprint("s", i), time.Hour)
+			large.Annotations = model.Map{"text": strings.Repeat("x", 2000)}
+			desired[registration.Subject(large)] = large
 		}
-		f.Replace(all)
+		feed.Replace(desired)
 		time.Sleep(5 * time.Minute)
-		if s := f.State(); s.Up || !strings.Contains(s.Reason, "free disk space") {
-			t.Errorf("the feed is %+v", s)
+		if state := feed.State(); state.Up || !strings.Contains(state.Reason, "free disk space") {
+			t.Errorf("state = %+v, want down for lack of disk space", state)
 		}
-		if c := f.Counts(); c.Pending == 0 {
-			t.Fatalf("nothing failed: %+v", c)
+		if feed.Counts().Pending == 0 {
+			t.Fatal("no entry is pending, although the disk is full")
 		}
-		lift()
+
+		freeTheDisk()
 		time.Sleep(time.Minute)
-		wait(t, f.Keeper)
-		if s := f.State(); !s.Up || len(states) > 6 {
-			t.Errorf("the feed is %+v after %d changes: %+v", s, len(states), states)
-		}
-		if findings, err := f.Verify(t.Context(), false); err != nil || len(findings) != 0 {
-			t.Errorf("got %v, %v", findings, err)
+
+		waitUntilWritten(t, feed.Keeper)
+		wantEqual(t, "up", feed.State().Up, true)
+		wantStreamAsDesired(t, feed)
+		const maxStateChanges = 6 // the state must not flap with each attempt
+		if len(stateChanges) > maxStateChanges {
+			t.Errorf("the state changed over %d times: %+v", maxStateChanges, stateChanges)
 		}
 	})
 }

@@ -1,11 +1,9 @@
 package registration_test
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,161 +14,208 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
+// Without the option Listen, only this process can reach the server.
 func TestEmbedded_OpensNoPortUnlessAsked(t *testing.T) {
-	e := embedded(t, registration.EmbeddedOptions{})
-	if e.Addr() != "" {
-		t.Errorf("it listens on %s", e.Addr())
+	server := startServer(t, registration.EmbeddedOptions{})
+
+	wantEqual(t, "address", server.Addr(), "")
+}
+
+// A server that listens needs a valid port, and a token or users with passwords, so that it is never open to everybody.
+func TestEmbeddedOptions_ListeningNeedsAPortAndASecret(t *testing.T) {
+	const loopback = "127.0.0.1:0"
+	valid := map[string]registration.EmbeddedOptions{
+		"not listening":          {},
+		"a token":                {Listen: loopback, Token: "x"},
+		"a user with a password": {Listen: loopback, Users: map[string]string{"alice": "pw"}},
+	}
+	invalid := map[string]registration.EmbeddedOptions{
+		"no secret":                 {Listen: loopback},
+		"a user without a password": {Listen: loopback, Users: map[string]string{"alice": ""}},
+		"no port":                   {Listen: "127.0.0.1", Token: "x"},
+		"a port above 65535":        {Listen: "127.0.0.1:70000", Token: "x"},
+	}
+	for name, opts := range valid {
+		t.Run(name, func(t *testing.T) { noError(t, opts.Validate()) })
+	}
+	for name, opts := range invalid {
+		t.Run(name, func(t *testing.T) { wantErrorCode(t, opts.Validate(), model.Invalid) })
 	}
 }
 
-func TestEmbedded_RefusesToBeOpenToEverybody(t *testing.T) {
-	for _, c := range []struct {
-		name string
-		opts registration.EmbeddedOptions
-		ok   bool
+// A client gets in with the token, or with a user's name and that user's password.
+func TestEmbedded_AdmitsOnlyClientsThatKnowASecret(t *testing.T) {
+	server := startServer(t, registration.EmbeddedOptions{
+		Listen: "127.0.0.1:0",
+		Token:  "sesame",
+		Users:  map[string]string{"ccm": "pw"},
+	})
+	for _, test := range []struct {
+		name         string
+		login        nats.Option
+		wantAdmitted bool
 	}{
-		{"not listening", registration.EmbeddedOptions{}, true},
-		{"no secret", registration.EmbeddedOptions{Listen: "127.0.0.1:0"}, false},
-		{"no port", registration.EmbeddedOptions{Listen: "127.0.0.1", Token: "x"}, false},
-		{"port beyond", registration.EmbeddedOptions{Listen: "127.0.0.1:70000", Token: "x"}, false},
-		{"user without a password", registration.EmbeddedOptions{Listen: "127.0.0.1:0", Users: map[string]string{"a": ""}}, false},
-		{"token", registration.EmbeddedOptions{Listen: "127.0.0.1:0", Token: "x"}, true},
-		{"users", registration.EmbeddedOptions{Listen: "127.0.0.1:0", Users: map[string]string{"a": "b"}}, true},
+		{name: "the token", login: nats.Token("sesame"), wantAdmitted: true},
+		{name: "the user with its password", login: nats.UserInfo("ccm", "pw"), wantAdmitted: true},
+		{name: "no secret", login: nats.Name("anonymous")},
+		{name: "a wrong token", login: nats.Token("sesam")},
+		{name: "the user with the token as password", login: nats.UserInfo("ccm", "sesame")},
+		{name: "an unknown user", login: nats.UserInfo("root", "pw")},
+		{name: "a user without a name", login: nats.UserInfo("", "")},
 	} {
-		if err := c.opts.Validate(); (err == nil) != c.ok || err != nil && model.CodeOf(err) != model.Invalid {
-			t.Errorf("%s: got %v", c.name, err)
-		}
-	}
-}
-
-func TestEmbedded_AdmitsWhoKnowsASecret(t *testing.T) {
-	e := embedded(t, registration.EmbeddedOptions{Listen: "127.0.0.1:0", Token: "sesame", Users: map[string]string{"ccm": "pw"}})
-	for _, c := range []struct {
-		name string
-		opt  nats.Option
-		ok   bool
-	}{
-		{"nobody", nats.Name("x"), false},
-		{"another token", nats.Token("sesam"), false},
-		{"the token", nats.Token("sesame"), true},
-		{"user", nats.UserInfo("ccm", "pw"), true},
-		{"user with another password", nats.UserInfo("ccm", "sesame"), false},
-		{"another user", nats.UserInfo("root", "pw"), false},
-		{"user without a name", nats.UserInfo("", ""), false},
-	} {
-		conn, err := nats.Connect("nats://"+e.Addr(), c.opt)
-		if (err == nil) != c.ok {
-			t.Errorf("%s: got %v", c.name, err)
-		}
-		if conn != nil {
-			conn.Close()
-		}
-	}
-}
-
-// What others wrote is nowhere else.
-func TestEmbedded_SyncsWhatOthersWrite(t *testing.T) {
-	for listen, want := range map[string]bool{"": false, "127.0.0.1:0": true} {
-		if e := embedded(t, registration.EmbeddedOptions{Listen: listen, Token: "x"}); e.SyncsAlways() != want {
-			t.Errorf("listening on %q it syncs always: %t", listen, !want)
-		}
-	}
-}
-
-func TestEmbedded_SaysWhyItCannotStart(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "nats")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "jetstream"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	err := starting(t, registration.EmbeddedOptions{Dir: dir})
-	if err == nil || !strings.Contains(err.Error(), "JetStream") {
-		t.Errorf("got %v", err)
-	}
-	used := embedded(t, registration.EmbeddedOptions{Listen: "127.0.0.1:0", Token: "x"})
-	err = starting(t, registration.EmbeddedOptions{Dir: t.TempDir(), Listen: used.Addr(), Token: "x"})
-	if err == nil || !strings.Contains(err.Error(), "in use") {
-		t.Errorf("got %v", err)
-	}
-}
-
-func TestEmbedded_KeepsWhatItHad(t *testing.T) {
-	dir := t.TempDir()
-	r := entry("web", "10.0.0.5", 80, time.Hour)
-	for round := range 3 {
-		e := embedded(t, registration.EmbeddedOptions{Dir: dir})
-		conn := connect(t, registration.ConnectOptions{Embedded: e})
-		s := registration.NewStream(conn, registration.StreamOptions{Logger: quiet()})
-		repairs, err := s.Ensure(t.Context())
-		if err != nil || (len(repairs) == 1) != (round == 0) {
-			t.Fatal(repairs, err)
-		}
-		pub := registration.NewJetStream(s, "uid")
-		last, err := pub.Last(t.Context(), registration.Subject(r))
-		if err != nil || (last == nil) != (round == 0) || last != nil && last.Sequence != uint64(round) {
-			t.Fatalf("round %d: last %v, %v", round, last, err)
-		}
-		if _, err := pub.Publish(t.Context(), r, uint64(round)); err != nil {
-			t.Fatal(err)
-		}
-		conn.Close()
-		if err := e.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-func TestEmbedded_CloseTwiceAndAfterUse(t *testing.T) {
-	e := embedded(t, registration.EmbeddedOptions{})
-	for range 2 {
-		if err := e.Close(); err != nil {
-			t.Error(err)
-		}
-	}
-	if _, err := e.InProcessConn(); err == nil {
-		t.Error("a stopped server takes connections")
-	}
-	if err := e.Heal(context.Background()); err != nil {
-		t.Error(err)
-	}
-	if _, err := e.InProcessConn(); err == nil {
-		t.Error("a closed server was started again")
-	}
-}
-
-// starting returns why a server does not start.
-func starting(t testing.TB, opts registration.EmbeddedOptions) error {
-	t.Helper()
-	opts.Logger = quiet()
-	e, err := registration.NewEmbedded(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer e.Close()
-	return e.Heal(t.Context())
-}
-
-// A bubble cannot end while the store of a stream writes.
-func TestEmbedded_StopsWhileAStreamIsCreated(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		for range 5 {
-			dir := t.TempDir()
-			e := embedded(t, registration.EmbeddedOptions{Dir: dir})
-			conn := connect(t, registration.ConnectOptions{Embedded: e})
-			created := make(chan struct{})
-			go func() {
-				defer close(created)
-				_, _ = conn.JetStream().CreateStream(t.Context(), jetstream.StreamConfig{Name: "NEW"}) // it may be too late
-			}()
-			for ctx := t.Context(); ctx.Err() == nil; runtime.Gosched() {
-				if _, err := os.Stat(filepath.Join(dir, "jetstream", "$G", "streams", "NEW")); err == nil {
-					break
-				}
+		t.Run(test.name, func(t *testing.T) {
+			conn, err := nats.Connect("nats://"+server.Addr(), test.login)
+			if err == nil {
+				conn.Close()
 			}
-			e.Stop()
-			<-created
+			if admitted := err == nil; admitted != test.wantAdmitted {
+				t.Errorf("admitted = %t (%v), want %t", admitted, err, test.wantAdmitted)
+			}
+		})
+	}
+}
+
+// muster can publish its own entries again after a crash, but not those of other programs. So the server syncs each
+// message to disk only if other programs can connect.
+func TestEmbedded_SyncsEachMessageOnlyIfItListens(t *testing.T) {
+	private := startServer(t, registration.EmbeddedOptions{Token: "x"})
+	listening := startServer(t, registration.EmbeddedOptions{Token: "x", Listen: "127.0.0.1:0"})
+
+	wantEqual(t, "the private server syncs", private.SyncsEachMessage(), false)
+	wantEqual(t, "the listening server syncs", listening.SyncsEachMessage(), true)
+}
+
+// Heal starts the server. If a file is in the place of JetStream's directory, the error names JetStream.
+func TestEmbedded_SaysThatItsStoreCannotBeOpened(t *testing.T) {
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "jetstream"), "")
+	server, err := registration.NewEmbedded(registration.EmbeddedOptions{Dir: dir, Logger: discardLogger()})
+	noError(t, err)
+	defer server.Close()
+
+	err = server.Heal(t.Context())
+
+	wantErrorContains(t, err, "JetStream")
+}
+
+// Heal starts the server. If another server has its port, the error says so.
+func TestEmbedded_SaysThatItsPortIsInUse(t *testing.T) {
+	other := startListeningServer(t)
+	server, err := registration.NewEmbedded(registration.EmbeddedOptions{
+		Dir:    t.TempDir(),
+		Listen: other.Addr(),
+		Token:  "x",
+		Logger: discardLogger(),
+	})
+	noError(t, err)
+	defer server.Close()
+
+	err = server.Heal(t.Context())
+
+	wantErrorContains(t, err, "in use")
+}
+
+// A server that starts again in the same directory has its stream and its last message.
+func TestEmbedded_KeepsItsStreamAcrossRestarts(t *testing.T) {
+	options := registration.EmbeddedOptions{Dir: t.TempDir()}
+	entry := entryWithTTL("web", time.Hour)
+	server := startServer(t, options)
+	conn := connect(t, registration.ConnectOptions{Embedded: server})
+	stream := registration.NewStream(conn, registration.StreamOptions{Logger: discardLogger()})
+	wantEnsureChanges(t, stream, "created")
+	publisher := registration.NewJetStream(stream, ourOrigin)
+	last, err := publisher.Last(t.Context(), registration.Subject(entry))
+	noError(t, err)
+	wantEqual(t, "last message of a new stream", last, nil)
+	sequence, err := publisher.Publish(t.Context(), entry, noPreviousMessage)
+	noError(t, err)
+
+	for range 2 {
+		conn.Close()
+		noError(t, server.Close())
+		server = startServer(t, options)
+		conn = connect(t, registration.ConnectOptions{Embedded: server})
+		stream = registration.NewStream(conn, registration.StreamOptions{Logger: discardLogger()})
+		publisher = registration.NewJetStream(stream, ourOrigin)
+
+		wantEnsureChangesNothing(t, stream)
+		last, err := publisher.Last(t.Context(), registration.Subject(entry))
+		noError(t, err)
+		if last == nil || last.Sequence != sequence {
+			t.Fatalf("last message = %+v, want the sequence %d", last, sequence)
 		}
+		sequence, err = publisher.Publish(t.Context(), entry, sequence)
+		noError(t, err)
+	}
+	wantEqual(t, "sequence of the third message", sequence, 3)
+	conn.Close()
+	noError(t, server.Close())
+}
+
+// Close is final: a second Close does no harm, and Heal does not start the server again.
+func TestEmbedded_StaysClosed(t *testing.T) {
+	server := startServer(t, registration.EmbeddedOptions{})
+
+	noError(t, server.Close())
+	noError(t, server.Close())
+	if _, err := server.InProcessConn(); err == nil {
+		t.Error("a closed server accepts connections")
+	}
+
+	noError(t, server.Heal(t.Context()))
+	if _, err := server.InProcessConn(); err == nil {
+		t.Error("Heal has started a closed server")
+	}
+}
+
+// A server that stops while it creates a stream leaves no goroutine of that stream behind. synctest makes the check: it
+// fails a test that ends with such a goroutine.
+func TestEmbedded_LeavesNoGoroutineIfItStopsWhileAStreamIsCreated(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		for range 5 { // the outcome depends on a race
+			dir := t.TempDir()
+			server := startServer(t, registration.EmbeddedOptions{Dir: dir})
+			js := connect(t, registration.ConnectOptions{Embedded: server}).JetStream()
+			creationEnded := make(chan struct{})
+			go func() {
+				defer close(creationEnded)
+				_, _ = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "NEW"}) // the crash may make it fail
+			}()
+
+			spinUntilFileExists(t, filepath.Join(dir, "jetstream", "$G", "streams", "NEW"))
+			server.Crash()
+
+			<-creationEnded
+		}
+	})
+}
+
+// spinUntilFileExists does not sleep, because virtual time would let the other goroutines finish their work first.
+func spinUntilFileExists(t *testing.T, path string) {
+	for t.Context().Err() == nil {
+		if _, err := os.Stat(path); err == nil {
+			return
+		}
+		runtime.Gosched()
+	}
+}
+
+// JetStream switches itself off after some errors of its store. Heal then restarts the server, and no entry is lost.
+func TestEmbedded_HealsAStoreThatGaveUp(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		server := startServer(t, registration.EmbeddedOptions{})
+		stream := connectStream(t, server, registration.StreamOptions{Heal: server.Heal})
+		runInBackground(t, stream.Run) // calls Heal at each check
+		keeper, _ := startKeeper(t, registration.NewJetStream(stream, ourOrigin), registration.KeeperOptions{})
+		before, after := entryWithTTL("before", time.Hour), entryWithTTL("after", time.Hour)
+		keeper.Replace(bySubject(before))
+		waitUntilWritten(t, keeper)
+
+		noError(t, server.DisableJetStream())
+		keeper.Set(bySubject(after))
+		time.Sleep(time.Minute)
+
+		waitUntilWritten(t, keeper)
+		wantStreamHolds(t, stream, before, after)
 	})
 }

@@ -12,250 +12,322 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-func ptr[T any](v T) *T { return &v }
-
-// vector is an entry as ccm writes it.
-type vector struct {
-	name    string
-	entry   model.Registration
-	subject string // without the prefix
-	payload string
+// ccmExample is an entry with the message that choria-io/ccm writes for it.
+type ccmExample struct {
+	name      string
+	entry     model.Registration
+	subject   string
+	payload   string
+	ttlHeader string // "": none
 }
 
-func vectors() []vector {
-	entry := func(name, address string, port, priority int, ttl time.Duration) model.Registration {
-		parts := strings.Split(name, "/")
-		r := model.Registration{Cluster: parts[0], Service: parts[1], Protocol: parts[2], Address: address, Priority: priority}
-		if port != 0 {
-			r.Port = &port
-		}
-		if ttl != 0 {
-			r.TTL = &ttl
-		}
-		return r
-	}
-	annotated := entry("production/web/http", "10.0.0.5", 8080, 10, 0)
-	annotated.Annotations = model.Map{"version": "1.2.3", "html": "<a&b>"}
-	return []vector{
+func ccmExamples() []ccmExample {
+	return []ccmExample{
 		{
-			"IPv4", entry("production/web/http", "10.0.0.5", 8080, 10, 5*time.Minute),
-			"production.http.web.10_0_0_5.d097567f5aa3133c",
-			`{"cluster":"production","service":"web","protocol":"http","address":"10.0.0.5","port":8080,"priority":10,"ttl":"5m0s"}`,
+			name: "IPv4",
+			entry: model.Registration{
+				Cluster: "production", Service: "web", Protocol: "http",
+				Address: "10.0.0.5", Port: new(8080), Priority: 10, TTL: new(5 * time.Minute),
+			},
+			subject:   registration.Prefix + ".production.http.web.10_0_0_5.d097567f5aa3133c",
+			payload:   `{"cluster":"production","service":"web","protocol":"http","address":"10.0.0.5","port":8080,"priority":10,"ttl":"5m0s"}`,
+			ttlHeader: "5m0s",
 		},
 		{
-			"IPv6", entry("production/web/http", "2001:db8::5", 8080, 100, 90*time.Second),
-			"production.http.web.2001:db8::5.87752a84dbda8508",
-			`{"cluster":"production","service":"web","protocol":"http","address":"2001:db8::5","port":8080,"priority":100,"ttl":"1m30s"}`,
+			name: "IPv6",
+			entry: model.Registration{
+				Cluster: "production", Service: "web", Protocol: "http",
+				Address: "2001:db8::5", Port: new(8080), Priority: 100, TTL: new(90 * time.Second),
+			},
+			subject:   registration.Prefix + ".production.http.web.2001:db8::5.87752a84dbda8508",
+			payload:   `{"cluster":"production","service":"web","protocol":"http","address":"2001:db8::5","port":8080,"priority":100,"ttl":"1m30s"}`,
+			ttlHeader: "1m30s",
 		},
 		{
-			"no ttl", entry("production/db/tcp", "10.0.0.6", 5432, 100, 0),
-			"production.tcp.db.10_0_0_6.79294fce16012986",
-			`{"cluster":"production","service":"db","protocol":"tcp","address":"10.0.0.6","port":5432,"priority":100}`,
+			name: "no TTL",
+			entry: model.Registration{
+				Cluster: "production", Service: "db", Protocol: "tcp",
+				Address: "10.0.0.6", Port: new(5432), Priority: 100,
+			},
+			subject: registration.Prefix + ".production.tcp.db.10_0_0_6.79294fce16012986",
+			payload: `{"cluster":"production","service":"db","protocol":"tcp","address":"10.0.0.6","port":5432,"priority":100}`,
 		},
 		{
-			"never", entry("production/db/tcp", "10.0.0.7", 5432, 100, model.RegistrationTTLForever),
-			"production.tcp.db.10_0_0_7.74ba37af85873aad",
-			`{"cluster":"production","service":"db","protocol":"tcp","address":"10.0.0.7","port":5432,"priority":100,"ttl":"never"}`,
+			name: "never expires",
+			entry: model.Registration{
+				Cluster: "production", Service: "db", Protocol: "tcp",
+				Address: "10.0.0.7", Port: new(5432), Priority: 100, TTL: new(model.RegistrationTTLForever),
+			},
+			subject:   registration.Prefix + ".production.tcp.db.10_0_0_7.74ba37af85873aad",
+			payload:   `{"cluster":"production","service":"db","protocol":"tcp","address":"10.0.0.7","port":5432,"priority":100,"ttl":"never"}`,
+			ttlHeader: "never",
 		},
 		{
-			"IPv4 in IPv6", entry("production/db/tcp", "::ffff:10.0.0.7", 5432, 100, 24*time.Hour),
-			"production.tcp.db.::ffff:10_0_0_7.4849ab9a3762811d",
-			`{"cluster":"production","service":"db","protocol":"tcp","address":"::ffff:10.0.0.7","port":5432,"priority":100,"ttl":"24h0m0s"}`,
+			name: "IPv4 in IPv6",
+			entry: model.Registration{
+				Cluster: "production", Service: "db", Protocol: "tcp",
+				Address: "::ffff:10.0.0.7", Port: new(5432), Priority: 100, TTL: new(24 * time.Hour),
+			},
+			subject:   registration.Prefix + ".production.tcp.db.::ffff:10_0_0_7.4849ab9a3762811d",
+			payload:   `{"cluster":"production","service":"db","protocol":"tcp","address":"::ffff:10.0.0.7","port":5432,"priority":100,"ttl":"24h0m0s"}`,
+			ttlHeader: "24h0m0s",
 		},
 		{
-			"annotations", annotated,
-			"production.http.web.10_0_0_5.d097567f5aa3133c",
-			`{"cluster":"production","service":"web","protocol":"http","address":"10.0.0.5","port":8080,"priority":10,"annotations":{"html":"\u003ca\u0026b\u003e","version":"1.2.3"}}`,
+			name: "annotations", // on the subject of the first example
+			entry: model.Registration{
+				Cluster: "production", Service: "web", Protocol: "http",
+				Address: "10.0.0.5", Port: new(8080), Priority: 10,
+				Annotations: model.Map{"version": "1.2.3", "html": "<a&b>"},
+			},
+			subject: registration.Prefix + ".production.http.web.10_0_0_5.d097567f5aa3133c",
+			payload: `{"cluster":"production","service":"web","protocol":"http","address":"10.0.0.5","port":8080,"priority":10,"annotations":{"html":"\u003ca\u0026b\u003e","version":"1.2.3"}}`,
 		},
 		{
-			"no port", entry("production/noport/icmp", "10.0.0.7", 0, 255, 0),
-			"production.icmp.noport.10_0_0_7.e85c7d10d1890e75",
-			`{"cluster":"production","service":"noport","protocol":"icmp","address":"10.0.0.7","port":null,"priority":255}`,
+			name: "no port",
+			entry: model.Registration{
+				Cluster: "production", Service: "noport", Protocol: "icmp",
+				Address: "10.0.0.7", Priority: 255,
+			},
+			subject: registration.Prefix + ".production.icmp.noport.10_0_0_7.e85c7d10d1890e75",
+			payload: `{"cluster":"production","service":"noport","protocol":"icmp","address":"10.0.0.7","port":null,"priority":255}`,
 		},
 	}
 }
 
+func encode(t testing.TB, entry *model.Registration) string {
+	t.Helper()
+	payload, err := registration.Encode(entry)
+	noError(t, err)
+	return string(payload)
+}
+
+// wantSameEntry also tells empty annotations from nil, unlike wantEqual.
+func wantSameEntry(t testing.TB, got, want *model.Registration) {
+	t.Helper()
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("entry (-want +got):\n%s", diff)
+	}
+}
+
+// An entry has the same subject and the same bytes as in choria-io/ccm, and decoding those bytes returns the entry.
 func TestEntry_IsWrittenAndReadAsCCMDoes(t *testing.T) {
-	for _, v := range vectors() {
-		t.Run(v.name, func(t *testing.T) {
-			if err := v.entry.Validate(); err != nil {
-				t.Fatal(err)
-			}
-			subject := registration.Prefix + "." + v.subject
-			if got := registration.Subject(&v.entry); got != subject {
-				t.Errorf("subject\n got %s\nwant %s", got, subject)
-			}
-			payload, err := registration.Encode(&v.entry)
-			if err != nil || string(payload) != v.payload {
-				t.Errorf("payload\n got %s, %v\nwant %s", payload, err, v.payload)
-			}
-			back, err := registration.Decode(subject, []byte(v.payload))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(&v.entry, back); diff != "" {
-				t.Error(diff)
-			}
+	for _, example := range ccmExamples() {
+		t.Run(example.name, func(t *testing.T) {
+			noError(t, example.entry.Validate())
+
+			wantEqual(t, "subject", registration.Subject(&example.entry), example.subject)
+			wantEqual(t, "payload", encode(t, &example.entry), example.payload)
+			decoded, err := registration.Decode(example.subject, []byte(example.payload))
+			noError(t, err)
+			wantSameEntry(t, decoded, &example.entry)
 		})
 	}
 }
 
-func TestInstance_Vectors(t *testing.T) {
-	for _, c := range []struct {
+// The last token of a subject is a hash of the entry's identity. It must equal the hash that choria-io/ccm computes.
+func TestInstance_IsTheHashThatCCMComputes(t *testing.T) {
+	for _, test := range []struct {
 		cluster, service, protocol, address string
 		port                                int
 		want                                string
 	}{
-		{"production", "web", "http", "10.0.0.5", 8080, "d097567f5aa3133c"},
-		{"prod", "web", "tcp", "10.0.0.1", 8080, "37fd7630379a59f9"},
-		{"c1", "web", "http", "10.0.0.1", 80, "0c67abd8d6ace1c5"},
-		{"c1", "web", "http", "2001:db8::9", 80, "36ca44878fb37667"},
-		{"production", "web", "http", "10.0.0.10", 65535, "740de87df9508a54"},
+		{cluster: "production", service: "web", protocol: "http", address: "10.0.0.5", port: 8080, want: "d097567f5aa3133c"},
+		{cluster: "prod", service: "web", protocol: "tcp", address: "10.0.0.1", port: 8080, want: "37fd7630379a59f9"},
+		{cluster: "c1", service: "web", protocol: "http", address: "10.0.0.1", port: 80, want: "0c67abd8d6ace1c5"},
+		{cluster: "c1", service: "web", protocol: "http", address: "2001:db8::9", port: 80, want: "36ca44878fb37667"},
+		{
+			cluster: "production", service: "web", protocol: "http", address: "10.0.0.10", port: 65535,
+			want: "740de87df9508a54",
+		},
 	} {
-		r := &model.Registration{Cluster: c.cluster, Service: c.service, Protocol: c.protocol, Address: c.address, Port: &c.port}
-		if got := registration.Instance(r); got != c.want {
-			t.Errorf("%s: got %s, want %s", c.cluster+c.service+c.protocol+c.address, got, c.want)
+		entry := &model.Registration{
+			Cluster:  test.cluster,
+			Service:  test.service,
+			Protocol: test.protocol,
+			Address:  test.address,
+			Port:     &test.port,
+		}
+		if got := registration.Instance(entry); got != test.want {
+			t.Errorf("%+v: got %s", test, got)
 		}
 	}
 }
 
-func TestDecode_TakesWhatOthersWrite(t *testing.T) {
-	const subject = registration.Prefix + ".c.http.web.2001:db8::5.0"
-	base := model.Registration{Cluster: "c", Protocol: "http", Service: "web", Address: "2001:db8::5", Priority: 100}
-	for _, c := range []struct {
-		name, rest string
-		want       func(*model.Registration)
+// Other publishers may omit optional fields, add unknown ones, and write addresses and TTLs in other forms.
+func TestDecode_AcceptsWhatOtherPublishersWrite(t *testing.T) {
+	const (
+		subject         = registration.Prefix + ".c.http.web.2001:db8::5.0"
+		requiredFields  = `"cluster":"c","service":"web","protocol":"http","address":"2001:db8::5"`
+		defaultPriority = 100
+	)
+	for _, test := range []struct {
+		name            string
+		extraFields     string
+		wantTTL         *time.Duration
+		wantAnnotations model.Map
 	}{
-		{"no port, no priority", ``, func(*model.Registration) {}},
-		{"unknown keys", `,"weight":{"a":[1]}`, func(*model.Registration) {}},
-		{"another spelling of the address", `,"address":"2001:0DB8:0::5"`, func(*model.Registration) {}},
-		{"ttl in nanoseconds", `,"ttl":90000000000`, func(r *model.Registration) { r.TTL = ptr(90 * time.Second) }},
-		{"ttl in nanoseconds, as a float", `,"ttl":9e10`, func(r *model.Registration) { r.TTL = ptr(90 * time.Second) }},
-		{"ttl null", `,"ttl":null`, func(*model.Registration) {}},
-		{"ttl zero", `,"ttl":0`, func(*model.Registration) {}},
-		{"ttl below zero", `,"ttl":-1`, func(*model.Registration) {}},
-		{"ttl empty", `,"ttl":""`, func(*model.Registration) {}},
-		{"ttl in days", `,"ttl":"1d"`, func(r *model.Registration) { r.TTL = ptr(24 * time.Hour) }},
-		{"ttl with a fraction", `,"ttl":"1.5s"`, func(r *model.Registration) { r.TTL = ptr(1500 * time.Millisecond) }},
-		{"annotations with controls", `,"annotations":{"a":"x\ny"}`, func(r *model.Registration) { r.Annotations = model.Map{"a": "x\ny"} }},
+		{name: "no port and no priority"},
+		{name: "an unknown field", extraFields: `,"weight":{"a":[1]}`},
+		{name: "another spelling of the address", extraFields: `,"address":"2001:0DB8:0::5"`},
+		{name: "TTL null", extraFields: `,"ttl":null`},
+		{name: "TTL zero", extraFields: `,"ttl":0`},
+		{name: "TTL negative", extraFields: `,"ttl":-1`},
+		{name: "TTL empty", extraFields: `,"ttl":""`},
+		{name: "TTL in nanoseconds", extraFields: `,"ttl":90000000000`, wantTTL: new(90 * time.Second)},
+		{name: "TTL in nanoseconds, as a float", extraFields: `,"ttl":9e10`, wantTTL: new(90 * time.Second)},
+		{name: "TTL in days", extraFields: `,"ttl":"1d"`, wantTTL: new(24 * time.Hour)},
+		{name: "TTL with a fraction", extraFields: `,"ttl":"1.5s"`, wantTTL: new(1500 * time.Millisecond)},
+		{name: "a line break", extraFields: `,"annotations":{"a":"x\ny"}`, wantAnnotations: model.Map{"a": "x\ny"}},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			want := base
-			c.want(&want)
-			got, err := registration.Decode(subject, []byte(`{"cluster":"c","service":"web","protocol":"http","address":"2001:db8::5"`+c.rest+`}`))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(&want, got); diff != "" {
-				t.Error(diff)
-			}
+		t.Run(test.name, func(t *testing.T) {
+			got, err := registration.Decode(subject, []byte("{"+requiredFields+test.extraFields+"}"))
+
+			noError(t, err)
+			wantSameEntry(t, got, &model.Registration{
+				Cluster:     "c",
+				Protocol:    "http",
+				Service:     "web",
+				Address:     "2001:db8::5",
+				Priority:    defaultPriority,
+				TTL:         test.wantTTL,
+				Annotations: test.wantAnnotations,
+			})
 		})
 	}
 }
 
-func TestDecode_NamesWhatItRefuses(t *testing.T) {
-	const good = `"cluster":"c","service":"web","protocol":"http","address":"10.0.0.5"`
-	for _, c := range []struct{ name, tail, payload, want string }{
-		{"nothing", "c.http.web.10_0_0_5.0", ``, "not an entry"},
-		{"no JSON", "c.http.web.10_0_0_5.0", `{`, "not an entry"},
-		{"a list", "c.http.web.10_0_0_5.0", `[]`, "not an entry"},
-		{"another cluster", "d.http.web.10_0_0_5.0", `{` + good + `}`, "cluster"},
-		{"another service", "c.http.db.10_0_0_5.0", `{` + good + `}`, "service"},
-		{"another protocol", "c.tcp.web.10_0_0_5.0", `{` + good + `}`, "protocol"},
-		{"another address", "c.http.web.10_0_0_6.0", `{` + good + `}`, "address"},
-		{"address with leading zeros", "c.http.web.10_0_0_5.0", `{` + good + `,"address":"10.0.0.05"}`, "address"},
-		{"port 0", "c.http.web.10_0_0_5.0", `{` + good + `,"port":0}`, "port"},
-		{"port 65536", "c.http.web.10_0_0_5.0", `{` + good + `,"port":65536}`, "port"},
-		{"port as text", "c.http.web.10_0_0_5.0", `{` + good + `,"port":"80"}`, "port"},
-		{"priority 256", "c.http.web.10_0_0_5.0", `{` + good + `,"priority":256}`, "priority"},
-		{"priority 0", "c.http.web.10_0_0_5.0", `{` + good + `,"priority":0}`, "priority"},
-		{"ttl with garbage", "c.http.web.10_0_0_5.0", `{` + good + `,"ttl":"5s garbage"}`, "ttl"},
-		{"ttl as an object", "c.http.web.10_0_0_5.0", `{` + good + `,"ttl":{}}`, "ttl"},
-		{"ttl beyond time", "c.http.web.10_0_0_5.0", `{` + good + `,"ttl":1e300}`, "ttl"},
-		{"a NUL in an annotation", "c.http.web.10_0_0_5.0", `{` + good + `,"annotations":{"a":"\u0000"}}`, "annotations"},
-		{"a number as an annotation", "c.http.web.10_0_0_5.0", `{` + good + `,"annotations":{"a":1}}`, "annotations"},
-		{"too large", "c.http.web.10_0_0_5.0", `{` + good + `,"x":"` + strings.Repeat("x", registration.MaxEntryBytes) + `"}`, "bytes"},
-		{"subject with a token too few", "c.http.web.10_0_0_5", `{` + good + `}`, "five parts"},
-		{"subject with a token too many", "c.http.web.10_0_0_5.0.0", `{` + good + `}`, "five parts"},
-		{"subject with a name that is none", "1c.http.web.10_0_0_5.0", `{` + good + `}`, "not a valid name"},
-		{"subject without an address", "c.http.web.localhost.0", `{` + good + `}`, "not an IP address"},
-		{"subject with a zone", "c.http.web.fe80::1%eth0.0", `{` + good + `}`, "not an IP address"},
+// wantShortErrorContains also checks that the error does not repeat a large message.
+func wantShortErrorContains(t *testing.T, err error, text string) {
+	t.Helper()
+	const maxBytes = 500
+	wantErrorContains(t, err, text)
+	if err != nil && len(err.Error()) > maxBytes {
+		t.Errorf("the error has %d bytes, want at most %d", len(err.Error()), maxBytes)
+	}
+}
+
+// Decode refuses a payload that is no valid entry, and names the wrong field.
+func TestDecode_RefusesAnInvalidPayload(t *testing.T) {
+	const subject = registration.Prefix + ".c.http.web.10_0_0_5.0"
+	validEntryWith := func(field string) string {
+		return `{"cluster":"c","service":"web","protocol":"http","address":"10.0.0.5",` + field + `}`
+	}
+	tooLong := strings.Repeat("x", registration.MaxEntryBytes)
+	for _, test := range []struct{ name, payload, wantError string }{
+		{name: "empty", payload: ``, wantError: "not an entry"},
+		{name: "no JSON", payload: `{`, wantError: "not an entry"},
+		{name: "a list", payload: `[]`, wantError: "not an entry"},
+		{name: "address with a leading zero", payload: validEntryWith(`"address":"10.0.0.05"`), wantError: "address"},
+		{name: "port 0", payload: validEntryWith(`"port":0`), wantError: "port"},
+		{name: "port 65536", payload: validEntryWith(`"port":65536`), wantError: "port"},
+		{name: "port as text", payload: validEntryWith(`"port":"80"`), wantError: "port"},
+		{name: "priority 0", payload: validEntryWith(`"priority":0`), wantError: "priority"},
+		{name: "priority 256", payload: validEntryWith(`"priority":256`), wantError: "priority"},
+		{name: "TTL with garbage", payload: validEntryWith(`"ttl":"5s garbage"`), wantError: "ttl"},
+		{name: "TTL as an object", payload: validEntryWith(`"ttl":{}`), wantError: "ttl"},
+		{name: "TTL that overflows", payload: validEntryWith(`"ttl":1e300`), wantError: "ttl"},
+		{name: "NUL in an annotation", payload: validEntryWith(`"annotations":{"a":"\u0000"}`), wantError: "annotations"},
+		{name: "number as an annotation", payload: validEntryWith(`"annotations":{"a":1}`), wantError: "annotations"},
+		{name: "too large", payload: validEntryWith(`"x":"` + tooLong + `"`), wantError: "bytes"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			_, err := registration.Decode(registration.Prefix+"."+c.tail, []byte(c.payload))
-			if err == nil || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("got %v, want something about %q", err, c.want)
-			}
-			if err != nil && len(err.Error()) > 500 {
-				t.Errorf("the error has %d bytes", len(err.Error()))
-			}
+		t.Run(test.name, func(t *testing.T) {
+			_, err := registration.Decode(subject, []byte(test.payload))
+
+			wantShortErrorContains(t, err, test.wantError)
 		})
 	}
 }
 
-func TestFilter(t *testing.T) {
-	for _, c := range []struct{ cluster, protocol, service, address, want string }{
-		{"", "", "", "", "*.*.*.*.*"},
-		{"*", "*", "*", "*", "*.*.*.*.*"},
-		{"c", "http", "web", "10.0.0.5", "c.http.web.10_0_0_5.*"},
+// After the prefix, a subject is CLUSTER.PROTOCOL.SERVICE.ADDRESS.INSTANCE. Decode refuses a subject of another form,
+// and one that contradicts its payload.
+func TestDecode_RefusesAWrongSubject(t *testing.T) {
+	const payload = `{"cluster":"c","service":"web","protocol":"http","address":"10.0.0.5"}`
+	for _, test := range []struct{ name, subject, wantError string }{
+		{name: "another cluster", subject: "d.http.web.10_0_0_5.0", wantError: "cluster"},
+		{name: "another service", subject: "c.http.db.10_0_0_5.0", wantError: "service"},
+		{name: "another protocol", subject: "c.tcp.web.10_0_0_5.0", wantError: "protocol"},
+		{name: "another address", subject: "c.http.web.10_0_0_6.0", wantError: "address"},
+		{name: "four parts", subject: "c.http.web.10_0_0_5", wantError: "five parts"},
+		{name: "six parts", subject: "c.http.web.10_0_0_5.0.0", wantError: "five parts"},
+		{name: "a name that begins with a digit", subject: "1c.http.web.10_0_0_5.0", wantError: "not a valid name"},
+		{name: "a host name", subject: "c.http.web.localhost.0", wantError: "not an IP address"},
+		{name: "an address with a zone", subject: "c.http.web.fe80::1%eth0.0", wantError: "not an IP address"},
 	} {
-		if got := registration.Filter(c.cluster, c.protocol, c.service, c.address); got != registration.Prefix+"."+c.want {
-			t.Errorf("got %s, want %s", got, c.want)
-		}
+		t.Run(test.name, func(t *testing.T) {
+			_, err := registration.Decode(registration.Prefix+"."+test.subject, []byte(payload))
+
+			wantShortErrorContains(t, err, test.wantError)
+		})
 	}
 }
 
+// Filter returns a subject pattern of NATS, in which each part that is empty or "*" matches any value.
+func TestFilter_UsesWildcardsForMissingParts(t *testing.T) {
+	for _, test := range []struct{ name, cluster, protocol, service, address, want string }{
+		{name: "empty parts", want: "*.*.*.*.*"},
+		{name: "stars", cluster: "*", protocol: "*", service: "*", address: "*", want: "*.*.*.*.*"},
+		{name: "values", cluster: "c", protocol: "http", service: "web", address: "10.0.0.5", want: "c.http.web.10_0_0_5.*"},
+	} {
+		got := registration.Filter(test.cluster, test.protocol, test.service, test.address)
+
+		wantEqual(t, test.name, got, registration.Prefix+"."+test.want)
+	}
+}
+
+// Parsing the subject of any valid entry returns the parts from which the subject was made.
 func FuzzSubject_RoundTrip(f *testing.F) {
-	for _, v := range vectors() {
-		port := 0
-		if v.entry.Port != nil {
-			port = *v.entry.Port
+	const noPort = 0
+	for _, example := range ccmExamples() {
+		entry, port := example.entry, noPort
+		if entry.Port != nil {
+			port = *entry.Port
 		}
-		f.Add(v.entry.Cluster, v.entry.Protocol, v.entry.Service, v.entry.Address, port)
+		f.Add(entry.Cluster, entry.Protocol, entry.Service, entry.Address, port)
 	}
 	f.Fuzz(func(t *testing.T, cluster, protocol, service, address string, port int) {
-		r := &model.Registration{Cluster: cluster, Protocol: protocol, Service: service, Address: address}
-		if port != 0 {
-			r.Port = &port
+		entry := &model.Registration{Cluster: cluster, Protocol: protocol, Service: service, Address: address}
+		if port != noPort {
+			entry.Port = &port
 		}
-		if r.Validate() != nil {
+		if entry.Validate() != nil {
 			return
 		}
-		key, err := registration.ParseSubject(registration.Subject(r))
-		if err != nil {
-			t.Fatal(err)
+
+		got, err := registration.ParseSubject(registration.Subject(entry))
+
+		noError(t, err)
+		want := registration.Key{
+			Cluster:  cluster,
+			Protocol: protocol,
+			Service:  service,
+			Address:  netip.MustParseAddr(address),
+			Instance: registration.Instance(entry),
 		}
-		want := registration.Key{Cluster: cluster, Protocol: protocol, Service: service, Address: netip.MustParseAddr(address), Instance: registration.Instance(r)}
-		if key != want {
-			t.Errorf("got %+v, want %+v", key, want)
+		if got != want {
+			t.Errorf("got %+v, want %+v", got, want)
 		}
 	})
 }
 
+// Any entry that Decode accepts stays the same when it is encoded and decoded again.
 func FuzzDecode(f *testing.F) {
-	for _, v := range vectors() {
-		f.Add(registration.Prefix+"."+v.subject, v.payload)
+	for _, example := range ccmExamples() {
+		f.Add(example.subject, example.payload)
 	}
-	f.Add(registration.Prefix+".c.http.web.::5.0", `{"cluster":"c","service":"web","protocol":"http","address":"::5","ttl":9e9,"annotations":null}`)
+	f.Add(registration.Prefix+".c.http.web.::5.0",
+		`{"cluster":"c","service":"web","protocol":"http","address":"::5","ttl":9e9,"annotations":null}`)
 	f.Fuzz(func(t *testing.T, subject, payload string) {
-		r, err := registration.Decode(subject, []byte(payload))
+		entry, err := registration.Decode(subject, []byte(payload))
 		if err != nil {
 			return
 		}
-		// What was taken is written so that it is taken again, and is the same.
-		again, err := registration.Encode(r)
-		if err != nil {
-			t.Fatal(err)
+
+		again, err := registration.Decode(registration.Subject(entry), []byte(encode(t, entry)))
+
+		noError(t, err)
+		if len(entry.Annotations) == 0 {
+			entry.Annotations = nil // Encode omits them
 		}
-		back, err := registration.Decode(registration.Subject(r), again)
-		if err != nil {
-			t.Fatalf("%s: %v", again, err)
-		}
-		if len(r.Annotations) == 0 {
-			r.Annotations = nil
-		}
-		if diff := cmp.Diff(r, back); diff != "" {
-			t.Error(diff)
-		}
+		wantSameEntry(t, again, entry)
 	})
 }

@@ -96,7 +96,7 @@ func startExampleFeed() exampleFeed {
 	dir, err := os.MkdirTemp("", "feed")
 	check(err)
 	server, err := registration.NewEmbedded(
-		registration.EmbeddedOptions{Dir: dir, Listen: "127.0.0.1:0", Token: "secret", Logger: quiet()})
+		registration.EmbeddedOptions{Dir: dir, Listen: "127.0.0.1:0", Token: "secret", Logger: discardLogger()})
 	check(err)
 	check(server.Heal(ctx))
 	conn, err := registration.Connect(registration.ConnectOptions{Embedded: server})
@@ -106,16 +106,16 @@ func startExampleFeed() exampleFeed {
 	check(err)
 
 	publisher, sequences := registration.NewJetStream(stream, "example"), map[string]uint64{}
-	for _, r := range []*model.Registration{
-		entry("web", "10.0.0.10", 8080, 0), entry("web", "10.0.0.9", 8080, 0), entry("db", "10.0.0.6", 5432, 0),
+	for _, entry := range []*model.Registration{
+		entryAt("web", "10.0.0.10", 8080), entryAt("web", "10.0.0.9", 8080), entryAt("db", "10.0.0.6", 5432),
 	} {
-		sequences[r.Address], err = publisher.Publish(ctx, r, 0)
+		sequences[entry.Address], err = publisher.Publish(ctx, entry, noPreviousMessage)
 		check(err)
 	}
 	return exampleFeed{
 		url: "nats://" + server.Addr(),
 		removeWeb: func(address string) {
-			_, err := publisher.Remove(ctx, registration.Subject(entry("web", address, 8080, 0)), sequences[address])
+			_, err := publisher.Remove(ctx, registration.Subject(entryAt("web", address, 8080)), sequences[address])
 			check(err)
 		},
 		stop: func() {
@@ -123,4 +123,10 @@ func startExampleFeed() exampleFeed {
 			check(errors.Join(server.Close(), os.RemoveAll(dir)))
 		},
 	}
+}
+
+func entryAt(service, address string, port int) *model.Registration {
+	entry := entryWithoutTTL(service)
+	entry.Address, entry.Port = address, &port
+	return entry
 }

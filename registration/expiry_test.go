@@ -1,7 +1,6 @@
 package registration_test
 
 import (
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,92 +11,116 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// streamWithoutTimers returns a stream that never expires a message, as after a crash, and a function that publishes
-// a service with a Nats-TTL. Such a stream refuses that header, except from a source.
-func streamWithoutTimers(t *testing.T, e *registration.Embedded) (*registration.Stream, func(service, ttl string)) {
-	conn := connect(t, registration.ConnectOptions{Embedded: e})
-	for _, config := range []jetstream.StreamConfig{
-		{Name: "SOURCE", Subjects: []string{registration.Prefix + ".>"}, AllowMsgTTL: true},
-		{Name: "REGISTRATION", Sources: []*jetstream.StreamSource{{Name: "SOURCE"}}, MaxMsgsPerSubject: 1},
-	} {
-		if _, err := conn.JetStream().CreateStream(t.Context(), config); err != nil {
-			t.Fatal(err)
-		}
-	}
-	time.Sleep(time.Second)
-	return registration.NewStream(conn, registration.StreamOptions{Logger: quiet()}), func(service, ttl string) {
-		r := entry(service, "10.0.0.1", 80, 0)
-		data, err := registration.Encode(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		msg := &nats.Msg{Subject: registration.Subject(r), Data: data, Header: nats.Header{"Nats-TTL": {ttl}}}
-		if _, err := conn.JetStream().PublishMsg(t.Context(), msg); err != nil {
-			t.Fatal(err)
-		}
-	}
+// neverExpiringStream is a stream that keeps messages beyond their TTL, as NATS can after a crash.
+type neverExpiringStream struct {
+	*registration.Stream
+	js jetstream.JetStream
 }
 
-// wantAfter lets time pass, and compares what the recorder was told since the last call, without repetitions.
-func (r *recorder) wantAfter(t *testing.T, span time.Duration, want ...string) {
+// createNeverExpiringStream creates a stream without support for TTLs. Such a stream refuses the header Nats-TTL,
+// except in messages that it copies from a source.
+func createNeverExpiringStream(t *testing.T, server *registration.Embedded) neverExpiringStream {
 	t.Helper()
-	time.Sleep(span)
-	if got := slices.Compact(r.since()); !slices.Equal(got, want) {
-		t.Fatalf("got %q, want %q", got, want)
-	}
+	conn := connect(t, registration.ConnectOptions{Embedded: server})
+	js := conn.JetStream()
+	createStream(t, js, jetstream.StreamConfig{
+		Name:        "SOURCE",
+		Subjects:    []string{registration.Prefix + ".>"},
+		AllowMsgTTL: true,
+	})
+	createStream(t, js, jetstream.StreamConfig{
+		Name:              "REGISTRATION",
+		Sources:           []*jetstream.StreamSource{{Name: "SOURCE"}},
+		MaxMsgsPerSubject: 1,
+	})
+	time.Sleep(time.Second) // the stream connects to its source
+	stream := registration.NewStream(conn, registration.StreamOptions{Logger: discardLogger()})
+	return neverExpiringStream{Stream: stream, js: js}
 }
 
+// publishWithTTL publishes the entry of a service at 10.0.0.1:80, with a header Nats-TTL.
+func (s neverExpiringStream) publishWithTTL(t *testing.T, service, ttl string) {
+	t.Helper()
+	entry := entryWithoutTTL(service)
+	_, err := s.js.PublishMsg(t.Context(), &nats.Msg{
+		Subject: registration.Subject(entry),
+		Data:    []byte(encode(t, entry)),
+		Header:  nats.Header{"Nats-TTL": {ttl}},
+	})
+	noError(t, err)
+}
+
+// After a crash, NATS can keep a message beyond its TTL. A Mirror then expires the entry itself, but only while it can
+// reach the server.
 func TestMirror_ExpiresWhatTheStreamKeepsTooLong(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		e := embedded(t, registration.EmbeddedOptions{})
-		s, publish := streamWithoutTimers(t, e)
-		publish("retired", "10s")
-		publish("lasting", "never")
-		publish("web", "60")
+	inVirtualTime(t, func(t *testing.T) {
+		server := startServer(t, registration.EmbeddedOptions{})
+		stream := createNeverExpiringStream(t, server)
+		stream.publishWithTTL(t, "overdue", "10s")
+		stream.publishWithTTL(t, "lasting", "never")
+		stream.publishWithTTL(t, "web", "60") // a plain number means seconds
 		time.Sleep(20 * time.Second)
-		r := newRecorder()
-		running(t, registration.NewMirror(s, r, registration.MirrorOptions{Logger: quiet()}).Run)
-		r.wantAfter(t, 39*time.Second, "put lasting", "put web", "synced")
-		r.wantAfter(t, 20*time.Second, "gone web MaxAge")
-		if held, err := registration.Held(t.Context(), s); err != nil || len(held) != 3 {
-			t.Fatalf("the stream has expired messages itself: %v, %v", held, err)
-		}
-		publish("web", "30s")
-		r.wantAfter(t, time.Second, "put web")
 
-		e.Stop()
-		r.wantAfter(t, 2*time.Minute, "lost")
-		if err := e.Heal(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		r.until(t, "synced", inSync(2))
-		if left := r.all(); len(left) != 1 {
-			t.Errorf("after the outage it has %v", left)
-		}
+		// The mirror never reports the entry whose TTL has already passed.
+		_, follower := startMirror(t, stream.Stream)
+		time.Sleep(39 * time.Second) // until a second before the TTL of web ends
+		follower.wantNewCallsIgnoringRepeats(t,
+			followerCall{Method: "Put", Service: "lasting"},
+			followerCall{Method: "Put", Service: "web"},
+			followerCall{Method: "Synced"})
+
+		// web expires, although the stream still holds all three messages.
+		time.Sleep(20 * time.Second)
+		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Gone", Service: "web", Reason: registration.Expired})
+		held, err := registration.Held(t.Context(), stream.Stream)
+		noError(t, err)
+		wantEqual(t, "messages in the stream", len(held), 3)
+
+		// web returns. Its TTL passes during an outage, but it expires only afterwards.
+		stream.publishWithTTL(t, "web", "30s")
+		time.Sleep(time.Second)
+		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Put", Service: "web"})
+		server.Crash()
+		time.Sleep(2 * time.Minute)
+		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Lost"})
+		noError(t, server.Heal(t.Context()))
+		follower.waitUntil(t, "the mirror is in sync again", func() bool { return follower.syncCount() >= 2 })
+		wantEqual(t, "entries after the outage: only lasting", follower.entryCount(), 1)
 	})
 }
 
-// stallingFollower takes long over the next entry.
-type stallingFollower struct {
-	*recorder
-	stall atomic.Int64
-}
-
-func (f *stallingFollower) Put(m registration.Message) {
-	f.recorder.Put(m)
-	time.Sleep(time.Duration(f.stall.Swap(0)))
-}
-
+// A Mirror that is behind must not expire an entry whose refresh it has not read yet.
 func TestMirror_KeepsAnEntryWhoseRefreshIsUnread(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		s, publish := streamWithoutTimers(t, embedded(t, registration.EmbeddedOptions{}))
-		r := &stallingFollower{recorder: newRecorder()}
-		running(t, registration.NewMirror(s, r, registration.MirrorOptions{Logger: quiet()}).Run)
-		r.wantAfter(t, time.Second, "synced")
-		r.stall.Store(int64(15 * time.Second))
-		publish("web", "5s")
-		r.wantAfter(t, time.Second, "put web")
-		publish("web", "1h")
-		r.wantAfter(t, time.Minute, "put web")
+	inVirtualTime(t, func(t *testing.T) {
+		stream := createNeverExpiringStream(t, startServer(t, registration.EmbeddedOptions{}))
+		follower := &blockingFollower{recordingFollower: newRecordingFollower()}
+		mirror := registration.NewMirror(stream.Stream, follower, registration.MirrorOptions{Logger: discardLogger()})
+		runInBackground(t, mirror.Run)
+		time.Sleep(time.Second)
+		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Synced"})
+
+		// The follower blocks the mirror for longer than the entry's TTL.
+		follower.blockNextPutFor(15 * time.Second)
+		stream.publishWithTTL(t, "web", "5s")
+		time.Sleep(time.Second)
+		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Put", Service: "web"})
+
+		// The entry is refreshed meanwhile, so no Gone comes before the next Put.
+		stream.publishWithTTL(t, "web", "1h")
+		time.Sleep(time.Minute)
+		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Put", Service: "web"})
 	})
+}
+
+// blockingFollower is a Follower that can take a long time over one entry.
+type blockingFollower struct {
+	*recordingFollower
+	nextDelay atomic.Int64
+}
+
+func (f *blockingFollower) blockNextPutFor(delay time.Duration) { f.nextDelay.Store(int64(delay)) }
+
+func (f *blockingFollower) Put(message registration.Message) {
+	f.recordingFollower.Put(message)
+	time.Sleep(time.Duration(f.nextDelay.Swap(0)))
 }

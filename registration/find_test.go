@@ -1,337 +1,280 @@
 package registration_test
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
-// otherPublisher writes to the feed as a program that knows only the format.
-type otherPublisher struct {
-	t    *testing.T
-	conn *registration.Conn
-}
-
-func (p otherPublisher) createStream() {
-	p.t.Helper()
-	_, err := p.conn.JetStream().CreateStream(p.t.Context(), jetstream.StreamConfig{
-		Name: "REGISTRATION", Subjects: []string{"choria.ccm.registration.v1.>"}, MaxMsgsPerSubject: 1,
-		AllowMsgTTL: true, AllowRollup: true, MaxAge: time.Hour, SubjectDeleteMarkerTTL: time.Hour,
-	})
-	if err != nil {
-		p.t.Fatal(err)
-	}
-}
-
-func (p otherPublisher) deleteStream() {
-	p.t.Helper()
-	if err := p.conn.JetStream().DeleteStream(p.t.Context(), "REGISTRATION"); err != nil {
-		p.t.Fatal(err)
-	}
-}
-
-// send publishes a payload. name is CLUSTER.PROTOCOL.SERVICE, and headers has keys and values in turn.
-func (p otherPublisher) send(name, address string, port int, payload string, headers ...string) (subject string) {
-	p.t.Helper()
-	subject = fmt.Sprintf("choria.ccm.registration.v1.%s.%s.%d", name, strings.ReplaceAll(address, ".", "_"), port)
-	msg := &nats.Msg{Subject: subject, Data: []byte(payload), Header: nats.Header{"Nats-Rollup": {"sub"}}}
-	for pair := range slices.Chunk(headers, 2) {
-		msg.Header.Set(pair[0], pair[1])
-	}
-	if _, err := p.conn.JetStream().PublishMsg(p.t.Context(), msg); err != nil {
-		p.t.Fatal(err)
-	}
-	return subject
-}
-
-func (p otherPublisher) register(name, address string, port int, role string, headers ...string) (subject string) {
-	p.t.Helper()
-	parts := strings.Split(name, ".")
-	payload := fmt.Sprintf(`{"cluster":%q,"protocol":%q,"service":%q,"address":%q,"port":%d,"annotations":{"role":%q}}`,
-		parts[0], parts[1], parts[2], address, port, role)
-	return p.send(name, address, port, payload, headers...)
-}
-
-func (p otherPublisher) remove(name, address string, port int) {
-	p.t.Helper()
-	p.send(name, address, port, "", "Nats-Marker-Reason", "Remove", "Nats-TTL", "1h")
-}
-
-// readerAndPublisher returns two connections to a server that has no stream yet.
-func readerAndPublisher(t *testing.T, e *registration.Embedded) (*registration.Stream, otherPublisher) {
-	to := registration.ConnectOptions{Embedded: e}
-	return registration.NewStream(connect(t, to), registration.StreamOptions{Logger: quiet()}),
-		otherPublisher{t, connect(t, to)}
-}
-
-func describeEntry(e *model.Entry) string {
-	return fmt.Sprintf("%s %s %d", e.Service, e.Address, *e.Port)
-}
-
-func wantLookup(t *testing.T, s *registration.Stream, filter model.RegistrationFilter, want ...string) {
-	t.Helper()
-	found, err := registration.Lookup(t.Context(), s, filter)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var got []string
-	for _, e := range found.Entries {
-		got = append(got, describeEntry(e))
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("lookup of %+v = %q, want %q", filter, got, want)
-	}
-}
-
-// testWatch is a running Watch in virtual time.
-type testWatch struct {
-	t      *testing.T
-	events chan string // the error with which it ends is the last one
-}
-
-func startWatch(t *testing.T, s *registration.Stream, filter model.RegistrationFilter) testWatch {
-	w := testWatch{t, make(chan string, 1000)}
-	running(t, func(ctx context.Context) error {
-		err := registration.Watch(ctx, s, filter, func(event registration.Event) error {
-			text := string(event.Type)
-			if event.Entry != nil {
-				text += " " + describeEntry(event.Entry) + " " + event.Entry.Annotations["role"]
-			}
-			isInterrupted := event.Type == registration.EventInterrupted
-			if isInterrupted != errors.Is(event.Err, registration.ErrUnavailable) {
-				t.Errorf("%s has the error %v", event.Type, event.Err)
-			}
-			w.events <- strings.TrimSpace(text + " " + string(event.Reason))
-			return nil
-		})
-		switch {
-		case errors.Is(err, registration.ErrNoStream):
-			w.events <- "ErrNoStream"
-		case errors.Is(err, registration.ErrRecreated):
-			w.events <- "ErrRecreated"
-		default:
-			return err
-		}
-		return context.Canceled
-	})
-	return w
-}
-
-// eventsAfter lets time pass, and returns the events since the last call. Successive interruptions count as one.
-func (w testWatch) eventsAfter(span time.Duration) (events []string) {
-	time.Sleep(span)
-	for len(w.events) > 0 {
-		events = append(events, <-w.events)
-	}
-	return slices.CompactFunc(events, func(a, b string) bool { return a == b && a == "INTERRUPTED" })
-}
-
-func (w testWatch) wantAfter(span time.Duration, want ...string) {
-	w.t.Helper()
-	if got := w.eventsAfter(span); !slices.Equal(got, want) {
-		w.t.Fatalf("events = %q, want %q", got, want)
-	}
-}
-
-// wantAfterInterruptions compares the events of the next 20 s. Failed attempts may come before them.
-func (w testWatch) wantAfterInterruptions(want ...string) {
-	w.t.Helper()
-	got := w.eventsAfter(20 * time.Second)
-	if !slices.Equal(got, want) && !slices.Equal(got, append([]string{"INTERRUPTED"}, want...)) {
-		w.t.Fatalf("events = %q, want %q", got, want)
-	}
-}
-
+// Lookup returns the present entries that match a filter, ordered by address and port. It only reads: it leaves no
+// consumer behind, and does not repair the stream.
 func TestFeed_LookupReturnsLiveEntriesInOrder(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		s, other := readerAndPublisher(t, embedded(t, registration.EmbeddedOptions{}))
-		other.createStream()
-		wantLookup(t, s, model.RegistrationFilter{})
-		other.register("prod.http.web", "2001:DB8:0::5", 80, "a")
-		other.register("prod.http.web", "2001:db8::5", 80, "a") // the same endpoint on another subject
-		other.register("prod.http.web", "10.0.0.10", 80, "a")
-		other.register("prod.http.web", "10.0.0.9", 8080, "b")
-		other.register("prod.http.web", "10.0.0.9", 443, "a")
-		other.register("test.tcp.db", "10.0.0.9", 5432, "a")
-		other.register("prod.tcp.dns", "2001:DB8::6", 53, "a")
-		other.register("prod.http.web", "10.0.0.1", 80, "expires", "Nats-TTL", "5s")
-		other.register("prod.http.web", "10.0.0.2", 80, "removed")
-		other.remove("prod.http.web", "10.0.0.2", 80)
-		other.send("prod.http.web", "10.0.0.3", 80, "no JSON")
+	inVirtualTime(t, func(t *testing.T) {
+		stream, publisher := connectReaderAndPublisher(t, startServer(t, registration.EmbeddedOptions{}))
+		publisher.createStream(t) // without allow_direct, which Ensure would switch on
+		wantLookupReturnsNothing(t, stream, noFilter())
+		var (
+			web443  = endpoint{Service: "web", Address: "10.0.0.9", Port: 443}
+			db      = endpoint{Cluster: "test", Protocol: "tcp", Service: "db", Address: "10.0.0.9", Port: 5432}
+			web8080 = endpoint{Service: "web", Address: "10.0.0.9", Port: 8080, Role: "canary"}
+			web80   = endpoint{Service: "web", Address: "10.0.0.10", Port: 80}
+			webIPv6 = endpoint{Service: "web", Address: "2001:db8::5", Port: 80}
+			dns     = endpoint{Protocol: "tcp", Service: "dns", Address: "2001:db8::6", Port: 53}
+
+			expired = endpoint{Service: "web", Address: "10.0.0.1", Port: 80}
+			removed = endpoint{Service: "web", Address: "10.0.0.2", Port: 80}
+			invalid = endpoint{Service: "web", Address: "10.0.0.3", Port: 80}
+		)
+		publisher.register(t, webIPv6.withAddress("2001:DB8:0::5"), webIPv6) // one endpoint in two spellings
+		publisher.register(t, web80, web8080, web443, db, dns.withAddress("2001:DB8::6"))
+		publisher.registerWithTTL(t, expired, 5*time.Second)
+		publisher.register(t, removed)
+		publisher.remove(t, removed)
+		publishMessage(t, publisher.js, invalid.subject(), "no JSON", nil)
 		time.Sleep(6 * time.Second)
 
 		type filter = model.RegistrationFilter
-		wantLookup(t, s, filter{Cluster: "*"},
-			"web 10.0.0.9 443", "db 10.0.0.9 5432", "web 10.0.0.9 8080", "web 10.0.0.10 80", "web 2001:db8::5 80",
-			"dns 2001:db8::6 53")
-		wantLookup(t, s, filter{Cluster: "test"}, "db 10.0.0.9 5432")
-		wantLookup(t, s, filter{Protocol: "tcp"}, "db 10.0.0.9 5432", "dns 2001:db8::6 53")
-		wantLookup(t, s, filter{Service: "web", Address: "10.0.0.9"}, "web 10.0.0.9 443", "web 10.0.0.9 8080")
-		wantLookup(t, s, filter{Address: "2001:db8:0::6"}, "dns 2001:db8::6 53")
-		wantLookup(t, s, filter{Annotations: &model.Map{"role": "b"}}, "web 10.0.0.9 8080")
+		wantLookupReturns(t, stream, filter{Cluster: "*"}, web443, db, web8080, web80, webIPv6, dns)
+		wantLookupReturns(t, stream, filter{Cluster: "test"}, db)
+		wantLookupReturns(t, stream, filter{Protocol: "tcp"}, db, dns)
+		wantLookupReturns(t, stream, filter{Service: "web", Address: "10.0.0.9"}, web443, web8080)
+		wantLookupReturns(t, stream, filter{Address: "2001:db8:0::6"}, dns)
+		wantLookupReturns(t, stream, filter{Annotations: &model.Map{"role": "canary"}}, web8080)
+
 		began := time.Now()
-		wantLookup(t, s, filter{Service: "absent"})
+		wantLookupReturnsNothing(t, stream, filter{Service: "absent"})
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("a lookup without a match took %s", took)
 		}
-		if _, err := registration.Lookup(t.Context(), s, filter{Service: "a.>"}); model.CodeOf(err) != model.Invalid {
-			t.Errorf("a wildcard of NATS as the service gives %v, want INVALID", err)
-		}
-		left := mustStream(t, other.conn.JetStream()).CachedInfo()
-		if left.State.Consumers != 0 || left.Config.AllowDirect {
-			t.Errorf("lookups have left consumers or repaired the stream: %+v", left)
-		}
+		_, err := registration.Lookup(t.Context(), stream, filter{Service: "a.>"}) // a wildcard of NATS
+		wantErrorCode(t, err, model.Invalid)
+
+		info := natsStream(t, publisher.js).CachedInfo()
+		wantEqual(t, "consumers after the lookups", info.State.Consumers, 0)
+		wantEqual(t, "allow_direct after the lookups", info.Config.AllowDirect, false)
 	})
 }
 
+// After a crash, NATS can keep a message beyond its TTL. Lookup leaves such an entry out.
 func TestFeed_LookupLeavesOutWhatTheStreamKeepsTooLong(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		s, publish := streamWithoutTimers(t, embedded(t, registration.EmbeddedOptions{}))
-		publish("web", "10s")
+	inVirtualTime(t, func(t *testing.T) {
+		stream := createNeverExpiringStream(t, startServer(t, registration.EmbeddedOptions{}))
+		stream.publishWithTTL(t, "web", "10s")
+
 		time.Sleep(9 * time.Second)
-		wantLookup(t, s, model.RegistrationFilter{}, "web 10.0.0.1 80")
+		wantLookupReturns(t, stream.Stream, noFilter(), endpoint{Service: "web", Address: "10.0.0.1", Port: 80})
+
 		time.Sleep(1500 * time.Millisecond)
-		wantLookup(t, s, model.RegistrationFilter{})
+		wantLookupReturnsNothing(t, stream.Stream, noFilter())
 	})
 }
 
+// A reader that can't read the stream gets an error, never an empty list. Readers don't create the stream.
 func TestFeed_LookupFailsWithoutAStream(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		e := embedded(t, registration.EmbeddedOptions{})
-		s, other := readerAndPublisher(t, e)
-		wantError := func(ctx context.Context, want error) {
-			t.Helper()
-			found, err := registration.Lookup(ctx, s, model.RegistrationFilter{})
-			if found != nil || !errors.Is(err, want) {
-				t.Errorf("lookup = %v, %v; want %v", found, err, want)
-			}
-		}
-		wantError(t.Context(), registration.ErrNoStream)
-		startWatch(t, s, model.RegistrationFilter{}).wantAfter(time.Second, "ErrNoStream")
-		wantError(t.Context(), registration.ErrNoStream) // neither has created it
-		other.createStream()
-		wantError(ended(t), registration.ErrUnavailable)
-		e.Stop()
-		wantError(t.Context(), registration.ErrUnavailable)
+	inVirtualTime(t, func(t *testing.T) {
+		server := startServer(t, registration.EmbeddedOptions{})
+		stream, publisher := connectReaderAndPublisher(t, server)
+
+		// The stream does not exist, and neither Lookup nor Watch creates it.
+		listing, err := registration.Lookup(t.Context(), stream, noFilter())
+		wantErrorIs(t, err, registration.ErrNoStream)
+		wantEqual(t, "listing without a stream", listing, nil)
+		watch := startWatch(t, stream, noFilter())
+		time.Sleep(time.Second)
+		watch.wantNewEvents(t, watchEvent{EndsWith: registration.ErrNoStream})
+		listing, err = registration.Lookup(t.Context(), stream, noFilter())
+		wantErrorIs(t, err, registration.ErrNoStream)
+		wantEqual(t, "listing after the watch", listing, nil)
+
+		// The stream exists, but the caller has given up.
+		publisher.createStream(t)
+		listing, err = registration.Lookup(cancelledContext(t), stream, noFilter())
+		wantErrorIs(t, err, registration.ErrUnavailable)
+		wantEqual(t, "listing with a cancelled context", listing, nil)
+
+		// The server is down.
+		server.Crash()
+		listing, err = registration.Lookup(t.Context(), stream, noFilter())
+		wantErrorIs(t, err, registration.ErrUnavailable)
+		wantEqual(t, "listing without a server", listing, nil)
 	})
 }
 
+// Watch sends one event when an entry begins to match its filter, and one with the reason when that ends. Refreshes and
+// other entries cause no events.
 func TestFeed_WatchReportsEachChangeOnce(t *testing.T) {
-	for name, filter := range map[string]model.RegistrationFilter{
-		"filtered by NATS":  {Service: "db", Annotations: &model.Map{"role": "primary"}},
-		"filtered by Watch": {Annotations: &model.Map{"role": "primary"}},
+	for name, primariesOnly := range map[string]model.RegistrationFilter{
+		"NATS filters by service": {Service: "db", Annotations: &model.Map{"role": "primary"}},
+		"Watch filters alone":     {Annotations: &model.Map{"role": "primary"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtually(t, func(t *testing.T) {
-				s, other := readerAndPublisher(t, embedded(t, registration.EmbeddedOptions{}))
-				other.createStream()
-				other.register("prod.tcp.db", "10.0.0.1", 1, "primary")
-				other.remove("prod.tcp.db", "10.0.0.9", 9)
-				w := startWatch(t, s, filter)
-				w.wantAfter(time.Second, "REGISTER db 10.0.0.1 1 primary", "SYNCED")
+			inVirtualTime(t, func(t *testing.T) {
+				primaryAt := func(address string) endpoint {
+					return endpoint{Protocol: "tcp", Service: "db", Address: address, Port: 5432, Role: "primary"}
+				}
+				first, second := primaryAt("10.0.0.1"), primaryAt("10.0.0.2")
+				stream, publisher := connectReaderAndPublisher(t, startServer(t, registration.EmbeddedOptions{}))
+				publisher.createStream(t)
+				publisher.register(t, first)
+				publisher.remove(t, primaryAt("10.0.0.9")) // an old marker, which is no event
 
-				other.register("prod.tcp.db", "10.0.0.1", 1, "primary") // a refresh
-				other.register("prod.tcp.db", "10.0.0.2", 2, "replica")
-				w.wantAfter(time.Second)
-				other.register("prod.tcp.db", "10.0.0.1", 1, "replica")
-				other.register("prod.tcp.db", "10.0.0.2", 2, "primary")
-				w.wantAfter(time.Second, "REMOVE db 10.0.0.1 1 primary Unmatched", "REGISTER db 10.0.0.2 2 primary")
-				other.remove("prod.tcp.db", "10.0.0.1", 1)
-				other.remove("prod.tcp.db", "10.0.0.2", 2)
-				w.wantAfter(time.Second, "REMOVE db 10.0.0.2 2 primary Remove")
+				watch := startWatch(t, stream, primariesOnly)
+				time.Sleep(time.Second)
+				watch.wantNewEvents(t,
+					watchEvent{Type: registration.EventRegister, Entry: first},
+					watchEvent{Type: registration.EventSynced})
 
-				other.register("prod.tcp.db", "10.0.0.3", 3, "primary", "Nats-TTL", "5s")
-				w.wantAfter(4*time.Second, "REGISTER db 10.0.0.3 3 primary")
-				w.wantAfter(2*time.Second, "REMOVE db 10.0.0.3 3 primary MaxAge")
+				// A refresh, and an entry that does not match.
+				publisher.register(t, first, second.withRole("replica"))
+				time.Sleep(time.Second)
+				watch.wantNoNewEvents(t)
 
-				subject := other.register("prod.tcp.db", "10.0.0.4", 4, "primary")
-				other.register("prod.http.web", "10.0.0.5", 5, "other")
-				other.register("prod.http.web", "10.0.0.6", 6, "other")
-				w.wantAfter(time.Second, "REGISTER db 10.0.0.4 4 primary")
-				purge(t, other.conn, subject)
-				w.wantAfter(20*time.Second, "REMOVE db 10.0.0.4 4 primary Purge")
+				// The two swap their roles.
+				publisher.register(t, first.withRole("replica"), second)
+				time.Sleep(time.Second)
+				watch.wantNewEvents(t,
+					watchEvent{Type: registration.EventRemove, Entry: first, Reason: registration.Unmatched},
+					watchEvent{Type: registration.EventRegister, Entry: second})
+
+				// Both are removed, but only the second matched.
+				publisher.remove(t, first)
+				publisher.remove(t, second)
+				time.Sleep(time.Second)
+				watch.wantNewEvents(t, watchEvent{Type: registration.EventRemove, Entry: second, Reason: registration.Removed})
+
+				// An entry expires.
+				expiring := primaryAt("10.0.0.3")
+				publisher.registerWithTTL(t, expiring, 5*time.Second)
+				time.Sleep(4 * time.Second)
+				watch.wantNewEvents(t, watchEvent{Type: registration.EventRegister, Entry: expiring})
+				time.Sleep(2 * time.Second)
+				watch.wantNewEvents(t, watchEvent{Type: registration.EventRemove, Entry: expiring, Reason: registration.Expired})
+
+				// An entry is purged from among those of another service.
+				purged, web := primaryAt("10.0.0.4"), endpoint{Service: "web", Port: 80}
+				publisher.register(t, purged, web.withAddress("10.0.0.5"), web.withAddress("10.0.0.6"))
+				time.Sleep(time.Second)
+				watch.wantNewEvents(t, watchEvent{Type: registration.EventRegister, Entry: purged})
+				purgeSubject(t, publisher.js, purged.subject())
+				time.Sleep(2 * registration.DefaultCheckEvery)
+				watch.wantNewEvents(t, watchEvent{Type: registration.EventRemove, Entry: purged, Reason: registration.Purged})
 			})
 		})
 	}
 }
 
+// While the server is down, Watch reports an interruption, and removes nothing. After the restart it reports only what
+// has changed, and goes on.
 func TestFeed_WatchOutlastsAReconnect(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		e := embedded(t, registration.EmbeddedOptions{})
-		s, other := readerAndPublisher(t, e)
-		other.createStream()
-		other.register("prod.http.web", "10.0.0.1", 80, "stays")
-		other.register("prod.http.web", "10.0.0.2", 80, "expires", "Nats-TTL", "30s")
-		w := startWatch(t, s, model.RegistrationFilter{Service: "web"})
-		w.wantAfter(time.Second, "REGISTER web 10.0.0.1 80 stays", "REGISTER web 10.0.0.2 80 expires", "SYNCED")
-		e.Stop()
-		w.wantAfter(time.Minute, "INTERRUPTED") // nothing expires meanwhile
-		if err := e.Heal(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		w.wantAfterInterruptions("REMOVE web 10.0.0.2 80 expires MaxAge", "SYNCED")
-		other.register("prod.http.web", "10.0.0.3", 80, "new")
-		w.wantAfter(time.Second, "REGISTER web 10.0.0.3 80 new")
+	inVirtualTime(t, func(t *testing.T) {
+		server := startServer(t, registration.EmbeddedOptions{})
+		stream, publisher := connectReaderAndPublisher(t, server)
+		publisher.createStream(t)
+		lasting := endpoint{Service: "web", Address: "10.0.0.1", Port: 80}
+		expiring := endpoint{Service: "web", Address: "10.0.0.2", Port: 80}
+		publisher.register(t, lasting)
+		publisher.registerWithTTL(t, expiring, 30*time.Second)
+		watch := startWatch(t, stream, model.RegistrationFilter{Service: "web"})
+		time.Sleep(time.Second)
+		watch.wantNewEvents(t,
+			watchEvent{Type: registration.EventRegister, Entry: lasting},
+			watchEvent{Type: registration.EventRegister, Entry: expiring},
+			watchEvent{Type: registration.EventSynced})
+
+		server.Crash()
+		time.Sleep(time.Minute)
+		watch.wantNewEvents(t, watchEvent{Type: registration.EventInterrupted})
+
+		noError(t, server.Heal(t.Context()))
+		time.Sleep(20 * time.Second)
+		watch.wantNewEventsAfterAnyInterruptions(t,
+			watchEvent{Type: registration.EventRemove, Entry: expiring, Reason: registration.Expired},
+			watchEvent{Type: registration.EventSynced})
+
+		added := endpoint{Service: "web", Address: "10.0.0.3", Port: 80}
+		publisher.register(t, added)
+		time.Sleep(time.Second)
+		watch.wantNewEvents(t, watchEvent{Type: registration.EventRegister, Entry: added})
 	})
 }
 
+// If its stream is deleted, Watch ends with an error, and reports no removals. The error tells whether a new stream has
+// taken its place.
 func TestFeed_WatchEndsWithItsStream(t *testing.T) {
-	for want, isRecreated := range map[string]bool{"ErrNoStream": false, "ErrRecreated": true} {
-		t.Run(want, func(t *testing.T) {
-			virtually(t, func(t *testing.T) {
-				s, other := readerAndPublisher(t, embedded(t, registration.EmbeddedOptions{}))
-				other.createStream()
-				other.register("prod.http.web", "10.0.0.1", 80, "old")
-				w := startWatch(t, s, model.RegistrationFilter{})
-				w.wantAfter(time.Second, "REGISTER web 10.0.0.1 80 old", "SYNCED")
-				other.deleteStream()
-				if isRecreated {
+	for _, test := range []struct {
+		name      string
+		recreate  bool
+		wantError error
+	}{
+		{name: "deleted", wantError: registration.ErrNoStream},
+		{name: "recreated", recreate: true, wantError: registration.ErrRecreated},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				stream, publisher := connectReaderAndPublisher(t, startServer(t, registration.EmbeddedOptions{}))
+				publisher.createStream(t)
+				web := endpoint{Service: "web", Address: "10.0.0.1", Port: 80}
+				publisher.register(t, web)
+				watch := startWatch(t, stream, noFilter())
+				time.Sleep(time.Second)
+				watch.wantNewEvents(t,
+					watchEvent{Type: registration.EventRegister, Entry: web},
+					watchEvent{Type: registration.EventSynced})
+
+				publisher.deleteStream(t)
+				if test.recreate {
 					time.Sleep(10 * time.Millisecond) // NATS deletes the files
-					other.createStream()
-					other.register("prod.http.web", "10.0.0.2", 80, "new")
+					publisher.createStream(t)
+					publisher.register(t, web.withAddress("10.0.0.2"))
 				}
-				w.wantAfterInterruptions(want)
+				time.Sleep(20 * time.Second)
+
+				watch.wantNewEventsAfterAnyInterruptions(t, watchEvent{EndsWith: test.wantError})
 			})
 		})
 	}
 }
 
-// The manual lists these permissions for a reader.
+// Lookup works with the permissions that the manual lists for a reader. A user without them is told to get exactly
+// those, and no permission to publish entries.
 func TestFeed_LookupNeedsNoPermissionToWrite(t *testing.T) {
-	server := newNATSD(t).start(t, `authorization: {users: [
-		{user: writer, password: w},
-		{user: refused, password: r, permissions: {subscribe: "_INBOX.>", publish: "other"}},
-		{user: reader, password: r, permissions: {subscribe: "_INBOX.>", publish: [
+	server := startStandaloneServer(t, `authorization: {users: [
+		{user: writer, password: pw},
+		{user: unprivileged, password: pw, permissions: {subscribe: "_INBOX.>", publish: "other"}},
+		{user: reader, password: pw, permissions: {subscribe: "_INBOX.>", publish: [
 			"$JS.API.STREAM.INFO.REGISTRATION", "$JS.API.STREAM.MSG.GET.REGISTRATION",
 			"$JS.API.CONSUMER.CREATE.REGISTRATION.>", "$JS.API.CONSUMER.MSG.NEXT.REGISTRATION.*",
 			"$JS.API.CONSUMER.DELETE.REGISTRATION.*"]}}]}`)
-	other := otherPublisher{t, connect(t, registration.ConnectOptions{URL: "nats://writer:w@" + server.addr})}
-	other.createStream()
-	other.register("prod.http.web", "10.0.0.1", 80, "a")
-	streamOf := func(user string) *registration.Stream {
-		conn := connect(t, registration.ConnectOptions{URL: "nats://" + user + "@" + server.addr})
+	publisher := connectForeignPublisher(t, registration.ConnectOptions{URL: "nats://writer:pw@" + server.addr})
+	publisher.createStream(t)
+	web := endpoint{Service: "web", Address: "10.0.0.1", Port: 80}
+	publisher.register(t, web)
+	connectAs := func(t *testing.T, user, password string) *registration.Stream {
+		conn := connect(t, registration.ConnectOptions{URL: "nats://" + user + ":" + password + "@" + server.addr})
 		return registration.NewStream(conn, registration.StreamOptions{})
 	}
-	wantLookup(t, streamOf("reader:r"), model.RegistrationFilter{}, "web 10.0.0.1 80")
-	_, err := registration.Lookup(t.Context(), streamOf("reader:wrong"), model.RegistrationFilter{})
-	if !errors.Is(err, registration.ErrUnavailable) || !contains(err, "it refuses the credentials") {
-		t.Errorf("a wrong password gives %v", err)
-	}
-	const advice = "give it publish on $JS.API.STREAM.INFO.REGISTRATION, $JS.API.STREAM.MSG.GET.REGISTRATION, " +
-		"$JS.API.CONSUMER.CREATE.REGISTRATION.>, $JS.API.CONSUMER.MSG.NEXT.REGISTRATION.* and " +
-		"$JS.API.CONSUMER.DELETE.REGISTRATION.*, and subscribe on _INBOX.>"
-	_, err = registration.Lookup(t.Context(), streamOf("refused:r"), model.RegistrationFilter{})
-	if !errors.Is(err, registration.ErrUnavailable) || !contains(err, advice) || contains(err, registration.Prefix) {
-		t.Errorf("a missing permission gives %v, want only the advice %q", err, advice)
-	}
+
+	t.Run("the reader", func(t *testing.T) {
+		wantLookupReturns(t, connectAs(t, "reader", "pw"), noFilter(), web)
+	})
+	t.Run("the reader with a wrong password", func(t *testing.T) {
+		_, err := registration.Lookup(t.Context(), connectAs(t, "reader", "wrong"), noFilter())
+
+		wantErrorIs(t, err, registration.ErrUnavailable)
+		wantErrorContains(t, err, "it refuses the credentials")
+	})
+	t.Run("a user without the permissions", func(t *testing.T) {
+		_, err := registration.Lookup(t.Context(), connectAs(t, "unprivileged", "pw"), noFilter())
+
+		wantErrorIs(t, err, registration.ErrUnavailable)
+		wantErrorContains(t, err, "give it publish on $JS.API.STREAM.INFO.REGISTRATION, "+
+			"$JS.API.STREAM.MSG.GET.REGISTRATION, $JS.API.CONSUMER.CREATE.REGISTRATION.>, "+
+			"$JS.API.CONSUMER.MSG.NEXT.REGISTRATION.* and $JS.API.CONSUMER.DELETE.REGISTRATION.*, and subscribe on _INBOX.>")
+		if err != nil && strings.Contains(err.Error(), registration.Prefix) {
+			t.Errorf("the error asks for a permission to publish entries: %v", err)
+		}
+	})
 }

@@ -2,7 +2,6 @@ package registration_test
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"net"
 	"testing"
@@ -65,101 +64,123 @@ func (c *delayedConn) Read(buffer []byte) (int, error) {
 	return size, nil
 }
 
-// distantFeed returns a stream that is read over a link with a round trip of 80 ms, and a function that publishes the
-// entry with a number from nearby. Entries with even numbers have the service even, and the others odd.
-func distantFeed(t *testing.T) (distant *registration.Stream, publish func(number int)) {
-	server := embedded(t, registration.EmbeddedOptions{})
-	publisher := otherPublisher{t, connect(t, registration.ConnectOptions{Embedded: server})}
-	publisher.createStream()
+// startDistantServer starts a server with a stream. The reader has a round trip of 80 ms to it, and the publisher none.
+func startDistantServer(t *testing.T) (reader *registration.Stream, publisher foreignPublisher) {
+	server := startServer(t, registration.EmbeddedOptions{})
+	publisher = connectForeignPublisher(t, registration.ConnectOptions{Embedded: server})
+	publisher.createStream(t)
 	t.Cleanup(func() { time.Sleep(time.Second) }) // the link delivers its last packets
-	conn := connect(t, registration.ConnectOptions{Host: distantHost{server, 80 * time.Millisecond}})
-	return registration.NewStream(conn, registration.StreamOptions{Logger: quiet()}), func(number int) {
-		service := []string{"even", "odd"}[number%2]
-		publisher.register("prod.http."+service, fmt.Sprintf("10.0.%d.%d", number/250, number%250), 80, "")
+	conn := connect(t, registration.ConnectOptions{Host: distantHost{Embedded: server, roundTrip: 80 * time.Millisecond}})
+	return registration.NewStream(conn, registration.StreamOptions{Logger: discardLogger()}), publisher
+}
+
+// numberedEndpoint returns another endpoint for each number. Its service is named even or odd, as its number is.
+func numberedEndpoint(number int) endpoint {
+	service := "even"
+	if number%2 == 1 {
+		service = "odd"
 	}
+	return endpoint{Service: service, Address: numberedAddress(number), Port: 80}
 }
 
 // repeatEvery calls a function at an interval. Call stop before the test returns, which ends the test's context.
 func repeatEvery(t *testing.T, interval time.Duration, act func()) (stop func()) {
-	return running(t, func(ctx context.Context) error {
-		for ; ctx.Err() == nil; time.Sleep(interval) {
+	return runInBackground(t, func(ctx context.Context) error {
+		for ctx.Err() == nil {
 			act()
+			time.Sleep(interval)
 		}
 		return ctx.Err()
 	})
 }
 
-// With 100 refreshes a second, no round trip of a distant reader is quiet. The refreshes come in random order, so many
-// entries move to the end of the stream before the reader gets to them. The durations are virtual.
+// A distant reader finds every entry of a busy feed, and takes at most half as long again as on a quiet feed. With 100
+// refreshes a second, none of its round trips is quiet, and many entries move to the end of the stream before it gets
+// to them.
 func TestFeed_DistantReaderOfABusyFeedFinishesAndMissesNothing(t *testing.T) {
-	countLookup := func(filter model.RegistrationFilter) func(context.Context, *registration.Stream) (int, error) {
-		return func(ctx context.Context, stream *registration.Stream) (int, error) {
-			listing, err := registration.Lookup(ctx, stream, filter)
-			if err != nil {
-				return 0, err
-			}
-			return len(listing.Entries), nil
-		}
-	}
-	readers := []struct {
-		name        string
-		count       func(context.Context, *registration.Stream) (int, error)
-		wantEntries int
-	}{
-		{name: "Lookup", count: countLookup(model.RegistrationFilter{}), wantEntries: 1000},
-		{name: "Lookup of one service", count: countLookup(model.RegistrationFilter{Service: "odd"}), wantEntries: 500},
-		{name: "Held", wantEntries: 1000, count: func(ctx context.Context, stream *registration.Stream) (int, error) {
-			held, err := registration.Held(ctx, stream)
-			return len(held), err
-		}},
-	}
-	virtually(t, func(t *testing.T) {
-		stream, publish := distantFeed(t)
-		for number := range 1000 {
-			publish(number)
+	inVirtualTime(t, func(t *testing.T) {
+		const entryCount = 1000
+		stream, publisher := startDistantServer(t)
+		for number := range entryCount {
+			publisher.register(t, numberedEndpoint(number))
 		}
 		random := rand.New(rand.NewPCG(1, 2))
-		for _, reader := range readers {
-			timeReading := func() time.Duration {
-				began := time.Now()
-				if got, err := reader.count(t.Context(), stream); err != nil || got != reader.wantEntries {
-					t.Fatalf("%s found %d entries with the error %v, want %d", reader.name, got, err, reader.wantEntries)
-				}
-				return time.Since(began)
-			}
+		refreshRandomEntry := func() { publisher.register(t, numberedEndpoint(random.IntN(entryCount))) }
 
-			quiet := timeReading()
-			stopRefreshing := repeatEvery(t, 10*time.Millisecond, func() { publish(random.IntN(1000)) })
+		for _, reader := range []struct {
+			name         string
+			countEntries func() int
+			wantEntries  int
+		}{
+			{
+				name:         "Lookup",
+				countEntries: func() int { return countByLookup(t, stream, noFilter()) },
+				wantEntries:  entryCount,
+			},
+			{
+				name:         "Lookup of the service with every second entry",
+				countEntries: func() int { return countByLookup(t, stream, model.RegistrationFilter{Service: "odd"}) },
+				wantEntries:  entryCount / 2,
+			},
+			{
+				name:         "Held",
+				countEntries: func() int { return countByHeld(t, stream) },
+				wantEntries:  entryCount,
+			},
+		} {
+			began := time.Now()
+			wantEqual(t, reader.name+" on the quiet feed", reader.countEntries(), reader.wantEntries)
+			quietDuration := time.Since(began)
+
+			stopRefreshing := repeatEvery(t, 10*time.Millisecond, refreshRandomEntry)
 			defer stopRefreshing()
-			busy := timeReading()
+			began = time.Now()
+			wantEqual(t, reader.name+" on the busy feed", reader.countEntries(), reader.wantEntries)
+			busyDuration := time.Since(began)
 			stopRefreshing()
 
-			t.Logf("%s: %s on the quiet feed, %s on the busy one", reader.name, quiet, busy)
-			if busy > quiet*3/2 {
-				t.Errorf("%s took %s, but only %s on the quiet feed", reader.name, busy, quiet)
+			t.Logf("%s: %s on the quiet feed, %s on the busy one", reader.name, quietDuration, busyDuration)
+			if busyDuration > quietDuration*3/2 {
+				t.Errorf("%s took %s, but only %s on the quiet feed", reader.name, busyDuration, quietDuration)
 			}
 		}
 	})
 }
 
-// The server's mirror is in sync once it has the entries from before its start, even if new entries arrive faster than
-// it can read them.
+func countByLookup(t *testing.T, stream *registration.Stream, filter model.RegistrationFilter) int {
+	t.Helper()
+	listing, err := registration.Lookup(t.Context(), stream, filter)
+	noError(t, err)
+	return len(listing.Entries)
+}
+
+func countByHeld(t *testing.T, stream *registration.Stream) int {
+	t.Helper()
+	held, err := registration.Held(t.Context(), stream)
+	noError(t, err)
+	return len(held)
+}
+
+// A Mirror is in sync once it has the entries from before its start, even if new entries arrive faster than it can read
+// them.
 func TestMirror_SyncsWhileNewEntriesOutrunIt(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		stream, publish := distantFeed(t)
-		published := 0
-		for ; published < 100; published++ {
-			publish(published)
+	inVirtualTime(t, func(t *testing.T) {
+		const entriesBeforeStart = 100
+		stream, publisher := startDistantServer(t)
+		for number := range entriesBeforeStart {
+			publisher.register(t, numberedEndpoint(number))
 		}
+		next := entriesBeforeStart
 		stopPublishing := repeatEvery(t, 2*time.Millisecond, func() {
-			publish(published)
-			published++
+			publisher.register(t, numberedEndpoint(next))
+			next++
 		})
 		defer stopPublishing()
-		follower := newRecorder()
 
-		running(t, registration.NewMirror(stream, follower, registration.MirrorOptions{Logger: quiet()}).Run)
+		_, follower := startMirror(t, stream)
 
-		follower.until(t, "it is in sync", func(r *recorder) bool { return r.synced == 1 && len(r.there) >= 100 })
+		follower.waitUntil(t, "the mirror is in sync, with the earlier entries", func() bool {
+			return follower.syncCount() == 1 && follower.entryCount() >= entriesBeforeStart
+		})
 	})
 }

@@ -1,9 +1,9 @@
 package registration_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -15,139 +15,141 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
 	"github.com/muster-cloud/muster/internal/test/isolate"
 	"github.com/muster-cloud/muster/internal/test/tier"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registration"
 )
 
-// childEnv has the directory and the address of a server that a test runs as a process of
-// its own, to kill it.
-const childEnv = "MUSTER_TEST_NATS"
-
 func TestMain(m *testing.M) {
-	if child := os.Getenv(childEnv); child != "" {
-		serve(child)
+	if dirAndAddress := os.Getenv(embeddedServerEnv); dirAndAddress != "" {
+		serveEmbedded(dirAndAddress)
 		return
 	}
-	if file := os.Getenv(configEnv); file != "" {
-		serveConfig(file)
+	if file := os.Getenv(configFileEnv); file != "" {
+		serveConfigFile(file)
 		return
 	}
-	signal.Ignore(syscall.SIGXFSZ) // what comes of a file that got too large is an error
-	// Tests in virtual time cannot run beside others in one process: see virtually.
+	signal.Ignore(syscall.SIGXFSZ) // a write beyond limitFileSize then returns an error
+	// Tests in virtual time cannot run beside others in one process: see inVirtualTime.
 	longest := []string{"TestCluster_GoesOnWithoutItsLeader", "TestFeed_ConvergesAfterChaos"}
 	tier.Select()
 	os.Exit(isolate.Run(m, isolate.Options{First: longest, Around: isolate.FindLeaks}))
 }
 
-// serve runs a server until it is killed, or nobody reads what it says any more.
-func serve(child string) {
-	dir, listen, _ := strings.Cut(child, "|")
-	e, err := registration.NewEmbedded(registration.EmbeddedOptions{Dir: dir, Listen: listen, Token: "token", Logger: quiet()})
-	if err == nil {
-		err = e.Heal(context.Background())
-	}
-	if err != nil {
-		fmt.Println("failed:", err)
-		os.Exit(1)
-	}
-	fmt.Println(e.Addr())
-	_, _ = os.Stdin.Read(make([]byte, 1))
-}
-
-// virtually runs a test in virtual time. The NATS client keeps timers in a pool of the
-// process, and one that another test's clock had made must not be in it: two collections empty it.
-func virtually(t *testing.T, f func(t *testing.T)) {
+// inVirtualTime runs a test in a bubble of synctest. The NATS client keeps timers in a pool of the process, which must
+// not hold a timer of another test's clock. Two garbage collections empty that pool.
+func inVirtualTime(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
-	empty := func() {
+	emptyPools := func() {
 		runtime.GC()
 		runtime.GC()
 	}
-	empty()
-	defer empty()
-	synctest.Test(t, f)
+	emptyPools()
+	defer emptyPools()
+	synctest.Test(t, test)
 }
 
-// quiet is a log for what is meant to fail.
-func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
-
-// embedded starts a server that ends with the test.
-func embedded(t testing.TB, opts registration.EmbeddedOptions) *registration.Embedded {
-	t.Helper()
-	if opts.Dir == "" {
-		opts.Dir = t.TempDir()
-	}
-	if opts.Logger == nil {
-		opts.Logger = quiet()
-	}
-	e, err := registration.NewEmbedded(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = e.Close() })
-	if err := e.Heal(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	return e
-}
-
-// connect connects for as long as the test runs.
-func connect(t testing.TB, opts registration.ConnectOptions) *registration.Conn {
-	t.Helper()
-	opts.Logger = quiet()
-	conn, err := registration.Connect(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(conn.Close)
-	return conn
-}
-
-// stream makes the feed's stream on a server of its own.
-func stream(t testing.TB, opts registration.StreamOptions) (*registration.Stream, *registration.Conn) {
-	t.Helper()
-	conn := connect(t, registration.ConnectOptions{Embedded: embedded(t, registration.EmbeddedOptions{})})
-	opts.Logger = quiet()
-	s := registration.NewStream(conn, opts)
-	if repairs, err := s.Ensure(t.Context()); err != nil || len(repairs) != 1 {
-		t.Fatal(repairs, err)
-	}
-	return s, conn
-}
-
-// running runs f until the test ends, or until the returned function is called.
-func running(t testing.TB, f func(context.Context) error) (stop func()) {
+// runInBackground calls run in a goroutine until the test ends, or until stop is called.
+func runInBackground(t testing.TB, run func(context.Context) error) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- f(ctx) }()
+	go func() { done <- run(ctx) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-done; !errors.Is(err, context.Canceled) {
-			t.Errorf("it ended with %v", err)
+			t.Errorf("the background task ended with %v, want context.Canceled", err)
 		}
 	})
 	t.Cleanup(stop)
 	return stop
 }
 
-func contains(err error, text string) bool { return err != nil && strings.Contains(err.Error(), text) }
-
-func entry(service, address string, port int, ttl time.Duration) *model.Registration {
-	r := &model.Registration{Cluster: "prod", Protocol: "http", Service: service, Address: address, Priority: 100}
-	if port != 0 {
-		r.Port = &port
-	}
-	if ttl != 0 {
-		r.TTL = &ttl
-	}
-	return r
+// waitUntil polls a condition for up to a minute.
+func waitUntil(t testing.TB, what string, isTrue func() bool) {
+	t.Helper()
+	pollUntil(t, 10*time.Millisecond, what, isTrue)
 }
 
-// ended is a context that has ended: what waits for it only looks.
-func ended(t testing.TB) context.Context {
+func pollUntil(t testing.TB, interval time.Duration, what string, isTrue func() bool) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for !isTrue() {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting until %s", what)
+		}
+		time.Sleep(interval)
+	}
+}
+
+func cancelledContext(t testing.TB) context.Context {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	return ctx
+}
+
+func noError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wantEqual compares two values deeply. An empty slice or map equals nil.
+func wantEqual[T any](t testing.TB, what string, got, want T) {
+	t.Helper()
+	if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("%s (-want +got):\n%s", what, diff)
+	}
+}
+
+func wantErrorIs(t testing.TB, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Errorf("error = %v, want %v", err, want)
+	}
+}
+
+func wantErrorContains(t testing.TB, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("error = %v, want %q in it", err, text)
+	}
+}
+
+func wantErrorCode(t testing.TB, err error, want model.Code) {
+	t.Helper()
+	if err == nil || model.CodeOf(err) != want {
+		t.Errorf("error = %v, want the code %s", err, want)
+	}
+}
+
+func writeFile(t testing.TB, path, text string) {
+	t.Helper()
+	noError(t, os.WriteFile(path, []byte(text), 0o600))
+}
+
+func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
+
+// logBuffer collects a log that several goroutines write.
+type logBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (b *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
+
+func (b *logBuffer) Write(data []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(data)
+}
+
+func (b *logBuffer) lines() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return strings.Split(strings.TrimSpace(b.text.String()), "\n")
 }

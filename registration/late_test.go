@@ -2,8 +2,6 @@ package registration_test
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,43 +11,43 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// latePublisher is a Publisher whose first message is given up, and arrives when it is told to.
-type latePublisher struct {
-	registration.Publisher
-	mu     sync.Mutex
-	arrive func() error // nil: nothing was sent yet
+// A publication that has timed out may still reach the server. If its entry is no longer desired, the Keeper writes a
+// removal marker on the empty subject, so that the server rejects the late message.
+func TestKeeper_BlocksAPublicationThatIsStillOnItsWay(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		stream, _ := startServerWithStream(t)
+		publisher := &delayingPublisher{Publisher: registration.NewJetStream(stream, ourOrigin)}
+		keeper, _ := startKeeper(t, publisher, registration.KeeperOptions{MaxAge: stream.MaxAge})
+		web := entryWithTTL("web", time.Minute)
+		keeper.Set(bySubject(web))
+		synctest.Wait() // the publication has timed out
+
+		keeper.Set(removalOf(web))
+		waitUntilWritten(t, keeper)
+		err := publisher.deliverDelayedMessage()
+
+		wantErrorIs(t, err, registration.ErrOvertaken)
+		wantStreamHoldsNoEntry(t, stream)
+		wantEqual(t, "removal markers", keeper.Counts().Markers, 1)
+	})
 }
 
-func (l *latePublisher) Publish(ctx context.Context, r *model.Registration, after uint64) (uint64, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.arrive != nil {
-		return l.Publisher.Publish(ctx, r, after)
+// delayingPublisher reports a timeout for its first publication, and delivers that message when the test says so.
+type delayingPublisher struct {
+	registration.Publisher
+	mu                    sync.Mutex
+	deliverDelayedMessage func() error // nil: nothing was sent yet
+}
+
+func (p *delayingPublisher) Publish(ctx context.Context, entry *model.Registration, after uint64) (uint64, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.deliverDelayedMessage != nil {
+		return p.Publisher.Publish(ctx, entry, after)
 	}
-	l.arrive = func() error {
-		_, err := l.Publisher.Publish(context.Background(), r, after)
+	p.deliverDelayedMessage = func() error {
+		_, err := p.Publisher.Publish(context.Background(), entry, after)
 		return err
 	}
-	return 0, fmt.Errorf("%w: timeout", registration.ErrUnavailable)
-}
-
-// A publication of which nobody knows what became is stopped by a marker, even where nothing is there to remove.
-func TestKeeper_StopsWhatIsOnItsWay(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		s, _ := stream(t, registration.StreamOptions{})
-		pub := &latePublisher{Publisher: registration.NewJetStream(s, "uid-1")}
-		k := registration.NewKeeper(pub, registration.KeeperOptions{Origin: "uid-1", MaxAge: s.MaxAge, Logger: quiet()})
-		running(t, k.Run)
-		r := entry("a", "10.0.0.1", 80, time.Minute)
-		k.Set(wanted(r))
-		synctest.Wait()
-		k.Set(desired{registration.Subject(r): nil})
-		wait(t, k)
-		if err := pub.arrive(); !errors.Is(err, registration.ErrOvertaken) {
-			t.Errorf("what comes late gets %v", err)
-		}
-		if got, c := live(t, s), k.Counts(); len(got) != 0 || c.Markers != 1 {
-			t.Errorf("the feed holds %v; %+v", got, c)
-		}
-	})
+	return 0, timeoutError()
 }

@@ -7,43 +7,34 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// Programs that follow a stream and are killed, a hundred of them one after the other, leave nothing on its server
-// for long.
+// A program that is killed can't delete the consumer of its Mirror. The server deletes such consumers within a minute,
+// and keeps that of a running Mirror.
 func TestMirror_LeavesNoConsumers(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		e := embedded(t, registration.EmbeddedOptions{})
-		admin := connect(t, registration.ConnectOptions{Embedded: e})
-		if _, err := registration.NewStream(admin, registration.StreamOptions{Logger: quiet()}).Ensure(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		consumers := func() int {
-			t.Helper()
-			found, err := admin.JetStream().Stream(t.Context(), registration.DefaultStream)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return found.CachedInfo().State.Consumers
-		}
+	inVirtualTime(t, func(t *testing.T) {
+		server := startServer(t, registration.EmbeddedOptions{})
+		stream := connectStream(t, server, registration.StreamOptions{})
+		wantEnsureChanges(t, stream, "created")
+		js := connect(t, registration.ConnectOptions{Embedded: server}).JetStream()
+
 		for range 100 {
-			conn := connect(t, registration.ConnectOptions{Embedded: e})
-			r := newRecorder()
-			m := registration.NewMirror(registration.NewStream(conn, registration.StreamOptions{Logger: quiet()}), r, registration.MirrorOptions{Logger: quiet()})
-			stop := running(t, m.Run)
-			r.until(t, "synced", inSync(1))
-			conn.Close() // it can say goodbye to nobody
-			stop()
+			conn := connect(t, registration.ConnectOptions{Embedded: server})
+			ownStream := registration.NewStream(conn, registration.StreamOptions{Logger: discardLogger()})
+			follower := newRecordingFollower()
+			mirror := registration.NewMirror(ownStream, follower, registration.MirrorOptions{Logger: discardLogger()})
+			stopMirror := runInBackground(t, mirror.Run)
+			follower.waitUntilSynced(t)
+			conn.Close() // before the mirror can delete its consumer, as in a kill
+			stopMirror()
 			time.Sleep(time.Second)
 		}
-		if n := consumers(); n < 2 {
-			t.Errorf("%d consumers at once: none was left behind", n)
+		if count := countConsumers(t, js); count < 2 {
+			t.Errorf("%d consumers, want several that the killed mirrors have left", count)
 		}
-		conn := connect(t, registration.ConnectOptions{Embedded: e})
-		last := newRecorder()
-		running(t, registration.NewMirror(registration.NewStream(conn, registration.StreamOptions{Logger: quiet()}), last, registration.MirrorOptions{Logger: quiet()}).Run)
-		last.until(t, "synced", inSync(1))
+
+		_, follower := startMirror(t, stream)
+		follower.waitUntilSynced(t)
 		time.Sleep(time.Minute)
-		if n := consumers(); n != 1 {
-			t.Errorf("%d consumers, and one follows", n)
-		}
+
+		wantEqual(t, "consumers: only that of the running mirror", countConsumers(t, js), 1)
 	})
 }

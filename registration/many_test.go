@@ -1,7 +1,6 @@
 package registration_test
 
 import (
-	"fmt"
 	"runtime"
 	"testing"
 	"time"
@@ -10,51 +9,45 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-func manyDesired(n int) desired {
-	all := desired{}
-	for i := range n {
-		e := entry(fmt.Sprintf("s%d", i%100), fmt.Sprintf("10.%d.%d.%d", i>>16, i>>8&255, i&255), 80, time.Minute)
-		all[registration.Subject(e)] = e
-	}
-	return all
-}
+// A feed publishes thousands of entries without a goroutine for each, refreshes all of them in time, and follows all.
+func TestFeed_KeepsThousandsOfEntriesAlive(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		const maxGoroutines = 200
+		entryCount := load.Size(2000, 10_000)
+		feed := startFeed(t, registration.FeedOptions{})
 
-// Thousands of entries take no goroutine each, are all refreshed in time, and are all seen.
-func TestFeed_TenThousandEntries(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		f, r, _ := opened(t, registration.FeedOptions{})
-		all := manyDesired(load.Size(2000, 10_000))
-		f.Replace(all)
-		most := 0
-		for f.Wait(ended(t)) != nil {
-			most = max(most, runtime.NumGoroutine())
+		feed.Replace(manyEntries(entryCount))
+
+		mostGoroutines := 0
+		for !hasWrittenAll(t, feed.Keeper) {
+			mostGoroutines = max(mostGoroutines, runtime.NumGoroutine())
 			time.Sleep(time.Millisecond)
 		}
-		r.until(t, "all are seen", func(r *recorder) bool { return len(r.there) == len(all) })
+		if mostGoroutines > maxGoroutines {
+			t.Errorf("up to %d goroutines, want at most %d", mostGoroutines, maxGoroutines)
+		}
+		feed.follower.waitUntil(t, "the follower has all", func() bool { return feed.follower.entryCount() == entryCount })
+
+		// The entries have a TTL of a minute, and are refreshed after a third of it, or a little earlier.
 		time.Sleep(time.Minute)
-		c := f.Counts()
-		if c.Publishes != len(all) || c.Refreshes < 3*len(all) || c.Refreshes > 4*len(all) || c.Overtaken != 0 || c.Disputes != 0 {
-			t.Errorf("got %+v", c)
+		counts := feed.Counts()
+		if counts.Refreshes < 3*entryCount || counts.Refreshes > 4*entryCount {
+			t.Errorf("%d refreshes, want three or four for each of %d entries", counts.Refreshes, entryCount)
 		}
-		if most > 200 {
-			t.Errorf("%d goroutines", most)
-		}
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if len(r.there) != len(all) {
-			t.Errorf("%d are there", len(r.there))
-		}
+		wantEqual(t, "publishes", counts.Publishes, entryCount)
+		wantEqual(t, "overtaken messages", counts.Overtaken, 0)
+		wantEqual(t, "disputes", counts.Disputes, 0)
+		wantEqual(t, "entries of the follower", feed.follower.entryCount(), entryCount)
 	})
 }
 
+// Measures the start of a feed with its own server, and the publication of 1,000 entries.
 func BenchmarkFeed_Publish1000(b *testing.B) {
-	all := manyDesired(1000)
+	entries := manyEntries(1000)
 	for b.Loop() {
-		f, _, stop := opened(b, registration.FeedOptions{})
-		f.Replace(all)
-		if err := f.Wait(b.Context()); err != nil {
-			b.Fatal(err)
-		}
-		stop()
+		feed := startFeed(b, registration.FeedOptions{})
+		feed.Replace(entries)
+		waitUntilWritten(b, feed.Keeper)
+		feed.stop(b)
 	}
 }

@@ -1,8 +1,11 @@
 package registration_test
 
 import (
+	"bufio"
+	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -10,133 +13,132 @@ import (
 	"time"
 
 	natsserver "github.com/nats-io/nats-server/v2/server"
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/registration"
 )
 
-// configEnv has the configuration file of a NATS server of others, which a test runs as a process of its own.
-const configEnv = "MUSTER_TEST_NATS_CONFIG"
+// With one of these environment variables, the test binary runs a NATS server instead of the tests.
+const (
+	embeddedServerEnv = "MUSTER_TEST_NATS"        // DIRECTORY|ADDRESS of an embedded server
+	configFileEnv     = "MUSTER_TEST_NATS_CONFIG" // the configuration file of a standalone server
+)
 
-// serveConfig runs the NATS server of a configuration file, which a SIGHUP has it read again, until it is
-// killed, or nobody reads what it says any more.
-func serveConfig(file string) {
-	opts, err := natsserver.ProcessConfigFile(file)
-	if err != nil {
-		fmt.Println("failed:", err)
-		os.Exit(1)
-	}
-	s, err := natsserver.NewServer(opts)
-	if err != nil {
-		fmt.Println("failed:", err)
-		os.Exit(1)
-	}
-	s.Start()
-	if !s.ReadyForConnections(30 * time.Second) {
-		fmt.Println("failed: it is not ready")
-		os.Exit(1)
-	}
-	fmt.Println(s.Addr())
+// serveEmbedded runs an embedded server until the process is killed, or its standard input is closed.
+func serveEmbedded(dirAndAddress string) {
+	dir, listen, _ := strings.Cut(dirAndAddress, "|")
+	opts := registration.EmbeddedOptions{Dir: dir, Listen: listen, Token: serverToken, Logger: discardLogger()}
+	server, err := registration.NewEmbedded(opts)
+	exitOnError(err)
+	exitOnError(server.Heal(context.Background()))
+	fmt.Println(server.Addr())
 	_, _ = os.Stdin.Read(make([]byte, 1))
 }
 
-// natsd is a NATS server as others run it, with a configuration file.
-type natsd struct {
-	*process
-	dir    string
-	addr   string
-	domain string // of JetStream; "": none
+// serveConfigFile runs a standalone server until the process is killed, or its standard input is closed. SIGHUP makes
+// the server read its configuration file again.
+func serveConfigFile(file string) {
+	opts, err := natsserver.ProcessConfigFile(file)
+	exitOnError(err)
+	server, err := natsserver.NewServer(opts)
+	exitOnError(err)
+	server.Start()
+	if !server.ReadyForConnections(30 * time.Second) {
+		exitOnError(context.DeadlineExceeded)
+	}
+	fmt.Println(server.Addr())
+	_, _ = os.Stdin.Read(make([]byte, 1))
 }
 
-// newNATSD makes a server that listens at a free address of its own; start starts it.
-func newNATSD(t testing.TB) *natsd {
-	t.Helper()
-	return &natsd{dir: t.TempDir(), addr: testport.Address(t)}
+func exitOnError(err error) {
+	if err != nil {
+		fmt.Println("failed:", err)
+		os.Exit(1)
+	}
 }
 
-// configure writes its configuration: where it listens, its store, and what is given.
-func (n *natsd) configure(t testing.TB, text string) string {
+// serverProcess is a NATS server in a process of its own, which a test can kill.
+type serverProcess struct {
+	cmd  *exec.Cmd
+	addr string
+}
+
+// startEmbeddedServerProcess starts an embedded server that admits serverToken.
+func startEmbeddedServerProcess(t testing.TB, dir, listen string) *serverProcess {
 	t.Helper()
-	file := filepath.Join(n.dir, "nats.conf")
-	store := fmt.Sprintf("store_dir: %q, max_mem: 16MB, max_file: 256MB", n.dir)
-	if n.domain != "" {
-		store += fmt.Sprintf(", domain: %q", n.domain)
+	return startServerProcess(t, embeddedServerEnv+"="+dir+"|"+listen)
+}
+
+// startServerProcess runs the test binary with an environment variable, and waits until it prints its address.
+func startServerProcess(t testing.TB, variable string) *serverProcess {
+	t.Helper()
+	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(os.Environ(), variable)
+	cmd.Stderr = os.Stderr
+	_, err := cmd.StdinPipe() // closed when this process exits, which ends the server
+	noError(t, err)
+	stdout, err := cmd.StdoutPipe()
+	noError(t, err)
+	noError(t, cmd.Start())
+	process := &serverProcess{cmd: cmd}
+	t.Cleanup(process.kill)
+	line, err := bufio.NewReader(stdout).ReadString('\n')
+	if err != nil || strings.HasPrefix(line, "failed") {
+		t.Fatal(line, err)
 	}
-	text = fmt.Sprintf("listen: %q\njetstream: {%s}\n%s\n", n.addr, store, text)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
+	process.addr = strings.TrimSpace(line)
+	return process
+}
+
+// kill ends the process with SIGKILL.
+func (p *serverProcess) kill() {
+	if p.cmd.ProcessState == nil {
+		_ = p.cmd.Process.Kill()
+		_ = p.cmd.Wait()
 	}
+}
+
+// standaloneServer is a NATS server as its operators run it, with a configuration file.
+type standaloneServer struct {
+	*serverProcess
+	dir             string
+	addr            string
+	jetStreamDomain string // "": none
+}
+
+// newStandaloneServer reserves an address and a directory for a server, but does not start it.
+func newStandaloneServer(t testing.TB) *standaloneServer {
+	t.Helper()
+	return &standaloneServer{dir: t.TempDir(), addr: testport.Address(t)}
+}
+
+func startStandaloneServer(t testing.TB, config string) *standaloneServer {
+	t.Helper()
+	server := newStandaloneServer(t)
+	server.start(t, config)
+	return server
+}
+
+// writeConfig writes the configuration file: the server's address, its store, and further settings.
+func (s *standaloneServer) writeConfig(t testing.TB, config string) (file string) {
+	t.Helper()
+	store := fmt.Sprintf("store_dir: %q, max_mem: 16MB, max_file: 256MB", s.dir)
+	if s.jetStreamDomain != "" {
+		store += fmt.Sprintf(", domain: %q", s.jetStreamDomain)
+	}
+	file = filepath.Join(s.dir, "nats.conf")
+	writeFile(t, file, fmt.Sprintf("listen: %q\njetstream: {%s}\n%s\n", s.addr, store, config))
 	return file
 }
 
-func (n *natsd) start(t testing.TB, text string) *natsd {
+func (s *standaloneServer) start(t testing.TB, config string) {
 	t.Helper()
-	n.process = spawnWith(t, configEnv+"="+n.configure(t, text))
-	return n
+	s.serverProcess = startServerProcess(t, configFileEnv+"="+s.writeConfig(t, config))
 }
 
-// reconfigure has it read another configuration.
-func (n *natsd) reconfigure(t testing.TB, text string) {
+// reloadConfig makes the running server use another configuration.
+func (s *standaloneServer) reloadConfig(t testing.TB, config string) {
 	t.Helper()
-	n.configure(t, text)
-	if err := n.cmd.Process.Signal(syscall.SIGHUP); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// natsCluster are NATS servers that are one cluster, some of which run.
-type natsCluster struct {
-	members []*natsd
-	configs []string
-}
-
-func newNATSCluster(t testing.TB, size int) *natsCluster {
-	t.Helper()
-	c := &natsCluster{}
-	var at []string
-	for range size {
-		c.members = append(c.members, newNATSD(t))
-		at = append(at, testport.Address(t))
-	}
-	for i, listen := range at {
-		var routes []string // to the others
-		for k, other := range at {
-			if k != i {
-				routes = append(routes, fmt.Sprintf("%q", "nats-route://"+other))
-			}
-		}
-		c.configs = append(c.configs, fmt.Sprintf("server_name: n%d\ncluster: {name: test, listen: %q, routes: [%s]}", i, listen, strings.Join(routes, ", ")))
-	}
-	return c
-}
-
-func (c *natsCluster) start(t testing.TB, members ...int) {
-	t.Helper()
-	for _, i := range members {
-		c.members[i].start(t, c.configs[i])
-	}
-}
-
-func (c *natsCluster) url() string {
-	var urls []string
-	for _, m := range c.members {
-		urls = append(urls, "nats://"+m.addr)
-	}
-	return strings.Join(urls, ",")
-}
-
-// admin is a connection of somebody who looks after the cluster.
-func (c *natsCluster) admin(t testing.TB) jetstream.JetStream {
-	t.Helper()
-	conn, err := nats.Connect(c.url(), nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(conn.Close)
-	js, err := jetstream.New(conn)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return js
+	s.writeConfig(t, config)
+	noError(t, s.cmd.Process.Signal(syscall.SIGHUP))
 }

@@ -12,78 +12,96 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// flaky is a Publisher that asks answer before each message, and records the longest time between two that arrive.
-type flaky struct {
-	registration.Publisher
-	answer  func(context.Context) error
-	last    time.Time
-	longest atomic.Int64
-}
-
-func (f *flaky) Publish(ctx context.Context, r *model.Registration, after uint64) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // as a Conn does
-	defer cancel()
-	if err := f.answer(ctx); err != nil {
-		return 0, fmt.Errorf("%w: %w", registration.ErrUnavailable, err)
-	}
-	if !f.last.IsZero() {
-		f.longest.Store(max(f.longest.Load(), int64(time.Since(f.last))))
-	}
-	f.last = time.Now()
-	return f.Publisher.Publish(ctx, r, after)
-}
-
-// keepFlaky starts a Keeper of one entry with the shortest time to live of a service.
-func keepFlaky(t *testing.T, answer func(context.Context) error) (*registration.Keeper, *flaky) {
-	s, _ := stream(t, registration.StreamOptions{})
-	pub := &flaky{Publisher: registration.NewJetStream(s, "uid-1"), answer: answer}
-	k := registration.NewKeeper(pub, registration.KeeperOptions{Origin: "uid-1", MaxAge: s.MaxAge, Logger: quiet()})
-	running(t, k.Run)
-	k.Set(wanted(entry("a", "10.0.0.1", 80, 30*time.Second)))
-	return k, pub
-}
-
+// A NATS cluster with one election after another accepts messages for only one second in every seven. The Keeper still
+// refreshes an entry before its TTL ends.
 func TestKeeper_RefreshesBetweenElections(t *testing.T) {
-	for name, election := range map[string]func(context.Context) error{
-		"no answer":     func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
-		"no responders": func(context.Context) error { return errors.New("no responders") },
+	for name, failDuringElection := range map[string]func(context.Context) error{
+		"requests time out": func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		},
+		"requests fail at once": func(context.Context) error { return errors.New("no responders") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			virtually(t, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				const ttl = 30 * time.Second // the shortest that a service can have
 				began := time.Now()
-				k, pub := keepFlaky(t, func(ctx context.Context) error {
-					if time.Since(began)%(7*time.Second) <= time.Second {
-						return nil
-					}
-					return election(ctx)
-				})
+				stream, _ := startServerWithStream(t)
+				publisher := &interceptedPublisher{
+					Publisher: registration.NewJetStream(stream, ourOrigin),
+					beforePublish: func(ctx context.Context) error {
+						if hasLeader := time.Since(began)%(7*time.Second) <= time.Second; hasLeader {
+							return nil
+						}
+						return failDuringElection(ctx)
+					},
+				}
+				keeper, _ := startKeeper(t, publisher, registration.KeeperOptions{MaxAge: stream.MaxAge})
+
+				keeper.Set(bySubject(entryWithTTL("web", ttl)))
 				time.Sleep(time.Hour)
-				longest, c := time.Duration(pub.longest.Load()), k.Counts()
-				if longest >= 30*time.Second || c.Refreshes < 120 {
-					t.Errorf("up to %s without a refresh; %+v", longest, c)
+
+				if gap := publisher.longestGapBetweenMessages(); gap >= ttl {
+					t.Errorf("%s without a refresh, want less than %s", gap, ttl)
+				}
+				if got, want := keeper.Counts().Refreshes, int(time.Hour/ttl); got < want {
+					t.Errorf("%d refreshes in an hour, want at least %d", got, want)
 				}
 			})
 		})
 	}
 }
 
+// After a failure, the Keeper's retries wait long enough for a link that takes three seconds for each message.
 func TestKeeper_RecoversOverASlowLink(t *testing.T) {
-	virtually(t, func(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		const outage, latency = time.Second, 3 * time.Second
 		began := time.Now()
-		k, _ := keepFlaky(t, func(ctx context.Context) error {
-			if time.Since(began) < time.Second {
-				return errors.New("no route")
-			}
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-time.After(3 * time.Second):
-				return nil
-			}
-		})
-		time.Sleep(40 * time.Second)
-		if c := k.Counts(); c.Publishes != 1 {
-			t.Errorf("%+v", c)
+		stream, _ := startServerWithStream(t)
+		publisher := &interceptedPublisher{
+			Publisher: registration.NewJetStream(stream, ourOrigin),
+			beforePublish: func(ctx context.Context) error {
+				if time.Since(began) < outage {
+					return errors.New("no route")
+				}
+				select {
+				case <-ctx.Done():
+					return ctx.Err()
+				case <-time.After(latency):
+					return nil
+				}
+			},
 		}
+		keeper, _ := startKeeper(t, publisher, registration.KeeperOptions{MaxAge: stream.MaxAge})
+
+		keeper.Set(bySubject(entryWithTTL("web", 30*time.Second)))
+		time.Sleep(40 * time.Second)
+
+		wantEqual(t, "publishes", keeper.Counts().Publishes, 1)
 	})
+}
+
+// interceptedPublisher is a Publisher that lets a test delay or fail each publication.
+type interceptedPublisher struct {
+	registration.Publisher
+	beforePublish func(context.Context) error
+	lastMessage   time.Time
+	longestGap    atomic.Int64
+}
+
+func (p *interceptedPublisher) Publish(ctx context.Context, entry *model.Registration, after uint64) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // as a Conn does
+	defer cancel()
+	if err := p.beforePublish(ctx); err != nil {
+		return 0, fmt.Errorf("%w: %w", registration.ErrUnavailable, err)
+	}
+	if !p.lastMessage.IsZero() {
+		p.longestGap.Store(max(p.longestGap.Load(), int64(time.Since(p.lastMessage))))
+	}
+	p.lastMessage = time.Now()
+	return p.Publisher.Publish(ctx, entry, after)
+}
+
+func (p *interceptedPublisher) longestGapBetweenMessages() time.Duration {
+	return time.Duration(p.longestGap.Load())
 }

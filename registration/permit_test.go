@@ -6,31 +6,36 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
+// The feed calls Permit before each write. While Permit refuses, the feed neither publishes nor removes, but retries.
 func TestFeed_WritesOnlyWithAPermit(t *testing.T) {
 	t.Parallel()
-	var allowed atomic.Bool
+	var isPermitted atomic.Bool
 	var refusals atomic.Int64
-	f, _, _ := opened(t, registration.FeedOptions{Permit: func(context.Context) error {
-		if allowed.Load() {
+	feed := startFeed(t, registration.FeedOptions{Permit: func(context.Context) error {
+		if isPermitted.Load() {
 			return nil
 		}
 		refusals.Add(1)
 		return errors.New("another server may lead")
 	}})
-	entry := &model.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.1", Priority: 1}
-	for before, wanted := range []map[string]*model.Registration{{registration.Subject(entry): entry}, {}} {
-		allowed.Store(false)
-		refusals.Store(0)
-		f.Replace(wanted)
-		eventually(t, "two refusals", func() bool { return refusals.Load() >= 2 })
-		if c := f.Counts(); c.Publishes+c.Markers != before {
-			t.Fatalf("without a permit: %+v", c)
-		}
-		allowed.Store(true)
-		eventually(t, "the write", func() bool { c := f.Counts(); return c.Publishes+c.Markers == before+1 })
-	}
+
+	// A publication waits for the permit.
+	feed.Replace(bySubject(entryWithoutTTL("web")))
+	waitUntil(t, "the publication was refused twice", func() bool { return refusals.Load() >= 2 })
+	wantEqual(t, "writes without a permit", feed.Counts().Publishes+feed.Counts().Markers, 0)
+	isPermitted.Store(true)
+	waitUntil(t, "the entry is published", func() bool { return feed.Counts().Publishes == 1 })
+
+	// So does a removal.
+	isPermitted.Store(false)
+	refusals.Store(0)
+	feed.Replace(nil)
+	waitUntil(t, "the removal was refused twice", func() bool { return refusals.Load() >= 2 })
+	wantEqual(t, "removal markers without a permit", feed.Counts().Markers, 0)
+	isPermitted.Store(true)
+	waitUntil(t, "the entry is removed", func() bool { return feed.Counts().Markers == 1 })
+	wantEqual(t, "publishes", feed.Counts().Publishes, 1)
 }

@@ -1,97 +1,109 @@
 package registration_test
 
 import (
-	"context"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
-// A Keeper that starts leaves the entries that the feed already has, refreshes them in time, and publishes only those
+// A Keeper that starts leaves the entries that the stream already has, refreshes them in time, and publishes only those
 // that differ.
 func TestKeeper_ARestartPublishesNothingAgain(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		s, _ := stream(t, registration.StreamOptions{})
-		start := func() (*registration.Keeper, func()) {
-			options := registration.KeeperOptions{Origin: "uid-1", MaxAge: s.MaxAge, Logger: quiet()}
-			k := registration.NewKeeper(registration.NewJetStream(s, "uid-1"), options)
-			return k, running(t, k.Run)
-		}
-		day, changed := entry("day", "10.0.0.1", 80, 0), entry("changed", "10.0.0.1", 80, 0)
-		short := entry("short", "10.0.0.1", 80, 30*time.Second)
-		never := entry("never", "10.0.0.1", 80, model.RegistrationTTLForever)
-		k, stop := start()
-		k.Replace(wanted(day, short, changed, never))
-		wait(t, k)
-		stop()
-		sequences := func() map[string]uint64 {
-			of := map[string]uint64{}
-			for _, m := range live(t, s) {
-				of[m.Entry.Service] = m.Sequence
-			}
-			return of
-		}
-		before := sequences()
-		time.Sleep(15 * time.Second)
+	inVirtualTime(t, func(t *testing.T) {
+		stream, _ := startServerWithStream(t)
+		options := registration.KeeperOptions{MaxAge: stream.MaxAge}
+		withoutTTL, changed := entryWithoutTTL("without-ttl"), entryWithoutTTL("changed")
+		forever := entryWithTTL("forever", model.RegistrationTTLForever)
+		short := entryWithTTL("short", 30*time.Second)
+		keeper, stopKeeper := startKeeper(t, registration.NewJetStream(stream, ourOrigin), options)
+		keeper.Replace(bySubject(withoutTTL, changed, forever, short))
+		waitUntilWritten(t, keeper)
+		stopKeeper()
+		before := storedMessages(t, stream)
+		time.Sleep(15 * time.Second) // the short entry is now due for a refresh
 
-		next := *changed
-		next.Priority = 7
-		k, _ = start()
-		k.Replace(wanted(day, short, &next, never))
-		wait(t, k)
+		keeper, _ = startKeeper(t, registration.NewJetStream(stream, ourOrigin), options)
+		keeper.Replace(bySubject(withoutTTL, withPriority(changed, 7), forever, short))
+		waitUntilWritten(t, keeper)
 		time.Sleep(time.Second)
-		after := sequences()
-		for service, again := range map[string]bool{"day": false, "never": false, "short": true, "changed": true} {
-			if wrote := after[service] != before[service]; wrote != again {
-				t.Errorf("that %s was written again is %t", service, wrote)
-			}
+
+		wasRewritten := map[string]bool{}
+		for subject, message := range storedMessages(t, stream) {
+			wasRewritten[message.Entry.Service] = message.Sequence != before[subject].Sequence
 		}
-		if c := k.Counts(); c.Publishes != 1 || c.Refreshes != 1 || c.Pending != 0 {
-			t.Errorf("got %+v", c)
-		}
-		time.Sleep(30 * time.Hour) // longer than the stream retains an entry that is not refreshed
-		if got := live(t, s); len(got) != 4 {
-			t.Errorf("a day later the feed holds %d", len(got))
-		}
+		wantEqual(t, "rewritten entries", wasRewritten,
+			map[string]bool{"without-ttl": false, "forever": false, "short": true, "changed": true})
+		counts := keeper.Counts()
+		wantEqual(t, "publishes: the changed entry", counts.Publishes, 1)
+		wantEqual(t, "refreshes: the short entry", counts.Refreshes, 1)
+		wantEqual(t, "pending subjects", counts.Pending, 0)
+
+		time.Sleep(registration.DefaultMaxAge + 6*time.Hour)
+		wantStreamHolds(t, stream, withoutTTL, changed, forever, short)
 	})
 }
 
-// Update changes what it mentions, as Replace with the complete set would.
+// A Keeper that starts knows nothing of what was published before. Verify finds and removes an entry that it no longer
+// desires, but the Keeper never removes an entry that another cluster has taken over.
+func TestKeeper_RemovesOnlyItsOwnLeftoversAfterARestart(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		stream, _ := startServerWithStream(t)
+		publisher := registration.NewJetStream(stream, ourOrigin)
+		kept, leftover := entryWithTTL("kept", time.Hour), entryWithTTL("leftover", time.Hour)
+		takenOver := entryWithTTL("taken-over", time.Hour)
+		keeper, stopKeeper := startKeeper(t, publisher, registration.KeeperOptions{})
+		keeper.Replace(bySubject(kept, leftover, takenOver))
+		waitUntilWritten(t, keeper)
+		stopKeeper()
+		publishEntries(t, registration.NewJetStream(stream, otherOrigin), takenOver)
+
+		keeper, _ = startKeeper(t, publisher, registration.KeeperOptions{})
+		keeper.Replace(bySubject(kept))
+		keeper.Set(removalOf(takenOver))
+		waitUntilWritten(t, keeper)
+		findings := verifyKeeper(t, keeper, stream, withRepair)
+		waitUntilWritten(t, keeper)
+
+		wantEqual(t, "findings", findings,
+			[]registration.Finding{{Subject: registration.Subject(leftover), Damage: registration.Stray}})
+		wantStreamHolds(t, stream, kept, takenOver)
+		wantEqual(t, "origin of the other cluster's entry",
+			storedMessages(t, stream)[registration.Subject(takenOver)].Origin, otherOrigin)
+		wantEqual(t, "findings after the repair", verifyKeeper(t, keeper, stream, withRepair), nil)
+	})
+}
+
+// Update does for the subjects that it mentions what Replace does for all: it adds, removes and spares them.
 func TestKeeper_UpdateIsAPartialReplace(t *testing.T) {
-	bubble(t, func(t *testing.T, k *registration.Keeper, s *registration.Stream, _ *gate) {
-		a, b := entry("a", "10.0.0.1", 80, time.Hour), entry("b", "10.0.0.1", 80, time.Hour)
-		c := entry("c", "10.0.0.1", 80, time.Hour)
-		k.Replace(wanted(a, b))
-		wait(t, k)
-		k.Update(desired{registration.Subject(a): nil, registration.Subject(c): c})
-		wait(t, k)
-		got := live(t, s)
-		if len(got) != 2 || got[registration.Subject(b)] == nil || got[registration.Subject(c)] == nil {
-			t.Errorf("the feed holds %v", got)
-		}
-		strays := func(want ...registration.Finding) {
-			t.Helper()
-			findings, err := k.Verify(t.Context(), s, false)
-			if diff := cmp.Diff(want, findings); err != nil || diff != "" {
-				t.Errorf("%v %s", err, diff)
-			}
-		}
-		spared := entry("spared", "10.0.0.1", 80, time.Hour)
-		subject := registration.Subject(spared)
-		if _, err := registration.NewJetStream(s, "uid-1").Publish(context.Background(), spared, 0); err != nil {
-			t.Fatal(err)
-		}
-		strays(registration.Finding{Subject: subject, Damage: registration.Stray})
-		k.Update(nil, subject)
-		strays()
-		k.Update(desired{subject: nil})
-		strays(registration.Finding{Subject: subject, Damage: registration.Stray})
-		k.Update(wanted(spared))
-		wait(t, k)
-		strays()
+	inVirtualTime(t, func(t *testing.T) {
+		keeper, stream := startKeeperOnNewStream(t)
+		removed, unmentioned := entryWithTTL("removed", time.Hour), entryWithTTL("unmentioned", time.Hour)
+		added := entryWithTTL("added", time.Hour)
+		keeper.Replace(bySubject(removed, unmentioned))
+		waitUntilWritten(t, keeper)
+
+		keeper.Update(entriesBySubject{registration.Subject(removed): nil, registration.Subject(added): added})
+		waitUntilWritten(t, keeper)
+		wantStreamHolds(t, stream, unmentioned, added)
+
+		// An entry with our origin that the keeper does not desire is a stray, unless its subject is spared.
+		leftover := entryWithTTL("leftover", time.Hour)
+		subject := registration.Subject(leftover)
+		stray := []registration.Finding{{Subject: subject, Damage: registration.Stray}}
+		publishEntries(t, registration.NewJetStream(stream, ourOrigin), leftover)
+		wantEqual(t, "findings at first", verifyKeeper(t, keeper, stream, withoutRepair), stray)
+
+		spared := []string{subject}
+		keeper.Update(nil, spared...)
+		wantEqual(t, "findings while it is spared", verifyKeeper(t, keeper, stream, withoutRepair), nil)
+
+		keeper.Update(removalOf(leftover))
+		wantEqual(t, "findings when it is no longer spared", verifyKeeper(t, keeper, stream, withoutRepair), stray)
+
+		keeper.Update(bySubject(leftover))
+		waitUntilWritten(t, keeper)
+		wantEqual(t, "findings when it is desired", verifyKeeper(t, keeper, stream, withoutRepair), nil)
 	})
 }

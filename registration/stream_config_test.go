@@ -1,7 +1,7 @@
 package registration_test
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 	"time"
 
@@ -10,122 +10,163 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// An account can demand a size limit of each stream, and limit it further.
-func TestFeed_InAnAccountThatDemandsASizeLimit(t *testing.T) {
-	const account = `accounts: {A: {jetstream: {max_bytes: true, max_file: %s, store_max_stream_bytes: %s}, users: [{user: us, password: pw}]}}`
-	for _, c := range []struct{ name, file, most string }{
-		{"with room for the default", "200MB", "200MB"},
-		{"with less for each stream", "8MB", "4MB"},
-		{"with less for the account", "8MB", "-1"},
+// A NATS account can demand a size limit of each stream. The feed then chooses a limit that the account allows.
+func TestFeed_FitsIntoAnAccountThatDemandsASizeLimit(t *testing.T) {
+	const unlimited = "-1"
+	for _, test := range []struct{ name, accountLimit, streamLimit string }{
+		{name: "the default size fits", accountLimit: "200MB", streamLimit: "200MB"},
+		{name: "each stream must be smaller", accountLimit: "8MB", streamLimit: "4MB"},
+		{name: "the whole account is smaller", accountLimit: "8MB", streamLimit: unlimited},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			conf := strings.Replace(strings.Replace(account, "%s", c.file, 1), "%s", c.most, 1)
-			n := newNATSD(t).start(t, conf)
-			to := registration.ConnectOptions{URL: "nats://us:pw@" + n.addr}
-			f, r, _ := opened(t, registration.FeedOptions{Connect: to})
-			a := entry("a", "10.0.0.1", 80, time.Hour)
-			f.Replace(wanted(a))
-			r.until(t, "the entry is there", has(a))
-			if s := f.State(); !s.Up || s.Flaw != "" {
-				t.Errorf("the feed is %+v", s)
-			}
+		t.Run(test.name, func(t *testing.T) {
+			server := startStandaloneServer(t, fmt.Sprintf(`accounts: {A: {
+				jetstream: {max_bytes: true, max_file: %s, store_max_stream_bytes: %s},
+				users: [{user: us, password: pw}]}}`, test.accountLimit, test.streamLimit))
+			web := entryWithTTL("web", time.Hour)
+
+			feed := startFeed(t, registration.FeedOptions{
+				Connect: registration.ConnectOptions{URL: "nats://us:pw@" + server.addr},
+			})
+			feed.Replace(bySubject(web))
+
+			feed.follower.waitForExactly(t, web)
+			wantEqual(t, "up", feed.State().Up, true)
+			wantEqual(t, "flaw", feed.State().Flaw, "")
 		})
 	}
 }
 
-// All storage of an account can be reserved by other streams.
-func TestFeed_InAnAccountWithoutStorage(t *testing.T) {
-	n := newNATSD(t).start(t, `accounts: {A: {jetstream: {max_bytes: true, max_file: 8MB}, users: [{user: us, password: pw}]}}`)
-	to := registration.ConnectOptions{URL: "nats://us:pw@" + n.addr}
-	c := connect(t, to)
-	if _, err := c.JetStream().CreateStream(t.Context(), jetstream.StreamConfig{Name: "OTHER", Subjects: []string{"other"}, MaxBytes: 8 << 20}); err != nil {
-		t.Fatal(err)
-	}
-	s := registration.NewStream(c, registration.StreamOptions{Logger: quiet()})
-	if _, err := s.Ensure(t.Context()); !contains(err, "no storage left for the stream: raise max_file") {
-		t.Errorf("got %v", err)
-	}
+// If another stream has reserved all storage of the account, Ensure names the limit to raise.
+func TestFeed_NamesTheLimitOfAnAccountWithoutStorage(t *testing.T) {
+	const megabyte = 1 << 20
+	server := startStandaloneServer(t, `accounts: {A: {
+		jetstream: {max_bytes: true, max_file: 8MB},
+		users: [{user: us, password: pw}]}}`)
+	conn := connect(t, registration.ConnectOptions{URL: "nats://us:pw@" + server.addr})
+	other := jetstream.StreamConfig{Name: "OTHER", Subjects: []string{"other"}, MaxBytes: 8 * megabyte}
+	createStream(t, conn.JetStream(), other)
+
+	_, err := registration.NewStream(conn, registration.StreamOptions{Logger: discardLogger()}).Ensure(t.Context())
+
+	wantErrorContains(t, err, "no storage left for the stream: raise max_file")
 }
 
+// A stream with the feed's name can exist for another purpose. Ensure then refuses it, and says why.
 func TestStream_NamesWhatCannotHoldTheFeed(t *testing.T) {
-	for _, c := range []struct {
-		name string
-		make func(*jetstream.StreamConfig)
-		want string // "": it can be repaired
+	feedSubjects := []string{registration.Prefix + ".>"}
+	for _, test := range []struct {
+		name      string
+		existing  jetstream.StreamConfig
+		wantError string
 	}{
-		{"a work queue", func(c *jetstream.StreamConfig) {
-			*c = jetstream.StreamConfig{Name: c.Name, Subjects: c.Subjects, Retention: jetstream.WorkQueuePolicy}
-		}, "its retention is WorkQueue"},
-		{"sealed", func(c *jetstream.StreamConfig) { c.Sealed = true }, "it is sealed"},
-		{"a mirror", func(c *jetstream.StreamConfig) {
-			*c = jetstream.StreamConfig{Name: c.Name, Mirror: &jetstream.StreamSource{Name: "ORIGIN"}}
-		}, "it mirrors the stream ORIGIN"},
-		{"counters", func(c *jetstream.StreamConfig) {
-			*c = jetstream.StreamConfig{Name: c.Name, Subjects: c.Subjects, AllowMsgCounter: true}
-		}, "it holds counters"},
-		{"without purges", func(c *jetstream.StreamConfig) {
-			*c = jetstream.StreamConfig{Name: c.Name, Subjects: c.Subjects, DenyPurge: true}
-		}, "it forbids purges"},
-		{"of another application", func(c *jetstream.StreamConfig) {
-			*c = jetstream.StreamConfig{Name: c.Name, Subjects: []string{"orders.>"}}
-		}, "messages of orders.>, which the feed's limits would delete"},
-		{"a collection of other streams", func(c *jetstream.StreamConfig) {
-			*c = jetstream.StreamConfig{Name: c.Name, Sources: []*jetstream.StreamSource{{Name: "ORDERS"}}}
-		}, "messages of the stream ORDERS"},
-		{"without acknowledgements", func(c *jetstream.StreamConfig) { c.NoAck = true }, ""},
-		{"refusing new messages", func(c *jetstream.StreamConfig) {
-			c.Discard, c.DiscardNewPerSubject = jetstream.DiscardNew, true
-		}, ""},
+		{
+			name:      "a work queue",
+			existing:  jetstream.StreamConfig{Subjects: feedSubjects, Retention: jetstream.WorkQueuePolicy},
+			wantError: "its retention is WorkQueue",
+		},
+		{
+			name:      "a mirror",
+			existing:  jetstream.StreamConfig{Mirror: &jetstream.StreamSource{Name: "ORIGIN"}},
+			wantError: "it mirrors the stream ORIGIN",
+		},
+		{
+			name:      "counters",
+			existing:  jetstream.StreamConfig{Subjects: feedSubjects, AllowMsgCounter: true},
+			wantError: "it holds counters",
+		},
+		{
+			name:      "without purges",
+			existing:  jetstream.StreamConfig{Subjects: feedSubjects, DenyPurge: true},
+			wantError: "it forbids purges",
+		},
+		{
+			name:      "of another application",
+			existing:  jetstream.StreamConfig{Subjects: []string{"orders.>"}},
+			wantError: "messages of orders.>, which the feed's limits would delete",
+		},
+		{
+			name:      "a collection of other streams",
+			existing:  jetstream.StreamConfig{Sources: []*jetstream.StreamSource{{Name: "ORDERS"}}},
+			wantError: "messages of the stream ORDERS",
+		},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			e := open(t)
-			_, js := raw(t, e)
-			config := ccmStream()
-			c.make(&config)
-			sealed := config.Sealed
-			config.Sealed = false // a stream can be sealed only once it is there
-			if _, err := js.CreateStream(t.Context(), config); err != nil {
-				t.Fatal(err)
-			}
-			if config.Sealed = sealed; sealed {
-				if _, err := js.UpdateStream(t.Context(), config); err != nil {
-					t.Fatal(err)
-				}
-			}
-			s := registration.NewStream(connect(t, registration.ConnectOptions{Embedded: e}), registration.StreamOptions{Logger: quiet()})
-			_, err := s.Ensure(t.Context())
-			if c.want != "" && !contains(err, c.want) || c.want == "" && err != nil {
-				t.Errorf("got %v, want %q", err, c.want)
-			}
-			if repairs, again := s.Ensure(t.Context()); c.want == "" && (len(repairs) > 0 || again != nil) {
-				t.Errorf("the second time: %q, %v", repairs, again)
-			}
+		t.Run(test.name, func(t *testing.T) {
+			server := startListeningServer(t)
+			test.existing.Name = "REGISTRATION"
+			createStream(t, connectPlainClient(t, server), test.existing)
+
+			_, err := connectStream(t, server, registration.StreamOptions{}).Ensure(t.Context())
+
+			wantErrorContains(t, err, test.wantError)
 		})
 	}
 }
 
-// A stream with a size limit drops its oldest entries without a word.
-func TestStream_ReportsThatItIsNearlyFull(t *testing.T) {
-	t.Run("bytes", func(t *testing.T) { fillStream(t, 1000, -1, "raise max_bytes") })
-	t.Run("messages", func(t *testing.T) { fillStream(t, -1, 1, "raise max_msgs") })
+// A sealed stream accepts no messages and no other settings, so Ensure refuses it.
+func TestStream_RefusesASealedStream(t *testing.T) {
+	server := startListeningServer(t)
+	js := connectPlainClient(t, server)
+	config := ccmStreamConfig()
+	createStream(t, js, config)
+	config.Sealed = true // only an existing stream can be sealed
+	_, err := js.UpdateStream(t.Context(), config)
+	noError(t, err)
+
+	_, err = connectStream(t, server, registration.StreamOptions{}).Ensure(t.Context())
+
+	wantErrorContains(t, err, "it is sealed")
 }
 
-func fillStream(t *testing.T, bytes, messages int64, want string) {
-	e := open(t)
-	_, js := raw(t, e)
-	config := ccmStream()
-	config.MaxBytes, config.MaxMsgs = bytes, messages
-	if _, err := js.CreateStream(t.Context(), config); err != nil {
-		t.Fatal(err)
+// Ensure corrects the settings that would keep a publisher from writing, so that its second call has nothing to do.
+func TestStream_RepairsSettingsThatBlockPublishers(t *testing.T) {
+	for name, misconfigure := range map[string]func(*jetstream.StreamConfig){
+		"no acknowledgements": func(c *jetstream.StreamConfig) { c.NoAck = true },
+		"new messages are discarded": func(c *jetstream.StreamConfig) {
+			c.Discard, c.DiscardNewPerSubject = jetstream.DiscardNew, true
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := startListeningServer(t)
+			config := ccmStreamConfig()
+			misconfigure(&config)
+			createStream(t, connectPlainClient(t, server), config)
+			stream := connectStream(t, server, registration.StreamOptions{})
+
+			_, err := stream.Ensure(t.Context())
+
+			noError(t, err)
+			wantEnsureChangesNothing(t, stream)
+		})
 	}
-	s := registration.NewStream(connect(t, registration.ConnectOptions{Embedded: e}), registration.StreamOptions{Logger: quiet()})
-	if _, err := s.Ensure(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := js.Publish(t.Context(), registration.Prefix+".prod.http.a.10_0_0_1.0", make([]byte, 850)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Ensure(t.Context()); !contains(err, want) {
-		t.Errorf("got %v", err)
+}
+
+// A full stream silently drops its oldest entries. So Ensure names the limit to raise when the stream is nearly full.
+func TestStream_ReportsThatItIsNearlyFull(t *testing.T) {
+	const unlimited, messageBytes = -1, 850
+	for _, test := range []struct {
+		name        string
+		maxBytes    int64
+		maxMessages int64
+		wantError   string
+	}{
+		{name: "bytes", maxBytes: 1000, maxMessages: unlimited, wantError: "raise max_bytes"},
+		{name: "messages", maxBytes: unlimited, maxMessages: 1, wantError: "raise max_msgs"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			server := startListeningServer(t)
+			js := connectPlainClient(t, server)
+			config := ccmStreamConfig()
+			config.MaxBytes, config.MaxMsgs = test.maxBytes, test.maxMessages
+			createStream(t, js, config)
+			stream := connectStream(t, server, registration.StreamOptions{})
+			_, err := stream.Ensure(t.Context())
+			noError(t, err)
+
+			_, err = js.Publish(t.Context(), registration.Prefix+".prod.http.a.10_0_0_1.0", make([]byte, messageBytes))
+			noError(t, err)
+			_, err = stream.Ensure(t.Context())
+
+			wantErrorContains(t, err, test.wantError)
+		})
 	}
 }

@@ -13,116 +13,158 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// publishedHost has one published service, and a node that keeps sending heartbeats.
-type publishedHost struct {
-	*fixture.Host
-	t          *testing.T
-	service    *model.Service
-	restarts   int
-	conditions []model.NodeConditionInput
-}
-
-func newPublishedHost(t *testing.T) *publishedHost {
-	h := &publishedHost{Host: fixture.NewHost(t, fixture.Setup{}), t: t}
-	h.service = h.Deploy(t, func(in *model.DeployServiceInput) {
-		in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}}
-	})
-	h.report(model.HealthOK)
-	h.runFor(time.Minute)
-	return h
-}
-
-func (h *publishedHost) report(health model.ServiceHealth) {
-	report := fixture.ServiceReport(h.service, model.ServiceRunning, health)
-	report.Restarts = h.restarts
-	h.ReportStatus(h.t, model.Running, report)
-}
-
-func (h *publishedHost) runFor(span time.Duration) {
-	for ; span > 0; span -= 5 * time.Second {
-		beat := model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation}
-		beat.Conditions = new(append([]model.NodeConditionInput{}, h.conditions...))
-		fixture.NoError(h.t, fixture.ErrOf(h.Heartbeat(fixture.Ctx, beat)))
-		time.Sleep(min(span, 5*time.Second))
-	}
-}
-
-func (h *publishedHost) queried() model.Severity {
-	return h.ServiceVerdict(fixture.Ctx, h.Service(h.service.ID)).Severity
-}
-
-func TestSeverity_AnOrdinaryFailureIsTwoPlainEvents(t *testing.T) {
+// A service that fails its check and recovers causes two events for a subscriber to health without a filter: one for
+// the failure, and one for the recovery. No other object causes any.
+func TestSeverity_AFailureAndItsRecoveryAreTwoEvents(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := newPublishedHost(t)
-		changes := h.Follow(t, fixture.Ctx, nil, watch.Request{})
-		changes()
-		for _, health := range []model.ServiceHealth{model.HealthBad, model.HealthOK} {
-			h.report(health)
-			h.runFor(time.Minute)
-		}
-		events := changes()
-		fixture.Equal(t, "of the service", []string{"web RUNNING CRITICAL", "web RUNNING OK"},
-			h.EventSeverities(events, model.KindService))
-		fixture.Equal(t, "of all objects", 2, len(events))
+		host := startHostWithHealthyService(t)
+		newEvents := host.Follow(t, fixture.Ctx, nil, watch.Request{})
+		newEvents() // discards any events from before the failure
+
+		host.reportHealth(t, model.HealthBad)
+		host.sleepWithHeartbeats(t, time.Minute)
+		host.reportHealth(t, model.HealthOK)
+		host.sleepWithHeartbeats(t, time.Minute)
+
+		events := newEvents()
+		fixture.Equal(t, "events of the service", []serviceEvent{
+			{Name: "web", Status: "RUNNING", Severity: model.SeverityCritical},
+			{Name: "web", Status: "RUNNING", Severity: model.SeverityOK},
+		}, host.serviceEvents(events))
+		fixture.Equal(t, "events of all objects", 2, len(events))
 	})
 }
 
-// Events may lag while a problem is damped, so the views are compared once the query has stayed the same for 45 s.
-func TestSeverity_PlainWatchersAgreeWithTheQuery(t *testing.T) {
+// Whatever happens to a service, its last event has the severity that the query returns. That holds for a subscriber
+// who has followed all along, for a new one, and for one who resumes from an old cursor.
+func TestSeverity_SubscribersAgreeWithTheQuery(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h, random := newPublishedHost(t), rand.New(rand.NewPCG(seed, 0))
-				began := h.ServerInfo().Cursor
-				live := h.Follow(t, fixture.Ctx, nil, watch.Request{Initial: true})
-				var events []*model.Event
-				for range 6 {
-					for range 1 + random.IntN(5) {
-						h.playStep(random)
+				const rounds, maxChangesInARound = 6, 5
+				random := rand.New(rand.NewPCG(seed, 0))
+				host := startHostWithHealthyService(t)
+				oldCursor := host.ServerInfo().Cursor
+				newLiveEvents := host.Follow(t, fixture.Ctx, nil, watch.Request{Initial: true})
+				stateAtOldCursor := newLiveEvents()
+				liveEvents := slices.Clone(stateAtOldCursor)
+
+				for range rounds {
+					for range 1 + random.IntN(maxChangesInARound) {
+						host.changeServiceAtRandom(t, random)
 					}
-					h.settle()
-					events = append(events, live()...)
-					h.wantLast("live", events)
-					h.wantLast("new", h.Follow(t, fixture.Ctx, nil, watch.Request{Initial: true})())
-					h.wantLast("resumed", slices.Concat(events[:3], h.Follow(t, fixture.Ctx, nil, watch.Request{Since: &began})()))
+					host.waitUntilSeverityIsSteadyFor(t, 45*time.Second) // events may lag while a problem is damped
+
+					want := serviceEvent{Name: "web", Status: "RUNNING", Severity: host.queriedSeverity()}
+					liveEvents = append(liveEvents, newLiveEvents()...)
+					fixture.Equal(t, "the live subscriber", want, host.lastServiceEvent(liveEvents))
+					presentEvents := presentHealthEvents(t, host.Server, nil)
+					fixture.Equal(t, "a new subscriber", want, host.lastServiceEvent(presentEvents))
+					resumedEvents := slices.Concat(stateAtOldCursor, healthEventsSince(t, host.Server, oldCursor))
+					fixture.Equal(t, "a resumed subscriber", want, host.lastServiceEvent(resumedEvents))
 				}
 			})
 		})
 	}
 }
 
-func (h *publishedHost) playStep(random *rand.Rand) {
+// healthEventsSince returns the events that a subscription to health gets when it resumes from a cursor.
+func healthEventsSince(t *testing.T, server *fixture.Server, cursor model.Cursor) []*model.Event {
+	newEvents := server.Follow(t, fixture.Ctx, nil, watch.Request{Since: &cursor})
+	return newEvents()
+}
+
+const heartbeatInterval = 5 * time.Second
+
+// hostWithService is a server with one node, one instance, and the published service web.
+type hostWithService struct {
+	*fixture.Host
+	service    *model.Service
+	restarts   int                        // of the service, as the node reports them
+	conditions []model.NodeConditionInput // that the node sends with each heartbeat
+}
+
+func startHostWithHealthyService(t *testing.T) *hostWithService {
+	h := &hostWithService{Host: fixture.NewHost(t, fixture.Setup{})}
+	h.service = h.Deploy(t, func(input *model.DeployServiceInput) {
+		input.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}}
+	})
+	h.reportHealth(t, model.HealthOK)
+	h.sleepWithHeartbeats(t, time.Minute)
+	return h
+}
+
+func (h *hostWithService) reportHealth(t *testing.T, health model.ServiceHealth) {
+	report := fixture.ServiceReport(h.service, model.ServiceRunning, health)
+	report.Restarts = h.restarts
+	h.ReportStatus(t, model.Running, report)
+}
+
+func (h *hostWithService) sleepWithHeartbeats(t *testing.T, span time.Duration) {
+	for ; span > 0; span -= heartbeatInterval {
+		heartbeat := model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation}
+		heartbeat.Conditions = new(append([]model.NodeConditionInput{}, h.conditions...))
+		fixture.NoError(t, fixture.ErrOf(h.Heartbeat(fixture.Ctx, heartbeat)))
+		time.Sleep(min(span, heartbeatInterval))
+	}
+}
+
+// changeServiceAtRandom changes the service's health, restarts it, or sets or clears a condition. Then it pauses.
+func (h *hostWithService) changeServiceAtRandom(t *testing.T, random *rand.Rand) {
 	switch random.IntN(7) {
 	case 0, 1:
-		h.report(model.HealthOK)
+		h.reportHealth(t, model.HealthOK)
 	case 2:
-		h.report(model.HealthBad)
+		h.reportHealth(t, model.HealthBad)
 	case 3:
-		h.report(model.HealthWarning)
+		h.reportHealth(t, model.HealthWarning)
 	case 4:
 		h.restarts++
-		h.report(model.HealthOK)
+		h.reportHealth(t, model.HealthOK)
 	case 5:
 		h.conditions = []model.NodeConditionInput{{Code: model.OutOfProcesses, Object: string(h.service.ID), Message: "full"}}
 	default:
 		h.conditions = nil
 	}
-	h.runFor([]time.Duration{100 * time.Millisecond, 2 * time.Second, 8 * time.Second, 40 * time.Second}[random.IntN(4)])
+	h.sleepWithHeartbeats(t, pick(random, 100*time.Millisecond, 2*time.Second, 8*time.Second, 40*time.Second))
 }
 
-func (h *publishedHost) settle() {
-	for steady := 0; steady < 9; steady++ {
-		before := h.queried()
-		if h.runFor(5 * time.Second); h.queried() != before {
-			steady = -1
+func (h *hostWithService) queriedSeverity() model.Severity {
+	return h.ServiceVerdict(fixture.Ctx, h.Service(h.service.ID)).Severity
+}
+
+func (h *hostWithService) waitUntilSeverityIsSteadyFor(t *testing.T, span time.Duration) {
+	for steady := time.Duration(0); steady < span; {
+		before := h.queriedSeverity()
+		h.sleepWithHeartbeats(t, heartbeatInterval)
+		if h.queriedSeverity() == before {
+			steady += heartbeatInterval
+		} else {
+			steady = 0
 		}
 	}
 }
 
-func (h *publishedHost) wantLast(watcher string, events []*model.Event) {
-	h.t.Helper()
-	all := h.EventSeverities(events, model.KindService)
-	fixture.Equal(h.t, "the last event of the "+watcher+" watcher", "web RUNNING "+string(h.queried()), all[len(all)-1])
+// serviceEvent is an event of a service, with the severity that the API resolves for it.
+type serviceEvent struct {
+	Name     string
+	Status   string
+	Severity model.Severity
+}
+
+func (h *hostWithService) serviceEvents(events []*model.Event) (ofServices []serviceEvent) {
+	for _, event := range events {
+		if event.Kind == model.KindService {
+			severity := *h.EventSeverity(fixture.Ctx, event)
+			ofServices = append(ofServices, serviceEvent{Name: *event.SubjectName(), Status: event.Status, Severity: severity})
+		}
+	}
+	return ofServices
+}
+
+func (h *hostWithService) lastServiceEvent(events []*model.Event) serviceEvent {
+	ofServices := h.serviceEvents(events)
+	return ofServices[len(ofServices)-1]
 }

@@ -1,121 +1,94 @@
 package subscriptions_test
 
 import (
-	"context"
-	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// subscribeAndSync returns a subscriber that has read the present state.
-func subscribeAndSync(t *testing.T, s subscription) *mirror {
-	t.Helper()
-	scan, err := s.scan()
-	fixture.NoError(t, err)
-	subscriber, err := newMirror(s, scan)
-	fixture.NoError(t, err)
-	subscriber.read(t, math.MaxInt)
-	return subscriber
-}
-
-// wantProblemsOf lets a subscriber catch up, and compares the number of open problems that it has for a subject.
-func wantProblemsOf(t *testing.T, who string, subscriber *mirror, subjectID string, want int) {
-	t.Helper()
-	subscriber.read(t, math.MaxInt)
-	got := 0
-	for _, problem := range subscriber.problems {
-		if problem.SubjectID == subjectID {
-			got++
-		}
-	}
-	if got != want {
-		t.Errorf("%s has %d open problems of %s, want %d", who, got, subjectID, want)
-	}
-}
-
-func keyForNode(ctx context.Context, node string) context.Context {
-	return model.WithPrincipal(ctx, model.Principal{Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{node}}})
-}
-
+// When a failing service moves to another node, its problem moves with it. That holds for subscribers who filter by a
+// node, and for those whose key is limited to a node.
 func TestWatchHealth_AProblemFollowsItsServiceToAnotherNode(t *testing.T) {
-	withActs(t, func(t *testing.T, a *randomActs) {
-		const db = "svc-3" // external
-		moveTo := func(node string) {
-			fixture.NoError(t, fixture.ErrOf3(a.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: db, NodeID: &node})))
-			a.Advance(5 * time.Second)
-		}
-		failure := model.ReportCheckInput{ServiceID: db, Check: "alive", Status: model.CheckCritical}
-		fixture.NoError(t, fixture.ErrOf(a.ReportCheck(fixture.Ctx, failure)))
-		moveTo("n1")
-		byFilter := func(node string) *mirror {
-			return subscribeAndSync(t, subscription{a.Server, fixture.Ctx, &model.HealthFilter{All: true, NodeID: &node}})
-		}
-		byKey := func(node string) *mirror {
-			return subscribeAndSync(t, subscription{a.Server, keyForNode(t.Context(), node), &model.HealthFilter{All: true}})
-		}
-		filterN1, keyN1, filterN2, keyN2 := byFilter("n1"), byKey("n1"), byFilter("n2"), byKey("n2")
-		unfiltered := subscribeAndSync(t, subscription{a.Server, fixture.Ctx, &model.HealthFilter{All: true}})
-		wantProblemsOf(t, "before the move, the filter by n1", filterN1, db, 1)
-		wantProblemsOf(t, "before the move, the key for n1", keyN1, db, 1)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t, "n1", "n2")
+		db := cluster.registerExternalService(t, externalService{Name: "db", Node: "n1"})
+		dbID := string(db.ID)
+		failure := model.ReportCheckInput{ServiceID: db.ID, Check: ttlCheck, Status: model.CheckCritical}
+		_, err := cluster.ReportCheck(fixture.Ctx, failure)
+		fixture.NoError(t, err)
+		cluster.Advance(5 * time.Second)
+		filterByN1 := cluster.subscribe(t, &model.HealthFilter{All: true, NodeID: new("n1")})
+		filterByN2 := cluster.subscribe(t, &model.HealthFilter{All: true, NodeID: new("n2")})
+		keyForN1 := cluster.subscribeWithKeyForNode(t, "n1", &model.HealthFilter{All: true})
+		keyForN2 := cluster.subscribeWithKeyForNode(t, "n2", &model.HealthFilter{All: true})
+		unfiltered := cluster.subscribe(t, &model.HealthFilter{All: true})
+		fixture.Equal(t, "problems at first, with the filter by n1", 1, filterByN1.openProblemsOf(t, dbID))
+		fixture.Equal(t, "problems at first, with the key for n1", 1, keyForN1.openProblemsOf(t, dbID))
 
-		moveTo("n2")
+		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, NodeID: new("n2")})
+		cluster.Advance(5 * time.Second)
 
-		wantProblemsOf(t, "the filter by n1", filterN1, db, 0)
-		wantProblemsOf(t, "the key for n1", keyN1, db, 0)
-		wantProblemsOf(t, "the filter by n2", filterN2, db, 1)
-		wantProblemsOf(t, "the key for n2", keyN2, db, 1)
-		wantProblemsOf(t, "the subscriber without a filter", unfiltered, db, 1)
+		fixture.Equal(t, "problems with the filter by n1", 0, filterByN1.openProblemsOf(t, dbID))
+		fixture.Equal(t, "problems with the key for n1", 0, keyForN1.openProblemsOf(t, dbID))
+		fixture.Equal(t, "problems with the filter by n2", 1, filterByN2.openProblemsOf(t, dbID))
+		fixture.Equal(t, "problems with the key for n2", 1, keyForN2.openProblemsOf(t, dbID))
+		fixture.Equal(t, "problems without a filter", 1, unfiltered.openProblemsOf(t, dbID))
 	})
 }
 
-// A filter by instance also selects the instance's node, and so the problems of that node.
+// A filter by an instance's name also selects that instance's node, with the node's problems. When the name passes to
+// an instance on another node, the subscriber gets the problems of that node. One who has the old name loses them.
 func TestWatchHealth_TheProblemOfANodeEntersAndLeavesWithTheNode(t *testing.T) {
-	withActs(t, func(t *testing.T, a *randomActs) {
-		launch := fixture.Launch(model.Nano)
-		launch.Name, launch.NodeID = "found", new("n3")
-		n3 := a.Launch(t, launch).NodeUID
-		a.Advance(2 * time.Second)
-		a.Silent[n3] = true
-		a.Advance(15 * time.Second)
-		byName := func(name model.InstanceID) *mirror {
-			return subscribeAndSync(t, subscription{a.Server, fixture.Ctx, &model.HealthFilter{All: true, InstanceID: &name}})
-		}
-		ofFound, ofBox := byName("found"), byName("box")
-		wantProblemsOf(t, "at first, the filter by found", ofFound, string(n3), 1)
-		wantProblemsOf(t, "at first, the filter by box", ofBox, string(n3), 0)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t, "n1", "n2", "n3")
+		cluster.launchRunningInstance(t, instanceSpec{Name: "new-name", Node: "n1"})
+		cluster.launchRunningInstance(t, instanceSpec{Name: "old-name", Node: "n3"})
+		silentNode := string(cluster.Node("n3").UID)
+		cluster.stopHeartbeats("n3")
+		cluster.Advance(unhealthyAfter + 9*time.Second)
+		byOldName := cluster.subscribe(t, &model.HealthFilter{All: true, InstanceID: new(model.InstanceID("old-name"))})
+		byNewName := cluster.subscribe(t, &model.HealthFilter{All: true, InstanceID: new(model.InstanceID("new-name"))})
+		fixture.Equal(t, "problems of n3 at first, by the old name", 1, byOldName.openProblemsOf(t, silentNode))
+		fixture.Equal(t, "problems of n3 at first, by the new name", 0, byNewName.openProblemsOf(t, silentNode))
 
-		fixture.NoError(t, a.rename()) // found becomes box
-		a.Advance(time.Second)
+		cluster.renameByNodeReport(t, "old-name", "new-name")
+		cluster.Advance(time.Second)
 
-		wantProblemsOf(t, "the filter by found", ofFound, string(n3), 0)
-		wantProblemsOf(t, "the filter by box", ofBox, string(n3), 1)
+		fixture.Equal(t, "problems of n3 by the old name", 0, byOldName.openProblemsOf(t, silentNode))
+		fixture.Equal(t, "problems of n3 by the new name", 1, byNewName.openProblemsOf(t, silentNode))
 	})
 }
 
+// An external service loses its node when that node is pruned and deleted. With derived events, a subscriber's copy of
+// the service equals the query at each second on the way.
 func TestWatchServices_AnExternalServiceLosesItsPrunedNode(t *testing.T) {
-	withActs(t, func(t *testing.T, a *randomActs) {
-		const db = "svc-3" // external
-		move := model.UpdateServiceInput{ID: db, NodeID: new("n3")}
-		fixture.NoError(t, fixture.ErrOf3(a.UpdateService(fixture.Ctx, move)))
-		watch := subscription{a.Server, fixture.Ctx, &model.ServiceFilter{Derived: true}}
-		subscriber := subscribeAndSync(t, watch)
-		onNode := subscriber.lines[db]
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t, "n1", "n2", "n3")
+		dbID := string(cluster.registerExternalService(t, externalService{Name: "db", Node: "n3"}).ID)
+		subscriber := cluster.subscribe(t, &model.ServiceFilter{Derived: true})
+		copyWithNode := subscriber.objects[dbID]
 
-		a.Silent[a.Node("n3").UID] = true
-		for range 240 { // the node is pruned, and later deleted
-			a.passSecond()
-			subscriber.read(t, math.MaxInt)
-			listed, err := watch.list()
+		cluster.stopHeartbeats("n3")
+		end := time.Now().Add(pruneAfter + keepPrunedNodes + time.Minute)
+		for time.Now().Before(end) {
+			cluster.advanceOneSecond()
+
+			subscriber.catchUp(t)
+			queried, err := subscriber.query()
 			fixture.NoError(t, err)
-			if subscriber.lines[db] != listed[db] {
-				t.Fatalf("the subscriber has %q, but the query %q", subscriber.lines[db], listed[db])
+			if subscriber.objects[dbID] != queried[dbID] {
+				t.Fatalf("the subscriber has %q, but the query %q", subscriber.objects[dbID], queried[dbID])
 			}
 		}
-		if subscriber.lines[db] == onNode {
-			t.Errorf("the service is still %q", onNode)
+
+		if subscriber.objects[dbID] == copyWithNode {
+			t.Errorf("the service is still %q, want it without its node", copyWithNode)
 		}
 	})
 }

@@ -47,7 +47,7 @@ export function WorstGroups({ first }: { first: number }): ReactNode {
       actions={groups?.pageInfo.hasNextPage && <a href={href('services')}>All {groups.totalCount} groups</a>}
     >
       <Trouble of={loaded} />
-      {groups && <GroupTable rows={groups.nodes} days={days} empty="There are no services." />}
+      {groups && <GroupTable rows={groups.nodes} empty="There are no services." />}
     </Card>
   );
 }

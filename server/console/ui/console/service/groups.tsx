@@ -100,13 +100,13 @@ function GroupCounts({ of }: { of: Group }): ReactNode {
   return <Note>{counts.ok < counts.total && counts.total > 1 && <Counts of={counts} />}</Note>;
 }
 
-function GroupHistory({ of, days }: { of: api.PeriodsFragment; days: number }): ReactNode {
+// The bar of a young group covers less than the requested days, so each bar states its own length.
+function GroupHistory({ of }: { of: api.PeriodsFragment }): ReactNode {
   const periods = usePeriods(of);
-  const isShorter = periods.unit !== 'day' || periods.all.length < days;
   return (
     <>
       <UptimeBar of={periods} />
-      <Note>{isShorter && describeLength(periods)}</Note>
+      <Note>{describeLength(periods)}</Note>
     </>
   );
 }
@@ -117,7 +117,7 @@ const allServices = ({ services, counts }: Group): api.ProbedFragment[] =>
 
 const response: Column<Group> = { title: 'Response', cell: (group) => <GroupResponse of={allServices(group)} /> };
 
-const columnsFor = (days: number): Column<Group>[] => [
+const allColumns: Column<Group>[] = [
   { title: 'Name', cell: (group) => <GroupName of={group} /> },
   {
     title: 'State',
@@ -130,9 +130,9 @@ const columnsFor = (days: number): Column<Group>[] => [
   },
   response,
   {
-    title: `Last ${days} days`,
+    title: 'History',
     long: true,
-    cell: ({ uptime }) => (uptime ? <GroupHistory of={uptime} days={days} /> : <None text="No history" />),
+    cell: ({ uptime }) => (uptime ? <GroupHistory of={uptime} /> : <None text="No history" />),
   },
   {
     title: 'Uptime',
@@ -146,13 +146,10 @@ const columnsFor = (days: number): Column<Group>[] => [
   },
 ];
 
-export function GroupTable({ rows, days, empty }: { rows: Group[]; days: number; empty: ReactNode }): ReactNode {
+export function GroupTable({ rows, empty }: { rows: Group[]; empty: ReactNode }): ReactNode {
   const services = rows.flatMap(allServices);
   const hasResponse = passingTimes(services).length > 0 || lastReport(services) !== undefined;
-  const columns = useMemo(
-    () => columnsFor(days).filter((column) => hasResponse || column !== response),
-    [days, hasResponse],
-  );
+  const columns = useMemo(() => allColumns.filter((column) => hasResponse || column !== response), [hasResponse]);
   return (
     <Table
       label="groups of services"

@@ -75,11 +75,7 @@ export function Status(): ReactNode {
           />
         </div>
       )}
-      <GroupTable
-        rows={groups.nodes}
-        days={days}
-        empty={all.counts.total > 0 ? 'Nothing matches the filter.' : noServices}
-      />
+      <GroupTable rows={groups.nodes} empty={all.counts.total > 0 ? 'Nothing matches the filter.' : noServices} />
     </>
   );
 }

@@ -46,7 +46,7 @@ func (a *Agent) listeningPort() int {
 // vacatePort moves the agent from its port to Options.AlternatePort for good. The error says why the agent stays.
 func (a *Agent) vacatePort(ctx context.Context, own int) error {
 	if a.options.AlternatePort == 0 || a.options.AlternatePort == own {
-		return model.Errorf(model.Conflict, "muster's agent on this node listens on port %d: publish another port, "+
+		return model.Errorf(model.Conflict, "muster's agent on this node listens on port %d: forward another port, "+
 			"or give the agent another one with --listen", own)
 	}
 	a.portMu.Lock()

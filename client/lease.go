@@ -18,7 +18,8 @@ const (
 	leaseCallTimeout        = 10 * time.Second
 )
 
-// Lease describes a program that registers itself. HoldLease calls its functions from one goroutine.
+// Lease describes an external service that its program renews by reporting to a TTL check, and that the server removes
+// if the reports stop. HoldLease calls its functions from one goroutine.
 type Lease struct {
 	// Input returns the present settings of the service. It is called before each report, and a changed result is
 	// registered. Without a TTL check, the service gets one of 30 s named alive, and by default a RemoveAfter of 10 min.

@@ -132,7 +132,7 @@ type Assignment struct {
 	Idle bool
 	// Capabilities lists the capabilities to add.
 	Capabilities []string
-	// Lease limits the time that the instance runs, counted from the request for these assignments; 0: no limit.
+	// Lease is how long an exclusive app's replica may run after the request for these assignments; 0: no limit.
 	Lease time.Duration
 	// StartsOffline allows a node that boots and reaches no server to start the instance again.
 	StartsOffline bool

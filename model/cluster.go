@@ -98,8 +98,8 @@ const (
 	FeedUnreachable ConditionName = "FEED_UNREACHABLE"
 	// FeedFlawed: the discovery feed rejects some entries or has too few replicas.
 	FeedFlawed ConditionName = "FEED_FLAWED"
-	// BackupLate: a scheduled backup of the server has failed. It is critical once the newest is older than both two
-	// intervals and a day.
+	// BackupLate: a scheduled backup of the server has failed. The condition is critical once the newest backup is
+	// older than two intervals, and also older than a day.
 	BackupLate ConditionName = "BACKUP_LATE"
 	// VolumeBackupLate: a volume's last scheduled backup has failed, or its newest is older than two intervals plus 10
 	// minutes.
@@ -111,7 +111,7 @@ const (
 	VolumeBackupSlow ConditionName = "VOLUME_BACKUP_SLOW"
 	// FilesDamaged: an image or an upload in use is missing or damaged, and no server that answers has an intact copy.
 	FilesDamaged ConditionName = "FILES_DAMAGED"
-	// ServersAtRisk: one of several servers is away or has a problem, or none would take over.
+	// ServersAtRisk: one of several servers is away or has a problem, or no server could take over from the leader.
 	ServersAtRisk ConditionName = "SERVERS_AT_RISK"
 	// AuthorityExpiring: the certificate authority of the cluster expires within a year.
 	AuthorityExpiring ConditionName = "AUTHORITY_EXPIRING"
@@ -119,7 +119,7 @@ const (
 	DiskLow ConditionName = "DISK_LOW"
 	// DiskFailed: the database cannot be written because its disk is full, read-only or broken.
 	DiskFailed ConditionName = "DISK_FAILED"
-	// Insecure: other machines connect without TLS, as configured.
+	// Insecure: the server runs with `--insecure`, so other machines connect without TLS.
 	Insecure ConditionName = "INSECURE"
 )
 
@@ -201,7 +201,7 @@ const (
 	NetworkNotRepaired = "NETWORK_NOT_REPAIRED"
 	// ForwardingDropped: a firewall on the node drops packets to and from instances.
 	ForwardingDropped = "FORWARDING_DROPPED"
-	// PortUnreachable: other hosts cannot connect to a published port, although its service works.
+	// PortUnreachable: other hosts cannot connect to a forwarded port, although its service works.
 	PortUnreachable = "PORT_UNREACHABLE"
 	// RecordDamaged: a file of the agent about an instance is unreadable and could not be restored.
 	RecordDamaged = "RECORD_DAMAGED"
@@ -209,10 +209,10 @@ const (
 	// instances.
 	// It is critical once instances can no longer write.
 	DiskFull = "DISK_FULL"
-	// MountFull: another file system to which an instance writes is full. Object is the instance.
+	// MountFull: an instance writes to a full file system other than the node's disk. Object is the instance.
 	MountFull = "MOUNT_FULL"
-	// MountHidden: a mount of an instance covers files that the app wrote, or is left out because it would, or
-	// another mount has its target, or it covers the link that leads to it. Object is the instance.
+	// MountHidden: a mount covers files that the app wrote, or is left out so that it doesn't. Or two mounts have the
+	// same target, or a mount covers the symbolic link that leads to it. Object is the instance.
 	MountHidden = "MOUNT_HIDDEN"
 	// DataNotKept: a symbolic link leads a VOLUME of an instance's image out of all volumes. Object is the instance.
 	DataNotKept = "DATA_NOT_KEPT"
@@ -231,7 +231,7 @@ const (
 	SlowBoot = "SLOW_BOOT"
 	// UnitsFailed: systemd inside an instance has failed units.
 	UnitsFailed = "UNITS_FAILED"
-	// DirectoryNotApplied: the node cannot bring names, addresses of apps or the filter up to date.
+	// DirectoryNotApplied: the node cannot update its DNS names, addresses of apps or packet filter.
 	DirectoryNotApplied = "DIRECTORY_NOT_APPLIED"
 	// NameServiceFailed: the name server for instances does not run.
 	NameServiceFailed = "NAME_SERVICE_FAILED"
@@ -267,8 +267,8 @@ const (
 	MissingVolume = "VOLUME_MISSING"
 )
 
-// DataNotBackedUp is the code of the notice that a volume has neither a backup nor a schedule, or a project mounts
-// paths in place.
+// DataNotBackedUp is the code of the notice that a volume has neither a backup nor a backup schedule, or a project
+// has absolute bind mounts, which backups leave out.
 const DataNotBackedUp = "DATA_NOT_BACKED_UP"
 
 // MaxNodeConditions is the maximum number of conditions in a heartbeat.

@@ -9,7 +9,7 @@ import (
 // The features that agents advertise in Node.Features. An agent ignores settings that it does not know, so a service
 // that needs a feature is placed only on nodes that have it. The tags of Runtime name further features.
 const (
-	FeatureLeases         = "leases"           // stops an instance whose lease expires
+	FeatureLeases         = "leases"           // stops an exclusive app's replica whose lease expires
 	FeatureOCIImages      = "oci-images"       // also capabilities, stop signals, HEALTHCHECK and exec's tools
 	FeatureRestartOnCheck = "restart-on-check" // applies RestartPolicy.OnCheck
 	FeatureServiceVolumes = "service-volumes"  // makes the user of a service the owner of its volumes

@@ -16,7 +16,7 @@ const (
 	FeatureDirectoryReports = "directory-reports"
 )
 
-// ForwardingMode says what nodes forward for machines outside the cluster. Published ports work in each mode.
+// ForwardingMode says what nodes forward for machines outside the cluster. Forwarded ports work in each mode.
 type ForwardingMode string
 
 // The modes, from the widest to the narrowest.
@@ -25,7 +25,7 @@ const (
 	ForwardAll ForwardingMode = "ALL"
 	// ForwardOpen forwards to the instances of open projects. New clusters begin with it.
 	ForwardOpen ForwardingMode = "OPEN"
-	// ForwardPublished forwards only to published ports.
+	// ForwardPublished forwards only to forwarded ports.
 	ForwardPublished ForwardingMode = "PUBLISHED"
 )
 
@@ -64,7 +64,7 @@ func CallerNetwork(caller string) (netip.Prefix, bool) {
 	return network.Masked(), err == nil && network.Addr().Is4()
 }
 
-// PublishFeature returns the feature of an agent that publishes ports at one IPv4 address unless they name another.
+// PublishFeature returns the feature of an agent that forwards ports at one IPv4 address unless they name another.
 func PublishFeature(address string) string { return "publish-at-" + address }
 
 // PublishAddress returns the address of the node's ports that name none; "": all of its addresses.

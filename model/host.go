@@ -37,7 +37,7 @@ const (
 	WarnHostWithheld = "HOST_WITHHELD"
 	// WarnProtectionWaived: a domain is served without an untranslated protection from now on.
 	WarnProtectionWaived = "PROTECTION_WAIVED"
-	// WarnProxyUnknown: labels publish a domain, and the files lack Traefik's own settings.
+	// WarnProxyUnknown: Traefik labels add a domain, but muster can't see the protections in Traefik's own settings.
 	WarnProxyUnknown = "PROXY_UNKNOWN"
 )
 

@@ -81,8 +81,8 @@ type Instance struct {
 	CapabilityMask string `gorm:"column:capability_mask" json:"capabilityMask,omitempty"`
 	// UserNamespace reports that its users, including root, are unprivileged users on the node. It never changes.
 	UserNamespace bool `gorm:"column:user_namespace" json:"userNamespace,omitempty"`
-	// Lease limits the time that the instance runs after its node last fetched its assignments; 0: no limit. It
-	// returns to 0 when the instance is known to have ended for good.
+	// Lease is how long an exclusive app's replica may run after its node last fetched its assignments; 0: no limit.
+	// It returns to 0 when the instance is known to have ended for good.
 	Lease time.Duration `gorm:"column:lease" json:"lease,omitempty"`
 	// Isolated reports that the instance has no network but its loopback.
 	Isolated bool `gorm:"column:isolated" json:"isolated,omitempty"`

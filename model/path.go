@@ -7,7 +7,7 @@ const FeaturePaths = "paths"
 const (
 	// PathMissing: the instances of the node cannot reach those of another node.
 	PathMissing = "PATH_MISSING"
-	// PathNotEncrypted: all paths are to be encrypted, and one cannot be.
+	// PathNotEncrypted: the cluster encrypts all network paths, but the path to one node cannot be encrypted.
 	PathNotEncrypted = "PATH_NOT_ENCRYPTED"
 )
 

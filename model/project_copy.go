@@ -103,11 +103,11 @@ type CopyPlan struct {
 
 // The codes of the warnings about copies.
 const (
-	// WarnCopyVersion: the version that ran at the backup is not retained, so another one runs on its data.
+	// WarnCopyVersion: the version from the time of the backup is not retained, so the copy runs another version.
 	WarnCopyVersion = "COPY_VERSION"
 	// WarnCopyMoments: the backups of the volumes are from different times.
 	WarnCopyMoments = "COPY_MOMENTS"
-	// WarnCopyDropped: a version for a copy has settings that a copy does not get.
+	// WarnCopyDropped: a version that is deployed to a project copy has settings that copies leave out.
 	WarnCopyDropped = "COPY_DROPPED"
 	// WarnCopyEnded: a new project has the name of a copy that has ended, and is not isolated.
 	WarnCopyEnded = "COPY_ENDED"

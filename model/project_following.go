@@ -5,7 +5,7 @@ import "time"
 // KindProjectFollowing is the kind of the changes of a ProjectFollowing.
 const KindProjectFollowing ChangeKind = "PROJECT_FOLLOWING"
 
-// WarnImageFollowed says that an app keeps the image that it got by following a tag, since the cluster's is older.
+// WarnImageFollowed says that an app keeps the image of its automatic update, because the cluster's is older.
 const WarnImageFollowed = "IMAGE_FOLLOWED"
 
 // ProjectFollowing says when a project looks for image tags that have moved, and what it has found.

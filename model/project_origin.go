@@ -46,8 +46,8 @@ const (
 	// WarnOverrideOpens: a new override file that git does not track opens a port or a domain. Naming it with `-f`
 	// avoids this.
 	WarnOverrideOpens = "OVERRIDE_OPENS"
-	// WarnOverrideReplaced: another checkout's untracked override file is replaced, or dropping it changes ports or
-	// domains.
+	// WarnOverrideReplaced: the live version used an untracked override file of another checkout. This deployment
+	// replaces that file, or changes ports or domains by leaving the file out.
 	WarnOverrideReplaced = "OVERRIDE_REPLACED"
 	// WarnMountChanged: untracked files of another checkout replace mounted files.
 	WarnMountChanged = "MOUNT_CHANGED"

@@ -110,9 +110,9 @@ type UndoVolume struct {
 
 // The codes of the warnings about undo points.
 const (
-	// WarnNotUndone: some data is in no undo point, such as that of a writable absolute bind mount.
+	// WarnNotUndone: an undo cannot restore some data, such as a writable absolute bind mount.
 	WarnNotUndone = "DATA_NOT_UNDONE"
-	// WarnLaterUndoPoint: an undo goes back further than the newest backup.
+	// WarnLaterUndoPoint: an undo restores an older backup, because the newest may have the changes of a later update.
 	WarnLaterUndoPoint = "LATER_UNDO_POINT"
 	// WarnEarlierMigration: the data of an undo may hold the migration of an update that was rolled back before.
 	WarnEarlierMigration = "EARLIER_MIGRATION"

@@ -250,9 +250,9 @@ const (
 	WarnRolloutSuperseded = "ROLLOUT_SUPERSEDED"
 	// WarnOneShotRestart: an app that has to complete gets the restart policy ON_FAILURE instead of ALWAYS.
 	WarnOneShotRestart = "ONE_SHOT_RESTART"
-	// WarnImageRejected: an app keeps its image, because the named one has failed or was rolled back.
+	// WarnImageRejected: an app keeps its present image, because the newer image has failed or was rolled back.
 	WarnImageRejected = "IMAGE_REJECTED"
-	// WarnHostDeferred: a domain keeps its app or a restriction until the update has succeeded, or an earlier move
-	// stops waiting.
+	// WarnHostDeferred: a domain keeps its previous app or a restriction until the update has succeeded. The code also
+	// appears if a domain that was waiting moves now, although its new app doesn't work yet.
 	WarnHostDeferred = "HOST_DEFERRED"
 )

@@ -30,7 +30,7 @@ const (
 	BecauseLeaseExpired ReasonCode = "LEASE_EXPIRED"
 	// BecauseNoNodePort: the node cannot forward the service's port.
 	BecauseNoNodePort ReasonCode = "NO_NODE_PORT"
-	// BecauseCheckUnknown: a check of the service has had its time, and says UNKNOWN.
+	// BecauseCheckUnknown: a check of the service has had time to run, and its status is UNKNOWN.
 	BecauseCheckUnknown ReasonCode = "CHECK_UNKNOWN"
 	// BecauseNoSpace: a disk has too few free bytes. Subject: the directory.
 	BecauseNoSpace ReasonCode = "NO_SPACE"
@@ -58,7 +58,7 @@ const (
 
 // The codes of apps, of refusals by nodes, and of instances that stay in a drain.
 const (
-	// BecauseNoRoom: no node accepts a replica. Subject: a node that only its cordon excludes, if any.
+	// BecauseNoRoom: no node accepts a replica. Subject: a cordoned node on which the replica would fit, if any.
 	BecauseNoRoom ReasonCode = "NO_ROOM"
 	// BecauseImageMissing: a node refuses an instance because it lacks the image. Subject: the image.
 	BecauseImageMissing ReasonCode = "IMAGE_MISSING"

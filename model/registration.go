@@ -52,7 +52,7 @@ type RegistrationSpec struct {
 	Service  string `json:"service,omitempty"` // empty: the name of the service
 	// Address is an IP address or a template. Empty: that of the node if a port is published, else of the instance.
 	Address     string `json:"address,omitempty"`
-	Port        *int   `json:"port,omitempty"`     // nil: the published port, or that of the service
+	Port        *int   `json:"port,omitempty"`     // nil: the forwarded port, or that of the service
 	Priority    *int   `json:"priority,omitempty"` // 1 to 255, lower values are preferred; nil: DefaultPriority
 	Annotations Map    `json:"annotations,omitempty"`
 	// TTL is the time after which the entry expires without a refresh; nil for the maximum of the feed, or

@@ -81,7 +81,7 @@ const (
 // PageRequest is a GET that the server sends to a replica as the ingress would.
 type PageRequest struct {
 	Instance InstanceID
-	// Host has the port and the protocol of the replica. It has no name for a published port.
+	// Host has the port and the protocol of the replica. It has no name for a forwarded port.
 	Host   Host
 	URL    string // as a visitor has it
 	Header map[string][]string

@@ -39,7 +39,7 @@ type Service struct {
 
 	RegisterWhenStable []RegistrationSpec `gorm:"column:registrations;serializer:json" json:"registerWhenStable"`
 	StableFor          time.Duration      `gorm:"column:stable_for" json:"stableFor"`
-	// RequireReachable withdraws the entries while other hosts cannot reach the published port.
+	// RequireReachable withdraws the entries while other hosts cannot reach the forwarded port.
 	RequireReachable bool `gorm:"column:require_reachable" json:"requireReachable,omitempty"`
 	// DrainFor is how long the service continues to run for existing clients after its entries were withdrawn, before
 	// it is stopped.
@@ -93,7 +93,7 @@ type Service struct {
 	RemoveAfter time.Duration `gorm:"column:remove_after" json:"removeAfter,omitempty"`
 	// Maintenance is nil unless the service is in maintenance. It is shared between copies.
 	Maintenance *Maintenance `gorm:"column:maintenance;serializer:json" json:"maintenance,omitempty"`
-	// LeftOutage reports that its lease has expired, and that nothing serves a name in RegisterWhenStable since.
+	// LeftOutage reports that it is an expired lease, and that nothing serves a name in RegisterWhenStable since.
 	LeftOutage bool `gorm:"column:left_outage" json:"leftOutage,omitempty"`
 }
 
@@ -122,7 +122,7 @@ func (s *Service) ProcessID() ServiceID { return cmp.Or(s.Process, s.ID) }
 // Gone reports whether the service was removed completely.
 func (s *Service) Gone() bool { return s.Status == ServiceRemoved }
 
-// PortProtocol is the protocol of a published port.
+// PortProtocol is the protocol of a forwarded port.
 type PortProtocol string
 
 // The protocols of ports.

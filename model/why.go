@@ -84,7 +84,7 @@ type Summary struct {
 	AppID      AppID
 	Image      string
 	Address    string
-	Audience   string // who reaches Address, if that is a published port
+	Audience   string // who reaches Address, if that is a forwarded port
 	Release    int
 	Ready      int
 	Count      int

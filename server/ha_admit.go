@@ -110,7 +110,7 @@ func (t *leaderTerm) checkJoin(ctx context.Context, r joinRequest) error {
 	}
 	if skew > quorum.MaxSkew+holdFactor*t.options.Several.ElectionTimeout { // it may have waited for a leader
 		return model.Errorf(model.Conflict, "the clocks of this machine and of the leader are %s apart, so keys and "+
-			"leases would expire at other times after a take-over: synchronise both, "+
+			"the leases of exclusive apps would expire at other times after a take-over: synchronise both, "+
 			"for example with timedatectl set-ntp true, and start again", skew.Round(time.Second))
 	}
 	if flags := quorum.Differing(t.options.shared(), r.Settings); flags != "" {

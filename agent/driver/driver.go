@@ -56,7 +56,7 @@ type Spec struct {
 	Idle bool `json:"idle,omitempty"`
 	// Capabilities lists the capabilities to add.
 	Capabilities []string `json:"capabilities,omitempty"`
-	// Lease is the length of its lease; 0: it has none. Only drivers with the ability Leases support it.
+	// Lease is how long an exclusive app's replica may run without a renewal; 0: no limit. It needs the ability Leases.
 	Lease time.Duration `json:"lease,omitempty"`
 	// Runtime has the settings of containers. They apply to all processes of the machine.
 	Runtime model.Runtime `json:"runtime,omitzero"`

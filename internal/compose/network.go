@@ -49,7 +49,7 @@ func (p *Project) checkNetworks() {
 	for key, n := range p.spec.Networks {
 		at := keyPath{"networks", key}
 		if bool(n.External) && (n.Name == "host" || n.Name == "none") {
-			p.Files.Refuse(at, "this is a network of Docker itself; remove it, and publish ports")
+			p.Files.Refuse(at, "this is a network of Docker itself; remove it, and forward ports")
 		} else if bool(n.External) && strings.HasSuffix(n.Name, "_default") {
 			p.Files.Note(at, "the default network of another project is shared only if its file gives it this name")
 		}

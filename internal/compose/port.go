@@ -106,7 +106,7 @@ func (s *Service) translatePort(given types.ServicePortConfig) (m model.PortMapp
 		s.note(at, "this port is open on IPv4 only; a domain of x-muster also answers on IPv6")
 		return m, false
 	case isIPv6:
-		s.refuse(at, "ports are published on IPv4 only; give an IPv4 address, or none")
+		s.refuse(at, "ports are forwarded on IPv4 only; give an IPv4 address, or none")
 		return m, false
 	case isRange:
 		s.note(at, "the first port of the range is used, and the replicas of a node share it")
@@ -131,7 +131,7 @@ func (p *Project) checkSharedPorts() {
 			for m := range model.EachPort(mapping) {
 				if other := owners[m.NodePort()]; other != nil && other != s && m.Fixed() {
 					s.note(s.key("ports", strconv.Itoa(m.Port)),
-						"%s publishes this port too, so the two need different nodes", other.Name)
+						"%s has this forwarded port too, so the two need different nodes", other.Name)
 				}
 				owners[m.NodePort()] = s
 			}

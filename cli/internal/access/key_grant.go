@@ -17,7 +17,7 @@ import (
 const keyGrantLong = `Let the key of a project use something beyond what that project has:
 
     host=NAME[/PATH]       a domain and the paths below it; NAME may be *.DOMAIN
-    port=PORT[-LAST]       published ports, also as ADDRESS:PORT or PORT/udp; port=any lets the node choose
+    port=PORT[-LAST]       forwarded ports, also as ADDRESS:PORT or PORT/udp; port=any lets the node choose
     network=NAME           an external network
     volume=NAME            a volume that is not named PROJECT.NAME
     image=NAME             an image that others have imported, or a pull that replaces one that they use

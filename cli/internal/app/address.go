@@ -23,7 +23,7 @@ const shownAddresses = 6
 
 const onlyInside = "for the apps of its project; --host NAME or --publish PORT makes it public"
 
-// printAddresses prints the links of an app's hosts, and its published ports.
+// printAddresses prints the links of an app's hosts, and its forwarded ports.
 func printAddresses(w io.Writer, o outcome) {
 	for _, h := range o.Hosts {
 		_, _ = fmt.Fprintf(w, "address: %s\n", host.Describe(h))

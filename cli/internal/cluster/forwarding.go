@@ -18,9 +18,9 @@ const forwardingLong = `Show or set what nodes forward for machines outside the 
 
   all         to all instances, and between the networks of a node
   open        to the instances of open projects; the default of new clusters
-  published   only to published ports
+  published   only to forwarded ports
 
-Published ports and the networks of muster project allow work in each mode. A node guards
+Forwarded ports and the networks of muster project allow work in each mode. A node guards
 its other networks if its agent has turned on the kernel's forwarding, so an upgraded one
 does from its next boot. A change needs an ADMIN key.`
 
@@ -69,9 +69,9 @@ func runForwarding(ctx context.Context, cli *kit.CLI, in model.SetForwardingInpu
 		return err
 	}
 	reached := map[model.ForwardingMode]string{
-		model.ForwardAll:       "published ports, all instances, and the other networks of nodes",
-		model.ForwardOpen:      "published ports, and the instances of open projects",
-		model.ForwardPublished: "published ports",
+		model.ForwardAll:       "forwarded ports, all instances, and the other networks of nodes",
+		model.ForwardOpen:      "forwarded ports, and the instances of open projects",
+		model.ForwardPublished: "forwarded ports",
 	}
 	return cli.PrintResult(f, func(w io.Writer) {
 		output.PrintFields(w, cli.Painter(), "mode", strings.ToLower(string(f.Mode)),

@@ -44,7 +44,7 @@ A new machine joins with a token: run muster token create with an ADMIN key, the
 agent --join TOKEN@HOST on the new machine. The agent saves its credentials in
 --state-dir, so later starts need only muster agent.
 
-When an app or a service is published at port 8080, the agent moves from there to port
+When the node forwards port 8080 to an app or a service, the agent moves from there to port
 7380 and stays there. With --listen or --advertise-port, it keeps its port.`
 
 type agentFlags struct {

@@ -22,7 +22,7 @@ func (i *ingressFlags) declare(f *pflag.FlagSet) {
 		"serve the domains of apps on this node; its ports open with the first domain")
 	f.IntVar(&i.HTTPPort, "http-port", 80, "`PORT` of the ingress for HTTP")
 	f.IntVar(&i.HTTPSPort, "https-port", 443, "`PORT` of the ingress for HTTPS")
-	f.StringVar(&i.Address, "ingress-address", "", "IP `ADDRESS` of the ingress; if unset, those of published ports")
+	f.StringVar(&i.Address, "ingress-address", "", "IP `ADDRESS` of the ingress; if unset, those of forwarded ports")
 	f.StringSliceVar(&i.proxies, "trusted-proxy", nil,
 		"address or `NETWORK` of a proxy before the ingress that may name the client's address; may be repeated")
 }

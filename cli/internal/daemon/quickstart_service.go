@@ -27,7 +27,7 @@ func (t *quickstart) reportService(ctx context.Context, i *client.Instance) erro
 	if s, err = w.Run(ctx, t.api, s, func(*client.Service) {}); err != nil {
 		return err
 	}
-	at := "no published port"
+	at := "no forwarded port"
 	if s.Publish != nil {
 		at = fmt.Sprintf("http://127.0.0.1:%d/", s.Publish.Port)
 	}

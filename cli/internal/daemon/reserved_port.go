@@ -134,7 +134,7 @@ func (p *reservingPorts) Publish(ctx context.Context, ports []deploy.Port) (map[
 	for _, port := range ports {
 		if at := (model.NodePort{Port: port.Port, Protocol: port.Protocol}); slices.Contains(ofServer, at) {
 			refused[port.Owner] = model.Errorf(model.Conflict,
-				"port %s is reserved for muster's server on this node: publish another port", at)
+				"port %s is reserved for muster's server on this node: forward another port", at)
 		} else {
 			free = append(free, port)
 		}

@@ -111,8 +111,8 @@ func serverFlags(f *pflag.FlagSet, o *server.Options) {
 	f.Float64Var(&o.CPUOvercommit, "cpu-overcommit", o.CPUOvercommit,
 		"CPU that instances may reserve for each CPU of a node")
 	f.IntVar(&o.PublishFrom, "publish-from", o.PublishFrom,
-		"first node port assigned automatically to published services")
-	f.IntVar(&o.PublishTo, "publish-to", o.PublishTo, "last node port assigned automatically to published services")
+		"first node port that is chosen automatically for a forwarded port")
+	f.IntVar(&o.PublishTo, "publish-to", o.PublishTo, "last node port that is chosen automatically for a forwarded port")
 	f.IntVar(&o.QueueMax, "queue-max", o.QueueMax, "maximum number of instances that wait for a node")
 	f.IntVar(&o.LogReaders, "log-readers", o.LogReaders, "maximum number of instance logs read at the same time")
 	f.IntVar(&o.LogReadersPerNode, "log-readers-per-node", o.LogReadersPerNode,

@@ -22,7 +22,7 @@ import (
 const copyLong = `Start a copy of a project from its backups, with the version that ran then and its secrets.
 
 The copy is isolated: its apps connect only to each other, so they send no mail and charge
-no card. It has no published ports, domains, schedules, backups or alerts. Reach it with muster
+no card. It has no forwarded ports, domains, schedules, backups or alerts. Reach it with muster
 forward and muster exec. muster up -p NAME tries an update in it. It is deleted with its data
 when its time has passed, or by muster down -p NAME.
 

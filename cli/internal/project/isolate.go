@@ -9,7 +9,7 @@ import (
 )
 
 const isolateLong = `Isolate a project before its first app is deployed. Its instances then connect only to each
-other: not to the outside, their machine, published ports, domains or other projects. Their DNS
+other: not to the outside, their machine, forwarded ports, domains or other projects. Their DNS
 forwards nothing, and only muster forward and muster exec reach them.
 The isolation outlasts muster down. It can be turned off while the project has no apps.`
 

@@ -20,7 +20,7 @@ import (
 
 const closeLong = `Make a project private: its instances accept connections only from apps in the same network
 of the project, and from the callers that muster project allow has named. Nodes and
-published ports still get through, and open connections continue. Nothing is restarted.
+forwarded ports still get through, and open connections continue. Nothing is restarted.
 A project can be made private before its first app is deployed. For machines outside
 the cluster, see muster cluster forwarding.`
 

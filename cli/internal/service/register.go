@@ -41,7 +41,7 @@ changed file, add --replace.
 
 Changing an address or a port in the file registers a new service. Add --prune to remove
 the old one. It removes every external service whose name is in the file, but not with
-that address and port, except leases (services with --remove-after). If the old service
+that address and port, unless it has --remove-after, as a lease does. If the old service
 is published or failing, --prune first waits until all items of its name are healthy,
 have passed the last run of their checks, and have their entries in the discovery feed.
 It waits 10 s, or until --wait-timeout if you add --wait. It keeps a service in the feed

@@ -19,7 +19,7 @@ import (
 )
 
 const forwardLong = `Forward TCP ports of this computer to an app, until Ctrl-C. Connections go through the
-server, so the app needs no published port, and may listen on its loopback address only.
+server, so the app needs no forwarded port, and may listen on its loopback address only.
 
 PORT is the port in the app; without one, it is the app's --port. LOCAL is the port on this
 computer: the same by default, and any free one for 0. Each connection looks for a healthy

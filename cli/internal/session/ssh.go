@@ -24,7 +24,7 @@ import (
 )
 
 const sshLong = `Log in to an instance with your own ssh, by default as root. The connection goes through the
-server, so the instance needs no published port. It needs sshd, and your key from
+server, so the instance needs no forwarded port. It needs sshd, and your key from
 muster instance launch --ssh-key. Options of ssh and a command follow after --.
 
 --config prints a block for ~/.ssh/config, with which scp, rsync and editors reach it too.`

@@ -318,7 +318,7 @@ func portCommand(cc *composeCLI) *cobra.Command {
 	var protocol string
 	c := &cobra.Command{
 		Use:         "port SERVICE PORT",
-		Short:       "Print the address at which its node publishes a port of a service",
+		Short:       "Print the node's address for a forwarded port of a service",
 		Args:        kit.ExactArgs(2, "a service and a port"),
 		Annotations: kit.Ignores("output", "no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -332,7 +332,7 @@ func portCommand(cc *composeCLI) *cobra.Command {
 					return nil
 				}
 			}
-			return model.Errorf(model.NotFound, "%s publishes no port %s/%s: see muster compose ps",
+			return model.Errorf(model.NotFound, "%s has no forwarded port %s/%s: see muster compose ps",
 				args[0], args[1], protocol)
 		},
 	}

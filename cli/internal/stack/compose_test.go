@@ -50,7 +50,7 @@ func TestCompose_FollowsTheLifeOfAProject(t *testing.T) {
 	c.muster(0, "compose --profile tools up -d", "Container shop-web-1 Started")
 	c.muster(0, "compose -p shop ps --format json web", `"Name":"shop-web-1"`, `"State":"running"`,
 		`"TargetPort":80,"PublishedPort":0`, "not shop-db-1")
-	c.muster(1, "compose port web 80", "publishes no port 80/tcp")
+	c.muster(1, "compose port web 80", "has no forwarded port 80/tcp")
 	c.muster(0, "compose images db", "shop-db-1 minimal latest")
 	c.muster(1, "compose -f compose.yaml logs -f wbe", "no such service")
 	web := strings.TrimSpace(c.muster(0, "compose ps -q web"))

@@ -8,7 +8,7 @@ import (
 
 func TestExposure_CommandsShowWhatTheServerFinds(t *testing.T) {
 	const (
-		bypassed = "is also published, without the allow-from"
+		bypassed = "is also forwarded, without the allow-from"
 		opened   = "loses its allowed networks and becomes public"
 	)
 	c := newCluster(t, 1)

@@ -119,7 +119,7 @@ func (s WrittenService) Pairs(fileKey string, keys ...string) (pairs types.Mappi
 	return pairs, reader.Refusals() == 0
 }
 
-// Ports returns the published ports that are valid, without ranges.
+// Ports returns the forwarded ports that are valid, without ranges.
 func (s WrittenService) Ports() (all []types.ServicePortConfig) {
 	for _, p := range s.elements("ports") {
 		if short := cmp.Or(p.text(), p.textOf("target")); !strings.Contains(short, "-") {

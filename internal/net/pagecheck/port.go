@@ -7,7 +7,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// ProtocolOf returns HTTP or HTTPS if the number of a published port or a check of it shows that, and otherwise "".
+// ProtocolOf returns HTTP or HTTPS if the number of a forwarded port or a check of it shows that, and otherwise "".
 // mainPort is the port of checks that name none.
 func ProtocolOf(m model.PortMapping, mainPort int, checks []model.Check) model.HostProtocol {
 	if m.Protocol == model.UDP || m.Size() > 1 {

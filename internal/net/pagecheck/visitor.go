@@ -27,7 +27,7 @@ const (
 type Visitor struct {
 	UserAgent string
 	// Route returns the host that gets a URL of the visited domain, or nil if the caller cannot ask it. A host without a
-	// name is a published port.
+	// name is a forwarded port.
 	Route func(*url.URL) *model.Host
 	// Send sends one request, which lacks its instance. It returns no status if the app does not answer, and an error if
 	// the app could not be asked.

@@ -21,7 +21,7 @@ var (
 // ParseName returns a host name in ASCII and lower case. It accepts internationalised names, and a wildcard.
 func ParseName(text string) (string, error) {
 	if _, err := netip.ParseAddr(strings.Trim(text, "[]")); err == nil {
-		return "", fmt.Errorf("%.80q is an IP address; use a name, or publish a port", text)
+		return "", fmt.Errorf("%.80q is an IP address; use a name, or forward a port", text)
 	}
 	if strings.Contains(text, ":") {
 		return "", fmt.Errorf("%.80q has a port; give only the name, and the port of the replicas separately", text)

@@ -10,7 +10,7 @@ const (
 
 // The codes of the warnings that last as long as their cause.
 const (
-	// WarnBypassed: a published port or another domain of an app or instance bypasses the restrictions of its domain.
+	// WarnBypassed: a forwarded port or another domain of an app or instance bypasses the restrictions of its domain.
 	WarnBypassed = "HOST_BYPASSED"
 )
 

@@ -80,7 +80,7 @@ func (b *tab) showsChanges(fields string) {
 
 func (c *consoleSite) createShop(b *tab) {
 	b.visit("new-app")
-	b.activate("Add a domain", "Options of this row", "Publish a port")
+	b.activate("Add a domain", "Options of this row", "Forward a port")
 	b.paste("name", "shop/web", "image", "shop", "port", "8080", "ports.0.port", "8081",
 		"hosts.0.host", "shop.internal", "hosts.0.logins", "anna:secret",
 		"env", "KEY="+strings.Repeat("Zm9vYmFy", 8)+"\nc2VjcmV0dGFpbHNlY3JldA==")
@@ -149,7 +149,7 @@ func (c *consoleSite) readShopLog(b *tab) {
 func (c *consoleSite) editShop(b *tab) {
 	c.importShop("three") // which no edit asks for
 	b.visit("apps/app-1?tab=settings&group=variables")
-	b.activate("Remove OLD", "Domains and ports", "Publish a port", "Options of shop.internal")
+	b.activate("Remove OLD", "Domains and ports", "Forward a port", "Options of shop.internal")
 	b.paste("ports.1.port", "9091", "ports.1.target", "9090", "hosts.0.allowFrom", "192.0.2.0/24")
 	b.activate("Size and placement")
 	b.paste("memLimitMb", "100")

@@ -88,12 +88,12 @@ func (c resourcePages) launchPersistent() {
 }
 
 func (c resourcePages) publishPort() {
-	c.b.press("Publish a port")
+	c.b.press("Forward a port")
 	c.b.fill("Name", "site")
 	c.b.fill("Port", "8080")
 	c.b.fill("Port of the node", "8088")
 	c.b.inspect("publish")
-	c.b.press("Publish")
+	c.b.press("Forward")
 	c.b.shows(state("Healthy"))
 	c.b.shows("main", "TCP 8088 to 8080")
 

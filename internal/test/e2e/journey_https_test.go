@@ -6,7 +6,7 @@ import "strings"
 func (j *journey) nameShop() {
 	const url = "https://shop.internal/"
 	j.muster("deploy", j.shop.web, "--host", "shop.internal")
-	says(j.t, j.muster("why", url), "publishes its port 80")
+	says(j.t, j.muster("why", url), "has the forwarded port 80")
 	j.muster("app", "stop", j.blog.web, "--wait")
 	root := j.muster("cert", "root")
 	for _, m := range []*machine{j.first, j.second} {
@@ -28,7 +28,7 @@ func (j *journey) nameShop() {
 // guardShop puts a path of the shop behind an authentication that is not deployed yet, and limits its rate.
 func (j *journey) guardShop(root string) {
 	says(j.t, j.muster("deploy", j.shop.web, "--host", "shop.internal/admin,forward-auth=http://sso:9091/check"),
-		"is also published, without the forward-auth")
+		"is also forwarded, without the forward-auth")
 	says(j.t, j.muster("why", "https://shop.internal/admin"), "sso, which does not exist")
 	awaitStatus := func(status string) {
 		until(j.t, "/ADMIN answers "+status, func() bool {

@@ -7,7 +7,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// audience says who reaches a published port. A greater one is wider.
+// audience says who reaches a forwarded port. A greater one is wider.
 type audience int
 
 const (

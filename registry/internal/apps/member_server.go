@@ -7,7 +7,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 )
 
-const serverEnded = "it has exited with status 0, but its domain, published port or check shows that it is a server"
+const serverEnded = "it has exited with status 0, but its domain, forwarded port or check shows that it is a server"
 
 // isEndedServer reports whether a replica of a project's app has ended with status 0, although clients expect it to
 // run. Many servers end so at SIGTERM.

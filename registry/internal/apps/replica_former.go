@@ -42,7 +42,7 @@ func (r *Area) whyFormerMayRun(v View, release *model.Release, i *model.Instance
 	}
 	if i.Lease > 0 && time.Since(r.heartbeats.Leases.Opened) < heartbeats.LeaseWithMargin(i.Lease) {
 		return model.Reason{
-			Text: "the server was restored from a backup, so the leases of previous replicas have to expire",
+			Text: "the server was restored from a backup, so the exclusive app's previous leases have to expire",
 		}
 	}
 	recovered := isRecoveredSinceRestore(v, release.AppID, i)

@@ -32,7 +32,7 @@ var longRun = lazy.Regexp(`[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}|
 
 // Page is an address that works in the old version.
 type Page struct {
-	// Origin is the name of a host, or a published port such as "port 8000".
+	// Origin is the name of a host, or a forwarded port such as "port 8000".
 	Origin  string `json:"origin"`
 	Target  string `json:"target"` // the path and the query
 	IsFront bool   `json:"isFront,omitempty"`

@@ -181,7 +181,7 @@ func CheckCopyStarted(o *model.ProjectCopy) error {
 func checkCopySettings(o *model.ProjectCopy, w workload) error {
 	switch {
 	case w.spec.Publish != nil || len(w.spec.Runtime.Ports) > 0:
-		return refuseInCopy(o, "publishes no ports: reach %s with muster forward", w.name)
+		return refuseInCopy(o, "has no forwarded ports: reach %s with muster forward", w.name)
 	case len(w.spec.RegisterWhenStable) > 0:
 		return refuseInCopy(o, "has no entries in the discovery feed: deploy %s without them", w.name)
 	}

@@ -104,7 +104,7 @@ func TestCopy_RefusesWhatReachesBeyondIt(t *testing.T) {
 		job, oneOff := fixture.TidyJob("0 4 * * *"), fixture.ShopFile("web").Apps[0].App
 		job.App, job.Name, oneOff.Volumes = "try/web", "other", mounts("shop.data")
 		for want, err := range map[string]error{
-			"publishes no ports": deploy(func(in *input) { in.Publish = &model.Published{Protocol: model.TCP} }),
+			"no forwarded ports": deploy(func(in *input) { in.Publish = &model.Published{Protocol: model.TCP} }),
 			"discovery feed": deploy(func(in *input) {
 				in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "shop", Protocol: "tcp"}}
 			}),

@@ -22,7 +22,7 @@ func ContainerNeed(s *model.Service) string {
 	case !s.Announced:
 		return "run programs"
 	case len(s.Ports()) > 0:
-		return "publish ports"
+		return "forward ports"
 	}
 	for _, c := range s.Checks {
 		if c.Kind != model.TTLCheck {

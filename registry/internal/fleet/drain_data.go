@@ -29,7 +29,7 @@ func AssumeOn(w *Writes, i *model.Instance, uid model.NodeUID) {
 	w.Assign(next, "planned")
 }
 
-// DescribePortMove says which published ports of an instance go to another node, or returns "" if it has none.
+// DescribePortMove says which forwarded ports of an instance go to another node, or returns "" if it has none.
 func DescribePortMove(v View, i *model.Instance, to model.NodeID) string {
 	var ports []string
 	for _, s := range v.ServicesOf(i.ID) {
@@ -50,5 +50,5 @@ func DescribePortMove(v View, i *model.Instance, to model.NodeID) string {
 	if len(ports) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("its published ports move to %s: %s", to, strings.Join(slices.Compact(ports), ", "))
+	return fmt.Sprintf("its forwarded ports move to %s: %s", to, strings.Join(slices.Compact(ports), ", "))
 }

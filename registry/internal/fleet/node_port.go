@@ -43,7 +43,7 @@ func portRefusal(v View, node *model.Node, services ...*model.Service) string {
 			if service == nil || !HasPort(service.Ports(), port.NodePort) || keepsReservedPort(v, node, service, port) {
 				continue
 			}
-			refusal := fmt.Sprintf("its port %s is reserved for muster's %s: publish another port",
+			refusal := fmt.Sprintf("its port %s is reserved for muster's %s: forward another port",
 				port.NodePort, port.For)
 			if port.For == model.ReservedForTunnel {
 				refusal += ", or start the agent with another --tunnel-port"

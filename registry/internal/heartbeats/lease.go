@@ -34,7 +34,7 @@ func (g *leases) Forget(uid model.NodeUID) {
 	delete(g.last, uid)
 }
 
-// HasExpired reports whether the last lease that an instance can have received is over.
+// HasExpired reports whether the last lease that an exclusive app's replica can have received is over.
 func (g *leases) HasExpired(i *model.Instance) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -44,7 +44,7 @@ func (g *leases) HasExpired(i *model.Instance) bool {
 // LeaseWithMargin adds what the node's clock may be slower, and the time to kill the instance.
 func LeaseWithMargin(lease time.Duration) time.Duration { return lease + lease/20 + time.Second }
 
-// LeaseTerm returns the lease of new replicas. It ends shortly before the replicas of a silent node are replaced, and
+// LeaseTerm returns the lease of exclusive apps. It ends shortly before the replicas of a silent node are replaced, and
 // outlasts two lost heartbeats.
 func (r *Area) LeaseTerm() time.Duration {
 	o := r.Opts
@@ -63,11 +63,11 @@ func (r *Area) HasExpiredLease(s *model.Service, i *model.Instance, l *core.Laps
 	return unlisted || r.Leases.HasExpired(i)
 }
 
-// EndLeases records that the leases of instances have expired.
+// EndLeases records that the leases of exclusive apps' replicas have expired.
 func EndLeases(w *Writes, expired []*model.Instance) {
 	for _, i := range expired {
 		next := i.Clone()
 		next.Lease = 0
-		w.Instance(next, "its lease has expired, so it no longer runs")
+		w.Instance(next, "its lease as a replica of an exclusive app has expired, so it no longer runs")
 	}
 }

@@ -38,9 +38,9 @@ func (s *Site) findBypasses(v View, routes Routes, own []*model.Host) (found []b
 	for _, guard := range routes.guardsOf(v, own) {
 		h, port := guard.host, cmp.Or(guard.port, s.defaultPort)
 		if s.isPublished(port) {
-			message := fmt.Sprintf("port %d of %s is also published, without the %s of %s",
+			message := fmt.Sprintf("port %d of %s is also forwarded, without the %s of %s",
 				port, name, missingKeys(h, &model.Host{}), keyOf(h))
-			found = append(found, bypass{h, message, "publish it only at 127.0.0.1, or not at all"})
+			found = append(found, bypass{h, message, "forward it only at 127.0.0.1, or not at all"})
 		}
 		for _, other := range own {
 			page := sharedPage(h, other)

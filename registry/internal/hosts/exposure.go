@@ -6,7 +6,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// Change has the domains and the published ports before and after a mutation.
+// Change has the domains and the forwarded ports before and after a mutation.
 type Change struct {
 	Before, After Routes
 	Sites         []Site                  // the changed apps or instances, unless they are removed
@@ -29,7 +29,7 @@ type Exposure struct {
 }
 
 // Review compares who reaches which pages before and after a change. Every mutation and plan that changes a domain or
-// a published port calls it, and decides only whether an opening is refused.
+// a forwarded port calls it, and decides only whether an opening is refused.
 func Review(v View, c Change) Exposure {
 	e := Exposure{Openings: openedPaths(c.Before, c.After, c.Inputs), ofProject: c.Project != ""}
 	if !c.BeforeNeverRan {

@@ -101,7 +101,7 @@ func TestHosts_SharePort80WithNobody(t *testing.T) {
 		f.MustDeploy(proxy)
 		runReplicas(f)
 		f.GiveHost("shop", "shop.example")
-		f.WantWhy("https://shop.example", "INGRESS BROKEN no node serves domains (n1: web-1 (svc-1) publishes")
+		f.WantWhy("https://shop.example", "INGRESS BROKEN no node serves domains (n1: web-1 (svc-1) has the forwarded")
 		f.MustDeploy(model.DeployAppInput{Env: model.Map{"A": "next"}})
 		runReplicas(f)
 		fixture.Equal(t, "the release of the older publisher", 2, f.View().AppAt("web").CurrentRelease)

@@ -108,7 +108,7 @@ func TestInstanceHosts_APublishedPortBypassesTheLogin(t *testing.T) {
 		fixture.NoError(t, publish("ssh", 22, model.Published{Port: 2222}))
 		fixture.Equal(t, "warnings", 0, len(warnings()))
 		fixture.NoError(t, publish("web", 80, model.Published{Port: 8080}))
-		f.Has(warnings(), "port 80 of instance dev is also published, without the logins of "+devDomain)
+		f.Has(warnings(), "port 80 of instance dev is also forwarded, without the logins of "+devDomain)
 	})
 }
 

@@ -32,7 +32,7 @@ func whyExcluded(v View, n *model.Node) string {
 		}
 		for _, s := range v.ServicesOf(i.ID) {
 			if port := claimedPort(n, s); port != 0 && (!s.Gone() || awaitsReplacement(v, n, s)) {
-				return fmt.Sprintf("%s (%s) publishes its port %d", s.Name, s.ID, port)
+				return fmt.Sprintf("%s (%s) has the forwarded port %d", s.Name, s.ID, port)
 			}
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/network"
 )
 
-// Site is an app or an instance with its published ports.
+// Site is an app or an instance with its forwarded ports.
 type Site struct {
 	owner       owner
 	defaultPort int // of the hosts that have none
@@ -81,14 +81,14 @@ func (s *Site) warnOfNewPorts(v View) []model.Warning {
 	}
 	return []model.Warning{{
 		Code: model.WarnPortPublic,
-		Message: fmt.Sprintf("%s publishes %s at all addresses of its machine, where a firewall's rules for incoming "+
+		Message: fmt.Sprintf("%s forwards %s at all addresses of its machine, where a firewall's rules for incoming "+
 			"connections do not cover it", s.owner.app.Name, strings.Join(public, ", ")),
-		Avoid:       "publish " + strings.Join(private, ", ") + " instead; other apps need no published port",
+		Avoid:       "forward " + strings.Join(private, ", ") + " instead; other apps need no forwarded port",
 		Acknowledge: "do nothing",
 	}}
 }
 
-// HasPublicNode reports whether a machine publishes ports at all of its addresses, unlike that of a trial cluster.
+// HasPublicNode reports whether a machine forwards ports at all of its addresses, unlike that of a trial cluster.
 func HasPublicNode(v View) bool {
 	for n := range v.LiveNodes() {
 		if network.FollowsDirectory(n) && isAllAddresses(n.PublishAddress()) {

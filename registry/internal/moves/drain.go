@@ -40,7 +40,7 @@ func (r *Area) PlanDrain(ctx context.Context, id string) ([]*model.ProjectMove, 
 	return plan, err
 }
 
-// warnPortsMove is the code of the warning that a drain takes published ports to another node.
+// warnPortsMove is the code of the warning that a drain takes forwarded ports to another node.
 const warnPortsMove = "PUBLISHED_PORTS_MOVE"
 
 // tryDeparture plans a move in a trial, and takes its capacity, so that the next one is planned as in the drain.

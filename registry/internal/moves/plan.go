@@ -12,7 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// warnDiskStays is the code of the warning that a moved volume has a separate disk.
+// warnDiskStays is the code of the warning that a moved volume has its own disk, which stays on the previous node.
 const warnDiskStays = "VOLUME_DISK_STAYS"
 
 // planMove returns a PLANNED move, or the same one in progress.

@@ -74,7 +74,7 @@ func describeDropped(v View, o *model.ProjectCopy, t *Target) []string {
 			in.Hosts = hosts.InputsOf(v, m.restores.AppID)
 		}
 		if in.Publish != nil || len(in.Runtime.Ports) > 0 {
-			all = append(all, "the published ports of "+in.Name)
+			all = append(all, "the forwarded ports of "+in.Name)
 		}
 		for _, h := range in.Hosts {
 			if !copies.IsOwnHost(o, in.Project, h) {

@@ -41,7 +41,7 @@ func followsWebPort(v View, h model.HostInput, a *model.App, webPort int) bool {
 	switch {
 	case *h.RedirectTo != "":
 		return false
-	case *h.Port == 0: // a newly published port must not take its requests
+	case *h.Port == 0: // a newly forwarded port must not take its requests
 		return projects.LastRelease(v, a).Spec.Port == webPort
 	}
 	return !*h.Pinned || *h.Port == core.ValueOrZero(a.Member).WebPort

@@ -33,8 +33,8 @@ func (c *change) checkOrphans(v View, before *model.App, release *model.Release)
 		taken, own := fixedPorts(v, old), fixedPorts(v, before)
 		for p := range model.EachPort(release.Spec.Ports()...) {
 			if taken[p.NodePort()] && !own[p.NodePort()] {
-				return model.Errorf(model.Conflict, "the service %s is no longer in the file, but still publishes "+
-					"the port %s: "+removeOrphan, old.Name, p.NodePort())
+				return model.Errorf(model.Conflict, "the service %s is no longer in the file, but still has "+
+					"the forwarded port %s: "+removeOrphan, old.Name, p.NodePort())
 			}
 		}
 	}

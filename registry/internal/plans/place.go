@@ -168,7 +168,7 @@ func (c *change) checkPorts(v View, _ *Writes) error {
 		for p := range model.EachPort(spec.Ports()...) {
 			if holder := holders[p.NodePort()]; holder != "" && holder != a.Name && p.Fixed() {
 				return m.qualify(model.InvalidField("runtime.ports",
-					"%s publishes the port %s too; choose another port", holder, p.NodePort()))
+					"%s has the forwarded port %s too; choose another port", holder, p.NodePort()))
 			}
 			holders[p.NodePort()] = a.Name
 		}

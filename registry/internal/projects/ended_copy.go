@@ -21,7 +21,7 @@ func EndedCopyWarning(v View, project string) *model.Warning {
 	return &model.Warning{
 		Code: model.WarnCopyEnded,
 		Message: "the copy " + name + " of " + original + " was removed, " +
-			"and a new project with its name is not isolated: it publishes its ports, runs its jobs, and can send mail",
+			"and a new project with its name is not isolated: it forwards its ports, runs its jobs, and can send mail",
 		Avoid:       "first run muster project copy " + original + " " + name,
 		Acknowledge: "do nothing",
 	}

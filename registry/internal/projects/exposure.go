@@ -21,7 +21,7 @@ func RegistersInstances(r *model.Release) bool {
 }
 
 // NeedsFeedWarning reports whether the plan of a release should have FeedWarnings. Where nodes forward only to
-// published ports, they would hold for the default entry of every app, so only entries that the user has set count.
+// forwarded ports, they would hold for the default entry of every app, so only entries that the user has set count.
 func NeedsFeedWarning(v View, former, release *model.Release) bool {
 	counts := func(r *model.Release) bool {
 		return RegistersInstances(r) &&

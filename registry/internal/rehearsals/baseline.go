@@ -21,7 +21,7 @@ type baseline struct {
 	FromNode bool `json:"fromNode"`
 	// Silent has the nodes that have not said which pages their visitors got.
 	Silent []model.NodeID `json:"silent"`
-	// Ports has the protocols of the published ports that answer HTTP, by the name of their way.
+	// Ports has the protocols of the forwarded ports that answer HTTP, by the name of their way.
 	Ports map[string]model.HostProtocol `json:"ports"`
 	// Failures has the reasons of the checks that have failed, in their order.
 	Failures []failedCheck `json:"failures"`

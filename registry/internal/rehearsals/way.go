@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// maxPorts limits the published ports of an app that are tried.
+	// maxPorts limits the forwarded ports of an app that are tried.
 	maxPorts = 8
-	// portTime is the time in which a published port has to answer a request, or count as another protocol.
+	// portTime is the time in which a forwarded port has to answer a request, or count as another protocol.
 	portTime = 5 * time.Second
 )
 
-// way is a host or a published port through which visitors reach an app.
+// way is a host or a forwarded port through which visitors reach an app.
 type way struct {
 	name       string // a host with its path, or such as "port 8000"
 	app        string
@@ -54,7 +54,7 @@ func portWay(app string, m model.PortMapping) way {
 	return w
 }
 
-// waysOf returns the hosts of apps, and those of their published ports at which the old version answers HTTP.
+// waysOf returns the hosts of apps, and those of their forwarded ports at which the old version answers HTTP.
 func (t *trial) waysOf(apps []state.RehearsedApp) (all []way) {
 	for _, app := range apps {
 		for _, h := range app.Hosts {
@@ -115,7 +115,7 @@ func (w way) addressOf(p comparison.Page) string {
 	return "https://" + p.Origin + p.Target
 }
 
-// omitPorts notes the published ports of the update that get no request.
+// omitPorts notes the forwarded ports of the update that get no request.
 func (t *trial) omitPorts() {
 	wasTried := map[string]bool{}
 	for _, app := range t.Work.Before {
@@ -131,12 +131,12 @@ func (t *trial) omitPorts() {
 		}
 		if app.OtherPorts > 0 {
 			t.judge.Omit(fmt.Sprintf("%s of %s (UDP, a range, or after the first %d)",
-				phrase.Counted(app.OtherPorts, "published port"), app.Name, maxPorts))
+				phrase.Counted(app.OtherPorts, "forwarded port"), app.Name, maxPorts))
 		}
 	}
 }
 
-// findPorts notes the published ports at which the old version answers HTTP.
+// findPorts notes the forwarded ports at which the old version answers HTTP.
 func (t *trial) findPorts(ctx context.Context) error {
 	t.base.Ports = map[string]model.HostProtocol{}
 	for _, app := range t.Work.Before {
@@ -159,7 +159,7 @@ func (t *trial) findPorts(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// awaitListener waits for any published port of an app, because one without a health check is ready before it listens.
+// awaitListener waits for any forwarded port of an app, because one without a health check is ready before it listens.
 func (t *trial) awaitListener(ctx context.Context, app state.RehearsedApp) error {
 	isPublished := func(address string) bool {
 		at, _ := netip.ParseAddrPort(address) // otherwise its port is 0
@@ -182,7 +182,7 @@ func (t *trial) awaitListener(ctx context.Context, app state.RehearsedApp) error
 		if t.findNeedyApp(ctx, anyApp) != "" || !delay.Sleep(ctx, time.Second) {
 			return nil
 		}
-		if err := t.announceWait(ctx, app.Name+" listens on none of its published ports", began, deadline); err != nil {
+		if err := t.announceWait(ctx, app.Name+" listens on none of its forwarded ports", began, deadline); err != nil {
 			return err
 		}
 	}

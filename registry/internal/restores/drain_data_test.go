@@ -72,11 +72,11 @@ func checkDrainPlan(t *testing.T, appsAreFirst bool) {
 		s.Advance(30 * time.Second)
 		plan, err := backups.PartsOf(s.Backups()).Moves.PlanDrain(fixture.Ctx, "n1")
 		fixture.NoError(t, err)
-		s.Has(plan[0], "db-1: its published ports move to n3: 5432", "!web-1")
+		s.Has(plan[0], "db-1: its forwarded ports move to n3: 5432", "!web-1")
 		others, err := s.PlanDrain(fixture.Ctx, "n1")
 		fixture.NoError(t, err)
 		web := others[slices.IndexFunc(others, func(m *model.Move) bool { return m.Name == "web-1" })]
-		s.Has(web.Reason, "its published ports move to", "8080")
+		s.Has(web.Reason, "its forwarded ports move to", "8080")
 		if appsAreFirst {
 			s.Must(s.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"}))
 			checkPlan := func() {

@@ -14,7 +14,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// warnNotMigrated is the code of the warning that a recovered volume is older than a one-shot.
+// warnNotMigrated is the code of the warning that a recovered volume was backed up before a one-shot ran, so its data
+// may lack a migration.
 const warnNotMigrated = "BACKUP_BEFORE_MIGRATION"
 
 // repeatMigrations runs the dueMigrations of a job again. Each waits for its volumes and its dependencies.

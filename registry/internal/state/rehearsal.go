@@ -74,7 +74,7 @@ type RehearsedApp struct {
 	Command []string     `json:"command"`
 	// Ports has the first published TCP ports.
 	Ports []model.PortMapping `json:"ports,omitempty"`
-	// OtherPorts counts its further published ports and ranges.
+	// OtherPorts counts its further forwarded ports and ranges.
 	OtherPorts int `json:"otherPorts,omitempty"`
 }
 

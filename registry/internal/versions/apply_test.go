@@ -231,7 +231,7 @@ func TestApplyProject_RefusesBeforeAnyChange(t *testing.T) {
 		s.Refuses(fixture.ShopFile("a b:STARTED"), model.Invalid, `no app "b"`)
 		s.Refuses(fixture.ShopFile("a", "a"), model.Invalid, "two apps")
 		s.Refuses(fixture.ShopFile("a", "A"), model.Invalid, "leads to the app")
-		s.Refuses(fixture.ShopFile("a 81", "b 81"), model.Invalid, "a publishes the port 81 too")
+		s.Refuses(fixture.ShopFile("a 81", "b 81"), model.Invalid, "a has the forwarded port 81 too")
 		s.Refuses(fixture.ShopFile("a", "b 8080"), model.NoCapacity, "its port 8080 is used by")
 		s.Refuses(fixture.ShopFile("a 600M", "b 600M"), model.NoCapacity, "b: it fits on no node")
 		s.Refuses(fixture.ShopFile("a", "b /srv"), model.NoCapacity, "--allow-host-path /srv")

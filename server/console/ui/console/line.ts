@@ -11,7 +11,7 @@ export interface Line extends LineFragment {
 // projectOf returns the project of an app, whose name is PROJECT/NAME unless that is the default one.
 export const projectOf = ({ name }: Line): string => (name.includes('/') ? name.split('/')[0]! : 'main');
 
-// addressOf returns an address, and who reaches it if it is a published port.
+// addressOf returns an address, and who reaches it if it is a forwarded port.
 export const addressOf = ({ address, audience }: Line): string => (audience ? `${address} (${audience})` : address);
 
 const ranks = { CRITICAL: 0, WARNING: 1, BUSY: 2, OK: 3, IDLE: 4 };

@@ -38,7 +38,7 @@ export function MaintenanceDialog({ of }: { of: Service }): ReactNode {
     <Ask title={`Maintenance of ${of.name}`} submit={maintenance ? 'Save' : 'Start maintenance'} onSubmit={submit}>
       <p>
         It leaves the discovery feed and raises no alert. Its checks continue, and the time does not count as downtime.
-        {!of.address && ' Its domains and published ports keep serving.'}
+        {!of.address && ' Its domains and forwarded ports keep serving.'}
       </p>
       {maintenance?.until && (
         <p>
@@ -76,7 +76,7 @@ export function NodeMaintenanceDialog({ id }: { id: string }): ReactNode {
     <Ask title={title} submit="Start maintenance" onSubmit={submit}>
       <p>
         Its services leave the discovery feed and raise no alerts: <bdi>{some(names)}</bdi>. They keep running, and so
-        do their domains and published ports.
+        do their domains and forwarded ports.
       </p>
       {replicas}
       <Terms />

@@ -48,8 +48,8 @@ export function RegisterDialog({ instanceId, publishes }: { instanceId?: string;
   };
   return (
     <Ask
-      title={publishes ? 'Publish a port' : 'Register a service'}
-      submit={publishes ? 'Publish' : 'Register'}
+      title={publishes ? 'Forward a port' : 'Register a service'}
+      submit={publishes ? 'Forward' : 'Register'}
       large
       onSubmit={submit}
     >

@@ -91,7 +91,7 @@ function Addresses({ app, release: { spec }, traffic }: Props): ReactNode {
       <Facts
         of={{
           Domains: hosts?.length === 0 ? 'None' : hosts,
-          'Published ports': some(ports) || 'None',
+          'Forwarded ports': some(ports) || 'None',
           'In the cluster': <code>{app.domainName + (spec.port ? `:${spec.port}` : '')}</code>,
         }}
       />

@@ -131,7 +131,7 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
             dialog={() => <RegisterDialog instanceId={of.id} />}
           />
           <Opens
-            label="Publish a port"
+            label="Forward a port"
             sends={api.RegisterService.text}
             dialog={() => <RegisterDialog instanceId={of.id} publishes />}
           />

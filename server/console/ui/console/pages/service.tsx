@@ -65,7 +65,7 @@ export function ServicePage({ id }: { id: string }): ReactNode {
           Command: shownCommand(s.command),
           Address: line?.address ?? s.address,
           Runs: s.address && 'Outside muster',
-          'Published ports': s.ports.map((mapping) => describePort(mapping, s.node?.publishAddress)).join('; '),
+          'Forwarded ports': s.ports.map((mapping) => describePort(mapping, s.node?.publishAddress)).join('; '),
           'Not published':
             s.hasDefaultEntries && s.registerWhenStable.length === 0 && sentence(prose(s.noEntryBecause)),
           Restarts: !s.announced && String(s.restarts),
@@ -142,7 +142,7 @@ function Actions({ of, replica }: { of: Service; replica: boolean }): ReactNode 
         {...common('remove')}
         affects={
           of.announced
-            ? `service ${of.name} is deleted with its checks, entries and published ports. The program keeps running`
+            ? `service ${of.name} is deleted with its checks, entries and forwarded ports. The program keeps running`
             : `service ${of.name} is deleted${also}${replica ? '. Its app starts another replica' : ''}`
         }
       />

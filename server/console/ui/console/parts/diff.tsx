@@ -4,7 +4,7 @@ import type { SettingChangeFragment as Change } from '../operations';
 import { names, settings } from '../settings/catalog';
 import '../styles/app.css';
 
-const otherLabels: Record<string, string> = { host: 'Domain', publish: 'Published port', desired: 'State' };
+const otherLabels: Record<string, string> = { host: 'Domain', publish: 'Forwarded port', desired: 'State' };
 
 function labelOf(field: string): string {
   const name = names.find((known) => known === field);

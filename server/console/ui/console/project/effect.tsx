@@ -150,7 +150,7 @@ function AppEffect({ app, service }: { app: Plan['apps'][number]; service?: Serv
           {fact(Server, 'On', [...nodes])}
           {fact(Workflow, 'After', service?.dependsOn)}
           {fact(Globe, 'Serves', service?.hosts.map(withPort))}
-          {fact(Plug, 'Publishes', service?.ports)}
+          {fact(Plug, 'Forwards', service?.ports)}
         </div>
       )}
       {app.action !== 'CREATE' && changes.length > 0 && <FieldChanges changes={changes.map(reword)} />}

@@ -177,7 +177,7 @@ function Tile({ id, icon: Icon, title, hint, verdict, reason, children }: TilePr
 function Address({ replicas, ports }: Row): ReactNode {
   const published = replicas.filter((r) => r.audience);
   const found = published.find((r) => !r.address.startsWith('127.')) ?? published[0];
-  if (!found) return 'Published on the node';
+  if (!found) return 'Forwarded on the node';
   const reachable = !found.address.startsWith('127.') || /^(127\.|localhost$)/.test(location.hostname);
   const isTCP = ports.some((port) => found.address.endsWith(`:${port}`));
   return (

@@ -57,7 +57,7 @@ export const listOf = (name: keyof typeof lists, { instanceId }: { instanceId: s
 export const lists = {
   checks: listOfChecks(checkFields),
   ports: list(
-    'Published ports',
+    'Forwarded ports',
     { ...rows.port, target: { ...likeService(rows.port.target), label: 'Port in the instance' } },
     { add: 'Add a port', hint: 'Whoever reaches such a port of the node reaches the service.' },
   ),

@@ -107,8 +107,8 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OnlyInFiles | 
 };
 
 export const runtimeSettings: Record<keyof RuntimeInput, Setting> = {
-  ports: list('Published ports', rows.port, {
-    add: 'Publish a port',
+  ports: list('Forwarded ports', rows.port, {
+    add: 'Forward a port',
     hint: 'TCP and UDP ports of the node that lead to the app.',
   }),
   mountFiles: list('Mounted files', rows.file, {

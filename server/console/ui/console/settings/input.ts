@@ -187,7 +187,7 @@ function keepImplied(input: DeployAppInput, edits: Edits, { given, effective }: 
     return;
   }
   if (!edits.ports || edits.port) return;
-  // The port follows the published ports only if it came from one of them, and that now leads elsewhere.
+  // The port follows the forwarded ports only if it came from one of them, and that now leads elsewhere.
   const port = effective.port as number | undefined;
   const leadsToPort = (draft: Draft): boolean => rowsOf(draft).some((row) => Number(row.cells.target || port) === port);
   const follows = leadsToPort(edits.ports.from) && !leadsToPort(edits.ports.to);

@@ -51,7 +51,7 @@ func TestCompose_FollowsTheLifeOfAProject(t *testing.T) {
 	c.muster(exit.OK, "compose --profile tools up -d", "Container shop-web-1 Started")
 	c.muster(exit.OK, "compose -p shop ps --format json web", `"Name":"shop-web-1"`, `"State":"running"`,
 		`"TargetPort":80,"PublishedPort":0`, "not shop-db-1")
-	c.muster(exit.Failure, "compose port web 80", "publishes no port 80/tcp")
+	c.muster(exit.Failure, "compose port web 80", "has no forwarded port 80/tcp")
 	c.muster(exit.OK, "compose images db", "shop-db-1 minimal latest")
 	c.muster(exit.Failure, "compose -f compose.yaml logs -f wbe", "no such service")
 	web := strings.TrimSpace(c.muster(exit.OK, "compose ps -q web"))

@@ -1703,6 +1703,7 @@ export type CheckResultInput = {
   status: CheckStatus;
   output?: InputMaybe<Scalars['String']['input']>;
   at?: InputMaybe<Scalars['Time']['input']>;
+  unconfirmed?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type VolumeDirectoryInput = {

@@ -4,104 +4,32 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
 
-// benchCluster is the API with one large node, served on loopback.
-type benchCluster struct {
-	*api
-	b    *testing.B
-	url  string
-	node model.NodeUID
-}
-
-func newBenchCluster(b *testing.B) *benchCluster {
-	a := newAPIWith(b, true, transport.Options{})
-	large := strings.Replace(register, "cpuCount: 8, memoryMb: 16384", "cpuCount: 256, memoryMb: 262144", 1)
-	a.must(b, large, map[string]any{"id": "a"})
-	server := httptest.NewServer(a)
-	b.Cleanup(server.Close)
-	return &benchCluster{a, b, "ws" + strings.TrimPrefix(server.URL, "http"), a.registry.Node("a").UID}
-}
-
-// subscribe opens a socket with one subscription, and waits for an event that has the text.
-func (c *benchCluster) subscribe(query, text string) *websocket.Conn {
-	dialer := websocket.Dialer{Subprotocols: []string{"graphql-transport-ws"}}
-	ws, _, err := dialer.Dial(c.url, nil)
-	if err != nil {
-		c.b.Fatal(err)
-	}
-	c.b.Cleanup(func() { _ = ws.Close() })
-	start := fmt.Sprintf(`{"id":"1","type":"subscribe","payload":{"query":%q}}`, query)
-	for _, message := range []string{`{"type":"connection_init"}`, start} {
-		if err := ws.WriteMessage(websocket.TextMessage, []byte(message)); err != nil {
-			c.b.Fatal(err)
-		}
-	}
-	c.await(ws, text)
-	return ws
-}
-
-func (c *benchCluster) await(ws *websocket.Conn, text string) {
-	for {
-		_, message, err := ws.ReadMessage()
-		if err != nil || bytes.Contains(message, []byte(`"error`)) {
-			c.b.Fatalf("got %s and %v, want %s", message, err, text)
-		}
-		if bytes.Contains(message, []byte(text)) {
-			return
-		}
-	}
-}
-
-func (c *benchCluster) launch() string {
-	var answer struct {
-		LaunchInstance struct{ Instance struct{ ID string } }
-	}
-	if err := json.Unmarshal([]byte(c.must(c.b, launch, nil)), &answer); err != nil {
-		c.b.Fatal(err)
-	}
-	return answer.LaunchInstance.Instance.ID
-}
-
-func (c *benchCluster) registerService(instance string, k int) {
-	const mutation = `mutation($id: ID!, $name: String!) {
-		registerService(input: {instanceId: $id, name: $name, port: 80}) { revision } }`
-	c.must(c.b, mutation, map[string]any{"id": instance, "name": fmt.Sprint("s", k)})
-}
-
-// measure repeats a step. cpu-ns/op is the processor time of server and clients together.
-func (c *benchCluster) measure(step func(k int)) {
-	c.b.ReportAllocs()
-	began := processorTime()
-	for k := 0; c.b.Loop(); k++ {
-		step(k)
-	}
-	c.b.ReportMetric(float64(processorTime()-began)/float64(c.b.N), "cpu-ns/op")
-}
-
 // BenchmarkServicePage reads 100 services with their instance and node.
 func BenchmarkServicePage(b *testing.B) {
-	c := newBenchCluster(b)
-	for k := range 100 {
-		c.registerService(c.launch(), k)
+	const services = 100
+	server := newBenchServer(b)
+	for index := range services {
+		server.mustMutate(b, fmt.Sprintf(`registerService(input: {instanceId: %q, name: "s%d", port: 80})`,
+			server.launchInstance(b), index))
 	}
 	const body = `{"query": "{ services(first: 100) { edges { node { id name status health port ` +
 		`instance { id name status addr } node { id status addr } } } } }"}`
-	c.measure(func(int) {
-		request := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
-		request.Header.Set("Content-Type", "application/json")
-		response := httptest.NewRecorder()
-		c.ServeHTTP(response, request)
-		if bytes.Count(response.Body.Bytes(), []byte(`"instance":{`)) != 100 {
+
+	measureRounds(b, func(int) {
+		response := server.post(b, body)
+		if bytes.Count(response.Body.Bytes(), []byte(`"instance":{`)) != services {
 			b.Fatal(response.Body)
 		}
 	})
@@ -111,13 +39,14 @@ func BenchmarkServicePage(b *testing.B) {
 func BenchmarkLookUp(b *testing.B) {
 	for _, entries := range []int{10, 2000} {
 		b.Run(fmt.Sprint("entries=", entries), func(b *testing.B) {
-			c := newBenchCluster(b)
-			for port := range entries {
-				c.must(b, `mutation($port: Int) { register(input: {cluster: "prod", protocol: "http", service: "api",
-					address: "127.0.0.1", port: $port}) { revision } }`, map[string]any{"port": 1 + port})
+			server := newBenchServer(b)
+			for port := 1; port <= entries; port++ {
+				server.mustExecuteWith(b, `mutation($port: Int) { register(input: {cluster: "prod", protocol: "http",
+					service: "api", address: "127.0.0.1", port: $port}) { revision } }`, map[string]any{"port": port})
 			}
-			c.measure(func(int) {
-				response := c.postRaw(`{ registrations { entries { service address port } } }`, "{}")
+
+			measureRounds(b, func(int) {
+				response := server.postQuery(b, `{ registrations { entries { service address port } } }`, "{}")
 				if bytes.Count(response.Body.Bytes(), []byte(`"port"`)) != entries {
 					b.Fatal(response.Body)
 				}
@@ -128,34 +57,163 @@ func BenchmarkLookUp(b *testing.B) {
 
 // BenchmarkDirectoryChange commits a change of the directory, and delivers it to 250 sockets.
 func BenchmarkDirectoryChange(b *testing.B) {
-	c := newBenchCluster(b)
-	query := fmt.Sprintf(`subscription { directory(uid: %q, incarnation: 1, known: "") { data more } }`, c.node)
+	const lastPart = `"more":false`
+	server := newBenchServer(b)
+	query := fmt.Sprintf(`subscription { directory(uid: %q, incarnation: 1, known: "") { data more } }`, server.nodeUID)
 	var followers []*websocket.Conn
 	for range 250 {
-		followers = append(followers, c.subscribe(query, `"more":false`))
+		socket := server.subscribe(b, query)
+		readUntil(b, socket, lastPart)
+		followers = append(followers, socket)
 	}
-	c.measure(func(k int) {
-		routers := []string{`["a"]`, `[]`}[k%2]
-		c.must(b, `mutation { setForwarding(input: {routers: `+routers+`}) { revision } }`, nil)
-		for _, ws := range followers {
-			c.await(ws, `"more":false`)
+
+	measureRounds(b, func(round int) {
+		routers := []string{`["n1"]`, `[]`}[round%2] // each round changes the setting
+		server.mustMutate(b, `setForwarding(input: {routers: `+routers+`})`)
+		for _, socket := range followers {
+			readUntil(b, socket, lastPart)
 		}
 	})
 }
 
 // BenchmarkFilteredWatchers changes an instance while 500 different subscriptions watch another node.
 func BenchmarkFilteredWatchers(b *testing.B) {
-	c := newBenchCluster(b)
-	id := c.launch()
-	c.must(b, strings.Replace(register, "8080", "8081", 1), map[string]any{"id": "b"})
-	const query = `subscription W%d { %sChanges(filter: {nodeId: %q}) { type } }`
-	for k := range 500 {
-		c.subscribe(fmt.Sprintf(query, k, []string{"instance", "service"}[k%2], "b"), "SYNCED")
+	server := newBenchServer(b)
+	instanceOnN1 := server.launchInstance(b)
+	server.registerNode(b, "n2")
+	for index := range 500 {
+		stream := []string{"instanceChanges", "serviceChanges"}[index%2]
+		// Each has another name, because equal subscriptions would share their work.
+		socket := server.subscribe(b, fmt.Sprintf(`subscription W%d { %s(filter: {nodeId: "n2"}) { type } }`, index, stream))
+		readUntil(b, socket, "SYNCED")
 	}
-	concerned := c.subscribe(fmt.Sprintf(query, 0, "instance", "a"), "SYNCED")
+	watcherOfN1 := server.subscribe(b, `subscription { instanceChanges(filter: {nodeId: "n1"}) { type } }`)
+	readUntil(b, watcherOfN1, "SYNCED")
 	const label = `mutation($id: ID!, $set: Map) { labelInstance(input: {id: $id, set: $set}) { revision } }`
-	c.measure(func(k int) {
-		c.must(b, label, map[string]any{"id": id, "set": map[string]string{"round": fmt.Sprint(k)}})
-		c.await(concerned, "CHANGE")
+
+	measureRounds(b, func(round int) {
+		labels := map[string]string{"round": fmt.Sprint(round)}
+		server.mustExecuteWith(b, label, map[string]any{"id": instanceOnN1, "set": labels})
+		readUntil(b, watcherOfN1, "CHANGE")
 	})
+}
+
+// BenchmarkHeartbeat sends an agent's heartbeat through its shortcut, over a socket on loopback.
+func BenchmarkHeartbeat(b *testing.B) {
+	for _, machines := range []int{0, 10} {
+		b.Run(fmt.Sprintf("machines=%d", machines), func(b *testing.B) {
+			server := newBenchServer(b)
+			socket := server.openWebSocket(b)
+			message := heartbeatMessage(server.nodeUID, machines)
+			sendHeartbeat := func(int) {
+				noError(b, socket.WriteMessage(websocket.TextMessage, message))
+				wantNextMessage(b, socket, `"data":{"heartbeat":{`)
+				wantNextMessage(b, socket, `"complete"`)
+			}
+			sendHeartbeat(0) // only repetitions take the shortcut
+
+			measureRounds(b, sendHeartbeat)
+
+			if taken := server.Stats().Shortcuts; taken < int64(b.N) {
+				b.Errorf("%d of %d heartbeats took the shortcut", taken, b.N)
+			}
+		})
+	}
+}
+
+// heartbeatMessage returns a heartbeat with the usage of some machines. Without machines it has no usage at all.
+func heartbeatMessage(uid model.NodeUID, machines int) []byte {
+	input := model.HeartbeatInput{UID: uid, Incarnation: 1, SentAt: new(time.Now())}
+	if machines > 0 {
+		input.Usage = &model.UsageInput{CPUPercent: 12.5, MemoryMB: 900}
+	}
+	for index := range machines {
+		usage := model.MachineUsageInput{Machine: fmt.Sprint("m-", index), CPUPercent: 1.5, MemoryMB: 64}
+		input.Usage.Machines = append(input.Usage.Machines, usage)
+	}
+	payload := map[string]any{"query": operations.Heartbeat_Operation, "variables": map[string]any{"input": input}}
+	message, _ := json.Marshal(map[string]any{"id": "b", "type": "subscribe", "payload": payload})
+	return message
+}
+
+// benchServer is the API with the large node n1, served on loopback.
+type benchServer struct {
+	*api
+	socketURL string
+	nodeUID   model.NodeUID
+}
+
+func newBenchServer(b *testing.B) *benchServer {
+	api := newAPI(b)
+	api.mustExecute(b, `mutation { registerNode(input: {
+		id: "n1", hostname: "h", addr: "192.0.2.7", port: 8081, cpuCount: 256, memoryMb: 262144, incarnation: 1,
+		images: ["minimal"], labels: {zone: "a"}
+	}) { node { uid } } }`)
+	server := httptest.NewServer(api)
+	b.Cleanup(server.Close)
+	return &benchServer{
+		api:       api,
+		socketURL: "ws" + strings.TrimPrefix(server.URL, "http"),
+		nodeUID:   api.registry.Node("n1").UID,
+	}
+}
+
+// launchInstance returns the id of a new instance.
+func (s *benchServer) launchInstance(b *testing.B) string {
+	data := s.mustExecute(b, `mutation { launchInstance(input: {type: NANO, env: {TOKEN: "secret"}}) { instance { id } } }`)
+	return jsonValueAt(b, data, "launchInstance.instance.id")
+}
+
+// openWebSocket returns a socket whose connection_init the server has acknowledged.
+func (s *benchServer) openWebSocket(b *testing.B) *websocket.Conn {
+	dialer := websocket.Dialer{Subprotocols: []string{"graphql-transport-ws"}}
+	socket, _, err := dialer.Dial(s.socketURL, nil)
+	noError(b, err)
+	b.Cleanup(func() { _ = socket.Close() })
+	noError(b, socket.WriteJSON(map[string]any{"type": "connection_init"}))
+	wantNextMessage(b, socket, "connection_ack")
+	return socket
+}
+
+// subscribe returns a new socket with one subscription.
+func (s *benchServer) subscribe(b *testing.B, query string) *websocket.Conn {
+	socket := s.openWebSocket(b)
+	noError(b, socket.WriteJSON(map[string]any{"id": "1", "type": "subscribe", "payload": map[string]any{"query": query}}))
+	return socket
+}
+
+func wantNextMessage(b *testing.B, socket *websocket.Conn, part string) {
+	_, message, err := socket.ReadMessage()
+	if err != nil || !bytes.Contains(message, []byte(part)) {
+		b.Fatalf("got %s and %v, want %s", message, err, part)
+	}
+}
+
+// readUntil reads messages until one contains a text. None of them may have an error.
+func readUntil(b *testing.B, socket *websocket.Conn, part string) {
+	for {
+		_, message, err := socket.ReadMessage()
+		if err != nil || bytes.Contains(message, []byte(`"error`)) {
+			b.Fatalf("got %s and %v, want %s", message, err, part)
+		}
+		if bytes.Contains(message, []byte(part)) {
+			return
+		}
+	}
+}
+
+// measureRounds repeats a step. It reports as cpu-ns/op the processor time of server and clients together.
+func measureRounds(b *testing.B, step func(round int)) {
+	b.ReportAllocs()
+	began := processorTime()
+	for round := 0; b.Loop(); round++ {
+		step(round)
+	}
+	b.ReportMetric(float64(processorTime()-began)/float64(b.N), "cpu-ns/op")
+}
+
+func processorTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // cannot fail for this process
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

@@ -1,283 +1,201 @@
 package graph_test
 
 import (
-	"bufio"
-	"fmt"
-	"io"
-	"net"
-	"net/http"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/gorilla/websocket"
-
-	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/model"
 )
 
-// smallServer is the API with connections in memory, which have no buffers. Its feed has one entry of 28 kB.
-type smallServer struct {
-	*api
-	t        *testing.T
-	listener pipes
-	caller   model.Principal
-}
+// The server gives an eighth of its memory to the large answers that clients have not read yet.
+const (
+	copiesInLargeAnswer     = 30 // of an entry of 28 kB
+	memoryForOneLargeAnswer = 8 * mebibyte
+)
 
-// roomForOne is the memory of a server whose budget holds one answer with 30 copies of the entry, but not two.
-const roomForOne = 8 << 20
+// While a client that has stopped reading holds the memory for large answers, another large answer waits, and a small
+// one passes. The server disconnects the stalled client, and then sends the waiting answer.
+func TestLargeAnswer_WaitsUntilAStalledClientIsDisconnected(t *testing.T) {
+	for _, test := range operationsForCopiesOfEntry(copiesInLargeAnswer) {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := newServerWithLargeEntry(t, memoryForOneLargeAnswer)
+				server.sendWithoutReading(t, test.protocol, test.query) // this client never reads
 
-func newSmallServer(t *testing.T, memory int64) *smallServer {
-	s := &smallServer{t: t, listener: make(chan net.Conn), caller: model.Local()}
-	s.api = newAPIWith(t, true, transport.Options{Authenticate: authenticateAs(&s.caller), Memory: memory, Ping: time.Hour})
-	s.must(t, registerLarge(80, "port"), nil)
-	server := &http.Server{Handler: s}
-	go func() { _ = server.Serve(s.listener) }()
-	t.Cleanup(func() { _ = server.Close() })
-	return s
-}
+				secondClient := server.sendWithoutReading(t, test.protocol, test.query)
+				wantAnswerMemory(t, server, answerMemory{InUse: true, WaitingAnswers: 1})
+				smallAnswer := server.sendAndRead(t, overHTTP, queryForCopiesOfEntry(1))
+				wantCopiesOfEntry(t, smallAnswer, 1)
 
-func aliasesOf(field string, count int) string {
-	var text strings.Builder
-	for k := range count {
-		fmt.Fprintf(&text, "a%d: %s ", k, field)
-	}
-	return text.String()
-}
+				for server.Stats().Stalled == 0 { // until the server has disconnected the first client
+					time.Sleep(time.Second)
+				}
+				wantCopiesOfEntry(t, readAnswer(t, secondClient), copiesInLargeAnswer)
 
-func registerLarge(port int, fields string) string {
-	annotations := aliasesOf(`"`+strings.Repeat("x", 4000)+`"`, 7)
-	return fmt.Sprintf(`mutation { register(input: {cluster: "prod", protocol: "http", service: "api",
-		address: "127.0.0.1", port: %d, annotations: {%s end: "END"}}) { registration { %s } } }`, port, annotations, fields)
-}
-
-func lookUpCopies(count int) string {
-	return `{ registrations { entries { ` + aliasesOf("annotations", count) + `} } }`
-}
-
-// pending waits for an answer or the first event, and returns its reader.
-type pending func() io.Reader
-
-// text returns the first line with JSON.
-func (p pending) text() string {
-	lines := bufio.NewReader(p())
-	for {
-		if line, err := lines.ReadString('\n'); err != nil || strings.Contains(line, "{") {
-			return line
-		}
-	}
-}
-
-func (s *smallServer) check(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
-// send sends an operation by WebSocket, or by HTTP with a media type, and lets the server do what it can.
-func (s *smallServer) send(by, query string) pending {
-	defer synctest.Wait()
-	if by == bySocket {
-		return s.sendOn(s.openSocket(), "1", query)
-	}
-	conn, _ := s.listener.dial(s.t.Context(), "", "")
-	s.t.Cleanup(func() { _ = conn.Close() })
-	request, _ := http.NewRequest(http.MethodPost, "http://api/", strings.NewReader(fmt.Sprintf(`{"query":%q}`, query)))
-	request.Header = http.Header{"Content-Type": {"application/json"}, "Accept": {by}}
-	s.check(request.Write(conn))
-	received := bufio.NewReader(conn)
-	go func() { _, _ = received.Peek(1) }() // a stream continues only after its header
-	return func() io.Reader {
-		synctest.Wait()
-		response, err := http.ReadResponse(received, request)
-		s.check(err)
-		return response.Body
-	}
-}
-
-func (s *smallServer) openSocket() *websocket.Conn {
-	dialer := websocket.Dialer{NetDialContext: s.listener.dial, Subprotocols: []string{"graphql-transport-ws"}}
-	ws, _, err := dialer.Dial("ws://api/", nil)
-	s.check(err)
-	s.t.Cleanup(func() { _ = ws.Close() })
-	s.check(ws.WriteJSON(map[string]string{"type": "connection_init"}))
-	_, _, err = ws.ReadMessage()
-	s.check(err)
-	synctest.Wait()
-	return ws
-}
-
-func (s *smallServer) sendOn(ws *websocket.Conn, id, query string) pending {
-	s.check(ws.WriteJSON(map[string]any{"id": id, "type": "subscribe", "payload": map[string]string{"query": query}}))
-	synctest.Wait()
-	return func() io.Reader {
-		_, message, err := ws.NextReader()
-		s.check(err)
-		return message
-	}
-}
-
-func (s *smallServer) expectBudget(isCharged bool, waiting int64) {
-	s.t.Helper()
-	synctest.Wait()
-	if got := s.Stats(); (got.AnswerBytes > 0) != isCharged || got.WaitingAnswers != waiting {
-		s.t.Fatalf("%d bytes are charged and %d answers wait, want a charge: %t, and %d",
-			got.AnswerBytes, got.WaitingAnswers, isCharged, waiting)
-	}
-}
-
-func (s *smallServer) expectTimes(answer pending, part string, want int) {
-	s.t.Helper()
-	if text := answer.text(); strings.Count(text, part) != want {
-		s.t.Fatalf("%.300s has %s %d times, want %d", text, part, strings.Count(text, part), want)
-	}
-}
-
-// trickle reads for some seconds, fast enough not to stall.
-func trickle(answer io.Reader, seconds int) {
-	for range seconds {
-		_, _ = io.CopyN(io.Discard, answer, 10<<10)
-		time.Sleep(time.Second)
-	}
-}
-
-const byJSON, byEvents, bySocket = "application/json", "text/event-stream", "WebSocket"
-
-func watchCopies() string {
-	return `subscription { registrationChanges { type registration { ` + aliasesOf("annotations", 30) + `} } }`
-}
-
-// inEachWay runs a test for each transport and kind of operation. send asks for 30 copies of the entry.
-func inEachWay(t *testing.T, memory int64, test func(s *smallServer, kind string, send func() pending)) {
-	for kind, query := range map[string]string{
-		"query":        lookUpCopies(30),
-		"mutation":     registerLarge(80, aliasesOf("annotations", 30)),
-		"subscription": watchCopies(),
-	} {
-		for _, by := range []string{byJSON, byEvents, bySocket} {
-			if kind == "subscription" && by == byJSON {
-				continue
-			}
-			t.Run(kind+" by "+by, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					s := newSmallServer(t, memory)
-					test(s, kind, func() pending { return s.send(by, query) })
-				})
+				time.Sleep(time.Minute)
+				wantAnswerMemory(t, server, answerMemory{InUse: false, WaitingAnswers: 0})
 			})
-		}
+		})
 	}
 }
 
-func TestLargeAnswer_WaitsForOtherReaders(t *testing.T) {
-	inEachWay(t, roomForOne, func(s *smallServer, kind string, send func() pending) {
-		send() // and stall
-		second := send()
-		s.expectBudget(true, 1)
-		s.expectTimes(s.send(byJSON, lookUpCopies(1)), "END", 1)
-		for s.Stats().Stalled == 0 {
-			time.Sleep(time.Second)
-		}
-		s.expectTimes(second, "END", 30)
-		time.Sleep(time.Minute)
-		s.expectBudget(false, 0)
+// A client that reads slowly may hold the memory for large answers for a minute. Another large answer waits for 30
+// seconds, and then fails with an error that says whether its operation has had an effect.
+func TestLargeAnswer_FailsAfterWaitingForASlowClient(t *testing.T) {
+	for _, test := range operationsForCopiesOfEntry(copiesInLargeAnswer) {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := newServerWithLargeEntry(t, memoryForOneLargeAnswer)
+				slowAnswer := server.sendWithoutReading(t, test.protocol, test.query).beginAnswer(t)
+				waitingClient := server.sendWithoutReading(t, test.protocol, test.query)
 
-		slow := send()()
-		late := send()
-		trickle(slow, 31)
-		want := "this one was not processed"
-		if kind == "mutation" {
-			want = "the mutation was executed"
-		}
-		s.expectTimes(late, want, 1)
-		s.expectBudget(true, 0)
-		trickle(slow, 30)
-		s.expectBudget(false, 0)
-	})
+				readSlowly(slowAnswer, 31*time.Second)
+
+				wantError := "this one was not processed"
+				if test.isMutation {
+					wantError = "the mutation was executed"
+				}
+				wantContainsOnce(t, readAnswer(t, waitingClient), wantError)
+				wantAnswerMemory(t, server, answerMemory{InUse: true, WaitingAnswers: 0})
+
+				// After a minute in all, the server disconnects the slow client.
+				readSlowly(slowAnswer, 30*time.Second)
+				wantAnswerMemory(t, server, answerMemory{InUse: false, WaitingAnswers: 0})
+			})
+		})
+	}
 }
 
+// An answer that needs more than a quarter of the server's memory is refused. One just below that limit is sent,
+// although it exceeds the eighth that large answers share.
 func TestLargeAnswer_IsRefusedIfTheMemoryCannotHoldIt(t *testing.T) {
-	inEachWay(t, 3<<20, func(s *smallServer, _ string, send func() pending) {
-		s.expectTimes(send(), `"code":"LIMIT","limit":"answer"`, 1)
-		s.expectTimes(s.send(byJSON, lookUpCopies(25)), "END", 25) // it is larger than its share
-		s.expectBudget(false, 0)
-	})
+	const (
+		memory        = 3 * mebibyte // a quarter is 786 kB
+		tooManyCopies = 30           // 840 kB
+		fittingCopies = 25           // 700 kB
+	)
+	for _, test := range operationsForCopiesOfEntry(tooManyCopies) {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := newServerWithLargeEntry(t, memory)
+
+				refused := server.sendAndRead(t, test.protocol, test.query)
+				fitting := server.sendAndRead(t, overHTTP, queryForCopiesOfEntry(fittingCopies))
+
+				wantContainsOnce(t, refused, `"code":"LIMIT","limit":"answer"`)
+				wantCopiesOfEntry(t, fitting, fittingCopies)
+				wantAnswerMemory(t, server, answerMemory{InUse: false, WaitingAnswers: 0})
+			})
+		})
+	}
 }
 
+// Answers of ordinary size and the answers to agents have their own shares of the memory. They do not wait when large
+// answers have used up theirs.
 func TestLargeAnswer_DelaysNeitherAgentsNorOrdinaryAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSmallServer(t, 64<<20)
-		for s.Stats().WaitingAnswers == 0 && s.Stats().Operations < 20 {
-			s.send(byJSON, lookUpCopies(30))
+		const copiesInOrdinaryAnswer, mostClients = 4, 20
+		server := newServerWithLargeEntry(t, 64*mebibyte)
+		// Clients ask for large answers and do not read them, until one answer has to wait.
+		for server.Stats().WaitingAnswers == 0 && server.Stats().Operations < mostClients {
+			server.sendWithoutReading(t, overHTTP, queryForCopiesOfEntry(copiesInLargeAnswer))
 		}
-		ordinary := s.send(byJSON, lookUpCopies(4))
-		s.caller = model.Principal{Name: "agent", Role: model.NodeAgent}
-		ofAgent := s.send(byJSON, `{ __schema { types { `+aliasesOf("description", 30)+`} } }`)
-		s.expectBudget(true, 1)
-		s.expectTimes(ordinary, "END", 4)
-		if text := ofAgent.text(); len(text) < 512<<10 {
-			t.Errorf("the agent got %d bytes, want a large answer: %.300s", len(text), text)
+
+		ordinaryClient := server.sendWithoutReading(t, overHTTP, queryForCopiesOfEntry(copiesInOrdinaryAnswer))
+		server.caller = model.Principal{Name: "agent", Role: model.NodeAgent}
+		largeQueryOfAgent := `{ __schema { types { ` + repeatWithAliases("description", 30) + `} } }`
+		agent := server.sendWithoutReading(t, overHTTP, largeQueryOfAgent)
+
+		wantAnswerMemory(t, server, answerMemory{InUse: true, WaitingAnswers: 1}) // no further answer waits
+		wantCopiesOfEntry(t, readAnswer(t, ordinaryClient), copiesInOrdinaryAnswer)
+		if answer := readAnswer(t, agent); len(answer) < mebibyte/2 {
+			t.Errorf("the agent got %d bytes, want a large answer: %.300s", len(answer), answer)
 		}
 	})
 }
 
-func TestLargeAnswer_OfAShortcutIsCharged(t *testing.T) {
+// A shortcut answers a repeated lookup in the feed without gqlgen. Its answer holds memory like any other until the
+// client has read it. A lookup whose answer has become too large for the shortcut goes to gqlgen again.
+func TestLargeAnswer_OfAShortcutHoldsMemoryToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSmallServer(t, 64<<20)
-		s.must(t, lookUpCopies(10), nil) // the transport learns the shortcut
-		for _, by := range []string{byJSON, bySocket} {
-			answer := s.send(by, lookUpCopies(10))
-			s.expectBudget(true, 0)
-			s.expectTimes(answer, "END", 10)
-			s.expectBudget(false, 0)
+		const copies = 10
+		server := newServerWithLargeEntry(t, 64*mebibyte)
+		lookUp := queryForCopiesOfEntry(copies)
+		server.mustExecute(t, lookUp) // only repetitions take the shortcut
+
+		for _, protocol := range []protocol{overHTTP, overWebSocket} {
+			client := server.sendWithoutReading(t, protocol, lookUp)
+			wantAnswerMemory(t, server, answerMemory{InUse: true})
+			wantCopiesOfEntry(t, readAnswer(t, client), copies)
+			wantAnswerMemory(t, server, answerMemory{InUse: false})
 		}
-		for port := range 5 {
-			s.must(t, registerLarge(81+port, "port"), nil)
+		wantEqual(t, "lookups that took the shortcut", 2, server.Stats().Shortcuts)
+
+		// With six entries, the answer is too large for the shortcut.
+		const entries = 6
+		for port := firstPort + 1; port < firstPort+entries; port++ {
+			server.mustExecute(t, mutationOfLargeEntry(port, "port"))
 		}
-		s.expectTimes(s.send(byJSON, lookUpCopies(10)), "END", 60) // too large for the shortcut
-		if taken := s.Stats().Shortcuts; taken != 2 {
-			t.Errorf("%d lookups took the shortcut, want 2", taken)
-		}
+		wantCopiesOfEntry(t, server.sendAndRead(t, overHTTP, lookUp), entries*copies)
+		wantEqual(t, "lookups that took the shortcut, afterwards", 2, server.Stats().Shortcuts)
 	})
 }
 
+// While a large event waits for memory, other operations on the same WebSocket get their answers. Later events of its
+// own subscription do not overtake it.
 func TestLargeAnswer_AWaitingEventBlocksNoSocketAndKeepsItsPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSmallServer(t, roomForOne)
-		first, ws := s.send(byJSON, lookUpCopies(30)), s.openSocket()
-		next := s.sendOn(ws, "watch", watchCopies())
-		s.expectTimes(s.sendOn(ws, "ask", `{ __typename }`), "Query", 1)
-		s.expectTimes(next, "complete", 1)
-		s.expectTimes(first, "END", 30)
-		s.expectTimes(next, "END", 30)
-		s.expectTimes(next, "SYNCED", 1)
+		server := newServerWithLargeEntry(t, memoryForOneLargeAnswer)
+		holderOfMemory := server.sendWithoutReading(t, overHTTP, queryForCopiesOfEntry(copiesInLargeAnswer))
+		socket := server.openWebSocket(t)
+		socket.sendOperation(t, "large", subscriptionForCopiesOfEntry(copiesInLargeAnswer)) // its first event must wait
+
+		socket.sendOperation(t, "small", `{ __typename }`)
+		wantContainsOnce(t, readAnswer(t, socket), `"__typename":"Query"`)
+		wantContainsOnce(t, readAnswer(t, socket), `"type":"complete"`)
+
+		// The first client frees the memory by reading. The large event then arrives before the small one that follows
+		// it.
+		wantCopiesOfEntry(t, readAnswer(t, holderOfMemory), copiesInLargeAnswer)
+		wantCopiesOfEntry(t, readAnswer(t, socket), copiesInLargeAnswer)
+		wantContainsOnce(t, readAnswer(t, socket), `"type":"SYNCED"`)
 	})
 }
 
-// The text is short here, but gqlgen needs memory for each object.
+// gqlgen needs memory for each object in an answer. So an answer with many objects counts as large although its text is
+// short: it waits for memory, and is refused beyond the limit.
 func TestLargeAnswer_CountsItsObjects(t *testing.T) {
-	const objects = `types { fields { d: isDeprecated } }`
 	synctest.Test(t, func(t *testing.T) {
-		s := newSmallServer(t, 32<<20)
-		want := s.must(t, `{ __schema { `+objects+` } }`, nil)
-		for range 3 {
-			s.send(byJSON, lookUpCopies(30))
+		const manyObjects = `types { fields { d: isDeprecated } }` // one for each field in the schema
+		server := newServerWithLargeEntry(t, 32*mebibyte)
+		wantData := server.mustExecute(t, `{ __schema { `+manyObjects+` } }`)
+		for range 3 { // these clients hold most of the memory for large answers
+			server.sendWithoutReading(t, overHTTP, queryForCopiesOfEntry(copiesInLargeAnswer))
 		}
-		answer := s.send(byJSON, `{ __schema { `+objects+` } }`)
-		s.expectBudget(true, 1)
-		time.Sleep(11 * time.Second)
-		s.expectTimes(answer, want, 1)
-		s.expectTimes(s.send(byJSON, `{ __schema { `+aliasesOf(objects, 5)+` } }`), `"limit":"answer"`, 1)
+
+		client := server.sendWithoutReading(t, overHTTP, `{ __schema { `+manyObjects+` } }`)
+		wantAnswerMemory(t, server, answerMemory{InUse: true, WaitingAnswers: 1})
+		time.Sleep(11 * time.Second) // the server disconnects the stalled clients
+		wantContainsOnce(t, readAnswer(t, client), wantData)
+
+		fiveTimesAsMany := server.sendAndRead(t, overHTTP, `{ __schema { `+repeatWithAliases(manyObjects, 5)+` } }`)
+		wantContainsOnce(t, fiveTimesAsMany, `"limit":"answer"`)
 	})
 }
 
+// If one field of a large answer fails, the client gets that error together with all other data.
 func TestLargeAnswer_KeepsItsErrors(t *testing.T) {
-	a := newAPI(t)
-	a.must(t, registerLarge(80, "port"), nil)
-	a.must(t, register, map[string]any{"id": "a"})
-	got := a.ask(t, `{ node(id: "a") { changes(first: -1) { revision } }`+lookUpCopies(10)[1:], nil)
-	if len(got.Errors) != 1 || strings.Count(string(got.Data), "END") != 10 {
-		t.Errorf("got %v and %.200s, want one error and all data", got.Errors, got.Data)
-	}
+	const copies = 10
+	api := newAPI(t)
+	api.mustExecute(t, mutationOfLargeEntry(firstPort, "port"))
+	api.registerNode(t, "n1")
+
+	got := api.execute(t, `{
+		invalid: node(id: "n1") { changes(first: -1) { revision } }
+		large: registrations { entries { `+repeatWithAliases("annotations", copies)+` } }
+	}`, nil)
+
+	wantErrorCode(t, got, model.Invalid)
+	wantCopiesOfEntry(t, string(got.Data), copies)
 }

@@ -2,200 +2,309 @@ package graph_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
-	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/model"
 )
 
+// A link is a field that leads to a related object. Apps, jobs and services link to their project and to what they use,
+// and those objects link back to them.
 func TestLinks_LeadBothWays(t *testing.T) {
-	const (
-		uses  = `inProject { id } usedImage { id } usedSecrets { nodes { id } } usedVolumes { nodes { name } }`
-		users = `usedByApps { nodes { id } } usedByJobs { nodes { name } }`
-	)
-	inShop(t, func(t *testing.T, s *shop) {
-		s.want(`{ project(name: "project:shop") { jobs { nodes { id } } hosts { nodes { id } } secrets { nodes { id } }
-			images { nodes { id } } volumes { nodes { name } } } }`,
-			"job:shop/clean job:shop/report host:shop.internal secret:shop/token image/shop shop-data shop-out")
-		s.want(`{ app(id: "shop/web") { `+uses+` jobs { nodes { name } } } }`,
-			"project:shop image/shop secret:shop/token shop-data clean")
-		s.want(`{ job(name: "job:shop/clean") { `+uses+` ofApp { id } } }`,
-			"project:shop image/shop secret:shop/token shop-data app-1")
-		s.want(`{ job(name: "blog/report") { `+uses+` ofApp { id } } }`, "project:blog image/blog blog-out")
-		s.want(`{ host(id: "host:blog.internal") { ofApp { id } inProject { id } } }`, "app-2 project:blog")
-		s.want(`{ secret(id: "secret:shop/token") { inProject { id } `+users+` } }`, "project:shop app-1 clean")
-		s.want(`{ image(name: "image/blog") { `+users+` } }`, "app-2 clean report")
-		s.want(`{ volumes(first: 2) { nodes { inProject { name } `+users+` } } }`, "blog app-2 clean blog report")
-		s.want(`{ app(id: "blog/web") { services { ofApp { id } inProject { name }
-			instance { inProject { name } usedImage { id } } } } }`, "app-2 blog blog image/blog")
-		s.want(`{ node(id: "n1") { services { nodes { id instance { id } } }
-			instances { nodes { node { id } services { nodes { id node { id } } } } } } }`,
-			"svc-1 i-1 svc-2 i-2 n1 svc-1 n1 n1 svc-2 n1")
-		s.want(`{ host(id: "") { id } secret(id: "none") { id } }`, "")
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t)
+		// Each project has an image of its name, the secret token, and:
+		//   - the app web (app-1 and app-2), with a domain, that image, that secret and the volume PROJECT-data
+		//   - the job clean, which uses the settings of that app
+		//   - the job report, with that image and the volume PROJECT-out
+		cluster.deployExampleProjects(t, "shop", "blog")
 
-		s.change(`runJob(input: {name: "shop/report"})`)
-		s.run(2)
-		s.want(`{ job(name: "shop/report") { lastRun { ofJob { id } node { id } service { inProject { name } } } } }`,
-			"job:shop/report n1 shop")
-		ids := s.read(`{ project(name: "shop") { id jobs { nodes { id runs { id } } } hosts { nodes { id } }
-			secrets { nodes { id } } images { nodes { id } } } }`)
-		for id := range strings.FieldsSeq(ids) {
-			s.want(fmt.Sprintf(`{ changes(objectId: %q, first: 1) { nodes { objectId } } }`, id), id)
+		for _, test := range []struct{ name, query, want string }{
+			{
+				name: "from a project to its parts",
+				query: `{ project(name: "project:shop") {
+					jobs { nodes { id } } hosts { nodes { id } } secrets { nodes { id } }
+					images { nodes { id } } volumes { nodes { name } }
+				} }`,
+				want: `{"project": {
+					"jobs":    {"nodes": [{"id": "job:shop/clean"}, {"id": "job:shop/report"}]},
+					"hosts":   {"nodes": [{"id": "host:shop.internal"}]},
+					"secrets": {"nodes": [{"id": "secret:shop/token"}]},
+					"images":  {"nodes": [{"id": "image/shop"}]},
+					"volumes": {"nodes": [{"name": "shop-data"}, {"name": "shop-out"}]}
+				}}`,
+			},
+			{
+				name: "from an app to what it uses",
+				query: `{ app(id: "shop/web") {
+					inProject { id } usedImage { id } usedSecrets { nodes { id } } usedVolumes { nodes { name } }
+					jobs { nodes { name } }
+				} }`,
+				want: `{"app": {
+					"inProject":   {"id": "project:shop"},
+					"usedImage":   {"id": "image/shop"},
+					"usedSecrets": {"nodes": [{"id": "secret:shop/token"}]},
+					"usedVolumes": {"nodes": [{"name": "shop-data"}]},
+					"jobs":        {"nodes": [{"name": "clean"}]}
+				}}`,
+			},
+			{
+				name: "from the job of an app to what that app uses",
+				query: `{ job(name: "job:shop/clean") {
+					inProject { id } usedImage { id } usedSecrets { nodes { id } } usedVolumes { nodes { name } }
+					ofApp { id }
+				} }`,
+				want: `{"job": {
+					"inProject":   {"id": "project:shop"},
+					"usedImage":   {"id": "image/shop"},
+					"usedSecrets": {"nodes": [{"id": "secret:shop/token"}]},
+					"usedVolumes": {"nodes": [{"name": "shop-data"}]},
+					"ofApp":       {"id": "app-1"}
+				}}`,
+			},
+			{
+				name: "from a job without an app to what it uses",
+				query: `{ job(name: "blog/report") {
+					inProject { id } usedImage { id } usedSecrets { nodes { id } } usedVolumes { nodes { name } }
+					ofApp { id }
+				} }`,
+				want: `{"job": {
+					"inProject":   {"id": "project:blog"},
+					"usedImage":   {"id": "image/blog"},
+					"usedSecrets": {"nodes": []},
+					"usedVolumes": {"nodes": [{"name": "blog-out"}]},
+					"ofApp":       null
+				}}`,
+			},
+			{
+				name:  "from a domain to its app",
+				query: `{ host(id: "host:blog.internal") { ofApp { id } inProject { id } } }`,
+				want:  `{"host": {"ofApp": {"id": "app-2"}, "inProject": {"id": "project:blog"}}}`,
+			},
+			{
+				name: "from a secret to its users",
+				query: `{ secret(id: "secret:shop/token") {
+					inProject { id } usedByApps { nodes { id } } usedByJobs { nodes { name } }
+				} }`,
+				want: `{"secret": {
+					"inProject":  {"id": "project:shop"},
+					"usedByApps": {"nodes": [{"id": "app-1"}]},
+					"usedByJobs": {"nodes": [{"name": "clean"}]}
+				}}`,
+			},
+			{
+				name:  "from an image to its users",
+				query: `{ image(name: "image/blog") { usedByApps { nodes { id } } usedByJobs { nodes { name } } } }`,
+				want: `{"image": {
+					"usedByApps": {"nodes": [{"id": "app-2"}]},
+					"usedByJobs": {"nodes": [{"name": "clean"}, {"name": "report"}]}
+				}}`,
+			},
+			{
+				name: "from volumes to their users",
+				query: `{ volumes(first: 2) { nodes {
+					name inProject { name } usedByApps { nodes { id } } usedByJobs { nodes { name } }
+				} } }`,
+				want: `{"volumes": {"nodes": [
+					{"name": "blog-data", "inProject": {"name": "blog"},
+					 "usedByApps": {"nodes": [{"id": "app-2"}]}, "usedByJobs": {"nodes": [{"name": "clean"}]}},
+					{"name": "blog-out", "inProject": {"name": "blog"},
+					 "usedByApps": {"nodes": []}, "usedByJobs": {"nodes": [{"name": "report"}]}}
+				]}}`,
+			},
+			{
+				name: "from a replica and its instance back to the app and the project",
+				query: `{ app(id: "blog/web") { services {
+					ofApp { id } inProject { name } instance { inProject { name } usedImage { id } }
+				} } }`,
+				want: `{"app": {"services": [{
+					"ofApp":     {"id": "app-2"},
+					"inProject": {"name": "blog"},
+					"instance":  {"inProject": {"name": "blog"}, "usedImage": {"id": "image/blog"}}
+				}]}}`,
+			},
+			{
+				name: "between a node, its instances and its services",
+				query: `{ node(id: "n1") {
+					services { nodes { id instance { id } } }
+					instances { nodes { node { id } services { nodes { id node { id } } } } }
+				} }`,
+				want: `{"node": {
+					"services": {"nodes": [
+						{"id": "svc-1", "instance": {"id": "i-1"}},
+						{"id": "svc-2", "instance": {"id": "i-2"}}
+					]},
+					"instances": {"nodes": [
+						{"node": {"id": "n1"}, "services": {"nodes": [{"id": "svc-1", "node": {"id": "n1"}}]}},
+						{"node": {"id": "n1"}, "services": {"nodes": [{"id": "svc-2", "node": {"id": "n1"}}]}}
+					]}
+				}}`,
+			},
+			{
+				name:  "an unknown id leads to null",
+				query: `{ host(id: "") { id } secret(id: "none") { id } }`,
+				want:  `{"host": null, "secret": null}`,
+			},
+		} {
+			wantJSON(t, test.name, test.want, cluster.mustExecute(t, test.query))
 		}
-		s.want(`{ host(id: "SHOP.internal") { changes { status } } }`, "READY PENDING")
 	})
 }
 
+// The run of a job links to that job, to the node on which it runs, and through its service to the project.
+func TestLinks_LeadFromARunToItsJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t)                 // with the node n1
+		cluster.deployExampleProjects(t, "shop") // has the job report
+		cluster.mustMutate(t, `runJob(input: {name: "shop/report"})`)
+		cluster.runFor(t, 2*time.Second)
+
+		data := cluster.mustExecute(t,
+			`{ job(name: "shop/report") { lastRun { ofJob { id } node { id } service { inProject { name } } } } }`)
+
+		wantJSON(t, "the last run", `{"job": {"lastRun": {
+			"ofJob":   {"id": "job:shop/report"},
+			"node":    {"id": "n1"},
+			"service": {"inProject": {"name": "shop"}}
+		}}}`, data)
+	})
+}
+
+// The id of an object is also its objectId in the change log, so a client can look up the history of whatever it has
+// read.
+func TestLinks_LeadFromAnObjectToItsChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t)
+		cluster.deployExampleProjects(t, "shop") // has jobs, a secret, an image and the domain shop.internal
+		cluster.mustMutate(t, `runJob(input: {name: "shop/report"})`)
+		cluster.runFor(t, 2*time.Second)
+		project := cluster.mustExecute(t, `{ project(name: "shop") {
+			id jobs { nodes { id runs { id } } } hosts { nodes { id } } secrets { nodes { id } } images { nodes { id } }
+		} }`)
+
+		for _, path := range []string{
+			"id", "jobs.nodes.id", "jobs.nodes.runs.id", "hosts.nodes.id", "secrets.nodes.id", "images.nodes.id",
+		} {
+			for _, id := range jsonValuesAt(t, project, "project."+path) {
+				changes := cluster.mustExecute(t, `{ changes(objectId: "`+id+`", first: 1) { nodes { objectId } } }`)
+				wantEqual(t, "the object of the first change", id, jsonValueAt(t, changes, "changes.nodes.objectId"))
+			}
+		}
+
+		// The field `changes` finds them too, newest first, even if the caller spells the domain in another case.
+		domain := cluster.mustExecute(t, `{ host(id: "SHOP.internal") { changes { status } } }`)
+		wantJSON(t, "the domain", `{"host": {"changes": [{"status": "READY"}, {"status": "PENDING"}]}}`, domain)
+	})
+}
+
+// A key that is limited to a node sees the images, volumes and services there. No link leads from those to projects,
+// apps or jobs, which that key may not see.
 func TestLinks_StayInTheScopeOfTheKey(t *testing.T) {
-	inShop(t, func(t *testing.T, s *shop) {
-		s.caller = model.Principal{Name: "rack", Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{"n1"}}}
-		const users = `usedByApps { totalCount } usedByJobs { totalCount }`
-		s.want(`{ images { nodes { name `+users+` } } }`, "blog 0 0 shop 0 0")
-		s.want(`{ volumes(first: 1) { nodes { name inProject { id } `+users+` } } }`, "blog-data 0 0")
-		s.want(`{ services { nodes { name ofApp { id } inProject { id } instance { inProject { id } } } } }`,
-			"web-1 web-1")
-		s.want(`{ host(id: "shop.internal") { id } secret(id: "shop/token") { id } }`, "")
-		for list := range projectLists() {
-			s.want(`{ `+list+`(filter: {project: "shop"}) { totalCount } }`, "0")
-		}
-		cursor := s.read(`{ changes { oldest } }`)
-		for stream := range projectStreams() {
-			for _, from := range []string{"", fmt.Sprintf("since: %q", cursor)} {
-				if got := s.subscribe(stream + `(filter: {project: "shop"} ` + from + `) { kind }`)(); len(got) > 0 {
-					t.Errorf("%s(%s) delivers %v", stream, from, got)
-				}
-			}
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t)
+		// Each project runs one replica on n1, and has an image, volumes, a domain and a secret that are in use.
+		cluster.deployExampleProjects(t, "shop", "blog")
+		cluster.caller = model.Principal{Name: "rack", Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{"n1"}}}
+
+		for _, test := range []struct{ name, query, want string }{
+			{
+				name:  "images have no users",
+				query: `{ images { nodes { name usedByApps { totalCount } usedByJobs { totalCount } } } }`,
+				want: `{"images": {"nodes": [
+					{"name": "blog", "usedByApps": {"totalCount": 0}, "usedByJobs": {"totalCount": 0}},
+					{"name": "shop", "usedByApps": {"totalCount": 0}, "usedByJobs": {"totalCount": 0}}
+				]}}`,
+			},
+			{
+				name: "a volume has no project and no users",
+				query: `{ volumes(first: 1) { nodes {
+					name inProject { id } usedByApps { totalCount } usedByJobs { totalCount }
+				} } }`,
+				want: `{"volumes": {"nodes": [
+					{"name": "blog-data", "inProject": null, "usedByApps": {"totalCount": 0}, "usedByJobs": {"totalCount": 0}}
+				]}}`,
+			},
+			{
+				name:  "replicas have no app and no project",
+				query: `{ services { nodes { name ofApp { id } inProject { id } instance { inProject { id } } } } }`,
+				want: `{"services": {"nodes": [
+					{"name": "web-1", "ofApp": null, "inProject": null, "instance": {"inProject": null}},
+					{"name": "web-1", "ofApp": null, "inProject": null, "instance": {"inProject": null}}
+				]}}`,
+			},
+			{
+				name:  "domains and secrets are not found",
+				query: `{ host(id: "shop.internal") { id } secret(id: "shop/token") { id } }`,
+				want:  `{"host": null, "secret": null}`,
+			},
+		} {
+			wantJSON(t, test.name, test.want, cluster.mustExecute(t, test.query))
 		}
 	})
 }
 
+// After a service has moved to another node, a key for its previous node can still replay the earlier events. No link
+// in those events shows that key the service's new address or the output of its later checks.
 func TestLinks_ShowNothingFromTheNewNodeOfAService(t *testing.T) {
-	inShop(t, func(t *testing.T, s *shop) {
-		s.addNode("n2")
-		cursor := s.read(`{ changes { oldest } }`)
-		s.change(`registerService(input: {name: "db", nodeId: "n1", address: "127.0.0.5", port: 1,
+	synctest.Test(t, func(t *testing.T) {
+		const addressOnN1, addressOnN2 = "127.0.0.5", "127.0.0.6"
+		cluster := newCluster(t) // with the node n1
+		cluster.addNode(t, "n2")
+		cluster.mustMutate(t, `registerService(input: {name: "db", nodeId: "n1", address: "`+addressOnN1+`", port: 1,
 			checks: [{name: "up", kind: TTL, interval: "1h"}]})`)
-		const report = `mutation { reportCheck(input: {serviceId: "db", check: "up", status: CRITICAL, output: %q}) { service { id } } }`
-		s.read(fmt.Sprintf(report, "known"))
-		s.change(`updateService(input: {id: "db", nodeId: "n2", address: "127.0.0.6"})`)
-		s.read(fmt.Sprintf(report, "private"))
+		const reportFailure = `mutation($output: String) {
+			reportCheck(input: {serviceId: "db", check: "up", status: CRITICAL, output: $output}) { service { id } }
+		}`
+		cluster.mustExecuteWith(t, reportFailure, map[string]any{"output": "output on n1"})
+		cluster.mustMutate(t, `updateService(input: {id: "db", nodeId: "n2", address: "`+addressOnN2+`"})`)
+		cluster.mustExecuteWith(t, reportFailure, map[string]any{"output": "output on n2"})
+		const details = `address checkResults { output } why { summary because changes { service { address } } }`
+		replay := fmt.Sprintf(`serviceChanges(filter: {name: "db"}, since: %q) { service { %s changes { service { %s } } } }`,
+			cluster.oldestCursor(t), details, details)
 
-		const service = `address checkResults { output } why { summary because changes { service { address } } }`
-		watch := func() string {
-			stream := fmt.Sprintf(`serviceChanges(filter: {name: "db"}, since: %q)`, cursor)
-			return strings.Join(s.subscribe(stream+` { service { `+service+` changes { service { `+service+` } } } }`)(), " ")
-		}
-		if got := watch(); !strings.Contains(got, "127.0.0.6") || !strings.Contains(got, "private") {
-			t.Fatalf("a key without limits gets %s", got)
-		}
-		s.caller = model.Principal{Name: "rack", Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{"n1"}}}
-		got := watch()
-		if !strings.Contains(got, "127.0.0.5") || strings.Contains(got, "127.0.0.6") || strings.Contains(got, "private") {
-			t.Errorf("a key for n1 gets %s", got)
-		}
+		forAdmin := cluster.subscribe(t, replay).eventsAsJSON(t)
+		cluster.caller = model.Principal{Name: "rack", Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{"n1"}}}
+		forKeyOfN1 := cluster.subscribe(t, replay).eventsAsJSON(t)
+
+		wantContains(t, forAdmin, addressOnN2)
+		wantContains(t, forAdmin, "output on n2")
+		wantContains(t, forKeyOfN1, addressOnN1)
+		wantNotContains(t, forKeyOfN1, addressOnN2)
+		wantNotContains(t, forKeyOfN1, "output on n2")
 	})
 }
 
-// projectLists has the number of objects that each list has of one project, after a backup.
-func projectLists() map[string]int {
-	return map[string]int{
-		"apps": 1, "instances": 1, "services": 1, "jobs": 2, "hosts": 1, "secrets": 1, "images": 1, "volumes": 2,
-		"volumeRecords": 2, "volumeJobs": 1,
-	}
-}
-
-// projectStreams has a selection for each stream that shows the project of an event.
-func projectStreams() map[string]string {
-	return map[string]string{
-		"appChanges":         "app { project }",
-		"instanceChanges":    "instance { baseImage }",
-		"serviceChanges":     "service { inProject { name } }",
-		"projectChanges":     "project { id }",
-		"projectMoveChanges": "move { project }",
-		"jobChanges":         "job { id } run { id }",
-		"hostChanges":        "host { id } certificate { name }",
-		"secretChanges":      "secret { id }",
-	}
-}
-
-func TestProjectFilter_Lists(t *testing.T) {
-	inShop(t, func(t *testing.T, s *shop) {
-		s.change(`setVolumeBackupKey(input: {})`)
-		s.change(`backUpVolume(input: {name: "shop-data"})`)
-		s.change(`backUpVolume(input: {name: "blog-data"})`)
-		s.run(12)
-		for list, count := range projectLists() {
-			s.want(fmt.Sprintf(`{ all: %s { totalCount } one: %[1]s(filter: {project: "shop"}) { totalCount }
-				none: %[1]s(filter: {project: ""}) { totalCount } }`, list), fmt.Sprint(2*count, count, 0))
-		}
-		for list, second := range map[string]string{"jobs": "report", "volumes": "blog-out"} {
-			page := `{ ` + list + `(filter: {project: "BLOG"}, first: 1 %s) { %s } }`
-			after := s.read(fmt.Sprintf(page, "", "pageInfo { endCursor }"))
-			s.want(fmt.Sprintf(page, `after: "`+after+`"`, "nodes { name } pageInfo { hasNextPage }"), second+" false")
-		}
-	})
-}
-
-func TestProjectFilter_Streams(t *testing.T) {
-	inShop(t, func(t *testing.T, s *shop) {
-		s.addNode("n2")
-		for _, project := range []string{"shop", "blog"} {
-			s.change(`moveProject(input: {name: "` + project + `", to: "n2"})`)
-		}
-		for stream, selection := range projectStreams() {
-			for _, from := range []string{"", fmt.Sprintf("since: %q", s.read(`{ changes { oldest } }`))} {
-				got := fmt.Sprint(s.subscribe(stream + `(filter: {project: "shop"} ` + from + `) {` + selection + `}`)())
-				if !strings.Contains(got, "shop") || strings.Contains(got, "blog") {
-					t.Errorf("%s(%s) delivers %s", stream, from, got)
+// stateAt answers as the server did at the time of a cursor. Links within that answer stay at that time too.
+func TestStateAt_LinksStayInThePast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t)
+		cluster.deployExampleProjects(t, "shop", "blog") // each has the app web, a domain, a secret and jobs
+		const selection = `{
+			app(id: "shop/web") {
+				hosts { name status }
+				inProject {
+					apps { name } versions { number } hosts { totalCount } secrets { nodes { name } }
+					jobs { nodes { name runs { id } } }
 				}
 			}
-		}
-	})
-}
+			hosts { nodes { name status changes { status } } }
+			jobs { totalCount } secrets { totalCount } projects { totalCount }
+		}`
+		answerThen := cluster.mustExecute(t, selection)
+		cursorThen := cluster.currentCursor(t)
 
-func TestProjectFilter_HostLeavesForAnotherProject(t *testing.T) {
-	inShop(t, func(t *testing.T, s *shop) {
-		events := s.subscribe(`hostChanges(filter: {project: "shop"}, initial: false) { host { name } left }`)
-		s.change(`removeApp(input: {id: "shop/web"})`)
-		s.change(`deployApp(input: {project: "blog", name: "web", hosts: [{host: "shop.internal"}]})`)
-		s.run(3)
-		if got := fmt.Sprint(events()[1:]); got != "[shop.internal true]" {
-			t.Errorf("events after SYNCED: %s", got)
-		}
-	})
-}
+		// Everything that the selection reads changes.
+		cluster.mustMutate(t, `deployApp(input: {project: "shop", name: "web", hosts: [{host: "later.internal"}]})`)
+		cluster.mustMutate(t, `deployApp(input: {project: "shop", name: "later", command: ["serve"]})`)
+		cluster.mustMutate(t, `setSecret(input: {name: "shop/later", generate: true})`)
+		cluster.mustMutate(t, `runJob(input: {name: "shop/report"})`)
+		cluster.mustMutate(t, `createJob(input: {job: {name: "later", project: "later", image: "shop", command: ["x"]}})`)
+		cluster.ingressProblem = "port 443 is in use" // changes the status of the domains
+		cluster.runFor(t, 7*time.Second)
 
-func TestStateAt_LinksStayInThePast(t *testing.T) {
-	inShop(t, func(t *testing.T, s *shop) {
-		const selection = `app(id: "shop/web") { hosts { name status } inProject { apps { name } versions { number }
-			hosts { totalCount } secrets { nodes { name } } jobs { nodes { name runs { id } } } } }
-			hosts { nodes { name status changes { status } } } jobs { totalCount } secrets { totalCount }
-			projects { totalCount }`
-		then, cursor := s.read("{"+selection+"}"), s.read(`{ serverInfo { cursor } }`)
-		s.change(`deployApp(input: {project: "shop", name: "web", hosts: [{host: "later.internal"}]})`)
-		s.change(`deployApp(input: {project: "shop", name: "later", command: ["serve"]})`)
-		s.change(`setSecret(input: {name: "shop/later", generate: true})`)
-		s.change(`runJob(input: {name: "shop/report"})`)
-		s.change(`createJob(input: {job: {name: "later", project: "later", image: "shop", command: ["x"]}})`)
-		s.ingressProblem = "port 443 is in use"
-		s.run(7)
-		s.want(fmt.Sprintf(`{ stateAt(cursor: %q) { %s } }`, cursor, selection), then)
-	})
-}
+		got := cluster.mustExecute(t, `{ stateAt(cursor: "`+cursorThen+`") `+selection+` }`)
 
-func TestCost_IsNamedInARefusal(t *testing.T) {
-	a := newAPIWith(t, true, transport.Options{Limits: transport.Limits{Complexity: 10}})
-	for query, cost := range map[string]int{
-		`{ projects(first: 50) { nodes { apps { name hosts { name status } } } } }`:                                 11101,
-		`{ project(name: "a") { jobs(first: 7) { nodes { id } } } }`:                                                16,
-		`{ app(id: "a") { inProject { apps { hosts { name } } } } }`:                                                1103,
-		`{ project(name: "a") { ...P } app(id: "a") { inProject { ...P } } } fragment P on Project { apps { id } }`: 115,
-	} {
-		out := a.ask(t, query, nil)
-		if len(out.Errors) != 1 || out.Errors[0].Extensions["cost"] != float64(cost) ||
-			!strings.Contains(out.Errors[0].Message, fmt.Sprintf("costs %d,", cost)) {
-			t.Errorf("%s: %+v, want the cost %d", query, out.Errors, cost)
-		}
-	}
+		wantJSON(t, "the past state", `{"stateAt": `+answerThen+`}`, got)
+	})
 }

@@ -48,7 +48,7 @@ func TestNull_MeansTheSameAsAbsent(t *testing.T) {
 func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := newAPI(t)
-		api.must(t, register, map[string]any{"id": "a"})
+		api.registerNode(t, "a")
 		validValues := map[string]any{"uid": string(api.registry.Node("a").UID), "address": "127.0.0.1", "code": "DISK_FULL"}
 		selections := map[string]string{
 			"heartbeat":     "epoch peers",
@@ -68,10 +68,10 @@ func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 			}
 			optional.selection, optional.validValues = selection, validValues
 			withoutValue, withNull := optional.withinVariable(absent{}), optional.withinVariable(nil)
-			want := api.ask(t, withoutValue.Query, withoutValue.Variables) // the first request teaches the shortcut
+			want := api.execute(t, withoutValue.Query, withoutValue.Variables) // the first request teaches the shortcut
 			wantState, shortcutsBefore := stateOfNode(), api.Stats().Shortcuts
 
-			got := api.ask(t, withNull.Query, withNull.Variables)
+			got := api.execute(t, withNull.Query, withNull.Variables)
 
 			if fmt.Sprintf("%s", got) != fmt.Sprintf("%s", want) || stateOfNode() != wantState {
 				t.Errorf("with null for %s, the answer is %s, want %s; the node has %s, want %s",
@@ -136,7 +136,7 @@ func TestNull_IsRefusedWhereItIsNotOptional(t *testing.T) {
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			got := api.ask(t, test.request.Query, test.request.Variables)
+			got := api.execute(t, test.request.Query, test.request.Variables)
 
 			if len(got.Errors) != 1 || !strings.Contains(got.Errors[0].Message, test.wantError) {
 				t.Errorf("errors = %+v, want one with %q", got.Errors, test.wantError)
@@ -162,7 +162,10 @@ func newArgumentRecorder(t *testing.T) *argumentRecorder {
 		graphql.GetOperationContext(ctx).ResolverMiddleware = recorder.record
 		return next(ctx)
 	}
-	recorder.api = newAPIWith(t, false, transport.Options{AroundOperations: []graphql.OperationMiddleware{replaceResolvers}})
+	recorder.api = newAPIWith(t, apiOptions{
+		WithoutShortcuts: true,
+		Transport:        transport.Options{AroundOperations: []graphql.OperationMiddleware{replaceResolvers}},
+	})
 	return recorder
 }
 

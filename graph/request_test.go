@@ -8,9 +8,13 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster/graph"
+	"github.com/muster-cloud/muster/model"
 )
 
-// safeToRepeat has the mutations that need no requestId, by the reason.
+// safeToRepeat returns the mutations that need no requestId. Each key is a reason, and its value a list of names.
 func safeToRepeat() map[string]string {
 	return map[string]string{
 		"it asks for a state, so a repetition changes nothing or is refused": `
@@ -35,131 +39,250 @@ func safeToRepeat() map[string]string {
 	}
 }
 
-// requestCases has an input without the requestId, and a selection, for each other mutation.
-func requestCases() map[string][2]string {
-	const volume, job = `name: "shop-data"`, "job { id }"
-	return map[string][2]string{
-		"launchInstance":        {`type: NANO`, "instance { id }"},
-		"restartInstance":       {`id: "box"`, "instance { id generation }"},
-		"backUpInstance":        {`id: "dev"`, job},
-		"restoreInstance":       {`id: "dev", backup: "4f1c9a02"`, job},
-		"cloneInstance":         {`id: "dev", name: "twin"`, "instance { id }"},
-		"deployService":         {`name: "b", type: NANO, command: ["serve"]`, "service { id }"},
-		"registerService":       {`name: "c", instanceId: "box"`, "service { id }"},
-		"restartService":        {`id: "plain"`, "service { id generation }"},
-		"deployApp":             {`name: "a", command: ["serve"]`, "release { id }"},
-		"restartApp":            {`id: "shop/web"`, "release { id }"},
-		"rollbackApp":           {`id: "blog/web"`, "release { id }"},
-		"launchOneOff":          {`id: "shop/web"`, "service { id }"},
-		"applyProject":          {`name: "p", apps: [{app: {name: "a", command: ["serve"]}}]`, "plan { version }"},
-		"applyCompose":          {`name: "p", file: "services: {a: {image: shop, command: serve}}"`, "plan { version }"},
-		"rehearseProject":       {`update: {name: "shop", takeOver: true, apps: [{app: {name: "a", command: ["serve"]}}]}`, "rehearsal { id }"},
-		"rehearseCompose":       {`update: {name: "shop", takeOver: true, file: "services: {a: {image: shop, command: serve}}"}`, "rehearsal { id }"},
-		"applyProjectVariables": {`project: "vars"`, "plan { version }"},
-		"rollbackProject":       {`name: "blog", version: 1`, "plan { version }"},
-		"removeProject":         {`name: "blog"`, "__typename"},
-		"copyProject":           {`name: "shop", as: "try", without: "shop-data"`, "plan { copy { name } }"},
-		"stopProject":           {`name: "blog"`, "apps"},
-		"startProject":          {`name: "blog"`, "apps"},
-		"restartProject":        {`name: "blog"`, "apps"},
-		"runJob":                {`name: "shop/report"`, "run { id }"},
-		"setSecret":             {`name: "shop/token", generate: true`, "secret { id version } changed apps"},
-		"renewHostCertificate":  {`name: "shop.internal"`, "certificate { name }"},
-		"createAccessKey":       {`name: "k", role: VIEWER`, "accessKey { id }"},
-		"rotateAccessKey":       {`id: "bot"`, "accessKey { id revision }"},
-		"createJoinToken":       {`uses: 2`, "joinToken { id }"},
-		"setVolumeBackupKey":    {`replace: true`, "key"},
-		"backUpProject":         {`name: "shop"`, "jobs { id }"},
-		"backUpVolume":          {volume, job},
-		"verifyVolumeBackup":    {volume, job},
-		"scanVolumeBackups":     {volume, job},
-		"restoreVolume":         {volume + `, as: "copy"`, job},
-		"importVolume":          {`name: "new"`, job},
+// requestCase is a valid request for a mutation that takes a requestId.
+type requestCase struct {
+	mutation  string
+	input     string // the fields of its input, without the requestId
+	selection string // of its payload
+}
+
+// requestCases returns a case for each mutation that is not safe to repeat.
+func requestCases() []requestCase {
+	return []requestCase{
+		{mutation: "launchInstance", input: `type: NANO`, selection: "instance { id }"},
+		{mutation: "restartInstance", input: `id: "box"`, selection: "instance { id generation }"},
+		{mutation: "backUpInstance", input: `id: "dev"`, selection: "job { id }"},
+		{mutation: "restoreInstance", input: `id: "dev", backup: "4f1c9a02"`, selection: "job { id }"},
+		{mutation: "cloneInstance", input: `id: "dev", name: "twin"`, selection: "instance { id }"},
+		{mutation: "deployService", input: `name: "b", type: NANO, command: ["serve"]`, selection: "service { id }"},
+		{mutation: "registerService", input: `name: "c", instanceId: "box"`, selection: "service { id }"},
+		{mutation: "restartService", input: `id: "plain"`, selection: "service { id generation }"},
+		{mutation: "deployApp", input: `name: "a", command: ["serve"]`, selection: "release { id }"},
+		{mutation: "restartApp", input: `id: "shop/web"`, selection: "release { id }"},
+		{mutation: "rollbackApp", input: `id: "blog/web"`, selection: "release { id }"},
+		{mutation: "launchOneOff", input: `id: "shop/web"`, selection: "service { id }"},
+		{
+			mutation:  "applyProject",
+			input:     `name: "p", apps: [{app: {name: "a", command: ["serve"]}}]`,
+			selection: "plan { version }",
+		},
+		{
+			mutation:  "applyCompose",
+			input:     `name: "p", file: "services: {a: {image: shop, command: serve}}"`,
+			selection: "plan { version }",
+		},
+		{
+			mutation:  "rehearseProject",
+			input:     `update: {name: "shop", takeOver: true, apps: [{app: {name: "a", command: ["serve"]}}]}`,
+			selection: "rehearsal { id }",
+		},
+		{
+			mutation:  "rehearseCompose",
+			input:     `update: {name: "shop", takeOver: true, file: "services: {a: {image: shop, command: serve}}"}`,
+			selection: "rehearsal { id }",
+		},
+		{mutation: "applyProjectVariables", input: `project: "vars"`, selection: "plan { version }"},
+		{mutation: "rollbackProject", input: `name: "blog", version: 1`, selection: "plan { version }"},
+		{mutation: "removeProject", input: `name: "blog"`, selection: "__typename"},
+		{
+			mutation:  "copyProject",
+			input:     `name: "shop", as: "try", without: "shop-data"`,
+			selection: "plan { copy { name } }",
+		},
+		{mutation: "stopProject", input: `name: "blog"`, selection: "apps"},
+		{mutation: "startProject", input: `name: "blog"`, selection: "apps"},
+		{mutation: "restartProject", input: `name: "blog"`, selection: "apps"},
+		{mutation: "runJob", input: `name: "shop/report"`, selection: "run { id }"},
+		{
+			mutation:  "setSecret",
+			input:     `name: "shop/token", generate: true`,
+			selection: "secret { id version } changed apps",
+		},
+		{mutation: "renewHostCertificate", input: `name: "shop.internal"`, selection: "certificate { name }"},
+		{mutation: "createAccessKey", input: `name: "k", role: VIEWER`, selection: "accessKey { id }"},
+		{mutation: "rotateAccessKey", input: `id: "bot"`, selection: "accessKey { id revision }"},
+		{mutation: "createJoinToken", input: `uses: 2`, selection: "joinToken { id }"},
+		{mutation: "setVolumeBackupKey", input: `replace: true`, selection: "key"},
+		{mutation: "backUpProject", input: `name: "shop"`, selection: "jobs { id }"},
+		{mutation: "backUpVolume", input: `name: "shop-data"`, selection: "job { id }"},
+		{mutation: "verifyVolumeBackup", input: `name: "shop-data"`, selection: "job { id }"},
+		{mutation: "scanVolumeBackups", input: `name: "shop-data"`, selection: "job { id }"},
+		{mutation: "restoreVolume", input: `name: "shop-data", as: "copy"`, selection: "job { id }"},
+		{mutation: "importVolume", input: `name: "new"`, selection: "job { id }"},
 	}
 }
 
-func TestMutations_AreClassedByRepetition(t *testing.T) {
-	api := schema()
-	safe := strings.Fields(strings.Join(slices.Collect(maps.Values(safeToRepeat())), " "))
-	for _, m := range api.Mutation.Fields {
-		takesID := api.Types[m.Arguments[0].Type.Name()].Fields.ForName("requestId") != nil
-		_, tested := requestCases()[m.Name]
-		tested = tested || strings.HasPrefix(m.Name, "recover") // the simulation repeats these, which need a lost node
-		if takesID != tested || takesID == slices.Contains(safe, m.Name) {
+// A client that has lost an answer sends its mutation again. So each mutation either is safe to repeat, or takes a
+// requestId and has a case in requestCases. A new mutation fails this test until somebody has decided which applies.
+func TestMutations_AreSafeToRepeatOrTakeARequestID(t *testing.T) {
+	schema := graph.NewSchema(nil).Schema()
+	var safeMutations []string
+	for _, names := range safeToRepeat() {
+		safeMutations = append(safeMutations, strings.Fields(names)...)
+	}
+
+	for _, mutation := range schema.Mutation.Fields {
+		input := schema.Types[mutation.Arguments[0].Type.Name()]
+		takesRequestID := input.Fields.ForName("requestId") != nil
+		isListedAsSafe := slices.Contains(safeMutations, mutation.Name)
+		hasCase := slices.ContainsFunc(requestCases(), func(c requestCase) bool { return c.mutation == mutation.Name })
+		isRepeatedInSimulation := strings.HasPrefix(mutation.Name, "recover") // these need a lost node
+		isTested := hasCase || isRepeatedInSimulation
+
+		switch {
+		case !takesRequestID && !isListedAsSafe:
 			t.Errorf("%s: if a repetition has a second effect, give it a requestId, a case in replayOf and one in "+
-				"requestCases; otherwise add it to safeToRepeat", m.Name)
+				"requestCases; otherwise add it to safeToRepeat", mutation.Name)
+		case takesRequestID && isListedAsSafe:
+			t.Errorf("%s takes a requestId: remove it from safeToRepeat", mutation.Name)
+		case takesRequestID && !isTested:
+			t.Errorf("%s takes a requestId: give it a case in replayOf and one in requestCases", mutation.Name)
+		case !takesRequestID && isTested:
+			t.Errorf("%s is tested with a requestId, but takes none", mutation.Name)
 		}
 	}
 }
 
+// A mutation that is sent again with the same requestId returns the first answer, and changes nothing.
 func TestRequestID_RepetitionHasNoEffect(t *testing.T) {
-	for name, c := range requestCases() {
-		t.Run(name, func(t *testing.T) {
-			inShop(t, func(t *testing.T, s *shop) {
-				s.change(`setVolumeBackupKey(input: {})`)
-				s.change(`createAccessKey(input: {name: "bot", role: VIEWER})`)
-				s.change(`launchInstance(input: {name: "box", type: NANO})`)
-				s.change(fmt.Sprintf(`launchInstance(input: {name: "dev", type: NANO, persistent: true, nodeId: %q})`, s.nodes[0]))
-				s.change(`deployService(input: {name: "plain", type: NANO, command: ["serve"]})`)
-				s.change(`deployApp(input: {project: "blog", name: "web", env: {A: "b"}})`)
-				s.change(`applyProject(input: {name: "vars", apps: {app: {name: "a", command: "serve"}, variableUses: {envFile: true}}})`)
-				s.change(`setProjectVariables(input: {project: "vars", variables: {A: "b"}})`)
-				s.run(2)
-				request := fmt.Sprintf(`mutation { %s(input: {%s, requestId: "r"}) { %s } }`, name, c[0], c[1])
-				first := s.read(request)
-				synctest.Wait()
-				before := s.revision()
-				s.want(request, first)
-				if first == "" || s.revision() != before {
-					t.Errorf("the answer is %q, and its repetition made %d changes", first, s.revision()-before)
+	for _, test := range requestCases() {
+		t.Run(test.mutation, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				// The set-up creates all objects that the cases name.
+				cluster := newCluster(t)
+				cluster.deployExampleProjects(t, "shop", "blog")
+				for _, mutation := range []string{
+					`setVolumeBackupKey(input: {})`,
+					`createAccessKey(input: {name: "bot", role: VIEWER})`,
+					`launchInstance(input: {name: "box", type: NANO})`,
+					`launchInstance(input: {name: "dev", type: NANO, persistent: true, nodeId: "` + string(cluster.nodes[0]) + `"})`,
+					`deployService(input: {name: "plain", type: NANO, command: ["serve"]})`,
+					`deployApp(input: {project: "blog", name: "web", env: {A: "b"}})`, // a release to roll back
+					`applyProject(input: {name: "vars", apps: {app: {name: "a", command: "serve"}, variableUses: {envFile: true}}})`,
+					`setProjectVariables(input: {project: "vars", variables: {A: "b"}})`,
+				} {
+					cluster.mustMutate(t, mutation)
+				}
+				cluster.runFor(t, 2*time.Second)
+				request := fmt.Sprintf(`mutation { payload: %s(input: {%s, requestId: "r"}) { %s } }`,
+					test.mutation, test.input, test.selection)
+				firstAnswer := cluster.mustExecute(t, request)
+				synctest.Wait() // until the server has committed all that follows from the mutation
+				revision := cluster.revision()
+
+				secondAnswer := cluster.mustExecute(t, request)
+
+				wantJSON(t, "the second answer", firstAnswer, secondAnswer)
+				wantEqual(t, "the revision after the repetition", revision, cluster.revision())
+				if isBlank(decodeJSON(t, firstAnswer)) {
+					t.Errorf("the answer is %s, want a value to compare", firstAnswer)
 				}
 			})
 		})
 	}
 }
 
+// isBlank reports whether decoded JSON has no value other than nulls and empty texts.
+func isBlank(value any) bool {
+	switch value := value.(type) {
+	case map[string]any:
+		return isBlank(slices.Collect(maps.Values(value)))
+	case []any:
+		return !slices.ContainsFunc(value, func(element any) bool { return !isBlank(element) })
+	}
+	return value == nil || value == ""
+}
+
+// Requests with the same requestId have one effect even if they arrive together. Here, each execution would generate a
+// further version of the secret.
 func TestRequestID_SimultaneousRequestsHaveOneEffect(t *testing.T) {
-	inShop(t, func(t *testing.T, s *shop) {
+	synctest.Test(t, func(t *testing.T) {
+		api := newAPI(t)
+		const generateSecret = `mutation {
+			setSecret(input: {name: "token", generate: true, requestId: "r"}) { secret { version } }
+		}`
+
+		answers := make([]string, 20)
 		var callers sync.WaitGroup
-		for range 20 {
-			callers.Go(func() {
-				s.want(`mutation { setSecret(input: {name: "a", generate: true, requestId: "r"}) { secret { version } } }`, "1")
-			})
+		for index := range answers {
+			callers.Go(func() { answers[index] = api.mustExecute(t, generateSecret) })
 		}
 		callers.Wait()
+
+		for _, got := range answers {
+			wantJSON(t, "the answer", `{"setSecret": {"secret": {"version": 1}}}`, got)
+		}
 	})
 }
 
+// If a backup of a volume is already waiting, a further request creates no job, but returns the waiting one. A
+// repetition of that request returns the same job, although the request has changed nothing.
 func TestRequestID_ReturnsTheWaitingJobThatItJoined(t *testing.T) {
-	inShop(t, func(t *testing.T, s *shop) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t)
+		cluster.deployExampleProjects(t, "shop") // has the volume shop-data
+		cluster.mustMutate(t, `setVolumeBackupKey(input: {})`)
 		const backUp = `mutation { backUpVolume(input: {name: "shop-data", requestId: %q}) { job { id } } }`
-		s.change(`setVolumeBackupKey(input: {})`)
-		s.read(fmt.Sprintf(backUp, "running"))
-		waiting := s.read(fmt.Sprintf(backUp, "waiting"))
-		s.want(fmt.Sprintf(backUp, "joins"), waiting)
-		s.want(fmt.Sprintf(backUp, "joins"), waiting)
+		cluster.mustExecute(t, fmt.Sprintf(backUp, "first"))                // this job runs
+		waitingJob := cluster.mustExecute(t, fmt.Sprintf(backUp, "second")) // this one waits for it
+
+		third := cluster.mustExecute(t, fmt.Sprintf(backUp, "third"))
+		thirdAgain := cluster.mustExecute(t, fmt.Sprintf(backUp, "third"))
+
+		wantJSON(t, "the job of the third request", waitingJob, third)
+		wantJSON(t, "the job of its repetition", waitingJob, thirdAgain)
 	})
 }
 
-func TestRequestID_Refusals(t *testing.T) {
-	inShop(t, func(t *testing.T, s *shop) {
-		for _, step := range [][2]string{
-			{`launchOneOff(input: {id: "none", requestId: "r"})`, "NOT_FOUND"}, // a failure leaves the id unused
-			{`setSecret(input: {name: "a", value: "YQ==", requestId: "r"})`, ""},
-			{`setSecret(input: {name: "a", value: "YQ==", generate: false, requestId: "r"})`, ""},
-			{`setSecret(input: {name: "a", value: "Yg==", requestId: "r"})`, "CONFLICT"},
-			{`setSecret(input: {name: "b", value: "YQ==", requestId: "r"})`, "CONFLICT"},
-			{`launchOneOff(input: {id: "shop/web", requestId: "r"})`, "CONFLICT"},
-			{`launchOneOff(input: {id: "shop/web", requestId: "` + strings.Repeat("r", 129) + `"})`, "INVALID"},
+// A requestId belongs to the request that has used it first. Any other request with that id is a conflict.
+func TestRequestID_IsRefusedForAnotherRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t)
+		cluster.deployExampleProjects(t, "shop") // has the app web
+		cluster.mustMutate(t, `setSecret(input: {name: "a", value: "YQ==", requestId: "r"})`)
+
+		for _, test := range []struct{ name, mutation string }{
+			{name: "another value", mutation: `setSecret(input: {name: "a", value: "Yg==", requestId: "r"})`},
+			{name: "another name", mutation: `setSecret(input: {name: "b", value: "YQ==", requestId: "r"})`},
+			{name: "another mutation", mutation: `launchOneOff(input: {id: "shop/web", requestId: "r"})`},
 		} {
-			var code any = ""
-			out := s.ask(t, "mutation { "+step[0]+" { revision } }", nil)
-			if len(out.Errors) > 0 {
-				code = out.Errors[0].Extensions["code"]
-			}
-			if code != step[1] {
-				t.Errorf("%s: %+v, want %q", step[0], out.Errors, step[1])
+			got := cluster.execute(t, "mutation { "+test.mutation+" { revision } }", nil)
+
+			if len(got.Errors) != 1 || got.Errors[0].Extensions["code"] != string(model.Conflict) {
+				t.Errorf("with %s, the errors are %+v, want CONFLICT", test.name, got.Errors)
 			}
 		}
 	})
+}
+
+// A repetition may spell out a field with its zero value. It is still the same request, and no conflict.
+func TestRequestID_IgnoresFieldsWithZeroValues(t *testing.T) {
+	api := newAPI(t)
+	api.mustMutate(t, `setSecret(input: {name: "a", value: "YQ==", requestId: "r"})`)
+
+	got := api.execute(t,
+		`mutation { setSecret(input: {name: "a", value: "YQ==", generate: false, requestId: "r"}) { revision } }`, nil)
+
+	wantEqual(t, "the errors", nil, got.Errors)
+}
+
+// A request that fails does not use up its requestId, so another request may have the same one.
+func TestRequestID_StaysUnusedAfterAFailure(t *testing.T) {
+	api := newAPI(t)
+	failed := api.execute(t, `mutation { launchOneOff(input: {id: "no-such-app", requestId: "r"}) { revision } }`, nil)
+	wantErrorCode(t, failed, model.NotFound)
+
+	got := api.execute(t, `mutation { setSecret(input: {name: "a", value: "YQ==", requestId: "r"}) { revision } }`, nil)
+
+	wantEqual(t, "the errors", nil, got.Errors)
+}
+
+// The server stores each requestId, so it limits their length.
+func TestRequestID_IsRefusedIfTooLong(t *testing.T) {
+	api := newAPI(t)
+	tooLong := strings.Repeat("r", model.MaxRequestIDBytes+1)
+
+	got := api.execute(t, `mutation { launchOneOff(input: {id: "web", requestId: "`+tooLong+`"}) { revision } }`, nil)
+
+	wantEqual[any](t, "the invalid field", "requestId", wantErrorCode(t, got, model.Invalid).Extensions["field"])
 }

@@ -3,106 +3,199 @@ package graph_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/vektah/gqlparser/v2/ast"
 
+	"github.com/muster-cloud/muster/graph"
 	"github.com/muster-cloud/muster/model"
 )
 
-// statusCase changes the status of one object in a stream.
+// statusCase takes one object through several statuses, which a subscription must deliver. It begins with a cluster in
+// which the example project shop runs on n1.
 type statusCase struct {
-	filter, object string // object selects its status
-	plant          func(*shop)
-	want           string // the statuses in order
+	stream       string
+	filter       string
+	selection    string // selects the status of the event's object
+	path         string // leads to that status in the event
+	act          func(*testing.T, *cluster)
+	wantStatuses []string // beginning with the status before the act
 }
 
-func statusCases() map[string]statusCase {
-	const ofShop = `{project: "shop"}`
-	do := func(mutations ...string) func(*shop) {
-		return func(s *shop) {
-			for _, mutation := range mutations {
-				s.change(mutation)
-				s.run(12)
-			}
-		}
+func statusCases() []statusCase {
+	const timeToFinish = 12 * time.Second
+	stopApp := func(t *testing.T, cluster *cluster) {
+		cluster.mustMutate(t, `stopApp(input: {id: "shop/web"})`)
+		cluster.runFor(t, timeToFinish)
 	}
-	stop := do(`stopApp(input: {id: "shop/web"})`)
-	loseNodes := func(s *shop) { // so many that the brake holds
-		for _, id := range []model.NodeID{"n2", "n3", "n4", "n5"} {
-			s.addNode(id)
-		}
-		s.run(60)
-		s.nodes = nil
-		s.run(60)
-	}
-	return map[string]statusCase{
-		"appChanges":      {ofShop, "app { status }", stop, "RUNNING STOPPING STOPPED"},
-		"serviceChanges":  {ofShop, "service { status }", stop, "RUNNING REMOVING REMOVED"},
-		"instanceChanges": {ofShop, "instance { status }", stop, "RUNNING TERMINATING TERMINATED"},
-		"projectChanges":  {ofShop, "project { applied { status } }", stop, "RUNNING DEPLOYING STOPPED"},
-		"jobChanges": {
-			ofShop, "run { status }",
-			do(`runJob(input: {name: "shop/report"})`, `cancelJob(input: {name: "shop/report"})`),
-			"WAITING RUNNING CANCELLED",
+	return []statusCase{
+		{
+			stream:       "appChanges",
+			filter:       `{project: "shop"}`,
+			selection:    "app { status }",
+			path:         "app.status",
+			act:          stopApp,
+			wantStatuses: []string{"RUNNING", "STOPPING", "STOPPED"},
 		},
-		"registrationChanges": {`{cluster: "shop"}`, "registration { status }", loseNodes, "REGISTERED STALE"},
-		"nodeChanges": {"{}", "node { status }", func(s *shop) {
-			s.nodes = nil
-			s.run(90)
-		}, "HEALTHY UNHEALTHY"},
-		"projectMoveChanges": {ofShop, "move { status }", func(s *shop) {
-			s.addNode("n2")
-			do(`moveProject(input: {name: "shop", to: "n2"})`, `cancelProjectMove(input: {name: "shop"})`)(s)
-		}, "COPYING FAILED"},
-		"hostChanges": {ofShop, "host { status }", func(s *shop) {
-			for _, s.ingressProblem = range []string{"port 443 is in use", ""} { // reports commit nothing
-				s.run(7)
-			}
-			do(`labelNode(input: {id: "n1", set: {ingress: "off"}})`)(s)
-		}, "READY FAILING READY FAILING"},
+		{
+			stream:       "serviceChanges",
+			filter:       `{project: "shop"}`,
+			selection:    "service { status }",
+			path:         "service.status",
+			act:          stopApp,
+			wantStatuses: []string{"RUNNING", "REMOVING", "REMOVED"},
+		},
+		{
+			stream:       "instanceChanges",
+			filter:       `{project: "shop"}`,
+			selection:    "instance { status }",
+			path:         "instance.status",
+			act:          stopApp,
+			wantStatuses: []string{"RUNNING", "TERMINATING", "TERMINATED"},
+		},
+		{
+			stream:       "projectChanges",
+			filter:       `{project: "shop"}`,
+			selection:    "project { applied { status } }",
+			path:         "project.applied.status",
+			act:          stopApp,
+			wantStatuses: []string{"RUNNING", "DEPLOYING", "STOPPED"},
+		},
+		{
+			stream:    "jobChanges",
+			filter:    `{project: "shop"}`,
+			selection: "run { status }",
+			path:      "run.status",
+			act: func(t *testing.T, cluster *cluster) {
+				cluster.mustMutate(t, `runJob(input: {name: "shop/report"})`)
+				cluster.runFor(t, timeToFinish)
+				cluster.mustMutate(t, `cancelJob(input: {name: "shop/report"})`)
+				cluster.runFor(t, timeToFinish)
+			},
+			wantStatuses: []string{"WAITING", "RUNNING", "CANCELLED"}, // there was no run before
+		},
+		{
+			stream:    "registrationChanges",
+			filter:    `{cluster: "shop"}`,
+			selection: "registration { status }",
+			path:      "registration.status",
+			act: func(t *testing.T, cluster *cluster) {
+				// If many nodes go silent together, partition protection keeps their entries in the feed.
+				for _, id := range []model.NodeID{"n2", "n3", "n4", "n5"} {
+					cluster.addNode(t, id)
+				}
+				cluster.runFor(t, time.Minute)
+				cluster.silenceAllNodes()
+				cluster.runFor(t, time.Minute)
+			},
+			wantStatuses: []string{"REGISTERED", "STALE"},
+		},
+		{
+			stream:    "nodeChanges",
+			filter:    `{}`,
+			selection: "node { status }",
+			path:      "node.status",
+			act: func(t *testing.T, cluster *cluster) {
+				cluster.silenceAllNodes()
+				cluster.runFor(t, 90*time.Second)
+			},
+			wantStatuses: []string{"HEALTHY", "UNHEALTHY"},
+		},
+		{
+			stream:    "projectMoveChanges",
+			filter:    `{project: "shop"}`,
+			selection: "move { status }",
+			path:      "move.status",
+			act: func(t *testing.T, cluster *cluster) {
+				cluster.addNode(t, "n2")
+				cluster.mustMutate(t, `moveProject(input: {name: "shop", to: "n2"})`)
+				cluster.runFor(t, timeToFinish)
+				cluster.mustMutate(t, `cancelProjectMove(input: {name: "shop"})`)
+				cluster.runFor(t, timeToFinish)
+			},
+			wantStatuses: []string{"COPYING", "FAILED"}, // there was no move before
+		},
+		{
+			stream:    "hostChanges",
+			filter:    `{project: "shop"}`,
+			selection: "host { status }",
+			path:      "host.status",
+			act: func(t *testing.T, cluster *cluster) {
+				// The first two changes come only from the reports of the ingress, which commit nothing themselves.
+				cluster.ingressProblem = "port 443 is in use"
+				cluster.runFor(t, 7*time.Second)
+				cluster.ingressProblem = ""
+				cluster.runFor(t, 7*time.Second)
+				cluster.mustMutate(t, `labelNode(input: {id: "n1", set: {ingress: "off"}})`)
+				cluster.runFor(t, timeToFinish)
+			},
+			wantStatuses: []string{"READY", "FAILING", "READY", "FAILING"},
+		},
 	}
 }
 
-// offersStatus reports whether an event, or an object in it, has a status.
-func offersStatus(types map[string]*ast.Definition, event *ast.Definition) bool {
-	return slices.ContainsFunc(event.Fields, func(f *ast.FieldDefinition) bool {
-		return f.Name == "status" || types[f.Type.Name()].Fields.ForName("status") != nil
-	})
-}
-
+// A subscription delivers each status that its object goes through, whether the client listens at the time or resumes
+// from a cursor later. In each event, status is that of the object, and previousStatus that of the event before.
 func TestStreams_DeliverEachStatus(t *testing.T) {
-	api := schema()
-	for _, stream := range api.Subscription.Fields {
-		// healthChanges has a test for each problem, and overview repeats the change log. An agent's request has no object.
-		// The status of a secret is always empty.
-		if slices.Contains([]string{"healthChanges", "overview", "agentRequests", "secretChanges"}, stream.Name) ||
-			!offersStatus(api.Types, api.Types[stream.Type.Name()]) {
-			continue
-		}
-		t.Run(stream.Name, func(t *testing.T) {
-			c, ok := statusCases()[stream.Name]
-			if !ok {
-				t.Fatal("it offers a status: add a case that changes it")
-			}
-			inShop(t, func(t *testing.T, s *shop) {
-				field := stream.Name + "(filter: " + c.filter + " %s) { previousStatus status " + c.object + " }"
-				since := fmt.Sprintf("since: %q", s.read(`{ serverInfo { cursor } }`))
-				live := s.subscribe(fmt.Sprintf(field, ""))
-				c.plant(s)
-				wantStatuses(t, "live", live(), c.want)
-				wantStatuses(t, "resumed", s.subscribe(fmt.Sprintf(field, since))(), c.want)
+	for _, test := range statusCases() {
+		t.Run(test.stream, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := newCluster(t)
+				cluster.deployExampleProjects(t, "shop")
+				selection := "{ previousStatus status " + test.selection + " }"
+				cursor := cluster.currentCursor(t)
+				live := cluster.subscribe(t, fmt.Sprintf("%s(filter: %s) %s", test.stream, test.filter, selection))
+
+				test.act(t, cluster)
+				resumed := cluster.subscribe(t,
+					fmt.Sprintf("%s(filter: %s, since: %q) %s", test.stream, test.filter, cursor, selection))
+
+				wantEqual(t, "the live statuses", test.wantStatuses, sequenceOfStatuses(t, live, test.path))
+				wantEqual(t, "the resumed statuses", test.wantStatuses, sequenceOfStatuses(t, resumed, test.path))
 			})
 		})
 	}
 }
 
-// wantStatuses checks that the previous status of each event, its status and that of its object form one sequence.
-func wantStatuses(t *testing.T, what string, events []string, want string) {
+// sequenceOfStatuses returns the previous status of each event, its status and that of its object, without immediate
+// repetitions. Only the first event about an object may lack one of the three.
+func sequenceOfStatuses(t *testing.T, s *subscription, pathOfObjectStatus string) (sequence []string) {
 	t.Helper()
-	got := strings.Join(slices.Compact(strings.Fields(strings.Join(events, " "))), " ")
-	if got != want || slices.ContainsFunc(events[1:], func(e string) bool { return len(strings.Fields(e)) != 3 }) {
-		t.Errorf("%s: %q, want %s", what, events, want)
+	for _, event := range s.eventsSoFar(t) {
+		statuses := slices.Concat(
+			jsonValuesAt(t, event, "previousStatus"),
+			jsonValuesAt(t, event, "status"),
+			jsonValuesAt(t, event, pathOfObjectStatus))
+		statuses = slices.DeleteFunc(statuses, func(status string) bool { return status == "" })
+		if len(sequence) > 0 && len(statuses) > 0 && len(statuses) != 3 {
+			t.Errorf("the event %s lacks a status", event)
+		}
+		sequence = append(sequence, statuses...)
+	}
+	return slices.Compact(sequence)
+}
+
+// Every subscription whose events offer a status needs a case in statusCases, so that a new one cannot be forgotten.
+func TestStreams_WithAStatusHaveATestCase(t *testing.T) {
+	schema := graph.NewSchema(nil).Schema()
+	reasonsForExemption := map[string]string{
+		"healthChanges": "it has a test for each problem",
+		"overview":      "it repeats the change log",
+		"agentRequests": "a request has no object",
+		"secretChanges": "the status of a secret is always empty",
+	}
+	isOrHasStatus := func(field *ast.FieldDefinition) bool {
+		return field.Name == "status" || schema.Types[field.Type.Name()].Fields.ForName("status") != nil
+	}
+
+	for _, stream := range schema.Subscription.Fields {
+		offersStatus := slices.ContainsFunc(schema.Types[stream.Type.Name()].Fields, isOrHasStatus)
+		hasCase := slices.ContainsFunc(statusCases(), func(test statusCase) bool { return test.stream == stream.Name })
+
+		if offersStatus && !hasCase && reasonsForExemption[stream.Name] == "" {
+			t.Errorf("%s offers a status: add a case to statusCases that changes it", stream.Name)
+		}
 	}
 }

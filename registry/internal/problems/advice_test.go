@@ -1,127 +1,137 @@
 package problems_test
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/outside"
+	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-func TestExternalUse_AStoredValueStaysOutOfTheChangeLog(t *testing.T) {
-	t.Parallel()
-	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-		hosts := &outside.Hosts{}
-		s.ReachOutside(hosts, fixture.CheckedLedger())
-		fixture.NoError(s.T, s.SetVariables(model.Map{"DB": fixture.LedgerName}))
-		before := s.View().Meta().Head.Revision
-		in := visitedFile("web3")
-		in.Apps[0].App.Env["DB"] = "{{muster.env:DB}}"
-		s.Up(in)
-		s.Has(fmt.Sprint(s.ServiceWarnings(fixture.Ctx, s.View().Service(model.ServiceID(ledgerID(s))))), "shop/web")
-		hosts.Set(outside.Refuses, fixture.LedgerAddress)
-		s.RunFor(15 * time.Second)
-		s.Acts["web3"] = "sick"
-		s.FailRequests("pages", true)
-		s.RunFor(time.Minute)
-
-		concealed := "uses an external service (" + ledgerID(s) + "), which is down"
-		for _, id := range []string{"shop", "shop/web"} {
-			s.Has(s.Explain(id), "uses the external service ledger, which is down", "!"+concealed)
-		}
-		_, key := s.MustCreateKey(s.T, model.CreateAccessKeyInput{
-			Name: "ci", Role: model.Deployer, Scope: &model.KeyScope{Project: "shop"},
-		})
-		why, _ := s.Why(s.Holder(s.T, key), "shop/web", false)
-		s.Has(fmt.Sprint(why.Because), concealed, "!ledger")
-
-		changes, err := s.Database.ChangesAfter(fixture.Ctx, before, 1000)
-		fixture.NoError(s.T, err)
-		var ofShop string
-		for _, change := range changes {
-			isAlertOfService := strings.Contains(change.Object, `"code":"SERVICE_UNHEALTHY"`)
-			if strings.Contains(change.Object, "shop") && !isAlertOfService {
-				s.Has(change.Object+change.Reason, "!ledger", "!"+fixture.LedgerAddress)
-				ofShop += change.Object
-			}
-		}
-		s.Has(ofShop, concealed)
-	})
-}
-
+// An app may keep failing after its database is back, because it has not reconnected. If the domain's requests still
+// fail then, why says so and advises a restart. An update replaces the replicas, so that advice ends with it.
 func TestAdvice_ADomainThatOutlastsItsDatabaseNeedsARestart(t *testing.T) {
-	withLedgerShop(t, func(s *healthtest.VisitedShop, hosts *outside.Hosts) {
-		s.RunFor(5 * time.Minute)
-		s.FailRequests("pages", true)
-		s.Has(s.Explain("shop/web"), "!is back")
-		hosts.Set(outside.Refuses, fixture.LedgerAddress)
-		s.RunFor(30 * time.Second)
-		hosts.Set(outside.Accepts, fixture.LedgerAddress)
-		s.RunFor(5 * time.Minute)
-		s.Has(s.Explain("shop/web"), "ledger is back", "muster app restart shop/web")
-		cluster := s.WhyCluster(fixture.Ctx)
-		fixture.Equal(s.T, "the first remedy", "muster app restart shop/web", cluster.Problems[0].Remedies[0].Command)
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web)
+		ledger := addExternalService(t, cluster, "ledger")
+		web.Command, web.Uses = "serve-v2", ledger
+		updateWithoutAlerts(t, cluster, web)
+		cluster.RunFor(5 * time.Minute)
 
-		s.Up(fixture.UsingLedger(visitedFile("web3"), 0))
-		s.RunFor(time.Minute)
-		s.Has(s.Explain("shop/web"), "get server errors", "!is back")
+		// Pages fail, but the database has not been down.
+		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true})
+		cluster.RunFor(10 * time.Second)
+		wantNotContains(t, whyText(t, cluster, "shop/web"), "is back")
+
+		// The database goes down and returns, and the pages keep failing.
+		ledger.refuseConnections()
+		cluster.RunFor(30 * time.Second)
+		ledger.acceptConnections()
+		cluster.RunFor(5 * time.Minute)
+		wantContains(t, whyText(t, cluster, "shop/web"), "ledger is back", "muster app restart shop/web")
+		worstProblem := cluster.WhyCluster(fixture.Ctx).Problems[0]
+		fixture.Equal(t, "the first fix", "muster app restart shop/web", worstProblem.Remedies[0].Command)
+
+		// The pages also fail with a replica that has started after the database's return.
+		web.Command = "serve-v3"
+		cluster.deployAndWait(t, shopProject(web))
+		cluster.RunFor(time.Minute)
+		why := whyText(t, cluster, "shop/web")
+		wantContains(t, why, "get server errors")
+		wantNotContains(t, why, "is back")
 	})
 }
 
+// If an app still fails after an app on which it depends has been restarted and works again, why says so. The
+// dependency may be indirect, as here through a migration.
 func TestAdvice_AnAppThatOutlastsItsDependencyNeedsARestart(t *testing.T) {
 	t.Parallel()
-	fixture.WithShop(t, []int{8192}, func(_ *testing.T, s *fixture.Shop) {
-		s.Acts["migrate"] = "exit 0"
-		s.Up(fixture.ThreeTiers("migrate", "web"))
-		s.Advance(5 * time.Minute)
-		s.Acts["web"] = "sick"
-		s.Advance(time.Minute)
-		s.Has(s.Explain("shop/web"), "!is back")
-		s.Acts["db"] = "sick"
-		s.Advance(time.Minute)
-		s.Has(s.Explain("shop/web"), "!is back")
-		delete(s.Acts, "db")
-		restart := model.RestartAppInput{ID: s.View().AppAt("shop/db").ID}
-		fixture.NoError(s.T, fixture.ErrOf(s.RestartApp(fixture.Ctx, restart)))
-		s.Advance(time.Minute)
-		s.Has(s.Explain("shop/web"), "shop/db is back, but shop/web still fails")
+	withOneNode(t, func(t *testing.T, cluster *testCluster) {
+		cluster.simulateCommand("migrate", exitsSuccessfully)
+		cluster.deployAndWait(t, shopProject(
+			appSpec{Name: "web", PublishedPort: 8080, DependsOn: []model.Dependency{{App: "migrate", Condition: "COMPLETED"}}},
+			appSpec{Name: "migrate", DependsOn: []model.Dependency{{App: "db", Condition: "HEALTHY"}}},
+			appSpec{Name: "db", Volume: "data"}))
+		cluster.Advance(5 * time.Minute)
+
+		// Only web fails.
+		cluster.simulateCommand("web", runsUnhealthy)
+		cluster.Advance(time.Minute)
+		wantNotContains(t, whyText(t, cluster, "shop/web"), "is back")
+
+		// Both fail.
+		cluster.simulateCommand("db", runsUnhealthy)
+		cluster.Advance(time.Minute)
+		wantNotContains(t, whyText(t, cluster, "shop/web"), "is back")
+
+		// A restart cures db.
+		cluster.simulateCommand("db", runsHealthy)
+		_, err := cluster.RestartApp(fixture.Ctx, model.RestartAppInput{ID: cluster.View().AppAt("shop/db").ID})
+		fixture.NoError(t, err)
+		cluster.Advance(time.Minute)
+		wantContains(t, whyText(t, cluster, "shop/web"), "shop/db is back, but shop/web still fails")
 	})
 }
 
+// A migration can lock the tables that an app reads. So if pages hang while a migration runs, why names the migration
+// as the likely cause, instead of advising a restart. It does not blame the migration for server errors.
 func TestAdvice_PagesThatHangBlameARunningMigration(t *testing.T) {
 	t.Parallel()
-	healthtest.WithVisitedShop(t, func(_ *testing.T, s *healthtest.VisitedShop) {
-		s.FailRequests("pages-hang", true)
-		s.Has(s.Explain("shop/web"), "!migration", "muster app restart")
-		in := visitedFile("web")
-		in.Apps[0].App.BeforeDeploy = []string{"migrate"}
-		s.Acts["migrate"] = ""
-		s.Apply(in)
-		s.RunFor(15 * time.Second)
-		s.Has(s.Explain("shop/web"), "the migration of shop/web is running", "!muster app restart")
-		s.FailRequests("pages", true)
-		s.Has(s.Explain("shop/web"), "!likely cause")
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web)
+
+		// Pages hang without a migration.
+		ingress.reportOutage(outage{Cause: routing.HangingPages, Partial: true})
+		cluster.RunFor(10 * time.Second)
+		why := whyText(t, cluster, "shop/web")
+		wantContains(t, why, "muster app restart")
+		wantNotContains(t, why, "migration")
+
+		// An update starts a migration, which does not end.
+		update := shopProject(web)
+		update.Apps[0].App.BeforeDeploy = []string{"migrate"}
+		cluster.simulateCommand("migrate", runsHealthy)
+		cluster.startUpdate(t, update)
+		cluster.RunFor(15 * time.Second)
+		why = whyText(t, cluster, "shop/web")
+		wantContains(t, why, "the migration of shop/web is running")
+		wantNotContains(t, why, "muster app restart")
+
+		// The pages get server errors instead of hanging.
+		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true})
+		cluster.RunFor(10 * time.Second)
+		wantNotContains(t, whyText(t, cluster, "shop/web"), "likely cause")
 	})
 }
 
+// If a job has failed and an external service in its environment is down, why names that service. While the service
+// works, why does not mention it.
 func TestAdvice_AFailedJobNamesItsExternalService(t *testing.T) {
-	withLedgerShop(t, func(s *healthtest.VisitedShop, hosts *outside.Hosts) {
-		in := visitedFile("web3")
-		in.Jobs = []model.JobInput{{
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		ledger := addExternalService(t, cluster, "ledger")
+		project := shopProject(appSpec{Name: "web"})
+		project.Jobs = []model.JobInput{{
 			JobSettings: model.JobSettings{Name: "report", App: "web", Command: []string{"report"}},
-			Env:         model.Map{"DB": fixture.LedgerName},
+			Env:         model.Map{"DB": ledger.FeedName},
 		}}
-		s.Up(in)
-		s.Acts["report"] = "fail"
-		s.Must(s.Jobs().Start(fixture.Ctx, "shop/report", ""))
-		s.RunFor(time.Minute)
-		s.Has(s.Explain("shop/report"), "has failed", "!ledger")
-		hosts.Set(outside.Refuses, fixture.LedgerAddress)
-		s.RunFor(30 * time.Second)
-		s.Has(s.Explain("shop/report"), "the job shop/report uses the external service ledger, which is down")
+		cluster.deployAndWait(t, project)
+
+		cluster.simulateCommand("report", exitsWithError)
+		const noRequestID = ""
+		_, _, err := cluster.Jobs().Start(fixture.Ctx, "shop/report", noRequestID)
+		fixture.NoError(t, err)
+		cluster.RunFor(time.Minute)
+		why := whyText(t, cluster, "shop/report")
+		wantContains(t, why, "has failed")
+		wantNotContains(t, why, "ledger")
+
+		ledger.refuseConnections()
+		cluster.RunFor(30 * time.Second)
+		wantContains(t, whyText(t, cluster, "shop/report"), "the job shop/report uses the external service ledger, which is down")
 	})
 }

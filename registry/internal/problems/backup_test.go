@@ -2,116 +2,96 @@ package problems_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry"
-	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
-	"github.com/muster-cloud/muster/registry/watch"
 )
 
+// If the backup destination fails, that is one problem for all volumes. It is a warning at first, and becomes critical
+// once the newest of the daily backups is two days old. A damaged backup still gets its own alert beside it.
 func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		p.RunWithVolumes("data", "files")
-		fixture.NoError(t, p.VolumeTarget.Save(fixture.Ctx, model.SetVolumeBackupTargetInput{Place: "s3://dead/shop"}))
-		failWithAge := func(age time.Duration) {
-			for _, name := range []string{"data", "files"} {
-				p.EditRecord(name, func(o *model.VolumeRecord) {
-					o.Failure, o.AttemptedAt = "away", new(time.Now())
-					o.Backups = []model.VolumeBackup{{ID: "0000abcd", At: time.Now().Add(-age)}}
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		names := []string{"data", "files"}
+		cluster.runWebAppWithVolumes(t, names...)
+		fixture.NoError(t, cluster.VolumeTarget.Save(fixture.Ctx, model.SetVolumeBackupTargetInput{Place: "s3://dead/shop"}))
+		failBackupsWithNewestOfAge := func(age time.Duration) {
+			for _, name := range names {
+				cluster.editVolumeRecord(name, func(record *model.VolumeRecord) {
+					record.Failure, record.AttemptedAt = "away", new(time.Now())
+					record.Backups = []model.VolumeBackup{{ID: "0000abcd", At: time.Now().Add(-age)}}
 				})
 			}
 		}
-		failWithAge(47 * time.Hour)
-		health := volumes.PlaceHealth{Fault: "away", Backups: []string{"data", "files"}}
-		setPlaceHealth(p, health)
-		p.WantAlerts(time.Minute, "problem cluster/BACKUP_PLACE_FAILING")
-		p.Has(p.DescribeProblems(), "WARNING BACKUP_PLACE_FAILING", "!VOLUME_BACKUP_LATE",
-			"the backup of the volume files has failed", "muster backup setup s3://dead/shop")
 
-		failWithAge(49 * time.Hour)
-		p.Has(p.WantAlerts(time.Minute, "problem cluster/BACKUP_PLACE_FAILING"), "CRITICAL")
-		p.Has(p.DescribeProblems(), "CRITICAL BACKUP_PLACE_FAILING", "the newest backup of the volume data is 2d")
-		p.Has(presentProblems(p, "VOLUME_BACKUP_LATE")[1].Severity, "CRITICAL")
+		failBackupsWithNewestOfAge(47 * time.Hour)
+		destination := volumes.PlaceHealth{Fault: "away", Backups: names}
+		recordHealthOfDestination(cluster, destination)
+		cluster.Wait(time.Minute)
+		wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "cluster/BACKUP_PLACE_FAILING"})
+		why := whyTextOfCluster(cluster)
+		wantContains(t, why,
+			"WARNING BACKUP_PLACE_FAILING", "the backup of the volume files has failed", "muster backup setup s3://dead/shop")
+		wantNotContains(t, why, "VOLUME_BACKUP_LATE") // why lists only the cause
 
-		health.Damage = []volumes.Damage{{Volume: "data", File: "data/config"}}
-		setPlaceHealth(p, health)
-		p.Has(p.WantAlerts(time.Minute, "problem volume/data"), "BACKUP_DAMAGED")
+		failBackupsWithNewestOfAge(49 * time.Hour)
+		cluster.Wait(time.Minute)
+		escalation := wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "cluster/BACKUP_PLACE_FAILING"})
+		fixture.Equal(t, "the severity of the second alert", model.SeverityCritical, escalation.Severity)
+		wantContains(t, whyTextOfCluster(cluster), "CRITICAL BACKUP_PLACE_FAILING", "the newest backup of the volume data is 2d")
+		ofVolumes := openProblems(t, cluster, "VOLUME_BACKUP_LATE")
+		fixture.Equal(t, "the severity of the second volume's own problem", model.SeverityCritical, ofVolumes[1].Severity)
+
+		destination.Damage = []volumes.Damage{{Volume: "data", File: "data/config"}}
+		recordHealthOfDestination(cluster, destination)
+		cluster.Wait(time.Minute)
+		damage := wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "volume/data"})
+		fixture.Equal(t, "the code of the third alert", "BACKUP_DAMAGED", damage.Code)
 	})
 }
 
+// If the server or a volume has never had a backup, failing backups become critical a day after the first failure, also
+// across a restart. Subscribers then get the conditions again, with their new severity.
 func TestBackups_BecomeCriticalADayAfterTheFirstFailure(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		p.On.Store(true)
-		p.RunFor(time.Second)
-		p.Setup.Opts.Now = func() time.Time { return time.Now().Add(time.Duration(p.Ahead.Load())) }
-		plants()["BACKUP_LATE"](p, true)
-		p.Alter = nil
-		p.Disks.Failure = "the dump has failed"
-		p.RunWithVolumes("data")
-		p.SkipHours(23)
-		p.Has(p.DescribeProblems(), "WARNING BACKUP_LATE", "WARNING VOLUME_BACKUP_LATE")
-		healthtest.Reopen(p.AlertCluster, p.Setup)
-		conditions := func(filter *model.HealthFilter) func() []string {
-			events := p.Follow(t, fixture.Ctx, filter, watch.Request{Initial: true})
-			isProblem := func(event *model.Event) bool { return event.Problem() != nil }
-			return func() []string {
-				return p.EventSeverities(slices.DeleteFunc(events(), isProblem), model.KindCluster)
-			}
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		cluster.RunFor(time.Second)                   // two starts of a server must not have the same time
+		causeProblem(t, cluster, "BACKUP_LATE")       // the server's own backups fail
+		cluster.Disks.Failure = "the dump has failed" // and so does each backup of a volume
+		cluster.runWebAppWithVolumes(t, "data")
+
+		cluster.setClockForward(23 * time.Hour)
+		cluster.Advance(40 * time.Second)
+		wantContains(t, whyTextOfCluster(cluster), "WARNING BACKUP_LATE", "WARNING VOLUME_BACKUP_LATE")
+		cluster.restartServer()
+		subscription := subscribeToHealth(t, cluster.Server, healthArguments{Filter: allOfHealth(), Initial: true})
+		fixture.Equal(t, "the conditions after 23 hours", []statusEvent{
+			{Name: "BACKUP_LATE", Status: "HOLDS", Severity: model.SeverityWarning},
+			{Name: "VOLUME_BACKUP_LATE", Status: "HOLDS", Severity: model.SeverityWarning},
+		}, newConditionEvents(cluster, subscription))
+
+		cluster.setClockForward(2 * time.Hour)
+		cluster.Advance(40 * time.Second)
+		wantContains(t, whyTextOfCluster(cluster), "CRITICAL BACKUP_LATE", "CRITICAL VOLUME_BACKUP_LATE", "the server has no backup")
+		wantCritical := []statusEvent{
+			{Name: "BACKUP_LATE", Status: "HOLDS", Severity: model.SeverityCritical},
+			{Name: "VOLUME_BACKUP_LATE", Status: "HOLDS", Severity: model.SeverityCritical},
 		}
-		watched := conditions(&model.HealthFilter{All: true})
-		p.Has(watched(), "BACKUP_LATE HOLDS WARNING VOLUME_BACKUP_LATE HOLDS WARNING")
-		p.SkipHours(2)
-		p.Has(p.DescribeProblems(), "CRITICAL BACKUP_LATE", "CRITICAL VOLUME_BACKUP_LATE", "the server has no backup")
-		for _, events := range [][]string{watched(), conditions(nil)()} {
-			slices.Sort(events)
-			fixture.Equal(t, "the events of conditions",
-				[]string{"BACKUP_LATE HOLDS CRITICAL", "VOLUME_BACKUP_LATE HOLDS CRITICAL"}, events)
-		}
+		fixture.Equal(t, "the conditions after 25 hours", wantCritical, newConditionEvents(cluster, subscription))
+		newSubscription := subscribeToHealth(t, cluster.Server, healthArguments{Initial: true})
+		fixture.Equal(t, "the conditions for a new subscriber", wantCritical, newConditionEvents(cluster, newSubscription))
 	})
 }
 
-func TestDisk_TheAdviceNamesWhatCanBeDeleted(t *testing.T) {
-	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		p.EditRecord("data", func(o *model.VolumeRecord) {
-			o.Kept = []model.KeptVolume{
-				{Name: "data.a", Node: "n1"},
-				{Name: "data.b", Node: "n1"},
-				{Name: "data.newer", Node: "n1", LeftBy: model.OperationRecovery},
-			}
-			for _, kept := range o.Kept {
-				p.Disks.Volumes[p.Machines[0].UID][kept.Name] = "rows"
-			}
-		})
-		p.Disks.Directories = []model.VolumeDirectory{{Name: "data.a", Size: new(int64(7 << 20))}}
-		p.CommitChange(func(_ state.View, w *state.Writes) {
-			for _, digit := range []string{"1", "2"} {
-				layers := []model.ImageLayer{{Digest: "base", Size: 30 << 20}, {Digest: digit, Size: 1 << 20}}
-				w.Image(&model.Image{Name: "web-" + digit, Digest: fixture.Digest(digit), OCI: &model.OCIImage{Layers: layers}}, "")
-			}
-		})
-		report := func(reason model.ReasonCode) {
-			full := []model.NodeConditionInput{{Code: model.DiskFull, Message: "full", ReasonCode: reason, ReasonSubject: "/"}}
-			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &full})
-			fixture.NoError(t, err)
-			p.RunFor(15 * time.Second)
-		}
-		report(model.BecauseNoSpace)
-		p.Has(p.Explain("n1"), "WARNING", "images take 32 MiB", "muster image prune --all",
-			"take at least 7 MiB", "muster volume remove data.a data.b", "!data.newer")
-		report(model.BecauseSpaceExhausted)
-		p.Has(p.Explain("n1"), "CRITICAL", `du -xhd3 "$(stat -Lc %m /)"`)
-		p.Has(presentProblems(p, model.DiskFull)[0].Severity, "CRITICAL")
-
-		p.On.Store(true)
-		attach(p, func(r *registry.Registry) { r.Store = lowDisk{r.Store, &p.On} })
-		p.Has(*awaitProblems(p, "DISK_LOW", 1)[0].Remedies[1], "images take 32 MiB")
-	})
+// newConditionEvents returns the new events of a subscription about conditions of the cluster, sorted by name.
+func newConditionEvents(cluster *testCluster, subscription healthSubscription) []statusEvent {
+	events := slices.DeleteFunc(subscription.newEvents(), func(event *model.Event) bool { return event.Problem() != nil })
+	conditions := statusEventsOfKind(cluster.Server, events, model.KindCluster)
+	slices.SortFunc(conditions, func(a, b statusEvent) int { return strings.Compare(a.Name, b.Name) })
+	return conditions
 }

@@ -3,161 +3,184 @@ package problems_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/outside"
+	"github.com/muster-cloud/muster/internal/net/routing"
+	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-func visitedFile(command string) model.ApplyProjectInput {
-	in := fixture.ShopFile("web=" + command + " @data")
-	in.Apps[0].App.Hosts = []model.HostInput{{Host: "shop.localhost", Port: new(80), AllowHTTP: new(true)}}
-	in.Apps[0].App.BackupEvery = new(24 * time.Hour)
-	return in
+// updateWithoutAlerts updates the only app of the project shop, and requires that no alert follows within a minute.
+func updateWithoutAlerts(t *testing.T, cluster *testCluster, app appSpec) {
+	t.Helper()
+	cluster.deployAndWait(t, shopProject(app))
+	cluster.RunFor(time.Minute)
+	wantNoNewAlerts(t, cluster)
 }
 
-// withLedgerShop has a shop whose web has begun to use an external service.
-func withLedgerShop(t *testing.T, test func(*healthtest.VisitedShop, *outside.Hosts)) {
-	t.Parallel()
-	healthtest.WithVisitedShop(t, func(_ *testing.T, s *healthtest.VisitedShop) {
-		hosts := &outside.Hosts{}
-		s.ReachOutside(hosts, fixture.CheckedLedger())
-		s.Up(fixture.UsingLedger(visitedFile("web2"), 0))
-		s.RunFor(time.Minute)
-		s.WantAlerts(0)
-		test(s, hosts)
-	})
-}
-
-func ledgerID(s *healthtest.VisitedShop) string {
-	for service := range s.View().ServicesNamed("ledger") {
-		return string(service.ID)
-	}
-	return ""
-}
-
+// If a domain's pages fail while an external service of its app is down, that service is the cause. Only the service
+// gets an alert, and every explanation of the outage begins with it.
 func TestExternalUse_IsTheFirstCauseOfADomain(t *testing.T) {
-	withLedgerShop(t, func(s *healthtest.VisitedShop, hosts *outside.Hosts) {
-		hosts.Set(outside.Refuses, fixture.LedgerAddress)
-		s.RunFor(15 * time.Second)
-		s.FailRequests("pages", true)
-		s.RunAndWantAlerts(2*time.Minute, "problem service/"+ledgerID(s))
-		domain, service := presentProblems(s.FaultyCluster, model.HostNotServed)[0], presentProblems(s.FaultyCluster, "SERVICE_UNHEALTHY")[0]
-		fixture.Equal(s.T, "the cause of the domain's problem", &service.ID, domain.CauseID)
-		fixture.Equal(s.T, "its severity", model.SeverityWarning, domain.Severity)
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web)
+		ledger := addExternalService(t, cluster, "ledger")
+		web.Command, web.Uses = "serve-v2", ledger
+		updateWithoutAlerts(t, cluster, web)
+
+		ledger.refuseConnections()
+		cluster.RunFor(15 * time.Second)
+		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true})
+		cluster.RunFor(2 * time.Minute)
+
 		const cause = "shop/web uses the external service ledger, which is down"
-		fixture.Equal(s.T, "its first reason", cause, domain.Because[0])
-		for _, id := range []string{"shop", "shop/web"} {
-			why, _ := s.Why(fixture.Ctx, id, false)
-			fixture.Equal(s.T, "the first reason of "+id, cause, why.Because[0])
-			fixture.Equal(s.T, "its first remedy", "muster why "+ledgerID(s), why.Remedies[0].Command)
+		wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "service/" + ledger.ID})
+		ofService := openProblems(t, cluster, "SERVICE_UNHEALTHY")[0]
+		ofDomain := openProblems(t, cluster, "HOST_NOT_SERVED")[0]
+		fixture.Equal(t, "the cause of the domain's problem", &ofService.ID, ofDomain.CauseID)
+		fixture.Equal(t, "its severity", model.SeverityWarning, ofDomain.Severity)
+		fixture.Equal(t, "its first reason", cause, ofDomain.Because[0])
+		for _, object := range []string{"shop", "shop/web"} {
+			why := askWhy(t, fixture.Ctx, cluster.Server, object)
+			fixture.Equal(t, "the first reason for "+object, cause, why.Because[0])
+			fixture.Equal(t, "the first fix for "+object, "muster why "+ledger.ID, why.Remedies[0].Command)
 		}
 	})
 }
 
+// If an app is unhealthy while its external service is down, only the service gets an alert, and why advises neither a
+// rollback nor a restore. If the app still fails after the service's return, it gets its own alert and advice.
 func TestExternalUse_IsTheFirstCauseOfAnApp(t *testing.T) {
-	withLedgerShop(t, func(s *healthtest.VisitedShop, hosts *outside.Hosts) {
-		hosts.Set(outside.Refuses, fixture.LedgerAddress)
-		s.RunFor(15 * time.Second)
-		s.Acts["web2"] = "sick"
-		s.RunAndWantAlerts(2*time.Minute, "problem service/"+ledgerID(s))
-		s.Has(s.Explain("shop/web"), "CRITICAL", "ledger, which is down", "!rollback", "!volume restore")
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
+		deployBehindIngress(t, cluster, web)
+		ledger := addExternalService(t, cluster, "ledger")
+		web.Command, web.Uses = "serve-v2", ledger
+		updateWithoutAlerts(t, cluster, web)
 
-		hosts.Set(outside.Accepts, fixture.LedgerAddress)
-		s.RunAndWantAlerts(5*time.Minute, "resolved service/"+ledgerID(s), "problem app/shop/web")
-		s.Has(s.Explain("shop/web"), "ledger is back, but shop/web still fails", "rollback")
-		why, _ := s.Why(fixture.Ctx, "shop", false)
-		fixture.Equal(s.T, "the first remedy", "muster app restart shop/web", why.Remedies[0].Command)
+		ledger.refuseConnections()
+		cluster.RunFor(15 * time.Second)
+		cluster.simulateCommand("serve-v2", runsUnhealthy)
+		cluster.RunFor(2 * time.Minute)
+
+		wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "service/" + ledger.ID})
+		why := whyText(t, cluster, "shop/web")
+		wantContains(t, why, "CRITICAL", "ledger, which is down")
+		wantNotContains(t, why, "rollback", "volume restore")
+
+		ledger.acceptConnections()
+		cluster.RunFor(5 * time.Minute)
+
+		wantNewAlerts(t, cluster,
+			alert{Type: notify.Resolved, Subject: "service/" + ledger.ID},
+			alert{Type: notify.Problem, Subject: "app/shop/web"})
+		wantContains(t, whyText(t, cluster, "shop/web"), "ledger is back, but shop/web still fails", "rollback")
+		firstFix := askWhy(t, fixture.Ctx, cluster.Server, "shop").Remedies[0]
+		fixture.Equal(t, "the first fix for the project", "muster app restart shop/web", firstFix.Command)
 	})
 }
 
+// If the server's checks of an external service time out, apps may still reach that service. So it is only a possible
+// cause: a failing app gets its own alert, and why still offers a rollback.
 func TestExternalUse_ASilentServiceIsOnlyAPossibleCause(t *testing.T) {
-	withLedgerShop(t, func(s *healthtest.VisitedShop, hosts *outside.Hosts) {
-		hosts.Set(outside.Silent, fixture.LedgerAddress)
-		s.RunFor(30 * time.Second)
-		s.Acts["web2"] = "sick"
-		s.RunAndWantAlerts(2*time.Minute, "problem service/"+ledgerID(s), "problem app/shop/web")
-		s.Has(s.Explain("shop/web"), "that may be the cause", "rollback")
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
+		deployBehindIngress(t, cluster, web)
+		ledger := addExternalService(t, cluster, "ledger")
+		web.Command, web.Uses = "serve-v2", ledger
+		updateWithoutAlerts(t, cluster, web)
+
+		ledger.letChecksTimeOut()
+		cluster.RunFor(30 * time.Second)
+		cluster.simulateCommand("serve-v2", runsUnhealthy)
+		cluster.RunFor(2 * time.Minute)
+
+		wantNewAlerts(t, cluster,
+			alert{Type: notify.Problem, Subject: "service/" + ledger.ID},
+			alert{Type: notify.Problem, Subject: "app/shop/web"})
+		wantContains(t, whyText(t, cluster, "shop/web"), "that may be the cause", "rollback")
 	})
 }
 
+// The only service of a name has a warning that lists the apps which use that name, since removing it would break them.
+// The key of another project does not learn those apps. With a second service of that name, the warning ends.
 func TestExternalUse_TheLastServiceOfANameNamesItsApps(t *testing.T) {
-	withLedgerShop(t, func(s *healthtest.VisitedShop, _ *outside.Hosts) {
-		warningsFor := func(caller context.Context) string {
-			return fmt.Sprint(s.ServiceWarnings(caller, s.View().Service(model.ServiceID(ledgerID(s)))))
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		ledger := addExternalService(t, cluster, "ledger")
+		cluster.deployAndWait(t, shopProject(appSpec{Name: "web", Uses: ledger}))
+		keyOfBlog := callerWithKey(t, cluster.Server, "ci", model.Deployer, model.KeyScope{Project: "blog"})
+
+		wantContains(t, warningsOfService(fixture.Ctx, cluster, ledger), "SERVICE_IN_USE", "is used by shop/web")
+		wantNotContains(t, warningsOfService(keyOfBlog, cluster, ledger), "shop")
+
+		_, _, err := cluster.RegisterService(fixture.Ctx, serviceWithTCPCheck("ledger", "198.51.100.6"))
+		fixture.NoError(t, err)
+		cluster.RunFor(15 * time.Second)
+		wantNotContains(t, warningsOfService(fixture.Ctx, cluster, ledger), "shop")
+	})
+}
+
+// warningsOfService returns the warnings that a caller gets for a service as one text.
+func warningsOfService(caller context.Context, cluster *testCluster, service *externalService) string {
+	return fmt.Sprint(cluster.ServiceWarnings(caller, cluster.View().Service(model.ServiceID(service.ID))))
+}
+
+// The values of a project's stored variables are confidential. If such a value names an external service, only an
+// administrator's why names that service as the cause of an outage. The project's key and the change log get its id.
+func TestExternalUse_AStoredValueStaysOutOfTheChangeLog(t *testing.T) {
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web)
+		ledger := addExternalService(t, cluster, "ledger")
+		_, err := cluster.SetProjectVariables(fixture.Ctx,
+			model.SetProjectVariablesInput{Project: "shop", Variables: model.Map{"DB": ledger.FeedName}})
+		fixture.NoError(t, err)
+		revisionBefore := cluster.View().Head().Revision
+		web.Command = "serve-v2"
+		update := shopProject(web)
+		update.Apps[0].App.Env["DB"] = "{{muster.env:DB}}" // refers to the stored variable
+		cluster.deployAndWait(t, update)
+		wantContains(t, warningsOfService(fixture.Ctx, cluster, ledger), "shop/web") // the server has noticed the use
+
+		ledger.refuseConnections()
+		cluster.RunFor(15 * time.Second)
+		cluster.simulateCommand("serve-v2", runsUnhealthy)
+		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true})
+		cluster.RunFor(70 * time.Second)
+
+		// An administrator gets the name.
+		causeWithID := "uses an external service (" + ledger.ID + "), which is down"
+		for _, object := range []string{"shop", "shop/web"} {
+			wantContains(t, whyText(t, cluster, object), "uses the external service ledger, which is down")
+			wantNotContains(t, whyText(t, cluster, object), causeWithID)
 		}
-		s.Has(warningsFor(fixture.Ctx), "SERVICE_IN_USE", "is used by shop/web")
-		_, key := s.MustCreateKey(s.T, model.CreateAccessKeyInput{
-			Name: "ci", Role: model.Deployer, Scope: &model.KeyScope{Project: "blog"},
-		})
-		s.Has(warningsFor(s.Holder(s.T, key)), "!shop")
 
-		second := fixture.CheckedLedger()
-		second.Address = healthtest.HostAt(6)
-		s.Must(s.RegisterService(fixture.Ctx, second))
-		s.RunFor(15 * time.Second)
-		s.Has(warningsFor(fixture.Ctx), "!shop")
-	})
-}
+		// The key of the project gets only the id.
+		keyOfShop := callerWithKey(t, cluster.Server, "ci", model.Deployer, model.KeyScope{Project: "shop"})
+		reasons := fmt.Sprint(askWhy(t, keyOfShop, cluster.Server, "shop/web").Because)
+		wantContains(t, reasons, causeWithID)
+		wantNotContains(t, reasons, "ledger")
 
-func TestUptime_ServerErrorsBehindAFrontPageAreAnOutage(t *testing.T) {
-	t.Parallel()
-	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-		s.FailRequests("pages", true)
-		s.IngressReport.Outages[0].Paths = 5 // most requests succeed
-		s.RunFor(time.Minute)
-		before := healthtest.UptimeOf(t, s.Server, "web").Down
-		s.RunFor(time.Minute)
-		fixture.Equal(t, "the downtime while only some paths fail", before, healthtest.UptimeOf(t, s.Server, "web").Down)
-
-		s.FailRequests("pages", true)
-		s.RunFor(time.Minute)
-		s.IngressReport.Outages = nil
-		s.RunFor(time.Minute)
-		outage := healthtest.UptimeOf(t, s.Server, "web").Outages[0]
-		s.Has(outage.Reason, "get server errors")
-		if outage.Duration < time.Minute || outage.EndedAt == nil {
-			t.Errorf("the outage is %+v, want one of a minute that has ended", outage)
-		}
-	})
-}
-
-func TestUptime_AOneShotHasNone(t *testing.T) {
-	t.Parallel()
-	fixture.WithShop(t, []int{8192}, func(t *testing.T, s *fixture.Shop) {
-		s.Acts["migrate"] = ""
-		s.Apply(fixture.ThreeTiers("migrate", "web"))
-		s.Advance(15 * time.Second)
-		s.Acts["migrate"] = "exit 0"
-		s.Reach(model.ProjectRunning, "")
-		s.Advance(15 * time.Second)
-		fixture.Equal(t, "the uptime of migrate", nil, healthtest.UptimeOf(t, s.Server, "migrate"))
-		fixture.Equal(t, "whether web has one", true, healthtest.UptimeOf(t, s.Server, "web") != nil)
-	})
-}
-
-func TestAlerts_ANewerBrokenVersionIsSentAgain(t *testing.T) {
-	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(_ *testing.T, p *healthtest.FaultyCluster) {
-		attach(p, func(r *registry.Registry) {
-			r.FetchPage = func(_ context.Context, request model.PageRequest) (model.PageAnswer, error) {
-				if command := r.View().ServicesOf(request.Instance)[0].Command[0]; command != "proxy" {
-					return fixture.AnswerFrontPage(command, request), nil
-				}
-				return fixture.AnswerAsProxy(r, request), nil
+		// So does every change about the project. The service's own alert may name both.
+		const mostChanges = 1000
+		changes, err := cluster.Database.ChangesAfter(fixture.Ctx, revisionBefore, mostChanges)
+		fixture.NoError(t, err)
+		var changesOfShop string
+		for _, change := range changes {
+			isAlertOfService := strings.Contains(change.Object, `"code":"SERVICE_UNHEALTHY"`)
+			if strings.Contains(change.Object, "shop") && !isAlertOfService {
+				wantNotContains(t, change.Object+change.Reason, "ledger", ledger.Address)
+				changesOfShop += change.Object
 			}
-		})
-		p.Up(fixture.ProxiedFile("good"))
-		p.WantAlerts(time.Minute, "problem cluster/NO_INGRESS")
-		for k, command := range []string{"500", "502"} {
-			p.Apply(fixture.ProxiedFile(command))
-			messages := p.WantAlerts(4*time.Minute, "problem project/shop")
-			p.Has(messages[0].Summary, fmt.Sprint("version ", k+2, " of project shop is broken"))
 		}
-		p.WantAlerts(15 * time.Minute)
+		wantContains(t, changesOfShop, causeWithID)
 	})
 }

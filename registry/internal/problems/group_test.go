@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -12,174 +13,326 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-// wantGroups compares id, severity and counts of the groups, and whether they have an uptime.
-func wantGroups(s *healthtest.UptimeSite, caller context.Context, want ...string) {
-	s.T.Helper()
-	s.Advance(2 * time.Second)
-	var got []string
-	for _, group := range healthtest.GroupsOf(s.T, caller, s.Server, model.ServiceGroupFilter{WithRemoved: true}) {
-		uptime, _ := group.Uptime(caller, 1)
-		counts := group.Counts
-		got = append(got, fmt.Sprintf("%s %s %d/%d%s%s", group.ID(), group.Severity, counts.OK, counts.Total(),
-			fixture.When(group.Removed, " removed"), fixture.When(uptime != nil, " uptime")))
+// A service group is the replicas of one app, or the external services of one name. Its id is "app/PROJECT/NAME" or
+// "service/PROJECT/NAME", and the default project is main.
+
+// The addresses of simulated external hosts.
+const (
+	firstHost  = "198.51.100.1"
+	secondHost = "198.51.100.2"
+	thirdHost  = "198.51.100.3"
+)
+
+// timeToJudge is enough for the server to bring its groups up to date.
+const timeToJudge = 2 * time.Second
+
+// withNodeAndExternalHosts runs a parallel test on a cluster with the node n1. Each external host accepts connections.
+func withNodeAndExternalHosts(t *testing.T, test func(*testing.T, *healthtest.UptimeSite)) {
+	healthtest.WithUptime(t, func(cluster *healthtest.UptimeSite) { test(cluster.T, cluster) })
+}
+
+// registerService registers an external service.
+func registerService(t *testing.T, cluster *healthtest.UptimeSite, input model.RegisterServiceInput) *model.Service {
+	t.Helper()
+	service, _, err := cluster.RegisterService(fixture.Ctx, input)
+	fixture.NoError(t, err)
+	return service
+}
+
+// registerHealthyService registers an external service whose check "alive" is OK until reportCheck says otherwise.
+func registerHealthyService(t *testing.T, cluster *healthtest.UptimeSite, name, address string) *model.Service {
+	t.Helper()
+	service := registerService(t, cluster, model.RegisterServiceInput{
+		Name:    name,
+		Address: address,
+		Port:    5432,
+		Checks:  []model.Check{{Name: "alive", Kind: model.TTLCheck, Interval: 24 * time.Hour}},
+	})
+	synctest.Wait()
+	reportCheck(t, cluster, service, model.CheckOK)
+	return service
+}
+
+func reportCheck(t *testing.T, cluster *healthtest.UptimeSite, service *model.Service, status model.CheckStatus) {
+	t.Helper()
+	_, err := cluster.ReportCheck(fixture.Ctx, model.ReportCheckInput{ServiceID: service.ID, Check: "alive", Status: status})
+	fixture.NoError(t, err)
+}
+
+// deployWebAppIn deploys the app web with one replica in a project, and does not wait.
+func deployWebAppIn(t *testing.T, cluster *healthtest.UptimeSite, project string) {
+	t.Helper()
+	app := webApp()
+	app.Project = project
+	_, err := cluster.DeployApp(fixture.Ctx, app)
+	fixture.NoError(t, err)
+}
+
+// group is what a caller sees of a service group.
+type group struct {
+	ID        string
+	Severity  model.Severity
+	Members   int
+	OKMembers int
+	Removed   bool
+	HasUptime bool
+}
+
+// wantGroups compares all groups that a caller sees, including removed ones, in their order.
+func wantGroups(t *testing.T, caller context.Context, cluster *healthtest.UptimeSite, want ...group) {
+	t.Helper()
+	var got []group
+	for _, seen := range healthtest.GroupsOf(t, caller, cluster.Server, model.ServiceGroupFilter{WithRemoved: true}) {
+		const days = 1
+		uptime, _ := seen.Uptime(caller, days)
+		got = append(got, group{
+			ID:        seen.ID(),
+			Severity:  seen.Severity,
+			Members:   seen.Counts.Total(),
+			OKMembers: seen.Counts.OK,
+			Removed:   seen.Removed,
+			HasUptime: uptime != nil,
+		})
 	}
-	fixture.Equal(s.T, "the groups", want, got)
+	fixture.Equal(t, "the groups", want, got)
 }
 
-func TestGroups_Severity(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		unchecked := healthtest.Database(3)
-		unchecked.Checks = nil
-		fixture.NoError(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, unchecked)))
-		wantGroups(s, fixture.Ctx, "service/main/db OK 0/1")
-		s.AddDatabase(1)
-		s.AddDatabase(2)
-		wantGroups(s, fixture.Ctx, "service/main/db OK 2/3 uptime")
-		s.ReportDatabase(1, model.CheckCritical)
-		wantGroups(s, fixture.Ctx, "service/main/db WARNING 1/3 uptime")
-		healthtest.Maintain(s.T, s.Server, model.SetMaintenanceInput{ServiceID: "svc-3"})
-		wantGroups(s, fixture.Ctx, "service/main/db CRITICAL 0/3 uptime")
-		fixture.Equal(s.T, "the reason", "198.51.100.1:5432: its check alive is CRITICAL", healthtest.UptimeOf(s.T, s.Server, "db").Outages[0].Reason)
-		for _, id := range []model.ServiceID{"svc-1", "svc-2", "svc-3"} {
-			fixture.NoError(s.T, fixture.ErrOf3(s.RemoveService(fixture.Ctx, id)))
+func wantNoGroups(t *testing.T, caller context.Context, cluster *healthtest.UptimeSite) {
+	t.Helper()
+	wantGroups(t, caller, cluster)
+}
+
+// A group of external services is WARNING while some of its checked members work, and CRITICAL when none does. A member
+// without a check counts neither way. After the removal of all members, the group remains only for its uptime.
+func TestGroups_SeverityFollowsTheCheckedMembers(t *testing.T) {
+	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
+		const id = "service/main/db"
+		unchecked := registerService(t, cluster, model.RegisterServiceInput{Name: "db", Address: thirdHost, Port: 5432})
+		cluster.Advance(timeToJudge)
+		wantGroups(t, fixture.Ctx, cluster, group{ID: id, Severity: model.SeverityOK, Members: 1, OKMembers: 0, HasUptime: false})
+
+		first := registerHealthyService(t, cluster, "db", firstHost)
+		second := registerHealthyService(t, cluster, "db", secondHost)
+		cluster.Advance(timeToJudge)
+		wantGroups(t, fixture.Ctx, cluster, group{ID: id, Severity: model.SeverityOK, Members: 3, OKMembers: 2, HasUptime: true})
+
+		reportCheck(t, cluster, first, model.CheckCritical)
+		cluster.Advance(timeToJudge)
+		wantGroups(t, fixture.Ctx, cluster, group{ID: id, Severity: model.SeverityWarning, Members: 3, OKMembers: 1, HasUptime: true})
+
+		// The last working member goes into maintenance. The outage is blamed on the one that has failed.
+		_, err := cluster.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: second.ID})
+		fixture.NoError(t, err)
+		cluster.Advance(timeToJudge)
+		wantGroups(t, fixture.Ctx, cluster, group{ID: id, Severity: model.SeverityCritical, Members: 3, OKMembers: 0, HasUptime: true})
+		fixture.Equal(t, "the reason of the outage", firstHost+":5432: its check alive is CRITICAL",
+			healthtest.UptimeOf(t, cluster.Server, "db").Outages[0].Reason)
+
+		for _, service := range []*model.Service{unchecked, first, second} {
+			_, _, err := cluster.RemoveService(fixture.Ctx, service.ID)
+			fixture.NoError(t, err)
 		}
-		wantGroups(s, fixture.Ctx, "service/main/db IDLE 0/0 removed uptime")
-		fixture.Equal(s.T, "the present groups", 0, len(healthtest.GroupsOf(s.T, fixture.Ctx, s.Server, model.ServiceGroupFilter{})))
+		cluster.Advance(timeToJudge)
+		wantGroups(t, fixture.Ctx, cluster, group{ID: id, Severity: model.SeverityIdle, Removed: true, HasUptime: true})
+		notRemoved := healthtest.GroupsOf(t, fixture.Ctx, cluster.Server, model.ServiceGroupFilter{WithRemoved: false})
+		fixture.Equal(t, "the groups that are not removed", 0, len(notRemoved))
 	})
 }
 
-func TestGroups_Pages(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		s.AddDatabase(1)
-		s.Runs(fixture.WebApp(2))
-		s.Silent[s.Machines[0].UID] = true
-		s.Advance(time.Minute)
-		for worstFirst, want := range map[bool][]string{false: {"db", "web"}, true: {"web", "db"}} {
-			var got []string
-			page := model.PageInput{First: new(1)}
-			for hasMore := true; hasMore; {
-				found, err := s.ServiceGroups(fixture.Ctx, nil, page, worstFirst)
-				fixture.NoError(s.T, err)
-				fixture.Equal(s.T, "the counts", model.SeverityCounts{OK: 1, Critical: 1}, found.Counts)
-				got = append(got, found.Nodes()[0].Name)
-				page.After, hasMore = found.PageInfo.EndCursor, found.PageInfo.HasNextPage
+// Groups come by name, or with the worst first. Each page has the counts of the whole list, and a cursor of one order
+// is refused in the other.
+func TestGroups_ComeInPagesByNameOrWorstFirst(t *testing.T) {
+	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
+		// The group db is OK. The group web is CRITICAL, because the node of its two replicas is silent.
+		registerHealthyService(t, cluster, "db", firstHost)
+		web := webApp()
+		web.Replicas = new(2)
+		_, err := cluster.DeployApp(fixture.Ctx, web)
+		fixture.NoError(t, err)
+		cluster.Advance(30 * time.Second)
+		fixture.Equal(t, "the status of web", model.AppRunning, cluster.View().AppAt("web").Status)
+		cluster.Silent[cluster.View().LiveNode("n1").UID] = true
+		cluster.Advance(time.Minute)
+		fixture.Equal(t, "the outages of web", 1, healthtest.UptimeOf(t, cluster.Server, "web").OutageCount)
+
+		for _, test := range []struct {
+			worstFirst bool
+			wantNames  []string
+		}{
+			{worstFirst: false, wantNames: []string{"db", "web"}},
+			{worstFirst: true, wantNames: []string{"web", "db"}},
+		} {
+			var names []string
+			next := model.PageInput{First: new(1)}
+			for hasNextPage := true; hasNextPage; {
+				page, err := cluster.ServiceGroups(fixture.Ctx, nil, next, test.worstFirst)
+				fixture.NoError(t, err)
+				fixture.Equal(t, "the counts", model.SeverityCounts{OK: 1, Critical: 1}, page.Counts)
+				names = append(names, page.Nodes()[0].Name)
+				next.After, hasNextPage = page.PageInfo.EndCursor, page.PageInfo.HasNextPage
 			}
-			fixture.Equal(s.T, "the order", want, got)
-			_, err := s.ServiceGroups(fixture.Ctx, nil, page, !worstFirst)
-			fixture.WantCode(s.T, err, model.Invalid)
+			fixture.Equal(t, "the order", test.wantNames, names)
+
+			_, errInOtherOrder := cluster.ServiceGroups(fixture.Ctx, nil, next, !test.worstFirst)
+			fixture.WantCode(t, errInOtherOrder, model.Invalid)
 		}
-		fixture.Equal(s.T, "the outages of an app on a silent node", 1, healthtest.UptimeOf(s.T, s.Server, "web").OutageCount)
 	})
 }
 
+// Groups are sorted by project and then by name, whether they are apps or external services. If both have the same
+// name, the app comes first.
 func TestGroups_AppsAndExternalServicesAreSortedTogether(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		for _, project := range []string{"shop", "", "blog"} {
-			in := fixture.WebApp(1)
-			in.Project = project
-			s.MustDeploy(in)
+	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
+		const defaultProject = ""
+		for _, project := range []string{"shop", defaultProject, "blog"} {
+			deployWebAppIn(t, cluster, project)
 		}
-		for k, name := range []string{"web-2", "web", "db", "web", "worker"} {
-			in := healthtest.Database(k + 1)
-			in.Name = name
-			fixture.NoError(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, in)))
+		for index, name := range []string{"web-2", "web", "db", "web", "worker"} { // two of them form one group
+			registerService(t, cluster, serviceWithTCPCheck(name, fmt.Sprint("198.51.100.", index+1)))
 		}
-		var got []string
-		for _, group := range healthtest.GroupsOf(s.T, fixture.Ctx, s.Server, model.ServiceGroupFilter{}) {
-			got = append(got, group.ID())
+
+		var ids []string
+		for _, group := range healthtest.GroupsOf(t, fixture.Ctx, cluster.Server, model.ServiceGroupFilter{}) {
+			ids = append(ids, group.ID())
 		}
-		fixture.Equal(s.T, "the groups", []string{
-			"app/blog/web", "service/main/db", "app/main/web", "service/main/web", "service/main/web-2",
-			"service/main/worker", "app/shop/web",
-		}, got)
+
+		fixture.Equal(t, "the groups", []string{
+			"app/blog/web",
+			"service/main/db",
+			"app/main/web",
+			"service/main/web",
+			"service/main/web-2",
+			"service/main/worker",
+			"app/shop/web",
+		}, ids)
 	})
 }
 
+// The key of a project sees only the groups of that project. The key of a node sees only the external services that are
+// listed under that node, and neither their project nor the group's uptime, which would tell of other members.
 func TestGroups_AKeyWithAScopeLearnsNothingOfOthers(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		for _, project := range []string{"Shop", "blog"} {
-			in := fixture.WebApp(1)
-			in.Project = project
-			s.MustDeploy(in)
-		}
-		s.AddDatabase(1)
-		s.ReportDatabase(1, model.CheckCritical)
-		listed := healthtest.Database(2)
-		listed.NodeID = "n1"
-		fixture.NoError(s.T, fixture.ErrOf3(s.RegisterService(fixture.Ctx, listed)))
-		s.Advance(30 * time.Second)
-		wantGroups(s, fixture.Ctx, "app/blog/web OK 1/1 uptime", "service/main/db WARNING 1/2 uptime", "app/shop/web OK 1/1 uptime")
-		keys := &healthtest.ExternalSite{Server: s.Server, T: s.T}
-		shop := keys.NewCaller("shop", model.Deployer, &model.KeyScope{Project: "shop"})
-		wantGroups(s, shop, "app/shop/web OK 1/1 uptime")
-		wantGroups(s, keys.NewCaller("n1", model.Viewer, &model.KeyScope{Nodes: []string{"n1"}}), "service//db OK 1/1")
-		wantGroups(s, keys.NewCaller("n2", model.Viewer, &model.KeyScope{Nodes: []string{"n2"}}))
+	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
+		deployWebAppIn(t, cluster, "Shop") // the case of a project's name does not matter
+		deployWebAppIn(t, cluster, "blog")
+		failing := registerHealthyService(t, cluster, "db", firstHost)
+		reportCheck(t, cluster, failing, model.CheckCritical)
+		workingOnN1 := serviceWithTCPCheck("db", secondHost)
+		workingOnN1.NodeID = "n1"
+		registerService(t, cluster, workingOnN1)
+		cluster.Advance(30 * time.Second)
 
-		// The next app with the name may have another owner.
-		fixture.NoError(s.T, fixture.ErrOf3(s.RemoveApp(fixture.Ctx, "Shop/web")))
-		s.Advance(30 * time.Second)
-		wantGroups(s, shop)
-		next := fixture.WebApp(1)
-		next.Project = "shop"
-		s.MustDeploy(next)
-		s.Advance(30 * time.Second)
-		wantGroups(s, shop, "app/shop/web OK 1/1")
-		s.PassAsFollower(healthtest.OneDay)
-		s.Advance(time.Second)
-		got, _ := healthtest.GroupsOf(s.T, shop, s.Server, model.ServiceGroupFilter{})[0].Uptime(shop, 90)
-		fixture.Equal(s.T, "the beginning of its history", time.Now().UTC().Truncate(healthtest.OneDay), got.Since)
+		keyOfShop := callerWithKey(t, cluster.Server, "shop", model.Deployer, model.KeyScope{Project: "shop"})
+		keyOfN1 := callerWithKey(t, cluster.Server, "n1", model.Viewer, model.KeyScope{Nodes: []string{"n1"}})
+		keyOfN2 := callerWithKey(t, cluster.Server, "n2", model.Viewer, model.KeyScope{Nodes: []string{"n2"}})
+
+		blog := group{ID: "app/blog/web", Severity: model.SeverityOK, Members: 1, OKMembers: 1, HasUptime: true}
+		shop := group{ID: "app/shop/web", Severity: model.SeverityOK, Members: 1, OKMembers: 1, HasUptime: true}
+		wholeDB := group{ID: "service/main/db", Severity: model.SeverityWarning, Members: 2, OKMembers: 1, HasUptime: true}
+		partOfDB := group{ID: "service//db", Severity: model.SeverityOK, Members: 1, OKMembers: 1, HasUptime: false}
+		wantGroups(t, fixture.Ctx, cluster, blog, wholeDB, shop)
+		wantGroups(t, keyOfShop, cluster, shop)
+		wantGroups(t, keyOfN1, cluster, partOfDB)
+		wantNoGroups(t, keyOfN2, cluster)
 	})
 }
 
+// A new app with the name of a removed one may have another owner. So the key of a project sees no removed groups, and
+// sees the uptime of a new app only from the first day that the app has to itself.
+func TestGroups_AKeyOfAProjectLearnsNothingOfARemovedApp(t *testing.T) {
+	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
+		const day = 24 * time.Hour
+		keyOfShop := callerWithKey(t, cluster.Server, "shop", model.Deployer, model.KeyScope{Project: "shop"})
+		deployWebAppIn(t, cluster, "Shop")
+		cluster.Advance(30 * time.Second)
+
+		_, _, err := cluster.RemoveApp(fixture.Ctx, "Shop/web")
+		fixture.NoError(t, err)
+		cluster.Advance(30 * time.Second)
+		wantNoGroups(t, keyOfShop, cluster)
+
+		deployWebAppIn(t, cluster, "shop")
+		cluster.Advance(30 * time.Second)
+		wantGroups(t, keyOfShop, cluster,
+			group{ID: "app/shop/web", Severity: model.SeverityOK, Members: 1, OKMembers: 1, HasUptime: false})
+
+		cluster.PassAsFollower(day) // skips a day without simulating it
+		cluster.Advance(time.Second)
+		const daysAskedFor = 90
+		web := healthtest.GroupsOf(t, keyOfShop, cluster.Server, model.ServiceGroupFilter{})[0]
+		uptime, err := web.Uptime(keyOfShop, daysAskedFor)
+		fixture.NoError(t, err)
+		startOfToday := time.Now().UTC().Truncate(day)
+		fixture.Equal(t, "the beginning of the history", startOfToday, uptime.Since)
+	})
+}
+
+// A service whose check warns leaves the discovery feed. If it is the group's only member, clients find nothing, so the
+// group is CRITICAL and has an outage. For a service that is not published, the warning is only a warning.
 func TestGroups_AWarningThatEmptiesTheFeedIsAnOutage(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		s.AddDatabase(1)
-		s.ReportDatabase(1, model.CheckWarning)
-		wantGroups(s, fixture.Ctx, "service/main/db CRITICAL 0/1 uptime")
-		fixture.Equal(s.T, "the outages", 1, healthtest.UptimeOf(s.T, s.Server, "db").OutageCount)
-		unpublished := model.UpdateServiceInput{ID: "db", RegisterWhenStable: []model.RegistrationSpec{}}
-		fixture.NoError(s.T, fixture.ErrOf3(s.UpdateService(fixture.Ctx, unpublished)))
-		wantGroups(s, fixture.Ctx, "service/main/db WARNING 0/1 uptime")
+	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
+		db := registerHealthyService(t, cluster, "db", firstHost) // published by default
+
+		reportCheck(t, cluster, db, model.CheckWarning)
+		cluster.Advance(timeToJudge)
+		wantGroups(t, fixture.Ctx, cluster,
+			group{ID: "service/main/db", Severity: model.SeverityCritical, Members: 1, OKMembers: 0, HasUptime: true})
+		fixture.Equal(t, "the outages", 1, healthtest.UptimeOf(t, cluster.Server, "db").OutageCount)
+
+		unpublish := model.UpdateServiceInput{ID: "db", RegisterWhenStable: []model.RegistrationSpec{}}
+		_, _, err := cluster.UpdateService(fixture.Ctx, unpublish)
+		fixture.NoError(t, err)
+		cluster.Advance(timeToJudge)
+		wantGroups(t, fixture.Ctx, cluster,
+			group{ID: "service/main/db", Severity: model.SeverityWarning, Members: 1, OKMembers: 0, HasUptime: true})
 	})
 }
 
+// If warnings take all members of a group out of the feed, that is one outage. So exactly one member becomes critical
+// and has a critical problem, in all views, until some member works again.
 func TestGroups_AnOutageByWarningsIsOneCriticalProblem(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		s.AddDatabase(1)
-		s.AddDatabase(2)
-		board := healthtest.NewBoard(s.T, s.Server, model.HealthFilter{})
-		wantCritical := func(want int) {
-			s.T.Helper()
-			s.Advance(5 * time.Minute)
-			board.WantAgreement()
-			problems := 0
-			for service := range s.View().Services() {
-				if state.HasCriticalProblem(s.View(), string(service.ID)) {
-					problems++
+	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
+		first := registerHealthyService(t, cluster, "db", firstHost)
+		second := registerHealthyService(t, cluster, "db", secondHost)
+		subscriber := subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
+
+		for _, step := range []struct {
+			name         string
+			service      *model.Service
+			report       model.CheckStatus
+			wantCritical int
+		}{
+			{name: "one warns", service: first, report: model.CheckWarning, wantCritical: 0},
+			{name: "both warn", service: second, report: model.CheckWarning, wantCritical: 1},
+			{name: "one works again", service: second, report: model.CheckOK, wantCritical: 0},
+		} {
+			reportCheck(t, cluster, step.service, step.report)
+			cluster.Advance(5 * time.Minute)
+
+			wantAllViewsAgree(t, subscriber)
+			criticalProblems := 0
+			for _, member := range []*model.Service{first, second} {
+				if state.HasCriticalProblem(cluster.View(), string(member.ID)) {
+					criticalProblems++
 				}
 			}
-			fixture.Equal(s.T, "the critical problems", want, problems)
-			group := healthtest.GroupsOf(s.T, fixture.Ctx, s.Server, model.ServiceGroupFilter{})[0]
-			fixture.Equal(s.T, "the critical members", want, group.Counts.Critical)
+			fixture.Equal(t, "critical problems when "+step.name, step.wantCritical, criticalProblems)
+			db := healthtest.GroupsOf(t, fixture.Ctx, cluster.Server, model.ServiceGroupFilter{})[0]
+			fixture.Equal(t, "critical members when "+step.name, step.wantCritical, db.Counts.Critical)
 		}
-		s.ReportDatabase(1, model.CheckWarning)
-		wantCritical(0)
-		s.ReportDatabase(2, model.CheckWarning)
-		wantCritical(1)
-		s.ReportDatabase(2, model.CheckOK)
-		wantCritical(0)
 	})
 }
 
+// If several external services share a name, why explains the worst of them, and says how to select another.
 func TestWhy_ANameOfSeveralExternalServicesMeansTheWorst(t *testing.T) {
-	healthtest.WithUptime(t, func(s *healthtest.UptimeSite) {
-		s.AddDatabase(1)
-		s.AddDatabase(2)
-		s.ReportDatabase(2, model.CheckCritical)
-		why, err := s.Why(fixture.Ctx, "db", false)
-		fixture.NoError(s.T, err)
-		fixture.Equal(s.T, "the subject", "svc-2", why.ID)
-		fixture.Equal(s.T, "the last cause", "2 services are named db, with problems in 1: select one with db@ADDRESS",
+	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
+		registerHealthyService(t, cluster, "db", firstHost)
+		failing := registerHealthyService(t, cluster, "db", secondHost)
+		reportCheck(t, cluster, failing, model.CheckCritical)
+
+		why := askWhy(t, fixture.Ctx, cluster.Server, "db")
+
+		fixture.Equal(t, "the subject", string(failing.ID), why.ID)
+		fixture.Equal(t, "the last reason", "2 services are named db, with problems in 1: select one with db@ADDRESS",
 			why.Because[len(why.Because)-1])
 	})
 }

@@ -4,51 +4,73 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
-	"github.com/muster-cloud/muster/registry/watch"
 )
 
+// If a domain moves from one project to another, a subscriber of the first project gets an event which says that the
+// domain has left its filter. A subscriber of the second gets an ordinary one.
 func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 	t.Parallel()
-	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-		start := s.ServerInfo().Cursor
-		s.Must(s.RemoveApp(fixture.Ctx, "shop/web"))
-		in := fixture.ShopFile("web")
-		in.Name, in.Source = "blog", "/src/blog"
-		in.Apps[0].App.Hosts = []model.HostInput{{Host: "shop.localhost", Port: new(80)}}
-		s.Must(s.Versions().Apply(fixture.Ctx, in))
-		for project, left := range map[string]bool{"shop": true, "blog": false} {
-			filter := &model.HealthFilter{Project: &project, Kinds: []model.ChangeKind{model.KindHost}}
-			var got []bool
-			for _, e := range s.Follow(t, fixture.Ctx, filter, watch.Request{Since: &start})() {
-				if e.Type == model.EventChange {
-					got = append(got, e.Left)
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}) // in shop
+		start := cluster.ServerInfo().Cursor
+
+		_, _, err := cluster.RemoveApp(fixture.Ctx, "shop/web")
+		fixture.NoError(t, err)
+		blog := shopProject(appSpec{Name: "web", Domain: "shop.localhost"})
+		blog.Name, blog.Source = "blog", "/src/blog"
+		_, _, err = cluster.Versions().Apply(fixture.Ctx, blog)
+		fixture.NoError(t, err)
+
+		for _, test := range []struct {
+			project  string
+			wantLeft bool
+		}{
+			{project: "shop", wantLeft: true},
+			{project: "blog", wantLeft: false},
+		} {
+			domainsOfProject := &model.HealthFilter{Project: &test.project, Kinds: []model.ChangeKind{model.KindHost}}
+			subscription := subscribeToHealth(t, cluster.Server, healthArguments{Filter: domainsOfProject, Since: &start})
+			var left []bool
+			for _, event := range subscription.newEvents() {
+				if event.Type == model.EventChange {
+					left = append(left, event.Left)
 				}
 			}
-			fixture.Equal(t, "left, in the events of "+project, []bool{left}, got)
+			fixture.Equal(t, "the field left in each event for "+test.project, []bool{test.wantLeft}, left)
 		}
 	})
 }
 
+// An outage of a domain changes the severity of its app, although the app's record stays the same. A subscriber of apps
+// gets an event when the outage begins, and when it ends.
 func TestHealth_AnAppFollowsTheOutageOfItsDomain(t *testing.T) {
 	t.Parallel()
-	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-		filter := &model.HealthFilter{All: true, Kinds: []model.ChangeKind{model.KindApp}}
-		events := s.Follow(t, fixture.Ctx, filter, watch.Request{Since: new(s.ServerInfo().Cursor)})
-		lastSeverity := func() (last model.Severity) {
-			for _, e := range events() {
-				if e.Type == model.EventChange && e.Problem() == nil {
-					last = *s.EventSeverity(fixture.Ctx, e)
-				}
-			}
-			return last
-		}
-		s.FailRequests("errors", false)
-		fixture.Equal(t, "during the outage", model.SeverityCritical, lastSeverity())
-		s.IngressReport.Outages = nil
-		s.RunFor(time.Minute)
-		fixture.Equal(t, "afterwards", model.SeverityOK, lastSeverity())
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		ingress := deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
+		apps := subscribeToHealth(t, cluster.Server, healthArguments{
+			Filter: &model.HealthFilter{All: true, Kinds: []model.ChangeKind{model.KindApp}},
+			Since:  new(cluster.ServerInfo().Cursor),
+		})
+
+		ingress.reportOutage(outage{Cause: routing.Errors})
+		cluster.RunFor(10 * time.Second)
+		fixture.Equal(t, "during the outage", model.SeverityCritical, severityInLastChange(cluster, apps.newEvents()))
+
+		ingress.reportNoOutage()
+		cluster.RunFor(time.Minute)
+		fixture.Equal(t, "after the outage", model.SeverityOK, severityInLastChange(cluster, apps.newEvents()))
 	})
+}
+
+// severityInLastChange returns the severity in the last event about a change of an object, or "" if there is none.
+func severityInLastChange(cluster *testCluster, events []*model.Event) (last model.Severity) {
+	for _, event := range events {
+		if event.Type == model.EventChange && event.Problem() == nil {
+			last = *cluster.EventSeverity(fixture.Ctx, event)
+		}
+	}
+	return last
 }

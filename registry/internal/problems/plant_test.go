@@ -1,7 +1,6 @@
 package problems_test
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,12 +9,15 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
+	"testing"
 	"testing/fstest"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup/place"
+	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/internal/test/inbox"
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
@@ -26,482 +28,633 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// faultSwitch turns the fault of one code on or off.
-type faultSwitch func(p *healthtest.FaultyCluster, on bool)
+// A fault causes the problem of one code in a new cluster of three nodes. It returns the function that repairs the
+// cluster. The server may restart in between.
+type fault func(t *testing.T, cluster *testCluster) (repair func())
 
-func plants() map[string]faultSwitch {
-	all := backupPlants()
-	for _, group := range []map[string]faultSwitch{
-		objectPlants(), updatePlants(), serverPlants(), nodePlants(), dataPlants(), hostPlants(), stepPlants(),
-		externalPlants(),
+// faultsByCode returns the fault of each problem code.
+func faultsByCode() map[string]fault {
+	all := map[string]fault{}
+	for _, group := range []map[string]fault{
+		objectFaults(), updateFaults(), serverFaults(), feedAndAlertFaults(), nodeFaults(), agentFaults(), volumeFaults(),
+		domainFaults(), backupFaults(), externalServiceFaults(),
 	} {
 		maps.Copy(all, group)
 	}
 	return all
 }
 
-func objectPlants() map[string]faultSwitch {
-	return map[string]faultSwitch{
-		"NODE_SILENT": func(p *healthtest.FaultyCluster, on bool) { p.SilenceNodes(on, 1) },
-		"BRAKE":       func(p *healthtest.FaultyCluster, on bool) { p.SilenceNodes(on, 2) },
-		"APP_UNHEALTHY": func(p *healthtest.FaultyCluster, on bool) {
-			healthtest.StartApps(p.AlertCluster, 1, nil)
-			p.Acts["a0"] = fixture.When(on, "crash")
+// causeProblem turns on the fault of a code, and returns the function that turns it off.
+func causeProblem(t *testing.T, cluster *testCluster, code string) (repair func()) {
+	t.Helper()
+	turnOn := faultsByCode()[code]
+	if turnOn == nil {
+		t.Fatalf("%s has no fault in faultsByCode", code)
+	}
+	return turnOn(t, cluster)
+}
+
+func objectFaults() map[string]fault {
+	return map[string]fault{
+		"NODE_SILENT": func(t *testing.T, cluster *testCluster) func() {
+			cluster.silenceAgents("n1")
+			return func() { cluster.resumeAgents(t, "n1") }
 		},
-		"RELEASE_FAILED": func(p *healthtest.FaultyCluster, on bool) {
-			p.Runs(fixture.WebApp(1))
-			if p.Acts["bad"] = "crash"; on {
-				p.MustDeploy(model.DeployAppInput{AppSettings: model.AppSettings{Command: []string{"bad"}}})
+		"BRAKE": func(t *testing.T, cluster *testCluster) func() {
+			cluster.silenceAgents("n1", "n2")
+			return func() { cluster.resumeAgents(t, "n1", "n2") }
+		},
+		"APP_UNHEALTHY": func(t *testing.T, cluster *testCluster) func() {
+			runAppWithDefaults(t, cluster, "worker")
+			cluster.simulateCommand("worker", crashes)
+			return func() { cluster.simulateCommand("worker", runsHealthy) }
+		},
+		"INSTANCE_UNHEALTHY": func(t *testing.T, cluster *testCluster) func() {
+			cluster.editReports(func(report *model.InstanceReportInput) { report.Status = model.Failed })
+			launchFirstInstance(t, cluster)
+			return func() { terminateFirstInstance(t, cluster) }
+		},
+		"SERVICE_UNHEALTHY": func(t *testing.T, cluster *testCluster) func() {
+			deployServiceOnFirstInstance(t, cluster, "plain")
+			cluster.simulateCommand("plain", exitsWithError)
+			return func() { terminateFirstInstance(t, cluster) }
+		},
+		"JOB_FAILING": func(t *testing.T, cluster *testCluster) func() {
+			cluster.deployAndWait(t, shopProject(appSpec{Name: "web"}))
+			cluster.SetJob(fixture.TidyJob("0 12 * * *"))
+			cluster.simulateCommand("tidy", exitsWithError)
+			cluster.RunJob()
+			return func() {
+				cluster.simulateCommand("tidy", exitsSuccessfully)
+				cluster.RunJob()
 			}
 		},
-		"ROLLOUT_PAUSED": func(p *healthtest.FaultyCluster, on bool) {
-			if !on {
-				p.Must(p.ResumeRollout(fixture.Ctx, "web"))
-				return
+		"IMAGE_PULL_FAILED": func(_ *testing.T, cluster *testCluster) func() {
+			cluster.restartServerWith(func(r *registry.Registry) {
+				r.ImageSource, r.Logins = emptyImageRegistry{}, r.Store.(registry.Logins)
+			})
+			_, _, _ = cluster.PullImage(fixture.Ctx, model.PullImageInput{Reference: "images.test/typo:1"})
+			return func() {} // the problem ends by itself
+		},
+	}
+}
+
+// runAppWithDefaults runs an app whose only setting is its command, which is its name.
+func runAppWithDefaults(t *testing.T, cluster *testCluster, name string) {
+	t.Helper()
+	_, err := cluster.DeployApp(fixture.Ctx, model.DeployAppInput{Name: name, AppSettings: model.AppSettings{Command: []string{name}}})
+	fixture.NoError(t, err)
+	cluster.Wait(40 * time.Second)
+}
+
+// launchFirstInstance launches i-1 on n1.
+func launchFirstInstance(t *testing.T, cluster *testCluster) {
+	t.Helper()
+	cluster.Launch(t, model.LaunchInstanceInput{Type: model.Small, Image: "minimal", NodeID: new("n1")})
+	cluster.RunFor(time.Second)
+}
+
+func terminateFirstInstance(t *testing.T, cluster *testCluster) {
+	t.Helper()
+	_, _, err := cluster.TerminateInstance(fixture.Ctx, "i-1")
+	fixture.NoError(t, err)
+}
+
+// deployServiceOnFirstInstance launches i-1 on n1, and deploys svc-1 there, which is published in the feed.
+func deployServiceOnFirstInstance(t *testing.T, cluster *testCluster, command string) {
+	t.Helper()
+	launchFirstInstance(t, cluster)
+	service := fixture.Web("i-1")
+	service.Command = []string{command}
+	service.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}}
+	cluster.Must(cluster.DeployService(fixture.Ctx, service))
+}
+
+func updateFaults() map[string]fault {
+	return map[string]fault{
+		"RELEASE_FAILED": func(_ *testing.T, cluster *testCluster) func() {
+			cluster.Runs(webApp())
+			cluster.simulateCommand("bad", crashes)
+			cluster.MustDeploy(model.DeployAppInput{AppSettings: model.AppSettings{Command: []string{"bad"}}})
+			return func() { cluster.Runs(webApp()) }
+		},
+		"ROLLOUT_PAUSED": func(_ *testing.T, cluster *testCluster) func() {
+			app := webApp()
+			app.Replicas = new(2)
+			cluster.Runs(app)
+			cluster.MustDeploy(model.DeployAppInput{Env: model.Map{"A": "new"}})
+			cluster.Must(cluster.PauseRollout(fixture.Ctx, "web"))
+			return func() { cluster.Must(cluster.ResumeRollout(fixture.Ctx, "web")) }
+		},
+		"VERSION_BROKEN": func(t *testing.T, cluster *testCluster) func() {
+			cluster.restartServerWith(func(r *registry.Registry) {
+				r.FetchPage = func(_ context.Context, request model.PageRequest) (model.PageAnswer, error) {
+					return fixture.AnswerAsProxy(r, request), nil
+				}
+			})
+			cluster.deployAndWait(t, proxiedShopAnswering(http.StatusOK))
+			cluster.startUpdate(t, proxiedShopAnswering(http.StatusInternalServerError))
+			return func() { cluster.deployAndWait(t, proxiedShopAnswering(http.StatusOK)) }
+		},
+		"MIGRATION_OVERDUE": func(t *testing.T, cluster *testCluster) func() {
+			cluster.deployAndWait(t, fixture.ThreeTiers("migrate", "web"))
+			cluster.startUpdate(t, fixture.ThreeTiers("slow-migration", "web2"))
+			return func() { cluster.simulateCommand("slow-migration", exitsSuccessfully) }
+		},
+		"SLOW_START": func(t *testing.T, cluster *testCluster) func() {
+			const oldImage, newImage = 1, 2
+			cluster.simulateCommand("slow", runsUnhealthy)
+			cluster.deployAndWait(t, cluster.WithImage(oldImage, shopProject(appSpec{Name: "web", Volume: "data"})))
+			cluster.startUpdate(t, cluster.WithImage(newImage, shopProject(appSpec{Name: "web", Command: "slow", Volume: "data"})))
+			cluster.RunFor(5 * time.Minute)
+			return func() { cluster.simulateCommand("slow", runsHealthy) }
+		},
+		"SECRET_OUTDATED": func(t *testing.T, cluster *testCluster) func() {
+			fixture.SetSecret(t, cluster.Registry, "shop/pw", "old")
+			cluster.deployAndWait(t, fixture.WithSecret(shopProject(appSpec{Name: "web"})))
+			cluster.editReports(func(report *model.InstanceReportInput) {
+				for index, service := range report.Services {
+					if isFirstWithNewSecret := cluster.View().Service(service.ID).Replica.Release == 2; isFirstWithNewSecret {
+						applyBehaviour(&report.Services[index], exitsWithError)
+					}
+				}
+			})
+			fixture.SetSecret(t, cluster.Registry, "shop/pw", "new")
+			return func() { fixture.SetSecret(t, cluster.Registry, "shop/pw", "new") } // starts a third release
+		},
+		"FOLLOWING_FAILED": followATagThatIsGone,
+	}
+}
+
+func followATagThatIsGone(t *testing.T, cluster *testCluster) (repair func()) {
+	images := &fixture.MovingTags{}
+	images.Digits.Store(fixture.WebTag, "1")
+	cluster.Advance(time.Second) // two starts of a server at one instant look like a restore
+	cluster.restartServerWith(images.Attach)
+	project := shopProject(appSpec{Name: "web"})
+	project.Apps[0].App.Image = new(fixture.WebTag)
+	cluster.deployAndWait(t, project)
+	images.Digits.Delete(fixture.WebTag)
+	cluster.Must(cluster.FollowProject(fixture.Ctx, model.FollowProjectInput{Name: "shop", Schedule: "@every 10s"}))
+	cluster.RunFor(35 * time.Second)
+	cluster.Must(cluster.FollowProject(fixture.Ctx, model.FollowProjectInput{Name: "shop", Schedule: "@yearly"}))
+	return func() {
+		images.Digits.Store(fixture.WebTag, "1")
+		cluster.Must(cluster.CheckProjectTags(fixture.Ctx, model.CheckProjectTagsInput{Name: "shop"}))
+	}
+}
+
+// proxiedShopAnswering returns a project whose domain leads to a proxy in front of the app web. The command of web is
+// the HTTP status with which fixture.AnswerAsProxy answers.
+func proxiedShopAnswering(status int) model.ApplyProjectInput {
+	return fixture.ProxiedFile(strconv.Itoa(status))
+}
+
+func serverFaults() map[string]fault {
+	// failPart restarts the server with a part that fails until the repair.
+	failPart := func(replace func(r *registry.Registry, fails *atomic.Bool)) fault {
+		return func(_ *testing.T, cluster *testCluster) func() {
+			fails := newSetFlag()
+			cluster.restartServerWith(func(r *registry.Registry) { replace(r, fails) })
+			return func() { fails.Store(false) }
+		}
+	}
+	return map[string]fault{
+		"BACKUP_LATE": failPart(func(r *registry.Registry, fails *atomic.Bool) {
+			r.Deps.Backups = lateBackups{isLate: fails}
+		}),
+		"AUTHORITY_EXPIRING": failPart(func(r *registry.Registry, fails *atomic.Bool) {
+			r.Certificates = expiringAuthority{expires: fails}
+		}),
+		"DISK_LOW": failPart(func(r *registry.Registry, fails *atomic.Bool) {
+			r.Store = storeOnLowDisk{Store: r.Store, isLow: fails}
+		}),
+		"DISK_FAILED": failPart(func(r *registry.Registry, fails *atomic.Bool) {
+			r.Store = storeOnFailingDisk{Store: r.Store, fails: fails}
+		}),
+		"FILES_DAMAGED": func(_ *testing.T, cluster *testCluster) func() {
+			isLost := newSetFlag()
+			cluster.restartServerWith(func(r *registry.Registry) { r.Files = imageFiles{isLost: isLost.Load} })
+			storeImage(cluster, model.Image{Name: "box", Digest: lostDigest()})
+			return func() { isLost.Store(false) }
+		},
+		"INSECURE": func(_ *testing.T, cluster *testCluster) func() {
+			cluster.Setup.Opts.Insecure = "192.0.2.1:9000"
+			cluster.restartServer()
+			return func() {
+				cluster.Setup.Opts.Insecure = ""
+				cluster.restartServer()
 			}
-			p.Runs(fixture.WebApp(2))
-			p.MustDeploy(model.DeployAppInput{Env: model.Map{"A": "new"}})
-			p.Must(p.PauseRollout(fixture.Ctx, "web"))
 		},
-		"INSTANCE_UNHEALTHY": func(p *healthtest.FaultyCluster, on bool) {
-			p.Alter = func(_ *model.Node, m *model.InstanceReportInput) { m.Status = model.Failed }
-			keepInstance(p, on)
+		"RESTORED": func(_ *testing.T, cluster *testCluster) func() {
+			setCondition := func(status model.ConditionStatus) {
+				condition := &model.Condition{Name: model.Restored, Status: status, Since: time.Now()}
+				cluster.CommitChange(func(_ state.View, w *state.Writes) { w.Condition(condition) })
+			}
+			setCondition(model.Holds)
+			return func() { setCondition(model.Clear) }
 		},
-		"SERVICE_UNHEALTHY": func(p *healthtest.FaultyCluster, on bool) {
-			deployService(p, on)
-			p.Acts["plain"] = fixture.When(on, "fail")
+		"EXPIRY_POSTPONED": func(t *testing.T, cluster *testCluster) func() {
+			isOwnPortDown := newSetFlag()
+			cluster.silenceAgents("n1")
+			cluster.Setup.Opts.Probe = func(context.Context) error {
+				if isOwnPortDown.Load() {
+					return io.EOF
+				}
+				return nil
+			}
+			cluster.restartServer()
+			return func() {
+				isOwnPortDown.Store(false)
+				cluster.resumeAgents(t, "n1")
+			}
 		},
-		"JOB_FAILING": func(p *healthtest.FaultyCluster, on bool) {
-			p.Up(fixture.ShopFile("web"))
-			p.SetJob(fixture.TidyJob("0 12 * * *"))
-			p.Acts["tidy"] = cmp.Or(fixture.When(on, "fail"), "exit 0")
-			p.RunJob()
+		"SERVERS_AT_RISK": func(_ *testing.T, cluster *testCluster) func() {
+			servers := &healthtest.ServerGroup{}
+			cluster.restartServerWith(servers.AttachTo)
+			servers.LoseServer("s3", "s3.test")
+			return func() { servers.Away.Store(nil) }
 		},
-		"FOLLOWING_FAILED": plantFollowingFailed,
-		"IMAGE_PULL_FAILED": func(p *healthtest.FaultyCluster, on bool) { // it ends by itself
-			attach(p, func(r *registry.Registry) { r.ImageSource, r.Logins = brokenParts{}, r.Store.(registry.Logins) })
-			if on {
-				_, _, _ = p.PullImage(fixture.Ctx, model.PullImageInput{Reference: "images.test/typo:1"})
+		model.StepFailing: func(_ *testing.T, cluster *testCluster) func() {
+			outcome := errors.New("a defect")
+			cluster.repeated["a step"] = func() { fixture.Step(fixture.Ctx, cluster.Registry, "continue a test", outcome) }
+			return func() { outcome = nil }
+		},
+	}
+}
+
+// storeImage writes an image straight to the state.
+func storeImage(cluster *testCluster, image model.Image) {
+	cluster.CommitChange(func(_ state.View, w *state.Writes) { w.Image(&image, "") })
+}
+
+func feedAndAlertFaults() map[string]fault {
+	return map[string]fault{
+		"FEED_UNREACHABLE": func(_ *testing.T, cluster *testCluster) func() {
+			cluster.FeedSynced()
+			cluster.repeated["loss of the feed"] = func() { cluster.FeedLost("no answer") }
+			return func() {
+				delete(cluster.repeated, "loss of the feed")
+				cluster.FeedSynced()
+			}
+		},
+		"FEED_FLAWED": func(_ *testing.T, cluster *testCluster) func() {
+			feed := &fixture.Feed{}
+			setFlaw := func(flaw string) {
+				feed.Mu.Lock()
+				defer feed.Mu.Unlock()
+				feed.FoundFlaw = flaw
+			}
+			cluster.restartServerWith(func(r *registry.Registry) { r.Feed = feed })
+			setFlaw("it has too few replicas")
+			return func() { setFlaw("") }
+		},
+		"ALERTS_UNDELIVERED": func(_ *testing.T, cluster *testCluster) func() {
+			receiver := cluster.Other
+			target := model.AddAlertTargetInput{Name: "ping", URL: receiver.URL, HeartbeatEvery: new(time.Minute), Replace: true}
+			receiver.Refuse(func(inbox.Item) int { return http.StatusBadGateway })
+			cluster.AddTarget(target)
+			return func() {
+				const accept = 0
+				receiver.Refuse(func(inbox.Item) int { return accept })
+				cluster.AddTarget(target)
 			}
 		},
 	}
 }
 
-func updatePlants() map[string]faultSwitch {
-	return map[string]faultSwitch{
-		"VERSION_BROKEN": plantBrokenVersion,
-		"MIGRATION_OVERDUE": func(p *healthtest.FaultyCluster, on bool) {
-			if on {
-				p.Up(fixture.ThreeTiers("migrate", "web"))
-				p.Apply(fixture.ThreeTiers("slow", "web2"))
-			}
-			p.Acts["slow"] = fixture.When(!on, "exit 0")
+func nodeFaults() map[string]fault {
+	return map[string]fault{
+		"INSTANCES_NOT_ENDING": func(t *testing.T, cluster *testCluster) func() {
+			launchFirstInstance(t, cluster)
+			terminateFirstInstance(t, cluster)
+			cluster.silenceAgents("n1")
+			return func() { cluster.resumeAgents(t, "n1") }
 		},
-		"SLOW_START": func(p *healthtest.FaultyCluster, on bool) {
-			if p.Acts["web2"] = fixture.When(on, "sick"); on {
-				p.Up(p.WithImage(1, fixture.ShopFile("web @data")))
-				p.Apply(p.WithImage(2, fixture.ShopFile("web=web2 @data")))
-				p.RunFor(5 * time.Minute)
-			}
+		"CAPACITY_EXCEEDED": func(t *testing.T, cluster *testCluster) func() {
+			launchFirstInstance(t, cluster) // reserves 512 MiB
+			cluster.editNode("n1", func(node *model.Node) { node.MemoryMB = 300 })
+			return func() { terminateFirstInstance(t, cluster) }
 		},
-		"SECRET_OUTDATED": func(p *healthtest.FaultyCluster, on bool) {
-			if on {
-				fixture.SetSecret(p.T, p.Registry, "shop/pw", "old")
-				p.Up(fixture.WithSecret(fixture.ShopFile("web")))
+		"ADDRESS_UNREACHABLE": func(t *testing.T, cluster *testCluster) func() {
+			launchFirstInstance(t, cluster)
+			cluster.editNode("n1", func(node *model.Node) { node.Subnet = "10.213.99.0/24" })
+			return func() { terminateFirstInstance(t, cluster) }
+		},
+		"SERVICE_FLAPPING": func(t *testing.T, cluster *testCluster) func() {
+			deployServiceOnFirstInstance(t, cluster, "plain")
+			next, afterNext := runsUnhealthy, runsHealthy
+			cluster.repeated["flapping"] = func() {
+				cluster.simulateCommand("plain", next)
+				next, afterNext = afterNext, next
 			}
-			p.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
-				for k, r := range m.Services {
-					fixture.ApplyBehaviour(&m.Services[k], fixture.When(p.View().Service(r.ID).Replica.Release == 2, "fail"))
+			return func() { terminateFirstInstance(t, cluster) }
+		},
+	}
+}
+
+// agentFaults returns the faults that an agent reports as conditions of its node.
+func agentFaults() map[string]fault {
+	faults := map[string]fault{}
+	for _, group := range []struct {
+		condition model.NodeConditionInput // without its code and message
+		codes     []string
+	}{
+		{
+			condition: model.NodeConditionInput{},
+			codes: []string{
+				"CANNOT_LAUNCH", "NETWORK_NOT_REPAIRED", "PATH_MISSING", "PATH_NOT_ENCRYPTED", "FORWARDING_DROPPED",
+				"DIRECTORY_NOT_APPLIED", "NAME_SERVICE_FAILED", "DISK_FULL", "DISK_READ_ONLY", "SERVICES_RESTRICTED",
+			},
+		},
+		{
+			condition: model.NodeConditionInput{Object: "i-1"},
+			codes: []string{
+				"OUT_OF_MEMORY", "OUT_OF_PROCESSES", "RECORD_DAMAGED", "FILES_WITHHELD", "MOUNT_FULL", "SLOW_BOOT",
+				"MOUNT_HIDDEN", "DATA_NOT_KEPT",
+			},
+		},
+		{
+			condition: model.NodeConditionInput{Notice: true},
+			codes:     []string{"SIMULATED", "INGRESS_PORT_IN_USE", "INGRESS_FAILED", "RESOLVER_SILENT"},
+		},
+		{
+			condition: model.NodeConditionInput{Object: "i-1", Notice: true},
+			codes:     []string{"DNS_FLOOD", "PORT_UNREACHABLE", "UNITS_FAILED", "LINK_RENAMED"},
+		},
+	} {
+		for _, code := range group.codes {
+			condition := group.condition
+			condition.Code, condition.Message = code, "as the agent says"
+			faults[code] = func(t *testing.T, cluster *testCluster) func() {
+				launchFirstInstance(t, cluster)
+				cluster.keepReportingConditions(t, "n1", condition)
+				return func() {
+					terminateFirstInstance(t, cluster)
+					cluster.keepReportingConditions(t, "n1")
 				}
 			}
-			fixture.SetSecret(p.T, p.Registry, "shop/pw", "new")
-		},
-	}
-}
-
-// keepInstance launches i-1 on n1, or terminates it.
-func keepInstance(p *healthtest.FaultyCluster, on bool) {
-	if on {
-		p.Launch(p.T, model.LaunchInstanceInput{Type: model.Small, Image: "minimal", NodeID: new("n1")})
-	} else {
-		p.Must(p.TerminateInstance(fixture.Ctx, "i-1"))
-	}
-	p.RunFor(time.Second)
-}
-
-func deployService(p *healthtest.FaultyCluster, on bool) {
-	if keepInstance(p, on); on {
-		in := fixture.Web("i-1")
-		in.Command = []string{"plain"}
-		in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}}
-		p.Must(p.DeployService(fixture.Ctx, in))
-	}
-}
-
-func serverPlants() map[string]faultSwitch {
-	servers, flawed := &healthtest.ServerGroup{}, &fixture.Feed{}
-	return map[string]faultSwitch{
-		"BACKUP_LATE": func(p *healthtest.FaultyCluster, _ bool) {
-			attach(p, func(r *registry.Registry) { r.Deps.Backups = brokenParts{on: &p.On} })
-		},
-		"AUTHORITY_EXPIRING": func(p *healthtest.FaultyCluster, _ bool) {
-			attach(p, func(r *registry.Registry) { r.Certificates = brokenParts{on: &p.On} })
-		},
-		"FILES_DAMAGED": func(p *healthtest.FaultyCluster, _ bool) {
-			attach(p, func(r *registry.Registry) { r.Files = brokenParts{on: &p.On} })
-			p.CommitChange(func(_ state.View, w *state.Writes) {
-				w.Image(&model.Image{Name: "box", Digest: fixture.Digest("1")}, "")
-			})
-		},
-		"DISK_LOW": func(p *healthtest.FaultyCluster, _ bool) {
-			attach(p, func(r *registry.Registry) { r.Store = lowDisk{r.Store, &p.On} })
-		},
-		"DISK_FAILED": func(p *healthtest.FaultyCluster, _ bool) {
-			attach(p, func(r *registry.Registry) { r.Store = fullDisk{r.Store, &p.On} })
-		},
-		"INSECURE": func(p *healthtest.FaultyCluster, on bool) {
-			p.Setup.Opts.Insecure = fixture.When(on, "192.0.2.1:9000")
-			healthtest.Reopen(p.AlertCluster, p.Setup)
-		},
-		"RESTORED": func(p *healthtest.FaultyCluster, on bool) {
-			c := &model.Condition{Name: model.Restored, Status: cmp.Or(fixture.When(on, model.Holds), model.Clear), Since: time.Now()}
-			p.CommitChange(func(_ state.View, w *state.Writes) { w.Condition(c) })
-		},
-		"EXPIRY_POSTPONED": func(p *healthtest.FaultyCluster, on bool) {
-			p.SilenceNodes(on, 1)
-			p.Setup.Opts.Probe = func(context.Context) error { return fixture.When(p.On.Load(), io.EOF) }
-			attach(p, func(*registry.Registry) {})
-		},
-		"SERVERS_AT_RISK": func(p *healthtest.FaultyCluster, on bool) {
-			attach(p, servers.AttachTo)
-			if servers.Away.Store(nil); on {
-				servers.LoseServer("s3", "s3.test")
-			}
-		},
-		"FEED_UNREACHABLE": func(p *healthtest.FaultyCluster, on bool) {
-			p.FeedSynced()
-			p.Tick = fixture.When(on, func() { p.FeedLost("no answer") })
-		},
-		"FEED_FLAWED": func(p *healthtest.FaultyCluster, on bool) {
-			attach(p, func(r *registry.Registry) { r.Feed = flawed })
-			flawed.Mu.Lock()
-			defer flawed.Mu.Unlock()
-			flawed.FoundFlaw = fixture.When(on, "it has too few replicas")
-		},
-		"ALERTS_UNDELIVERED": func(p *healthtest.FaultyCluster, on bool) {
-			p.Other.Refuse(func(inbox.Item) int { return fixture.When(on, http.StatusBadGateway) })
-			p.AddTarget(model.AddAlertTargetInput{Name: "ping", URL: p.Other.URL, HeartbeatEvery: new(time.Minute), Replace: true})
-		},
-	}
-}
-
-func nodePlants() map[string]faultSwitch {
-	editNode := func(p *healthtest.FaultyCluster, edit func(*model.Node)) {
-		p.CommitChange(func(v state.View, w *state.Writes) {
-			n := v.LiveNode("n1").Clone()
-			edit(n)
-			w.Node(n, "")
-		})
-	}
-	all := map[string]faultSwitch{
-		"INSTANCES_NOT_ENDING": func(p *healthtest.FaultyCluster, on bool) {
-			if on {
-				keepInstance(p, true)
-				p.Must(p.TerminateInstance(fixture.Ctx, "i-1"))
-			}
-			p.SilenceNodes(on, 1)
-		},
-		"CAPACITY_EXCEEDED": func(p *healthtest.FaultyCluster, on bool) {
-			keepInstance(p, on)
-			editNode(p, func(n *model.Node) { n.MemoryMB = 300 })
-		},
-		"ADDRESS_UNREACHABLE": func(p *healthtest.FaultyCluster, on bool) {
-			keepInstance(p, on)
-			editNode(p, func(n *model.Node) { n.Subnet = "10.213.99.0/24" })
-		},
-		"SERVICE_FLAPPING": func(p *healthtest.FaultyCluster, on bool) {
-			deployService(p, on)
-			p.Tick = func() { p.Acts["plain"] = fixture.When(p.Acts["plain"] == "", "sick") }
-		},
-	}
-	reported := func(codes string, c model.NodeConditionInput) {
-		for code := range strings.FieldsSeq(codes) {
-			all[code] = func(p *healthtest.FaultyCluster, on bool) {
-				c.Code, c.Message = code, "as the agent says"
-				keepInstance(p, on)
-				p.Tick = func() {
-					conditions := fixture.When(on, []model.NodeConditionInput{c})
-					_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &conditions})
-					fixture.NoError(p.T, err)
-				}
-			}
 		}
 	}
-	reported(`CANNOT_LAUNCH NETWORK_NOT_REPAIRED PATH_MISSING PATH_NOT_ENCRYPTED FORWARDING_DROPPED DIRECTORY_NOT_APPLIED
-		NAME_SERVICE_FAILED DISK_FULL DISK_READ_ONLY SERVICES_RESTRICTED`, model.NodeConditionInput{})
-	reported("OUT_OF_MEMORY OUT_OF_PROCESSES RECORD_DAMAGED FILES_WITHHELD MOUNT_FULL SLOW_BOOT", model.NodeConditionInput{Object: "i-1"})
-	reported("MOUNT_HIDDEN DATA_NOT_KEPT", model.NodeConditionInput{Object: "i-1"})
-	reported("SIMULATED INGRESS_PORT_IN_USE INGRESS_FAILED RESOLVER_SILENT", model.NodeConditionInput{Notice: true})
-	reported("DNS_FLOOD PORT_UNREACHABLE UNITS_FAILED LINK_RENAMED", model.NodeConditionInput{Object: "i-1", Notice: true})
-	return all
+	return faults
 }
 
-func failVerification(p *healthtest.FaultyCluster, name string, on bool) {
-	p.EditRecord(name, func(o *model.VolumeRecord) {
-		o.Verification = &model.Verification{At: time.Now(), Restorable: !on, Reason: "damaged"}
+func volumeFaults() map[string]fault {
+	keepCopyLeftBy := func(operation model.OperationKind) fault {
+		return func(t *testing.T, cluster *testCluster) func() {
+			cluster.runWebAppWithVolumes(t, "data")
+			cluster.editVolumeRecord("data", func(record *model.VolumeRecord) {
+				record.Kept = []model.KeptVolume{{Name: "data.kept", Node: "n1", LeftBy: operation}}
+			})
+			cluster.putVolumeOnDisk("n1", "data.kept", "rows")
+			return func() { cluster.Must(cluster.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "data.kept"})) }
+		}
+	}
+	return map[string]fault{
+		"NEWER_DATA_KEPT":      keepCopyLeftBy(model.OperationRecovery),
+		"MOVED_COPIES_KEPT":    keepCopyLeftBy(model.OperationMove),
+		"REPLACED_COPIES_KEPT": keepCopyLeftBy(""), // neither of those
+		"VOLUME_BACKUP_LATE": func(t *testing.T, cluster *testCluster) func() {
+			cluster.runWebAppWithVolumes(t, "data")
+			recordBackupFailure(cluster, "data", "no room")
+			return func() { recordBackupSuccess(cluster, "data") }
+		},
+		"DATA_NOT_BACKED_UP": func(t *testing.T, cluster *testCluster) func() {
+			restartAsInstalledServer(cluster)
+			app := webApp()
+			app.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
+			cluster.Runs(app)
+			return func() {
+				cluster.createBackupKey(t)
+				app.BackupEvery = new(24 * time.Hour)
+				cluster.Runs(app)
+			}
+		},
+		"VOLUME_BACKUP_UNVERIFIED": func(t *testing.T, cluster *testCluster) func() {
+			cluster.runWebAppWithVolumes(t, "data")
+			recordVerification(cluster, "data", model.Verification{Restorable: false, Reason: "damaged"})
+			return func() { recordVerification(cluster, "data", model.Verification{Restorable: true}) }
+		},
+		"VOLUME_BACKUP_SLOW": func(t *testing.T, cluster *testCluster) func() {
+			cluster.runWebAppWithVolumes(t, "data")
+			cluster.editVolumeRecord("data", func(record *model.VolumeRecord) { record.Paused = model.DefaultBackupPause })
+			return func() { cluster.editVolumeRecord("data", func(record *model.VolumeRecord) { record.Paused = 0 }) }
+		},
+		"VOLUME_MISSING": func(t *testing.T, cluster *testCluster) func() {
+			original := []model.VolumeDirectory{{Name: "data", ID: "vol-" + strings.Repeat("a", 16)}}
+			another := []model.VolumeDirectory{{Name: "data", ID: "vol-" + strings.Repeat("b", 16)}}
+			cluster.editNode("n1", func(node *model.Node) {
+				node.Features = append(slices.Clip(node.Features), model.FeatureVolumeIDs)
+			})
+			cluster.Disks.Directories = original
+			cluster.runWebAppWithVolumes(t, "data")
+			cluster.Disks.Directories = another
+			return func() { cluster.Disks.Directories = original }
+		},
+	}
+}
+
+// restartAsInstalledServer restarts the server as one that was installed for real use. Only such a server reports
+// volumes without backups.
+func restartAsInstalledServer(cluster *testCluster) {
+	cluster.RunFor(time.Second) // two starts of a server must not have the same time
+	cluster.Setup.Opts.Installed = true
+	cluster.restartServer()
+}
+
+// recordBackupFailure stores that a backup of a volume has failed just now.
+func recordBackupFailure(cluster *testCluster, volume, failure string) {
+	cluster.editVolumeRecord(volume, func(record *model.VolumeRecord) {
+		record.Failure, record.AttemptedAt = failure, new(time.Now())
 	})
 }
 
-func keepCopy(leftBy model.OperationKind) faultSwitch {
-	return func(p *healthtest.FaultyCluster, on bool) {
-		if !on {
-			p.Must(p.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "data.kept"}))
-			return
-		}
-		p.EditRecord("data", func(o *model.VolumeRecord) {
-			o.Kept = []model.KeptVolume{{Name: "data.kept", Node: "n1", LeftBy: leftBy}}
-		})
-		p.Disks.Volumes[p.Machines[0].UID]["data.kept"] = "rows"
-	}
+func recordBackupSuccess(cluster *testCluster, volume string) {
+	recordBackupFailure(cluster, volume, "")
 }
 
-func dataPlants() map[string]faultSwitch {
-	return map[string]faultSwitch{
-		"NEWER_DATA_KEPT":      keepCopy(model.OperationRecovery),
-		"MOVED_COPIES_KEPT":    keepCopy(model.OperationMove),
-		"REPLACED_COPIES_KEPT": keepCopy(""),
-		"VOLUME_BACKUP_LATE": func(p *healthtest.FaultyCluster, on bool) {
-			p.EditRecord("data", func(o *model.VolumeRecord) { o.Failure, o.AttemptedAt = fixture.When(on, "no room"), new(time.Now()) })
-		},
-		"DATA_NOT_BACKED_UP": func(p *healthtest.FaultyCluster, on bool) {
-			p.RunFor(time.Second) // two starts of a server must not have the same time
-			p.Setup.Opts.Installed = true
-			attach(p, func(*registry.Registry) {})
-			p.Alter = nil // it does not know the services of a restarted server
-			in := fixture.WebApp(1)
-			in.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
-			in.BackupEvery = fixture.When(!on, new(24*time.Hour))
-			if !on {
-				p.Must(p.SetVolumeBackupKey(fixture.Ctx, "", false))
-			}
-			p.Runs(in)
-		},
-		"VOLUME_BACKUP_UNVERIFIED": func(p *healthtest.FaultyCluster, on bool) { failVerification(p, "data", on) },
-		"VOLUME_BACKUP_SLOW": func(p *healthtest.FaultyCluster, on bool) {
-			p.EditRecord("data", func(o *model.VolumeRecord) { o.Paused = fixture.When(on, model.DefaultBackupPause) })
-		},
-		"VOLUME_MISSING": func(p *healthtest.FaultyCluster, on bool) {
-			p.CommitChange(func(v state.View, w *state.Writes) {
-				n := v.LiveNode("n1").Clone()
-				n.Features = append(slices.Clip(n.Features), model.FeatureVolumeIDs)
-				w.Node(n, "")
-			})
-			p.Disks.Directories = []model.VolumeDirectory{{Name: "data", ID: "vol-" + strings.Repeat("a", 16)}}
-			p.RunWithVolumes("data")
-			p.Disks.Directories = []model.VolumeDirectory{{Name: "data", ID: "vol-" + strings.Repeat(cmp.Or(fixture.When(on, "b"), "a"), 16)}}
-		},
-	}
+// recordVerification stores the result of a test restore that has ended just now.
+func recordVerification(cluster *testCluster, volume string, result model.Verification) {
+	result.At = time.Now()
+	cluster.editVolumeRecord(volume, func(record *model.VolumeRecord) { record.Verification = &result })
 }
 
-func keepHost(p *healthtest.FaultyCluster, on bool, h model.HostInput) {
-	in := fixture.WebApp(1)
-	in.Hosts, in.RemoveHosts = fixture.When(on, []model.HostInput{h}), fixture.When(!on, []string{h.Host})
-	p.MustDeploy(in)
-}
-
-// reportOutage lets the ingress of n1 report a cause for a.localhost; "" for none.
-func reportOutage(p *healthtest.FaultyCluster, cause string) {
-	outages := fixture.When(cause != "", []model.HostOutageInput{{Host: "a.localhost", App: "app-1", Cause: cause}})
-	_, err := p.Hosts().Report(fixture.Ctx, model.ReportIngressInput{UID: p.Machines[0].UID, Incarnation: 1, Outages: outages})
-	fixture.NoError(p.T, err)
-}
-
-func plantOutage(cause string) faultSwitch {
-	return func(p *healthtest.FaultyCluster, on bool) {
-		keepHost(p, true, model.HostInput{Host: "a.localhost"})
-		p.Tick = func() { reportOutage(p, fixture.When(on, cause)) }
-	}
-}
-
-func hostPlants() map[string]faultSwitch {
-	return map[string]faultSwitch{
-		"HOST_NOT_SERVED":     plantOutage("frozen"),
-		"HOST_IN_MAINTENANCE": plantOutage("maintenance"),
-		"NO_INGRESS":          func(p *healthtest.FaultyCluster, on bool) { keepHost(p, on, model.HostInput{Host: "a.localhost"}) },
-		"CERTIFICATE_FAILING": func(p *healthtest.FaultyCluster, on bool) { keepHost(p, on, model.HostInput{Host: "shop.example"}) },
-		"HOST_BYPASSED": func(p *healthtest.FaultyCluster, on bool) {
-			keepHost(p, true, model.HostInput{Host: "a.localhost", AllowFrom: []string{"192.0.2.1"}})
-			keepHost(p, on, model.HostInput{Host: "b.localhost"})
-		},
-		"AUTH_APP_MISSING": func(p *healthtest.FaultyCluster, on bool) {
-			keepHost(p, on, model.HostInput{Host: "a.localhost", ForwardAuth: new("http://login:9091/verify")})
-		},
-	}
-}
-
-func backupPlants() map[string]faultSwitch {
-	archive, contested, root := &fixture.SlowArchive{}, &fixture.SlowArchive{}, ""
-	setUp := func(p *healthtest.FaultyCluster, on bool) {
-		archive.Flawed.Store(on)
-		attach(p, archive.AttachTo)
-		p.Must(p.SetUpBackups(fixture.Ctx, model.SetVolumeBackupTargetInput{Place: "/place"}))
-	}
-	return map[string]faultSwitch{
-		"BACKUP_PLACE_UNSAFE":      setUp,
-		"BACKUPS_OF_OTHER_SERVERS": setUp,
-		"BACKUP_PLACE_CONTESTED": func(p *healthtest.FaultyCluster, on bool) {
-			contested.RivalAt.Store(fixture.When(on, new(time.Now())))
-			attach(p, contested.AttachTo)
-			p.Must(p.SetUpBackups(fixture.Ctx, model.SetVolumeBackupTargetInput{Place: "/place"}))
-		},
-		"BACKUP_PLACE_FAILING": func(p *healthtest.FaultyCluster, on bool) {
-			p.EditRecord("data", func(o *model.VolumeRecord) { o.Failure, o.AttemptedAt = fixture.When(on, "away"), new(time.Now()) })
-			setPlaceHealth(p, volumes.PlaceHealth{Fault: "away", Backups: []string{"data"}})
-		},
-		"BACKUP_DAMAGED": func(p *healthtest.FaultyCluster, on bool) {
-			p.RunWithVolumes("data")
-			setPlaceHealth(p, volumes.PlaceHealth{Damage: fixture.When(on, []volumes.Damage{{Volume: "data", File: "data/config"}})})
-		},
-		"BACKUPS_OF_REMOVED_VOLUMES": func(p *healthtest.FaultyCluster, on bool) {
-			if !on {
-				_, _, err := p.PruneBackups(fixture.Ctx, model.PruneBackupsInput{IDs: []string{"first/old"}})
-				fixture.NoError(p.T, err)
-				return
-			}
-			dir := p.T.TempDir()
-			fixture.NoError(p.T, os.CopyFS(dir, fstest.MapFS{"old/snapshots/0000abcd": {Data: []byte("x")}}))
-			info := p.ServerInfo()
-			line, _ := json.Marshal(place.Line{ID: place.First, Cluster: info.ClusterUID, Epoch: info.Epoch})
-			fixture.NoError(p.T, os.CopyFS(dir, fstest.MapFS{place.Dir(info.Epoch) + "/_line.json": {Data: line}}))
-			p.UsePlace(p.T, dir)
-			files := p.VolumeTarget.(*fixture.AnyPlace).Files.Load()
-			attach(p, func(r *registry.Registry) { r.VolumeTarget.(*fixture.AnyPlace).Files.Store(files) })
-			p.CommitChange(func(_ state.View, w *state.Writes) {
-				w.VolumeRecord(&model.VolumeRecord{Name: "old", Backups: []model.VolumeBackup{{ID: "0000abcd"}}}, "")
-			})
-		},
-		"SERVER_NOT_BACKED_UP": func(p *healthtest.FaultyCluster, on bool) {
-			p.RunWithVolumes("data")
-			attach(p, archive.AttachTo)
-			p.Alter = nil // it does not know the services of a restarted server
-			if !on {
-				setUp(p, false)
-			}
-		},
-		"BACKUPS_INHERITED": func(p *healthtest.FaultyCluster, on bool) {
-			if !on {
-				fixture.NoError(p.T, os.RemoveAll(root+"/data"))
-				healthtest.Reopen(p.AlertCluster, p.Setup)
-				return
-			}
-			root = p.T.TempDir()
-			p.UsePlace(p.T, root)
-			files, info := p.VolumeTarget.(*fixture.AnyPlace).Files.Load(), p.ServerInfo()
-			// A real restore would end the watch that the test follows.
-			fork := place.Fork{Line: place.First, Backups: map[string][]string{"data": {"0000abcd"}}}
-			line, _ := json.Marshal(place.Line{ID: info.Epoch, Cluster: info.ClusterUID, Epoch: info.Epoch, Ancestors: []place.Fork{fork}})
-			fixture.NoError(p.T, os.CopyFS(root, fstest.MapFS{
-				"data/snapshots/0000abcd":             {Data: []byte("x")},
-				place.Dir(info.Epoch) + "/_line.json": {Data: line},
-			}))
-			attach(p, func(r *registry.Registry) { r.VolumeTarget.(*fixture.AnyPlace).Files.Store(files) })
-		},
-	}
-}
-
-func setPlaceHealth(p *healthtest.FaultyCluster, health volumes.PlaceHealth) {
-	p.CommitChange(func(_ state.View, w *state.Writes) {
-		volumes.ChangePlaceHealth(w, "", func(_ state.View, h *volumes.PlaceHealth) { *h = health })
+// recordHealthOfDestination stores what the server has found out about its backup destination.
+func recordHealthOfDestination(cluster *testCluster, health volumes.PlaceHealth) {
+	cluster.CommitChange(func(_ state.View, w *state.Writes) {
+		volumes.ChangePlaceHealth(w, "", func(_ state.View, stored *volumes.PlaceHealth) { *stored = health })
 	})
 }
 
-// stepPlants has a step whose trial run fails.
-func stepPlants() map[string]faultSwitch {
-	return map[string]faultSwitch{model.StepFailing: func(p *healthtest.FaultyCluster, on bool) {
-		p.Tick = func() {
-			fixture.Step(fixture.Ctx, p.Registry, "continue a test", fixture.When(on, errors.New("a defect")))
+func domainFaults() map[string]fault {
+	reportOutage := func(cause routing.Cause) fault {
+		return func(t *testing.T, cluster *testCluster) func() {
+			cluster.deployWebApp(t, model.HostInput{Host: "a.localhost"})
+			cluster.keepReportingOutage(t, "a.localhost", cause)
+			return func() { cluster.keepReportingNoOutage(t) }
 		}
-	}}
-}
-
-func plantFollowingFailed(p *healthtest.FaultyCluster, on bool) {
-	if !on {
-		p.ImageSource.(*fixture.MovingTags).Digits.Store(fixture.WebTag, "1")
-		p.Must(p.CheckProjectTags(fixture.Ctx, model.CheckProjectTagsInput{Name: "shop"}))
-		return
 	}
-	tags := &fixture.MovingTags{}
-	tags.Digits.Store(fixture.WebTag, "1")
-	p.Advance(time.Second) // two starts of a server at one instant look like a restore
-	attach(p, tags.Attach)
-	in := fixture.ShopFile("web")
-	in.Apps[0].App.Image = new(fixture.WebTag)
-	p.Up(in)
-	tags.Digits.Delete(fixture.WebTag)
-	p.Must(p.FollowProject(fixture.Ctx, model.FollowProjectInput{Name: "shop", Schedule: "@every 10s"}))
-	p.RunFor(35 * time.Second)
-	p.Must(p.FollowProject(fixture.Ctx, model.FollowProjectInput{Name: "shop", Schedule: "@yearly"}))
+	// addDomains deploys domains one after another. The last one is the fault.
+	addDomains := func(domains ...model.HostInput) fault {
+		return func(t *testing.T, cluster *testCluster) func() {
+			for _, domain := range domains {
+				cluster.deployWebApp(t, domain)
+			}
+			return func() {
+				app := webApp()
+				app.RemoveHosts = []string{domains[len(domains)-1].Host}
+				cluster.MustDeploy(app)
+			}
+		}
+	}
+	return map[string]fault{
+		"HOST_NOT_SERVED":     reportOutage(routing.Frozen),
+		"HOST_IN_MAINTENANCE": reportOutage(routing.Maintenance),
+		"NO_INGRESS":          addDomains(model.HostInput{Host: "a.localhost"}),
+		"CERTIFICATE_FAILING": addDomains(model.HostInput{Host: "shop.example"}),
+		"HOST_BYPASSED": addDomains(
+			model.HostInput{Host: "a.localhost", AllowFrom: []string{"192.0.2.1"}},
+			model.HostInput{Host: "b.localhost"}),
+		"AUTH_APP_MISSING": addDomains(model.HostInput{Host: "a.localhost", ForwardAuth: new("http://login:9091/verify")}),
+	}
 }
 
-func plantBrokenVersion(p *healthtest.FaultyCluster, on bool) {
-	attach(p, func(r *registry.Registry) {
-		r.FetchPage = func(_ context.Context, request model.PageRequest) (model.PageAnswer, error) {
-			return fixture.AnswerAsProxy(r, request), nil
+func backupFaults() map[string]fault {
+	setUpBackups := func(cluster *testCluster) {
+		cluster.Must(cluster.SetUpBackups(fixture.Ctx, model.SetVolumeBackupTargetInput{Place: "/place"}))
+	}
+	useFlawedDestination := func(_ *testing.T, cluster *testCluster) func() {
+		archive := &fixture.SlowArchive{}
+		archive.Flawed.Store(true)
+		cluster.restartServerWith(archive.AttachTo)
+		setUpBackups(cluster)
+		return func() {
+			archive.Flawed.Store(false)
+			setUpBackups(cluster)
 		}
+	}
+	return map[string]fault{
+		"BACKUP_PLACE_UNSAFE":      useFlawedDestination,
+		"BACKUPS_OF_OTHER_SERVERS": useFlawedDestination,
+		"BACKUP_PLACE_CONTESTED": func(_ *testing.T, cluster *testCluster) func() {
+			archive := &fixture.SlowArchive{}
+			archive.RivalAt.Store(new(time.Now()))
+			cluster.restartServerWith(archive.AttachTo)
+			setUpBackups(cluster)
+			return func() {
+				archive.RivalAt.Store(nil)
+				setUpBackups(cluster)
+			}
+		},
+		"BACKUP_PLACE_FAILING": func(t *testing.T, cluster *testCluster) func() {
+			cluster.runWebAppWithVolumes(t, "data")
+			recordBackupFailure(cluster, "data", "away")
+			recordHealthOfDestination(cluster, volumes.PlaceHealth{Fault: "away", Backups: []string{"data"}})
+			return func() { recordBackupSuccess(cluster, "data") }
+		},
+		"BACKUP_DAMAGED": func(t *testing.T, cluster *testCluster) func() {
+			cluster.runWebAppWithVolumes(t, "data")
+			recordHealthOfDestination(cluster, volumes.PlaceHealth{Damage: []volumes.Damage{{Volume: "data", File: "data/config"}}})
+			return func() { recordHealthOfDestination(cluster, volumes.PlaceHealth{}) }
+		},
+		"SERVER_NOT_BACKED_UP": func(t *testing.T, cluster *testCluster) func() {
+			cluster.runWebAppWithVolumes(t, "data")
+			cluster.restartServerWith((&fixture.SlowArchive{}).AttachTo)
+			return func() { setUpBackups(cluster) }
+		},
+		"BACKUPS_OF_REMOVED_VOLUMES": leaveBackupsOfARemovedVolume,
+		"BACKUPS_INHERITED":          inheritBackups,
+	}
+}
+
+func leaveBackupsOfARemovedVolume(t *testing.T, cluster *testCluster) (repair func()) {
+	dir, info := t.TempDir(), cluster.ServerInfo()
+	history, _ := json.Marshal(place.Line{ID: place.First, Cluster: info.ClusterUID, Epoch: info.Epoch})
+	fixture.NoError(t, os.CopyFS(dir, fstest.MapFS{
+		"old/snapshots/0000abcd":              {Data: []byte("x")},
+		place.Dir(info.Epoch) + "/_line.json": {Data: history},
+	}))
+	cluster.UsePlace(t, dir)
+	restartWithSameDestination(cluster)
+	cluster.CommitChange(func(_ state.View, w *state.Writes) {
+		w.VolumeRecord(&model.VolumeRecord{Name: "old", Backups: []model.VolumeBackup{{ID: "0000abcd"}}}, "")
 	})
-	p.Up(fixture.ProxiedFile("good"))
-	if on {
-		p.Apply(fixture.ProxiedFile("500"))
+	return func() {
+		_, _, err := cluster.PruneBackups(fixture.Ctx, model.PruneBackupsInput{IDs: []string{"first/old"}})
+		fixture.NoError(t, err)
 	}
 }
 
-// fullDisk is a store whose disk is full while full is set.
-type fullDisk struct {
-	registry.Store
-	full *atomic.Bool
+// inheritBackups writes what a restore leaves at the backup destination. A real restore would end the subscriptions of
+// the test.
+func inheritBackups(t *testing.T, cluster *testCluster) (repair func()) {
+	dir, info := t.TempDir(), cluster.ServerInfo()
+	cluster.UsePlace(t, dir)
+	ancestor := place.Fork{Line: place.First, Backups: map[string][]string{"data": {"0000abcd"}}}
+	history, _ := json.Marshal(place.Line{
+		ID:        info.Epoch,
+		Cluster:   info.ClusterUID,
+		Epoch:     info.Epoch,
+		Ancestors: []place.Fork{ancestor},
+	})
+	fixture.NoError(t, os.CopyFS(dir, fstest.MapFS{
+		"data/snapshots/0000abcd":             {Data: []byte("x")},
+		place.Dir(info.Epoch) + "/_line.json": {Data: history},
+	}))
+	restartWithSameDestination(cluster)
+	return func() {
+		fixture.NoError(t, os.RemoveAll(dir+"/data"))
+		cluster.restartServer()
+	}
 }
 
-func externalPlants() map[string]faultSwitch {
-	hosts, deniesPing := &outside.Hosts{}, &atomic.Bool{}
-	return map[string]faultSwitch{
-		"SERVER_CUT_OFF": func(p *healthtest.FaultyCluster, on bool) {
-			if on {
-				p.ReachOutside(hosts, healthtest.Database(1), healthtest.Database(2), healthtest.Database(3))
-			}
-			hosts.Set(fixture.When(on, outside.Silent), healthtest.HostAt(1), healthtest.HostAt(2))
+// restartWithSameDestination restarts the server, and keeps its simulated backup destination across all restarts.
+func restartWithSameDestination(cluster *testCluster) {
+	files := cluster.VolumeTarget.(*fixture.AnyPlace).Files.Load()
+	cluster.restartServerWith(func(r *registry.Registry) { r.VolumeTarget.(*fixture.AnyPlace).Files.Store(files) })
+}
+
+func externalServiceFaults() map[string]fault {
+	const first, second, third = "198.51.100.1", "198.51.100.2", "198.51.100.3"
+	return map[string]fault{
+		"SERVER_CUT_OFF": func(_ *testing.T, cluster *testCluster) func() {
+			hosts := &outside.Hosts{}
+			cluster.ReachOutside(hosts,
+				serviceWithTCPCheck("db", first), serviceWithTCPCheck("db", second), serviceWithTCPCheck("db", third))
+			hosts.Set(outside.Silent, first, second)
+			return func() { hosts.Set(outside.Accepts, first, second) }
 		},
-		"CHECK_WARNING": func(p *healthtest.FaultyCluster, on bool) {
-			if on {
-				hosts.Answer(healthtest.HostAt(9), "220 ready\r\n")
-				p.ReachOutside(hosts, healthtest.WithChecks(healthtest.Database(9), model.Check{Kind: model.TCPCheck, TLS: true}))
-				return
+		"CHECK_WARNING": func(_ *testing.T, cluster *testCluster) func() {
+			hosts, db := &outside.Hosts{}, serviceWithTCPCheck("db", first)
+			hosts.Answer(first, "220 ready\r\n") // which is not TLS
+			db.Checks = []model.Check{{Name: "c", Kind: model.TCPCheck, TLS: true}}
+			cluster.ReachOutside(hosts, db)
+			return func() {
+				withoutTLS := []model.Check{{Name: "c", Kind: model.TCPCheck}}
+				cluster.Must(cluster.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: "db", Checks: withoutTLS}))
 			}
-			plain := model.UpdateServiceInput{ID: "db", Checks: []model.Check{{Name: "c", Kind: model.TCPCheck}}}
-			fixture.NoError(p.T, fixture.ErrOf3(p.UpdateService(fixture.Ctx, plain)))
 		},
-		"SERVER_CANNOT_PING": func(p *healthtest.FaultyCluster, on bool) {
-			if on {
-				p.Setup.Opened = healthtest.Pinging(hosts, deniesPing)
-				healthtest.Reopen(p.AlertCluster, p.Setup)
-				(&healthtest.ExternalSite{Server: p.Server, T: p.T}).AddServices(healthtest.WithChecks(healthtest.Database(8), model.Check{Kind: model.PingCheck}))
-				p.RunFor(5 * time.Second)
-			}
-			deniesPing.Store(on)
+		"SERVER_CANNOT_PING": func(_ *testing.T, cluster *testCluster) func() {
+			isDenied, db := &atomic.Bool{}, serviceWithTCPCheck("db", first)
+			cluster.restartServerWith(healthtest.Pinging(&outside.Hosts{}, isDenied))
+			db.Checks = []model.Check{{Name: "c", Kind: model.PingCheck}}
+			cluster.Must(cluster.RegisterService(fixture.Ctx, db))
+			cluster.RunFor(5 * time.Second)
+			isDenied.Store(true)
+			return func() { isDenied.Store(false) }
 		},
-		"SERVICE_IN_MAINTENANCE": func(p *healthtest.FaultyCluster, on bool) {
-			if on {
-				p.ReachOutside(hosts, healthtest.Database(1))
-			}
-			healthtest.Maintain(p.T, p.Server, model.SetMaintenanceInput{ServiceID: "db", End: !on})
+		"SERVICE_IN_MAINTENANCE": func(t *testing.T, cluster *testCluster) func() {
+			addExternalService(t, cluster, "db")
+			healthtest.Maintain(t, cluster.Server, model.SetMaintenanceInput{ServiceID: "db"})
+			return func() { healthtest.Maintain(t, cluster.Server, model.SetMaintenanceInput{ServiceID: "db", End: true}) }
 		},
-		"CHECK_SECRET_MISSING": func(p *healthtest.FaultyCluster, on bool) {
-			fixture.SetSecret(p.T, p.Registry, "token", "one line")
-			if on {
-				app := fixture.WebApp(1)
-				app.Checks = healthtest.SendingSecret()
-				p.Runs(app)
-				fixture.SetSecret(p.T, p.Registry, "token", "two\nlines")
-			}
+		"CHECK_SECRET_MISSING": func(t *testing.T, cluster *testCluster) func() {
+			fixture.SetSecret(t, cluster.Registry, "token", "one line")
+			app := webApp()
+			app.Checks = healthtest.SendingSecret()
+			cluster.Runs(app)
+			fixture.SetSecret(t, cluster.Registry, "token", "two\nlines") // which no header can carry
+			return func() { fixture.SetSecret(t, cluster.Registry, "token", "one line") }
 		},
 	}
 }

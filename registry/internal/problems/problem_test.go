@@ -2,8 +2,7 @@ package problems_test
 
 import (
 	"context"
-	"fmt"
-	"io"
+	"math"
 	"os"
 	"regexp"
 	"slices"
@@ -20,341 +19,407 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/problemcode"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/store"
-	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// The reference is generated, so it has a row for each code.
+// A problem of any code has the same life. It appears in every view, causes no further writes while it lasts, outlives
+// a restart of the server, and leaves every view after the repair. A subscriber gets its beginning and its end, once
+// each.
 func TestProblems_EachCode(t *testing.T) {
 	t.Parallel()
+	reasonsForExemption := map[string]string{
+		"STARTUP_GRACE":  "it is no problem",
+		"SERVICE_FAILED": "it is a part of SERVICE_UNHEALTHY",
+		"READ_ONLY":      "it cannot outlast a restart; see TestProblems_ThatCannotBeStored",
+		"DRILL":          "it never ends; see TestDrill_LeavesTheFormerNodesAlone",
+	}
+	for _, code := range codesInTheReference(t) {
+		if !problemcode.IsKnown(code) {
+			t.Errorf("%s has no row in package problemcode", code)
+			continue
+		}
+		if reasonsForExemption[code] != "" {
+			continue
+		}
+		t.Run(code, func(t *testing.T) {
+			withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+				start := cluster.ServerInfo().Cursor
+				subscriber := subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
+				plainSubscriber := subscribeWithoutArguments(t, cluster.Server)
+
+				// The problem begins.
+				repair := causeProblem(t, cluster, code)
+				problem := runUntilProblem(t, cluster, code)
+				wantProblemInWhyOfItsProjectAndVolume(t, cluster, problem)
+				cluster.RunFor(50 * time.Second) // until its alert is sent
+				wantProblemInEveryView(t, cluster, problem)
+				wantAllViewsAgree(t, subscriber)
+				wantPlainViewsAgree(t, plainSubscriber)
+
+				// While it lasts, the server writes nothing, unless the fault itself keeps changing a service.
+				head := cluster.View().Head()
+				cluster.RunFor(30 * time.Second)
+				if code != "SERVICE_FLAPPING" {
+					fixture.Equal(t, "the head of the change log", head, cluster.View().Head())
+				}
+
+				// It outlives a restart. Some codes are also conditions of the cluster.
+				cluster.restartServer()
+				cluster.RunFor(100 * time.Second) // until the server has checked all that it has inherited
+				subscriber = subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
+				plainSubscriber = subscribeWithoutArguments(t, cluster.Server)
+				wantProblemInEveryView(t, cluster, problem)
+				fixture.Equal(t, "whether it is a condition", explain.IsCondition(code), hasClusterCondition(cluster, code))
+
+				// It ends.
+				repair()
+				runUntilNoProblem(t, cluster, code)
+				cluster.RunFor(50 * time.Second) // until its all-clear is sent
+				wantProblemInNoView(t, cluster, problem)
+				wantAllViewsAgree(t, subscriber)
+				wantPlainViewsAgree(t, plainSubscriber)
+				fixture.Equal(t, "whether it is still a condition", false, hasClusterCondition(cluster, code))
+
+				// The change log has one beginning and one end of that same problem.
+				events := healthEventsSince(t, cluster, start)
+				fixture.Equal(t, "its events", []string{problem.Status(), "RESOLVED"}, problemStatusesIn(events, code))
+				for _, logged := range problemsIn(events, code) {
+					fixture.Equal(t, "the id in an event", problem.ID, logged.ID)
+				}
+
+				// A subscription without all: true gets no problems, but it gets conditions.
+				plainEvents := subscribeToHealth(t, cluster.Server, healthArguments{Since: &start}).newEvents()
+				var wantCondition []string
+				if explain.IsCondition(code) {
+					wantCondition = []string{"HOLDS", "CLEAR"}
+				}
+				fixture.Equal(t, "its events without all", nil, problemStatusesIn(plainEvents, code))
+				fixture.Equal(t, "the events of its condition", wantCondition, conditionStatusesIn(plainEvents, code))
+			})
+		})
+	}
+}
+
+// codesInTheReference returns the codes of problems from the manual. That page is generated, so it has them all.
+func codesInTheReference(t *testing.T) (codes []string) {
+	t.Helper()
 	page, err := os.ReadFile("../../../docs/reference/codes.md")
 	fixture.NoError(t, err)
 	tables, _, _ := strings.Cut(string(page), "\n## Warnings")
 	for _, row := range regexp.MustCompile("(?m)^\\| `([A-Z_]+)` \\|").FindAllStringSubmatch(tables, -1) {
-		switch code := row[1]; {
-		case !problemcode.IsKnown(code):
-			t.Errorf("%s has no row in package problemcode", code)
-		case code == "STARTUP_GRACE", code == "SERVICE_FAILED": // no problem, and a part of SERVICE_UNHEALTHY
-		case code == "READ_ONLY": // cannot outlast a restart: TestProblems_ThatCannotBeStored
-		case code == "DRILL": // never ends: TestDrill_LeavesTheFormerNodesAlone
-		case plants()[code] == nil:
-			t.Errorf("no test plants %s", code)
-		default:
-			t.Run(code, func(t *testing.T) {
-				healthtest.WithFaultyCluster(t, func(_ *testing.T, p *healthtest.FaultyCluster) { liveThrough(p, code, plants()[code]) })
-			})
+		codes = append(codes, row[1])
+	}
+	return codes
+}
+
+// wantProblemInWhyOfItsProjectAndVolume requires that why mentions the problem of a volume, job or domain for its
+// project, and that of a volume for the volume too.
+func wantProblemInWhyOfItsProjectAndVolume(t *testing.T, cluster *testCluster, problem *model.Problem) {
+	t.Helper()
+	switch problem.Kind {
+	case model.KindVolume:
+		wantContains(t, whyText(t, cluster, problem.Subject), problem.Summary)
+		wantContains(t, whyText(t, cluster, problem.Project), problem.Summary)
+	case model.KindJob, model.KindHost:
+		wantContains(t, whyText(t, cluster, problem.Project), problem.Summary)
+	}
+}
+
+// presence says which views have a problem.
+type presence struct {
+	InList, InWhy, InConsole bool
+	OpenAlerts               int
+}
+
+func wantProblemInEveryView(t *testing.T, cluster *testCluster, problem *model.Problem) {
+	t.Helper()
+	want := presence{InList: true, InWhy: true, InConsole: true, OpenAlerts: 1}
+	if problem.Notice {
+		want.OpenAlerts = 0
+	}
+	fixture.Equal(t, "the views with the open problem", want, presenceOf(cluster, problem))
+}
+
+func wantProblemInNoView(t *testing.T, cluster *testCluster, problem *model.Problem) {
+	t.Helper()
+	fixture.Equal(t, "the views with the ended problem", presence{}, presenceOf(cluster, problem))
+}
+
+// presenceOf looks for a problem in each view. If the problem has a cause, why and the alerts have that cause instead.
+func presenceOf(cluster *testCluster, problem *model.Problem) presence {
+	listed := map[string]*model.Problem{}
+	for _, other := range listProblems(fixture.Ctx, cluster) {
+		listed[other.ID] = other
+	}
+	code := problem.Code
+	if current := listed[problem.ID]; current != nil && current.CauseID != nil && listed[*current.CauseID] != nil {
+		code = listed[*current.CauseID].Code
+	}
+
+	isIn := func(why *model.Why) bool {
+		entries := why.Problems
+		if problem.Notice {
+			entries = why.Notices
+		}
+		return slices.ContainsFunc(entries, func(entry *model.Why) bool { return entry.Code == code })
+	}
+	openAlerts := map[string]bool{}
+	for _, message := range allAlerts(cluster) {
+		delete(openAlerts, message.Alert)
+		if message.Code == code && message.Type == notify.Problem {
+			openAlerts[message.Alert] = true
 		}
 	}
-}
-
-func liveThrough(p *healthtest.FaultyCluster, code string, set faultSwitch) {
-	t, start := p.T, p.ServerInfo().Cursor
-	board := healthtest.NewBoard(t, p.Server, model.HealthFilter{})
-	plain := healthtest.NewPlainBoard(t, p.Server)
-	p.On.Store(true)
-	set(p, true)
-	first := awaitProblems(p, code, 1)[0]
-	checkSubject(p, first)
-	p.RunFor(50 * time.Second)
-	checkReaders(p, first, true)
-	board.WantAgreement()
-	plain.WantAgreement()
-	head := p.View().Head()
-	if p.RunFor(30 * time.Second); code != "SERVICE_FLAPPING" {
-		fixture.Equal(t, "the head of an idle cluster", head, p.View().Head())
+	return presence{
+		InList:     listed[problem.ID] != nil,
+		InWhy:      isIn(cluster.WhyCluster(fixture.Ctx)),
+		InConsole:  isIn(whyOfConsole(cluster)),
+		OpenAlerts: len(openAlerts),
 	}
-	healthtest.Reopen(p.AlertCluster, p.Setup)
-	p.RunFor(100 * time.Second)
-	board = healthtest.NewBoard(t, p.Server, model.HealthFilter{})
-	plain = healthtest.NewPlainBoard(t, p.Server)
-	checkReaders(p, first, true)
-	checkCondition(p, code, true)
-	p.On.Store(false)
-	set(p, false)
-	awaitProblems(p, code, 0)
-	p.RunFor(50 * time.Second)
-	checkReaders(p, first, false)
-	board.WantAgreement()
-	plain.WantAgreement()
-	checkCondition(p, code, false)
-
-	told, _ := ofCode(p.Follow(t, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})(), code)
-	var course []string
-	for _, o := range told {
-		course = append(course, o.ID+" "+o.Status())
-	}
-	fixture.Equal(t, "what a watcher gets", []string{first.ID + " " + first.Status(), first.ID + " RESOLVED"}, course)
-	told, statuses := ofCode(p.Follow(t, fixture.Ctx, nil, watch.Request{Since: &start})(), code)
-	fixture.Equal(t, "the problems of a released subscription", 0, len(told))
-	fixture.Equal(t, "its conditions", fixture.When(explain.IsCondition(code), []string{"HOLDS", "CLEAR"}), statuses)
 }
 
-// lateLoss loses its file after some questions.
-type lateLoss struct {
-	brokenParts
-	answers *atomic.Int64
-}
-
-func (l lateLoss) Lost() ([]string, time.Time) {
-	l.on.Store(l.answers.Add(-1) < 0)
-	return l.brokenParts.Lost()
-}
-
-func TestProblems_OneThatBeginsDuringAPollIsToldOnce(t *testing.T) {
+// While the server polls for problems, it asks several times whether files are lost. A loss that begins between two of
+// those questions is still one problem with one event. The test tries each such moment.
+func TestProblems_OneThatBeginsDuringAPollHasOneEvent(t *testing.T) {
 	t.Parallel()
-	for soundAnswers := range int64(4) {
-		healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-			start, files := p.ServerInfo().Cursor, lateLoss{brokenParts{on: &p.On}, new(atomic.Int64)}
-			files.answers.Store(1 << 30)
-			attach(p, func(r *registry.Registry) { r.Files = files })
-			plants()["FILES_DAMAGED"](p, true)
-			p.RunFor(10 * time.Second)
-			files.answers.Store(soundAnswers)
-			p.RunFor(time.Minute)
-			events := p.Follow(t, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})()
-			told, _ := ofCode(events, "FILES_DAMAGED")
-			fixture.Equal(t, "the events of problems", 1, len(told))
+	for questionsBeforeLoss := range int64(4) {
+		withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+			start := cluster.ServerInfo().Cursor
+			var questionsLeft atomic.Int64
+			questionsLeft.Store(math.MaxInt64) // nothing is lost yet
+			files := imageFiles{isLost: func() bool { return questionsLeft.Add(-1) < 0 }}
+			cluster.restartServerWith(func(r *registry.Registry) { r.Files = files })
+			storeImage(cluster, model.Image{Name: "box", Digest: lostDigest()})
+			cluster.RunFor(10 * time.Second)
+
+			questionsLeft.Store(questionsBeforeLoss)
+			cluster.RunFor(time.Minute)
+
+			events := problemsIn(healthEventsSince(t, cluster, start), "FILES_DAMAGED")
+			fixture.Equal(t, "the number of events", 1, len(events))
 		})
 	}
 }
 
-// Only memory has the flaws of the feed, so a new leader knows of none at first.
-func TestProblems_ANewLeaderKeepsAConditionUntilItCanTell(t *testing.T) {
-	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		const code = "FEED_FLAWED"
-		set := plants()[code]
-		set(p, true)
-		awaitProblems(p, code, 1)
-		p.RunFor(10 * time.Second)
-		healthtest.Reopen(p.AlertCluster, fixture.Setup{})
-		for range 3 {
-			checkCondition(p, code, true)
-			fixture.Equal(t, "the cluster", model.ClusterDegraded, p.ClusterHealth().Status)
-			p.RunFor(20 * time.Second)
-		}
-		awaitProblems(p, code, 0)
-		checkCondition(p, code, false)
-	})
-}
-
-func checkCondition(p *healthtest.FaultyCluster, code string, holds bool) {
-	p.T.Helper()
-	has := slices.ContainsFunc(p.ClusterHealth().Conditions, func(c *model.Condition) bool { return string(c.Name) == code })
-	fixture.Equal(p.T, "whether clusterHealth has its condition", holds && explain.IsCondition(code), has)
-}
-
-// checkSubject looks for a problem in the answers of why about its project and its volume.
-func checkSubject(p *healthtest.FaultyCluster, o *model.Problem) {
-	p.T.Helper()
-	switch o.Kind {
-	case model.KindVolume:
-		healthtest.WantMention(p.AlertCluster, p.Explain(o.Subject), o.Summary)
-		fallthrough
-	case model.KindJob, model.KindHost:
-		healthtest.WantMention(p.AlertCluster, p.Explain(o.Project), o.Summary)
-	}
-}
-
-// checkReaders looks for a problem in all views. why and alerts may have its cause instead. The metric and cluster
-// health both read Problems.
-func checkReaders(p *healthtest.FaultyCluster, o *model.Problem, open bool) {
-	p.T.Helper()
-	listed := p.Problems(fixture.Ctx, 0)
-	at := slices.IndexFunc(listed, func(other *model.Problem) bool { return other.ID == o.ID })
-	fixture.Equal(p.T, "whether it is listed", open, at >= 0)
-	code := o.Code
-	for _, other := range listed {
-		if at >= 0 && listed[at].CauseID != nil && *listed[at].CauseID == other.ID {
-			code = other.Code
-		}
-	}
-	for name, why := range map[string]*model.Why{"why": p.WhyCluster(fixture.Ctx), "the console": consoleWhy(p)} {
-		list := slices.Concat(fixture.When(o.Notice, why.Notices), fixture.When(!o.Notice, why.Problems))
-		fixture.Equal(p.T, "whether "+name+" has it", open, slices.ContainsFunc(list, func(w *model.Why) bool { return w.Code == code }))
-	}
-	alerts := map[string]bool{}
-	for _, m := range p.Decode(p.Hook.Accepted()) {
-		if delete(alerts, m.Alert); m.Code == code && m.Type == notify.Problem {
-			alerts[m.Alert] = true
-		}
-	}
-	fixture.Equal(p.T, "the open alerts", fixture.When(open && !o.Notice, 1), len(alerts))
-}
-
-// unloadable is a store that loses a commit's outcome, and cannot be read, while broken is set.
-type unloadable struct {
-	registry.Store
-	broken *atomic.Bool
-}
-
-func (s unloadable) Commit(ctx context.Context, b *model.Batch) error {
-	if s.broken.Load() {
-		return model.ErrOutcomeUnknown
-	}
-	return s.Store.Commit(ctx, b)
-}
-
-func (s unloadable) Load(ctx context.Context) (*model.State, error) {
-	if s.broken.Load() {
-		return nil, io.ErrUnexpectedEOF
-	}
-	return s.Store.Load(ctx)
-}
-
+// A server that cannot write to its database cannot store that problem either. Alerts and subscribers still learn of it
+// at once, from memory, and the change log catches up when the database works again.
 func TestProblems_ThatCannotBeStored(t *testing.T) {
 	t.Parallel()
-	for _, code := range []string{"DISK_FAILED", "READ_ONLY"} {
-		healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-			for _, n := range p.Machines { // whose reports would be refused
-				p.Must(p.RemoveNode(fixture.Ctx, string(n.ID)))
-			}
-			p.Setup.Wrap = func(s registry.Store) registry.Store { return unloadable{s, &p.On} }
-			if code == "DISK_FAILED" {
-				p.Setup.Wrap = func(s registry.Store) registry.Store { return fullDisk{s, &p.On} }
-				p.Setup.Fault = func(at store.Point) error {
-					return fixture.When[error](at == store.BeforeWrite && p.On.Load(), sqlite3.Error{Code: sqlite3.ErrFull})
+	for _, test := range []struct {
+		code        string
+		failingWith func(isBroken *atomic.Bool, setup *fixture.Setup) // makes the database fail while isBroken is set
+	}{
+		{
+			code: "DISK_FAILED",
+			failingWith: func(isBroken *atomic.Bool, setup *fixture.Setup) {
+				setup.Wrap = func(s registry.Store) registry.Store { return storeOnFailingDisk{Store: s, fails: isBroken} }
+				setup.Fault = func(at store.Point) error {
+					if at == store.BeforeWrite && isBroken.Load() {
+						return sqlite3.Error{Code: sqlite3.ErrFull}
+					}
+					return nil
 				}
-			}
-			healthtest.Reopen(p.AlertCluster, p.Setup)
-			all, start := &model.HealthFilter{All: true}, p.ServerInfo().Cursor
-			connected := p.Follow(t, fixture.Ctx, all, watch.Request{})
-			wants := func(events []*model.Event, want ...string) {
-				t.Helper()
-				problems, got := ofCode(events, code)
-				for _, o := range problems {
-					got = append(got, o.Status())
+			},
+		},
+		{
+			code: "READ_ONLY",
+			failingWith: func(isBroken *atomic.Bool, setup *fixture.Setup) {
+				setup.Wrap = func(s registry.Store) registry.Store { return unreadableStore{Store: s, isBroken: isBroken} }
+			},
+		},
+	} {
+		t.Run(test.code, func(t *testing.T) {
+			withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+				for _, id := range []string{"n1", "n2", "n3"} { // the server would refuse their reports
+					_, _, err := cluster.RemoveNode(fixture.Ctx, id)
+					fixture.NoError(t, err)
 				}
-				fixture.Equal(t, code, want, got)
-			}
-			p.On.Store(true)
-			_, _ = p.DeployApp(fixture.Ctx, fixture.WebApp(0))
-			p.WantAlerts(time.Minute, "problem cluster/"+code)
-			wants(connected(), "HOLDS", "CRITICAL")
-			wants(p.Follow(t, fixture.Ctx, nil, watch.Request{Initial: true})(), "HOLDS")
-			p.On.Store(false)
-			p.WantAlerts(time.Minute, "resolved cluster/"+code)
-			wants(connected(), "CLEAR", "RESOLVED")
-			wants(p.Follow(t, fixture.Ctx, all, watch.Request{Since: &start})(), "HOLDS", "CLEAR", "CRITICAL", "RESOLVED")
+				var isBroken atomic.Bool
+				test.failingWith(&isBroken, &cluster.Setup)
+				cluster.restartServer()
+				start := cluster.ServerInfo().Cursor
+				connected := subscribeToHealth(t, cluster.Server, healthArguments{Filter: allOfHealth()})
+
+				isBroken.Store(true)
+				anyWrite := webApp()
+				anyWrite.Replicas = new(0)
+				_, _ = cluster.DeployApp(fixture.Ctx, anyWrite) // fails, so the server notices the fault
+				cluster.RunFor(time.Minute)
+
+				wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "cluster/" + test.code})
+				wantEventsOfCode(t, connected.newEvents(), test.code,
+					eventsOfCode{Condition: []string{"HOLDS"}, Problem: []string{"CRITICAL"}})
+				newPlainSubscriber := subscribeToHealth(t, cluster.Server, healthArguments{Initial: true})
+				wantEventsOfCode(t, newPlainSubscriber.newEvents(), test.code, eventsOfCode{Condition: []string{"HOLDS"}})
+
+				isBroken.Store(false)
+				cluster.RunFor(time.Minute)
+
+				wantNewAlert(t, cluster, alert{Type: notify.Resolved, Subject: "cluster/" + test.code})
+				wantEventsOfCode(t, connected.newEvents(), test.code,
+					eventsOfCode{Condition: []string{"CLEAR"}, Problem: []string{"RESOLVED"}})
+				wantEventsOfCode(t, healthEventsSince(t, cluster, start), test.code,
+					eventsOfCode{Condition: []string{"HOLDS", "CLEAR"}, Problem: []string{"CRITICAL", "RESOLVED"}})
+			})
 		})
 	}
 }
 
+// eventsOfCode has the statuses in the events about the cluster's condition of one name, and about problems with that
+// code.
+type eventsOfCode struct{ Condition, Problem []string }
+
+func wantEventsOfCode(t *testing.T, events []*model.Event, code string, want eventsOfCode) {
+	t.Helper()
+	got := eventsOfCode{Condition: conditionStatusesIn(events, code), Problem: problemStatusesIn(events, code)}
+	fixture.Equal(t, "the events of "+code, want, got)
+}
+
+// If the backups of two volumes fail their test restores, each volume has its own alert and all-clear. The cluster has
+// one condition for both, which holds from the first failure until the last repair.
 func TestProblems_TwoVolumesAreTwoAlertsAndOneCondition(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		const code = "VOLUME_BACKUP_UNVERIFIED"
-		p.RunWithVolumes("orders", "thumbs")
-		released := p.Follow(t, fixture.Ctx, nil, watch.Request{})
-		for _, kind := range []string{"problem", "resolved"} {
-			for _, name := range []string{"thumbs", "orders"} {
-				failVerification(p, name, kind == "problem")
-				healthtest.WantMention(p.AlertCluster, p.WantAlerts(time.Minute, kind+" cluster/"+code)[0].Summary, name)
-			}
+		cluster.runWebAppWithVolumes(t, "orders", "thumbs")
+		subscription := subscribeToHealth(t, cluster.Server, healthArguments{})
+
+		for _, volume := range []string{"thumbs", "orders"} {
+			recordVerification(cluster, volume, model.Verification{Restorable: false, Reason: "damaged"})
+			cluster.Wait(time.Minute)
+			message := wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "cluster/" + code})
+			wantContains(t, message.Summary, volume)
 		}
-		_, statuses := ofCode(released(), code)
-		fixture.Equal(t, "the condition", []string{"HOLDS", "CLEAR"}, statuses)
+		for _, volume := range []string{"thumbs", "orders"} {
+			recordVerification(cluster, volume, model.Verification{Restorable: true})
+			cluster.Wait(time.Minute)
+			message := wantNewAlert(t, cluster, alert{Type: notify.Resolved, Subject: "cluster/" + code})
+			wantContains(t, message.Summary, volume)
+		}
+
+		fixture.Equal(t, "the condition", []string{"HOLDS", "CLEAR"}, conditionStatusesIn(subscription.newEvents(), code))
 	})
 }
 
-func TestProblems_FiltersAndScopes(t *testing.T) {
+// A subscriber gets only the problems whose subjects match its filter and lie in the scope of its key. That holds for
+// the present state and for a replay alike.
+func TestProblems_FollowTheFilterAndTheScopeOfASubscriber(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		start := p.ServerInfo().Cursor
-		for _, code := range []string{"SERVICE_UNHEALTHY", "JOB_FAILING", "APP_UNHEALTHY", "VOLUME_BACKUP_SLOW"} {
-			plants()[code](p, true)
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		type subject struct {
+			Kind model.ChangeKind
+			ID   string
 		}
-		p.RunFor(time.Minute)
-		onNode := func(name string) context.Context {
-			return model.WithPrincipal(fixture.Ctx, model.Principal{Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{name}}})
-		}
-		for _, c := range []struct {
-			as     context.Context
+		start := cluster.ServerInfo().Cursor
+		causeProblem(t, cluster, "SERVICE_UNHEALTHY") // on the instance i-1 of the node n1
+		service := subject{Kind: model.KindService, ID: "svc-1"}
+		causeProblem(t, cluster, "JOB_FAILING") // in the project shop
+		job := subject{Kind: model.KindJob, ID: "job:shop/tidy"}
+		causeProblem(t, cluster, "APP_UNHEALTHY") // in another project
+		app := subject{Kind: model.KindApp, ID: "app-2"}
+		causeProblem(t, cluster, "VOLUME_BACKUP_SLOW") // which none of the subscribers may get
+		cluster.RunFor(time.Minute)
+
+		for _, test := range []struct {
+			name   string
+			caller context.Context // default: an administrator
 			filter model.HealthFilter
-			want   []string
+			want   []subject
 		}{
-			{fixture.Ctx, model.HealthFilter{Kinds: []model.ChangeKind{model.KindJob}}, []string{"JOB job:shop/tidy"}},
-			{fixture.Ctx, model.HealthFilter{Project: new("Shop")}, []string{"JOB job:shop/tidy"}},
-			{fixture.Ctx, model.HealthFilter{Kinds: []model.ChangeKind{model.KindApp}}, nil},
-			{fixture.Ctx, model.HealthFilter{Kinds: []model.ChangeKind{model.KindApp}, All: true}, []string{"APP app-2"}},
-			{fixture.Ctx, model.HealthFilter{InstanceID: new(model.InstanceID("i-1")), All: true}, []string{"SERVICE svc-1"}},
-			{onNode("n1"), model.HealthFilter{All: true}, []string{"SERVICE svc-1"}},
-			{onNode("n2"), model.HealthFilter{All: true}, nil},
+			{
+				name:   "the kind JOB",
+				filter: model.HealthFilter{Kinds: []model.ChangeKind{model.KindJob}},
+				want:   []subject{job},
+			},
+			{
+				name:   "a project, in any case",
+				filter: model.HealthFilter{Project: new("Shop")},
+				want:   []subject{job},
+			},
+			{
+				name:   "the kind APP, which delivers problems only with all",
+				filter: model.HealthFilter{Kinds: []model.ChangeKind{model.KindApp}},
+				want:   nil,
+			},
+			{
+				name:   "the kind APP with all",
+				filter: model.HealthFilter{Kinds: []model.ChangeKind{model.KindApp}, All: true},
+				want:   []subject{app},
+			},
+			{
+				name:   "an instance",
+				filter: model.HealthFilter{InstanceID: new(model.InstanceID("i-1")), All: true},
+				want:   []subject{service},
+			},
+			{name: "a key for n1", caller: viewerOfNode("n1"), filter: model.HealthFilter{All: true}, want: []subject{service}},
+			{name: "a key for n2", caller: viewerOfNode("n2"), filter: model.HealthFilter{All: true}, want: nil},
 		} {
-			for _, q := range []watch.Request{{Initial: true}, {Since: &start}} {
-				var got []string
-				for _, e := range p.Follow(t, c.as, &c.filter, q)() {
-					if e.Problem() != nil || e.Condition != nil {
-						got = append(got, fmt.Sprint(e.Kind, " ", e.ObjectID))
+			for form, arguments := range map[string]healthArguments{
+				"the present state": {Caller: test.caller, Filter: &test.filter, Initial: true},
+				"the replay":        {Caller: test.caller, Filter: &test.filter, Since: &start},
+			} {
+				var got []subject
+				for _, event := range subscribeToHealth(t, cluster.Server, arguments).newEvents() {
+					if event.Problem() != nil || event.Condition != nil {
+						got = append(got, subject{Kind: event.Kind, ID: event.ObjectID})
 					}
 				}
-				fixture.Equal(t, fmt.Sprintf("%+v", c.filter), c.want, got)
+				fixture.Equal(t, form+" for "+test.name, test.want, got)
 			}
 		}
-		fixture.Equal(t, "the list for a key of n1", 1, len(p.Problems(onNode("n1"), 10)))
+
+		// The list of problems follows the scope of a key too.
+		const mostWithTexts = 10
+		fixture.Equal(t, "the problems listed for a key for n1", 1, len(cluster.Problems(viewerOfNode("n1"), mostWithTexts)))
 	})
 }
 
+// A problem that has returned soon after its end stays open longer the next time. So ten short outages in a row give at
+// most two problems, each with a beginning and an end, instead of ten.
 func TestProblems_AreDamped(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		healthtest.StartApps(p.AlertCluster, 1, nil)
-		events := p.Follow(t, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{})
-		for k := range 20 {
-			p.Acts["a0"] = fixture.When(k%2 == 0, "sick")
-			p.RunFor(15 * time.Second)
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		runAppWithDefaults(t, cluster, "worker")
+		subscription := subscribeToHealth(t, cluster.Server, healthArguments{Filter: allOfHealth()})
+
+		for range 10 {
+			cluster.simulateCommand("worker", runsUnhealthy)
+			cluster.RunFor(15 * time.Second)
+			cluster.simulateCommand("worker", runsHealthy)
+			cluster.RunFor(15 * time.Second)
 		}
-		p.RunFor(time.Minute)
-		if told, _ := ofCode(events(), "APP_UNHEALTHY"); len(told) == 0 || len(told) > 4 || told[len(told)-1].EndedAt == nil {
-			t.Errorf("ten outages give %d events", len(told))
+		cluster.RunFor(time.Minute)
+
+		statuses := problemStatusesIn(subscription.newEvents(), "APP_UNHEALTHY")
+		if len(statuses) == 0 || len(statuses) > 4 || statuses[len(statuses)-1] != "RESOLVED" {
+			t.Errorf("events = %q, want at most four, of which the last is RESOLVED", statuses)
 		}
 	})
 }
 
-func TestProblems_AnUpdateWithoutAReadyReplica(t *testing.T) {
+// An app with a volume has no ready replica during an update, because the old one stops first. That is expected for 20
+// seconds, and only then a problem.
+func TestProblems_AnUpdateWithoutAReadyReplicaIsToleratedBriefly(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		p.RunWithVolumes("data")
-		p.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
-			for k, s := range m.Services {
-				if p.View().Service(s.ID).Replica.Release == 2 {
-					m.Services[k].Health = model.HealthUnknown
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		const newRelease = 2
+		cluster.runWebAppWithVolumes(t, "data")
+		cluster.editReports(func(report *model.InstanceReportInput) { // the new replica never becomes ready
+			for index, service := range report.Services {
+				if cluster.View().Service(service.ID).Replica.Release == newRelease {
+					report.Services[index].Health = model.HealthUnknown
 				}
 			}
-		}
-		p.MustDeploy(model.DeployAppInput{Env: model.Map{"A": "it starts slowly"}})
-		p.RunFor(15 * time.Second)
-		p.HasProblems()
-		p.RunFor(15 * time.Second)
-		fixture.Equal(t, "the problems after 30 s", 1, len(presentProblems(p, "APP_UNHEALTHY")))
-	})
-}
+		})
 
-func TestAlerts_NoneForOneJumpOfTheClock(t *testing.T) {
-	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(_ *testing.T, p *healthtest.FaultyCluster) {
-		p.RunFor(time.Minute)
-		for range 6 {
-			p.Ahead.Add(int64(time.Hour))
-			awaitProblems(p, "EXPIRY_POSTPONED", 1)
-			p.WantAlerts(61 * time.Second)
-		}
-	})
-}
+		_, err := cluster.DeployApp(fixture.Ctx, model.DeployAppInput{Name: "web", Env: model.Map{"A": "changed"}})
+		fixture.NoError(t, err)
 
-func TestAlerts_AnOpenOneHidesNoLaterOne(t *testing.T) {
-	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		plants()["RELEASE_FAILED"](p, true)
-		p.WantAlerts(time.Minute, "problem app/web")
-		for range 2 {
-			p.Acts["serve"] = "crash"
-			p.WantAlerts(time.Minute, "problem app/web")
-			p.Ahead.Add(int64(24 * time.Hour))
-			fixture.Equal(t, "the daily reminder", "APP_UNHEALTHY", p.WantAlerts(time.Minute, "problem app/web")[0].Code)
-			p.Acts["serve"] = ""
-			p.WantAlerts(12*time.Minute, "resolved app/web")
-		}
+		cluster.RunFor(15 * time.Second)
+		cluster.Advance(2 * time.Second)
+		fixture.Equal(t, "the problems after 17 s", 0, len(cluster.WhyCluster(fixture.Ctx).Problems))
+
+		cluster.RunFor(15 * time.Second)
+		fixture.Equal(t, "the problems after 32 s", 1, len(openProblems(t, cluster, "APP_UNHEALTHY")))
 	})
 }

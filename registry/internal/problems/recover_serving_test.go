@@ -2,6 +2,7 @@ package problems_test
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 	"testing"
@@ -9,127 +10,189 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-// answerFromNode lets the agent of n2 connect to one address, and to no other.
-func answerFromNode(s *healthtest.VisitedShop, t *testing.T, open string) {
-	n := s.Machines[1]
+// If only the agent of a node has failed, its apps keep serving. A recovery on another node would then run the app
+// twice, with data that diverges. So the server refuses a recovery while it has a sign of life, unless the caller
+// confirms.
+
+// While the ingress sees an app on a silent node answer visitors, every request that would give the app's volume a
+// second copy is refused and changes nothing. With evenIfServing, the same request succeeds.
+func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name    string
+		prepare func(*testing.T, *testCluster) // may be nil
+		request func(cluster *testCluster, evenIfServing bool) error
+	}{
+		{
+			name: "recover the project",
+			request: func(cluster *testCluster, evenIfServing bool) error {
+				return recoverProject(cluster, model.RecoverProjectInput{Name: "shop", EvenIfServing: evenIfServing})
+			},
+		},
+		{
+			name: "recover the app",
+			request: func(cluster *testCluster, evenIfServing bool) error {
+				_, err := cluster.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/web", EvenIfServing: evenIfServing})
+				return err
+			},
+		},
+		{
+			name: "recover the app without its data",
+			request: func(cluster *testCluster, evenIfServing bool) error {
+				input := model.RecoverAppInput{ID: "shop/web", Empty: true, EvenIfServing: evenIfServing}
+				_, err := cluster.RecoverApp(fixture.Ctx, input)
+				return err
+			},
+		},
+		{
+			name: "restore the volume",
+			request: func(cluster *testCluster, evenIfServing bool) error {
+				input := model.RestoreVolumeInput{Name: "data", StopApps: true, EvenIfServing: evenIfServing}
+				_, _, err := cluster.RestoreVolume(fixture.Ctx, input)
+				return err
+			},
+		},
+		{
+			name: "stop the app and import the volume",
+			prepare: func(t *testing.T, cluster *testCluster) {
+				_, _, err := cluster.StopApp(fixture.Ctx, "shop/web") // the silent node does not learn of that
+				fixture.NoError(t, err)
+				cluster.RunFor(10 * time.Second)
+				cluster.editNode("n2", func(node *model.Node) {
+					node.Features = append([]string{model.FeatureVolumeFiles}, node.Features...)
+				})
+			},
+			request: func(cluster *testCluster, evenIfServing bool) error {
+				input := model.ImportVolumeInput{Name: "data", NodeID: new("n2"), EvenIfServing: evenIfServing}
+				_, _, err := cluster.ImportVolume(fixture.Ctx, input)
+				return err
+			},
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+				const unconfirmed, confirmed = false, true
+				web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
+				ingress := deployBehindIngress(t, cluster, web) // the app is on n1, the ingress on n2
+				cluster.silenceAgents("n1")
+				cluster.RunFor(40 * time.Second)
+				ingress.reportSuccessfulRequests()
+				cluster.RunFor(20 * time.Second)
+				ingress.reportNoRequests()
+				if test.prepare != nil {
+					test.prepare(t, cluster)
+				}
+
+				err := test.request(cluster, unconfirmed)
+
+				wantRefusalBecauseAppServes(t, err, "shop/web has answered a visitor")
+				cluster.RunFor(20 * time.Second)
+				wantNotContains(t, fmt.Sprint(cluster.AllVolumes()), "n2 data", "n3 data") // no other node has the volume
+
+				fixture.NoError(t, test.request(cluster, confirmed))
+			})
+		})
+	}
+}
+
+// If an app on a silent node has no visitors, the server asks another node to connect to its replica. A connection is a
+// sign of life too. A restore under another name needs no confirmation, because it leaves the app alone.
+func TestRecover_AsksOtherNodesAboutAnAppWithoutVisitors(t *testing.T) {
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}) // on n1
+		replica := cluster.ReplicasOf(cluster.View().AppAt("shop/web"))[0]
+		addressOfReplica := net.JoinHostPort(cluster.View().AnyInstance(replica.InstanceID).Addr, "80")
+		answerProbes(t, cluster, fakeProber{Node: "n2", CanConnectTo: addressOfReplica})
+		cluster.silenceAgents("n1")
+		cluster.RunFor(40 * time.Second)
+
+		err := recoverProject(cluster, model.RecoverProjectInput{Name: "shop"})
+		wantRefusalBecauseAppServes(t, err, "shop/web accepts connections from n2")
+
+		_, _, err = cluster.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "beside"})
+		fixture.NoError(t, err)
+	})
+}
+
+// After minutes of silence, the server removes a node and its replicas. If that node has an ingress, the server still
+// asks another node to connect to it, and takes a connection as a sign of life.
+func TestRecover_AsksTheIngressOfAPrunedNode(t *testing.T) {
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}) // on n1
+		cluster.editNode("n1", func(node *model.Node) {
+			node.Addr, node.Features = "192.0.2.77", append(model.Features(), model.IngressFeature(80, 443))
+		})
+		answerProbes(t, cluster, fakeProber{Node: "n2", CanConnectTo: "192.0.2.77:443"})
+		cluster.silenceAgents("n1")
+		cluster.RunFor(6 * time.Minute) // n1 is removed
+
+		err := recoverProject(cluster, model.RecoverProjectInput{Name: "shop"})
+
+		wantRefusalBecauseAppServes(t, err, "its ingress accepts connections from n2")
+	})
+}
+
+// The refusal advises switching the machine off. Ten seconds after the last answer to a visitor, and with no node able
+// to connect, the recovery then needs no confirmation.
+func TestRecover_NeedsNoConfirmationOnceTheMachineIsOff(t *testing.T) {
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web)  // the app is on n1, the ingress on n2
+		answerProbes(t, cluster, fakeProber{Node: "n2"}) // it can connect to nothing
+		cluster.silenceAgents("n1")
+		cluster.RunFor(40 * time.Second)
+		ingress.reportSuccessfulRequests()
+		cluster.RunFor(20 * time.Second)
+		wantRefusalBecauseAppServes(t, recoverProject(cluster, model.RecoverProjectInput{Name: "shop"}), "has answered a visitor")
+
+		ingress.reportNoRequests()
+		cluster.RunFor(10 * time.Second)
+
+		fixture.NoError(t, recoverProject(cluster, model.RecoverProjectInput{Name: "shop"}))
+	})
+}
+
+func recoverProject(cluster *testCluster, input model.RecoverProjectInput) error {
+	_, err := cluster.Backups().RecoverProject(fixture.Ctx, input)
+	return err
+}
+
+// wantRefusalBecauseAppServes requires a conflict that names the sign of life, and the three ways to go on.
+func wantRefusalBecauseAppServes(t *testing.T, err error, signOfLife string) {
+	t.Helper()
+	fixture.WantCode(t, err, model.Conflict)
+	refusal, _ := errors.AsType[*model.Error](err)
+	wantContains(t, refusal.Field, model.EvenIfServingField)
+	wantContains(t, err.Error(), signOfLife, "restart muster-agent", "switch that machine off", model.WarnAppStillServes)
+}
+
+// fakeProber is the agent of a node, which the server asks to try connections.
+type fakeProber struct {
+	Node         model.NodeID
+	CanConnectTo string // the only address that answers; may be empty
+}
+
+// answerProbes answers the server's requests to an agent until the test ends.
+func answerProbes(t *testing.T, cluster *testCluster, prober fakeProber) {
+	node := cluster.node(prober.Node)
 	var answering sync.WaitGroup
 	answering.Go(func() {
-		_ = s.AgentRequests(t.Context(), n.UID, n.Incarnation, func(r *model.AgentRequest) error {
-			answer := model.AgentAnswerInput{UID: n.UID, Incarnation: n.Incarnation, ID: r.ID}
+		_ = cluster.AgentRequests(t.Context(), node.UID, node.Incarnation, func(request *model.AgentRequest) error {
+			answer := model.AgentAnswerInput{UID: node.UID, Incarnation: node.Incarnation, ID: request.ID}
 			answer.Message = model.ProbeNoAnswer
-			if r.Probe != nil && r.Probe.Machine == "" && r.Probe.Target == open {
+			if probe := request.Probe; probe != nil && probe.Machine == "" && probe.Target == prober.CanConnectTo {
 				answer.Message = model.ProbeConnected
 			}
-			_, err := s.AnswerAgentRequest(fixture.Ctx, answer)
+			_, err := cluster.AnswerAgentRequest(fixture.Ctx, answer)
 			return err
 		})
 	})
 	t.Cleanup(answering.Wait)
 	synctest.Wait()
-}
-
-// serveVisitors lets the ingress of n2 report successful requests for a while.
-func serveVisitors(s *healthtest.VisitedShop) {
-	latencies := make([]int64, len(model.LatencyBounds())+1)
-	s.IngressReport.Requests = []model.RequestCountInput{
-		{App: "app-1", Statuses: []int64{0, 1, 0, 0, 0}, Latencies: latencies},
-	}
-	s.RunFor(20 * time.Second)
-	s.IngressReport.Requests = nil
-}
-
-func wantStillServing(s *healthtest.VisitedShop, err error, sign string) {
-	s.T.Helper()
-	fixture.WantCode(s.T, err, model.Conflict)
-	refusal, _ := errors.AsType[*model.Error](err)
-	s.Has(refusal.Field, model.EvenIfServingField)
-	s.Has(err, sign, "restart muster-agent", "switch that machine off", model.WarnAppStillServes)
-}
-
-func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
-	t.Parallel()
-	for name, send := range map[string]func(s *healthtest.VisitedShop, confirmed bool) error{
-		"project": (*healthtest.VisitedShop).RecoverProject,
-		"app": func(s *healthtest.VisitedShop, confirmed bool) error {
-			return fixture.ErrOf(s.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/web", EvenIfServing: confirmed}))
-		},
-		"without data": func(s *healthtest.VisitedShop, confirmed bool) error {
-			in := model.RecoverAppInput{ID: "shop/web", Empty: true, EvenIfServing: confirmed}
-			return fixture.ErrOf(s.RecoverApp(fixture.Ctx, in))
-		},
-		"restore": func(s *healthtest.VisitedShop, confirmed bool) error {
-			in := model.RestoreVolumeInput{Name: "data", StopApps: true, EvenIfServing: confirmed}
-			_, _, err := s.RestoreVolume(fixture.Ctx, in)
-			return err
-		},
-		"stop and import": func(s *healthtest.VisitedShop, confirmed bool) error {
-			s.Must(s.StopApp(fixture.Ctx, "shop/web"))
-			s.RunFor(10 * time.Second)
-			s.CommitChange(func(v state.View, w *state.Writes) {
-				n := v.LiveNode("n2").Clone()
-				n.Features = append([]string{model.FeatureVolumeFiles}, n.Features...)
-				w.Node(n, "")
-			})
-			in := model.ImportVolumeInput{Name: "data", NodeID: new("n2"), EvenIfServing: confirmed}
-			_, _, err := s.ImportVolume(fixture.Ctx, in)
-			return err
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-				s.SilenceNodes(true, 1)
-				s.RunFor(40 * time.Second)
-				serveVisitors(s)
-				wantStillServing(s, send(s, false), "shop/web has answered a visitor")
-				s.RunFor(20 * time.Second)
-				s.Has(s.AllVolumes(), "!n2 data", "!n3 data")
-				fixture.NoError(t, send(s, true))
-			})
-		})
-	}
-}
-
-func TestRecover_AsksOtherNodesAboutAnAppWithoutVisitors(t *testing.T) {
-	t.Parallel()
-	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-		replica := s.ReplicasOf(s.View().AppAt("shop/web"))[0]
-		answerFromNode(s, t, net.JoinHostPort(s.View().AnyInstance(replica.InstanceID).Addr, "80"))
-		s.SilenceNodes(true, 1)
-		s.RunFor(40 * time.Second)
-		wantStillServing(s, s.RecoverProject(false), "shop/web accepts connections from n2")
-		s.Must(s.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "beside"}))
-	})
-}
-
-func TestRecover_AsksTheIngressOfAPrunedNode(t *testing.T) {
-	t.Parallel()
-	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-		s.CommitChange(func(v state.View, w *state.Writes) {
-			n := v.LiveNode("n1").Clone()
-			n.Addr, n.Features = "192.0.2.77", append(model.Features(), model.IngressFeature(80, 443))
-			w.Node(n, "")
-		})
-		answerFromNode(s, t, "192.0.2.77:443")
-		s.SilenceNodes(true, 1)
-		s.RunFor(6 * time.Minute)
-		wantStillServing(s, s.RecoverProject(false), "its ingress accepts connections from n2")
-	})
-}
-
-func TestRecover_NeedsNoConfirmationOnceTheMachineIsOff(t *testing.T) {
-	t.Parallel()
-	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-		answerFromNode(s, t, "")
-		s.SilenceNodes(true, 1)
-		s.RunFor(40 * time.Second)
-		serveVisitors(s)
-		wantStillServing(s, s.RecoverProject(false), "has answered a visitor")
-		s.RunFor(10 * time.Second)
-		fixture.NoError(t, s.RecoverProject(false))
-	})
 }

@@ -6,32 +6,31 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
 // An instance becomes STUCK only because time passes, without any change of its record. Subscribers must learn of that
 // all the same, and of its end.
 func TestSeverity_AllViewsAgreeOnAStuckInstance(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, cluster *healthtest.FaultyCluster) {
-		subscriberOfAll := healthtest.NewBoard(t, cluster.Server, model.HealthFilter{})
-		plainSubscriber := healthtest.NewPlainBoard(t, cluster.Server)
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		subscriberOfAll := subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
+		plainSubscriber := subscribeWithoutArguments(t, cluster.Server)
 		reportedStatus := model.Provisioning
-		cluster.Alter = func(_ *model.Node, report *model.InstanceReportInput) { report.Status = reportedStatus }
+		cluster.editReports(func(report *model.InstanceReportInput) { report.Status = reportedStatus })
 		cluster.Launch(t, model.LaunchInstanceInput{Type: model.Small, Image: "minimal"})
 
 		cluster.RunFor(6 * time.Minute)
 
 		fixture.Equal(t, "the reason", "it has been PROVISIONING for more than 5m",
 			cluster.InstanceReason(fixture.Ctx, cluster.Instance("i-1")))
-		subscriberOfAll.WantAgreement()
-		plainSubscriber.WantAgreement()
+		wantAllViewsAgree(t, subscriberOfAll)
+		wantPlainViewsAgree(t, plainSubscriber)
 
 		reportedStatus = model.Running
 		cluster.RunFor(time.Minute)
 
 		fixture.Equal(t, "the reason after the start", "", cluster.InstanceReason(fixture.Ctx, cluster.Instance("i-1")))
-		subscriberOfAll.WantAgreement()
-		plainSubscriber.WantAgreement()
+		wantAllViewsAgree(t, subscriberOfAll)
+		wantPlainViewsAgree(t, plainSubscriber)
 	})
 }

@@ -2,136 +2,149 @@ package problems_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
-	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// courseSince returns the statuses that a watcher gets for the problems with a code.
-func courseSince(p *healthtest.FaultyCluster, start model.Cursor, code string) string {
-	told, _ := ofCode(p.Follow(p.T, fixture.Ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})(), code)
-	var statuses []string
-	for _, o := range told {
-		statuses = append(statuses, o.Status())
-	}
-	return strings.Join(statuses, " ")
-}
-
+// An app in a crash loop runs for a while between its crashes. That is one problem of the app and one of its domain,
+// with no all-clear in between, also across a restart of the server. The replica gets no problem for flapping on top.
 func TestProblems_ACrashLoopIsOneProblem(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		keepHost(p, true, model.HostInput{Host: "a.localhost"})
-		p.RunFor(time.Minute)
-		restarts, isDown := 1, false
-		p.Tick = func() { reportOutage(p, fixture.When(isDown && restarts > 3, "no-replica")) }
-		p.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
-			fixture.ApplyBehaviour(&m.Services[0], fixture.When(isDown, "crash"))
-			m.Services[0].Restarts = restarts
-		}
-		start := p.ServerInfo().Cursor
-		for k := range 10 {
-			if k == 6 {
-				healthtest.Reopen(p.AlertCluster, p.Setup)
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		const (
+			crashCount            = 10
+			firstCrashWithOutage  = 4 // the earlier pauses are too short for the ingress to report
+			crashOfServersRestart = 7
+		)
+		cluster.deployWebApp(t, model.HostInput{Host: "a.localhost"})
+		cluster.RunFor(time.Minute)
+		cluster.keepReportingNoOutage(t)
+		start := cluster.ServerInfo().Cursor
+
+		for crash := 1; crash <= crashCount; crash++ {
+			if crash == crashOfServersRestart {
+				cluster.restartServer()
 			}
-			p.RunFor(40 * time.Second)
-			isDown = true
-			p.RunFor(min(time.Second<<restarts, time.Minute))
-			isDown = false
-			restarts++
+			reportReplica(cluster, replicaReport{Behaviour: runsHealthy, Restarts: crash})
+			cluster.RunFor(40 * time.Second)
+
+			reportReplica(cluster, replicaReport{Behaviour: crashes, Restarts: crash})
+			if crash >= firstCrashWithOutage {
+				cluster.keepReportingOutage(t, "a.localhost", routing.NoReplica)
+			}
+			pauseBeforeRestart := min(time.Second<<crash, time.Minute) // doubles with each crash
+			cluster.RunFor(pauseBeforeRestart)
+			cluster.keepReportingNoOutage(t)
 		}
-		p.RunFor(40 * time.Second)
-		fixture.Equal(t, "the app", "CRITICAL", courseSince(p, start, "APP_UNHEALTHY"))
-		fixture.Equal(t, "its host", "CRITICAL", courseSince(p, start, "HOST_NOT_SERVED"))
-		fixture.Equal(t, "its replica", "", courseSince(p, start, "SERVICE_FLAPPING"))
-		healthtest.WantMention(p.AlertCluster, p.Explain("web"), "is UNSTABLE")
-		awaitProblems(p, "APP_UNHEALTHY", 0)
-		awaitProblems(p, "HOST_NOT_SERVED", 0)
+		reportReplica(cluster, replicaReport{Behaviour: runsHealthy, Restarts: crashCount + 1})
+		cluster.RunFor(40 * time.Second)
+
+		events := healthEventsSince(t, cluster, start)
+		fixture.Equal(t, "the events of the app's problem", []string{"CRITICAL"}, problemStatusesIn(events, "APP_UNHEALTHY"))
+		fixture.Equal(t, "those of the domain's", []string{"CRITICAL"}, problemStatusesIn(events, "HOST_NOT_SERVED"))
+		fixture.Equal(t, "those of a flapping replica", nil, problemStatusesIn(events, "SERVICE_FLAPPING"))
+		wantContains(t, whyText(t, cluster, "web"), "is UNSTABLE")
+
+		// Both problems end when the app has run for long enough.
+		runUntilNoProblem(t, cluster, "APP_UNHEALTHY")
+		runUntilNoProblem(t, cluster, "HOST_NOT_SERVED")
 	})
 }
 
+type replicaReport struct {
+	Behaviour behaviour
+	Restarts  int
+}
+
+// reportReplica decides what its node reports from now on of the cluster's only replica.
+func reportReplica(cluster *testCluster, replica replicaReport) {
+	cluster.editReports(func(report *model.InstanceReportInput) {
+		applyBehaviour(&report.Services[0], replica.Behaviour)
+		report.Services[0].Restarts = replica.Restarts
+	})
+}
+
+// If visitors stop requesting the pages that hang, the ingress cannot tell whether those work again. The problem then
+// becomes a notice before it ends, and the alert says that nobody has seen a recovery.
 func TestProblems_AnOutageThatWasNotSeenToEnd(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		start := p.ServerInfo().Cursor
-		plantOutage("pages-hang")(p, true)
-		p.RunFor(2 * time.Minute)
-		healthtest.WantMention(p.AlertCluster, p.Explain("web"), "that used to work get no answer")
-		for _, cause := range []string{"unconfirmed", ""} {
-			p.Tick = func() { reportOutage(p, cause) }
-			p.RunFor(2 * time.Minute)
-		}
-		fixture.Equal(t, "its course", "WARNING NOTICE RESOLVED", courseSince(p, start, "HOST_NOT_SERVED"))
-		healthtest.WantMention(p.AlertCluster, fmt.Sprint(p.Decode(p.Hook.Accepted())), "a.localhost was not seen to recover")
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		start := cluster.ServerInfo().Cursor
+		cluster.deployWebApp(t, model.HostInput{Host: "a.localhost"})
+		cluster.keepReportingOutage(t, "a.localhost", routing.HangingPages)
+		cluster.RunFor(2 * time.Minute)
+		wantContains(t, whyText(t, cluster, "web"), "that used to work get no answer")
+
+		cluster.keepReportingOutage(t, "a.localhost", routing.Unconfirmed)
+		cluster.RunFor(2 * time.Minute)
+		cluster.keepReportingNoOutage(t)
+		cluster.RunFor(2 * time.Minute)
+
+		fixture.Equal(t, "the events of the problem", []string{"WARNING", "NOTICE", "RESOLVED"},
+			problemStatusesIn(healthEventsSince(t, cluster, start), "HOST_NOT_SERVED"))
+		wantContains(t, fmt.Sprint(allAlerts(cluster)), "a.localhost was not seen to recover")
 	})
 }
 
-func TestWhy_AnAppThatLooksHealthy(t *testing.T) {
+// For an app that runs, why still says what it cannot vouch for: a volume without a backup, and the lack of a check.
+// The problem of the backup ends if the operator turns backups off on purpose.
+func TestWhy_AnAppThatLooksHealthyMayLackABackupAndACheck(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		plants()["DATA_NOT_BACKED_UP"](p, true)
-		p.RunFor(time.Minute)
-		healthtest.WantMention(p.AlertCluster, p.WhyCluster(fixture.Ctx).Summary, "some data has no backup")
-		for _, text := range []string{"the volume data has no backup", "cannot tell whether clients get answers", "--check"} {
-			healthtest.WantMention(p.AlertCluster, p.Explain("web"), text)
-		}
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		causeProblem(t, cluster, "DATA_NOT_BACKED_UP") // runs the app web with the volume data, and without a check
+		cluster.RunFor(time.Minute)
 
-		p.MustDeploy(model.DeployAppInput{BackupSettings: model.BackupSettings{BackupEvery: new(time.Duration)}})
-		awaitProblems(p, "DATA_NOT_BACKED_UP", 0)
+		wantContains(t, cluster.WhyCluster(fixture.Ctx).Summary, "some data has no backup")
+		wantContains(t, whyText(t, cluster, "web"),
+			"the volume data has no backup", "cannot tell whether clients get answers", "--check")
 
-		full := []model.NodeConditionInput{{Code: model.MountFull, Object: "i-1", Message: "its disk is full"}}
-		full[0].ReasonSubject = "/data"
-		p.Tick = func() {
-			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &full})
-			fixture.NoError(t, err)
-		}
-		awaitProblems(p, "APP_UNHEALTHY", 1)
-		for _, name := range []string{"web", "main", "data"} {
-			healthtest.WantMention(p.AlertCluster, p.Explain(name), "its disk is full")
+		never := model.BackupSettings{BackupEvery: new(time.Duration(0))}
+		_, err := cluster.DeployApp(fixture.Ctx, model.DeployAppInput{Name: "web", BackupSettings: never})
+		fixture.NoError(t, err)
+		runUntilNoProblem(t, cluster, "DATA_NOT_BACKED_UP")
+	})
+}
+
+// An app whose volume is full is unhealthy, although its process runs. why gives the agent's reason for the app, its
+// project and the volume alike.
+func TestWhy_AnAppWithAFullVolumeIsUnhealthy(t *testing.T) {
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		const app, project, volume = "web", "main", "data"
+		cluster.runWebAppWithVolumes(t, volume) // on the instance i-1
+
+		cluster.keepReportingConditions(t, "n1", model.NodeConditionInput{
+			Code:          model.MountFull,
+			Object:        "i-1",
+			Message:       "its disk is full",
+			ReasonSubject: "/data",
+		})
+
+		runUntilProblem(t, cluster, "APP_UNHEALTHY")
+		for _, object := range []string{app, project, volume} {
+			wantContains(t, whyText(t, cluster, object), "its disk is full")
 		}
 	})
 }
 
-func TestWhy_AnAppThatLacksAMount(t *testing.T) {
+// An app whose files do not reach its volume is unhealthy, although its process runs. why gives the agent's reason.
+func TestWhy_AnAppThatLacksAMountIsUnhealthy(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{model.MountHidden, model.DataNotKept} {
-		healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-			p.RunWithVolumes("data")
-			lack := []model.NodeConditionInput{{Code: code, Object: "i-1", Message: "its files are in no volume"}}
-			p.Tick = func() {
-				_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &lack})
-				fixture.NoError(t, err)
-			}
-			awaitProblems(p, "APP_UNHEALTHY", 1)
-			healthtest.WantMention(p.AlertCluster, p.Explain("web"), "its files are in no volume")
+		t.Run(code, func(t *testing.T) {
+			withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+				cluster.runWebAppWithVolumes(t, "data") // on the instance i-1
+
+				cluster.keepReportingConditions(t, "n1",
+					model.NodeConditionInput{Code: code, Object: "i-1", Message: "its files are in no volume"})
+
+				runUntilProblem(t, cluster, "APP_UNHEALTHY")
+				wantContains(t, whyText(t, cluster, "web"), "its files are in no volume")
+			})
 		})
 	}
-}
-
-func TestUptime_AnOutageBesideAHiddenMount(t *testing.T) {
-	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		keepHost(p, true, model.HostInput{Host: "a.localhost"})
-		hidden := []model.NodeConditionInput{{Code: model.MountHidden, Object: "i-1", Message: "a mount is hidden"}}
-		cause := ""
-		p.Tick = func() {
-			_, err := p.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: p.Machines[0].UID, Incarnation: 1, Conditions: &hidden})
-			fixture.NoError(t, err)
-			reportOutage(p, cause)
-		}
-		p.RunFor(5 * time.Minute)
-		alertsBefore := len(p.Hook.Accepted())
-		cause = "frozen"
-		p.RunFor(2 * time.Minute)
-
-		reason := p.GroupOf(fixture.Ctx, p.View().Service("svc-1")).Reason
-		if !strings.HasPrefix(reason, "requests to a.localhost fail") || !strings.HasSuffix(reason, "a mount is hidden") {
-			t.Errorf("reason = %q, want the domain first, and then the mount", reason)
-		}
-		healthtest.WantMention(p.AlertCluster, fmt.Sprint(p.Decode(p.Hook.Accepted()[alertsBefore:])), "a.localhost")
-	})
 }

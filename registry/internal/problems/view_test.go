@@ -5,117 +5,173 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/net/routing"
+	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
-func trace(s *healthtest.VisitedShop, scheme string) string {
-	reach, err := s.Hosts().Reach(fixture.Ctx, scheme+"://shop.localhost")
-	fixture.NoError(s.T, err)
-	return fmt.Sprint(reach.Summary, *reach.Links[len(reach.Links)-1])
-}
-
+// While a project rolls out, some paths may fail because its apps have different versions. So a few failing paths
+// become a problem of the domain only when the rollout has ended.
 func TestProblems_CountFailingPathsOnceARolloutHasEnded(t *testing.T) {
 	t.Parallel()
-	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-		s.Acts["worker"] = "sick"
-		in := fixture.ShopFile("worker")
-		in.Keep = []string{"web"}
-		s.Apply(in)
-		outage := model.HostOutageInput{Host: "shop.localhost", App: "app-1", Cause: "pages"}
-		outage.Partial, outage.Paths = true, 7
-		s.IngressReport.Outages = []model.HostOutageInput{outage}
-		s.RunFor(10 * time.Second)
-		fixture.Equal(t, "during the rollout", 0, len(presentProblems(s.FaultyCluster, model.HostNotServed)))
-		delete(s.Acts, "worker")
-		s.RunFor(15 * time.Second)
-		s.Has(s.DescribeHost(), "READY DEGRADED", "7 paths of shop/web")
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		ingress := deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
+		addWorker := shopProject(appSpec{Name: "worker"})
+		addWorker.Keep = []string{"web"}
+		cluster.simulateCommand("worker", runsUnhealthy) // keeps the rollout from ending
+		cluster.startUpdate(t, addWorker)
+
+		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true, FailingPaths: 7, NamesNoReplica: true})
+		cluster.RunFor(10 * time.Second)
+		fixture.Equal(t, "the problems during the rollout", 0, len(openProblems(t, cluster, "HOST_NOT_SERVED")))
+
+		cluster.simulateCommand("worker", runsHealthy)
+		cluster.RunFor(15 * time.Second)
+		wantDomain(t, cluster, domainState{Status: model.HostReady, State: "DEGRADED", ReasonContains: "7 paths of shop/web"})
 	})
 }
 
+// An outage that an ingress reports shows with the same cause in the domain, the URL, the app and the project. The
+// domain is DEGRADED while some requests succeed, and DOWN when none does.
 func TestProblems_EachViewHasAnOutage(t *testing.T) {
 	t.Parallel()
-	healthtest.WithVisitedShop(t, func(_ *testing.T, s *healthtest.VisitedShop) {
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		const cause = "shop/web-1 answers with server errors"
-		s.FailRequests("errors", true)
-		s.Has(s.DescribeHost(), "READY DEGRADED", cause)
-		s.Has(trace(s, "https"), "some of its requests fail", cause)
-		s.FailRequests("errors", false)
-		s.Has(s.DescribeHost(), "READY DOWN", cause)
-		s.Has(trace(s, "https"), "is not served", cause, "muster logs shop/web")
-		s.Has(s.AppVerdict(fixture.Ctx, s.View().App("app-1")), "DEGRADED CRITICAL", cause)
-		s.Has(s.Explain("shop"), "DEGRADED", cause)
+		ingress := deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
 
-		s.IngressReport.Outages = nil
-		healthtest.Reopen(s.FaultyCluster.AlertCluster, s.Setup)
-		s.Wait(10 * time.Second)
-		fixture.Equal(t, "before the ingress reports to the next server", 1, len(presentProblems(s.FaultyCluster, model.HostNotServed)))
-		s.RunFor(15 * time.Second)
-		fixture.Equal(t, "afterwards", 0, len(presentProblems(s.FaultyCluster, model.HostNotServed)))
+		ingress.reportOutage(outage{Cause: routing.Errors, Partial: true})
+		cluster.RunFor(10 * time.Second)
+		wantDomain(t, cluster, domainState{Status: model.HostReady, State: "DEGRADED", ReasonContains: cause})
+		wantContains(t, whyTextOfURL(t, cluster, "https://shop.localhost"), "some of its requests fail", cause)
+
+		ingress.reportOutage(outage{Cause: routing.Errors, Partial: false})
+		cluster.RunFor(10 * time.Second)
+		wantDomain(t, cluster, domainState{Status: model.HostReady, State: "DOWN", ReasonContains: cause})
+		wantContains(t, whyTextOfURL(t, cluster, "https://shop.localhost"), "is not served", cause, "muster logs shop/web")
+		verdictOfApp := cluster.AppVerdict(fixture.Ctx, cluster.View().AppAt("shop/web"))
+		wantContains(t, fmt.Sprint(verdictOfApp), "DEGRADED CRITICAL", cause)
+		wantContains(t, whyText(t, cluster, "shop"), "DEGRADED", cause)
 	})
 }
 
+// The server keeps the reports of ingresses only in memory. After a restart, it keeps the problem of an outage until
+// the ingress has reported again.
+func TestProblems_AnOutageOutlivesARestartUntilTheIngressReports(t *testing.T) {
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		ingress := deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
+		ingress.reportOutage(outage{Cause: routing.Errors})
+		cluster.RunFor(20 * time.Second)
+
+		cluster.restartServer()
+		cluster.Wait(10 * time.Second) // the nodes report, but the ingress does not
+		fixture.Equal(t, "the problems before the ingress reports", 1, len(openProblems(t, cluster, "HOST_NOT_SERVED")))
+
+		ingress.reportNoOutage()
+		cluster.RunFor(15 * time.Second)
+		fixture.Equal(t, "the problems afterwards", 0, len(openProblems(t, cluster, "HOST_NOT_SERVED")))
+	})
+}
+
+// An agent reports a port that another program holds only as a notice. But if the cluster's only ingress lacks port 80,
+// nobody serves plain HTTP. That gets an alert, and the domain is DEGRADED, while HTTPS may still work.
 func TestProblems_TheOnlyIngressLacksPort80(t *testing.T) {
 	t.Parallel()
-	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-		s.NodeConditions = []model.NodeConditionInput{{Code: model.IngressPortInUse, Message: "stop nginx", Notice: true}}
-		s.RunFor(10 * time.Second)
-		s.WantAlerts(time.Minute, "problem node/n2")
-		s.Has(trace(s, "http"), "is not served", "stop nginx")
-		s.Has(trace(s, "https"), "may be served")
-		s.Has(s.DescribeHost(), "READY DEGRADED", "plain HTTP")
-		s.NodeConditions = nil
-		s.RunFor(10 * time.Second)
-		fixture.Equal(t, "the all-clear", "the condition INGRESS_PORT_IN_USE has ended on node n2",
-			s.WantAlerts(time.Minute, "resolved node/n2")[0].Summary)
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		// The ingress is on n2.
+		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
+
+		cluster.keepReportingConditions(t, "n2",
+			model.NodeConditionInput{Code: model.IngressPortInUse, Message: "stop nginx", Notice: true})
+		cluster.RunFor(70 * time.Second)
+
+		wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "node/n2"})
+		wantContains(t, whyTextOfURL(t, cluster, "http://shop.localhost"), "is not served", "stop nginx")
+		wantContains(t, whyTextOfURL(t, cluster, "https://shop.localhost"), "may be served")
+		wantDomain(t, cluster, domainState{Status: model.HostReady, State: "DEGRADED", ReasonContains: "plain HTTP"})
+
+		cluster.keepReportingConditions(t, "n2") // none
+		cluster.RunFor(70 * time.Second)
+
+		allClear := wantNewAlert(t, cluster, alert{Type: notify.Resolved, Subject: "node/n2"})
+		fixture.Equal(t, "the all-clear", "the condition INGRESS_PORT_IN_USE has ended on node n2", allClear.Summary)
 	})
 }
 
+// An app keeps running if only the agent of its node fails. So why judges an app on a silent node by what the ingress
+// sees, and advises a recovery only while no visitor gets an answer.
 func TestProblems_AnAppOutlivesItsAgent(t *testing.T) {
 	t.Parallel()
-	healthtest.WithVisitedShop(t, func(_ *testing.T, s *healthtest.VisitedShop) {
-		s.SilenceNodes(true, 1)
-		s.RunFor(40 * time.Second)
-		s.Has(s.Explain("shop/web"), "CRITICAL", "is UNREACHABLE", "muster why n1", "not return: muster project recover")
-		s.Has(s.Explain("data"), "is on node n1, which is UNHEALTHY")
-		latencies := make([]int64, len(model.LatencyBounds())+1)
-		s.IngressReport.Requests = []model.RequestCountInput{{App: "app-1", Statuses: []int64{0, 1, 0, 0, 0}, Latencies: latencies}}
-		s.RunFor(10 * time.Second)
-		for _, id := range []string{"shop", "shop/web"} {
-			s.Has(s.Explain(id), "WARNING", "still served", "!DOWN", "!recover")
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web) // the app is on n1, the ingress on n2
+
+		// Without visitors, nothing is known of the app.
+		cluster.silenceAgents("n1")
+		cluster.RunFor(40 * time.Second)
+		wantContains(t, whyText(t, cluster, "shop/web"),
+			"CRITICAL", "is UNREACHABLE", "muster why n1", "not return: muster project recover")
+		wantContains(t, whyText(t, cluster, "data"), "is on node n1, which is UNHEALTHY")
+
+		// Visitors get answers.
+		ingress.reportSuccessfulRequests()
+		cluster.RunFor(10 * time.Second)
+		for _, object := range []string{"shop", "shop/web"} {
+			wantContains(t, whyText(t, cluster, object), "WARNING", "still served")
+			wantNotContains(t, whyText(t, cluster, object), "DOWN", "recover")
 		}
-		s.Has(trace(s, "https"), "!not served")
-		s.FailRequests("no-connection", false)
-		s.Has(s.Explain("shop/web"), "is DOWN", "not return: muster project recover")
-		s.Has(trace(s, "https"), "is not served")
+		wantNotContains(t, whyTextOfURL(t, cluster, "https://shop.localhost"), "not served")
+
+		// The ingress can no longer connect.
+		ingress.reportOutage(outage{Cause: routing.NoConnection})
+		cluster.RunFor(10 * time.Second)
+		wantContains(t, whyText(t, cluster, "shop/web"), "is DOWN", "not return: muster project recover")
+		wantContains(t, whyTextOfURL(t, cluster, "https://shop.localhost"), "is not served")
 	})
 }
 
+// If a scan finds that all backups of a volume are gone, its project is DEGRADED until the next backup.
 func TestProblems_AVolumeWithoutAnyBackup(t *testing.T) {
 	t.Parallel()
-	healthtest.WithVisitedShop(t, func(t *testing.T, s *healthtest.VisitedShop) {
-		s.Has(s.Explain("data"), "nothing is wrong")
-		clear(s.Disks.Backups)
-		s.Must(s.ScanVolumeBackups(fixture.Ctx, "data"))
-		s.RunFor(20 * time.Second)
-		s.Has(s.Explain("shop"), "DEGRADED", "the volume data has no backup", "muster volume backup data")
-		limited := model.WithPrincipal(fixture.Ctx, model.Principal{Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{"n2"}}})
-		fixture.Equal(t, "why and the list for a limited key", len(s.Problems(limited, 0)), s.WhyCluster(limited).ProblemCount)
-		s.Must(s.BackUpVolume(fixture.Ctx, "data"))
-		s.RunFor(20 * time.Second)
-		s.Has(s.Explain("shop"), "RUNNING")
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}) // on n1
+		wantContains(t, whyText(t, cluster, "data"), "nothing is wrong")
+
+		clear(cluster.Disks.Backups) // somebody empties the backup destination
+		_, _, err := cluster.ScanVolumeBackups(fixture.Ctx, "data")
+		fixture.NoError(t, err)
+		cluster.RunFor(20 * time.Second)
+
+		wantContains(t, whyText(t, cluster, "shop"), "DEGRADED", "the volume data has no backup", "muster volume backup data")
+		// For the key of another node, why counts only the problems that this key can list.
+		keyOfN2 := viewerOfNode("n2")
+		fixture.Equal(t, "the count in why", len(listProblems(keyOfN2, cluster)), cluster.WhyCluster(keyOfN2).ProblemCount)
+
+		_, _, err = cluster.BackUpVolume(fixture.Ctx, "data")
+		fixture.NoError(t, err)
+		cluster.RunFor(20 * time.Second)
+		wantContains(t, whyText(t, cluster, "shop"), "RUNNING")
 	})
 }
 
+// If a replica listens on the right port but does not answer, it is frozen. why for its URL then advises a restart, and
+// does not suspect the port.
 func TestProblems_AFrozenReplicaIsNoWrongPort(t *testing.T) {
 	t.Parallel()
-	fixture.WithIngress(t, func(t *testing.T, f *fixture.IngressCluster) {
-		in := fixture.WebApp(1)
-		in.Hosts = []model.HostInput{{Host: "shop.localhost"}}
-		f.MustDeploy(in)
-		f.RunUntil(model.AppRunning)
-		f.AnswerProbesWith(t, map[model.LinkKind]string{model.LinkRoute: model.ProbeNoAnswer, model.LinkListener: "[::]:80"})
-		f.WantWhy("https://shop.localhost", "muster app restart web")
+	fixture.WithIngress(t, func(t *testing.T, cluster *fixture.IngressCluster) {
+		app := webApp() // has the port 80
+		app.Hosts = []model.HostInput{{Host: "shop.localhost"}}
+		cluster.MustDeploy(app)
+		cluster.RunUntil(model.AppRunning)
+
+		// These are the agent's findings when why asks it to examine the replica.
+		cluster.AnswerProbesWith(t, map[model.LinkKind]string{
+			model.LinkRoute:    model.ProbeNoAnswer, // a request gets no answer
+			model.LinkListener: "[::]:80",           // the address at which the replica listens
+		})
+
+		const wantAdvice = "muster app restart web"
+		cluster.WantWhy("https://shop.localhost", wantAdvice)
 	})
 }

@@ -1,7 +1,6 @@
 package problems_test
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,106 +8,150 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
+// A subscription to the name of a service follows that name to a later service, also if the subscriber resumes while no
+// service has the name. A subscription to an id stays with its service. Both also deliver the instance and the node.
 func TestWatch_FollowsANameAndAnID(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := fixture.NewHost(t, fixture.Setup{Opts: registry.Options{TerminatedTTL: time.Second}})
-		first := register(t, h)
-		name := model.HealthFilter{ServiceID: new(model.ServiceID("api"))}
-		byName, byID := healthtest.NewBoard(t, h.Server, name), healthtest.NewBoard(t, h.Server, model.HealthFilter{ServiceID: &first.ID})
-		byName.WantLines("i-1 BUSY", "n1 OK", "svc-1 BUSY")
-		cursor := h.ServerInfo().Cursor
-		_, _, err := h.RemoveService(fixture.Ctx, first.ID)
-		fixture.NoError(t, err)
-		h.ReportStatus(t, model.Running)
-		byName.WantLines()
-		byID.WantLines("i-1 OK", "n1 OK")
+		type severities = map[string]model.Severity
+		server := newServerWithInstance(t, registry.Options{TerminatedTTL: time.Second}) // i-1 on n1
+		first := registerServiceOnInstance(t, server, "api")                             // svc-1
+		filterByName := model.HealthFilter{ServiceID: new(model.ServiceID("api"))}
+		byName := subscribeToSeverities(t, server.Server, filterByName)
+		byID := subscribeToSeverities(t, server.Server, model.HealthFilter{ServiceID: &first.ID})
+		wantSeverities(t, byName, severities{"n1": "OK", "i-1": "BUSY", "svc-1": "BUSY"})
+		beforeTheRemoval := server.ServerInfo().Cursor
 
+		// The service is removed.
+		_, _, err := server.RemoveService(fixture.Ctx, first.ID)
+		fixture.NoError(t, err)
+		reportInstanceWithoutServices(t, server)
+		wantSeverities(t, byName, severities{})
+		wantSeverities(t, byID, severities{"n1": "OK", "i-1": "OK"})
+
+		// Once its record is deleted, a new subscription to the name is refused, but an earlier one can resume.
 		time.Sleep(3 * time.Second)
-		_, err = h.WatchHealth(fixture.Ctx, &name, watch.Request{})
+		_, err = server.WatchHealth(fixture.Ctx, &filterByName, watch.Request{})
 		fixture.WantCode(t, err, model.NotFound)
-		resumed := h.Follow(t, fixture.Ctx, &name, watch.Request{Since: &cursor})
-		h.TheInstance = h.Launch(t, fixture.Launch(model.Nano))
-		h.ReportStatus(t, model.Running)
-		h.ReportStatus(t, model.Running, fixture.ServiceReport(register(t, h), model.ServiceRunning, model.HealthBad))
-		byName.WantLines("i-2 WARNING", "n1 OK", "svc-2 CRITICAL")
-		fixture.Equal(t, "events for the id", nil, h.EventSeverities(byID.Events(), model.KindService))
-		fixture.Equal(t, "after the resume", []string{"api REMOVED IDLE", "api DEPLOYING BUSY", "api RUNNING CRITICAL"},
-			h.EventSeverities(resumed(), model.KindService))
+		resumed := subscribeToHealth(t, server.Server, healthArguments{Filter: &filterByName, Since: &beforeTheRemoval})
+
+		// A service on another instance takes the name, and is unhealthy.
+		server.TheInstance = server.Launch(t, fixture.Launch(model.Nano)) // i-2
+		reportInstanceWithoutServices(t, server)
+		second := registerServiceOnInstance(t, server, "api") // svc-2
+		reportServiceHealth(t, server, second, model.HealthBad)
+
+		wantSeverities(t, byName, severities{"n1": "OK", "i-2": "WARNING", "svc-2": "CRITICAL"})
+		fixture.Equal(t, "new events of services for the id", nil,
+			statusEventsOfKind(server.Server, byID.newEvents(), model.KindService))
+		fixture.Equal(t, "the events of services for the resumed subscription", []statusEvent{
+			{Name: "api", Status: "REMOVED", Severity: model.SeverityIdle},
+			{Name: "api", Status: "DEPLOYING", Severity: model.SeverityBusy},
+			{Name: "api", Status: "RUNNING", Severity: model.SeverityCritical},
+		}, statusEventsOfKind(server.Server, resumed.newEvents(), model.KindService))
 	})
 }
 
-// serviceEvents returns a function that describes the changes which serviceChanges has sent since the last call.
-func serviceEvents(t *testing.T, h *fixture.Host, filter model.ServiceFilter) func() []string {
-	events, err := h.WatchServices(fixture.UntilEnd(t), &filter, watch.Request{})
-	fixture.NoError(t, err)
-	return func() (all []string) {
-		for {
-			synctest.Wait()
-			select {
-			case e := <-events:
-				if e.Service != nil {
-					all = append(all, fmt.Sprint(e.ObjectID, " left=", e.Left))
-				}
-			default:
-				return all
-			}
-		}
-	}
-}
-
+// A subscription to the name of an instance follows that name to a later instance, and delivers the services of that
+// one. That holds for healthChanges and for serviceChanges.
 func TestWatch_FollowsTheNameOfAnInstance(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := fixture.NewHost(t, fixture.Setup{})
-		box, name := fixture.Launch(model.Nano), model.InstanceID("box")
-		box.Name = "box"
-		h.Launch(t, box)
-		board := healthtest.NewBoard(t, h.Server, model.HealthFilter{InstanceID: &name})
-		services := serviceEvents(t, h, model.ServiceFilter{InstanceID: &name})
-		_, _, err := h.TerminateInstance(fixture.Ctx, name)
+		type severities = map[string]model.Severity
+		server := newServerWithInstance(t, registry.Options{}) // i-1 on n1, which has another name
+		name := model.InstanceID("box")
+		box := model.LaunchInstanceInput{Name: "box", Type: model.Nano, Image: "minimal"}
+		server.Launch(t, box) // i-2
+		health := subscribeToSeverities(t, server.Server, model.HealthFilter{InstanceID: &name})
+		services := subscribeToServices(t, server, model.ServiceFilter{InstanceID: &name})
+
+		_, _, err := server.TerminateInstance(fixture.Ctx, name)
 		fixture.NoError(t, err)
-		h.ReportStatus(t, model.Running)
-		board.WantLines("i-2 IDLE")
-		h.TheInstance = h.Launch(t, box)
-		register(t, h)
-		board.WantLines("i-2 IDLE", "i-3 BUSY", "n1 OK", "svc-1 BUSY")
-		fixture.Equal(t, "serviceChanges", []string{"svc-1 left=false"}, services())
+		reportInstanceWithoutServices(t, server) // the node has only i-1, so i-2 has ended
+		wantSeverities(t, health, severities{"i-2": "IDLE"})
+
+		server.TheInstance = server.Launch(t, box)  // i-3
+		registerServiceOnInstance(t, server, "api") // svc-1
+		wantSeverities(t, health, severities{"i-2": "IDLE", "n1": "OK", "i-3": "BUSY", "svc-1": "BUSY"})
+		fixture.Equal(t, "serviceChanges", []serviceEvent{{ID: "svc-1", LeftFilter: false}}, services.newEvents())
 	})
 }
 
+// When a node goes silent, its services count as unhealthy, although their records do not change. serviceChanges
+// delivers that only with the filter derived. When the node returns, such a service leaves a filter for unhealthy ones.
 func TestWatch_ServicesOfASilentNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := fixture.NewHost(t, fixture.Setup{})
-		h.ReportStatus(t, model.Running, fixture.ServiceReport(register(t, h), model.ServiceRunning, model.HealthOK))
-		plain := serviceEvents(t, h, model.ServiceFilter{})
-		failing := serviceEvents(t, h, model.ServiceFilter{Derived: true, Health: []model.ServiceHealth{model.HealthBad}})
-		time.Sleep(time.Minute)
-		fixture.Equal(t, "without derived", nil, plain())
-		fixture.Equal(t, "in the silence", []string{"svc-1 left=false"}, failing())
-		_, err := h.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: h.TheNode.UID, Incarnation: h.TheNode.Incarnation})
+		server := newServerWithInstance(t, registry.Options{})
+		service := registerServiceOnInstance(t, server, "api")
+		reportServiceHealth(t, server, service, model.HealthOK)
+		plain := subscribeToServices(t, server, model.ServiceFilter{})
+		unhealthy := subscribeToServices(t, server,
+			model.ServiceFilter{Derived: true, Health: []model.ServiceHealth{model.HealthBad}})
+
+		time.Sleep(time.Minute) // without heartbeats
+		fixture.Equal(t, "the events without derived", nil, plain.newEvents())
+		fixture.Equal(t, "the events in the silence", []serviceEvent{{ID: service.ID, LeftFilter: false}}, unhealthy.newEvents())
+
+		_, err := server.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: server.TheNode.UID, Incarnation: server.TheNode.Incarnation})
 		fixture.NoError(t, err)
-		fixture.Equal(t, "after the return", []string{"svc-1 left=true"}, failing())
+		fixture.Equal(t, "the events after the return", []serviceEvent{{ID: service.ID, LeftFilter: true}}, unhealthy.newEvents())
 	})
 }
 
-func TestWatch_TellsARemovalAfterItsInstanceIsDeleted(t *testing.T) {
+// A service is on a node by way of its instance. A subscriber of that node who resumes late still gets the removal of
+// the service, even if the record of the instance has been deleted by then.
+func TestWatch_DeliversARemovalAfterItsInstanceIsDeleted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := fixture.NewHost(t, fixture.Setup{Opts: registry.Options{TerminatedTTL: time.Second}})
-		register(t, h)
-		cursor := h.ServerInfo().Cursor
-		fixture.NoError(t, fixture.ErrOf3(h.TerminateInstance(fixture.Ctx, "i-1")))
-		h.TheInstance = h.Launch(t, fixture.Launch(model.Nano))
-		h.ReportStatus(t, model.Running)
+		server := newServerWithInstance(t, registry.Options{TerminatedTTL: time.Second}) // i-1 on n1
+		registerServiceOnInstance(t, server, "api")
+		cursor := server.ServerInfo().Cursor
+		_, _, err := server.TerminateInstance(fixture.Ctx, "i-1")
+		fixture.NoError(t, err)
+		// The node's next report has only a new instance, so i-1 has ended. Its record is deleted a second later.
+		server.TheInstance = server.Launch(t, fixture.Launch(model.Nano))
+		reportInstanceWithoutServices(t, server)
 		time.Sleep(3 * time.Second)
-		fixture.Equal(t, "the instance", nil, h.Instance("i-1"))
-		events := h.Follow(t, fixture.Ctx, &model.HealthFilter{NodeID: new("n1")}, watch.Request{Since: &cursor})()
-		fixture.Equal(t, "the events", []string{"api REMOVED IDLE"}, h.EventSeverities(events, model.KindService))
+		fixture.Equal(t, "the record of i-1", nil, server.Instance("i-1"))
+
+		resumed := subscribeToHealth(t, server.Server,
+			healthArguments{Filter: &model.HealthFilter{NodeID: new("n1")}, Since: &cursor})
+
+		fixture.Equal(t, "the events of services", []statusEvent{{Name: "api", Status: "REMOVED", Severity: model.SeverityIdle}},
+			statusEventsOfKind(server.Server, resumed.newEvents(), model.KindService))
 	})
+}
+
+// serviceSubscription is a subscription to serviceChanges.
+type serviceSubscription struct{ events <-chan *model.Event }
+
+type serviceEvent struct {
+	ID         model.ServiceID
+	LeftFilter bool // the service no longer matches
+}
+
+func subscribeToServices(t *testing.T, server *fixture.Host, filter model.ServiceFilter) serviceSubscription {
+	t.Helper()
+	events, err := server.WatchServices(fixture.UntilEnd(t), &filter, watch.Request{})
+	fixture.NoError(t, err)
+	return serviceSubscription{events}
+}
+
+// newEvents returns the changes of services since the last call.
+func (s serviceSubscription) newEvents() (all []serviceEvent) {
+	for {
+		synctest.Wait()
+		select {
+		case event := <-s.events:
+			if event.Service != nil {
+				all = append(all, serviceEvent{ID: model.ServiceID(event.ObjectID), LeftFilter: event.Left})
+			}
+		default:
+			return all
+		}
+	}
 }

@@ -3,21 +3,23 @@ package problems_test
 import (
 	"testing"
 	"time"
-
-	"github.com/muster-cloud/muster/internal/test/outside"
-	"github.com/muster-cloud/muster/registry/internal/test/fixture"
-	"github.com/muster-cloud/muster/registry/internal/test/healthtest"
 )
 
+// A service enters the discovery feed only after it has been healthy for its stableFor. Until then clients cannot find
+// it, which is a problem. The summary says that the feed is the reason, because the service itself is healthy.
 func TestProblems_TheSummaryOfAWithheldServiceNamesTheFeed(t *testing.T) {
 	t.Parallel()
-	healthtest.WithFaultyCluster(t, func(t *testing.T, p *healthtest.FaultyCluster) {
-		cautious := healthtest.Database(1)
-		cautious.StableFor = time.Hour
-		p.ReachOutside(&outside.Hosts{}, cautious)
-		p.RunFor(time.Minute)
-		found := presentProblems(p, "SERVICE_UNHEALTHY")
-		fixture.Equal(t, "the problems", 1, len(found))
-		p.Has(found[0].Summary, "is HEALTHY", "but is not in the discovery feed")
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		db := serviceWithTCPCheck("db", "198.51.100.1")
+		db.StableFor = time.Hour
+		registerExternalService(t, cluster, db) // its check passes
+
+		cluster.RunFor(time.Minute)
+
+		problems := openProblems(t, cluster, "SERVICE_UNHEALTHY")
+		if len(problems) != 1 {
+			t.Fatalf("problems = %+v, want one", problems)
+		}
+		wantContains(t, problems[0].Summary, "is HEALTHY", "but is not in the discovery feed")
 	})
 }

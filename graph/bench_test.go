@@ -84,7 +84,8 @@ func BenchmarkFilteredWatchers(b *testing.B) {
 	for index := range 500 {
 		stream := []string{"instanceChanges", "serviceChanges"}[index%2]
 		// Each has another name, because equal subscriptions would share their work.
-		socket := server.subscribe(b, fmt.Sprintf(`subscription W%d { %s(filter: {nodeId: "n2"}) { type } }`, index, stream))
+		socket := server.subscribe(b,
+			fmt.Sprintf(`subscription W%d { %s(filter: {nodeId: "n2"}) { type } }`, index, stream))
 		readUntil(b, socket, "SYNCED")
 	}
 	watcherOfN1 := server.subscribe(b, `subscription { instanceChanges(filter: {nodeId: "n1"}) { type } }`)
@@ -160,7 +161,8 @@ func newBenchServer(b *testing.B) *benchServer {
 
 // launchInstance returns the id of a new instance.
 func (s *benchServer) launchInstance(b *testing.B) string {
-	data := s.mustExecute(b, `mutation { launchInstance(input: {type: NANO, env: {TOKEN: "secret"}}) { instance { id } } }`)
+	data := s.mustExecute(b,
+		`mutation { launchInstance(input: {type: NANO, env: {TOKEN: "secret"}}) { instance { id } } }`)
 	return jsonValueAt(b, data, "launchInstance.instance.id")
 }
 
@@ -178,7 +180,8 @@ func (s *benchServer) openWebSocket(b *testing.B) *websocket.Conn {
 // subscribe returns a new socket with one subscription.
 func (s *benchServer) subscribe(b *testing.B, query string) *websocket.Conn {
 	socket := s.openWebSocket(b)
-	noError(b, socket.WriteJSON(map[string]any{"id": "1", "type": "subscribe", "payload": map[string]any{"query": query}}))
+	noError(b,
+		socket.WriteJSON(map[string]any{"id": "1", "type": "subscribe", "payload": map[string]any{"query": query}}))
 	return socket
 }
 

@@ -34,8 +34,8 @@ func newCluster(t *testing.T) *cluster {
 
 // deployExampleProjects runs projects on n1. For example, the project shop has:
 //
-//   - the app shop/web, with one replica, the domain shop.internal, the image shop, the secret shop/token and the volume
-//     shop-data
+//   - the app shop/web, with one replica, the domain shop.internal, the image shop, the secret shop/token and the
+//     volume shop-data
 //   - the job shop/clean, which uses the settings of that app
 //   - the job shop/report, with the image shop and the volume shop-out
 //
@@ -43,7 +43,8 @@ func newCluster(t *testing.T) *cluster {
 func (c *cluster) deployExampleProjects(t *testing.T, names ...string) {
 	t.Helper()
 	for index, name := range names {
-		_, _, err := c.registry.PutImage(t.Context(), model.Image{Name: name, Digest: fmt.Sprintf("sha256:%064d", index)})
+		_, _, err := c.registry.PutImage(t.Context(),
+			model.Image{Name: name, Digest: fmt.Sprintf("sha256:%064d", index)})
 		noError(t, err)
 		for _, mutation := range []string{
 			`setSecret(input: {name: "PROJECT/token", generate: true})`,

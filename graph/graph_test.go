@@ -182,7 +182,8 @@ func TestGraph_DescribesAFreshCluster(t *testing.T) {
 	}`)
 
 	wantContains(t, data, `"name":"STARTUP_GRACE"`) // the condition of a server that has just started
-	wantContains(t, data, `"brake":{"state":"CLEAR","reason":"it has never been active","since":null,"releasesAt":null}`)
+	wantContains(t, data,
+		`"brake":{"state":"CLEAR","reason":"it has never been active","since":null,"releasesAt":null}`)
 	wantContains(t, data, `"heartbeatInterval":"10s"`)
 	wantContains(t, data, `"unhealthyBecause":null`)
 	wantContains(t, data, `"instances":253`)   // the free addresses in the node's /24 subnet

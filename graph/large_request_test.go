@@ -135,7 +135,9 @@ func TestLargeRequest_IsRefusedBeforeItIsDecoded(t *testing.T) {
 // and the audit log records both, even if a fragment and an alias hide the mutation.
 func TestLargeRequest_IsForbiddenLikeASmallOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const apply = `mutation($input: ApplyProjectInput!) { ... { alias: applyProject(input: $input) { __typename } } }`
+		const apply = `mutation($input: ApplyProjectInput!) {
+			... { alias: applyProject(input: $input) { __typename } }
+		}`
 		api := newAPIWith(t, apiOptions{WithoutShortcuts: true})
 		api.caller = model.Principal{Name: "reader", Role: model.Viewer}
 
@@ -217,7 +219,8 @@ func TestLargeRequest_TheDensestReportFits(t *testing.T) {
 	instances := jsonListOf(largestRequest/len(instance)-1, instance)
 
 	// The report lacks its uid. The server notices that only after all limits, and the test saves the time to apply it.
-	response := api.postQuery(t, `mutation($report: ReportInstancesInput!) { reportInstances(input: $report) { revision } }`,
+	response := api.postQuery(t,
+		`mutation($report: ReportInstancesInput!) { reportInstances(input: $report) { revision } }`,
 		`{"report":{"instances":`+instances+`}}`)
 
 	wantContains(t, response.Body.String(), `"field":"report.uid"`)

@@ -222,7 +222,8 @@ func TestLinks_StayInTheScopeOfTheKey(t *testing.T) {
 					name inProject { id } usedByApps { totalCount } usedByJobs { totalCount }
 				} } }`,
 				want: `{"volumes": {"nodes": [
-					{"name": "blog-data", "inProject": null, "usedByApps": {"totalCount": 0}, "usedByJobs": {"totalCount": 0}}
+					{"name": "blog-data", "inProject": null,
+					 "usedByApps": {"totalCount": 0}, "usedByJobs": {"totalCount": 0}}
 				]}}`,
 			},
 			{
@@ -260,7 +261,8 @@ func TestLinks_ShowNothingFromTheNewNodeOfAService(t *testing.T) {
 		cluster.mustMutate(t, `updateService(input: {id: "db", nodeId: "n2", address: "`+addressOnN2+`"})`)
 		cluster.mustExecuteWith(t, reportFailure, map[string]any{"output": "output on n2"})
 		const details = `address checkResults { output } why { summary because changes { service { address } } }`
-		replay := fmt.Sprintf(`serviceChanges(filter: {name: "db"}, since: %q) { service { %s changes { service { %s } } } }`,
+		replay := fmt.Sprintf(
+			`serviceChanges(filter: {name: "db"}, since: %q) { service { %s changes { service { %s } } } }`,
 			cluster.oldestCursor(t), details, details)
 
 		forAdmin := cluster.subscribe(t, replay).eventsAsJSON(t)
@@ -299,7 +301,8 @@ func TestStateAt_LinksStayInThePast(t *testing.T) {
 		cluster.mustMutate(t, `deployApp(input: {project: "shop", name: "later", command: ["serve"]})`)
 		cluster.mustMutate(t, `setSecret(input: {name: "shop/later", generate: true})`)
 		cluster.mustMutate(t, `runJob(input: {name: "shop/report"})`)
-		cluster.mustMutate(t, `createJob(input: {job: {name: "later", project: "later", image: "shop", command: ["x"]}})`)
+		cluster.mustMutate(t,
+			`createJob(input: {job: {name: "later", project: "later", image: "shop", command: ["x"]}})`)
 		cluster.ingressProblem = "port 443 is in use" // changes the status of the domains
 		cluster.runFor(t, 7*time.Second)
 

@@ -30,8 +30,18 @@ func TestOrder_HoldsAcrossPages(t *testing.T) {
 		}{
 			{list: "nodes", orderBy: "{field: CREATED_AT}", field: "id", want: []string{"n1", "a"}},
 			{list: "nodes", orderBy: "{field: NAME}", field: "id", want: []string{"a", "n1"}},
-			{list: "instances", orderBy: "{field: NAME}", field: "name", want: []string{"box", "web", "web-1", "web-1", "Zed"}},
-			{list: "instances", orderBy: "{field: STATUS}", field: "id", want: []string{"i-3", "i-4", "i-5", "i-1", "i-2"}},
+			{
+				list:    "instances",
+				orderBy: "{field: NAME}",
+				field:   "name",
+				want:    []string{"box", "web", "web-1", "web-1", "Zed"},
+			},
+			{
+				list:    "instances",
+				orderBy: "{field: STATUS}",
+				field:   "id",
+				want:    []string{"i-3", "i-4", "i-5", "i-1", "i-2"},
+			},
 			{
 				list:    "instances",
 				orderBy: "{field: CREATED_AT, direction: DESC}",
@@ -44,7 +54,9 @@ func TestOrder_HoldsAcrossPages(t *testing.T) {
 			var got []string
 			for after, hasNextPage := "null", true; hasNextPage; {
 				page := cluster.mustExecute(t, fmt.Sprintf(
-					`{ list: %s(orderBy: %s, first: 1, after: %s) { nodes { %s } pageInfo { endCursor hasNextPage } } }`,
+					`{ list: %s(orderBy: %s, first: 1, after: %s) {
+						nodes { %s } pageInfo { endCursor hasNextPage }
+					} }`,
 					test.list, test.orderBy, after, test.field))
 				got = append(got, jsonValueAt(t, page, "list.nodes."+test.field))
 				after = `"` + jsonValueAt(t, page, "list.pageInfo.endCursor") + `"`
@@ -65,8 +77,9 @@ func TestOrder_AppliesAfterTheFilterAndTheScopeOfTheKey(t *testing.T) {
 			cluster.mustMutate(t, `launchInstance(input: {type: NANO, name: "`+name+`"})`)
 		}
 
-		filtered := cluster.mustExecute(t,
-			`{ instances(filter: {status: PROVISIONING}, orderBy: {field: NAME}, first: 2) { totalCount nodes { name } } }`)
+		filtered := cluster.mustExecute(t, `{
+			instances(filter: {status: PROVISIONING}, orderBy: {field: NAME}, first: 2) { totalCount nodes { name } }
+		}`)
 		wantJSON(t, "the first two new instances",
 			`{"instances": {"totalCount": 3, "nodes": [{"name": "box"}, {"name": "web"}]}}`, filtered)
 
@@ -93,7 +106,8 @@ func TestOrder_RefusesTheCursorOfAnotherOrder(t *testing.T) {
 		{name: "the other direction", order: &model.Order{Field: model.OrderByName, Direction: model.Descending}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			_, err := api.registry.Seen(t.Context()).Instances(nil, model.PageInput{After: &cursorByName, OrderBy: test.order})
+			_, err := api.registry.Seen(t.Context()).Instances(nil,
+				model.PageInput{After: &cursorByName, OrderBy: test.order})
 
 			wantEqual(t, "the code of the error", model.Invalid, model.CodeOf(err))
 		})

@@ -89,12 +89,15 @@ func TestProjectFilter_HoldsAcrossPages(t *testing.T) {
 				`{ list: `+test.list+`(filter: {project: "BLOG"}, first: 1) { pageInfo { endCursor } } }`)
 			cursor := jsonValueAt(t, firstPage, "list.pageInfo.endCursor")
 
-			secondPage := cluster.mustExecute(t, `{ list: `+test.list+`(filter: {project: "BLOG"}, first: 1, after: "`+cursor+`") {
-				nodes { name } pageInfo { hasNextPage }
-			} }`)
+			secondPage := cluster.mustExecute(t, `{
+				list: `+test.list+`(filter: {project: "BLOG"}, first: 1, after: "`+cursor+`") {
+					nodes { name } pageInfo { hasNextPage }
+				}
+			}`)
 
 			wantJSON(t, "the second page of "+test.list,
-				`{"list": {"nodes": [{"name": "`+test.wantSecond+`"}], "pageInfo": {"hasNextPage": false}}}`, secondPage)
+				`{"list": {"nodes": [{"name": "`+test.wantSecond+`"}], "pageInfo": {"hasNextPage": false}}}`,
+				secondPage)
 		}
 	})
 }
@@ -156,7 +159,8 @@ func TestProjectFilter_ReportsADomainThatLeavesForAnotherProject(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t)
 		cluster.deployExampleProjects(t, "shop", "blog") // shop/web has the domain shop.internal
-		ofShop := cluster.subscribe(t, `hostChanges(filter: {project: "shop"}, initial: false) { type host { name } left }`)
+		ofShop := cluster.subscribe(t,
+			`hostChanges(filter: {project: "shop"}, initial: false) { type host { name } left }`)
 
 		cluster.mustMutate(t, `removeApp(input: {id: "shop/web"})`)
 		cluster.mustMutate(t, `deployApp(input: {project: "blog", name: "web", hosts: [{host: "shop.internal"}]})`)

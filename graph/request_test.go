@@ -21,13 +21,15 @@ func safeToRepeat() map[string]string {
 			cordonNode uncordonNode drainNode labelNode removeNode forgetNode releaseBrake removeServer
 			startInstance stopInstance adoptInstance terminateInstance labelInstance updateInstance
 			moveInstance
-			startService stopService updateService removeService scaleApp stopApp startApp removeApp pauseRollout resumeRollout
+			startService stopService updateService removeService scaleApp stopApp startApp removeApp
+			pauseRollout resumeRollout
 			closeProject openProject allowProject moveProject cancelProjectMove cancelRehearsal
 			addHostCertificate removeHostCertificate setConsoleHost setForwarding addAlertTarget removeAlertTarget
 			followProject unfollowProject checkProjectTags
 			deregister verifyFeed pullImage removeImage pruneImages loginRegistry logoutRegistry
 			createVolume acceptVolume removeVolume cancelVolumeJob scheduleVolumeBackups setVolumeBackupTarget
-			removeSecret setProjectVariables enableEncryption createJob cancelJob removeJob grantAccessKey revokeAccessKey revokeJoinToken
+			removeSecret setProjectVariables enableEncryption createJob cancelJob removeJob
+			grantAccessKey revokeAccessKey revokeJoinToken
 			isolateProject retryRecovery pruneBackups cancelOperation`,
 		"it has several commits, and a repetition completes them and backs up again": `setUpBackups`,
 		"a repetition renews its time":                     `register reportCheck setMaintenance silenceAlerts`,
@@ -155,10 +157,12 @@ func TestRequestID_RepetitionHasNoEffect(t *testing.T) {
 					`setVolumeBackupKey(input: {})`,
 					`createAccessKey(input: {name: "bot", role: VIEWER})`,
 					`launchInstance(input: {name: "box", type: NANO})`,
-					`launchInstance(input: {name: "dev", type: NANO, persistent: true, nodeId: "` + string(cluster.nodes[0]) + `"})`,
+					`launchInstance(input: {name: "dev", type: NANO, persistent: true,
+						nodeId: "` + string(cluster.nodes[0]) + `"})`,
 					`deployService(input: {name: "plain", type: NANO, command: ["serve"]})`,
 					`deployApp(input: {project: "blog", name: "web", env: {A: "b"}})`, // a release to roll back
-					`applyProject(input: {name: "vars", apps: {app: {name: "a", command: "serve"}, variableUses: {envFile: true}}})`,
+					`applyProject(input: {name: "vars", apps: {app: {name: "a", command: "serve"},
+						variableUses: {envFile: true}}})`,
 					`setProjectVariables(input: {project: "vars", variables: {A: "b"}})`,
 				} {
 					cluster.mustMutate(t, mutation)

@@ -103,7 +103,9 @@ func (g requestGenerator) lookUp(service string) (document, variables string) {
 		operations.FindRegistrations_Operation,
 		`{ registrations(annotations: {a: ""}) { entries { key } } }`,
 		`query ($service: String!) {
-			registrations(service: $service, preferred: true) { asOf complete revision entries { `+allFieldsOfAnEntry+` } }
+			registrations(service: $service, preferred: true) {
+				asOf complete revision entries { `+allFieldsOfAnEntry+` }
+			}
 		}`,
 		`query ($service: String = "db") { registrations(service: $service) { entries { key } } }`,
 		`query ($service: String) { registrations(cluster: "prod", protocol: $service) { entries { ...E } } }
@@ -125,8 +127,9 @@ func (g requestGenerator) mostlyOneOf(values ...string) string {
 	if g.IntN(25) > 0 {
 		return g.oneOf(values...)
 	}
-	return g.oneOf(`null`, `""`, `"7"`, `7`, `-0`, `7.0`, `7.5`, `1e2`, `1e999`, `99999999999`, `9999999999999999999999`,
-		`true`, `"true"`, `[]`, `[null]`, `{}`, `{"a":null}`, `{"a":1}`, `"\ud800"`, "\"\xff\"", `"a b"`, `"\u0000"`, `["x"]`)
+	return g.oneOf(`null`, `""`, `"7"`, `7`, `-0`, `7.0`, `7.5`, `1e2`, `1e999`, `99999999999`,
+		`9999999999999999999999`, `true`, `"true"`, `[]`, `[null]`, `{}`, `{"a":null}`, `{"a":1}`,
+		`"\ud800"`, "\"\xff\"", `"a b"`, `"\u0000"`, `["x"]`)
 }
 
 // jsonMember is a name and a value in a JSON object.

@@ -93,7 +93,8 @@ func recordTraffic(t *testing.T, traffic randomTraffic, options apiOptions) (rec
 				api.registry.NodeUsage(node), api.registry.Node("n1").Conditions, api.registry.View().Head().Revision,
 			})
 			noError(t, err)
-			recorded.exchanges = append(recorded.exchanges, placeholders.Replace(fmt.Sprintln(body, answer, string(state))))
+			recorded.exchanges = append(recorded.exchanges,
+				placeholders.Replace(fmt.Sprintln(body, answer, string(state))))
 			time.Sleep(time.Millisecond)
 			synctest.Wait() // refusals are written at a tick, which may be this moment
 		}

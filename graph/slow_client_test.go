@@ -55,7 +55,8 @@ func queryForCopiesOfEntry(copies int) string {
 
 // subscriptionForCopiesOfEntry returns a subscription whose events have the annotations of their entry several times.
 func subscriptionForCopiesOfEntry(copies int) string {
-	return `subscription { registrationChanges { type registration { ` + repeatWithAliases("annotations", copies) + `} } }`
+	selection := repeatWithAliases("annotations", copies)
+	return `subscription { registrationChanges { type registration { ` + selection + `} } }`
 }
 
 // repeatWithAliases returns "a0: field a1: field …".

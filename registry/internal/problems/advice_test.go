@@ -52,7 +52,11 @@ func TestAdvice_AnAppThatOutlastsItsDependencyNeedsARestart(t *testing.T) {
 	withOneNode(t, func(t *testing.T, cluster *testCluster) {
 		cluster.simulateCommand("migrate", exitsSuccessfully)
 		cluster.deployAndWait(t, shopProject(
-			appSpec{Name: "web", PublishedPort: 8080, DependsOn: []model.Dependency{{App: "migrate", Condition: "COMPLETED"}}},
+			appSpec{
+				Name:          "web",
+				PublishedPort: 8080,
+				DependsOn:     []model.Dependency{{App: "migrate", Condition: "COMPLETED"}},
+			},
 			appSpec{Name: "migrate", DependsOn: []model.Dependency{{App: "db", Condition: "HEALTHY"}}},
 			appSpec{Name: "db", Volume: "data"}))
 		cluster.Advance(5 * time.Minute)
@@ -132,6 +136,7 @@ func TestAdvice_AFailedJobNamesItsExternalService(t *testing.T) {
 
 		ledger.refuseConnections()
 		cluster.RunFor(30 * time.Second)
-		wantContains(t, whyText(t, cluster, "shop/report"), "the job shop/report uses the external service ledger, which is down")
+		wantContains(t, whyText(t, cluster, "shop/report"),
+			"the job shop/report uses the external service ledger, which is down")
 	})
 }

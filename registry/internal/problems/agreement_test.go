@@ -26,8 +26,8 @@ func TestSeverity_AllViewsAgreeOnEachStatusOfAnAppOrProject(t *testing.T) {
 		subscriber := subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
 
 		for _, status := range []model.AppStatus{
-			model.AppDeploying, model.AppDegraded, model.AppPaused, model.AppFailed, model.AppStopping, model.AppStopped,
-			model.AppCompleted, model.AppRemoving, model.AppRunning,
+			model.AppDeploying, model.AppDegraded, model.AppPaused, model.AppFailed, model.AppStopping,
+			model.AppStopped, model.AppCompleted, model.AppRemoving, model.AppRunning,
 		} {
 			cluster.CommitChange(func(v state.View, w *state.Writes) {
 				app := *v.AppAt("web")
@@ -39,10 +39,14 @@ func TestSeverity_AllViewsAgreeOnEachStatusOfAnAppOrProject(t *testing.T) {
 
 		// The severity of a project also depends on whether its newest version has worked.
 		for _, status := range []model.ProjectStatus{
-			model.ProjectDeploying, model.ProjectDegraded, model.ProjectFailed, model.ProjectStopped, model.ProjectRemoving,
-			model.ProjectRemoved, model.ProjectRunning,
+			model.ProjectDeploying, model.ProjectDegraded, model.ProjectFailed, model.ProjectStopped,
+			model.ProjectRemoving, model.ProjectRemoved, model.ProjectRunning,
 		} {
-			for _, result := range []model.VersionResult{model.VersionPending, model.VersionBroken, model.VersionWorked} {
+			for _, result := range []model.VersionResult{
+				model.VersionPending,
+				model.VersionBroken,
+				model.VersionWorked,
+			} {
 				cluster.CommitChange(func(v state.View, w *state.Writes) {
 					project := *state.Projects.Get(v, "shop")
 					applied := *project.Applied
@@ -61,11 +65,14 @@ func TestSeverity_AllViewsAgreeOnEachStatusOfAnAppOrProject(t *testing.T) {
 func TestSeverity_AllViewsAgreeOnEachStatusOfAnInstanceOrService(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		cluster.RunFor(time.Minute) // until the server's start-up grace is over
+		cluster.deployAndWait(t, shopProject(appSpec{Name: "web"})) // a bystander on another node
+		cluster.RunFor(time.Minute)
+		const cpus, memoryMB = 4, 4096
+		node := cluster.Join(t, "n4", cpus, memoryMB)
 		subscriber := subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
 
 		cluster.CommitChange(func(_ state.View, w *state.Writes) {
-			writeInstancesAndServicesOfEachStatus(w, cluster.node("n1").UID)
+			writeInstancesAndServicesOfEachStatus(w, node.UID)
 		})
 		wantAllViewsAgree(t, subscriber)
 
@@ -75,13 +82,19 @@ func TestSeverity_AllViewsAgreeOnEachStatusOfAnInstanceOrService(t *testing.T) {
 		}{
 			{name: "is cordoned", edit: func(n *model.Node) { n.Schedulable = false }},
 			{name: "drains", edit: func(n *model.Node) { n.Drain = &model.Drain{} }},
-			{name: "has a full disk", edit: func(n *model.Node) { n.Conditions = []model.NodeCondition{{Code: model.DiskFull}} }},
+			{
+				name: "has a full disk",
+				edit: func(n *model.Node) { n.Conditions = []model.NodeCondition{{Code: model.DiskFull}} },
+			},
 			{name: "is unhealthy", edit: func(n *model.Node) { n.Status = model.Unhealthy }},
-			{name: "has finished its drain", edit: func(n *model.Node) { n.Drain = &model.Drain{Done: &n.StatusSince} }},
+			{
+				name: "has finished its drain",
+				edit: func(n *model.Node) { n.Drain = &model.Drain{Done: &n.StatusSince} },
+			},
 			{name: "is healthy again", edit: func(n *model.Node) { n.Status, n.Conditions = model.Healthy, nil }},
 		} {
-			t.Log("n1", step.name)
-			cluster.editNode("n1", step.edit)
+			t.Log("the node", step.name)
+			cluster.editNode(node.ID, step.edit)
 
 			if compared := wantAllViewsAgree(t, subscriber); compared < 100 {
 				t.Errorf("only %d objects were compared, want at least 100", compared)
@@ -125,7 +138,12 @@ func writeInstancesAndServicesOfEachStatus(w *state.Writes, node model.NodeUID) 
 			}, "")
 		}
 	}
-	for _, health := range []model.ServiceHealth{model.HealthOK, model.HealthWarning, model.HealthBad, model.HealthUnknown} {
+	for _, health := range []model.ServiceHealth{
+		model.HealthOK,
+		model.HealthWarning,
+		model.HealthBad,
+		model.HealthUnknown,
+	} {
 		for _, status := range model.ServiceStatuses() {
 			add(model.Running, status, health)
 		}
@@ -177,7 +195,8 @@ func TestSeverity_FiltersLists(t *testing.T) {
 			nodes, _ := lists.Nodes(&model.NodeFilter{Severity: only}, model.PageInput{})
 			instances, _ := lists.Instances(&model.InstanceFilter{Severity: only}, model.PageInput{})
 			services, _ := lists.Services(&model.ServiceFilter{Severity: only}, model.PageInput{})
-			_, errOfSubscription := server.WatchServices(t.Context(), &model.ServiceFilter{Severity: only}, watch.Request{})
+			_, errOfSubscription := server.WatchServices(t.Context(), &model.ServiceFilter{Severity: only},
+				watch.Request{})
 
 			got := matches{Nodes: len(nodes.Edges), Instances: instances.Count(), Services: len(services.Edges)}
 			fixture.Equal(t, "the objects that are "+string(test.severity), test.want, got)

@@ -19,7 +19,8 @@ func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		names := []string{"data", "files"}
 		cluster.runWebAppWithVolumes(t, names...)
-		fixture.NoError(t, cluster.VolumeTarget.Save(fixture.Ctx, model.SetVolumeBackupTargetInput{Place: "s3://dead/shop"}))
+		fixture.NoError(t, cluster.VolumeTarget.Save(fixture.Ctx,
+			model.SetVolumeBackupTargetInput{Place: "s3://dead/shop"}))
 		failBackupsWithNewestOfAge := func(age time.Duration) {
 			for _, name := range names {
 				cluster.editVolumeRecord(name, func(record *model.VolumeRecord) {
@@ -36,16 +37,19 @@ func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
 		wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "cluster/BACKUP_PLACE_FAILING"})
 		why := whyTextOfCluster(cluster)
 		wantContains(t, why,
-			"WARNING BACKUP_PLACE_FAILING", "the backup of the volume files has failed", "muster backup setup s3://dead/shop")
+			"WARNING BACKUP_PLACE_FAILING", "the backup of the volume files has failed",
+			"muster backup setup s3://dead/shop")
 		wantNotContains(t, why, "VOLUME_BACKUP_LATE") // why lists only the cause
 
 		failBackupsWithNewestOfAge(49 * time.Hour)
 		cluster.Wait(time.Minute)
 		escalation := wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "cluster/BACKUP_PLACE_FAILING"})
 		fixture.Equal(t, "the severity of the second alert", model.SeverityCritical, escalation.Severity)
-		wantContains(t, whyTextOfCluster(cluster), "CRITICAL BACKUP_PLACE_FAILING", "the newest backup of the volume data is 2d")
+		wantContains(t, whyTextOfCluster(cluster), "CRITICAL BACKUP_PLACE_FAILING",
+			"the newest backup of the volume data is 2d")
 		ofVolumes := openProblems(t, cluster, "VOLUME_BACKUP_LATE")
-		fixture.Equal(t, "the severity of the second volume's own problem", model.SeverityCritical, ofVolumes[1].Severity)
+		fixture.Equal(t, "the severity of the second volume's own problem", model.SeverityCritical,
+			ofVolumes[1].Severity)
 
 		destination.Damage = []volumes.Damage{{Volume: "data", File: "data/config"}}
 		recordHealthOfDestination(cluster, destination)
@@ -77,20 +81,24 @@ func TestBackups_BecomeCriticalADayAfterTheFirstFailure(t *testing.T) {
 
 		cluster.setClockForward(2 * time.Hour)
 		cluster.Advance(40 * time.Second)
-		wantContains(t, whyTextOfCluster(cluster), "CRITICAL BACKUP_LATE", "CRITICAL VOLUME_BACKUP_LATE", "the server has no backup")
+		wantContains(t, whyTextOfCluster(cluster), "CRITICAL BACKUP_LATE", "CRITICAL VOLUME_BACKUP_LATE",
+			"the server has no backup")
 		wantCritical := []statusEvent{
 			{Name: "BACKUP_LATE", Status: "HOLDS", Severity: model.SeverityCritical},
 			{Name: "VOLUME_BACKUP_LATE", Status: "HOLDS", Severity: model.SeverityCritical},
 		}
 		fixture.Equal(t, "the conditions after 25 hours", wantCritical, newConditionEvents(cluster, subscription))
 		newSubscription := subscribeToHealth(t, cluster.Server, healthArguments{Initial: true})
-		fixture.Equal(t, "the conditions for a new subscriber", wantCritical, newConditionEvents(cluster, newSubscription))
+		fixture.Equal(t, "the conditions for a new subscriber", wantCritical,
+			newConditionEvents(cluster, newSubscription))
 	})
 }
 
 // newConditionEvents returns the new events of a subscription about conditions of the cluster, sorted by name.
 func newConditionEvents(cluster *testCluster, subscription healthSubscription) []statusEvent {
-	events := slices.DeleteFunc(subscription.newEvents(), func(event *model.Event) bool { return event.Problem() != nil })
+	events := slices.DeleteFunc(subscription.newEvents(), func(event *model.Event) bool {
+		return event.Problem() != nil
+	})
 	conditions := statusEventsOfKind(cluster.Server, events, model.KindCluster)
 	slices.SortFunc(conditions, func(a, b statusEvent) int { return strings.Compare(a.Name, b.Name) })
 	return conditions

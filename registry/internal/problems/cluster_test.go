@@ -23,7 +23,9 @@ type testCluster struct {
 
 // withThreeNodes runs a test on a cluster with the nodes n1, n2 and n3, which sends its alerts to a webhook.
 func withThreeNodes(t *testing.T, test func(*testing.T, *testCluster)) {
-	healthtest.WithFaultyCluster(t, func(t *testing.T, base *healthtest.FaultyCluster) { test(t, newTestCluster(base)) })
+	healthtest.WithFaultyCluster(t, func(t *testing.T, base *healthtest.FaultyCluster) {
+		test(t, newTestCluster(base))
+	})
 }
 
 // withOneNode runs a test on a cluster with the node n1, which sends no alerts.
@@ -97,7 +99,9 @@ func (c *testCluster) sendHeartbeat(t *testing.T, id model.NodeID, heartbeat mod
 
 // keepReportingConditions lets the agent of a node report exactly these conditions from now on.
 func (c *testCluster) keepReportingConditions(t *testing.T, id model.NodeID, conditions ...model.NodeConditionInput) {
-	c.repeated["conditions of "+string(id)] = func() { c.sendHeartbeat(t, id, model.HeartbeatInput{Conditions: &conditions}) }
+	c.repeated["conditions of "+string(id)] = func() {
+		c.sendHeartbeat(t, id, model.HeartbeatInput{Conditions: &conditions})
+	}
 }
 
 // behaviour is what the nodes report of a service.

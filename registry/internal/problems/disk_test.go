@@ -36,7 +36,12 @@ func TestDisk_TheAdviceNamesWhatCanBeDeleted(t *testing.T) {
 		storeUnusedImagesOf32MiB(cluster)
 
 		cluster.keepReportingConditions(t, "n1",
-			model.NodeConditionInput{Code: model.DiskFull, Message: "full", ReasonCode: model.BecauseNoSpace, ReasonSubject: "/"})
+			model.NodeConditionInput{
+				Code:          model.DiskFull,
+				Message:       "full",
+				ReasonCode:    model.BecauseNoSpace,
+				ReasonSubject: "/",
+			})
 		cluster.RunFor(15 * time.Second)
 
 		why := whyText(t, cluster, "n1")
@@ -51,7 +56,8 @@ func TestDisk_TheAdviceNamesWhatCanBeDeleted(t *testing.T) {
 func storeUnusedImagesOf32MiB(cluster *testCluster) {
 	for _, digit := range []string{"1", "2"} {
 		layers := []model.ImageLayer{{Digest: "base", Size: 30 * mebibyte}, {Digest: digit, Size: mebibyte}}
-		storeImage(cluster, model.Image{Name: "web-" + digit, Digest: fixture.Digest(digit), OCI: &model.OCIImage{Layers: layers}})
+		storeImage(cluster,
+			model.Image{Name: "web-" + digit, Digest: fixture.Digest(digit), OCI: &model.OCIImage{Layers: layers}})
 	}
 }
 
@@ -60,10 +66,16 @@ func storeUnusedImagesOf32MiB(cluster *testCluster) {
 func TestDisk_BecomesCriticalWhenItsSpaceIsExhausted(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		full := model.NodeConditionInput{Code: model.DiskFull, Message: "full", ReasonCode: model.BecauseNoSpace, ReasonSubject: "/"}
+		full := model.NodeConditionInput{
+			Code:          model.DiskFull,
+			Message:       "full",
+			ReasonCode:    model.BecauseNoSpace,
+			ReasonSubject: "/",
+		}
 		cluster.keepReportingConditions(t, "n1", full)
 		cluster.RunFor(15 * time.Second)
-		fixture.Equal(t, "the severity at first", model.SeverityWarning, openProblems(t, cluster, model.DiskFull)[0].Severity)
+		fixture.Equal(t, "the severity at first", model.SeverityWarning,
+			openProblems(t, cluster, model.DiskFull)[0].Severity)
 
 		full.ReasonCode = model.BecauseSpaceExhausted
 		cluster.keepReportingConditions(t, "n1", full)
@@ -137,7 +149,8 @@ func TestAdvice_OthersFillTheDiskOfTheServer(t *testing.T) {
 		reasons := fmt.Sprint(problem.Because)
 		wantContains(t, reasons, "the server's own files take", "of the 1024 MiB in use")
 		wantNotContains(t, reasons, "less than") // the 20 MiB are enough to get a figure
-		fixture.Equal(t, "the first fix", `du -xhd3 "$(stat -Lc %m `+dataDir+`)" | sort -h`, problem.Remedies[0].Command)
+		fixture.Equal(t, "the first fix", `du -xhd3 "$(stat -Lc %m `+dataDir+`)" | sort -h`,
+			problem.Remedies[0].Command)
 	})
 }
 

@@ -89,7 +89,9 @@ func hasClusterCondition(cluster *testCluster, name string) bool {
 }
 
 // callerWithKey creates an access key, and returns the context of a caller who has it.
-func callerWithKey(t *testing.T, server *fixture.Server, name string, role model.Role, scope model.KeyScope) context.Context {
+func callerWithKey(
+	t *testing.T, server *fixture.Server, name string, role model.Role, scope model.KeyScope,
+) context.Context {
 	t.Helper()
 	_, key := server.MustCreateKey(t, model.CreateAccessKeyInput{Name: name, Role: role, Scope: &scope})
 	return server.Holder(t, key)
@@ -97,7 +99,8 @@ func callerWithKey(t *testing.T, server *fixture.Server, name string, role model
 
 // viewerOfNode returns the context of a caller who may read only what is on one node.
 func viewerOfNode(id string) context.Context {
-	return model.WithPrincipal(fixture.Ctx, model.Principal{Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{id}}})
+	return model.WithPrincipal(fixture.Ctx,
+		model.Principal{Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{id}}})
 }
 
 // domainState describes the first domain of the first app.
@@ -184,11 +187,14 @@ type statusEvent struct {
 }
 
 // statusEventsOfKind describes the events about objects of one kind.
-func statusEventsOfKind(server *fixture.Server, events []*model.Event, kind model.ChangeKind) (described []statusEvent) {
+func statusEventsOfKind(
+	server *fixture.Server, events []*model.Event, kind model.ChangeKind,
+) (described []statusEvent) {
 	for _, event := range events {
 		if event.Kind == kind {
 			severity := server.EventSeverity(fixture.Ctx, event)
-			described = append(described, statusEvent{Name: *event.SubjectName(), Status: event.Status, Severity: *severity})
+			described = append(described,
+				statusEvent{Name: *event.SubjectName(), Status: event.Status, Severity: *severity})
 		}
 	}
 	return described

@@ -91,7 +91,8 @@ func (c *testCluster) keepReportingNoOutage(t *testing.T) { c.keepReportingOutag
 
 func (c *testCluster) keepReportingOutages(t *testing.T, outages []model.HostOutageInput) {
 	c.repeated["outages of n1"] = func() {
-		_, err := c.Hosts().Report(fixture.Ctx, model.ReportIngressInput{UID: c.node("n1").UID, Incarnation: 1, Outages: outages})
+		_, err := c.Hosts().Report(fixture.Ctx,
+			model.ReportIngressInput{UID: c.node("n1").UID, Incarnation: 1, Outages: outages})
 		fixture.NoError(t, err)
 	}
 }
@@ -114,7 +115,11 @@ func addExternalService(t *testing.T, cluster *testCluster, name string) *extern
 // connections.
 func registerExternalService(t *testing.T, cluster *testCluster, input model.RegisterServiceInput) *externalService {
 	t.Helper()
-	service := &externalService{Address: input.Address, FeedName: input.Name + ".main.feed.internal", hosts: &outside.Hosts{}}
+	service := &externalService{
+		Address:  input.Address,
+		FeedName: input.Name + ".main.feed.internal",
+		hosts:    &outside.Hosts{},
+	}
 	cluster.ReachOutside(service.hosts, input)
 	for registered := range cluster.View().ServicesNamed(input.Name) {
 		service.ID = string(registered.ID)

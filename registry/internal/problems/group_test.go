@@ -55,7 +55,8 @@ func registerHealthyService(t *testing.T, cluster *healthtest.UptimeSite, name, 
 
 func reportCheck(t *testing.T, cluster *healthtest.UptimeSite, service *model.Service, status model.CheckStatus) {
 	t.Helper()
-	_, err := cluster.ReportCheck(fixture.Ctx, model.ReportCheckInput{ServiceID: service.ID, Check: "alive", Status: status})
+	id := model.ServiceID(service.Name + "@" + service.Address())
+	_, err := cluster.ReportCheck(fixture.Ctx, model.ReportCheckInput{ServiceID: id, Check: "alive", Status: status})
 	fixture.NoError(t, err)
 }
 
@@ -109,22 +110,26 @@ func TestGroups_SeverityFollowsTheCheckedMembers(t *testing.T) {
 		const id = "service/main/db"
 		unchecked := registerService(t, cluster, model.RegisterServiceInput{Name: "db", Address: thirdHost, Port: 5432})
 		cluster.Advance(timeToJudge)
-		wantGroups(t, fixture.Ctx, cluster, group{ID: id, Severity: model.SeverityOK, Members: 1, OKMembers: 0, HasUptime: false})
+		wantGroups(t, fixture.Ctx, cluster,
+			group{ID: id, Severity: model.SeverityOK, Members: 1, OKMembers: 0, HasUptime: false})
 
 		first := registerHealthyService(t, cluster, "db", firstHost)
 		second := registerHealthyService(t, cluster, "db", secondHost)
 		cluster.Advance(timeToJudge)
-		wantGroups(t, fixture.Ctx, cluster, group{ID: id, Severity: model.SeverityOK, Members: 3, OKMembers: 2, HasUptime: true})
+		wantGroups(t, fixture.Ctx, cluster,
+			group{ID: id, Severity: model.SeverityOK, Members: 3, OKMembers: 2, HasUptime: true})
 
 		reportCheck(t, cluster, first, model.CheckCritical)
 		cluster.Advance(timeToJudge)
-		wantGroups(t, fixture.Ctx, cluster, group{ID: id, Severity: model.SeverityWarning, Members: 3, OKMembers: 1, HasUptime: true})
+		wantGroups(t, fixture.Ctx, cluster,
+			group{ID: id, Severity: model.SeverityWarning, Members: 3, OKMembers: 1, HasUptime: true})
 
 		// The last working member goes into maintenance. The outage is blamed on the one that has failed.
 		_, err := cluster.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: second.ID})
 		fixture.NoError(t, err)
 		cluster.Advance(timeToJudge)
-		wantGroups(t, fixture.Ctx, cluster, group{ID: id, Severity: model.SeverityCritical, Members: 3, OKMembers: 0, HasUptime: true})
+		wantGroups(t, fixture.Ctx, cluster,
+			group{ID: id, Severity: model.SeverityCritical, Members: 3, OKMembers: 0, HasUptime: true})
 		fixture.Equal(t, "the reason of the outage", firstHost+":5432: its check alive is CRITICAL",
 			healthtest.UptimeOf(t, cluster.Server, "db").Outages[0].Reason)
 
@@ -227,7 +232,13 @@ func TestGroups_AKeyWithAScopeLearnsNothingOfOthers(t *testing.T) {
 
 		blog := group{ID: "app/blog/web", Severity: model.SeverityOK, Members: 1, OKMembers: 1, HasUptime: true}
 		shop := group{ID: "app/shop/web", Severity: model.SeverityOK, Members: 1, OKMembers: 1, HasUptime: true}
-		wholeDB := group{ID: "service/main/db", Severity: model.SeverityWarning, Members: 2, OKMembers: 1, HasUptime: true}
+		wholeDB := group{
+			ID:        "service/main/db",
+			Severity:  model.SeverityWarning,
+			Members:   2,
+			OKMembers: 1,
+			HasUptime: true,
+		}
 		partOfDB := group{ID: "service//db", Severity: model.SeverityOK, Members: 1, OKMembers: 1, HasUptime: false}
 		wantGroups(t, fixture.Ctx, cluster, blog, wholeDB, shop)
 		wantGroups(t, keyOfShop, cluster, shop)

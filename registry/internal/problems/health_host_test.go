@@ -14,7 +14,8 @@ import (
 func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}) // in shop
+		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
+		deployBehindIngress(t, cluster, web) // in shop
 		start := cluster.ServerInfo().Cursor
 
 		_, _, err := cluster.RemoveApp(fixture.Ctx, "shop/web")
@@ -32,7 +33,8 @@ func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 			{project: "blog", wantLeft: false},
 		} {
 			domainsOfProject := &model.HealthFilter{Project: &test.project, Kinds: []model.ChangeKind{model.KindHost}}
-			subscription := subscribeToHealth(t, cluster.Server, healthArguments{Filter: domainsOfProject, Since: &start})
+			subscription := subscribeToHealth(t, cluster.Server,
+				healthArguments{Filter: domainsOfProject, Since: &start})
 			var left []bool
 			for _, event := range subscription.newEvents() {
 				if event.Type == model.EventChange {
@@ -49,7 +51,8 @@ func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 func TestHealth_AnAppFollowsTheOutageOfItsDomain(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		ingress := deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
+		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web)
 		apps := subscribeToHealth(t, cluster.Server, healthArguments{
 			Filter: &model.HealthFilter{All: true, Kinds: []model.ChangeKind{model.KindApp}},
 			Since:  new(cluster.ServerInfo().Cursor),

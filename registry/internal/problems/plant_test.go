@@ -36,8 +36,8 @@ type fault func(t *testing.T, cluster *testCluster) (repair func())
 func faultsByCode() map[string]fault {
 	all := map[string]fault{}
 	for _, group := range []map[string]fault{
-		objectFaults(), updateFaults(), serverFaults(), feedAndAlertFaults(), nodeFaults(), agentFaults(), volumeFaults(),
-		domainFaults(), backupFaults(), externalServiceFaults(),
+		objectFaults(), updateFaults(), serverFaults(), feedAndAlertFaults(), nodeFaults(), agentFaults(),
+		volumeFaults(), domainFaults(), backupFaults(), externalServiceFaults(),
 	} {
 		maps.Copy(all, group)
 	}
@@ -102,7 +102,8 @@ func objectFaults() map[string]fault {
 // runAppWithDefaults runs an app whose only setting is its command, which is its name.
 func runAppWithDefaults(t *testing.T, cluster *testCluster, name string) {
 	t.Helper()
-	_, err := cluster.DeployApp(fixture.Ctx, model.DeployAppInput{Name: name, AppSettings: model.AppSettings{Command: []string{name}}})
+	_, err := cluster.DeployApp(fixture.Ctx,
+		model.DeployAppInput{Name: name, AppSettings: model.AppSettings{Command: []string{name}}})
 	fixture.NoError(t, err)
 	cluster.Wait(40 * time.Second)
 }
@@ -165,7 +166,8 @@ func updateFaults() map[string]fault {
 			const oldImage, newImage = 1, 2
 			cluster.simulateCommand("slow", runsUnhealthy)
 			cluster.deployAndWait(t, cluster.WithImage(oldImage, shopProject(appSpec{Name: "web", Volume: "data"})))
-			cluster.startUpdate(t, cluster.WithImage(newImage, shopProject(appSpec{Name: "web", Command: "slow", Volume: "data"})))
+			cluster.startUpdate(t, cluster.WithImage(newImage,
+				shopProject(appSpec{Name: "web", Command: "slow", Volume: "data"})))
 			cluster.RunFor(5 * time.Minute)
 			return func() { cluster.simulateCommand("slow", runsHealthy) }
 		},
@@ -174,7 +176,8 @@ func updateFaults() map[string]fault {
 			cluster.deployAndWait(t, fixture.WithSecret(shopProject(appSpec{Name: "web"})))
 			cluster.editReports(func(report *model.InstanceReportInput) {
 				for index, service := range report.Services {
-					if isFirstWithNewSecret := cluster.View().Service(service.ID).Replica.Release == 2; isFirstWithNewSecret {
+					const firstWithNewSecret = 2
+					if cluster.View().Service(service.ID).Replica.Release == firstWithNewSecret {
 						applyBehaviour(&report.Services[index], exitsWithError)
 					}
 				}
@@ -277,7 +280,9 @@ func serverFaults() map[string]fault {
 		},
 		model.StepFailing: func(_ *testing.T, cluster *testCluster) func() {
 			outcome := errors.New("a defect")
-			cluster.repeated["a step"] = func() { fixture.Step(fixture.Ctx, cluster.Registry, "continue a test", outcome) }
+			cluster.repeated["a step"] = func() {
+				fixture.Step(fixture.Ctx, cluster.Registry, "continue a test", outcome)
+			}
 			return func() { outcome = nil }
 		},
 	}
@@ -311,7 +316,12 @@ func feedAndAlertFaults() map[string]fault {
 		},
 		"ALERTS_UNDELIVERED": func(_ *testing.T, cluster *testCluster) func() {
 			receiver := cluster.Other
-			target := model.AddAlertTargetInput{Name: "ping", URL: receiver.URL, HeartbeatEvery: new(time.Minute), Replace: true}
+			target := model.AddAlertTargetInput{
+				Name:           "ping",
+				URL:            receiver.URL,
+				HeartbeatEvery: new(time.Minute),
+				Replace:        true,
+			}
 			receiver.Refuse(func(inbox.Item) int { return http.StatusBadGateway })
 			cluster.AddTarget(target)
 			return func() {
@@ -407,7 +417,9 @@ func volumeFaults() map[string]fault {
 				record.Kept = []model.KeptVolume{{Name: "data.kept", Node: "n1", LeftBy: operation}}
 			})
 			cluster.putVolumeOnDisk("n1", "data.kept", "rows")
-			return func() { cluster.Must(cluster.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "data.kept"})) }
+			return func() {
+				cluster.Must(cluster.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "data.kept"}))
+			}
 		}
 	}
 	return map[string]fault{
@@ -437,7 +449,9 @@ func volumeFaults() map[string]fault {
 		},
 		"VOLUME_BACKUP_SLOW": func(t *testing.T, cluster *testCluster) func() {
 			cluster.runWebAppWithVolumes(t, "data")
-			cluster.editVolumeRecord("data", func(record *model.VolumeRecord) { record.Paused = model.DefaultBackupPause })
+			cluster.editVolumeRecord("data", func(record *model.VolumeRecord) {
+				record.Paused = model.DefaultBackupPause
+			})
 			return func() { cluster.editVolumeRecord("data", func(record *model.VolumeRecord) { record.Paused = 0 }) }
 		},
 		"VOLUME_MISSING": func(t *testing.T, cluster *testCluster) func() {
@@ -515,7 +529,10 @@ func domainFaults() map[string]fault {
 		"HOST_BYPASSED": addDomains(
 			model.HostInput{Host: "a.localhost", AllowFrom: []string{"192.0.2.1"}},
 			model.HostInput{Host: "b.localhost"}),
-		"AUTH_APP_MISSING": addDomains(model.HostInput{Host: "a.localhost", ForwardAuth: new("http://login:9091/verify")}),
+		"AUTH_APP_MISSING": addDomains(model.HostInput{
+			Host:        "a.localhost",
+			ForwardAuth: new("http://login:9091/verify"),
+		}),
 	}
 }
 
@@ -554,7 +571,8 @@ func backupFaults() map[string]fault {
 		},
 		"BACKUP_DAMAGED": func(t *testing.T, cluster *testCluster) func() {
 			cluster.runWebAppWithVolumes(t, "data")
-			recordHealthOfDestination(cluster, volumes.PlaceHealth{Damage: []volumes.Damage{{Volume: "data", File: "data/config"}}})
+			recordHealthOfDestination(cluster,
+				volumes.PlaceHealth{Damage: []volumes.Damage{{Volume: "data", File: "data/config"}}})
 			return func() { recordHealthOfDestination(cluster, volumes.PlaceHealth{}) }
 		},
 		"SERVER_NOT_BACKED_UP": func(t *testing.T, cluster *testCluster) func() {
@@ -646,7 +664,9 @@ func externalServiceFaults() map[string]fault {
 		"SERVICE_IN_MAINTENANCE": func(t *testing.T, cluster *testCluster) func() {
 			addExternalService(t, cluster, "db")
 			healthtest.Maintain(t, cluster.Server, model.SetMaintenanceInput{ServiceID: "db"})
-			return func() { healthtest.Maintain(t, cluster.Server, model.SetMaintenanceInput{ServiceID: "db", End: true}) }
+			return func() {
+				healthtest.Maintain(t, cluster.Server, model.SetMaintenanceInput{ServiceID: "db", End: true})
+			}
 		},
 		"CHECK_SECRET_MISSING": func(t *testing.T, cluster *testCluster) func() {
 			fixture.SetSecret(t, cluster.Registry, "token", "one line")

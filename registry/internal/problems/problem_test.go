@@ -69,7 +69,8 @@ func TestProblems_EachCode(t *testing.T) {
 				subscriber = subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
 				plainSubscriber = subscribeWithoutArguments(t, cluster.Server)
 				wantProblemInEveryView(t, cluster, problem)
-				fixture.Equal(t, "whether it is a condition", explain.IsCondition(code), hasClusterCondition(cluster, code))
+				fixture.Equal(t, "whether it is a condition", explain.IsCondition(code),
+					hasClusterCondition(cluster, code))
 
 				// It ends.
 				repair()
@@ -212,7 +213,9 @@ func TestProblems_ThatCannotBeStored(t *testing.T) {
 		{
 			code: "DISK_FAILED",
 			failingWith: func(isBroken *atomic.Bool, setup *fixture.Setup) {
-				setup.Wrap = func(s registry.Store) registry.Store { return storeOnFailingDisk{Store: s, fails: isBroken} }
+				setup.Wrap = func(s registry.Store) registry.Store {
+					return storeOnFailingDisk{Store: s, fails: isBroken}
+				}
 				setup.Fault = func(at store.Point) error {
 					if at == store.BeforeWrite && isBroken.Load() {
 						return sqlite3.Error{Code: sqlite3.ErrFull}
@@ -224,7 +227,9 @@ func TestProblems_ThatCannotBeStored(t *testing.T) {
 		{
 			code: "READ_ONLY",
 			failingWith: func(isBroken *atomic.Bool, setup *fixture.Setup) {
-				setup.Wrap = func(s registry.Store) registry.Store { return unreadableStore{Store: s, isBroken: isBroken} }
+				setup.Wrap = func(s registry.Store) registry.Store {
+					return unreadableStore{Store: s, isBroken: isBroken}
+				}
 			},
 		},
 	} {
@@ -250,7 +255,8 @@ func TestProblems_ThatCannotBeStored(t *testing.T) {
 				wantEventsOfCode(t, connected.newEvents(), test.code,
 					eventsOfCode{Condition: []string{"HOLDS"}, Problem: []string{"CRITICAL"}})
 				newPlainSubscriber := subscribeToHealth(t, cluster.Server, healthArguments{Initial: true})
-				wantEventsOfCode(t, newPlainSubscriber.newEvents(), test.code, eventsOfCode{Condition: []string{"HOLDS"}})
+				wantEventsOfCode(t, newPlainSubscriber.newEvents(), test.code,
+					eventsOfCode{Condition: []string{"HOLDS"}})
 
 				isBroken.Store(false)
 				cluster.RunFor(time.Minute)
@@ -297,7 +303,8 @@ func TestProblems_TwoVolumesAreTwoAlertsAndOneCondition(t *testing.T) {
 			wantContains(t, message.Summary, volume)
 		}
 
-		fixture.Equal(t, "the condition", []string{"HOLDS", "CLEAR"}, conditionStatusesIn(subscription.newEvents(), code))
+		fixture.Equal(t, "the condition", []string{"HOLDS", "CLEAR"},
+			conditionStatusesIn(subscription.newEvents(), code))
 	})
 }
 
@@ -351,7 +358,12 @@ func TestProblems_FollowTheFilterAndTheScopeOfASubscriber(t *testing.T) {
 				filter: model.HealthFilter{InstanceID: new(model.InstanceID("i-1")), All: true},
 				want:   []subject{service},
 			},
-			{name: "a key for n1", caller: viewerOfNode("n1"), filter: model.HealthFilter{All: true}, want: []subject{service}},
+			{
+				name:   "a key for n1",
+				caller: viewerOfNode("n1"),
+				filter: model.HealthFilter{All: true},
+				want:   []subject{service},
+			},
 			{name: "a key for n2", caller: viewerOfNode("n2"), filter: model.HealthFilter{All: true}, want: nil},
 		} {
 			for form, arguments := range map[string]healthArguments{
@@ -370,7 +382,8 @@ func TestProblems_FollowTheFilterAndTheScopeOfASubscriber(t *testing.T) {
 
 		// The list of problems follows the scope of a key too.
 		const mostWithTexts = 10
-		fixture.Equal(t, "the problems listed for a key for n1", 1, len(cluster.Problems(viewerOfNode("n1"), mostWithTexts)))
+		fixture.Equal(t, "the problems listed for a key for n1", 1,
+			len(cluster.Problems(viewerOfNode("n1"), mostWithTexts)))
 	})
 }
 

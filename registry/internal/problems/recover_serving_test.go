@@ -35,7 +35,8 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 		{
 			name: "recover the app",
 			request: func(cluster *testCluster, evenIfServing bool) error {
-				_, err := cluster.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/web", EvenIfServing: evenIfServing})
+				_, err := cluster.RecoverApp(fixture.Ctx,
+					model.RecoverAppInput{ID: "shop/web", EvenIfServing: evenIfServing})
 				return err
 			},
 		},
@@ -90,7 +91,8 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 
 				wantRefusalBecauseAppServes(t, err, "shop/web has answered a visitor")
 				cluster.RunFor(20 * time.Second)
-				wantNotContains(t, fmt.Sprint(cluster.AllVolumes()), "n2 data", "n3 data") // no other node has the volume
+				volumesByNode := fmt.Sprint(cluster.AllVolumes()) // such as "n1 data"
+				wantNotContains(t, volumesByNode, "n2 data", "n3 data")
 
 				fixture.NoError(t, test.request(cluster, confirmed))
 			})
@@ -149,7 +151,8 @@ func TestRecover_NeedsNoConfirmationOnceTheMachineIsOff(t *testing.T) {
 		cluster.RunFor(40 * time.Second)
 		ingress.reportSuccessfulRequests()
 		cluster.RunFor(20 * time.Second)
-		wantRefusalBecauseAppServes(t, recoverProject(cluster, model.RecoverProjectInput{Name: "shop"}), "has answered a visitor")
+		wantRefusalBecauseAppServes(t, recoverProject(cluster, model.RecoverProjectInput{Name: "shop"}),
+			"has answered a visitor")
 
 		ingress.reportNoRequests()
 		cluster.RunFor(10 * time.Second)
@@ -169,7 +172,8 @@ func wantRefusalBecauseAppServes(t *testing.T, err error, signOfLife string) {
 	fixture.WantCode(t, err, model.Conflict)
 	refusal, _ := errors.AsType[*model.Error](err)
 	wantContains(t, refusal.Field, model.EvenIfServingField)
-	wantContains(t, err.Error(), signOfLife, "restart muster-agent", "switch that machine off", model.WarnAppStillServes)
+	wantContains(t, err.Error(), signOfLife, "restart muster-agent", "switch that machine off",
+		model.WarnAppStillServes)
 }
 
 // fakeProber is the agent of a node, which the server asks to try connections.

@@ -83,7 +83,12 @@ func TestCheck_ThatSaysUnknownIsAProblem(t *testing.T) {
 		wantEarlyProblem bool // 30 seconds after the first result
 		wantEvents       []statusEvent
 	}{
-		{name: "after it has passed", passAfter: 3, firstResult: model.CheckOK, wantEvents: []statusEvent{ok, critical}},
+		{
+			name:        "after it has passed",
+			passAfter:   3,
+			firstResult: model.CheckOK,
+			wantEvents:  []statusEvent{ok, critical},
+		},
 		{
 			name:             "at the only run that it needs",
 			passAfter:        1,
@@ -91,13 +96,23 @@ func TestCheck_ThatSaysUnknownIsAProblem(t *testing.T) {
 			wantEarlyProblem: true,
 			wantEvents:       []statusEvent{critical},
 		},
-		{name: "after all runs that it needs", passAfter: 3, firstResult: model.CheckUnknown, wantEvents: []statusEvent{critical}},
+		{
+			name:        "after all runs that it needs",
+			passAfter:   3,
+			firstResult: model.CheckUnknown,
+			wantEvents:  []statusEvent{critical},
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := newServerWithInstance(t, registry.Options{})
 				service := registerServiceOnInstance(t, server, "api",
-					model.Check{Name: "c", Kind: model.ExecCheck, Command: []string{"probe"}, PassAfter: test.passAfter})
+					model.Check{
+						Name:      "c",
+						Kind:      model.ExecCheck,
+						Command:   []string{"probe"},
+						PassAfter: test.passAfter,
+					})
 				subscription := subscribeToHealth(t, server.Server, healthArguments{})
 				hasProblem := func() bool { return server.WhyCluster(fixture.Ctx).ProblemCount > 0 }
 
@@ -105,7 +120,8 @@ func TestCheck_ThatSaysUnknownIsAProblem(t *testing.T) {
 				sleepWithHeartbeats(t, server, 30*time.Second)
 				fixture.Equal(t, "an early problem", test.wantEarlyProblem, hasProblem())
 
-				reportCheckResult(t, server, service, model.CheckResult{Status: model.CheckUnknown, Output: "exited with status 7"})
+				reportCheckResult(t, server, service,
+					model.CheckResult{Status: model.CheckUnknown, Output: "exited with status 7"})
 				sleepWithHeartbeats(t, server, 10*time.Second)
 				fixture.Equal(t, "a problem", true, hasProblem())
 				fixture.Equal(t, "the events", test.wantEvents,
@@ -161,7 +177,8 @@ func TestCheck_OfARegisteredServiceIsExplainedByItsReports(t *testing.T) {
 		server := newServerWithInstance(t, registry.Options{})
 		subscription := subscribeToHealth(t, server.Server, healthArguments{})
 
-		service := registerServiceOnInstance(t, server, "api", model.Check{Name: "c", Kind: model.TTLCheck, Interval: time.Hour})
+		service := registerServiceOnInstance(t, server, "api",
+			model.Check{Name: "c", Kind: model.TTLCheck, Interval: time.Hour})
 		wantContains(t, whyTextOfService(server, service), "its check c waits for the first report")
 
 		reportCheckResult(t, server, service, model.CheckResult{Status: model.CheckOK})

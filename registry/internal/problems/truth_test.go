@@ -44,7 +44,8 @@ func TestProblems_ACrashLoopIsOneProblem(t *testing.T) {
 		cluster.RunFor(40 * time.Second)
 
 		events := healthEventsSince(t, cluster, start)
-		fixture.Equal(t, "the events of the app's problem", []string{"CRITICAL"}, problemStatusesIn(events, "APP_UNHEALTHY"))
+		fixture.Equal(t, "the events of the app's problem", []string{"CRITICAL"},
+			problemStatusesIn(events, "APP_UNHEALTHY"))
 		fixture.Equal(t, "those of the domain's", []string{"CRITICAL"}, problemStatusesIn(events, "HOST_NOT_SERVED"))
 		fixture.Equal(t, "those of a flapping replica", nil, problemStatusesIn(events, "SERVICE_FLAPPING"))
 		wantContains(t, whyText(t, cluster, "web"), "is UNSTABLE")

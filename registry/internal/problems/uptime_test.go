@@ -17,14 +17,16 @@ import (
 func TestUptime_ServerErrorsBehindAFrontPageAreAnOutage(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		ingress := deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
+		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web)
 
 		// Only five paths fail.
 		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true, FailingPaths: 5})
 		cluster.RunFor(time.Minute)
 		downtimeBefore := healthtest.UptimeOf(t, cluster.Server, "web").Down
 		cluster.RunFor(time.Minute)
-		fixture.Equal(t, "the downtime a minute later", downtimeBefore, healthtest.UptimeOf(t, cluster.Server, "web").Down)
+		fixture.Equal(t, "the downtime a minute later", downtimeBefore,
+			healthtest.UptimeOf(t, cluster.Server, "web").Down)
 
 		// All but the front page fails for more than a minute.
 		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true})
@@ -45,7 +47,11 @@ func TestUptime_AOneShotHasNone(t *testing.T) {
 	t.Parallel()
 	withOneNode(t, func(t *testing.T, cluster *testCluster) {
 		project := shopProject(
-			appSpec{Name: "web", PublishedPort: 8080, DependsOn: []model.Dependency{{App: "migrate", Condition: "COMPLETED"}}},
+			appSpec{
+				Name:          "web",
+				PublishedPort: 8080,
+				DependsOn:     []model.Dependency{{App: "migrate", Condition: "COMPLETED"}},
+			},
 			appSpec{Name: "migrate"})
 
 		cluster.simulateCommand("migrate", runsHealthy)
@@ -76,7 +82,8 @@ func TestUptime_AnOutageBesideAHiddenMount(t *testing.T) {
 		cluster.RunFor(2 * time.Minute)
 
 		reason := cluster.GroupOf(fixture.Ctx, cluster.View().Service("svc-1")).Reason
-		if !strings.HasPrefix(reason, "requests to a.localhost fail") || !strings.HasSuffix(reason, "a mount is hidden") {
+		beginsWithDomain := strings.HasPrefix(reason, "requests to a.localhost fail")
+		if !beginsWithDomain || !strings.HasSuffix(reason, "a mount is hidden") {
 			t.Errorf("reason = %q, want the domain first, and then the mount", reason)
 		}
 		wantContains(t, fmt.Sprint(allAlerts(cluster)[alertsBefore:]), "a.localhost")

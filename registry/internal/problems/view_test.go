@@ -16,7 +16,8 @@ import (
 func TestProblems_CountFailingPathsOnceARolloutHasEnded(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		ingress := deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
+		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web)
 		addWorker := shopProject(appSpec{Name: "worker"})
 		addWorker.Keep = []string{"web"}
 		cluster.simulateCommand("worker", runsUnhealthy) // keeps the rollout from ending
@@ -28,7 +29,8 @@ func TestProblems_CountFailingPathsOnceARolloutHasEnded(t *testing.T) {
 
 		cluster.simulateCommand("worker", runsHealthy)
 		cluster.RunFor(15 * time.Second)
-		wantDomain(t, cluster, domainState{Status: model.HostReady, State: "DEGRADED", ReasonContains: "7 paths of shop/web"})
+		wantDomain(t, cluster,
+			domainState{Status: model.HostReady, State: "DEGRADED", ReasonContains: "7 paths of shop/web"})
 	})
 }
 
@@ -38,7 +40,8 @@ func TestProblems_EachViewHasAnOutage(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		const cause = "shop/web-1 answers with server errors"
-		ingress := deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
+		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web)
 
 		ingress.reportOutage(outage{Cause: routing.Errors, Partial: true})
 		cluster.RunFor(10 * time.Second)
@@ -48,7 +51,8 @@ func TestProblems_EachViewHasAnOutage(t *testing.T) {
 		ingress.reportOutage(outage{Cause: routing.Errors, Partial: false})
 		cluster.RunFor(10 * time.Second)
 		wantDomain(t, cluster, domainState{Status: model.HostReady, State: "DOWN", ReasonContains: cause})
-		wantContains(t, whyTextOfURL(t, cluster, "https://shop.localhost"), "is not served", cause, "muster logs shop/web")
+		wantContains(t, whyTextOfURL(t, cluster, "https://shop.localhost"), "is not served", cause,
+			"muster logs shop/web")
 		verdictOfApp := cluster.AppVerdict(fixture.Ctx, cluster.View().AppAt("shop/web"))
 		wantContains(t, fmt.Sprint(verdictOfApp), "DEGRADED CRITICAL", cause)
 		wantContains(t, whyText(t, cluster, "shop"), "DEGRADED", cause)
@@ -60,7 +64,8 @@ func TestProblems_EachViewHasAnOutage(t *testing.T) {
 func TestProblems_AnOutageOutlivesARestartUntilTheIngressReports(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		ingress := deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
+		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
+		ingress := deployBehindIngress(t, cluster, web)
 		ingress.reportOutage(outage{Cause: routing.Errors})
 		cluster.RunFor(20 * time.Second)
 
@@ -143,10 +148,12 @@ func TestProblems_AVolumeWithoutAnyBackup(t *testing.T) {
 		fixture.NoError(t, err)
 		cluster.RunFor(20 * time.Second)
 
-		wantContains(t, whyText(t, cluster, "shop"), "DEGRADED", "the volume data has no backup", "muster volume backup data")
+		wantContains(t, whyText(t, cluster, "shop"), "DEGRADED", "the volume data has no backup",
+			"muster volume backup data")
 		// For the key of another node, why counts only the problems that this key can list.
 		keyOfN2 := viewerOfNode("n2")
-		fixture.Equal(t, "the count in why", len(listProblems(keyOfN2, cluster)), cluster.WhyCluster(keyOfN2).ProblemCount)
+		fixture.Equal(t, "the count in why", len(listProblems(keyOfN2, cluster)),
+			cluster.WhyCluster(keyOfN2).ProblemCount)
 
 		_, _, err = cluster.BackUpVolume(fixture.Ctx, "data")
 		fixture.NoError(t, err)

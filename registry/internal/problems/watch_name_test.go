@@ -94,11 +94,14 @@ func TestWatch_ServicesOfASilentNode(t *testing.T) {
 
 		time.Sleep(time.Minute) // without heartbeats
 		fixture.Equal(t, "the events without derived", nil, plain.newEvents())
-		fixture.Equal(t, "the events in the silence", []serviceEvent{{ID: service.ID, LeftFilter: false}}, unhealthy.newEvents())
+		fixture.Equal(t, "the events in the silence", []serviceEvent{{ID: service.ID, LeftFilter: false}},
+			unhealthy.newEvents())
 
-		_, err := server.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: server.TheNode.UID, Incarnation: server.TheNode.Incarnation})
+		_, err := server.Heartbeat(fixture.Ctx,
+			model.HeartbeatInput{UID: server.TheNode.UID, Incarnation: server.TheNode.Incarnation})
 		fixture.NoError(t, err)
-		fixture.Equal(t, "the events after the return", []serviceEvent{{ID: service.ID, LeftFilter: true}}, unhealthy.newEvents())
+		fixture.Equal(t, "the events after the return", []serviceEvent{{ID: service.ID, LeftFilter: true}},
+			unhealthy.newEvents())
 	})
 }
 
@@ -121,7 +124,8 @@ func TestWatch_DeliversARemovalAfterItsInstanceIsDeleted(t *testing.T) {
 		resumed := subscribeToHealth(t, server.Server,
 			healthArguments{Filter: &model.HealthFilter{NodeID: new("n1")}, Since: &cursor})
 
-		fixture.Equal(t, "the events of services", []statusEvent{{Name: "api", Status: "REMOVED", Severity: model.SeverityIdle}},
+		fixture.Equal(t, "the events of services",
+			[]statusEvent{{Name: "api", Status: "REMOVED", Severity: model.SeverityIdle}},
 			statusEventsOfKind(server.Server, resumed.newEvents(), model.KindService))
 	})
 }

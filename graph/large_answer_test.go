@@ -75,20 +75,19 @@ func TestLargeAnswer_IsRefusedIfTheMemoryCannotHoldIt(t *testing.T) {
 		tooManyCopies = 30           // 840 kB
 		fittingCopies = 25           // 700 kB
 	)
-	for _, test := range operationsForCopiesOfEntry(tooManyCopies) {
-		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				server := newServerWithLargeEntry(t, memory)
+	synctest.Test(t, func(t *testing.T) {
+		server := newServerWithLargeEntry(t, memory)
+		for _, test := range operationsForCopiesOfEntry(tooManyCopies) {
+			t.Log(test.name)
 
-				refused := server.sendAndRead(t, test.protocol, test.query)
-				fitting := server.sendAndRead(t, overHTTP, queryForCopiesOfEntry(fittingCopies))
+			refused := server.sendAndRead(t, test.protocol, test.query)
+			fitting := server.sendAndRead(t, overHTTP, queryForCopiesOfEntry(fittingCopies))
 
-				wantContainsOnce(t, refused, `"code":"LIMIT","limit":"answer"`)
-				wantCopiesOfEntry(t, fitting, fittingCopies)
-				wantAnswerMemory(t, server, answerMemory{InUse: false, WaitingAnswers: 0})
-			})
-		})
-	}
+			wantContainsOnce(t, refused, `"code":"LIMIT","limit":"answer"`)
+			wantCopiesOfEntry(t, fitting, fittingCopies)
+			wantAnswerMemory(t, server, answerMemory{InUse: false, WaitingAnswers: 0})
+		}
+	})
 }
 
 // Answers of ordinary size and the answers to agents have their own shares of the memory. They do not wait when large

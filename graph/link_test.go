@@ -281,7 +281,7 @@ func TestLinks_ShowNothingFromTheNewNodeOfAService(t *testing.T) {
 func TestStateAt_LinksStayInThePast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t)
-		cluster.deployExampleProjects(t, "shop", "blog") // each has the app web, a domain, a secret and jobs
+		cluster.deployExampleProjects(t, "shop") // has the app web, a domain, a secret and jobs
 		const selection = `{
 			app(id: "shop/web") {
 				hosts { name status }

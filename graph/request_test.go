@@ -240,23 +240,20 @@ func TestRequestID_ReturnsTheWaitingJobThatItJoined(t *testing.T) {
 
 // A requestId belongs to the request that has used it first. Any other request with that id is a conflict.
 func TestRequestID_IsRefusedForAnotherRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cluster := newCluster(t)
-		cluster.deployExampleProjects(t, "shop") // has the app web
-		cluster.mustMutate(t, `setSecret(input: {name: "a", value: "YQ==", requestId: "r"})`)
+	api := newAPI(t)
+	api.mustMutate(t, `setSecret(input: {name: "a", value: "YQ==", requestId: "r"})`)
 
-		for _, test := range []struct{ name, mutation string }{
-			{name: "another value", mutation: `setSecret(input: {name: "a", value: "Yg==", requestId: "r"})`},
-			{name: "another name", mutation: `setSecret(input: {name: "b", value: "YQ==", requestId: "r"})`},
-			{name: "another mutation", mutation: `launchOneOff(input: {id: "shop/web", requestId: "r"})`},
-		} {
-			got := cluster.execute(t, "mutation { "+test.mutation+" { revision } }", nil)
+	for _, test := range []struct{ name, mutation string }{
+		{name: "another value", mutation: `setSecret(input: {name: "a", value: "Yg==", requestId: "r"})`},
+		{name: "another name", mutation: `setSecret(input: {name: "b", value: "YQ==", requestId: "r"})`},
+		{name: "another mutation", mutation: `launchOneOff(input: {id: "web", requestId: "r"})`},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			got := api.execute(t, "mutation { "+test.mutation+" { revision } }", nil)
 
-			if len(got.Errors) != 1 || got.Errors[0].Extensions["code"] != string(model.Conflict) {
-				t.Errorf("with %s, the errors are %+v, want CONFLICT", test.name, got.Errors)
-			}
-		}
-	})
+			wantErrorCode(t, got, model.Conflict)
+		})
+	}
 }
 
 // A repetition may spell out a field with its zero value. It is still the same request, and no conflict.

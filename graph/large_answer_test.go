@@ -43,28 +43,27 @@ func TestLargeAnswer_WaitsUntilAStalledClientIsDisconnected(t *testing.T) {
 // A client that reads slowly may hold the memory for large answers for a minute. Another large answer waits for 30
 // seconds, and then fails with an error that says whether its operation has had an effect.
 func TestLargeAnswer_FailsAfterWaitingForASlowClient(t *testing.T) {
-	for _, test := range operationsForCopiesOfEntry(copiesInLargeAnswer) {
-		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				server := newServerWithLargeEntry(t, memoryForOneLargeAnswer)
-				slowAnswer := server.sendWithoutReading(t, test.protocol, test.query).beginAnswer(t)
-				waitingClient := server.sendWithoutReading(t, test.protocol, test.query)
+	synctest.Test(t, func(t *testing.T) {
+		server := newServerWithLargeEntry(t, memoryForOneLargeAnswer)
+		for _, test := range operationsForCopiesOfEntry(copiesInLargeAnswer) {
+			t.Log(test.name)
+			slowAnswer := server.sendWithoutReading(t, test.protocol, test.query).beginAnswer(t)
+			waitingClient := server.sendWithoutReading(t, test.protocol, test.query)
 
-				readSlowly(slowAnswer, 31*time.Second)
+			readSlowly(slowAnswer, 31*time.Second)
 
-				wantError := "this one was not processed"
-				if test.isMutation {
-					wantError = "the mutation was executed"
-				}
-				wantContainsOnce(t, readAnswer(t, waitingClient), wantError)
-				wantAnswerMemory(t, server, answerMemory{InUse: true, WaitingAnswers: 0})
+			wantError := "this one was not processed"
+			if test.isMutation {
+				wantError = "the mutation was executed"
+			}
+			wantContainsOnce(t, readAnswer(t, waitingClient), wantError)
+			wantAnswerMemory(t, server, answerMemory{InUse: true, WaitingAnswers: 0})
 
-				// After a minute in all, the server disconnects the slow client.
-				readSlowly(slowAnswer, 30*time.Second)
-				wantAnswerMemory(t, server, answerMemory{InUse: false, WaitingAnswers: 0})
-			})
-		})
-	}
+			// After a minute in all, the server disconnects the slow client.
+			readSlowly(slowAnswer, 30*time.Second)
+			wantAnswerMemory(t, server, answerMemory{InUse: false, WaitingAnswers: 0})
+		}
+	})
 }
 
 // An answer that needs more than a quarter of the server's memory is refused. One just below that limit is sent,

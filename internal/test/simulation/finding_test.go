@@ -27,7 +27,7 @@ const (
 	nothingIsLeft    invariant = "nothing is left behind"
 	// restrictionsStay has two exceptions: a later update that has succeeded, and a command that lifts it.
 	restrictionsStay invariant = "visitors reach no code without the restriction under which it was deployed"
-	// domainsFollowVersions has one exception: a later request that gives the domain back.
+	// domainsFollowVersions has one exception: muster deploy --host without a release, which applies at once.
 	domainsFollowVersions invariant = "visitors reach no release through a domain that its version gave to another app"
 	// stateIsSound stands for the checks of the change log, the store, the nodes and the instances.
 	stateIsSound invariant = "the state is sound"

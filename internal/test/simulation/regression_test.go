@@ -57,6 +57,12 @@ func TestScripts(t *testing.T) {
 		"the app changes together with the proxy that takes its domain, and that proxy fails": {
 			5666, "+0s portal shop private; +30s portal shop bad-both-public-proxy; +3s portal shop only-app",
 		},
+		"a rollback takes the domain from a proxy, and the app has been deployed behind it": {
+			5666, "+0s portal shop private; +30s portal shop bad-both-public-proxy; +60s portal shop rollback",
+		},
+		"an update that takes the domain from a proxy fails": {
+			5666, "+0s portal shop private; +30s portal shop bad-both-public-proxy; +60s portal shop bad-public",
+		},
 		"the old app is restarted and deployed alone while its domain waits to move": {
 			5666, "+0s portal shop private; +30s portal shop bad-public-proxy; +10s portal shop restart; " +
 				"+10s portal shop only-app",

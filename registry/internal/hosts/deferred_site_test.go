@@ -83,7 +83,10 @@ func wantHosts(t *testing.T, s *fixture.Shop, want ...string) {
 				fixture.When(len(h.AllowFrom) > 0, " office")+
 				fixture.When(h.ForwardAuth != nil, " sso")+
 				fixture.When(len(h.Headers) > 0, " header")+
-				fixture.When(hosts.IsWithheld(h), " withheld"))
+				fixture.When(hosts.IsWithheld(h), " withheld")+
+				fixture.When(slices.ContainsFunc(hosts.Of(s.View(), a.ID), func(stored *model.Host) bool {
+					return stored.Name+stored.Path == h.Host && slices.Contains(stored.Withheld, "old-release")
+				}), " shielded"))
 		}
 	}
 	fixture.Equal(t, "the domains", want, all)

@@ -60,12 +60,17 @@ func (d deferred) describe(v View) string {
 		liftsNetworks:    "keeps its allowed networks",
 		liftsWithholding: "stays closed",
 	}
+	if d.isShielded() && !slices.Contains(d.Lifts, liftsWithholding) {
+		kept = append(kept, names[liftsWithholding])
+	}
 	for _, kind := range d.Lifts {
 		kept = append(kept, names[kind])
 	}
 	until := " until the update has succeeded"
 	if d.isOvertaken(v) {
 		until = ", because the update that would have changed this was replaced"
+	} else if d.isShielded() {
+		until += ", because " + ownerOf(v, d.To).name + " still has a release that was deployed while another app had this domain"
 	}
 	return fmt.Sprintf("%s %s%s; to change that now, run %s", d.Key, strings.Join(kept, " and "), until, d.wayOut(v))
 }
@@ -81,7 +86,7 @@ func (d deferred) wayOut(v View) string {
 			command += "," + string(kind) + "=none"
 			continue
 		}
-		stored := cmp.Or(storedHosts.Get(v, d.Key), &model.Host{})
+		stored := cmp.Or(unshielded(storedHosts.Get(v, d.Key)), &model.Host{})
 		for _, name := range slices.Concat(stored.Withheld, stored.Waived) {
 			command += ",waive=" + name
 		}

@@ -56,8 +56,8 @@ func (f hostForm) withRestrictionsOf(old hostForm) hostForm {
 	if admitsAllNetworks(h) && !admitsAllNetworks(old.Host) {
 		h.AllowFrom = old.Host.AllowFrom
 	}
-	if len(old.Host.Withheld) > 0 {
-		h.Withheld, h.Waived = old.Host.Withheld, old.Host.Waived
+	if withheld := unshielded(old.Host).Withheld; len(withheld) > 0 {
+		h.Withheld, h.Waived = withheld, old.Host.Waived
 	}
 	return hostForm{h, f.Secrets}
 }

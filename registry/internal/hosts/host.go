@@ -113,9 +113,9 @@ func applyTo(
 	}
 	for _, given := range in.Hosts {
 		before := own[given.Host]
-		h, secrets := mergeHost(v, before, given, in.Replace)
+		h, secrets := mergeHost(v, unshielded(before), given, in.Replace)
 		h.AppID, h.AppName = o.id, o.name
-		if err := applyWaiver(before, h, given, in.Replace); err != nil {
+		if err := applyWaiver(unshielded(before), h, given, in.Replace); err != nil {
 			return nil, err
 		}
 		if yieldsName(v, h, given.TakeFrom) {

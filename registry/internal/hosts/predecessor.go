@@ -1,14 +1,11 @@
 package hosts
 
 import (
-	"bytes"
-	"encoding/json"
 	"slices"
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/claims"
-	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 // routeToPredecessor leads a host to the app that had it before, while its new app waits for the backup of their
@@ -35,9 +32,7 @@ func routeToPredecessor(v View, route *routing.Route, h *model.Host, a *model.Ap
 func hostBeforeBackup(v View, project, key string) (app string, _ model.HostInput) {
 	var byApp map[string][]model.HostInput
 	if point := claims.PendingUndoPoint(v, project); point != nil {
-		if row := core.ProjectVersions.Row(v, core.VersionKey(project, point.Before-1)); row != nil {
-			_ = json.NewDecoder(bytes.NewReader(row.Sealed)).Decode(&byApp) // its first line; a rollback reports errors
-		}
+		byApp = hostsOfVersion(v, project, point.Before-1)
 	}
 	for name, inputs := range byApp {
 		if k := slices.IndexFunc(inputs, func(in model.HostInput) bool { return in.Host == key }); k >= 0 {

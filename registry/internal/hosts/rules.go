@@ -103,6 +103,9 @@ func (s *survey) whyRefused(h *model.Host) (problem, advice string) {
 	if isClosed(h) {
 		return "it answers 403, because " + whyClosed, adviseReopening(h)
 	}
+	if isShielded(h) {
+		return "it answers 403, because the update of its app is unfinished", "see muster why " + h.AppName
+	}
 	if len(h.Withheld) > 0 {
 		effect := "it answers 403"
 		if needsNoRoute(s.stock.view, h) {

@@ -17,7 +17,7 @@ func InputsOf(v View, app model.AppID) (all []model.HostInput) {
 func inputOf(v View, h *model.Host) model.HostInput { return formOf(v, h).input() }
 
 func (f hostForm) input() model.HostInput {
-	h := f.Host
+	h := unshielded(f.Host)
 	in := model.HostInput{
 		Host:       keyOf(h),
 		Port:       new(h.Port),

@@ -18,18 +18,30 @@ type Update struct {
 	before   Routes              // also with the withheld hosts that have no route
 	forms    map[string]hostForm // of before, by key
 	warnings []model.Warning
+
+	isRollback bool
 }
 
 // BeginUpdate remembers what visitors get, before prepared inputs are applied and the pruned apps are removed. It forgets
 // the earlier deferred changes about which the inputs decide again.
 func BeginUpdate(v View, w *Writes, project string, inputs []*model.DeployAppInput, pruned []*model.App) (*Update, error) {
-	u := &Update{project: project, before: Routes{}, forms: map[string]hostForm{}}
+	return (&Update{project: project}).begin(v, w, inputs, pruned)
+}
+
+// BeginRollback is BeginUpdate for a rollback or an undo. It discards what waits, except for the shields of hosts that the
+// inputs lack. A rollback lifts nothing, and its moves wait only if they need a shield.
+func BeginRollback(v View, w *Writes, project string, inputs []*model.DeployAppInput, pruned []*model.App) (*Update, error) {
+	return (&Update{project: project, isRollback: true}).begin(v, w, inputs, pruned)
+}
+
+func (u *Update) begin(v View, w *Writes, inputs []*model.DeployAppInput, pruned []*model.App) (*Update, error) {
+	u.before, u.forms = Routes{}, map[string]hostForm{}
 	isNamed, isReplaced := map[string]bool{}, map[model.AppID]bool{}
 	for _, in := range inputs {
 		for _, key := range append(KeysOf(in.Hosts), in.RemoveHosts...) {
 			isNamed[key] = true
 		}
-		if a := v.AppAt(model.AppPath(project, in.Name)); a != nil {
+		if a := v.AppAt(model.AppPath(u.project, in.Name)); a != nil {
 			u.keys = append(u.keys, keysOfOwner(v, a.ID)...)
 			isReplaced[a.ID] = in.Replace
 		}
@@ -45,9 +57,9 @@ func BeginUpdate(v View, w *Writes, project string, inputs []*model.DeployAppInp
 		}
 	}
 	storedHosts.BeginDraft(w)
-	return u, discardDeferred(v, w, project, func(d deferred) bool {
+	return u, discardDeferred(v, w, u.project, func(d deferred) bool {
 		isFromFile := d.Wanted == nil || !d.Wanted.Pinned
-		return isNamed[d.Key] || isReplaced[d.To] && isFromFile
+		return isNamed[d.Key] || isReplaced[d.To] && isFromFile || u.isRollback && !d.isShielded()
 	})
 }
 
@@ -110,7 +122,7 @@ func (u *Update) compare(v View, updated []*model.App) comparison {
 	hasRun := func(a *model.App) bool { return a.CurrentRelease > 0 }
 	isFirstRollout := applied.FormerVersion == 0 && !slices.ContainsFunc(updated, hasRun)
 	for _, a := range updated {
-		if !isFirstRollout && wantsReplicas(a) && unfinishedRelease(v, a) > 0 {
+		if !isFirstRollout && !u.isRollback && wantsReplicas(a) && unfinishedRelease(v, a) > 0 {
 			c.awaits[a.ID] = awaitedRelease(v, a)
 		}
 	}
@@ -157,7 +169,13 @@ func (c comparison) split(v View, key string) (d deferred, interim hostForm, wai
 		open.Host.Pinned = c.before.exactly(key).Pinned
 	}
 	d = deferred{Key: key, Wanted: wanted, From: to.ID, To: to.ID, ToRelease: awaitedRelease(v, to)}
-	d.Version = c.version
+	d.Version, d.Shields = c.version, c.needsShield(v, key, old, to)
+	if c.keepsOldRelease(v, key, old, to) {
+		d.Shields, d.ToRelease = true, overtakenRelease
+	}
+	if c.isRollback && !d.Shields {
+		return d, interim, false
+	}
 
 	both := open
 	if old != nil && isOfProject(old, c.project) {
@@ -174,9 +192,11 @@ func (c comparison) split(v View, key string) (d deferred, interim hostForm, wai
 	}
 	if form, ok := c.stayWithOldApp(v, old, to, both); ok {
 		d.From, d.FromRelease, interim = old.AppID, v.App(old.AppID).CurrentRelease, form
+	} else if d.Shields {
+		interim = moved.shielded()
 	}
 	d.secrets = deferredSecrets{Wanted: open.Secrets, Moved: moved, Stored: interim.restrictions()}
-	return d, interim, d.moves() || d.Lifts != nil
+	return d, interim, d.moves() || d.Shields || d.Lifts != nil
 }
 
 // stayWithOldApp returns the form that keeps the visitors of a host with the app that they had, if its move has to wait.
@@ -202,10 +222,13 @@ func (c comparison) stayWithOldApp(v View, old *model.Host, to *model.App, both 
 	return both.leadingAs(old), !wouldStripMore
 }
 
+func (c comparison) updates(a *model.App) bool {
+	return slices.ContainsFunc(c.updated, func(other *model.App) bool { return other.ID == a.ID })
+}
+
 // isUnproven reports whether an updated app has yet to show that it works.
 func (c comparison) isUnproven(v View, a *model.App) bool {
-	isUpdated := slices.ContainsFunc(c.updated, func(other *model.App) bool { return other.ID == a.ID })
-	if !isUpdated || !wantsReplicas(a) {
+	if !c.updates(a) || !wantsReplicas(a) {
 		return false
 	}
 	return unfinishedRelease(v, a) > 0 || !hasPassedChecks(a)

@@ -108,7 +108,7 @@ func without(names, others []string) []string {
 // needsNoRoute reports whether a host is withheld, and no other route has its name. It then only reserves that name
 // for its project, and takes neither ports nor a certificate.
 func needsNoRoute(v View, h *model.Host) bool {
-	if len(h.Withheld) == 0 || h.Path != "" || h.Pinned {
+	if len(unshielded(h).Withheld) == 0 || h.Path != "" || h.Pinned {
 		return false
 	}
 	for range listedHosts(v, h.Name+"/") {
@@ -171,7 +171,7 @@ func WaiverWarnings(v View, app *model.App, in *model.DeployAppInput, before []*
 			waived = without(waived, before[k].Waived)
 		}
 		switch {
-		case isClosed(h): // no label has caused that
+		case isClosed(h), isShielded(h): // no label has caused that
 		case len(h.Withheld) > 0:
 			all = append(all, model.Warning{
 				Code:        model.WarnHostWithheld,

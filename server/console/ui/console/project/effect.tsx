@@ -130,13 +130,14 @@ function reword(change: Change): Change {
 }
 
 function AppEffect({ app, service }: { app: Plan['apps'][number]; service?: Service }): ReactNode {
-  const { placements = [], changes = [], newHosts = [] } = app.plan ?? {};
+  const { placements = [], changes = [], newHosts = [], volumes = [] } = app.plan ?? {};
   const withPort = (host: string): string => {
     const port = newHosts.find((added) => added.host === host)?.port;
     return port ? `${host} at port ${port}` : host;
   };
   const nodes = new Set(placements.filter((p) => p.node && p.action !== 'REMOVE').map((p) => p.node));
   const waits = placements.find((p) => p.action === 'WAIT');
+  const hasData = volumes.some((v) => v.use !== 'TEMPORARY');
   const fact = (Icon: LucideIcon, label: string, names: string[] = []): ReactNode =>
     names.length > 0 && (
       <span>
@@ -157,8 +158,13 @@ function AppEffect({ app, service }: { app: Plan['apps'][number]; service?: Serv
       {app.reason && app.action !== 'ORPHAN' && <p className="muted">{sentence(app.reason)}</p>}
       {placements.some((p) => p.action === 'STOP_FIRST') && (
         <p className="muted">
-          It stops before its replacement starts. <code>order: start-first</code> avoids that, if two replicas can run
-          at once; a database cannot.
+          It stops before its replacement starts.
+          {!hasData && (
+            <>
+              {' '}
+              <code>order: start-first</code> avoids that, if two replicas can run at once.
+            </>
+          )}
         </p>
       )}
       {waits && <p className="error">It has to wait: {waits.reason}</p>}

@@ -22,7 +22,8 @@ const (
 	exitCritical = 2
 )
 
-// A check changes its status only after PassAfter passes, or FailAfter failures, in a row.
+// A check changes its status only after PassAfter passes, or FailAfter failures, in a row. Ran reports whether every
+// check has run at least once.
 func TestChecker_ChangesStatusAfterEnoughResultsInARow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const initialDelay, interval = 5 * time.Second, 10 * time.Second
@@ -68,7 +69,8 @@ func TestChecker_ChangesStatusAfterEnoughResultsInARow(t *testing.T) {
 	})
 }
 
-// A command may print something else on each run. The result has the newest output, but Changed is not called for it.
+// A command may print something else on each run. The result has the newest output, but Options.Changed, whose calls
+// StatusChanges counts, is not called for that.
 func TestChecker_NewOutputIsNoChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const interval, furtherRuns = 10 * time.Second, 360
@@ -79,7 +81,7 @@ func TestChecker_NewOutputIsNoChange(t *testing.T) {
 		checker := startCheckerWithCommand(t, printRunNumber, check.Options{
 			Checks: []model.Check{{Name: "ready", Kind: model.ExecCheck, Interval: interval}},
 		})
-		wantProgress(t, checker, progress{Status: model.CheckOK, Runs: 1, StatusChanges: 1})
+		wantProgress(t, checker, progress{Status: model.CheckOK, Runs: 1, StatusChanges: 1}) // from UNKNOWN to OK
 
 		time.Sleep(furtherRuns * interval)
 
@@ -101,7 +103,7 @@ func TestChecker_KeepsTheResultFromBeforeARestart(t *testing.T) {
 			Started: okSince,
 			Before: []model.CheckResult{
 				{Name: "ready", Status: model.CheckOK, Since: &okSince},
-				{Name: "removed", Status: model.CheckCritical},
+				{Name: "removed", Status: model.CheckCritical}, // of a check that no longer exists: ignored
 			},
 		})
 
@@ -112,7 +114,8 @@ func TestChecker_KeepsTheResultFromBeforeARestart(t *testing.T) {
 	})
 }
 
-// Each check of a service runs by itself, so one that hangs until its timeout does not delay another.
+// Each check of a service runs by itself, so one that hangs until its timeout does not delay another. Ran reports
+// whether every check has finished a first run.
 func TestChecker_AHangingCheckDoesNotDelayAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout = 3 * time.Second
@@ -178,7 +181,8 @@ func TestChecker_SlotsLimitConcurrentRuns(t *testing.T) {
 	})
 }
 
-// For a service without checks, Run returns without waiting for its context, and nothing is left to wait for.
+// For a service without checks, Run returns without waiting for its context, and Ran, which says that every check has
+// run once, is true.
 func TestChecker_WithoutChecksReturnsAtOnce(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()

@@ -57,7 +57,7 @@ func TestContinue_KeepsOnlyResultsOfUnchangedChecks(t *testing.T) {
 			previous := check.New(check.Options{
 				Checks: []model.Check{test.checkBefore},
 				Probe:  check.Probe{Port: oldPort},
-				Before: []model.CheckResult{{Name: "http", Status: model.CheckOK}},
+				Before: []model.CheckResult{{Name: "http", Status: model.CheckOK}}, // the result to keep or drop
 			})
 			next := check.New(check.Options{
 				Checks: []model.Check{test.checkAfter},
@@ -73,8 +73,8 @@ func TestContinue_KeepsOnlyResultsOfUnchangedChecks(t *testing.T) {
 	}
 }
 
-// A running service whose port was changed is not starting. Its check runs at once, without its initial delay, and the
-// first failure counts.
+// An update of a service replaces its Checker, and Continue tells the new one that the service already runs. So after a
+// change of the port, the check runs at once, without its initial delay, and the first failure counts.
 func TestContinue_ChecksANewPortAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const oldPort, newPort = 80, 81
@@ -90,6 +90,6 @@ func TestContinue_ChecksANewPortAtOnce(t *testing.T) {
 		next.Continue(previous)
 		runInBackground(t, next)
 
-		wantCheckStatus(t, next, "tcp", model.CheckCritical)
+		wantCheckStatus(t, next, "tcp", model.CheckCritical) // although no time has passed
 	})
 }

@@ -40,6 +40,7 @@ func TestChecker_AlignsPassingChecksWithTheEpoch(t *testing.T) {
 			t.Fatal(err)
 		}
 
+		// The first run follows the initial delay, and the second an interval. The next pause is cut to 7 s.
 		want := []time.Duration{3 * time.Second, 13 * time.Second, 20 * time.Second, 30 * time.Second}
 		if !slices.Equal(runsAt, want) {
 			t.Errorf("the check ran at %v after the epoch, want %v", runsAt, want)

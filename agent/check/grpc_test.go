@@ -45,7 +45,7 @@ func TestGRPC_RealServer(t *testing.T) {
 		{
 			name:    "a service that is not found, with a name whose length takes two bytes to encode",
 			service: strings.Repeat("long", 50),
-			want:    expectedOutcome{Status: model.CheckCritical, OutputPrefix: "gRPC status 5"},
+			want:    expectedOutcome{Status: model.CheckCritical, OutputPrefix: "gRPC status 5"}, // NOT_FOUND
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {

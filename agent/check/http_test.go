@@ -62,7 +62,7 @@ func TestHTTP_JudgesTheStatusCode(t *testing.T) {
 // A check with a Body passes only if the answer contains that text. The output quotes the answer as valid UTF-8.
 func TestHTTP_SearchesTheBodyForAText(t *testing.T) {
 	probe := probeFor(startHTTPServer(t, func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, "all is well\x00\xff\n")
+		_, _ = io.WriteString(w, "all is well\x00\xff\n") // ends with bytes that are no text
 	}))
 
 	outcome := probe.Run(t.Context(), model.Check{Kind: model.HTTPCheck, Body: "is well"})
@@ -118,7 +118,7 @@ func TestHTTP_PassesWithAnEndlessBody(t *testing.T) {
 // A check with its own port connects there, and fails if that port is closed, although the service answers.
 func TestHTTP_FailsIfItsOwnPortIsClosed(t *testing.T) {
 	probe := probeFor(startHTTPServer(t, func(http.ResponseWriter, *http.Request) {}))
-	closedPort := probeFor(testport.Address(t)).Port
+	closedPort := probeFor(testport.Address(t)).Port // a free port, on which nothing listens
 
 	outcome := probe.Run(t.Context(), model.Check{Kind: model.HTTPCheck, Port: closedPort})
 
@@ -170,7 +170,7 @@ func TestHTTP_UsesTLSAsTheCheckSays(t *testing.T) {
 func TestHTTP_SendsItsHostInTheHeaderAndInTLS(t *testing.T) {
 	probe := probeFor(startSelfSignedHTTPSServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Host != "shop.example:81" || r.TLS.ServerName != "shop.example" {
-			w.WriteHeader(http.StatusForbidden)
+			w.WriteHeader(http.StatusForbidden) // fails the check
 		}
 	}))
 

@@ -10,7 +10,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// The status begins as UNKNOWN. It becomes OK after PassAfter results in a row, and anything else after FailAfter.
+// The status begins as UNKNOWN. It becomes OK after PassAfter passes in a row, and changes to any other status after
+// FailAfter failures in a row.
 func TestHysteresis_ChangesAfterEnoughResultsInARow(t *testing.T) {
 	const ok, warning, critical, unknown = model.CheckOK, model.CheckWarning, model.CheckCritical, model.CheckUnknown
 	type statuses = []model.CheckStatus
@@ -117,7 +118,8 @@ func TestHysteresis_ChangesExactlyAtItsThresholdForAnyResults(t *testing.T) {
 			before, result := hysteresis.Status(), anyResult.Draw(t, "result")
 			sinceLastChange = append(sinceLastChange, result)
 
-			// Count the latest results that contradict the status. Unless that is OK, they must also be equal.
+			// Count the latest results in a row that differ from the status. While the status is OK, different failures
+			// count together. Otherwise, only results equal to the newest count.
 			streak := 0
 			for _, earlier := range slices.Backward(sinceLastChange) {
 				countsTogether := earlier == result || before == model.CheckOK

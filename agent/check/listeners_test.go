@@ -13,7 +13,7 @@ import (
 
 // If the port of a check refuses the connection, the output says where the program listens instead.
 func TestProbe_SaysWhereTheProgramListens(t *testing.T) {
-	closed := netip.MustParseAddrPort(testport.Address(t))
+	closed := netip.MustParseAddrPort(testport.Address(t)) // a free port on 127.0.0.1: nothing listens there
 	checkedPort := fmt.Sprint(closed.Port())
 	for _, test := range []struct {
 		name      string
@@ -56,6 +56,7 @@ func TestProbe_SaysWhereTheProgramListens(t *testing.T) {
 				if outcome.Status != model.CheckCritical {
 					t.Errorf("%s: status = %s, want CRITICAL", kind, outcome.Status)
 				}
+				// ListensElsewhere extracts the hint from the output.
 				if hint := check.ListensElsewhere(outcome.Output); hint != test.wantHint {
 					t.Errorf("%s: the hint in %q is %q, want %q", kind, outcome.Output, hint, test.wantHint)
 				}

@@ -40,6 +40,7 @@ func TestChecker_ReadsItsSecretBeforeEachRun(t *testing.T) {
 		})
 		runInBackground(t, checker)
 
+		// The secret is missing from the start, so the check keeps its first status.
 		time.Sleep(2 * interval)
 		wantCheckStatus(t, checker, "login", model.CheckUnknown)
 
@@ -47,6 +48,7 @@ func TestChecker_ReadsItsSecretBeforeEachRun(t *testing.T) {
 		time.Sleep(2 * interval)
 		wantCheckStatus(t, checker, "login", model.CheckOK)
 
+		// A run without the secret would fail, so OK shows that the check has not run.
 		secret.Store(nil)
 		time.Sleep(2 * interval)
 		wantCheckStatus(t, checker, "login", model.CheckOK)

@@ -19,7 +19,7 @@ func TestChecker_ExcusesFailuresOnlyInTheFirstInterval(t *testing.T) {
 	const interval = 10 * time.Second
 	for _, test := range []struct {
 		name       string
-		startedAgo time.Duration
+		startedAgo time.Duration // 0: the service starts with the test
 		readyIn    time.Duration
 		wantStatus model.CheckStatus // the first status after UNKNOWN
 		wantWithin time.Duration
@@ -31,7 +31,7 @@ func TestChecker_ExcusesFailuresOnlyInTheFirstInterval(t *testing.T) {
 			wantWithin: time.Second,
 		},
 		{
-			name:       "a new service that needs longer than an interval is CRITICAL before that ends",
+			name:       "a new service that needs longer than an interval is CRITICAL just before the interval ends",
 			readyIn:    15 * time.Second,
 			wantStatus: model.CheckCritical,
 			wantWithin: interval - 100*time.Millisecond,
@@ -63,6 +63,7 @@ func TestChecker_ExcusesFailuresOnlyInTheFirstInterval(t *testing.T) {
 				if checker.Results()[0].At == nil {
 					t.Error("the result has no time")
 				}
+				// A single change shows that no other status came between UNKNOWN and the expected one.
 				if got := checker.statusChanges.Load(); got != 1 {
 					t.Errorf("the status has changed %d times, want once", got)
 				}
@@ -114,13 +115,14 @@ func TestChecker_NoticesAReadyServiceWithinASecond(t *testing.T) {
 	}
 }
 
-// The quick retries of a new service don't count towards FailAfter, which they would use up in seconds. If the service
-// never becomes ready, they end, and only the regular runs remain.
+// A new service that fails its check is retried quickly between the regular runs. Those retries don't count towards
+// FailAfter, which they would use up in seconds. If the service never becomes ready, they end, and only the regular
+// runs remain.
 func TestChecker_RetriesOfANewServiceDoNotCountAsFailures(t *testing.T) {
 	const interval = 30 * time.Second
 	readyCheck := model.Check{Name: "ready", Kind: model.ExecCheck, Interval: interval, FailAfter: 3}
 
-	timeline := recordFirstHour(t, readyCheck, startingService{FailsFor: 2 * time.Hour})
+	timeline := recordFirstHour(t, readyCheck, startingService{FailsFor: 2 * time.Hour}) // never ready in that hour
 
 	if failedAt := timeline.StatusReachedAt[model.CheckCritical]; failedAt < 2*interval || failedAt > 3*interval {
 		t.Errorf("the check is CRITICAL after %s, want in its third interval", failedAt)

@@ -21,7 +21,7 @@ func TestTCP_PassesIfItsPortAcceptsAConnection(t *testing.T) {
 	}
 	defer listener.Close()
 	probe := check.Probe{Port: listener.Addr().(*net.TCPAddr).Port}
-	closedPort := probeFor(testport.Address(t)).Port
+	closedPort := probeFor(testport.Address(t)).Port // a free port, on which nothing listens
 
 	outcome := probe.Run(t.Context(), model.Check{Kind: model.TCPCheck})
 	wantOutcome(t, outcome, expectedOutcome{Status: model.CheckOK, OutputContains: "connected to 127.0.0.1:"})

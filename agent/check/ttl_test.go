@@ -78,25 +78,28 @@ func TestChecker_ReportRefusesOtherChecksAndUnknownStatuses(t *testing.T) {
 	}
 }
 
-// Reports pass through the server. If a TTL expires while the server is unreachable, the interval begins again when the
-// server is back. That happens only once for each report, so that a bad connection can't hide a dead service.
+// A service must report to its TTL check once in each interval, and those reports pass through the server. If a TTL
+// expires while the server is unreachable, the interval begins again when the server is back. That happens only once
+// for each report, so that a bad connection can't hide a dead service.
 func TestChecker_ExtendsATTLOnceForEachReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ttl, serverOutage = 10 * time.Second, time.Minute
 		checker := check.New(check.Options{
 			Checks: []model.Check{{Name: "alive", Kind: model.TTLCheck, Interval: ttl}},
+			// The Checker calls AwaitReports at each expiry, to learn since when reports can arrive.
 			AwaitReports: func(context.Context) time.Time { // every expiry finds the server unreachable
 				time.Sleep(serverOutage)
 				return time.Now()
 			},
 		})
 		runInBackground(t, checker)
-		const secondExpiry = 2 * (ttl + serverOutage)
+		// The TTL expires, and an outage follows, which extends it. It expires again, and fails after the next outage.
+		const failsAfter = 2 * (ttl + serverOutage)
 
 		for range 2 { // the second report earns a new extension
 			reportStatus(t, checker, "alive", model.CheckOK)
 
-			time.Sleep(secondExpiry - time.Second)
+			time.Sleep(failsAfter - time.Second)
 			wantCheckStatus(t, checker, "alive", model.CheckOK)
 			time.Sleep(2 * time.Second)
 			wantCheckStatus(t, checker, "alive", model.CheckCritical)

@@ -10,7 +10,8 @@ import (
 )
 
 // A node that drains takes no new instance. Its instances may end by themselves until the deadline, at which the server
-// stops the rest. The drain is done when none runs, and lasts until the node is uncordoned.
+// stops the rest. The drain is done when none runs, and lasts until the node is uncordoned, that is, opened for new
+// instances again.
 func TestDrainNode_StopsRemainingInstancesAtItsDeadline(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -48,10 +49,11 @@ func TestDrainNode_StopsRemainingInstancesAtItsDeadline(t *testing.T) {
 			t.Errorf("drain = %+v, want it stopping instances, and not done", drain)
 		}
 
+		// The node confirms that stop, which completes the drain.
 		node.sendReport(t,
 			instanceReport{ID: quick.ID, Status: model.Stopped},
 			instanceReport{ID: slow.ID, Status: model.Stopped})
-		sleepWithHeartbeats(t, node, 2*time.Second)
+		sleepWithHeartbeats(t, node, 2*time.Second) // the server looks at its drains periodically
 		if drain := server.Node("n1").Drain; drain.Done == nil {
 			t.Errorf("drain = %+v, want it done", drain)
 		}

@@ -36,6 +36,7 @@ func TestLaunchInstance_OCIImageNeedsANodeOfItsArchitecture(t *testing.T) {
 	putOCIImage(t, server, ociImage{Name: "web:1", Digest: digestB, Architectures: []string{"amd64", "arm64"}})
 	fixture.WantStatus(t, server, instance.ID, model.Pending)
 
+	// The instance's own version gains arm64, so the ARM node can run it.
 	putOCIImage(t, server, ociImage{Name: "web:1", Digest: digestA, Architectures: []string{"amd64", "arm64"}})
 	placed := fixture.WantStatus(t, server, instance.ID, model.Provisioning)
 	fixture.Equal(t, "digest", digestA, placed.ImageDigest)
@@ -97,12 +98,12 @@ func TestLaunchInstance_NeverSharesTheVolumeOfAnImage(t *testing.T) {
 	}
 
 	_, _, err := server.LaunchInstance(fixture.Ctx, input)
-	fixture.WantText(t, err, "the volume db-data, which instance i-1 uses")
+	fixture.WantText(t, err, "the volume db-data, which instance "+string(first.ID)+" uses")
 
 	_, _, err = server.TerminateInstance(fixture.Ctx, first.ID)
 	fixture.NoError(t, err)
 	_, _, err = server.LaunchInstance(fixture.Ctx, input)
-	fixture.WantText(t, err, "the volume db-data still belongs to instance i-1")
+	fixture.WantText(t, err, "the volume db-data still belongs to instance "+string(first.ID))
 }
 
 type ociImage struct {

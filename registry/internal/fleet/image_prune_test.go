@@ -10,14 +10,15 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// Pruning removes only images that no instance uses, and that no app can roll back to.
+// Pruning removes only images that no instance uses, and that no app can roll back to. An imported image is removed
+// only on request.
 func TestPruneImages_KeepsImagesThatCanStillRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const nodeMemoryMB, replicas = 4096, 1
 		cluster := fixture.NewCluster(t, nodeMemoryMB)
 		importImage(t, cluster.Server, "imported", digestA)
-		// The app runs web:1, web:2 and so on, until its first two releases are no longer kept.
+		// The app runs web:1, web:2 and so on, 3 s apart. In the end, it can no longer roll back to those first two.
 		for tag := 1; tag <= model.KeptReleases+2; tag++ {
 			app := fixture.WebApp(replicas)
 			app.Image = new(pullWebImage(t, cluster.Server, tag))
@@ -25,9 +26,10 @@ func TestPruneImages_KeepsImagesThatCanStillRun(t *testing.T) {
 			cluster.Advance(3 * time.Second)
 			fixture.Equal(t, "status of the app", model.AppRunning, cluster.Seen(fixture.Ctx).App("web").Status)
 		}
-		cluster.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "web:2"})
-		justPulled := pullWebImage(t, cluster.Server, 99)
+		cluster.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "web:2"}) // keeps web:2 in use
+		justPulled := pullWebImage(t, cluster.Server, 99)                              // web:99, which nothing uses
 
+		// Plan only lists what would be removed.
 		pruned := pruneImages(t, cluster.Server, model.PruneImagesInput{Plan: true})
 		fixture.Equal(t, "planned, but not removed", []string{"web:1", justPulled}, pruned)
 
@@ -40,6 +42,7 @@ func TestPruneImages_KeepsImagesThatCanStillRun(t *testing.T) {
 		pruned = pruneImages(t, cluster.Server, model.PruneImagesInput{Imported: true})
 		fixture.Equal(t, "removed by a repetition", nil, pruned)
 
+		// The image of the oldest kept release has survived, so a rollback to it works.
 		const oldestKeptRelease = 3
 		_, err := cluster.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "web", Release: oldestKeptRelease})
 		fixture.NoError(t, err)
@@ -67,7 +70,7 @@ func TestImages_ExpireOnlyWithARetention(t *testing.T) {
 				time.Sleep(3 * time.Minute)
 				recentPull := pullWebImage(t, server, 2)
 
-				time.Sleep(2 * time.Minute)
+				time.Sleep(2 * time.Minute) // the old pull is then 5 minutes old, and the recent one 2
 
 				fixture.Equal(t, "the old import is kept", true, server.Image("imported") != nil)
 				fixture.Equal(t, "the old pull is kept", test.wantOldPullKept, server.Image(oldPull) != nil)

@@ -115,17 +115,19 @@ func TestImages_AnInstanceKeepsTheVersionOfItsLaunch(t *testing.T) {
 	older := server.Launch(t, launchWeb)
 	importImage(t, server, "web", digestB)
 	newer := server.Launch(t, launchWeb)
-	local := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal"})
+	local := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal"}) // from the node's own disk
 	fixture.Equal(t, "digest of the older instance", digestA, older.ImageDigest)
 	fixture.Equal(t, "digest of the newer instance", digestB, newer.ImageDigest)
 	fixture.Equal(t, "digest for an image of the node", "", local.ImageDigest)
 
+	// After the removal, nothing new can be launched from the image.
 	_, usedBy, _, err := server.RemoveImage(fixture.Ctx, "web")
 	fixture.NoError(t, err)
 	fixture.Equal(t, "instances that use the newest version", 1, usedBy)
 	_, _, err = server.LaunchInstance(fixture.Ctx, launchWeb)
 	fixture.WantCode(t, err, model.Invalid)
 
+	// The older instance still restarts with its own version.
 	restarted, _, err := server.RestartInstance(fixture.Ctx, older.ID)
 	fixture.NoError(t, err)
 	fixture.Equal(t, "digest after a restart", digestA, restarted.ImageDigest)
@@ -137,10 +139,11 @@ func TestImages_AnInstanceKeepsTheVersionOfItsLaunch(t *testing.T) {
 }
 
 // The server needs the archive of a removed image until the node confirms that the last instance of it is gone.
+// ImageDigests lists the versions whose archives are needed.
 func TestImageDigests_HasAVersionUntilItsInstanceIsGone(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
-	node := joinNode(t, server, nodeSpec{ID: "n1"})
+	node := joinNode(t, server, nodeSpec{ID: "n1", Images: []string{"minimal"}})
 	importImage(t, server, "web", digestA)
 	older := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "web"})
 	importImage(t, server, "web", digestB)
@@ -156,6 +159,7 @@ func TestImageDigests_HasAVersionUntilItsInstanceIsGone(t *testing.T) {
 	fixture.NoError(t, err)
 	fixture.Equal(t, "needed while the older instance terminates", bothVersions, server.ImageDigests())
 
+	// The report lacks the older instance, which confirms its termination.
 	node.sendReport(t,
 		instanceReport{ID: newer.ID, Status: model.Running},
 		instanceReport{ID: local.ID, Status: model.Running})
@@ -166,7 +170,7 @@ func TestImageDigests_HasAVersionUntilItsInstanceIsGone(t *testing.T) {
 func TestPutImage_PlacesInstancesThatWaitForTheImage(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
-	joinNode(t, server, nodeSpec{ID: "n1"})
+	joinNode(t, server, nodeSpec{ID: "n1", Images: []string{"minimal"}}) // nobody has the image web
 	_, _, err := server.LaunchInstance(fixture.Ctx, model.LaunchInstanceInput{Type: model.Nano, Image: "web"})
 	fixture.WantCode(t, err, model.Invalid)
 	queued := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "web", Queue: true})
@@ -201,8 +205,8 @@ func TestImages_AnInstanceShowsThatItsImageIsBeingPulled(t *testing.T) {
 	fixture.Equal(t, "reason after the start", "", running.StatusReason)
 }
 
-// A node that has fetched an image of the server has it by its digest, under any name. It is no local image of that
-// name.
+// A node reports an image that it has fetched from the server with its name and digest. Only the digest counts: the
+// node has that content under any name, but has no image of its own (one without a digest) with the reported name.
 func TestImages_ANodeHasAFetchedImageByItsDigest(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -234,7 +238,7 @@ func TestAdoptInstance_KeepsTheReportedImageDigest(t *testing.T) {
 		Epoch:       server.ServerInfo().Epoch,
 		Instances: []model.InstanceReportInput{{
 			Machine:     "other-i-7-1",
-			Epoch:       "another", // not that of this server
+			Epoch:       "another", // identifies the database that has launched it, which is not this server's
 			ID:          "i-7",
 			Generation:  1,
 			Status:      model.Running,

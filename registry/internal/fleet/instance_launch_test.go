@@ -17,8 +17,8 @@ func TestLaunchInstance_PlacesTheInstanceAndReservesCapacity(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	node := joinNode(t, server, nodeSpec{ID: "n1", CPUs: 2, MemoryMB: 1024})
-	const nodeCPUPercent = 400 // each of the two cores may be promised twice
-	const smallCPUPercent = 100
+	const nodeCPUPercent = 400  // each of the two cores may be promised twice
+	const smallCPUPercent = 100 // the type SMALL gets one core
 
 	input := model.LaunchInstanceInput{Name: "web", Type: model.Small, Image: "minimal"}
 	instance, revision, err := server.LaunchInstance(fixture.Ctx, input)
@@ -57,7 +57,7 @@ func TestLaunchInstance_GivesVariablesToTheNodeButNotToTheLog(t *testing.T) {
 			Env:     model.Map{"TOKEN": "secret"},
 		})
 		fixture.NoError(t, err)
-		synctest.Wait()
+		synctest.Wait() // the server notifies the agent in the background
 
 		fixture.Equal(t, "notifications of the agent", 1, server.FakeAgents.Nudged.Load())
 		assigned, err := server.Assignments(t.Context(), node.UID, node.Incarnation)
@@ -121,7 +121,7 @@ func TestLaunchInstance_RequestIDIsFreeAfterARefusal(t *testing.T) {
 	server := fixture.Open(t, fixture.Setup{})
 	joinNode(t, server, nodeSpec{ID: "n1"})
 	input := model.LaunchInstanceInput{Type: model.Large, Image: "minimal", RequestID: "r1"}
-	input.NodeSelector = model.Map{"zone": "nowhere"}
+	input.NodeSelector = model.Map{"zone": "nowhere"} // no node has this label
 	_, _, err := server.LaunchInstance(fixture.Ctx, input)
 	fixture.WantCode(t, err, model.NoCapacity)
 
@@ -138,6 +138,8 @@ func TestLaunchInstance_SaysWhyEachNodeRefuses(t *testing.T) {
 	_, _, err := server.LaunchInstance(fixture.Ctx, fixture.Launch(model.Micro))
 	fixture.WantCode(t, err, model.NoCapacity)
 
+	// Three nodes join, none of which can take another MICRO: one is cordoned (closed for new instances), one has the
+	// wrong role, and one has too little memory left.
 	joinNode(t, server, nodeSpec{ID: "cordoned"})
 	_, _, err = server.CordonNode(fixture.Ctx, "cordoned", "disk swap")
 	fixture.NoError(t, err)
@@ -185,10 +187,12 @@ func TestLaunchInstance_PlacesQueuedInstancesInOrder(t *testing.T) {
 		t.Fatalf("queued instance = %+v, want it PENDING, without a node or an address", first)
 	}
 
+	// The request to terminate frees no capacity yet.
 	_, _, err := server.TerminateInstance(fixture.Ctx, fillsNode.ID)
 	fixture.NoError(t, err)
 	fixture.WantStatus(t, server, first.ID, model.Pending)
 
+	// The node confirms the termination, which makes room for one of the two.
 	node.reportNoInstances(t)
 	fixture.WantStatus(t, server, fillsNode.ID, model.Terminated)
 	fixture.WantStatus(t, server, second.ID, model.Pending)
@@ -228,7 +232,7 @@ func TestTerminateInstance_TakesAnInstanceOutOfTheQueue(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	joinNode(t, server, nodeSpec{ID: "full", MemoryMB: mediumMB})
-	server.Launch(t, fixture.Launch(model.Medium))
+	server.Launch(t, fixture.Launch(model.Medium)) // fills the node
 	queued := server.Launch(t, model.LaunchInstanceInput{Type: model.Medium, Image: "minimal", Queue: true})
 
 	terminated, _, err := server.TerminateInstance(fixture.Ctx, queued.ID)
@@ -246,7 +250,7 @@ func TestLaunchInstance_QueuedInstanceFailsAtItsTimeout(t *testing.T) {
 		const timeout = 5 * time.Second
 		server := fixture.Open(t, fixture.Setup{})
 		node := joinNode(t, server, nodeSpec{ID: "full", MemoryMB: nanoMB})
-		server.Launch(t, fixture.Launch(model.Nano))
+		server.Launch(t, fixture.Launch(model.Nano)) // fills the node
 		queued := server.Launch(t, model.LaunchInstanceInput{
 			Type:         model.Nano,
 			Image:        "minimal",

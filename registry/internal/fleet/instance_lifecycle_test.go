@@ -33,11 +33,12 @@ func TestStopInstance_EndsWithTheReportOfTheNode(t *testing.T) {
 	fixture.Equal(t, "capacity is reserved", false, stopped.Reserved)
 }
 
-// A stopped instance has released its capacity. It starts again, as a new generation, only if that is still free.
+// A stopped instance has released its capacity. It starts again only if that capacity is still free. Its generation,
+// which counts its starts, then rises.
 func TestStartInstance_NeedsFreeCapacityOnItsNode(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
-	node := joinNode(t, server, nodeSpec{ID: "n1", MemoryMB: smallMB})
+	node := joinNode(t, server, nodeSpec{ID: "n1", MemoryMB: smallMB}) // fits one SMALL instance
 	id := launchRunningInstance(t, node, fixture.Launch(model.Small)).ID
 	_, _, err := server.StopInstance(fixture.Ctx, id)
 	fixture.NoError(t, err)
@@ -61,12 +62,12 @@ func TestStartInstance_NeedsFreeCapacityOnItsNode(t *testing.T) {
 	}
 }
 
-// Each restart orders a new generation of the container. The instance keeps its capacity, so a full node is no
-// obstacle.
+// The generation counts the starts of an instance: the launch is 1, and each restart adds one. The instance keeps its
+// capacity, so a full node is no obstacle.
 func TestRestartInstance_RaisesTheGenerationAndKeepsCapacity(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
-	node := joinNode(t, server, nodeSpec{ID: "n1", MemoryMB: smallMB})
+	node := joinNode(t, server, nodeSpec{ID: "n1", MemoryMB: smallMB}) // fits one SMALL instance
 	id := launchRunningInstance(t, node, fixture.Launch(model.Small)).ID
 
 	for _, wantGeneration := range []int64{2, 3} {
@@ -76,7 +77,7 @@ func TestRestartInstance_RaisesTheGenerationAndKeepsCapacity(t *testing.T) {
 		fixture.Equal(t, "generation", wantGeneration, restarted.Generation)
 		fixture.Equal(t, "status", model.Provisioning, restarted.Status)
 		fixture.Equal(t, "capacity is reserved", true, restarted.Reserved)
-		node.sendReport(t, instanceReport{ID: id, Status: model.Running})
+		node.sendReport(t, instanceReport{ID: id, Status: model.Running}) // completes the restart
 	}
 }
 
@@ -110,7 +111,7 @@ func TestTerminateInstance_RecordIsDeletedAfterItsRetention(t *testing.T) {
 		id := server.Launch(t, fixture.Launch(model.Nano)).ID
 		_, _, err := server.TerminateInstance(fixture.Ctx, id)
 		fixture.NoError(t, err)
-		node.reportNoInstances(t)
+		node.reportNoInstances(t) // confirms the termination
 
 		sleepWithHeartbeats(t, node, 2*retention)
 

@@ -21,8 +21,8 @@ func TestRestartPolicy_DecidesWhetherAnEndedInstanceStartsAgain(t *testing.T) {
 		name           string
 		policy         model.RestartWhen
 		end            instanceReport
-		wantReservedMB int
-		wantStatus     model.InstanceStatus
+		wantReservedMB int                  // during the pause
+		wantStatus     model.InstanceStatus // after the pause; PROVISIONING means that it starts again
 	}{
 		{
 			name:       "by default, not after a crash",
@@ -100,7 +100,7 @@ func TestRestartPolicy_APlannedRestartCanBeCancelled(t *testing.T) {
 		{
 			name: "its node loses its disk",
 			cancel: func(t *testing.T, _ *fixture.Server, node *fakeNode, _ model.InstanceID) {
-				node.reportNoInstances(t)
+				node.reportNoInstances(t) // the instance has vanished with the disk
 			},
 		},
 		{
@@ -131,8 +131,8 @@ func TestRestartPolicy_APlannedRestartCanBeCancelled(t *testing.T) {
 	})
 }
 
-// The pause before a restart doubles with each reboot in a row, and the sixth is CRITICAL. After the instance has run
-// for a minute, the pauses begin anew.
+// The pause before a restart doubles with each reboot in a row, and at the sixth reboot the instance's severity turns
+// from BUSY, which is no fault, to CRITICAL. After the instance has run for a minute, the pauses begin anew.
 func TestRestartPolicy_ARebootLoopBacksOffAndBecomesCritical(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -35,7 +35,7 @@ func TestUpdateInstance_ReleasesMemoryAtTheNextStart(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	node := joinNode(t, server, nodeSpec{ID: "n1", MemoryMB: mediumMB, Features: model.Features()})
-	id := server.Launch(t, fixture.Launch(model.Medium)).ID
+	id := server.Launch(t, fixture.Launch(model.Medium)).ID // fills the node
 
 	_, _, err := server.UpdateInstance(fixture.Ctx, model.UpdateInstanceInput{ID: id, Type: model.Micro})
 	fixture.NoError(t, err)
@@ -74,14 +74,15 @@ func TestUpdateInstance_ProtectionPreventsTermination(t *testing.T) {
 	_, _, err = server.RemoveService(fixture.Ctx, service.ID)
 	fixture.WantCode(t, err, model.Conflict)
 
+	// The node can be removed and forgotten, although the protected instance is on it.
 	_, _, err = server.RemoveNode(fixture.Ctx, "n1")
 	fixture.NoError(t, err)
 	_, _, err = server.ForgetNode(fixture.Ctx, "n1")
 	fixture.NoError(t, err)
 }
 
-// An old agent would ignore rescue mode and a grace period for stops, so the server refuses both. A size and a restart
-// policy need nothing new of the agent.
+// An old agent, which names no features, would ignore rescue mode and a grace period for stops, so the server refuses
+// both. A size and a restart policy need nothing new of the agent.
 func TestUpdateInstance_RefusesWhatAnOldAgentWouldIgnore(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})

@@ -9,8 +9,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// An agent that has restarted registers with its uid and a higher incarnation, and is the same node as before.
-// Repeating that registration commits nothing.
+// An agent that has restarted registers with its uid and a higher incarnation (the count of its starts), and is the
+// same node as before. Repeating that registration commits nothing.
 func TestRegisterNode_ARestartedAgentIsTheSameNode(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -36,7 +36,7 @@ func TestRegisterNode_SupersedesEarlierStartsOfTheAgent(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	node := joinNode(t, server, nodeSpec{ID: "n1"})
-	earlierStart := firstRegistration(nodeSpec{ID: "n1"})
+	earlierStart := firstRegistration(nodeSpec{ID: "n1"}) // the incarnation with which the node has joined
 	earlierStart.UID = &node.UID
 	laterStart := earlierStart
 	laterStart.Incarnation++
@@ -50,13 +50,14 @@ func TestRegisterNode_SupersedesEarlierStartsOfTheAgent(t *testing.T) {
 	fixture.WantCode(t, err, model.Superseded)
 }
 
-// A machine that does not know the uid of a node can't register under that node's name.
+// A machine that does not know the uid of a node, which the server issues at the first registration, can't register
+// under that node's name.
 func TestRegisterNode_RefusesANameThatIsTaken(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	joinNode(t, server, nodeSpec{ID: "n1"})
 
-	_, err := server.RegisterNode(fixture.Ctx, firstRegistration(nodeSpec{ID: "n1"}))
+	_, err := server.RegisterNode(fixture.Ctx, firstRegistration(nodeSpec{ID: "n1"})) // has no uid
 
 	fixture.WantCode(t, err, model.AlreadyExists)
 }
@@ -71,6 +72,7 @@ func TestRegisterNode_AcceptsANewAddressOnlyIfTheOldOneIsSilent(t *testing.T) {
 	atNewAddress.UID, atNewAddress.Incarnation = &node.UID, node.Incarnation+1
 	atNewAddress.Addr = "127.0.0.9"
 
+	// FakeAgents.Identity is the answer that the server gets at the old address.
 	stillAnswers := func(string, int) (model.NodeUID, int64, error) { return node.UID, node.Incarnation, nil }
 	server.FakeAgents.Identity = stillAnswers
 	_, err := server.RegisterNode(fixture.Ctx, atNewAddress)
@@ -107,6 +109,7 @@ func TestRegisterNode_RecognizesAnAgentByItsBirthToken(t *testing.T) {
 		fixture.Equal(t, "incarnation", input.Incarnation, registered.Node.Incarnation)
 	}
 
+	// With another token, the agent is a stranger that asks for a name which is taken.
 	input.UID, input.BirthToken = nil, "the secret of another machine"
 	_, err = server.RegisterNode(fixture.Ctx, input)
 	fixture.WantCode(t, err, model.AlreadyExists)
@@ -124,7 +127,7 @@ func TestRegisterNode_RefusesACopyWithTheSameBirthToken(t *testing.T) {
 	originalAnswers := func(string, int) (model.NodeUID, int64, error) {
 		return registered.Node.UID, original.Incarnation, nil
 	}
-	server.FakeAgents.Identity = originalAnswers
+	server.FakeAgents.Identity = originalAnswers // the server asks at the original's address who is there
 
 	copied := original
 	copied.ID, copied.Addr = "copy", "127.0.0.5"
@@ -180,7 +183,7 @@ func TestRegisterNode_RefusesInvalidInput(t *testing.T) {
 			_, err := server.RegisterNode(fixture.Ctx, registration)
 
 			wantInvalidField(t, err, test.wantField)
-			fixture.Equal(t, "revision", 0, server.ServerInfo().Revision)
+			fixture.Equal(t, "revision, which any commit would raise", 0, server.ServerInfo().Revision)
 		})
 	}
 }

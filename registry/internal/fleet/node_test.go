@@ -7,12 +7,13 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// A removed node will never report again. Its instances are LOST, and terminating one needs no confirmation.
+// A removed node will never report again. Its instances are LOST, and a termination, whether in progress or new,
+// completes without a confirmation from the node.
 func TestRemoveNode_LosesItsInstances(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	joinNode(t, server, nodeSpec{ID: "n1"})
-	wanted := server.Launch(t, fixture.Launch(model.Nano))
+	stillToRun := server.Launch(t, fixture.Launch(model.Nano))
 	terminating := server.Launch(t, fixture.Launch(model.Nano))
 	_, _, err := server.TerminateInstance(fixture.Ctx, terminating.ID)
 	fixture.NoError(t, err)
@@ -23,10 +24,10 @@ func TestRemoveNode_LosesItsInstances(t *testing.T) {
 	fixture.Equal(t, "status of the node", model.Removed, removed.Status)
 	fixture.Equal(t, "reason", "removed by alice", removed.StatusReason)
 	fixture.Equal(t, "the node that a query finds", nil, server.Node("n1"))
-	fixture.WantStatus(t, server, wanted.ID, model.Lost)
+	fixture.WantStatus(t, server, stillToRun.ID, model.Lost)
 	fixture.WantStatus(t, server, terminating.ID, model.Terminated)
 
-	terminated, _, err := server.TerminateInstance(fixture.Ctx, wanted.ID)
+	terminated, _, err := server.TerminateInstance(fixture.Ctx, stillToRun.ID)
 	fixture.NoError(t, err)
 	fixture.Equal(t, "status of the lost instance after its termination", model.Terminated, terminated.Status)
 }
@@ -36,7 +37,7 @@ func TestRemoveNode_RefusesItsAgentAndFreesItsName(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	removed := joinNode(t, server, nodeSpec{ID: "n1"})
-	server.Launch(t, fixture.Launch(model.Nano))
+	server.Launch(t, fixture.Launch(model.Nano)) // may still run at an address in the subnet of the removed node
 
 	_, _, err := server.RemoveNode(fixture.Ctx, "n1")
 	fixture.NoError(t, err)
@@ -109,6 +110,7 @@ func TestNodes_AreListedByNameInPages(t *testing.T) {
 
 	fixture.Equal(t, "nodes of all pages", []model.NodeID{"a", "b", "c", "d", "e"}, listed)
 
+	// Too large a page is refused, and so is a cursor that the server has not made.
 	_, err := server.Nodes(nil, model.PageInput{First: new(1_000_000)})
 	fixture.WantCode(t, err, model.Invalid)
 	_, err = server.Nodes(nil, model.PageInput{After: new("???")})

@@ -10,7 +10,8 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// A stop and a start that someone has asked for are no faults of an instance or its service. A start that fails is one.
+// A stop and a start that someone has asked for are no faults of an instance or its service: both are BUSY while the
+// change is in progress, and IDLE while stopped. A start that fails is a fault, and CRITICAL.
 func TestSeverity_AStopIsIdleAndAFailedStartIsCritical(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -32,8 +33,8 @@ func TestSeverity_AStopIsIdleAndAFailedStartIsCritical(t *testing.T) {
 	})
 }
 
-// An operator starts a failed instance in rescue mode to repair it. It is IDLE, as is its service, until a normal
-// start.
+// An operator starts a failed instance in rescue mode to repair it. The instance and its service then have the severity
+// IDLE (out of use on purpose), whatever the node reports, until a normal start.
 func TestSeverity_RescueModeIsIdle(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -45,15 +46,15 @@ func TestSeverity_RescueModeIsIdle(t *testing.T) {
 		reportRunningAndHealthy(t, cluster)
 		wantSeverities(t, cluster, severities{Instance: model.SeverityIdle, Service: model.SeverityIdle})
 
-		_, _, err = cluster.server.RestartInstance(fixture.Ctx, cluster.instanceID)
+		_, _, err = cluster.server.RestartInstance(fixture.Ctx, cluster.instanceID) // ends rescue mode
 		fixture.NoError(t, err)
 		reportRunningAndHealthy(t, cluster)
 		wantSeverities(t, cluster, severities{Instance: model.SeverityOK, Service: model.SeverityOK})
 	})
 }
 
-// An instance that reboots is BUSY. If its node finds the boot slow, it is a WARNING, and its service is CRITICAL.
-// Both are OK once the boot has ended.
+// An instance that reboots is BUSY (changing, and no fault). If its node finds the boot slow, it is a WARNING, and its
+// service is CRITICAL. Both are OK once the boot has ended.
 func TestSeverity_ARebootIsBusyUntilItsBootHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -70,20 +71,22 @@ func TestSeverity_ARebootIsBusyUntilItsBootHangs(t *testing.T) {
 		keepReportingConditions(t, cluster.node, []model.NodeConditionInput{slowBoot})
 		wantSeverities(t, cluster, severities{Instance: model.SeverityWarning, Service: model.SeverityCritical})
 
+		// The boot ends, so the node no longer reports it as slow.
 		keepReportingConditions(t, cluster.node, []model.NodeConditionInput{})
 		reportRunningAndHealthy(t, cluster)
-		sleepWithHeartbeats(t, cluster.node, 2*time.Second)
+		sleepWithHeartbeats(t, cluster.node, 2*time.Second) // lets the server act on that report
 		wantSeverities(t, cluster, severities{Instance: model.SeverityOK, Service: model.SeverityOK})
 	})
 }
 
-// After a reboot of its node, a running instance boots again without an order of the server. It is BUSY until the node
-// finds the boot slow, and OK once the boot has ended.
+// After a reboot of its node, a running instance boots again without an order of the server. It is BUSY (changing, and
+// no fault) until the node finds the boot slow, and OK once the boot has ended.
 func TestSeverity_ABootAfterARebootOfTheNodeIsBusyUntilItHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := startInstanceWithHealthyService(t)
 
+		// The node has rebooted, and reports that the instance, which was RUNNING, boots.
 		reportInstance(t, cluster, model.Provisioning, model.BecauseBooting)
 		wantSeverities(t, cluster, severities{Instance: model.SeverityBusy, Service: model.SeverityBusy})
 
@@ -91,14 +94,15 @@ func TestSeverity_ABootAfterARebootOfTheNodeIsBusyUntilItHangs(t *testing.T) {
 		keepReportingConditions(t, cluster.node, []model.NodeConditionInput{slowBoot})
 		wantSeverities(t, cluster, severities{Instance: model.SeverityWarning, Service: model.SeverityCritical})
 
+		// The boot ends, so the node no longer reports it as slow.
 		keepReportingConditions(t, cluster.node, []model.NodeConditionInput{})
 		reportRunningAndHealthy(t, cluster)
 		wantSeverities(t, cluster, severities{Instance: model.SeverityOK, Service: model.SeverityOK})
 	})
 }
 
-// An instance may power itself off, but its service should still run, and is CRITICAL. That stays so if the node is
-// then drained and switched off, which is only a WARNING for the node.
+// An instance may power itself off, and is then IDLE, which is no fault. But its service should still run, and is
+// CRITICAL. That stays so if the node is then drained and switched off, which is only a WARNING for the node.
 func TestSeverity_AServiceIsCriticalAfterItsInstanceHasExited(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -109,9 +113,10 @@ func TestSeverity_AServiceIsCriticalAfterItsInstanceHasExited(t *testing.T) {
 
 		_, _, err := cluster.server.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: string(cluster.node.ID)})
 		fixture.NoError(t, err)
-		time.Sleep(time.Minute) // without heartbeats
+		time.Sleep(time.Minute) // the node is switched off, and sends no heartbeats
 		wantSeverities(t, cluster, severities{Instance: model.SeverityIdle, Service: model.SeverityCritical})
 		node := cluster.node
+		// A subscriber to health events and a query see the same severity of the node.
 		fixture.Equal(t, "the node's last event", model.SeverityWarning, cluster.lastEventSeverity[string(node.UID)])
 		fixture.Equal(t, "the node's severity", model.SeverityWarning, severityOf(t, cluster.server, string(node.ID)))
 	})

@@ -62,11 +62,12 @@ func TestUserData_IsGivenOnlyToTheNodeOfItsInstance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{})
 		ownNode := joinNode(t, server, nodeSpec{ID: "own", Features: model.Features(), Images: []string{"debian"}})
-		otherNode := joinNode(t, server, nodeSpec{ID: "other"})
+		otherNode := joinNode(t, server, nodeSpec{ID: "other", Images: []string{"minimal"}})
 
 		input := model.LaunchInstanceInput{Type: model.Nano, Image: "debian", UserData: "\ufeff#!/bin/sh\r\ns3cret"}
-		instance := server.Launch(t, input)
-		sleepWithHeartbeats(t, ownNode, 3*time.Second) // the cleanup of unused secrets must spare it
+		instance := server.Launch(t, input) // on the node "own", which alone has the image
+		// User data is stored as a secret, which the periodic cleanup of unused secrets must spare.
+		sleepWithHeartbeats(t, ownNode, 3*time.Second) // that cleanup runs meanwhile
 
 		secretID := instance.FirstBoot.UserDataID
 		userData, err := server.AssignedSecret(fixture.Ctx, ownNode.UID, ownNode.Incarnation, secretID)
@@ -76,6 +77,7 @@ func TestUserData_IsGivenOnlyToTheNodeOfItsInstance(t *testing.T) {
 		_, err = server.AssignedSecret(fixture.Ctx, otherNode.UID, otherNode.Incarnation, secretID)
 		fixture.WantCode(t, err, model.NotFound)
 
+		// The change log stores an instance as JSON, which must not reveal the user data either.
 		asInChangeLog, err := json.Marshal(instance)
 		fixture.NoError(t, err)
 		if strings.Contains(string(asInChangeLog), "s3cret") {
@@ -84,8 +86,9 @@ func TestUserData_IsGivenOnlyToTheNodeOfItsInstance(t *testing.T) {
 	})
 }
 
-// User data runs once, so an instance keeps the first result that its node reports. It has the name of a systemd unit
-// only after a failure. An instance without user data has no status for it.
+// User data runs once, so an instance keeps the first result that its node reports. Each report here also names a
+// failed systemd unit, which the instance keeps only if the result is a failure. An instance without user data has no
+// status for it.
 func TestUserData_KeepsTheFirstResultThatTheNodeReports(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -96,7 +99,8 @@ func TestUserData_KeepsTheFirstResultThatTheNodeReports(t *testing.T) {
 	pending, succeeded, failed := new(model.UserDataPending), new(model.UserDataSucceeded), new(model.UserDataFailed)
 	type report struct {
 		instanceStatus model.InstanceStatus
-		result, want   *model.UserDataStatus
+		result         *model.UserDataStatus // what the node reports
+		want           *model.UserDataStatus // what the instance has after that report
 		wantFailedUnit string
 	}
 	for _, test := range []struct {

@@ -10,7 +10,8 @@ import (
 )
 
 // A restored server learns from a node's first report what has happened to services since the backup. It does so even
-// if an operator has restarted or terminated their instances before that report.
+// if an operator has restarted or terminated their instances before that report. Here the server takes over a service's
+// newer generation (the count of its starts), and corrects an id that it has issued twice.
 func TestRestore_LearnsOfServicesWhoseInstancesHaveChanged(t *testing.T) {
 	t.Parallel()
 	setup := fixture.Setup{Dir: t.TempDir()}
@@ -32,10 +33,11 @@ func TestRestore_LearnsOfServicesWhoseInstancesHaveChanged(t *testing.T) {
 	agent.startAssignedServices(t, server)
 	server.Stop()
 
-	// The restored server knows of neither. It issues the same id again, and the operator changes both instances.
+	// The restored server knows of neither change, so it issues the id of "after-backup" again. The operator then
+	// restarts one instance and terminates the other.
 	restoreBackup()
 	server = fixture.Open(t, setup)
-	agent.reconnect(t, server)
+	agent.reconnect(t, server) // says nothing yet about what runs
 	afterRestore := deployService(t, server, serviceSpec{Name: "after-restore", Instance: toRestart})
 	fixture.Equal(t, "id issued after the restore", afterBackup.ID, afterRestore.ID)
 	_, _, err = server.RestartInstance(fixture.Ctx, toRestart.ID)
@@ -49,7 +51,7 @@ func TestRestore_LearnsOfServicesWhoseInstancesHaveChanged(t *testing.T) {
 	fixture.Equal(t, "id of the restarted service", inBackup.ID, restarted.ID)
 	fixture.Equal(t, "generation of the restarted service", 2, restarted.Generation)
 	if id := agent.fetchService(t, server, "after-restore").ID; id == afterBackup.ID {
-		t.Errorf("the newest service still has the id %s, under which the node runs another", id)
+		t.Errorf("after-restore still has the id %s, under which the node runs after-backup", id)
 	}
 }
 
@@ -66,11 +68,12 @@ func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
 	started := deployService(t, server, serviceSpec{Name: "started", Instance: instance, PublishedPort: 8002})
 	removed := deployService(t, server, serviceSpec{Name: "removed", Instance: instance, PublishedPort: 8003})
 	agent.startAssignedServices(t, server)
-	_, _, err := server.StopService(fixture.Ctx, started.ID)
+	_, _, err := server.StopService(fixture.Ctx, started.ID) // so the backup has it as stopped
 	fixture.NoError(t, err)
 	server.Stop()
 	restoreBackup := backUpDatabase(t, setup.Dir)
 
+	// After the backup, one service is started, one is removed, and a third is deployed.
 	server = fixture.Open(t, setup)
 	agent.reconnect(t, server)
 	_, _, err = server.StartService(fixture.Ctx, started.ID)
@@ -79,9 +82,10 @@ func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
 	fixture.NoError(t, err)
 	third := deployService(t, server, serviceSpec{Name: "third", Instance: instance, PublishedPort: 8004})
 	agent.startAssignedServices(t, server)
-	agent.deleteService(removed.ID)
+	agent.deleteService(removed.ID) // the agent carries out the removal
 	server.Stop()
 
+	// After the restore, a new service is deployed before the agent reports what runs.
 	restoreBackup()
 	fixture.NoError(t, store.BeginEpoch(fixture.Ctx, setup.Dir, "restored")) // as the command to restore does
 	server = fixture.Open(t, setup)
@@ -97,8 +101,9 @@ func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
 	fixture.Equal(t, "removed is to run", false, isToRun(agent.fetchService(t, server, "removed")))
 }
 
-// An agent stores the last order for each service on its disk, and reports it even after its own restart, when it knows
-// no status yet. Those orders win over the backup, but not over an order that was given after the restore.
+// An agent stores the last order for each service, to run or to stop, on its disk, and reports it even after its own
+// restart, when it knows no status yet. Those orders win over the backup, but not over an order that was given after
+// the restore.
 func TestRestore_FollowsTheOrdersThatTheAgentHasStored(t *testing.T) {
 	t.Parallel()
 	setup := fixture.Setup{Dir: t.TempDir()}
@@ -111,7 +116,7 @@ func TestRestore_FollowsTheOrdersThatTheAgentHasStored(t *testing.T) {
 	stopped := deployService(t, server, serviceSpec{Name: "stopped", Instance: instance})
 	restarted := deployService(t, server, serviceSpec{Name: "restarted", Instance: instance})
 	agent.startAssignedServices(t, server)
-	_, _, err := server.StopService(fixture.Ctx, started.ID)
+	_, _, err := server.StopService(fixture.Ctx, started.ID) // so the backup has it as stopped
 	fixture.NoError(t, err)
 	server.Stop()
 	restoreBackup := backUpDatabase(t, setup.Dir)
@@ -125,7 +130,7 @@ func TestRestore_FollowsTheOrdersThatTheAgentHasStored(t *testing.T) {
 	fixture.NoError(t, err)
 	_, _, err = server.StopService(fixture.Ctx, restarted.ID)
 	fixture.NoError(t, err)
-	agent.startAssignedServices(t, server)
+	agent.startAssignedServices(t, server) // also stores the orders to stop
 	server.Stop()
 
 	// After the restore, one of those two is restarted before the agent reports.
@@ -134,7 +139,7 @@ func TestRestore_FollowsTheOrdersThatTheAgentHasStored(t *testing.T) {
 	server = fixture.Open(t, setup)
 	_, _, err = server.RestartService(fixture.Ctx, restarted.ID)
 	fixture.NoError(t, err)
-	agent.forgetAllButStoredOrders()
+	agent.forgetAllButStoredOrders() // the agent restarts
 	agent.reportWhatRuns(t, server)
 
 	fixture.Equal(t, "untouched is to run", true, isToRun(agent.fetchService(t, server, "untouched")))

@@ -10,7 +10,8 @@ import (
 )
 
 // If the whole disk of the server is put back to a backup, only the nodes know of it. Their reports make the server
-// begin one new epoch. Instances that were launched after the backup keep running, as UNKNOWN.
+// begin one new epoch, which is the id of its history since the last restore. Instances that were launched after the
+// backup keep running, with the status UNKNOWN: the server has no record of their machines (containers).
 func TestRestore_IsNoticedFromTheReportsOfNodes(t *testing.T) {
 	t.Parallel()
 	setup := fixture.Setup{Dir: t.TempDir()}
@@ -31,6 +32,7 @@ func TestRestore_IsNoticedFromTheReportsOfNodes(t *testing.T) {
 	a.startAssignedInstances(t, server)
 	server.Stop()
 
+	// The backup is put back. Both nodes report, and the answers order no removal.
 	restoreBackup()
 	server = fixture.Open(t, setup)
 	epochOfBackup := server.ServerInfo().Epoch
@@ -58,11 +60,13 @@ func TestRestore_IsNoticedFromTheReportsOfNodes(t *testing.T) {
 	// Terminating an UNKNOWN instance leaves the instance from the backup alone.
 	_, _, err := server.TerminateInstance(fixture.Ctx, unknown[laterOnB.Machine].ID)
 	fixture.NoError(t, err)
-	fixture.Equal(t, "desired state of a's first instance", model.WantRunning, a.fetch(t, server).Instances[0].Desired)
+	assignmentOfInBackup := a.fetch(t, server).Instances[0] // the oldest instance comes first
+	fixture.Equal(t, "desired state of the instance from the backup", model.WantRunning, assignmentOfInBackup.Desired)
 }
 
 // A restored server issues an id a second time if no node has reported yet. The node gets no assignments until it has
-// reported. The new instance then gets another machine and address than the one that already runs under its id.
+// reported. The new instance then gets another machine (container) and address than the one that already runs under its
+// id.
 func TestRestore_SeparatesTwoInstancesWithTheSameID(t *testing.T) {
 	t.Parallel()
 	setup := fixture.Setup{Dir: t.TempDir()}
@@ -71,12 +75,14 @@ func TestRestore_SeparatesTwoInstancesWithTheSameID(t *testing.T) {
 	server.Stop()
 	restoreBackup := backUpDatabase(t, setup.Dir)
 
+	// After the backup, an instance is launched, and runs.
 	server = fixture.Open(t, setup)
 	agent.reconnect(t, server)
 	beforeRestore := launchOnNode(t, server, "n1")
 	agent.startAssignedInstances(t, server)
 	server.Stop()
 
+	// The restored server does not know that instance, and launches another before the node has reported.
 	restoreBackup()
 	server = fixture.Open(t, setup)
 	afterRestore := launchOnNode(t, server, "n1")
@@ -84,15 +90,17 @@ func TestRestore_SeparatesTwoInstancesWithTheSameID(t *testing.T) {
 	_, err := server.Assignments(fixture.Ctx, agent.Node.UID, agent.Node.Incarnation)
 	fixture.WantCode(t, err, model.UnknownNode)
 
+	// The node reports the instance from before the restore, and may keep it.
 	fixture.Equal(t, "machines to remove", 0, len(agent.reportWhatRuns(t, server)))
 
 	unknown := unknownInstancesByMachine(server)[beforeRestore.Machine]
 	if unknown == nil || unknown.ID == afterRestore.ID {
 		t.Errorf("the machine from before the restore is %+v, want an UNKNOWN instance with a new id", unknown)
 	}
-	moved := fixture.WantStatus(t, server, afterRestore.ID, model.Provisioning)
-	if moved.Machine == beforeRestore.Machine || moved.Addr == beforeRestore.Addr {
-		t.Errorf("the new instance has the machine %s at %s, want both to be its own", moved.Machine, moved.Addr)
+	separated := fixture.WantStatus(t, server, afterRestore.ID, model.Provisioning)
+	if separated.Machine == beforeRestore.Machine || separated.Addr == beforeRestore.Addr {
+		t.Errorf("the new instance has the machine %s at %s, want both to be its own",
+			separated.Machine, separated.Addr)
 	}
 	agent.startAssignedInstances(t, server)
 	fixture.WantStatus(t, server, afterRestore.ID, model.Running)

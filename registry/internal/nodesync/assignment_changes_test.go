@@ -8,15 +8,16 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// Each answer has a tag. With the tag of the last answer that it has received, a node gets only the instances that have
-// changed since. With any other tag, it gets all of them.
+// A node fetches its assignments, the instances that it is to run, and each answer has a tag. With the tag of the last
+// answer that it has received, a node gets only the instances that have changed since. With any other tag, it gets all
+// of them, and the answer is marked as Complete.
 func TestAssignmentChanges_AreRelativeToTheLastReceivedAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const nodeMemoryMB, replicas = 4096, 3
 		cluster := fixture.NewCluster(t, nodeMemoryMB)
-		cluster.Runs(fixture.WebApp(replicas)) // deploys the app, and waits until it runs
-		node := &fakeNode{Node: cluster.Machines[0], server: cluster.Server}
+		cluster.Runs(fixture.WebApp(replicas))                               // deploys the app, and waits until it runs
+		node := &fakeNode{Node: cluster.Machines[0], server: cluster.Server} // the only node
 
 		const noTag = ""
 		first := fetchChangesSince(t, node, noTag)

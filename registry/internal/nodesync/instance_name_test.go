@@ -13,8 +13,9 @@ import (
 // unknownAddr is the address of a machine that the server has not launched.
 const unknownAddr = "10.213.9.9"
 
-// Only the word of its node describes an UNKNOWN machine, and that may be wrong. So the machine and its services get a
-// name in the cluster's DNS only while nothing known has that name.
+// A node may report a machine (container) that the server has not launched, which becomes an UNKNOWN instance. The
+// server can't verify that report. So the instance and its services get a name in the cluster's DNS only while nothing
+// known has that name.
 func TestUnknownMachine_GetsOnlyFreeDNSNames(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -22,7 +23,7 @@ func TestUnknownMachine_GetsOnlyFreeDNSNames(t *testing.T) {
 		node := joinNode(t, server, firstRegistration("n1"))
 		known := launchRunningInstance(t, node)
 		knownWeb := deployService(t, server, serviceSpec{Name: "web", Instance: known})
-		dns := followDirectory(t, node)
+		dns := followDirectory(t, node) // the DNS that n1 serves to its instances
 
 		joinNodeWithUnknownMachine(t, server, unknownMachine{
 			Name:     known.Name,
@@ -36,22 +37,22 @@ func TestUnknownMachine_GetsOnlyFreeDNSNames(t *testing.T) {
 		// The known instance gives up web, and gets a service cache.
 		_, _, err := server.RemoveService(fixture.Ctx, knownWeb.ID)
 		fixture.NoError(t, err)
-		node.sendReport(t, instanceReport{ID: known.ID, Status: model.Running, Services: nil})
+		node.sendReport(t, instanceReport{ID: known.ID, Status: model.Running, Services: nil}) // confirms the removal
 		deployService(t, server, serviceSpec{Name: "cache", Instance: known})
 		fixture.Equal(t, "web, which is now free", []string{unknownAddr}, dns.resolve(t, "web"))
 		fixture.Equal(t, "cache, which both now have", []string{known.Addr}, dns.resolve(t, "cache"))
 	})
 }
 
-// A name with a dot could hide a public domain. The service of an UNKNOWN machine gets it only after an operator has
-// adopted the machine.
+// A name with a dot could hide a public domain. The service of a machine (container) that the server has not launched
+// gets such a name only after an operator has adopted the machine.
 func TestUnknownMachine_GetsANameWithADotOnlyAfterItsAdoption(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{})
 		node := joinNode(t, server, firstRegistration("n1"))
-		launchRunningInstance(t, node) // asks the DNS queries
-		dns := followDirectory(t, node)
+		launchRunningInstance(t, node)  // dns.resolve asks on behalf of this instance
+		dns := followDirectory(t, node) // the DNS that n1 serves to its instances
 
 		unknown := joinNodeWithUnknownMachine(t, server, unknownMachine{
 			Name:     "other",
@@ -66,15 +67,15 @@ func TestUnknownMachine_GetsANameWithADotOnlyAfterItsAdoption(t *testing.T) {
 	})
 }
 
-// Nodes filter traffic by the instance that owns an address. An UNKNOWN machine on another node can't take the address
-// of a known instance.
+// Nodes filter traffic by the instance that owns an address. If another node reports a machine (container) that the
+// server has not launched, that machine can't take the address of a known instance.
 func TestUnknownMachine_DoesNotTakeAKnownAddress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{})
 		node := joinNode(t, server, firstRegistration("n1"))
 		known := launchRunningInstance(t, node)
-		directory := followDirectory(t, node)
+		directory := followDirectory(t, node) // n1's copy of the cluster's addresses
 
 		joinNodeWithUnknownMachine(t, server, unknownMachine{Name: "other", Addr: known.Addr})
 
@@ -82,8 +83,8 @@ func TestUnknownMachine_DoesNotTakeAKnownAddress(t *testing.T) {
 	})
 }
 
-// After a restore, an UNKNOWN service may be the successor of a known one. It gets the DNS name of the known service
-// once that no longer runs. Being unhealthy is not enough.
+// After a restore, a service in a machine (container) that the server does not know may be the successor of a known
+// one. It gets the DNS name of the known service once that no longer runs. Being unhealthy is not enough.
 func TestUnknownMachine_TakesTheNameOfAnEndedServiceAfterARestore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -92,6 +93,7 @@ func TestUnknownMachine_TakesTheNameOfAnEndedServiceAfterARestore(t *testing.T) 
 		node := joinNode(t, server, firstRegistration("n1"))
 		known := launchRunningInstance(t, node)
 		knownWeb := deployService(t, server, serviceSpec{Name: "web", Instance: known})
+		// The server restarts as a restored one.
 		server.Stop()
 		fixture.NoError(t, store.BeginEpoch(fixture.Ctx, setup.Dir, "restored")) // as the command to restore does
 		server = fixture.Open(t, setup)
@@ -99,7 +101,7 @@ func TestUnknownMachine_TakesTheNameOfAnEndedServiceAfterARestore(t *testing.T) 
 
 		unhealthy := []model.ServiceReportInput{fixture.ServiceReport(knownWeb, model.ServiceRunning, model.HealthBad)}
 		node.sendReport(t, instanceReport{ID: known.ID, Status: model.Running, Services: unhealthy})
-		dns := followDirectory(t, node)
+		dns := followDirectory(t, node) // the DNS that n1 serves to its instances
 		joinNodeWithUnknownMachine(t, server, unknownMachine{
 			Name:     "newer",
 			Addr:     unknownAddr,

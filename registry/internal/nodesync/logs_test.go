@@ -20,6 +20,7 @@ import (
 func TestInstanceLogs_ReturnsWhatTheAgentHasAsText(t *testing.T) {
 	t.Parallel()
 	longText := "x" + strings.Repeat("é", 50_000) // takes several answers, which end within a character
+	// A position is the number of a start of the instance, and an offset in the log of that start.
 	afterSevenBytes := new(model.LogPlace{Generation: 1, Offset: 7}.String())
 	tests := []struct {
 		name        string
@@ -39,7 +40,7 @@ func TestInstanceLogs_ReturnsWhatTheAgentHasAsText(t *testing.T) {
 			log:         machineLog{Text: "0123456789", KeptFrom: 9},
 			after:       afterSevenBytes,
 			wantText:    "9",
-			wantSkipped: 2,
+			wantSkipped: 2, // the bytes 7 and 8
 		},
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -64,8 +65,8 @@ func TestInstanceLogs_ReturnsWhatTheAgentHasAsText(t *testing.T) {
 	})
 }
 
-// Each start of an instance has its own machine and log. After a restart, a follower gets the rest of the old log, and
-// then the new one from its beginning.
+// Each start of an instance has its own machine (container) and log. After a restart, a follower gets the rest of the
+// old log, and then the new one from its beginning.
 func TestInstanceLogs_FollowsAcrossARestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -86,6 +87,7 @@ func TestInstanceLogs_FollowsAcrossARestart(t *testing.T) {
 		agent.setLog(instance.Machine, machineLog{Text: "one\ntwo\nbye\n"})
 		fixture.Equal(t, "while the old machine stops", "one\ntwo\nbye\n", follower.received().text())
 
+		// The old container ends, and the new one starts.
 		agent.setLog(instance.Machine, machineLog{Text: "one\ntwo\nbye\n", HasEnded: true})
 		agent.setLog(restarted.Machine, machineLog{Text: "three\n"})
 		node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running})
@@ -110,6 +112,7 @@ func TestInstanceLogs_FollowingEndsWithTheInstance(t *testing.T) {
 
 		_, _, err := server.TerminateInstance(fixture.Ctx, instance.ID)
 		fixture.NoError(t, err)
+		// The node deletes the container with its log, and confirms the termination.
 		agent.deleteLog(instance.Machine)
 		node.reportNoInstances(t)
 
@@ -120,8 +123,9 @@ func TestInstanceLogs_FollowingEndsWithTheInstance(t *testing.T) {
 	})
 }
 
-// A reader continues from a position after the instance was restarted twice. If the agent no longer has all that came
-// after that position, the first piece is marked as incomplete.
+// A reader continues from a position after the instance was restarted twice. Each of the three starts, or generations,
+// has its own log. If the agent no longer has all that came after that position, the first piece is marked as
+// incomplete.
 func TestInstanceLogs_SaysThatOutputOfEarlierStartsIsMissing(t *testing.T) {
 	t.Parallel()
 	endOfFirstLog := model.LogPlace{Generation: 1, Offset: int64(len("one\n"))}
@@ -168,8 +172,9 @@ func TestInstanceLogs_SaysThatOutputOfEarlierStartsIsMissing(t *testing.T) {
 func TestInstanceLogs_RefusesInvalidRequestsAndNeedsAnAgent(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
+	// The node is registered, but its agent never opens the connection over which the server asks for logs.
 	id := launchRunningInstance(t, joinNode(t, server, firstRegistration("n1"))).ID
-	nextGeneration := model.LogPlace{Generation: 2}.String()
+	nextGeneration := model.LogPlace{Generation: 2}.String() // the instance is still in its first start
 	type request = model.InstanceLogsInput
 	for _, test := range []struct {
 		name     string
@@ -200,7 +205,7 @@ func TestInstanceLogs_LimitsTheReadersOfANode(t *testing.T) {
 		instance := launchRunningInstance(t, node)
 		agent := connectLogAgent(t, node)
 		agent.setLog(instance.Machine, machineLog{Text: "one\n"})
-		follower := followLog(t, server, instance.ID)
+		follower := followLog(t, server, instance.ID) // takes the only place
 
 		_, err := readLog(server, model.InstanceLogsInput{ID: instance.ID})
 		fixture.WantCode(t, err, model.Limit)
@@ -212,8 +217,8 @@ func TestInstanceLogs_LimitsTheReadersOfANode(t *testing.T) {
 	})
 }
 
-// An agent receives the server's requests over a connection that it opens. Only the registered start of an agent, its
-// incarnation, may do so.
+// An agent receives the server's requests over a connection that it opens. The incarnation counts the starts of an
+// agent, and only the start that has registered last may connect.
 func TestAgentRequests_RefusesAnAgentThatIsNotRegistered(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})

@@ -31,13 +31,13 @@ func TestNudge_UsesTheSocketOfAnAgentThatSupportsIt(t *testing.T) {
 		},
 		{
 			name:             "an agent with a feature that implies them",
-			feature:          model.FeaturePaths,
+			feature:          model.FeaturePaths, // every agent with this feature takes nudges by socket
 			wantAfterConnect: nudgeTotals{BySocket: 1},
 			wantAfterLaunch:  nudgeTotals{BySocket: 2},
 		},
 		{
 			name:             "an old agent",
-			feature:          "other",
+			feature:          "other", // any feature that does not imply nudges by socket
 			wantAfterConnect: nudgeTotals{},
 			wantAfterLaunch:  nudgeTotals{ByHTTP: 1},
 		},
@@ -49,6 +49,7 @@ func TestNudge_UsesTheSocketOfAnAgentThatSupportsIt(t *testing.T) {
 				registration.Features = []string{test.feature}
 				node := joinNode(t, server, registration)
 
+				// The agent opens its socket, which is a call of AgentRequests. The counts are totals since the start.
 				socket, closeSocket := context.WithCancel(fixture.Ctx)
 				ignoreRequest := func(*model.AgentRequest) error { return nil }
 				go func() { _ = server.AgentRequests(socket, node.UID, node.Incarnation, ignoreRequest) }()
@@ -66,8 +67,9 @@ func TestNudge_UsesTheSocketOfAnAgentThatSupportsIt(t *testing.T) {
 	}
 }
 
-// While a call to an agent is in progress, the further nudges for that agent merge into one. So after a burst of
-// launches, each agent has had at most two calls, and the last has its newest revision.
+// A nudge is a call that tells an agent the newest revision of its assignments. While a call to an agent is in
+// progress, the further nudges for that agent merge into one. So after a burst of launches, each agent has had at most
+// two calls, and the last has its newest revision.
 func TestNudge_EachNodeGetsItsNewestRevisionAfterABurst(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -78,7 +80,7 @@ func TestNudge_EachNodeGetsItsNewestRevisionAfterABurst(t *testing.T) {
 		lastReceived := map[model.NodeUID]int64{}
 		burstIsOver := make(chan struct{})
 		server.FakeAgents.OnNudge = func(nudge registry.Nudge) {
-			<-burstIsOver
+			<-burstIsOver // keeps each call in progress
 			mu.Lock()
 			defer mu.Unlock()
 			lastReceived[nudge.UID] = nudge.DesiredRevision

@@ -15,6 +15,7 @@ import (
 func TestPartialTransfer_HasOnlyTheNewService(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
+		// The node has one instance. Its three services have already been transferred in both directions.
 		agent := startSyncedAgentWithServices(t, "api", "cache", "db")
 
 		added := agent.addHealthyService(t, "added")
@@ -36,6 +37,7 @@ func TestPartialTransfer_DoesNotTakeAnOmittedServiceForGone(t *testing.T) {
 		fixture.NoError(t, err)
 		fixture.Equal(t, "services in the assignments", []string{"api"}, agent.fetchChangedServices(t))
 
+		// The other services change one by one, so that the agent sends partial reports, which omit api.
 		for _, failing := range []string{"cache", "db"} {
 			agent.setHealth(failing, model.HealthBad)
 			fixture.Equal(t, "services in the report", []string{failing}, agent.reportChangedServices(t))
@@ -47,23 +49,24 @@ func TestPartialTransfer_DoesNotTakeAnOmittedServiceForGone(t *testing.T) {
 		agent.deleteService("api")
 		fixture.Equal(t, "services in the report", []string{"cache", "db"}, agent.reportChangedServices(t))
 		fixture.Equal(t, "status of api", model.ServiceRemoved, server.View().Service(api).Status)
-		agent.addHealthyService(t, "added")
+		agent.addHealthyService(t, "added") // changes the instance, so that it is in the next assignments
 		fixture.Equal(t, "services in the assignments", []string{"cache", "db", "added"}, agent.fetchChangedServices(t))
 	})
 }
 
-// An agent asks for partial assignments by sending back the PartialTag of the last answer. An old agent does not know
-// that field, so all services of a changed instance are transferred.
+// An agent asks for partial assignments, with only the changed services, by sending back the PartialTag of the last
+// answer. An old agent does not know that field, so all services of a changed instance are transferred.
 func TestPartialTransfer_IsUsedOnlyWithThePartialTag(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		agent := startSyncedAgentWithServices(t, "api", "cache")
-		agent.ignoresPartialTag = true
+		agent.ignoresPartialTag = true // from the next answer on, it acts as an old agent
 
-		// This request still has the PartialTag of an earlier answer.
+		// The agent has kept the PartialTag from the set-up, so the first answer is still partial.
 		agent.addHealthyService(t, "third")
 		fixture.Equal(t, "services in the assignments", []string{"third"}, agent.fetchChangedServices(t))
 
+		// The agent has ignored the PartialTag of that answer, so it now gets all services, and reports all.
 		agent.addHealthyService(t, "fourth")
 		all := []string{"api", "cache", "third", "fourth"}
 		fixture.Equal(t, "services in the assignments", all, agent.fetchChangedServices(t))
@@ -71,8 +74,8 @@ func TestPartialTransfer_IsUsedOnlyWithThePartialTag(t *testing.T) {
 	})
 }
 
-// The server merges a partial report into the last one. It refuses a report that is valid by itself, but can't be
-// merged.
+// The server merges a partial report, which has only the changed services of an instance, into the last one. It refuses
+// a report that is valid by itself, but can't be merged.
 func TestPartialTransfer_RefusesAReportThatCannotBeMerged(t *testing.T) {
 	t.Parallel()
 	agent := startSyncedAgentWithServices(t, "api", "cache")
@@ -92,6 +95,7 @@ func TestPartialTransfer_RefusesAReportThatCannotBeMerged(t *testing.T) {
 		{
 			name: "both reports together have too many services",
 			edit: func(report *model.ReportInstancesInput) {
+				// This report alone has the most services allowed. All are new, so api and cache add to them.
 				const firstUnusedID = 100
 				services := slices.Repeat(report.Instances[0].Services[:1], model.MaxServices)
 				for k := range services {
@@ -102,6 +106,7 @@ func TestPartialTransfer_RefusesAReportThatCannotBeMerged(t *testing.T) {
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
+			// Since names the report to merge into, and Partial lists the containers whose services are to be merged.
 			report := agent.nextWholeReport()
 			report.Since = lastAccepted
 			test.edit(&report)
@@ -116,7 +121,8 @@ func TestPartialTransfer_RefusesAReportThatCannotBeMerged(t *testing.T) {
 }
 
 // An agent repeats the record of each service, a text with the server's last order, in every whole report. All other
-// commits wait while a report is applied, so the server must not parse a record that it knows.
+// commits wait while a report is applied, so the server must not parse a record that it knows. Parsing allocates
+// memory, so the test compares the allocations of reports with and without records.
 func TestReportInstances_DoesNotParseKnownRecordsAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const services, runs, maxAllocationsPerRecord = 40, 10, 2
@@ -130,6 +136,7 @@ func TestReportInstances_DoesNotParseKnownRecordsAgain(t *testing.T) {
 		}
 		withoutRecords := testing.AllocsPerRun(runs, sendWholeReport)
 
+		// From now on, the agent repeats the records that the server has sent it.
 		for k, assigned := range agent.fetchAssignments(t).Instances[0].Services {
 			agent.services[k].Record = assigned.Record
 		}

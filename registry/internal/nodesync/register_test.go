@@ -8,17 +8,17 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// An agent that has restarted lists its machines in its registration. If an instance that ran is not among them, it has
-// failed. A registration proves nothing about an instance that has never run.
+// An agent that has restarted lists its machines (containers) in its registration. If an instance that ran is not among
+// them, it has failed. A registration proves nothing about an instance that has never run.
 func TestRegisterNode_FailsAnInstanceThatARestartedAgentLacks(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	for number, test := range []struct {
 		name        string
-		incarnation int64 // the first registration has 1
-		bootID      string
+		incarnation int64  // counts the agent's starts; the first registration has 1
+		bootID      string // the first registration has none
 		features    []string
-		wantLacking model.InstanceStatus
+		wantLacking model.InstanceStatus // of the instance that ran, and that the registration lacks
 	}{
 		{
 			name:        "the agent has restarted",
@@ -71,12 +71,14 @@ func TestRegisterNode_FailsAnInstanceThatARestartedAgentLacks(t *testing.T) {
 }
 
 // After its registration, an old agent reports only when its assignments change, but rollouts wait for a report. So if
-// an agent registers with its assignments already applied, the server raises their revision, once.
+// an agent registers with its assignments already applied, the server raises their revision, once. That looks like a
+// change, and makes the agent report.
 func TestRegisterNode_MakesAnUpToDateAgentReport(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	node := joinNode(t, server, firstRegistration("n1"))
 	instance := server.Launch(t, fixture.Launch(model.Nano))
+	// The answer to a heartbeat has the present revision. The agent registers again as having applied it.
 	present := node.sendHeartbeat(t)
 	upToDate := firstRegistration("n1")
 	upToDate.UID, upToDate.Epoch, upToDate.AppliedRevision = &node.UID, present.Epoch, present.DesiredRevision

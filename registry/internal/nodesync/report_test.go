@@ -49,10 +49,12 @@ func TestReportInstances_KeepsTheReasonOfARequestedStop(t *testing.T) {
 	node.sendReport(t, hasStopped)
 	second := fixture.WantStatus(t, server, id, model.Stopped)
 	fixture.Equal(t, "reason after the next report", "a stop was requested", second.StatusReason)
-	fixture.Equal(t, "revision after the next report", first.Revision, second.Revision)
+	fixture.Equal(t, "revision, unchanged by the next report", first.Revision, second.Revision)
 }
 
-// An instance that a report lacks has failed only if the agent has already applied the assignment of that instance.
+// An instance that a report lacks has failed only if the agent has already applied the assignment of that instance. The
+// agent has applied it if the report's AppliedRevision has reached the instance's DesiredRevision. All three reports
+// here list no instance.
 func TestReportInstances_AMissingInstanceFailsOnlyIfTheAgentKnewOfIt(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -64,7 +66,7 @@ func TestReportInstances_AMissingInstanceFailsOnlyIfTheAgentKnewOfIt(t *testing.
 	node.send(t, fromBeforeTheLaunch)
 	fixture.WantStatus(t, server, instance.ID, model.Provisioning)
 
-	// The revisions of another epoch, as from before a restore, say nothing about this one.
+	// A restore begins a new epoch, and may reuse revisions. So a revision of another epoch proves nothing.
 	fromAnotherEpoch := node.nextReport()
 	fromAnotherEpoch.AppliedRevision, fromAnotherEpoch.Epoch = instance.DesiredRevision, "another"
 	node.send(t, fromAnotherEpoch)
@@ -82,7 +84,7 @@ func TestReportInstances_IgnoresAnOvertakenReport(t *testing.T) {
 	server := fixture.Open(t, fixture.Setup{})
 	node := joinNode(t, server, firstRegistration("n1"))
 	instance := server.Launch(t, fixture.Launch(model.Nano))
-	olderWithoutInstance := node.nextReport()
+	olderWithoutInstance := node.nextReport() // if applied, it would make the instance FAILED
 	newer := node.nextReport(instanceReport{ID: instance.ID, Status: model.Running})
 
 	node.send(t, newer)
@@ -131,10 +133,11 @@ func TestReportInstances_CannotReviveAFailedInstance(t *testing.T) {
 
 		fixture.WantStatus(t, server, failed.ID, model.Failed)
 	}
-	fixture.CheckCapacity(t, server)
+	fixture.CheckCapacity(t, server) // the node is not overbooked
 }
 
-// If the machine of a terminated instance appears in a report again, the answer tells the node to remove it.
+// If the machine (container) of a terminated instance appears in a report again, the answer tells the node to remove
+// it.
 func TestReportInstances_OrdersTheRemovalOfATerminatedMachine(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -142,7 +145,7 @@ func TestReportInstances_OrdersTheRemovalOfATerminatedMachine(t *testing.T) {
 	instance := server.Launch(t, fixture.Launch(model.Nano))
 	_, _, err := server.TerminateInstance(fixture.Ctx, instance.ID)
 	fixture.NoError(t, err)
-	node.reportNoInstances(t)
+	node.reportNoInstances(t) // confirms the termination
 
 	toRemove := node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running})
 
@@ -162,13 +165,15 @@ func TestReportInstances_AcceptsDifferencesFromTheLastReport(t *testing.T) {
 		instanceReport{ID: gone.ID, Status: model.Running})
 	node.send(t, whole)
 
+	// Since names the report from which this one differs. This one lists no instance, and one container as gone.
 	oneGone := node.nextReport()
 	oneGone.Since, oneGone.Gone = whole.Sequence, []string{gone.Machine}
 	node.send(t, oneGone)
 	fixture.WantStatus(t, server, omitted.ID, model.Running)
 	fixture.WantStatus(t, server, gone.ID, model.Failed)
 
-	// A machine that the server has not launched becomes an UNKNOWN instance with the next free id.
+	// Differences can also add a container. The server has not launched this one, so it becomes an UNKNOWN instance
+	// with the next free id, i-3.
 	oneAdded := node.nextReport(instanceReport{
 		Machine:    "other-i-99-1",
 		Epoch:      whole.Epoch,
@@ -182,7 +187,8 @@ func TestReportInstances_AcceptsDifferencesFromTheLastReport(t *testing.T) {
 	fixture.WantStatus(t, server, omitted.ID, model.Running)
 }
 
-// The server keeps only the last report of a node, so it refuses differences from an earlier one.
+// A report may have only the differences from the report that its field Since names. The server keeps only the last
+// report of a node, so it refuses differences from an earlier one.
 func TestReportInstances_RefusesDifferencesFromAnEarlierReport(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -198,6 +204,7 @@ func TestReportInstances_RefusesDifferencesFromAnEarlierReport(t *testing.T) {
 	_, _, err := server.ReportInstances(fixture.Ctx, differences)
 
 	fixture.WantCode(t, err, model.Conflict)
+	// The refused report, which lists it as gone, has changed nothing.
 	fixture.WantStatus(t, server, instance.ID, model.Running)
 }
 
@@ -209,7 +216,7 @@ func TestHeartbeat_TellsWhichReportWasApplied(t *testing.T) {
 	node := joinNode(t, server, firstRegistration("n1"))
 	fixture.Equal(t, "before any report", 0, node.sendHeartbeat(t).ReportSequence)
 
-	older, newer := node.nextReport(), node.nextReport()
+	older, newer := node.nextReport(), node.nextReport() // with rising sequence numbers
 	node.send(t, newer)
 	node.send(t, older)
 	fixture.Equal(t, "after two reports in the wrong order", newer.Sequence, node.sendHeartbeat(t).ReportSequence)

@@ -7,8 +7,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// A machine that the server has not launched may still be needed. It is never removed, but becomes an UNKNOWN instance
-// with the next free id, and counts against the capacity of its node.
+// A machine (container) that the server has not launched may still be needed. It is never removed, but becomes an
+// UNKNOWN instance with the next free id, and counts against the capacity of its node.
 func TestUnknownMachine_IsKeptAndReservesCapacity(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -16,6 +16,7 @@ func TestUnknownMachine_IsKeptAndReservesCapacity(t *testing.T) {
 	launched := server.Launch(t, fixture.Launch(model.Nano)) // i-1
 	foreign := runningMicroOfAnotherCluster()
 
+	// Repeated reports must neither order its removal nor create further instances.
 	for range 3 {
 		report := node.nextReport(foreign)
 		report.AppliedRevision = 0 // the agent does not know of i-1 yet
@@ -32,7 +33,8 @@ func TestUnknownMachine_IsKeptAndReservesCapacity(t *testing.T) {
 	fixture.Equal(t, "id of the next launch", "i-3", server.Launch(t, fixture.Launch(model.Nano)).ID)
 }
 
-// Nobody has asked for an UNKNOWN instance, so it has not failed when its machine disappears. It is TERMINATED.
+// A machine (container) that the server has not launched becomes an UNKNOWN instance, here with the first free id, i-1.
+// Nobody has asked for that instance, so it has not failed when its machine disappears. It is TERMINATED.
 func TestUnknownMachine_IsTerminatedWhenItDisappears(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -45,13 +47,15 @@ func TestUnknownMachine_IsTerminatedWhenItDisappears(t *testing.T) {
 	fixture.WantStatus(t, server, "i-1", model.Terminated)
 }
 
-// An operator can adopt an UNKNOWN instance once. It is then an ordinary instance, which keeps the name of its machine,
+// A machine (container) that the server has not launched becomes an UNKNOWN instance, here with the first free id, i-1.
+// An operator can adopt that instance once. It is then an ordinary instance, which keeps the name of its machine,
 // because its disk has that name.
 func TestUnknownMachine_CanBeAdopted(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	node := joinNode(t, server, firstRegistration("n1"))
 	foreign := runningMicroOfAnotherCluster()
+	// A container's name ends with the instance's id and generation (the count of its starts) in its own cluster.
 	foreign.Machine, foreign.ID, foreign.Generation = "ffffff-i-10-3", "i-10", 3
 	node.sendReport(t, foreign)
 	unknown := fixture.WantStatus(t, server, "i-1", model.Unknown)
@@ -72,8 +76,9 @@ func TestUnknownMachine_CanBeAdopted(t *testing.T) {
 	fixture.Equal(t, "machine after a start", "ffffff-i-10-4", started.Machine)
 }
 
-// An operator can terminate an UNKNOWN instance. The node is then told to end its machine, and to remove it if it
-// appears again.
+// A machine (container) that the server has not launched becomes an UNKNOWN instance, here with the first free id, i-1.
+// An operator can terminate that instance. The node is then told to end its machine, and to remove it if it appears
+// again.
 func TestUnknownMachine_CanBeTerminated(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -86,6 +91,7 @@ func TestUnknownMachine_CanBeTerminated(t *testing.T) {
 	fixture.NoError(t, err)
 	fixture.Equal(t, "status", model.Terminating, terminating.Status)
 
+	// While the node still has the container, it is told to terminate it.
 	node.sendReport(t, foreign)
 	fixture.WantStatus(t, server, id, model.Terminating)
 	assignment := node.fetchAssignments(t).Instances[0]
@@ -95,6 +101,7 @@ func TestUnknownMachine_CanBeTerminated(t *testing.T) {
 	node.reportNoInstances(t)
 	fixture.WantStatus(t, server, id, model.Terminated)
 
+	// The container appears again.
 	toRemove := node.sendReport(t, foreign)
 	fixture.Equal(t, "machines to remove", []string{foreign.Machine}, toRemove)
 }

@@ -20,6 +20,7 @@ func TestUserNamespace_RunsOnlyWithAnAgentThatSupportsIt(t *testing.T) {
 	_, _, err := server.LaunchInstance(fixture.Ctx, input)
 	fixture.WantCode(t, err, model.NoCapacity)
 
+	// A queued launch waits, and is placed once the agent has the feature.
 	input.Queue = true
 	server.Launch(t, input)
 	reportFeatures(t, node, model.Features()) // an upgrade
@@ -27,7 +28,7 @@ func TestUserNamespace_RunsOnlyWithAnAgentThatSupportsIt(t *testing.T) {
 	fixture.Equal(t, "desired state after the upgrade", model.WantRunning, assignment.Desired)
 	fixture.Equal(t, "has a user namespace", true, assignment.Runtime.HasUserNamespace())
 
-	reportFeatures(t, node, []string{model.FeatureLeases}) // a downgrade
+	reportFeatures(t, node, []string{model.FeatureLeases}) // a downgrade: no feature for user namespaces
 	assignment = onlyAssignment(t, node)
 	fixture.Equal(t, "desired state after the downgrade", model.WantStopped, assignment.Desired)
 	fixture.Equal(t, "still has a user namespace", true, assignment.Runtime.HasUserNamespace())
@@ -64,7 +65,7 @@ func TestUserNamespace_RefusesFilesAndDevicesOfTheNode(t *testing.T) {
 			service := model.DeployServiceInput{Name: "web", Type: new(model.Nano), Command: []string{"serve"}}
 			service.Runtime.UserNamespace = new(true)
 			service.Volumes = []model.VolumeMount{test.mount}
-			instanceWithSameSettings := service.Launch()
+			instanceWithSameSettings := service.Launch() // only builds the input of a launch
 
 			_, _, err := server.DeployService(fixture.Ctx, service)
 			fixture.WantCode(t, err, test.wantCode)
@@ -89,6 +90,7 @@ func TestUserNamespace_OfAJobDoesNotApplyToItsApp(t *testing.T) {
 		shop.RunJob()
 
 		instanceOfJob := shop.Service(shop.JobRuns()[0].ServiceID).InstanceID
+		// The cluster has the job's instance, and the replicas of the app.
 		for instance := range shop.View().Instances() {
 			wantUserNamespace := instance.ID == instanceOfJob
 			fixture.Equal(t, instance.Name+" has a user namespace", wantUserNamespace, instance.UserNamespace)

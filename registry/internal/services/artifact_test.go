@@ -18,7 +18,7 @@ func TestArtifact_KeepsItsFirstChecksum(t *testing.T) {
 	instance := launchRunningInstance(t, node)
 	input := webServiceIn(instance)
 	input.DeployURL = "http://h/app"
-	unpinned := deployService(t, server, input)
+	unpinned := deployService(t, server, input) // without a checksum from the user
 	input.Name, input.Port, input.SHA256 = "pinned", 81, strings.ToUpper(firstChecksum)
 	pinned := deployService(t, server, input)
 	reportChecksumOfBoth := func(checksum string) {
@@ -28,9 +28,11 @@ func TestArtifact_KeepsItsFirstChecksum(t *testing.T) {
 		node.reportServices(t, instance.ID, reports...)
 	}
 
+	// Before the download, the node reports no checksum.
 	reportChecksumOfBoth("")
 	fixture.Equal(t, "checksum before the download", "", server.Service(unpinned.ID).SHA256)
 
+	// Neither another checksum nor a missing one replaces the first.
 	for _, reported := range []string{firstChecksum, laterChecksum, ""} {
 		reportChecksumOfBoth(reported)
 		fixture.Equal(t, "unpinned, after a report of "+reported, firstChecksum, server.Service(unpinned.ID).SHA256)
@@ -38,6 +40,7 @@ func TestArtifact_KeepsItsFirstChecksum(t *testing.T) {
 	}
 	fixture.Equal(t, "checksum for the node", firstChecksum, node.fetchOnlyAssignment(t).Services[0].SHA256)
 
+	// Repeating the stored checksum commits nothing.
 	revision := server.ServerInfo().Revision
 	reportChecksumOfBoth(firstChecksum)
 	fixture.Equal(t, "revision after a repeated report", revision, server.ServerInfo().Revision)

@@ -54,7 +54,7 @@ func TestCheckOutput_OutlastsTheRemoval(t *testing.T) {
 
 	answer, _, err := server.RemoveService(fixture.Ctx, web.ID)
 	fixture.NoError(t, err)
-	node.reportRunningWithoutServices(t, instance.ID)
+	node.reportRunningWithoutServices(t, instance.ID) // confirms the removal
 
 	fixture.Equal(t, "stored status", model.ServiceRemoved, server.Service(web.ID).Status)
 	fixture.Equal(t, "output in the answer", "connected", server.CheckResults(answer)[0].Output)

@@ -42,12 +42,12 @@ func TestDeploy_RefusesInvalidAndClashingInput(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	instance := launchRunningInstance(t, joinNode(t, server, "n1"))
-	deployService(t, server, webServiceIn(instance))
+	deployService(t, server, webServiceIn(instance)) // the service web, with port 80
 
 	type input = model.DeployServiceInput
 	for _, test := range []struct {
 		name      string
-		change    func(*input) // of the input of the service that exists
+		change    func(*input) // edits a copy of the input of web
 		wantCode  model.Code
 		wantField string
 	}{
@@ -92,7 +92,7 @@ func TestDeploy_RefusesInvalidAndClashingInput(t *testing.T) {
 			wantField: "env.A",
 		},
 		{
-			name: "a check every 100 ms",
+			name: "a check every 100 ms, which is too often",
 			change: func(in *input) {
 				in.Checks = []model.Check{{Name: "c", Kind: model.TCPCheck, Interval: 100 * time.Millisecond}}
 			},

@@ -110,10 +110,11 @@ func waysToEndAnInstance() []wayToEndAnInstance {
 }
 
 // An instance that is to end drains for the longest DrainFor of its published services, whose entries are withdrawn at
-// once. Neither a second request nor a restart of the server moves the end of that drain.
+// once. Neither a second request nor a restart of the server moves the end of that drain. To drain is to keep running
+// after leaving the discovery feed, for clients that still know the address.
 func TestDrain_AnInstanceWaitsForItsSlowestPublishedService(t *testing.T) {
 	t.Parallel()
-	for _, way := range waysToEndAnInstance() {
+	for _, way := range waysToEndAnInstance() { // stop, restart, terminate, and a drain of the node
 		t.Run(way.name, func(t *testing.T) {
 			setup := fixture.Setup{Dir: t.TempDir()}
 			synctest.Test(t, func(t *testing.T) {
@@ -130,6 +131,8 @@ func TestDrain_AnInstanceWaitsForItsSlowestPublishedService(t *testing.T) {
 				requestedAt := time.Now()
 				fixture.Equal(t, "end of the drain", new(requestedAt.Add(7*time.Second)), server.Instance(instance.ID).DrainUntil)
 
+				// During the drain, the entries are gone from the feed, that of "quick" first. The node is told the
+				// time that is left for the whole instance, and no time for single services.
 				time.Sleep(4 * time.Second)
 				fixture.Equal(t, "entries in the feed", 0, len(fixture.Entries(t, server, anyName)))
 				withdrawal := firstWithdrawalInChangeLog(t, server)
@@ -141,6 +144,7 @@ func TestDrain_AnInstanceWaitsForItsSlowestPublishedService(t *testing.T) {
 				fixture.Equal(t, "drain left after 4 of 7 s", 3*time.Second, node.fetchOnlyAssignment(t).Drain)
 				fixture.Equal(t, "services with a drain of their own", drainTimes{}, node.fetchServiceDrainTimes(t))
 
+				// A second request and a restart of the server follow, while the clock stands still.
 				_, _, err := server.TerminateInstance(fixture.Ctx, instance.ID)
 				fixture.NoError(t, err)
 				restartServer(t, server, setup)
@@ -168,10 +172,12 @@ func firstWithdrawalInChangeLog(t *testing.T, server *fixture.Server) *model.Cha
 	return nil
 }
 
-// An instance ends without a drain if each of its services is private, has failed, or has a DrainFor of zero.
+// An instance ends without a drain if each of its services is private (not in the discovery feed), has failed, or has a
+// DrainFor of zero. To drain is to keep running after leaving the discovery feed, for clients that still know the
+// address.
 func TestDrain_AnInstanceEndsAtOnceIfNoServiceNeedsADrain(t *testing.T) {
 	t.Parallel()
-	for _, way := range waysToEndAnInstance() {
+	for _, way := range waysToEndAnInstance() { // stop, restart, terminate, and a drain of the node
 		t.Run(way.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := fixture.Open(t, fixture.Setup{})
@@ -200,7 +206,8 @@ func TestDrain_AnInstanceEndsAtOnceIfNoServiceNeedsADrain(t *testing.T) {
 }
 
 // The drain of a service begins with the first request that ends it. Later requests, to the service or to its instance,
-// get only the time that is left.
+// get only the time that is left. To drain is to keep running after leaving the discovery feed, for clients that still
+// know the address.
 func TestDrain_IsNotRenewedByLaterRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -221,11 +228,13 @@ func TestDrain_IsNotRenewedByLaterRequests(t *testing.T) {
 		fixture.NoError(t, err)
 		fixture.Equal(t, "after the restart", drainTimes{"slow": 6 * time.Second}, node.fetchServiceDrainTimes(t))
 
+		// The instance waits for its slowest published service, which has 6 of its 7 s left.
 		_, _, err = server.StopInstance(fixture.Ctx, instance.ID)
 		fixture.NoError(t, err)
 		fixture.Equal(t, "drain of the instance", 6*time.Second, node.fetchOnlyAssignment(t).Drain)
 
-		// quick still runs in the draining instance, so its removal gives it a drain of its own.
+		// The removal of "slow" does not renew its drain. For "quick", the removal is the first request to the service
+		// itself, so it gets its whole 2 s.
 		_, _, err = server.RemoveService(fixture.Ctx, ids["slow"])
 		fixture.NoError(t, err)
 		_, _, err = server.RemoveService(fixture.Ctx, ids["quick"])
@@ -235,8 +244,9 @@ func TestDrain_IsNotRenewedByLaterRequests(t *testing.T) {
 	})
 }
 
-// While a restarted instance drains, its node reports two containers: the previous one, which still runs, and the next
-// one. The statuses follow the next container, but a removal waits until the service has left the previous one.
+// While a restarted instance drains (keeps running for clients that still know its address), its node reports two
+// containers: the previous one, which still runs, and the next one. The statuses follow the next container, but a
+// removal waits until the service has left the previous one.
 func TestDrain_KeepsThePreviousAndTheNextContainerApart(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -253,8 +263,10 @@ func TestDrain_KeepsThePreviousAndTheNextContainerApart(t *testing.T) {
 		Generation: instance.Generation,
 		Status:     model.Running,
 	}
+	// Without a Machine and a Generation, a report is about the newest container.
 	next := instanceReport{ID: instance.ID, Status: model.Provisioning, Reason: "draining"}
 
+	// The service is healthy in the previous container, but PENDING, because the next one does not run yet.
 	previous.Services = []serviceReport{healthyReport(web)}
 	node.sendReport(t, previous, next)
 	wantService(t, server, web.ID, model.ServicePending, model.HealthBad)
@@ -263,23 +275,27 @@ func TestDrain_KeepsThePreviousAndTheNextContainerApart(t *testing.T) {
 		t.Errorf("instance = %+v, want it draining", draining)
 	}
 
+	// The service is removed, but the previous container still has it.
 	_, _, err = server.RemoveService(fixture.Ctx, web.ID)
 	fixture.NoError(t, err)
 	previous.Services = []serviceReport{fixture.ServiceReport(web, model.ServiceRemoving, model.HealthUnknown)}
 	node.sendReport(t, previous, next)
 	wantService(t, server, web.ID, model.ServiceRemoving, model.HealthUnknown)
 
+	// The service has left the previous container.
 	previous.Services = nil
 	node.sendReport(t, previous, next)
 	wantService(t, server, web.ID, model.ServiceRemoved, model.HealthUnknown)
 
+	// The next container runs, and the previous one is gone.
 	node.reportRunningWithoutServices(t, instance.ID)
 	started := fixture.WantStatus(t, server, instance.ID, model.Running)
 	fixture.Equal(t, "end of the drain after the start", nil, started.DrainUntil)
 }
 
-// Clients may still know an unhealthy service that was in the feed earlier, so it drains. One that was never in the
-// feed does not. The server remembers that difference across a restart.
+// Clients may still know an unhealthy service that was in the discovery feed earlier, so it drains: it keeps running
+// for a while after a request to end it. One that was never in the feed does not. The server remembers that difference
+// across a restart.
 func TestDrain_AnUnhealthyServiceDrainsOnlyIfItWasEverPublished(t *testing.T) {
 	t.Parallel()
 	requests := []struct {
@@ -319,6 +335,7 @@ func TestDrain_AnUnhealthyServiceDrainsOnlyIfItWasEverPublished(t *testing.T) {
 					server := fixture.Open(t, setup)
 					node := joinNode(t, server, "n1")
 					instance := launchRunningInstance(t, node)
+					// Enters the feed only while healthy.
 					web := deployService(t, server, publishedWebServiceIn(instance))
 					if history.wasPublished {
 						node.reportServices(t, instance.ID, healthyReport(web))
@@ -332,6 +349,7 @@ func TestDrain_AnUnhealthyServiceDrainsOnlyIfItWasEverPublished(t *testing.T) {
 					fixture.NoError(t, request.send(server, web))
 
 					assignment := node.fetchOnlyAssignment(t)
+					// A request to the instance drains the instance, and any other request drains the service.
 					drain := max(assignment.Drain, assignment.Services[0].Drain)
 					fixture.Equal(t, "drain of the service or its instance", history.wantDrain, drain)
 				})

@@ -27,7 +27,15 @@ func nodeRegistration(id string) model.RegisterNodeInput {
 // joinNode registers a new node, whose agent has no features.
 func joinNode(t *testing.T, server *fixture.Server, id string) *fakeNode {
 	t.Helper()
-	registered, err := server.RegisterNode(fixture.Ctx, nodeRegistration(id))
+	return joinNodeWithFeatures(t, server, id, nil)
+}
+
+// joinNodeWithFeatures registers a new node, whose agent has exactly these features.
+func joinNodeWithFeatures(t *testing.T, server *fixture.Server, id string, features []string) *fakeNode {
+	t.Helper()
+	input := nodeRegistration(id)
+	input.Features = features
+	registered, err := server.RegisterNode(fixture.Ctx, input)
 	fixture.NoError(t, err)
 	return &fakeNode{Node: registered.Node, server: server}
 }

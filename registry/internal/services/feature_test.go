@@ -31,7 +31,9 @@ func TestDeploy_WaitsForAnAgentWithTheFeature(t *testing.T) {
 			web := deployService(t, server, input)
 			queuedBehind := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Queue: true})
 
-			oldNode := joinNode(t, server, "without-features")
+			// Both have waited for a first node. Its agent is old, so it gets only the plain instance.
+			var noFeatures []string
+			oldNode := joinNodeWithFeatures(t, server, "old", noFeatures)
 			fixture.WantStatus(t, server, queuedBehind.ID, model.Provisioning)
 			waiting := fixture.WantStatus(t, server, web.InstanceID, model.Pending)
 			refusals, err := server.Seen(fixture.Ctx).PendingBecause(waiting, nil)
@@ -40,7 +42,7 @@ func TestDeploy_WaitsForAnAgentWithTheFeature(t *testing.T) {
 				t.Fatalf("refusals = %+v, want one that names the feature", refusals)
 			}
 
-			// The agent is upgraded.
+			// The agent is upgraded, and reports the feature. A feature that the server does not know does no harm.
 			_, _, err = server.ReportInstances(fixture.Ctx, model.ReportInstancesInput{
 				UID:         oldNode.UID,
 				Incarnation: oldNode.Incarnation,
@@ -63,7 +65,7 @@ func TestDeploy_IntoAnInstanceNeedsTheFeatureOfItsPresentAgent(t *testing.T) {
 	node := joinNode(t, server, "n1")
 	input := webServiceIn(server.Launch(t, fixture.Launch(model.Nano)))
 	input.Checks = []model.Check{{Name: "alive", Kind: model.TTLCheck}}
-	input.Restart = &model.RestartPolicy{OnCheck: true}
+	input.Restart = &model.RestartPolicy{OnCheck: true} // needs the feature restart-on-check
 	registerAgentWithFeatures := func(features []string) {
 		t.Helper()
 		registration := nodeRegistration("n1")

@@ -8,13 +8,13 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// With IfMissing, a repeated request returns the existing service. It never returns a deployed service for a
-// registration, or an operator's service to a node.
+// With IfMissing, a repeated request returns the existing service. It never returns a deployed service (which muster
+// runs) for a registration (of a program that runs by itself), or an operator's service to a node.
 func TestIfMissing_ReturnsOnlyAServiceOfTheSameKindAndOwner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		node := joinNodeWithGrants(t, server, "feed=prod/cache") // its key may publish cache in the cluster prod
 		instance := launchRunningInstance(t, node)
 
 		deployment := webServiceIn(instance)
@@ -29,6 +29,7 @@ func TestIfMissing_ReturnsOnlyAServiceOfTheSameKindAndOwner(t *testing.T) {
 
 		// Another kind: web was deployed, and not registered.
 		registration.Name, registration.Port = "web", 81
+		// fixture.Ctx is the context of an operator.
 		_, _, err := server.RegisterService(fixture.Ctx, registration)
 		fixture.WantCode(t, err, model.AlreadyExists)
 

@@ -7,7 +7,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// A request to deploy, stop, start or remove a service gives it a passing status, such as STOPPING. The final status
+// A request to deploy, stop, start or remove a service gives it a temporary status, such as STOPPING. The final status
 // follows only when the node reports that it has done the work.
 func TestService_ReachesEachStatusWhenItsNodeConfirmsIt(t *testing.T) {
 	t.Parallel()
@@ -32,13 +32,14 @@ func TestService_ReachesEachStatusWhenItsNodeConfirmsIt(t *testing.T) {
 	_, _, err = server.StopService(fixture.Ctx, web.ID)
 	fixture.NoError(t, err)
 	wantService(t, server, web.ID, model.ServiceStopping, model.HealthUnknown)
-	node.reportServices(t, instance.ID, healthyReport(web))
+	node.reportServices(t, instance.ID, healthyReport(web)) // the process still runs
 	wantService(t, server, web.ID, model.ServiceStopping, model.HealthUnknown)
 	stoppedReport := fixture.ServiceReport(web, model.ServiceStopped, model.HealthUnknown)
 	node.reportServices(t, instance.ID, stoppedReport)
 	wantService(t, server, web.ID, model.ServiceStopped, model.HealthUnknown)
 
-	// Start. That begins a new generation, so a repetition of the last report is ignored.
+	// Start. That raises the service's generation, the count of its starts. A repetition of the last report is about
+	// the previous generation, and is ignored.
 	web, _, err = server.StartService(fixture.Ctx, web.ID)
 	fixture.NoError(t, err)
 	fixture.Equal(t, "generation", 2, web.Generation)
@@ -49,7 +50,7 @@ func TestService_ReachesEachStatusWhenItsNodeConfirmsIt(t *testing.T) {
 	// Remove.
 	_, _, err = server.RemoveService(fixture.Ctx, web.ID)
 	fixture.NoError(t, err)
-	node.reportServices(t, instance.ID, healthyReport(web))
+	node.reportServices(t, instance.ID, healthyReport(web)) // the node still has the service
 	wantService(t, server, web.ID, model.ServiceRemoving, model.HealthUnknown)
 	node.reportRunningWithoutServices(t, instance.ID)
 	wantService(t, server, web.ID, model.ServiceRemoved, model.HealthUnknown)
@@ -85,7 +86,8 @@ func TestService_FollowsItsInstance(t *testing.T) {
 	node.reportRunningWithoutServices(t, instance.ID)
 	before := wantService(t, server, web.ID, model.ServiceDeploying, model.HealthUnknown)
 
-	// The server restarts.
+	// The server restarts. The service is loaded unchanged, with an empty Env rather than nil. The revision of the
+	// node's assignments is still that of the last order, to the instance or to the service.
 	restartServer(t, server, setup)
 	after := server.Service(web.ID)
 	if after == nil || after.Revision != before.Revision || after.Status != before.Status || after.Env == nil {
@@ -99,7 +101,7 @@ func TestService_FollowsItsInstance(t *testing.T) {
 	_, _, err = server.TerminateInstance(fixture.Ctx, instance.ID)
 	fixture.NoError(t, err)
 	wantService(t, server, web.ID, model.ServicePending, model.HealthBad)
-	node.reportNoInstances(t)
+	node.reportNoInstances(t) // confirms the termination
 	wantService(t, server, web.ID, model.ServiceRemoved, model.HealthUnknown)
 	wantConsistentChangeLog(t, server)
 }

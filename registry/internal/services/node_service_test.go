@@ -32,31 +32,32 @@ func wantWithdrawnBecause(t *testing.T, server *fixture.Server, service *model.S
 	}
 }
 
-// A node's service is published with the address of its instance, until the node removes it. Unlike its instance, it
-// gets no name in the cluster's DNS.
+// A service that a node has registered with its own key is published in the discovery feed with the address of its
+// instance, until the node removes it. Unlike its instance, it gets no name in the cluster's DNS.
 func TestNodeService_IsPublishedUntilItsNodeRemovesIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		node := joinNodeWithGrants(t, server, "feed=prod/cache") // its key may publish cache in the cluster prod
 		instance := launchRunningInstance(t, node)
 
 		cache := registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
 		fixture.Equal(t, "address of the entry", instance.Addr, fixture.Entries(t, server, "cache")[0].Address)
-		dnsOfNode := fixture.FollowAsNode(t, server, node.Node, "")
+		const noKnownVersion = ""
+		dnsOfNode := fixture.FollowAsNode(t, server, node.Node, noKnownVersion)
 		fixture.Equal(t, "the instance is in DNS", true, dnsOfNode.Lookup(nil, string(instance.ID)).Found)
 		fixture.Equal(t, "the service is in DNS", false, dnsOfNode.Lookup(nil, "cache").Found)
 
 		_, _, err := server.RemoveService(node.asAgent(), cache.ID)
 		fixture.NoError(t, err)
 		wantEmptyFeed(t, server)
-		node.reportRunningWithoutServices(t, instance.ID)
+		node.reportRunningWithoutServices(t, instance.ID) // confirms the removal
 		wantService(t, server, cache.ID, model.ServiceRemoved, model.HealthUnknown)
 	})
 }
 
 // A node must not draw the traffic of others. It may publish only granted names that no app has, and only with its own
-// address or that of its instance.
+// address or that of its instance. The grant "feed=CLUSTER/SERVICE" on its key allows one name in the discovery feed.
 func TestNodeService_RefusesForeignNamesAndAddresses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -65,8 +66,10 @@ func TestNodeService_RefusesForeignNamesAndAddresses(t *testing.T) {
 		instance := launchRunningInstance(t, node)
 		otherNode := joinNode(t, server, "n2")
 		otherInstance := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: new("n2")})
-		deployAppWithoutReplicas(t, server, "web")
+		deployAppWithoutReplicas(t, server, "web") // owns main/web, in any case of letters
 
+		// Each case adds one forbidden entry to a registration that is otherwise allowed. An entry without a Service
+		// has the name of the registered service, cache.
 		for name, entry := range map[string]model.RegistrationSpec{
 			"a service without a grant":       {Cluster: "prod", Service: "db"},
 			"a cluster without a grant":       {Cluster: "test"},
@@ -105,7 +108,7 @@ func deployAppWithoutReplicas(t *testing.T, server *fixture.Server, name string)
 func TestNodeService_RefusesForeignInstancesAndServices(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-	node := joinNodeWithGrants(t, server, "feed=prod/cache")
+	node := joinNodeWithGrants(t, server, "feed=prod/cache") // its key may publish cache in the cluster prod
 	instance := launchRunningInstance(t, node)
 	otherNode := joinNode(t, server, "n2")
 	otherInstance := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: new("n2")})
@@ -114,10 +117,12 @@ func TestNodeService_RefusesForeignInstancesAndServices(t *testing.T) {
 	ofOperator, _, err := server.RegisterService(fixture.Ctx, input)
 	fixture.NoError(t, err)
 
+	// The node can't register a service in the instance of another node.
 	inOtherInstance := model.RegisterServiceInput{InstanceID: otherInstance.ID, Name: "cache"}
 	_, _, err = server.RegisterService(node.asAgent(), inOtherInstance)
 	fixture.WantCode(t, err, model.NotFound)
 
+	// In its own instance, the node can neither remove an operator's service nor report a check of it.
 	_, _, err = server.RemoveService(node.asAgent(), ofOperator.ID)
 	fixture.WantCode(t, err, model.Forbidden)
 
@@ -125,13 +130,14 @@ func TestNodeService_RefusesForeignInstancesAndServices(t *testing.T) {
 	_, err = server.ReportCheck(node.asAgent(), result)
 	fixture.WantCode(t, err, model.Forbidden)
 
-	// The key of another machine, which once had the name n1, does not count as this node's.
+	// A key is bound to a node's uid. With the right name, n1, but the uid of another node, it is refused.
 	node.key.NodeUID = otherNode.UID
 	_, _, err = server.RegisterService(node.asAgent(), model.RegisterServiceInput{InstanceID: instance.ID, Name: "late"})
 	fixture.WantCode(t, err, model.Forbidden)
 }
 
-// The entry of a node's service stays in the feed only while the node's key is valid and has the grant.
+// The entry of a node's service stays in the feed only while the node's key is valid and has the grant. The grant
+// "feed=prod/cache" lets a key publish the service cache in the cluster prod.
 func TestNodeService_IsPublishedOnlyWhileItsKeyHasTheGrant(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -140,6 +146,7 @@ func TestNodeService_IsPublishedOnlyWhileItsKeyHasTheGrant(t *testing.T) {
 		instance := launchRunningInstance(t, node)
 		cache := registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
 
+		// Without the grant, the entry is withdrawn, and no new service can ask for it. The key itself stays valid.
 		changeGrants(t, node, model.GrantAccessKeyInput{Remove: []string{"feed=prod/cache"}})
 		wantWithdrawnBecause(t, server, cache, "may not publish prod/cache")
 		fixture.Equal(t, "the agent stays connected", true, server.Admitted(node.key))
@@ -156,6 +163,7 @@ func TestNodeService_IsPublishedOnlyWhileItsKeyHasTheGrant(t *testing.T) {
 		_, _, err = server.GrantAccessKey(fixture.Ctx, domainGrant)
 		fixture.WantCode(t, err, model.Invalid)
 
+		// The entry returns with the grant, and is withdrawn again when the key is revoked.
 		changeGrants(t, node, model.GrantAccessKeyInput{Add: []string{"feed=prod/cache"}})
 		wantOnlyEntryInFeed(t, server, "cache")
 
@@ -165,13 +173,14 @@ func TestNodeService_IsPublishedOnlyWhileItsKeyHasTheGrant(t *testing.T) {
 	})
 }
 
-// A key that an operator has made for nodes needs a grant, too. Its entries are withdrawn when it expires.
+// A node may use a key that an operator has made, in place of the key from its join. That key needs its own grant to
+// publish a service in the discovery feed, and its entries are withdrawn when it expires.
 func TestNodeService_NeedsAGrantAndIsWithdrawnWhenItsKeyExpires(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const keyLifetime = 10 * time.Second
 		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		node := joinNodeWithGrants(t, server, "feed=prod/cache") // a grant only for the key from the join
 		instance := launchRunningInstance(t, node)
 		_, keyWithoutGrants := server.MustCreateKey(t, model.CreateAccessKeyInput{
 			Name:      "short-lived",
@@ -198,12 +207,14 @@ func TestNodeService_IsNotPublishedAtAnAddressThatItsNodeOnlyClaims(t *testing.T
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		node := joinNodeWithGrants(t, server, "feed=prod/cache") // its key may publish cache in the cluster prod
 		input := publishedCacheIn(launchRunningInstance(t, node))
 		input.Publish = &model.Published{Protocol: model.TCP} // any node port
 		cache := registerAndPublishAsAgent(t, node, input)
 		fixture.Equal(t, "address of the entry", nodeAddress, fixture.Entries(t, server, "cache")[0].Address)
 
+		// The agent's requests still come from nodeAddress, but it now claims another address. Its entry is withdrawn,
+		// and a new service can't ask for one.
 		node.registerWithAddress(t, foreignAddress)
 		wantWithdrawnBecause(t, server, cache, "its request came from "+nodeAddress)
 		input.Name, input.Port = "second-cache", 6380
@@ -216,8 +227,8 @@ func TestNodeService_IsNotPublishedAtAnAddressThatItsNodeOnlyClaims(t *testing.T
 	})
 }
 
-// An app owns its name in the cluster main, in any case of letters. A node's service that had the name first is
-// withdrawn for as long as the app exists.
+// An app owns its name in the cluster main of the discovery feed, in any case of letters. A node's service that had the
+// name first is withdrawn for as long as the app exists.
 func TestNodeService_YieldsItsNameToALaterApp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -232,7 +243,8 @@ func TestNodeService_YieldsItsNameToALaterApp(t *testing.T) {
 
 		deployAppWithoutReplicas(t, server, "web")
 		wantWithdrawnBecause(t, server, service, "the name of an app")
-		explanation, err := server.Why(fixture.Ctx, "web", false)
+		const lookUpTag = false
+		explanation, err := server.Why(fixture.Ctx, "web", lookUpTag)
 		fixture.NoError(t, err)
 		fixture.Equal(t, "what `muster why web` explains", model.KindApp, explanation.Kind)
 
@@ -249,10 +261,11 @@ func TestNodeService_DoesNotOverwriteAnOperatorsEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const operatorsPriority = 200
 		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		node := joinNodeWithGrants(t, server, "feed=prod/cache") // its key may publish cache in the cluster prod
 		instance := launchRunningInstance(t, node)
 		ofNode := registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
 
+		// The operator's service asks for an entry with the same name, address and port, but with its own priority.
 		input := webServiceIn(instance)
 		input.RegisterWhenStable = []model.RegistrationSpec{{
 			Cluster:  "prod",

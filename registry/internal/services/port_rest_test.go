@@ -10,8 +10,9 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// A node port that the server has chosen rests after its service has ended, because clients may still connect to it.
-// The rest outlasts the record of the removed service, and a restart of the server.
+// A node port that the server has chosen rests after its service has ended: for the time AddressRest, the server does
+// not choose it again, because clients may still connect to it. The rest outlasts the record of the removed service,
+// and a restart of the server.
 func TestNodePort_RestsBeforeItIsAssignedAgain(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -41,6 +42,7 @@ func TestNodePort_RestsBeforeItIsAssignedAgain(t *testing.T) {
 				fixture.Equal(t, "first port", firstNodePort, ended.Publish.Port)
 				instance := test.endService(t, node, ended)
 
+				// One second before the end of the rest, the service's record is long deleted (TerminatedTTL).
 				time.Sleep(rest - time.Second)
 				restartServer(t, server, setup)
 				node.reconnect(t)
@@ -55,13 +57,15 @@ func TestNodePort_RestsBeforeItIsAssignedAgain(t *testing.T) {
 	}
 }
 
-// The rest of a port concerns only the server's own choices. A port that was requested by number does not rest, and a
-// port that rests can be requested by number.
+// A node port that the server has chosen rests after its service has ended: the server does not choose it again for a
+// while. That concerns only the server's own choices. A port that was requested by number does not rest, and a port
+// that rests can be requested by number.
 func TestNodePort_ARequestByNumberIgnoresTheRest(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	node := joinNode(t, server, "n1")
 	instance := launchRunningInstance(t, node)
+	// firstNodePort is the port that the server chooses whenever it is free and does not rest.
 	requested := deployWithNodePort(t, server, instance, firstNodePort)
 	fixture.Equal(t, "requested port", firstNodePort, requested.Publish.Port)
 

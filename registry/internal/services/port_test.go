@@ -63,6 +63,7 @@ func TestNodePort_BelongsToOneServiceOfANode(t *testing.T) {
 		t.Errorf("both services have the port %d", first.Publish.Port)
 	}
 
+	// A port that is taken for TCP is refused for TCP, but still free for UDP.
 	deployWithNodePort(t, server, instance, takenPort)
 	inSameInstance := webServiceIn(instance)
 	inSameInstance.Publish = &model.Published{Port: takenPort, Protocol: model.TCP}
@@ -73,6 +74,7 @@ func TestNodePort_BelongsToOneServiceOfANode(t *testing.T) {
 	_, _, err = server.DeployService(fixture.Ctx, inSameInstance)
 	fixture.NoError(t, err)
 
+	// A service with its own instance can have the taken port only once a second node has joined.
 	inOwnInstance := model.DeployServiceInput{
 		Name:    "elsewhere",
 		Type:    new(model.Nano),
@@ -92,9 +94,9 @@ func TestNodePort_BelongsToOneServiceOfANode(t *testing.T) {
 func TestNodePort_IsAssignedWhenAQueuedInstanceIsPlaced(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
-	web := queueServiceWithAnyNodePort(t, server, "web")
+	web := queueServiceWithAnyNodePort(t, server, "web") // no node has joined yet
 	fixture.Equal(t, "status in the queue", model.ServicePending, web.Status)
-	fixture.Equal(t, "port in the queue", anyPort, web.Publish.Port)
+	fixture.Equal(t, "port in the queue, not yet chosen", anyPort, web.Publish.Port)
 
 	joinNode(t, server, "n1")
 
@@ -104,7 +106,7 @@ func TestNodePort_IsAssignedWhenAQueuedInstanceIsPlaced(t *testing.T) {
 }
 
 // A service fails if its node has no free port. It gets a port at a later start, once another service has released one
-// and that port has rested.
+// and that port has rested, that is, stayed unused for the time of the option --address-rest.
 func TestNodePort_IsAssignedAtALaterStartOfTheService(t *testing.T) {
 	t.Parallel()
 	const onlyPort = 30000
@@ -114,10 +116,11 @@ func TestNodePort_IsAssignedAtALaterStartOfTheService(t *testing.T) {
 	first := queueServiceWithAnyNodePort(t, server, "first")
 	second := queueServiceWithAnyNodePort(t, server, "second")
 
+	// A node joins, and gets both queued services.
 	node := joinNode(t, server, "n1")
 	fixture.Equal(t, "port of the first", onlyPort, server.Service(first.ID).Publish.Port)
 	second = server.Service(second.ID)
-	fixture.Equal(t, "port of the second", anyPort, second.Publish.Port)
+	fixture.Equal(t, "port of the second, not yet chosen", anyPort, second.Publish.Port)
 	if second.Status != model.ServiceFailed || !strings.Contains(second.StatusReason, "every port") {
 		t.Fatalf("the second is %s (%s), want FAILED for lack of a port", second.Status, second.StatusReason)
 	}
@@ -127,6 +130,7 @@ func TestNodePort_IsAssignedAtALaterStartOfTheService(t *testing.T) {
 	// The first service releases the port, which then rests.
 	_, _, err = server.RemoveService(fixture.Ctx, first.ID)
 	fixture.NoError(t, err)
+	// The report lacks the first service's instance, which confirms the removal.
 	node.sendReport(t, instanceReport{ID: second.InstanceID, Status: model.Running})
 	_, _, err = server.StartService(fixture.Ctx, second.ID)
 	fixture.WantText(t, err, "--address-rest")
@@ -147,14 +151,16 @@ func TestNodePort_IsAssignedAtALaterStartOfTheInstance(t *testing.T) {
 	server := fixture.Open(t, fixture.Setup{Opts: options})
 	withPort := queueServiceWithAnyNodePort(t, server, "first")
 	withoutPort := queueServiceWithAnyNodePort(t, server, "second")
+	// A node joins and gets both services, of which the first takes the only port. The node then reports neither
+	// instance, so both fail, and can be started again.
 	node := joinNode(t, server, "n1")
 	node.reportNoInstances(t)
 	fixture.WantStatus(t, server, withoutPort.InstanceID, model.Failed)
 
-	// The first service releases the port, and the rest of that port passes.
+	// The first service releases the port. The server chooses a released port again only after DefaultAddressRest.
 	_, _, err := server.RemoveService(fixture.Ctx, withPort.ID)
 	fixture.NoError(t, err)
-	node.reportNoInstances(t)
+	node.reportNoInstances(t) // confirms the removal
 	clock.advance(registry.DefaultAddressRest + time.Second)
 
 	_, _, err = server.StartInstance(fixture.Ctx, withoutPort.InstanceID)

@@ -59,7 +59,8 @@ func (n *fakeNode) returnWithRunningInstance(t *testing.T, id model.InstanceID) 
 }
 
 // Removing a service also terminates the instance that was launched for it. If the service is published, its instance
-// keeps running until the service has drained and ended.
+// keeps running until the service has drained and ended. To drain is to keep running after leaving the discovery feed,
+// for clients that still know the address.
 func TestRemoveService_DrainsBeforeItsOwnInstanceIsTerminated(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -73,14 +74,15 @@ func TestRemoveService_DrainsBeforeItsOwnInstanceIsTerminated(t *testing.T) {
 	node.reportServices(t, web.InstanceID, fixture.ServiceReport(web, model.ServiceStopping, model.HealthUnknown))
 	fixture.WantStatus(t, server, web.InstanceID, model.Running)
 
-	node.reportRunningWithoutServices(t, web.InstanceID)
+	node.reportRunningWithoutServices(t, web.InstanceID) // the service has ended
 	fixture.WantStatus(t, server, web.InstanceID, model.Terminating)
 	fixture.Equal(t, "status of the service", model.ServiceRemoved, server.Service(web.ID).Status)
 	wantConsistentChangeLog(t, server)
 }
 
 // The instance of a service may vanish while that service drains for its removal. The instance is then TERMINATED, as
-// was planned, and does not stay behind as FAILED.
+// was planned, and does not stay behind as FAILED. To drain is to keep running after leaving the discovery feed, for
+// clients that still know the address.
 func TestRemoveService_TerminatesItsOwnInstanceThatVanishesDuringTheDrain(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
@@ -92,7 +94,7 @@ func TestRemoveService_TerminatesItsOwnInstanceThatVanishesDuringTheDrain(t *tes
 	fixture.NoError(t, err)
 	fixture.WantStatus(t, server, web.InstanceID, model.Running)
 
-	node.reportNoInstances(t)
+	node.reportNoInstances(t) // the instance vanishes
 	wantService(t, server, web.ID, model.ServiceRemoved, model.HealthUnknown)
 
 	node.reportNoInstances(t) // confirms the termination that the removal has begun
@@ -100,13 +102,13 @@ func TestRemoveService_TerminatesItsOwnInstanceThatVanishesDuringTheDrain(t *tes
 	wantConsistentChangeLog(t, server)
 }
 
-// Without a drain, a service and its own instance end together. One report must complete both, because the agent has no
-// further change to report.
+// A service that is not in the discovery feed has no clients to wait for, so it ends together with the instance that
+// was launched for it. One report must complete both, because the agent has no further change to report.
 func TestRemoveService_OneReportCompletesItAndItsOwnInstance(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	node := joinNode(t, server, "n1")
-	web := deployService(t, server, webServiceWithOwnInstance())
+	web := deployService(t, server, webServiceWithOwnInstance()) // asks for no entry in the feed
 	node.reportStartedAndHealthy(t, web)
 	_, _, err := server.RemoveService(fixture.Ctx, web.ID)
 	fixture.NoError(t, err)
@@ -129,7 +131,7 @@ func TestRemoveService_WaitsUntilItsNodeReturns(t *testing.T) {
 		instance := launchRunningInstance(t, node)
 		web := deployService(t, server, webServiceIn(instance))
 		node.reportServices(t, instance.ID, healthyReport(web))
-		node.staySilentUntilPruned(t)
+		node.staySilentUntilPruned(t) // without heartbeats, the server drops the node
 
 		removing, _, err := server.RemoveService(fixture.Ctx, web.ID)
 		fixture.NoError(t, err)
@@ -141,14 +143,14 @@ func TestRemoveService_WaitsUntilItsNodeReturns(t *testing.T) {
 			t.Fatalf("assigned services = %+v, want web, to be terminated", assigned)
 		}
 
-		node.reportRunningWithoutServices(t, instance.ID)
+		node.reportRunningWithoutServices(t, instance.ID) // confirms the removal
 		wantService(t, server, web.ID, model.ServiceRemoved, model.HealthUnknown)
 		wantConsistentChangeLog(t, server)
 	})
 }
 
-// A service with an instance of its own does not wait for a node that is gone, because that instance is terminated,
-// too. If the node returns, it is told to remove the whole container.
+// A service with an instance of its own does not wait for a node that is gone (pruned after a long silence), because
+// that instance is terminated, too. If the node returns, it is told to remove the whole container.
 func TestRemoveService_WithItsOwnInstanceDoesNotWaitForANodeThatIsGone(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -198,7 +200,7 @@ func TestRemoveService_WaitsUntilNoContainerHasTheService(t *testing.T) {
 	node.reportServices(t, instance.ID, healthyReport(web))
 	_, _, err := server.RestartInstance(fixture.Ctx, instance.ID)
 	fixture.NoError(t, err)
-	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Failed})
+	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Failed}) // the new container fails
 	_, _, err = server.RemoveService(fixture.Ctx, web.ID)
 	fixture.NoError(t, err)
 	previousWithoutWeb := instanceReport{
@@ -207,6 +209,7 @@ func TestRemoveService_WaitsUntilNoContainerHasTheService(t *testing.T) {
 		Generation: instance.Generation,
 		Status:     model.Failed,
 	}
+	// Without a Machine and a Generation, a report is about the newest container.
 	presentWithWeb := instanceReport{
 		ID:       instance.ID,
 		Status:   model.Failed,
@@ -228,7 +231,7 @@ func TestRemoveService_CompletesIfItsInstanceHasVanished(t *testing.T) {
 	node := joinNode(t, server, "n1")
 	instance := launchRunningInstance(t, node)
 	web := deployService(t, server, webServiceIn(instance))
-	node.reportNoInstances(t)
+	node.reportNoInstances(t) // the node loses the instance
 	fixture.WantStatus(t, server, instance.ID, model.Failed)
 
 	_, _, err := server.RemoveService(fixture.Ctx, web.ID)
@@ -256,13 +259,15 @@ func TestRemoveService_ItsRecordIsDeletedAfterTheRetention(t *testing.T) {
 		// One service is removed now, and the other ends with the instance half a retention later.
 		_, _, err := server.RemoveService(fixture.Ctx, early.ID)
 		fixture.NoError(t, err)
+		// The report lacks "early", which confirms its removal.
 		node.reportServices(t, instance.ID, healthyReport(late))
 		time.Sleep(retention / 2)
 		_, _, err = server.TerminateInstance(fixture.Ctx, instance.ID)
 		fixture.NoError(t, err)
-		node.reportNoInstances(t)
+		node.reportNoInstances(t) // confirms the termination
 		wantService(t, server, late.ID, model.ServiceRemoved, model.HealthUnknown)
 
+		// The retention of "early" has passed, with 5 s for the periodic cleanup. That of "late" has not.
 		time.Sleep(retention/2 + 5*time.Second)
 		fixture.Equal(t, "record of the early service", nil, server.Service(early.ID))
 		wantService(t, server, late.ID, model.ServiceRemoved, model.HealthUnknown)

@@ -11,8 +11,9 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// Each start of an instance has its own generation. A report on another generation, such as one that was sent just
-// before a restart, must neither change a service nor publish it.
+// The generation of an instance counts its starts. A node's report on any generation but the present one must neither
+// change a service nor publish it in the discovery feed. The three reports here that call the service healthy differ
+// only in the generation.
 func TestReport_OnAnotherGenerationOfTheInstanceIsIgnored(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -22,25 +23,36 @@ func TestReport_OnAnotherGenerationOfTheInstanceIsIgnored(t *testing.T) {
 		web := deployService(t, server, publishedWebServiceIn(instance))
 		node.reportServices(t, instance.ID, healthyReport(web))
 		wantOnlyEntryInFeed(t, server, "web")
-		beforeRestart := server.DesiredRevision(node.Node)
+
+		// The restart begins a new generation. The service is PENDING until that generation runs.
 		restarted, _, err := server.RestartInstance(fixture.Ctx, instance.ID)
 		fixture.NoError(t, err)
-		webIsHealthy := instanceReport{ID: instance.ID, Status: model.Running, Services: []serviceReport{healthyReport(web)}}
+		wantService(t, server, web.ID, model.ServicePending, model.HealthBad)
+		reportWebHealthyIn := func(generation int64) {
+			t.Helper()
+			node.sendReport(t, instanceReport{
+				ID:         instance.ID,
+				Generation: generation,
+				Status:     model.Running,
+				Services:   []serviceReport{healthyReport(web)},
+			})
+		}
 
-		webIsHealthy.Generation = restarted.Generation - 1
-		node.sendReportAsOf(t, beforeRestart, webIsHealthy)
+		// A report on the previous generation leaves the service PENDING.
+		reportWebHealthyIn(restarted.Generation - 1)
 		wantService(t, server, web.ID, model.ServicePending, model.HealthBad)
 
+		// The new generation runs, but has not started the service yet.
 		node.reportRunningWithoutServices(t, instance.ID)
 		wantService(t, server, web.ID, model.ServiceDeploying, model.HealthUnknown)
 		wantEmptyFeed(t, server)
 
-		webIsHealthy.Generation = restarted.Generation + 1
-		node.sendReportAsOf(t, beforeRestart, webIsHealthy)
+		// A report on a generation that the server has not ordered leaves the service DEPLOYING.
+		reportWebHealthyIn(restarted.Generation + 1)
 		wantService(t, server, web.ID, model.ServiceDeploying, model.HealthUnknown)
 
-		webIsHealthy.Generation = restarted.Generation
-		node.sendReport(t, webIsHealthy)
+		// The same report on the present generation counts, and publishes the service again.
+		reportWebHealthyIn(restarted.Generation)
 		wantOnlyEntryInFeed(t, server, "web")
 		wantConsistentChangeLog(t, server)
 	})
@@ -74,11 +86,13 @@ func TestReport_CannotOverruleTheStatusThatFollowsFromTheInstance(t *testing.T) 
 	webIsPending := []serviceReport{fixture.ServiceReport(web, model.ServicePending, model.HealthBad)}
 	webIsHealthy := []serviceReport{healthyReport(web)}
 
+	// The instance runs, so a reported PENDING is ignored, and the service stays DEPLOYING.
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running, Services: webIsPending})
 	wantService(t, server, web.ID, model.ServiceDeploying, model.HealthUnknown)
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running, Services: webIsHealthy})
 	wantService(t, server, web.ID, model.ServiceRunning, model.HealthOK)
 
+	// The instance stops, so the service is PENDING, although the node calls it healthy.
 	_, _, err := server.StopInstance(fixture.Ctx, instance.ID)
 	fixture.NoError(t, err)
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running, Services: webIsHealthy})
@@ -86,6 +100,7 @@ func TestReport_CannotOverruleTheStatusThatFollowsFromTheInstance(t *testing.T) 
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Stopped, Services: webIsHealthy})
 	before := wantService(t, server, web.ID, model.ServicePending, model.HealthBad)
 
+	// When the node finally agrees, nothing is left to commit.
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Stopped, Services: webIsPending})
 	after := wantService(t, server, web.ID, model.ServicePending, model.HealthBad)
 	fixture.Equal(t, "revision after a report that agrees", before.Revision, after.Revision)
@@ -105,6 +120,7 @@ func TestReport_CannotSetAStatusThatOnlyTheServerDecides(t *testing.T) {
 			instance := launchRunningInstance(t, node)
 			web := deployService(t, server, webServiceIn(instance))
 
+			// A new service is DEPLOYING, and stays so after this report.
 			node.reportServices(t, instance.ID, fixture.ServiceReport(web, status, model.HealthUnknown))
 			wantService(t, server, web.ID, model.ServiceDeploying, model.HealthUnknown)
 
@@ -124,6 +140,7 @@ func TestReport_IsLoggedWithWhatItChanged(t *testing.T) {
 	input.Checks = []model.Check{{Name: "up", Kind: model.TCPCheck}}
 	web := deployService(t, server, input)
 
+	// The log begins with the deployment. Each step is one report, whose difference from the step before is logged.
 	wantLog := []string{"deployed"}
 	for _, step := range []struct {
 		health        model.ServiceHealth
@@ -170,6 +187,7 @@ func TestReport_ANewOutputOfACheckCommitsNothing(t *testing.T) {
 	input := webServiceIn(instance)
 	input.Checks = []model.Check{{Name: "up", Kind: model.TCPCheck}}
 	web := deployService(t, server, input)
+	// The check goes from UNKNOWN to OK. Those are changes of status, which are committed.
 	report := fixture.ServiceReport(web, model.ServiceRunning, model.HealthUnknown)
 	report.Checks = []model.CheckResult{{Name: "up", Status: model.CheckUnknown}}
 	node.reportServices(t, instance.ID, report)
@@ -185,7 +203,7 @@ func TestReport_ANewOutputOfACheckCommitsNothing(t *testing.T) {
 		node.reportServices(t, instance.ID, report)
 	}
 
-	fixture.Equal(t, "revision", revision, server.ServerInfo().Revision)
+	fixture.Equal(t, "revision, which any commit would raise", revision, server.ServerInfo().Revision)
 	results := server.CheckResults(server.Service(web.ID))
 	if len(results) != 1 || results[0].Output != "last" || results[0].Since == nil {
 		t.Errorf("results = %+v, want one with the last output, and the time since which it is OK", results)
@@ -216,6 +234,7 @@ func TestReport_ACrashChangesTheHealthOnceInEachDirection(t *testing.T) {
 		node.reportServices(t, instance.ID, report)
 	}
 
+	// The watcher replays the events since before the crash.
 	ctx, cancel := context.WithTimeout(fixture.Ctx, time.Minute)
 	defer cancel()
 	events, err := server.WatchHealth(ctx, &model.HealthFilter{ServiceID: &web.ID}, watch.Request{Since: &beforeCrash})

@@ -71,9 +71,11 @@ func registrationSettings() []registrationSetting {
 	}
 }
 
-// A new field of registerService must get a row in registrationSettings, so that the next test follows it.
+// A new field of registerService must get a row in registrationSettings, the table of settings that
+// TestRegistrationSettings_ArriveOnEachPath tests.
 func TestRegistrationSettings_HaveEachFieldOfTheInput(t *testing.T) {
 	t.Parallel()
+	// These fields identify the service or steer the request, and are no settings of the service.
 	notSettings := []string{"InstanceID", "Name", "RequestID", "IfMissing", "Replace"}
 
 	for field := range reflect.TypeFor[model.RegisterServiceInput]().Fields() {
@@ -84,22 +86,24 @@ func TestRegistrationSettings_HaveEachFieldOfTheInput(t *testing.T) {
 	}
 }
 
-// Each setting arrives in the service on every path that registers or changes one. It then survives an update that
-// doesn't name it, and a restart of the server.
+// Each setting, a field of RegisterServiceInput, arrives in the service on every path: a registration, an update, and a
+// registration with Replace. The setting survives an update that doesn't name it, and a restart of the server. An
+// update or a replacement with the plain input, which lacks the setting's value, takes it away again.
 func TestRegistrationSettings_ArriveOnEachPath(t *testing.T) {
 	t.Parallel()
 	ttlCheck := []model.Check{{Name: "alive", Kind: model.TTLCheck}}
 	for _, setting := range registrationSettings() {
 		if setting.inInstance {
 			t.Run(setting.field+" in an instance", func(t *testing.T) {
+				// The server of each case starts with a running instance, i-1.
 				plain := model.RegisterServiceInput{InstanceID: "i-1", Name: "api", Port: 8080, Checks: ttlCheck}
-				followSetting(t, plain, setting)
+				wantSettingArrivesOnEachPath(t, plain, setting)
 			})
 		}
 		if setting.external {
 			t.Run(setting.field+" of an external service", func(t *testing.T) {
 				plain := model.RegisterServiceInput{Address: "127.0.0.2", Name: "api", Port: 8080, Checks: ttlCheck}
-				followSetting(t, plain, setting)
+				wantSettingArrivesOnEachPath(t, plain, setting)
 			})
 		}
 	}
@@ -116,8 +120,8 @@ func openServerForSettings(t *testing.T) *fixture.Host {
 	return server
 }
 
-// followSetting gives a setting to the service of a plain registration on each path, and checks that it arrives.
-func followSetting(t *testing.T, plain model.RegisterServiceInput, setting registrationSetting) {
+// wantSettingArrivesOnEachPath gives a setting to the service of a plain registration on each path, and checks it.
+func wantSettingArrivesOnEachPath(t *testing.T, plain model.RegisterServiceInput, setting registrationSetting) {
 	t.Helper()
 	server := openServerForSettings(t)
 	withSetting := plain

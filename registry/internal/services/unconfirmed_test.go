@@ -14,13 +14,14 @@ func TestUnconfirmedChecks_NeedAPassWithThePresentSettings(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		node := joinNodeWithGrants(t, server, "feed=prod/cache") // its key may publish cache in the cluster prod
 		instance := launchRunningInstance(t, node)
 		registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
 		cache := updateServiceAsAgent(t, node, model.UpdateServiceInput{
 			ID:     "cache",
 			Checks: []model.Check{{Name: "http", Kind: model.HTTPCheck, FailAfter: 3}},
 		})
+		// appliedRevision says up to which revision the node has received the settings.
 		reportResultsAsOf := func(appliedRevision int64, results []model.CheckResult) {
 			t.Helper()
 			report := healthyReport(cache)
@@ -28,7 +29,7 @@ func TestUnconfirmedChecks_NeedAPassWithThePresentSettings(t *testing.T) {
 			node.sendReportAsOf(t, appliedRevision,
 				instanceReport{ID: instance.ID, Status: model.Running, Services: []serviceReport{report}})
 		}
-		passed := []model.CheckResult{{Name: "http", Status: model.CheckOK}} // also all that an older agent says
+		passed := []model.CheckResult{{Name: "http", Status: model.CheckOK}} // an older agent can say no more
 		failedOnce := []model.CheckResult{{Name: "http", Status: model.CheckOK, Unconfirmed: true}}
 		noResults := []model.CheckResult(nil)
 
@@ -38,6 +39,7 @@ func TestUnconfirmedChecks_NeedAPassWithThePresentSettings(t *testing.T) {
 		reportResultsAsOf(beforeEdit, passed)
 		fixture.Equal(t, "unconfirmed after a pass", []string{}, server.UnconfirmedChecks(cache))
 
+		// The check is edited, so its earlier pass proves nothing.
 		updateServiceAsAgent(t, node, model.UpdateServiceInput{
 			ID:     "cache",
 			Checks: []model.Check{{Name: "http", Kind: model.HTTPCheck, Path: "/edited"}},

@@ -17,13 +17,14 @@ func TestUpdateService_KeepsWhatItDoesNotName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const secondPort, thirdPort, metricsPort = 6380, 6381, 9100
 		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		node := joinNodeWithGrants(t, server, "feed=prod/cache") // its key may publish cache in the cluster prod
 		input := publishedCacheIn(launchRunningInstance(t, node))
 		input.Publish = &model.Published{Port: anyPort, Protocol: model.TCP}
 		original := registerAndPublishAsAgent(t, node, input)
 		nodePort := original.Publish.Port
 		originalEntry := fixture.Entries(t, server, "cache")[0]
 
+		// A new check leaves the id, the generation (the count of starts) and the ports unchanged.
 		checks := []model.Check{{Name: "port", Kind: model.TCPCheck}}
 		withCheck := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Checks: checks})
 		fixture.Equal(t, "id", original.ID, withCheck.ID)
@@ -38,7 +39,7 @@ func TestUpdateService_KeepsWhatItDoesNotName(t *testing.T) {
 		fixture.Equal(t, "node port", nodePort, moved.Publish.Port)
 		fixture.Equal(t, "target of the node port", secondPort, moved.Ports()[0].Target)
 
-		// It also stays when a second node port is added before it.
+		// The node port also stays when another one, for metrics, is listed before it.
 		mappings := []model.PortMapping{{Target: metricsPort}, {Target: secondPort}}
 		withMetrics := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Ports: mappings})
 		fixture.Equal(t, "node port beside another", nodePort, withMetrics.Ports()[1].Port)
@@ -47,6 +48,7 @@ func TestUpdateService_KeepsWhatItDoesNotName(t *testing.T) {
 		unrelated := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", RequireReachable: new(true)})
 		fixture.Equal(t, "ports after an unrelated update", withMetrics.Ports(), unrelated.Ports())
 
+		// Only the service's own node port follows it to a third port. No update so far has rewritten the entry.
 		movedAgain := updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Port: new(thirdPort)})
 		fixture.Equal(t, "target for the metrics", metricsPort, movedAgain.Ports()[0].Target)
 		fixture.Equal(t, "target for the service", thirdPort, movedAgain.Ports()[1].Target)
@@ -60,18 +62,20 @@ func TestUpdateService_KeepsWhatItDoesNotName(t *testing.T) {
 	})
 }
 
-// Clients may still connect to a node port that an update has dropped, so that port rests before it is assigned again.
+// Clients may still connect to a node port that an update has dropped, so that port rests: the server does not assign
+// it again for DefaultAddressRest.
 func TestUpdateService_ADroppedNodePortRests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		node := joinNodeWithGrants(t, server, "feed=prod/cache") // its key may publish cache in the cluster prod
 		instance := launchRunningInstance(t, node)
 		anyNodePort := &model.Published{Port: anyPort, Protocol: model.TCP}
 		input := publishedCacheIn(instance)
 		input.Publish = anyNodePort
 		dropped := registerAndPublishAsAgent(t, node, input).Publish.Port
 
+		// The empty list drops the node port.
 		updateServiceAsAgent(t, node, model.UpdateServiceInput{ID: "cache", Ports: []model.PortMapping{}})
 		if other := deployWithNodePort(t, server, instance, anyPort); other.Publish.Port == dropped {
 			t.Errorf("another service has got the port %d at once", dropped)
@@ -92,9 +96,10 @@ func TestUpdateService_RefusesWhatARegistrationWouldRefuse(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
-		node := joinNodeWithGrants(t, server, "feed=prod/cache")
+		node := joinNodeWithGrants(t, server, "feed=prod/cache") // its key may publish cache in the cluster prod
 		instance := launchRunningInstance(t, node)
 		registerAndPublishAsAgent(t, node, publishedCacheIn(instance))
+		// Beside the node's service cache, the instance gets a deployed service, and one that an operator registers.
 		web := webServiceIn(instance)
 		web.Publish = &model.Published{Port: 8000, Protocol: model.TCP}
 		deployService(t, server, web)
@@ -115,6 +120,7 @@ func TestUpdateService_RefusesWhatARegistrationWouldRefuse(t *testing.T) {
 				wantError: "this port of the node",
 			},
 			{
+				// The node has told the server that a muster server uses its port serverPort.
 				update:    model.UpdateServiceInput{ID: "cache", Publish: &model.Published{Port: serverPort, Protocol: model.TCP}},
 				wantError: "reserved for muster's",
 			},
@@ -143,6 +149,7 @@ func TestUpdateService_RefusesWhatARegistrationWouldRefuse(t *testing.T) {
 			fixture.WantText(t, err, test.wantError)
 		}
 
+		// Not even an operator can update the deployed service.
 		_, _, err = server.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: "web"})
 		fixture.WantText(t, err, "was deployed")
 	})
@@ -154,8 +161,8 @@ func TestUpdateService_RefusesAReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const nodeMemoryMB, replicas = 4096, 1
 		cluster := fixture.NewCluster(t, nodeMemoryMB)
-		cluster.Runs(fixture.WebApp(replicas))
-		replica := cluster.First()
+		cluster.Runs(fixture.WebApp(replicas)) // deploys the app, and waits until it runs
+		replica := cluster.First()             // the service of its only replica
 
 		_, _, err := cluster.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: replica.ID})
 
@@ -163,11 +170,13 @@ func TestUpdateService_RefusesAReplica(t *testing.T) {
 	})
 }
 
-// An old agent would keep the previous settings of a service, so the server refuses the update.
+// An agent names its features when it registers. An old agent lacks the feature for updates of services, and would keep
+// the previous settings. So the server refuses every update of a service on that node, even an empty one.
 func TestUpdateService_RefusesAServiceOfAnOldAgent(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
-	oldNode := joinNode(t, server, "without-features")
+	var noFeatures []string // in particular, not model.FeatureServiceUpdates
+	oldNode := joinNodeWithFeatures(t, server, "old", noFeatures)
 	instance := launchRunningInstance(t, oldNode)
 	db, _, err := server.RegisterService(fixture.Ctx, model.RegisterServiceInput{InstanceID: instance.ID, Name: "db"})
 	fixture.NoError(t, err)

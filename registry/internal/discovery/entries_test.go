@@ -16,6 +16,7 @@ func TestEntries_HaveTheAddressOfTheInstanceByDefault(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := startClusterWithOneInstance(t, fixture.Setup{})
+		// Asks for an entry, and sets neither its address nor its port.
 		web := deployService(t, cluster, serviceWithEntry("web"))
 
 		reportServices(t, cluster, healthy(web))
@@ -39,9 +40,11 @@ func TestEntries_FillTemplatesForAddressAndAnnotations(t *testing.T) {
 			Address:  "{{ .Node.Addr }}",
 			Annotations: model.Map{
 				"node": "{{ .Node.ID }}",
-				"on":   "{{ if .Service.Publish }}{{ .Node.ID }}{{ else }}{{ .Instance.ID }}{{ end }}",
+				// The service publishes no port on its node, so this gives the id of the instance.
+				"on": "{{ if .Service.Publish }}{{ .Node.ID }}{{ else }}{{ .Instance.ID }}{{ end }}",
 			},
 		}
+		// The id of the node is n1, which is no IP address.
 		nameAsAddress := model.RegistrationSpec{Cluster: "prod", Protocol: "http", Address: "{{ .Node.ID }}"}
 		input := serviceWithEntry("web")
 		input.RegisterWhenStable = []model.RegistrationSpec{valid, nameAsAddress}
@@ -88,7 +91,7 @@ func TestEntries_AreSharedByServicesWithTheSameAddress(t *testing.T) {
 }
 
 // The TTL of a service's entry is raised to three heartbeats. A server that restarts needs that long to hear from the
-// node, and only then refreshes the entry.
+// node, and only then refreshes the entry. A longer TTL, or none, stays as it is.
 func TestEntries_OfAServiceLiveForAtLeastThreeHeartbeats(t *testing.T) {
 	t.Parallel()
 	threeHeartbeats := new(3 * liveness.DefaultInterval)

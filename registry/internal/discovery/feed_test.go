@@ -17,6 +17,7 @@ func TestTakeForeign_AddsRefreshesAndRemovesEntriesOfOthers(t *testing.T) {
 	ipv4 := ipv6
 	ipv6.Address, ipv6.Priority = "2001:db8::5", 10 // the lower number is preferred
 	ipv4.Address, ipv4.Priority = "192.0.2.5", 20
+	// Subject is the key of an entry in the feed, and Origin names its publisher.
 	both := []registry.Foreign{{Subject: "ipv6", Entry: &ipv6, Origin: "other"}, {Subject: "ipv4", Entry: &ipv4}}
 
 	fixture.NoError(t, server.TakeForeign(fixture.Ctx, both))
@@ -24,9 +25,9 @@ func TestTakeForeign_AddsRefreshesAndRemovesEntriesOfOthers(t *testing.T) {
 	preferred := lookUpPreferred(t, server, model.RegistrationFilter{Cluster: "*", Service: "web"})
 	fixture.Equal(t, "preferred addresses", []string{ipv6.Address}, addressesOf(preferred))
 
-	revision := server.ServerInfo().Revision
+	revisionBefore := server.ServerInfo().Revision
 	fixture.NoError(t, server.TakeForeign(fixture.Ctx, both))
-	fixture.Equal(t, "revision after a refresh", revision, server.ServerInfo().Revision)
+	fixture.Equal(t, "revision after a refresh", revisionBefore, server.ServerInfo().Revision)
 
 	removal := []registry.Foreign{{Subject: "ipv6", Entry: nil, Reason: "Remove"}}
 	fixture.NoError(t, server.TakeForeign(fixture.Ctx, removal))

@@ -33,7 +33,7 @@ func TestLabelTargets_HaveTheAddressOfTheScrapedPort(t *testing.T) {
 		{
 			name:       "the second port of a published range",
 			portLabel:  "91",
-			published:  []model.PortMapping{{Port: 8090, Target: 90, Count: 2}},
+			published:  []model.PortMapping{{Port: 8090, Target: 90, Count: 2}}, // 8090 to 90, 8091 to 91
 			wantAtNode: true,
 			wantPort:   8091,
 		},
@@ -53,7 +53,7 @@ func TestLabelTargets_HaveTheAddressOfTheScrapedPort(t *testing.T) {
 					"prometheus.io/scrape": "true",
 					"prometheus.io/port":   test.portLabel,
 					"prometheus.io/path":   "/{{", // must not be read as a template
-					"team":                 "a",
+					"team":                 "a",   // is not for Prometheus, so it becomes no annotation
 				}
 
 				replica := runApp(t, cluster, app)
@@ -71,7 +71,8 @@ func TestLabelTargets_HaveTheAddressOfTheScrapedPort(t *testing.T) {
 				fixture.Equal(t, "owners", []string{string(replica.ID)}, targets[0].Owners)
 				wantAnnotations := model.Map{"prometheus.io/scrape": "true", "prometheus.io/path": "/{{"}
 				fixture.Equal(t, "annotations", wantAnnotations, targets[0].Annotations)
-				fixture.Equal(t, "entries in the feed, with the app's own", 1, len(lookUp(t, cluster.Server, "")))
+				// The feed has only the default entry of the app, and no target. The empty name matches all.
+				fixture.Equal(t, "entries in the feed", 1, len(lookUp(t, cluster.Server, "")))
 			})
 		})
 	}
@@ -111,7 +112,8 @@ func TestLabelTargets_AreOmittedIfUnwantedInvalidOrRedundant(t *testing.T) {
 				runApp(t, cluster, app)
 
 				fixture.Equal(t, "targets", 0, len(scrapeTargets(t, cluster.Server, "web")))
-				fixture.Equal(t, "entries in the feed, with the app's own", 1, len(lookUp(t, cluster.Server, "")))
+				// The feed still has the app's one ordinary entry. The empty name matches all.
+				fixture.Equal(t, "entries in the feed", 1, len(lookUp(t, cluster.Server, "")))
 			})
 		})
 	}
@@ -126,6 +128,7 @@ func TestLabelTargets_FollowHealthAndOmitCopies(t *testing.T) {
 		project.Apps[0].App.Labels = model.Map{"prometheus.io/scrape": "true", "prometheus.io/port": "9100"}
 		shop.Up(project)
 
+		// The copy try runs a second worker, but only that of shop is a target.
 		_, _, err := shop.Versions().Copy(fixture.Ctx, model.CopyProjectInput{Name: "shop", As: "try"})
 		fixture.NoError(t, err)
 		wantTargetCounts(t, shop.Cluster, targetCounts{Listed: 1, Withheld: 0})

@@ -18,9 +18,10 @@ func TestRegistrations_FilterByAnnotationsAfterDuplicatesAndBeforePriorities(t *
 		const demoted, promoted = "192.0.2.1", "192.0.2.2"
 		const best, secondBest = 1, 2
 		server := fixture.Open(t, fixture.Setup{})
-		// Another publisher still has the entry from when the first database was the primary.
+		// Another publisher still has the entry from when the demoted database was the primary.
 		outdated := registerDatabase(t, server, database{Address: demoted, Role: "primary", Priority: best})
 		fixture.NoError(t, server.TakeForeign(fixture.Ctx, []registry.Foreign{{Subject: "db", Entry: &outdated}}))
+		// This cluster's own entries show the roles after the failover. The first replaces its earlier entry.
 		registerDatabase(t, server, database{Address: demoted, Role: "standby", Priority: best})
 		registerDatabase(t, server, database{Address: promoted, Role: "primary", Priority: secondBest})
 
@@ -39,18 +40,19 @@ func TestWatchRegistrations_TellsWhenAnEntryLeavesTheFilter(t *testing.T) {
 		primaries := model.RegistrationFilter{Annotations: &model.Map{"role": "primary"}}
 		setup := fixture.Setup{Dir: t.TempDir()}
 		server := fixture.Open(t, setup)
+		// Role is the annotation "role". Registering an address again replaces its entry.
 		registerDatabase(t, server, database{Address: first, Role: "primary"})
-		registerDatabase(t, server, database{Address: second})
+		registerDatabase(t, server, database{Address: second}) // without a role
 		beforeChanges := model.Cursor{Epoch: server.View().Meta().Epoch, Position: server.View().Head()}
 
 		live, err := server.WatchRegistrations(fixture.UntilEnd(t), primaries, watch.Request{Initial: true})
 		fixture.NoError(t, err)
 		fixture.Equal(t, "initial events", []entryEvent{{Address: first}}, receiveEntryEvents(live))
 
-		registerDatabase(t, server, database{Address: first, Role: "standby"})
-		registerDatabase(t, server, database{Address: first, Role: "spare"}) // no event
-		registerDatabase(t, server, database{Address: second, Role: "primary"})
-		registerDatabase(t, server, database{Address: second})
+		registerDatabase(t, server, database{Address: first, Role: "standby"})  // leaves the filter
+		registerDatabase(t, server, database{Address: first, Role: "spare"})    // no event
+		registerDatabase(t, server, database{Address: second, Role: "primary"}) // enters the filter
+		registerDatabase(t, server, database{Address: second})                  // loses its role, and leaves
 		want := []entryEvent{{Address: first, Left: true}, {Address: second}, {Address: second, Left: true}}
 		fixture.Equal(t, "live events", want, receiveEntryEvents(live))
 

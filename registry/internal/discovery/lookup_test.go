@@ -25,9 +25,9 @@ func TestRegistrations_CostDoesNotGrowWithOtherEntries(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			feed := &fixture.Feed{}
 			server := fixture.Open(t, fixture.Setup{Feed: feed})
-			addForeignEntries(t, server, total)
+			addForeignEntries(t, server, total) // for the services s0, s1 and so on, each with entriesPerService
 			awaitPublishing()
-			statements, feedCalls := server.Database.Statements(), feed.Keeps.Load()+feed.Updates.Load()
+			statementsBefore, callsBefore := server.Database.Statements(), feed.Keeps.Load()+feed.Updates.Load()
 
 			allocationsAmong[total] = testing.AllocsPerRun(runs, func() {
 				filter := model.RegistrationFilter{Cluster: "prod", Protocol: "*", Service: "s3"}
@@ -37,8 +37,8 @@ func TestRegistrations_CostDoesNotGrowWithOtherEntries(t *testing.T) {
 				}
 			})
 
-			fixture.Equal(t, "SQL statements", statements, server.Database.Statements())
-			fixture.Equal(t, "calls to the feed", feedCalls, feed.Keeps.Load()+feed.Updates.Load())
+			fixture.Equal(t, "SQL statements", statementsBefore, server.Database.Statements())
+			fixture.Equal(t, "calls to the feed", callsBefore, feed.Keeps.Load()+feed.Updates.Load())
 		})
 	}
 
@@ -51,6 +51,7 @@ func TestRegistrations_CostDoesNotGrowWithOtherEntries(t *testing.T) {
 // return a zero one.
 func TestRegistrations_HaveATimeBeforeTheFeedWasReached(t *testing.T) {
 	t.Parallel()
+	// Nothing tells this server that it has read the feed.
 	server := fixture.Open(t, fixture.Setup{Feed: &fixture.Feed{}})
 
 	found, err := server.Registrations(model.RegistrationFilter{}, allPriorities)

@@ -32,7 +32,7 @@ func TestPublish_RepeatsAFailedCommit(t *testing.T) {
 		reportServices(t, cluster, unhealthy(web))
 		failNextCommit.Store(true) // the report is stored, and the withdrawal comes next
 
-		wantNoEntry(t, cluster.Server, "web")
+		wantNoEntry(t, cluster.Server, "web") // waits long enough for a second attempt
 		if failNextCommit.Load() {
 			t.Error("no commit has failed, so the test proves nothing")
 		}
@@ -45,7 +45,7 @@ func TestPublish_RepeatsAFailedCommit(t *testing.T) {
 func TestPublish_SendsOnlyDifferencesToAFeedThatAcceptsThem(t *testing.T) {
 	t.Parallel()
 	const flaps = 3
-	const changes = 2 * flaps
+	const changes = 2 * flaps // in each flap, the entry comes and goes
 	for _, test := range []struct {
 		name                         string
 		acceptsDifferences           bool
@@ -120,7 +120,7 @@ func TestPublish_RefreshesAnEntryAfterARestartOnlyOnceItsNodeIsHeard(t *testing.
 			t.Fatalf("before a heartbeat, the feed has %+v, want one entry that it may not refresh", inFeed)
 		}
 
-		restarted.Beat(t, cluster.TheNode)
+		restarted.Beat(t, cluster.TheNode) // the first heartbeat since the restart
 		wantOneEntry(t, restarted, "web")
 		if inFeed := feed.Entries(); len(inFeed) != 1 || !inFeed[0].Refresh {
 			t.Errorf("after a heartbeat, the feed has %+v, want one entry that it may refresh", inFeed)

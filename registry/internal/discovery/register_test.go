@@ -23,10 +23,10 @@ func TestRegister_AddsAnEntryUntilItIsDeregistered(t *testing.T) {
 		fixture.NoError(t, err)
 		fixture.Equal(t, "priority", model.DefaultPriority, entry.Priority)
 
-		revision := server.ServerInfo().Revision
+		revisionBefore := server.ServerInfo().Revision
 		_, _, err = server.Register(fixture.Ctx, db)
 		fixture.NoError(t, err)
-		fixture.Equal(t, "revision after the repetition", revision, server.ServerInfo().Revision)
+		fixture.Equal(t, "revision after the repetition", revisionBefore, server.ServerInfo().Revision)
 
 		server.Stop()
 		server = fixture.Open(t, setup)

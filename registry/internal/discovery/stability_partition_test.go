@@ -13,6 +13,7 @@ import (
 func TestStability_ASingleSilentNodeLosesItsEntries(t *testing.T) {
 	t.Parallel()
 	withWebOnFiveNodes(t, func(t *testing.T, cluster *fixture.HeartbeatCluster) {
+		// Each of the nodes n0 to n4 has one entry of web. A fresh entry is one that is not STALE.
 		wantEntryCounts(t, cluster, entryCounts{Fresh: 5})
 
 		stopHeartbeats(cluster, "n0")
@@ -30,6 +31,7 @@ func TestStability_ASingleSilentNodeLosesItsEntries(t *testing.T) {
 func TestStability_PartitionProtectionKeepsEntriesAsStale(t *testing.T) {
 	t.Parallel()
 	withWebOnFiveNodes(t, func(t *testing.T, cluster *fixture.HeartbeatCluster) {
+		// Each of the nodes n0 to n4 has one entry of web. Only n4 keeps sending heartbeats.
 		stopHeartbeats(cluster, "n0", "n1", "n2", "n3")
 		cluster.Advance(10 * time.Minute)
 		fixture.Equal(t, "partition protection", model.Holds, cluster.ClusterHealth().Brake.Status)

@@ -27,13 +27,14 @@ func TestStability_EntryComesAfterStableForAndGoesAtOnce(t *testing.T) {
 		passing := healthy(web)
 		passing.Checks = []model.CheckResult{{Name: "tcp", Status: model.CheckOK}}
 		reportServices(t, cluster, passing)
-		wantNoEntry(t, cluster.Server, "web")
+		wantNoEntry(t, cluster.Server, "web") // StableFor has not passed
 		if cluster.NotRegistered(cluster.Service(web.ID)) == "" {
 			t.Error("NotRegistered gives no reason for the missing entry")
 		}
 
 		time.Sleep(input.StableFor)
 		wantOneEntry(t, cluster.Server, "web")
+		// Refresh lets the feed renew the TTL of the entry.
 		if inFeed := feed.Entries(); len(inFeed) != 1 || !inFeed[0].Refresh {
 			t.Errorf("the feed has %+v, want one entry that it may refresh", inFeed)
 		}
@@ -136,7 +137,7 @@ func TestStability_AStopWithdrawsTheEntryWhileTheServiceStillRuns(t *testing.T) 
 
 		_, _, err := cluster.StopService(fixture.Ctx, web.ID)
 		fixture.NoError(t, err)
-		reportServices(t, cluster, healthy(web))
+		reportServices(t, cluster, healthy(web)) // the process still runs
 
 		wantNoEntry(t, cluster.Server, "web")
 		fixture.Equal(t, "entries in the feed", 0, len(feed.Entries()))
@@ -191,12 +192,13 @@ func TestStability_AnUnreachablePortMattersOnlyWithRequireReachable(t *testing.T
 				reportNodeConditions(t, cluster, []model.NodeConditionInput{ofAnotherService})
 				wantOneEntry(t, cluster.Server, "web")
 
+				// Now the port of web itself is closed. The node reports that as a notice, and not as a fault.
 				ofWeb := model.NodeConditionInput{Code: model.PortUnreachable, Object: string(web.ID), Notice: true}
 				reportNodeConditions(t, cluster, []model.NodeConditionInput{ofWeb})
 				awaitPublishing()
 				fixture.Equal(t, "entries of web", test.wantEntriesWhileClosed, len(lookUp(t, cluster.Server, "web")))
 
-				reportNodeConditions(t, cluster, nil)
+				reportNodeConditions(t, cluster, nil) // the port is reachable again
 				wantOneEntry(t, cluster.Server, "web")
 			})
 		})

@@ -19,7 +19,8 @@ import (
 func TestExternal_AlertsNameTheCauseAndNoSecret(t *testing.T) {
 	t.Parallel()
 	withAlertingCluster(t, func(t *testing.T, cluster *healthtest.FaultyCluster, hosts *outside.Hosts) {
-		const secret, adviceOnPort = "PRIVATE", "another port"
+		const secret = "PRIVATE"
+		const adviceOnPort = "another port" // a part of the advice that suits only a refused connection
 		hosts.Set(outside.Refuses, hostA)
 		hosts.Set(outside.Silent, hostB)
 		hosts.Answer(hostC, httpAnswer("502 "+secret))
@@ -30,12 +31,16 @@ func TestExternal_AlertsNameTheCauseAndNoSecret(t *testing.T) {
 			want, wantNot []string
 		}{
 			{address: hostA, want: []string{"connection refused", adviceOnPort}},
-			{address: hostB, want: []string{"timed out after 5s while connecting", "firewall"}, wantNot: []string{adviceOnPort}},
+			{
+				address: hostB,
+				want:    []string{"timed out after 5s while connecting", "firewall"},
+				wantNot: []string{adviceOnPort},
+			},
 			{address: hostC, want: []string{"502 Bad Gateway"}, wantNot: []string{adviceOnPort}},
 			{address: hostD, want: []string{"does not contain the expected text"}, wantNot: []string{adviceOnPort}},
 			{address: hostE, want: []string{"after that redirect: the host name does not resolve"}},
 			{
-				address: "gone.example",
+				address: "gone.example", // no simulated host has this name
 				want:    []string{"the host name does not resolve", "DNS records"},
 				wantNot: []string{adviceOnPort},
 			},
@@ -46,7 +51,7 @@ func TestExternal_AlertsNameTheCauseAndNoSecret(t *testing.T) {
 				Name:               fmt.Sprint("shop", k),
 				Address:            site.address,
 				Port:               80,
-				RegisterWhenStable: noEntries(),
+				RegisterWhenStable: noEntries(), // only the check of an unpublished service follows redirects
 				Checks: []model.Check{
 					{Name: "c", Kind: model.HTTPCheck, Path: "/" + secret + "?key=" + secret, Body: secret},
 				},
@@ -55,7 +60,7 @@ func TestExternal_AlertsNameTheCauseAndNoSecret(t *testing.T) {
 		}
 		cluster.RunFor(checkTimeout)
 
-		alerts := cluster.WantAlerts(3*time.Minute, alertOfSite...)
+		alerts := cluster.WantAlerts(3*time.Minute, alertOfSite...) // waits, and expects one alert for each site
 
 		for _, alert := range alerts {
 			site := sites[slices.Index(alertOfSite, "problem "+alert.Subject)]
@@ -79,7 +84,8 @@ func TestExternal_AlertsAreSilencedByItsName(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
 		db := register(t, server, tcpCheckedDB(hostA))
 
-		silence, _, err := server.Alerts().Silence(fixture.Ctx, model.SilenceAlertsInput{Subject: "db", Duration: time.Hour})
+		byName := model.SilenceAlertsInput{Subject: "db", Duration: time.Hour}
+		silence, _, err := server.Alerts().Silence(fixture.Ctx, byName)
 
 		fixture.NoError(t, err)
 		fixture.Equal(t, "subject", "service/"+string(db.ID), silence.Subject)

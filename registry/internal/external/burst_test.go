@@ -36,11 +36,12 @@ func TestExternal_ChecksDoNotRunInABurst(t *testing.T) {
 			addresses = append(addresses, hostAddress(number))
 		}
 
-		time.Sleep(2*checkInterval + checkInterval/2)
+		time.Sleep(2*checkInterval + checkInterval/2) // skips the first runs
 		if burst := measureLargestBurst(hosts, checkInterval); burst > allowedBurst {
 			t.Errorf("after they were registered together, %d checks run at once, want at most %d", burst, allowedBurst)
 		}
 
+		// All hosts time out, so the server takes itself to be cut off. Then they all recover at once.
 		hosts.Set(outside.Silent, addresses...)
 		time.Sleep(4 * checkInterval)
 		wantProblems(t, server, problemcode.ServerCutOff)

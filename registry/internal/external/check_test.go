@@ -21,10 +21,12 @@ func TestExternal_FollowsRedirectsOnlyWhileItIsNotPublished(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, hosts := openWithSimulatedHosts(t)
+		// A redirects to B, which is broken.
 		hosts.Answer(hostA, httpAnswer("302 Found", "Location: http://shop.example/"))
 		hosts.Resolve("shop.example", hostB)
 		hosts.Answer(hostB, httpAnswer("502 Bad Gateway"))
 
+		// A service is published by default. Its check connects only to A.
 		db := register(t, server, dbWithCheck(hostA, model.Check{Kind: model.HTTPCheck}))
 		time.Sleep(time.Second)
 		wantDBEntriesAt(t, server, hostA)
@@ -32,6 +34,7 @@ func TestExternal_FollowsRedirectsOnlyWhileItIsNotPublished(t *testing.T) {
 		fixture.Equal(t, "warnings", []string{model.WarnRedirectUnchecked}, warningCodes(server, db.ID))
 		wantNoProblems(t, server)
 
+		// Unpublished, its check follows the redirect, and gets the error of B.
 		update(t, server, model.UpdateServiceInput{ID: "db", RegisterWhenStable: noEntries()})
 		time.Sleep(checkInterval)
 		wantHealth(t, server, db.ID, model.HealthBad)
@@ -59,7 +62,7 @@ func TestExternal_AnHourlyCheckFailsAndRecoversWithinItsFirstHour(t *testing.T) 
 		time.Sleep(longestExcuse / 2)
 		wantHealth(t, server, db.ID, model.HealthBad)
 
-		time.Sleep(3 * input.RemoveAfter)
+		time.Sleep(3 * input.RemoveAfter) // the service fails all that time, but must not be removed
 		hosts.Answer(hostA, httpAnswer("200 OK"))
 		time.Sleep(3 * time.Minute) // the pauses between the retries double
 		wantHealth(t, server, db.ID, model.HealthOK)
@@ -77,7 +80,7 @@ func TestExternal_AnEditedCheckKeepsItsStatusAndRunsAtOnce(t *testing.T) {
 		db := register(t, server, dbWithCheck(hostA, hourly))
 		time.Sleep(time.Second)
 		wantHealth(t, server, db.ID, model.HealthOK)
-		hosts.Set(outside.Silent, hostA)
+		hosts.Set(outside.Silent, hostA) // the next run will time out, which shows when it has begun
 
 		hourly.Path = "/other"
 		update(t, server, model.UpdateServiceInput{ID: "db", Checks: []model.Check{hourly}})
@@ -149,10 +152,10 @@ func TestExternal_KeepsResponseTimesOnlyInMemory(t *testing.T) {
 		const answeredRuns = 6
 		server, hosts := openWithSimulatedHosts(t)
 		db := register(t, server, tcpCheckedDB(hostA))
-		time.Sleep(answeredRuns*checkInterval - time.Millisecond)
+		time.Sleep(answeredRuns*checkInterval - time.Millisecond) // until just before the seventh run
 
 		hosts.Set(outside.Silent, hostA)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // these runs time out, and add no response times
 		times, err := server.ResponseTimes(server.Service(db.ID), 10*time.Minute)
 		fixture.NoError(t, err)
 		fixture.Equal(t, "response times in the last ten minutes", answeredRuns, len(times[0].Points))
@@ -164,9 +167,10 @@ func TestExternal_KeepsResponseTimesOnlyInMemory(t *testing.T) {
 		if firstCheckResult(server, db.ID).Duration == nil {
 			t.Error("the API shows no response time for a run with an answer")
 		}
-		fixture.Equal(t, "stored response time", nil, server.Service(db.ID).CheckResults[0].Duration)
+		stored := server.Service(db.ID).CheckResults[0]
+		fixture.Equal(t, "stored response time", nil, stored.Duration)
 
-		_, err = server.ResponseTimes(server.Service(db.ID), 25*time.Hour)
+		_, err = server.ResponseTimes(server.Service(db.ID), 25*time.Hour) // more than the day that is kept
 		fixture.WantCode(t, err, model.Invalid)
 	})
 }
@@ -187,7 +191,8 @@ func TestExternal_AServerThatMayNotPingBlamesNoService(t *testing.T) {
 
 		isPingDenied.Store(true)
 		_, _, err := server.RegisterService(fixture.Ctx, dbWithCheck(hostC, ping))
-		fixture.WantText(t, err, "ping_group_range")
+		fixture.WantText(t, err, "ping_group_range") // the setting of the kernel that permits pings
+		// Any update must still succeed.
 		update(t, server, model.UpdateServiceInput{ID: dbA.ID, StableFor: new(time.Second)})
 		time.Sleep(3 * time.Minute)
 
@@ -206,6 +211,7 @@ func TestExternal_WritesNothingWhileNothingChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		setup, hosts := setupWithSimulatedHosts(t)
 		server := fixture.Open(t, setup)
+		// A always passes its check, B always fails it, and C reports to a TTL check.
 		hosts.Set(outside.Refuses, hostB)
 		register(t, server, tcpCheckedDB(hostA))
 		register(t, server, tcpCheckedDB(hostB))
@@ -219,19 +225,19 @@ func TestExternal_WritesNothingWhileNothingChanges(t *testing.T) {
 			}
 		}
 		keepLeaseAliveForAMinute() // every check has found its status
-		commits, dials, head := server.Stats().Commits, hosts.Dials.Load(), server.View().Head()
+		commitsBefore, dialsBefore, headBefore := server.Stats().Commits, hosts.Dials.Load(), server.View().Head()
 
 		keepLeaseAliveForAMinute()
-		fixture.Equal(t, "commits", commits, server.Stats().Commits)
+		fixture.Equal(t, "commits", commitsBefore, server.Stats().Commits)
 		const wantRuns = int64(2 * time.Minute / checkInterval) // two TCP checks, for a minute
-		if runs := hosts.Dials.Load() - dials; runs < wantRuns-1 || runs > wantRuns+1 {
+		if runs := hosts.Dials.Load() - dialsBefore; runs < wantRuns-1 || runs > wantRuns+1 {
 			t.Errorf("the checks ran %d times, want about %d", runs, wantRuns)
 		}
 
 		restartAfterDowntime(t, server, setup, time.Hour)
 		time.Sleep(leaseTTL - time.Second)
 		wantDBEntriesAt(t, server, hostA, hostC)
-		fixture.Equal(t, "last change after the restart", head, server.View().Head())
+		fixture.Equal(t, "last change after the restart", headBefore, server.View().Head())
 		time.Sleep(2 * time.Second) // the TTL expires
 		wantDBEntriesAt(t, server, hostA)
 	})

@@ -30,7 +30,12 @@ func TestExternal_SaysWhyItHasNoEntry(t *testing.T) {
 				wantReason: "it has no port",
 			},
 			{
-				input:      model.RegisterServiceInput{Name: "db", Address: hostC, Port: dbPort, RegisterWhenStable: noEntries()},
+				input: model.RegisterServiceInput{
+					Name:               "db",
+					Address:            hostC,
+					Port:               dbPort,
+					RegisterWhenStable: noEntries(),
+				},
 				wantReason: "its settings ask for no entry",
 			},
 			{
@@ -58,8 +63,8 @@ func TestExternal_ANewAddressEndsTheWaitOfAFlappingService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const failures = 9 // enough for a wait of minutes
 		server, _ := openWithSimulatedHosts(t)
-		register(t, server, tcpCheckedDB(hostA)) // keeps the name served
-		flapping := register(t, server, leasedDB(hostB))
+		register(t, server, tcpCheckedDB(hostA))         // without another entry of db, the wait would be waived
+		flapping := register(t, server, leasedDB(hostB)) // has a TTL check named alive
 		for range failures {
 			reportAlive(t, server, flapping.ID)
 			time.Sleep(time.Second)
@@ -69,11 +74,13 @@ func TestExternal_ANewAddressEndsTheWaitOfAFlappingService(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 
+		// After an update of another setting, B is healthy but still waits.
 		update(t, server, model.UpdateServiceInput{ID: flapping.ID, RemoveAfter: new(time.Hour)})
 		reportAlive(t, server, flapping.ID)
 		time.Sleep(10 * time.Second)
 		wantDBEntriesAt(t, server, hostA)
 
+		// After a move to C, it is published at once.
 		update(t, server, model.UpdateServiceInput{ID: flapping.ID, Address: new(hostC)})
 		reportAlive(t, server, flapping.ID)
 		time.Sleep(time.Second)
@@ -110,7 +117,7 @@ func TestExternal_WarnsOfAManualEntryThatOutlastsAMaintenance(t *testing.T) {
 		time.Sleep(time.Second)
 
 		wantDBEntriesAt(t, server, hostA, hostB)
-		fixture.Equal(t, "warnings of A", 1, len(warningCodes(server, dbA.ID)))
+		fixture.Equal(t, "warnings of A", 1, len(warningCodes(server, dbA.ID))) // about the manual entry
 		fixture.Equal(t, "warnings of B", 0, len(warningCodes(server, dbB.ID)))
 	})
 }
@@ -130,6 +137,7 @@ func TestExternal_WhyNamesAManualEntryThatOutlastsAFailure(t *testing.T) {
 
 		wantDBEntriesAt(t, server, hostA)
 		fixes := server.WhyCluster(fixture.Ctx).Problems[0].Remedies
+		// The arguments are the cluster, the protocol, the name and the address of the entry.
 		want := "muster registration remove main tcp db " + hostA + " --port 5432"
 		fixture.Equal(t, "command of the last fix", want, fixes[len(fixes)-1].Command)
 	})
@@ -142,6 +150,7 @@ func TestExternal_AFirstReportPublishesInItsOwnCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const stableFor = 5 * time.Second
 		server, _ := openWithSimulatedHosts(t)
+		// Both services have a TTL check, so they are not healthy before their first report.
 		immediate := register(t, server, leasedDB(hostA))
 		input := leasedDB(hostB)
 		input.StableFor = stableFor
@@ -169,7 +178,8 @@ func TestExternal_OnlyAnHTTPCheckOfItsOwnPortChangesTheProtocolOfItsEntry(t *tes
 	synctest.Test(t, func(t *testing.T) {
 		const otherPort = 8008
 		server, _ := openWithSimulatedHosts(t)
-		db := register(t, server, tcpCheckedDB(hostA))
+		db := register(t, server, tcpCheckedDB(hostA)) // on dbPort
+		// Each step replaces the check of the step before.
 		for _, step := range []struct {
 			check        model.Check
 			wantProtocol string
@@ -204,6 +214,7 @@ func TestExternal_YieldsItsNameToAnApp(t *testing.T) {
 
 		entry := fixture.WantEntries(t, cluster.Server, "web", 1)[0]
 		fixture.Equal(t, "owners of the entry", []string{string(replica.ID)}, entry.Owners)
+		// Explain returns the text of `muster why`. The bare name now means the app.
 		wantContains(t, cluster.Explain("web"), "app web")
 		wantContains(t, cluster.Explain("web@"+early.Address), "WARNING")
 		wantContains(t, cluster.Explain("web@"+early.Address), "an app publishes main/web")

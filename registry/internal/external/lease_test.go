@@ -46,7 +46,7 @@ func TestLease_EndsItsAlertAsRemoved(t *testing.T) {
 		subject := "service/" + string(register(t, cluster.Server, input).ID)
 		cluster.RunFor(5 * time.Second)
 
-		// Nobody reports, so the TTL expires.
+		// Nobody reports, so the TTL expires, and later the lease is removed. WantAlerts waits for the given time.
 		cluster.WantAlerts(removeAfter, "problem "+subject)
 		resolved := cluster.WantAlerts(removeAfter, "resolved "+subject)
 
@@ -56,8 +56,8 @@ func TestLease_EndsItsAlertAsRemoved(t *testing.T) {
 	})
 }
 
-// A lease is removed only after it has failed for its whole RemoveAfter in one piece. That time begins again after a
-// restart of the server, and after a maintenance.
+// A lease is a service with a TTL check and RemoveAfter. It is removed only after it has failed for its whole
+// RemoveAfter without a break. That time begins again after a restart of the server, and after a maintenance.
 func TestLease_CountsAgainAfterARestartAndAMaintenance(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -82,8 +82,8 @@ func TestLease_CountsAgainAfterARestartAndAMaintenance(t *testing.T) {
 	})
 }
 
-// A lease in an instance may have recovered while its node is silent. So its failure counts only while that node sends
-// heartbeats.
+// A lease is a service with RemoveAfter. One in an instance may have recovered while its node is silent. So its failure
+// counts only while that node sends heartbeats.
 func TestLease_InAnInstanceWaitsForItsNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -101,8 +101,10 @@ func TestLease_InAnInstanceWaitsForItsNode(t *testing.T) {
 		time.Sleep(2 * removeAfter) // without heartbeats
 		fixture.Equal(t, "status on a silent node", model.ServiceRunning, server.Service(lease.ID).Status)
 
+		// The node returns, and the check still fails.
 		reportCheckFromNode(t, node, lease, model.CheckCritical)
 		sleepWithHeartbeats(t, node, removeAfter+30*time.Second)
+		// The lease stays REMOVING until its node confirms the removal.
 		fixture.Equal(t, "status after the node's return", model.ServiceRemoving, server.Service(lease.ID).Status)
 	})
 }

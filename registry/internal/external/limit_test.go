@@ -22,7 +22,8 @@ func TestExternal_LimitsTheRunsOfAllChecks(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
 		input := model.RegisterServiceInput{Name: "db", Port: dbPort}
 		for k := range checksPerService {
-			input.Checks = append(input.Checks, model.Check{Name: fmt.Sprint("c", k), Kind: model.TCPCheck, Interval: interval})
+			check := model.Check{Name: fmt.Sprint("c", k), Kind: model.TCPCheck, Interval: interval}
+			input.Checks = append(input.Checks, check)
 		}
 		for number := 1; number <= servicesThatFit; number++ {
 			input.Address = hostAddress(number)
@@ -58,7 +59,7 @@ func TestExternal_LimitsTheAnnotationsOfAllEntries(t *testing.T) {
 		annotations := annotationsOf32KiB()
 		withLargeEntries := func(address string, entryCount int) model.RegisterServiceInput {
 			input := leasedDB(address)
-			input.Replace = true
+			input.Replace = true // registering an address again replaces its service
 			for k := range entryCount {
 				entry := model.RegistrationSpec{Cluster: fmt.Sprint("c", k), Protocol: "tcp", Annotations: annotations}
 				input.RegisterWhenStable = append(input.RegisterWhenStable, entry)
@@ -92,6 +93,7 @@ func TestExternal_LimitsTheAnnotationsOfAllEntries(t *testing.T) {
 		_, _, err = server.Register(fixture.Ctx, largeManualEntry)
 		fixture.NoError(t, err)
 
+		// After a restart, the manual entry still counts, so the service cannot have its eighth entry back.
 		restartAfterDowntime(t, server, setup, time.Second)
 		_, _, err = server.RegisterService(fixture.Ctx, withLargeEntries(firstAddress, entriesPerService))
 		fixture.WantCode(t, err, model.Limit)

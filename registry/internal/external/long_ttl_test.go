@@ -28,8 +28,8 @@ func backupJob(ttl time.Duration) model.RegisterServiceInput {
 	return model.RegisterServiceInput{Name: "backup", Address: "nas", Checks: checks}
 }
 
-// The deadline of a job counts from its stored report, also after a restart of the server. A second report within
-// reportPrecision is not stored.
+// The deadline of a job, which is a service with a long TTL, counts from its stored report, also after a restart of the
+// server. A report that follows within reportPrecision is not stored, so the server adds that margin to the deadline.
 func TestLongTTL_KeepsItsDeadlineAcrossARestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -38,12 +38,12 @@ func TestLongTTL_KeepsItsDeadlineAcrossARestart(t *testing.T) {
 		server := fixture.Open(t, setup)
 		job := register(t, server, backupJob(ttl))
 		reportAlive(t, server, "backup")
-		reportedAt, head := *firstCheckResult(server, job.ID).ReportedAt, server.View().Head()
+		reportedAt, headBefore := *firstCheckResult(server, job.ID).ReportedAt, server.View().Head()
 		deadline := reportedAt.Add(ttl + reportPrecision)
 
 		time.Sleep(time.Minute)
 		reportAlive(t, server, "backup")
-		fixture.Equal(t, "last change after a second report", head, server.View().Head())
+		fixture.Equal(t, "last change after a second report", headBefore, server.View().Head())
 
 		restartAfterDowntime(t, server, setup, ttl-5*time.Minute)
 		fixture.Equal(t, "time of the last report", reportedAt, *firstCheckResult(server, job.ID).At)
@@ -60,15 +60,15 @@ func TestLongTTL_KeepsItsDeadlineAcrossARestart(t *testing.T) {
 	})
 }
 
-// If a deadline passes while the server is down, the job may have tried to report. It gets graceAfterStart to try
-// again.
+// If the TTL of a job expires while the server is down, the job may have tried to report. So the server waits for
+// graceAfterStart, five minutes, in which the job can try again.
 func TestLongTTL_AwaitsAReportThatFellIntoADowntime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const ttl = 25 * time.Hour
 		setup, _ := setupWithSimulatedHosts(t)
 		server := fixture.Open(t, setup)
-		job := register(t, server, backupJob(ttl))
+		job := register(t, server, backupJob(ttl)) // the service backup, which must report within that TTL
 		reportAlive(t, server, "backup")
 
 		restartAfterDowntime(t, server, setup, ttl+5*time.Hour)
@@ -87,14 +87,16 @@ func TestLongTTL_CountsMissedIntervalsFromItsCreation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		setup, _ := setupWithSimulatedHosts(t)
 		server := fixture.Open(t, setup)
-		input := backupJob(day)
+		input := backupJob(day) // has a TTL check of a day
 		input.Checks[0].FailAfter = 2
 		job := register(t, server, input)
 
+		// An hour before the two days end. After each start, a TTL cannot expire for graceAfterStart.
 		restartAfterDowntime(t, server, setup, 2*day-time.Hour)
 		time.Sleep(graceAfterStart + time.Minute)
 		wantHealth(t, server, job.ID, model.HealthUnknown)
 
+		// Just after the two days.
 		restartAfterDowntime(t, server, setup, time.Hour)
 		time.Sleep(graceAfterStart + time.Minute)
 		wantHealth(t, server, job.ID, model.HealthBad)
@@ -110,17 +112,18 @@ func TestLongTTL_ANewNameEndsNoOutage(t *testing.T) {
 		input := backupJob(day)
 		input.Checks[0].Name = "old-name"
 		job := register(t, server, input)
+		// The job never reports, so it fails after its TTL of a day. A stopped server makes that wait cheap.
 		restartAfterDowntime(t, server, setup, day+time.Hour)
 		time.Sleep(graceAfterStart + time.Minute)
 		wantHealth(t, server, job.ID, model.HealthBad)
 
 		renamed := backupJob(day)
 		renamed.Checks[0].Name, renamed.Replace = "alive", true
-		register(t, server, renamed)
+		register(t, server, renamed) // Replace applies it to the same service
 		time.Sleep(time.Minute)
 		wantHealth(t, server, job.ID, model.HealthBad)
 
-		reportAlive(t, server, "backup")
+		reportAlive(t, server, "backup") // to the check alive
 		time.Sleep(time.Second)
 		wantHealth(t, server, job.ID, model.HealthOK)
 	})
@@ -143,12 +146,13 @@ func TestLongTTL_ANewNameKeepsTheDeadline(t *testing.T) {
 				const ttl = 25 * time.Hour
 				setup, _ := setupWithSimulatedHosts(t)
 				server := fixture.Open(t, setup)
-				input := backupJob(ttl)
+				input := backupJob(ttl) // the service backup, which must report within that TTL
 				job := register(t, server, input)
 				if test.hasReported {
 					reportAlive(t, server, "backup")
 				}
 				deadline := time.Now().Add(ttl)
+				// Skip to ten minutes before the deadline. A stopped server makes that wait cheap.
 				restartAfterDowntime(t, server, setup, ttl-10*time.Minute)
 
 				input.Checks[0].Name = "renamed"
@@ -156,6 +160,7 @@ func TestLongTTL_ANewNameKeepsTheDeadline(t *testing.T) {
 
 				time.Sleep(time.Until(deadline) - time.Minute)
 				wantHealth(t, server, job.ID, test.wantBeforeDeadline)
+				// The server adds reportPrecision, because the stored time of a report may be that much too early.
 				time.Sleep(time.Until(deadline) + reportPrecision + time.Minute)
 				wantHealth(t, server, job.ID, model.HealthBad)
 			})
@@ -170,7 +175,7 @@ func TestLongTTL_CountsFromTheUpgradeOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		setup, _ := setupWithSimulatedHosts(t)
 		server := fixture.Open(t, setup)
-		job := register(t, server, backupJob(day))
+		job := register(t, server, backupJob(day)) // has a TTL check of a day
 		reportAlive(t, server, "backup")
 
 		// Store the result as 0.8.0 did, in a server that runs no checks and so leaves it alone.
@@ -182,7 +187,7 @@ func TestLongTTL_CountsFromTheUpgradeOnce(t *testing.T) {
 			return nil
 		})
 
-		// The upgrade.
+		// The upgrade, 20 hours after the report. After each start, a TTL cannot expire for graceAfterStart.
 		restartAfterDowntime(t, server, setup, 20*time.Hour)
 		time.Sleep(graceAfterStart + time.Minute)
 		wantHealth(t, server, job.ID, model.HealthOK)

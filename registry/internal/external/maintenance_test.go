@@ -29,6 +29,7 @@ func TestMaintenance_WithdrawsAServiceAndHidesItsProblem(t *testing.T) {
 		time.Sleep(checkInterval)
 		wantProblems(t, server, problemcode.ServiceUnhealthy)
 
+		// The maintenance of A has no end, and that of B lasts for a minute.
 		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: failed.ID})
 		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: healthy.ID, Duration: new(duration)})
 		end := time.Now().Add(duration)
@@ -37,11 +38,13 @@ func TestMaintenance_WithdrawsAServiceAndHidesItsProblem(t *testing.T) {
 		wantNoProblems(t, server)
 		wantAllViewsAgree(t, watcher)
 
+		// Shortly before B's maintenance ends, both are IDLE, and A's check still fails.
 		time.Sleep(time.Until(end) - 9*time.Second)
 		wantNoDBEntries(t, server)
 		wantWatcherShows(t, watcherOfName, severities{failed.ID: model.SeverityIdle, healthy.ID: model.SeverityIdle})
 		wantHealth(t, server, failed.ID, model.HealthBad)
 
+		// Just after that end, B is back.
 		time.Sleep(time.Until(end) + 2*time.Second)
 		wantDBEntriesAt(t, server, hostB)
 		wantAllViewsAgree(t, watcher)
@@ -63,6 +66,7 @@ func TestMaintenance_InAnInstanceIsNoFlapAndNoProblem(t *testing.T) {
 		sleepWithHeartbeats(t, node, time.Second)
 		watcher := watchHealth(t, server, model.HealthFilter{})
 		takeNewEvents := server.Follow(t, fixture.Ctx, nil, watch.Request{}) // a watcher without a filter
+		// Each beginning or end of a maintenance is one event, while web keeps passing its check.
 		setAndWantEntries := func(input model.SetMaintenanceInput, wantEntries int) {
 			t.Helper()
 			setMaintenance(t, server, input)
@@ -72,6 +76,7 @@ func TestMaintenance_InAnInstanceIsNoFlapAndNoProblem(t *testing.T) {
 			fixture.Equal(t, "events", 1, len(takeNewEvents()))
 			wantAllViewsAgree(t, watcher)
 		}
+		// A maintenance of the node covers its service web.
 		begin := model.SetMaintenanceInput{NodeID: string(node.TheNode.ID)}
 		end := model.SetMaintenanceInput{NodeID: string(node.TheNode.ID), End: true}
 
@@ -80,13 +85,14 @@ func TestMaintenance_InAnInstanceIsNoFlapAndNoProblem(t *testing.T) {
 			setAndWantEntries(end, 1)
 		}
 
+		// The check fails during a maintenance.
 		setAndWantEntries(begin, 0)
 		reportCheckFromNode(t, node, web, model.CheckCritical)
 		sleepWithHeartbeats(t, node, 10*time.Second)
 		fixture.Equal(t, "problems", 0, server.WhyCluster(fixture.Ctx).ProblemCount)
 		wantAllViewsAgree(t, watcher)
 
-		time.Sleep(time.Minute) // without heartbeats, so the node falls silent
+		time.Sleep(time.Minute) // the views must also agree once the node has fallen silent
 		wantAllViewsAgree(t, watcher)
 	})
 }
@@ -106,6 +112,7 @@ func TestMaintenance_OfANodeCoversItsExternalServicesAndNoReplicas(t *testing.T)
 		register(t, server, input)
 		cluster.RunFor(checkInterval)
 
+		// A maintenance of the replica itself is refused.
 		_, err := server.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{ServiceID: replica.ID})
 		fixture.WantText(t, err, "node drain")
 
@@ -113,6 +120,7 @@ func TestMaintenance_OfANodeCoversItsExternalServicesAndNoReplicas(t *testing.T)
 		fixture.Equal(t, "service in maintenance", "db", result.Services[0].Name)
 		fixture.Equal(t, "skipped service", replica.Name, result.Skipped[0].Name)
 
+		// db gets a maintenance of its own, which outlasts the node's.
 		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: "db"})
 		setMaintenance(t, server, model.SetMaintenanceInput{NodeID: nodeID, End: true})
 		time.Sleep(time.Second)
@@ -145,13 +153,15 @@ func TestMaintenance_OfANodeEndsForAServiceThatLeavesIt(t *testing.T) {
 	})
 }
 
-// A lease does not expire during maintenance. So a REGISTRAR key may set a maintenance only for its own service, and
-// for at most a day. Registering again ends that maintenance, but the key can never end one that an ADMIN has set.
+// A service with a TTL check is not removed during maintenance, even if its program is gone. So a REGISTRAR key may set
+// a maintenance only for its own service, and for at most a day. Registering again ends that maintenance, but the key
+// can never end one that an ADMIN has set.
 func TestMaintenance_ARegistrarControlsOnlyItsOwnForADay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
 		owner, stranger := newRegistrarOfDB(t, server, "owner"), newRegistrarOfDB(t, server, "stranger")
+		// The registration is on hostA, and has Replace, so it can be repeated. The role is only an annotation.
 		db := registerAs(t, server, owner, replacingDBWithRole("primary"))
 		reportAliveAs(t, server, owner, "db")
 		forADay := model.SetMaintenanceInput{ServiceID: db.ID, Duration: new(day)}
@@ -167,14 +177,14 @@ func TestMaintenance_ARegistrarControlsOnlyItsOwnForADay(t *testing.T) {
 			fixture.Equal(t, "the owner's maintenance "+name, model.Forbidden, model.CodeOf(err))
 		}
 
-		// The owner's maintenance.
+		// The owner's maintenance ends when the owner registers again.
 		_, err = server.SetMaintenance(owner, forADay)
 		fixture.NoError(t, err)
 		wantNoDBEntries(t, server)
 		registerAs(t, server, owner, replacingDBWithRole("primary"))
 		wantDBEntriesAt(t, server, hostA)
 
-		// An ADMIN's maintenance.
+		// An ADMIN's maintenance ends neither on the owner's request, nor by a registration with new settings.
 		setMaintenance(t, server, forADay)
 		_, err = server.SetMaintenance(owner, model.SetMaintenanceInput{ServiceID: "db", End: true})
 		fixture.WantCode(t, err, model.Forbidden)

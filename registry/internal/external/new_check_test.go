@@ -44,7 +44,8 @@ func TestExternal_RefusesNewJSONConditionsThatCannotPass(t *testing.T) {
 			check := checkOfJSON(refused.path, refused.value)
 			_, _, err := server.RegisterService(fixture.Ctx, dbWithCheck(hostB, check))
 			fixture.WantText(t, err, refused.wantAdvice)
-			_, _, err = server.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: db.ID, Checks: []model.Check{check}})
+			withCheck := model.UpdateServiceInput{ID: db.ID, Checks: []model.Check{check}}
+			_, _, err = server.UpdateService(fixture.Ctx, withCheck)
 			fixture.WantCode(t, err, model.Invalid)
 		}
 
@@ -55,7 +56,7 @@ func TestExternal_RefusesNewJSONConditionsThatCannotPass(t *testing.T) {
 			{path: "q", value: "-1"},
 		} {
 			check := checkOfJSON(accepted.path, accepted.value)
-			update(t, server, model.UpdateServiceInput{ID: db.ID, Checks: []model.Check{check}})
+			update(t, server, model.UpdateServiceInput{ID: db.ID, Checks: []model.Check{check}}) // must succeed
 		}
 	})
 }
@@ -68,9 +69,10 @@ func TestExternal_KeepsStoredJSONConditionsThatANewCheckCannotHave(t *testing.T)
 		const newPort = 8080
 		server, _ := openWithSimulatedHosts(t)
 		db := register(t, server, tcpCheckedDB(hostA))
-		oldCheck := checkOfJSON("$.q", "<100")
+		oldCheck := checkOfJSON("$.q", "<100") // today, both the $ and the < are refused
 		storeCheckWithoutValidation(t, server, db.ID, oldCheck)
 
+		// These three requests must succeed, because they keep the condition.
 		update(t, server, model.UpdateServiceInput{ID: "db", Port: new(newPort)})
 
 		oldCheck.Name, oldCheck.Path = "renamed", "/other"
@@ -92,7 +94,7 @@ func TestExternal_KeepsStoredJSONConditionsThatANewCheckCannotHave(t *testing.T)
 func TestExternal_ANewDNSCheckBesideAWebsiteUsesPort53(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const portOfService = 0
+		const portOfService = 0 // a check that is stored without a port uses that of its service
 		server, _ := openWithSimulatedHosts(t)
 		website := model.Check{Name: "c", Kind: model.HTTPCheck}
 		websiteOnOtherPort := model.Check{Name: "c", Kind: model.HTTPCheck, Port: 8080}
@@ -111,6 +113,7 @@ func TestExternal_ANewDNSCheckBesideAWebsiteUsesPort53(t *testing.T) {
 			{name: "that was given", otherCheck: website, givenPort: 5353, wantPort: 5353},
 			{name: "beside a website on another port", otherCheck: websiteOnOtherPort, wantPort: portOfService},
 			{name: "beside TCP", otherCheck: tcp, wantPort: portOfService},
+			// The step before has stored the DNS check without a port.
 			{name: "of a check that is stored without one", otherCheck: website, wantPort: portOfService},
 		} {
 			input := dbWithCheck(hostA, model.Check{
@@ -124,7 +127,7 @@ func TestExternal_ANewDNSCheckBesideAWebsiteUsesPort53(t *testing.T) {
 
 			db := register(t, server, input)
 
-			fixture.Equal(t, "port "+step.name, step.wantPort, db.Checks[0].Port)
+			fixture.Equal(t, "port "+step.name, step.wantPort, db.Checks[0].Port) // the DNS check
 		}
 	})
 }

@@ -27,9 +27,11 @@ func TestReplace_AppliesTheSettingsAndKeepsTheResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
 		owner := newRegistrarOfDB(t, server, "owner")
+		// The registration has Replace, a RemoveAfter of a minute, and an entry with the annotation role.
 		original := registerAs(t, server, owner, replacingDBWithRole("primary"))
 		reportAliveAs(t, server, owner, "db")
 
+		// The replacement has another role, and no RemoveAfter.
 		input := replacingDBWithRole("replica")
 		input.RemoveAfter = 0
 		replaced := registerAs(t, server, owner, input)
@@ -60,13 +62,15 @@ func TestReplace_TakesOverOnlyFromARevokedRegistrar(t *testing.T) {
 			Role:  model.Registrar,
 			Scope: &model.KeyScope{Services: []string{"db"}, Clusters: []string{"test"}},
 		})
-		input := replacingDBWithRole("primary") // in the cluster main
+		input := replacingDBWithRole("primary") // has Replace, and an entry in the cluster main
 		db := registerAs(t, server, oldKey, input)
 		reportAliveAs(t, server, oldKey, "db")
 
+		// The old key is still valid.
 		_, _, err := server.RegisterService(newKey, input)
 		fixture.WantCode(t, err, model.Forbidden)
 
+		// The old key is revoked, but a key whose scope lacks the cluster main still cannot take over.
 		_, _, err = server.RevokeAccessKey(fixture.Ctx, "old")
 		fixture.NoError(t, err)
 		inOtherCluster := input
@@ -74,12 +78,14 @@ func TestReplace_TakesOverOnlyFromARevokedRegistrar(t *testing.T) {
 		_, _, err = server.RegisterService(keyForOtherCluster, inOtherCluster)
 		fixture.WantCode(t, err, model.Forbidden)
 
+		// The new key takes over. The service has no entry until that key has reported.
 		registerAs(t, server, newKey, input)
 		time.Sleep(5 * time.Second)
 		wantNoDBEntries(t, server)
 		reportAliveAs(t, server, newKey, db.ID)
 		wantDBEntriesAt(t, server, hostA)
 
+		// An ADMIN registers a service, and the new key tries to replace it.
 		ofAdmin := input
 		ofAdmin.Port++ // makes it another service
 		register(t, server, ofAdmin)

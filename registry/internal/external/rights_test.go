@@ -47,6 +47,7 @@ func TestExternal_RefusesInvalidRegistrations(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
 		operator := newCaller(t, server, model.CreateAccessKeyInput{Name: "operator", Role: model.Operator})
 
+		// leasedDBWith changes a valid lease, which is a service with a TTL check and RemoveAfter.
 		for name, input := range map[string]model.RegisterServiceInput{
 			"an address with a port":  tcpCheckedDB("db.example:80"),
 			"a mistyped IP address":   tcpCheckedDB("10.0.0.256"),
@@ -74,7 +75,8 @@ func TestExternal_RefusesRegistrationsBeyondTheCallersRights(t *testing.T) {
 		oneNode := &model.KeyScope{Nodes: []string{"n1"}}
 		admin := fixture.Ctx
 		operator := newCaller(t, server, model.CreateAccessKeyInput{Name: "operator", Role: model.Operator})
-		limited := newCaller(t, server, model.CreateAccessKeyInput{Name: "limited", Role: model.Operator, Scope: oneNode})
+		limited := newCaller(t, server,
+			model.CreateAccessKeyInput{Name: "limited", Role: model.Operator, Scope: oneNode})
 		agent := newCaller(t, server, model.CreateAccessKeyInput{Name: "agent", Role: model.NodeAgent, Scope: oneNode})
 
 		for _, test := range []struct {
@@ -94,6 +96,7 @@ func TestExternal_RefusesRegistrationsBeyondTheCallersRights(t *testing.T) {
 				want:   model.Forbidden,
 			},
 			{
+				// No secret named token exists.
 				name:   "a missing secret",
 				caller: admin,
 				input:  dbWithCheck(hostA, checkSendingSecret("token")),
@@ -125,10 +128,14 @@ func TestRegistrar_RegistersOnlyTTLChecksWithinItsScope(t *testing.T) {
 			Scope: &model.KeyScope{Services: []string{"db"}, Clusters: []string{"main"}},
 		})
 
+		// The key may register leasedDB, the service db with a TTL check. Each case differs from that as its name says.
 		for name, input := range map[string]model.RegisterServiceInput{
-			"a TCP check":  tcpCheckedDB(hostA),
-			"a node":       leasedDBWith(func(in *model.RegisterServiceInput) { in.NodeID = "n1" }),
-			"an instance":  leasedDBWith(func(in *model.RegisterServiceInput) { in.Address, in.InstanceID = "", "i-1" }),
+			"a TCP check": tcpCheckedDB(hostA),
+			"a node":      leasedDBWith(func(in *model.RegisterServiceInput) { in.NodeID = "n1" }),
+			"an instance": leasedDBWith(func(in *model.RegisterServiceInput) {
+				in.Address, in.InstanceID = "", "i-1"
+			}),
+			// Without a port the service has no entry, so only its own name can be refused.
 			"another name": leasedDBWith(func(in *model.RegisterServiceInput) { in.Name, in.Port = "other", 0 }),
 
 			"an entry in another cluster": leasedDBWithEntry(model.RegistrationSpec{Cluster: "prod"}),
@@ -152,6 +159,7 @@ func TestRegistrar_ChangesOnlyItsOwnServices(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
 		owner, stranger := newRegistrarOfDB(t, server, "owner"), newRegistrarOfDB(t, server, "stranger")
+		// Both services are named db, and have a TTL check, so each is published only after a report.
 		ofOwner := registerAs(t, server, owner, leasedDB(hostA))
 		ofAdmin := register(t, server, leasedDB(hostB))
 
@@ -159,6 +167,7 @@ func TestRegistrar_ChangesOnlyItsOwnServices(t *testing.T) {
 		time.Sleep(time.Second)
 		wantDBEntriesAt(t, server, hostA)
 
+		// The stranger can neither report for, register again, update nor remove the service of another.
 		_, err := server.ReportCheck(stranger, aliveReport(ofOwner.ID))
 		fixture.WantCode(t, err, model.NotFound)
 		for _, foreign := range []*model.Service{ofOwner, ofAdmin} {
@@ -190,6 +199,7 @@ func TestRegistrar_CannotChangeOrWithdrawTheEntryOfAnother(t *testing.T) {
 		reportAliveAs(t, server, registrar, own.ID)
 		reportAlive(t, server, ofAdmin.ID)
 
+		// The registrar replaces its entry at A by the ADMIN's entry at B, with a better priority.
 		sameEntry := []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp", Address: hostB, Priority: new(1)}}
 		updateAs(t, server, registrar, model.UpdateServiceInput{ID: "db", RegisterWhenStable: sameEntry})
 		time.Sleep(time.Second)
@@ -213,7 +223,7 @@ func TestExternal_PermissionIsTestedAtEachRun(t *testing.T) {
 		admin := fixture.Ctx
 		operator := newCaller(t, server, model.CreateAccessKeyInput{Name: "operator", Role: model.Operator})
 		hosts.Resolve("db.example", hostA)
-		db := registerAs(t, server, operator, tcpCheckedDB("DB.example"))
+		db := registerAs(t, server, operator, tcpCheckedDB("DB.example")) // the case of a host name does not matter
 		time.Sleep(untilNextRun)
 		wantHealth(t, server, db.ID, model.HealthOK)
 
@@ -228,6 +238,7 @@ func TestExternal_PermissionIsTestedAtEachRun(t *testing.T) {
 		time.Sleep(untilNextRun)
 		wantHealth(t, server, db.ID, model.HealthBad)
 
+		// An empty update changes only whose rights the check has.
 		updateAs(t, server, admin, model.UpdateServiceInput{ID: "db"})
 		time.Sleep(untilNextRun)
 		wantHealth(t, server, db.ID, model.HealthOK)
@@ -247,7 +258,7 @@ func TestCheckSecret_OnlyAnAdminChangesItsTarget(t *testing.T) {
 		fixture.SetSecret(t, server.Registry, "token", "Bearer first")
 		operator := newCaller(t, server, model.CreateAccessKeyInput{Name: "operator", Role: model.Operator})
 		check := checkSendingSecret("token")
-		db := register(t, server, dbWithCheck(hostA, check))
+		db := register(t, server, dbWithCheck(hostA, check)) // as an ADMIN
 		withOtherPath := check
 		withOtherPath.Path = "/echo"
 
@@ -286,7 +297,7 @@ func TestCheckSecret_ReachesOnlyTheNodeOfItsService(t *testing.T) {
 		fixture.Equal(t, "users of the secret", []string{"web"}, changed.Secret.Users)
 
 		for _, node := range cluster.Machines {
-			want := ""
+			want := "" // the other node gets nothing
 			if node.UID == cluster.NodeOf(replica).UID {
 				want = "second"
 			}

@@ -42,6 +42,8 @@ func TestCutOff_EmptiesNoNameOfASmallCluster(t *testing.T) {
 				const siteCount = 10
 				setup, hosts := setupWithSimulatedHosts(t)
 				server := fixture.Open(t, setup)
+				// The checks run at whole intervals after the server's start. The cut-off begins 2 s before such a run,
+				// so even the short one hits it.
 				shortlyBeforeARun := time.Now().Add(4*checkInterval - 2*time.Second)
 				var addresses []string
 				for number := 1; number <= siteCount; number++ {
@@ -59,6 +61,7 @@ func TestCutOff_EmptiesNoNameOfASmallCluster(t *testing.T) {
 					time.Sleep(time.Second)
 				}
 
+				// The server is cut off, and then connected again. Each site has one entry all the time.
 				hosts.Set(outside.Silent, addresses...)
 				wantEntryCountThroughout(t, server, test.cutOffFor, siteCount)
 				hosts.Set(outside.Accepts, addresses...)

@@ -31,7 +31,7 @@ func TestExternal_ACheckIsConfirmedOnlyByItsLastRunWithItsPresentSettings(t *tes
 		time.Sleep(time.Minute)
 		wantHealthyWithUnconfirmed(none)
 
-		// One run fails, and the next one passes.
+		// One run fails, which is fewer than FailAfter, and the next one passes.
 		hosts.Set(outside.Refuses, hostA)
 		time.Sleep(untilNextRun)
 		wantHealthyWithUnconfirmed(onlyTCP)

@@ -41,13 +41,14 @@ func TestUpdate_AnAddedCheckDoesNotWithdrawTheEntry(t *testing.T) {
 		checks := append(input.Checks, model.Check{Name: "needs-two-runs", Kind: model.TCPCheck, PassAfter: 2})
 		update(t, server, model.UpdateServiceInput{ID: "db", Checks: checks})
 		time.Sleep(time.Second)
-		wantDBEntriesAt(t, server, hostA)
+		wantDBEntriesAt(t, server, hostA) // the new check has run only once
 		time.Sleep(checkInterval + time.Second)
-		wantDBEntriesAt(t, server, hostA)
+		wantDBEntriesAt(t, server, hostA) // it has passed twice
 
-		head := server.View().Head()
+		headBefore := server.View().Head()
+		// ResetEntries asks for the default entry, which the service already has.
 		update(t, server, model.UpdateServiceInput{ID: "db", Checks: checks, ResetEntries: true})
-		fixture.Equal(t, "last change after a repetition", head, server.View().Head())
+		fixture.Equal(t, "last change after a repetition", headBefore, server.View().Head())
 	})
 }
 
@@ -62,7 +63,7 @@ func TestUpdate_ANewAddressIsPublishedOnlyAfterItsChecksPass(t *testing.T) {
 		register(t, server, input)
 		time.Sleep(checkInterval + time.Second)
 		wantDBEntriesAt(t, server, hostA)
-		hosts.Set(outside.Silent, hostB)
+		hosts.Set(outside.Silent, hostB) // no check passes at the new address yet
 
 		update(t, server, model.UpdateServiceInput{ID: "db", Address: new(hostB)})
 		time.Sleep(time.Second)
@@ -70,7 +71,7 @@ func TestUpdate_ANewAddressIsPublishedOnlyAfterItsChecksPass(t *testing.T) {
 		wantNoProblems(t, server)
 
 		hosts.Set(outside.Accepts, hostB)
-		time.Sleep(3 * checkInterval)
+		time.Sleep(3 * checkInterval) // enough for a timeout and two passing runs
 		wantDBEntriesAt(t, server, hostB)
 	})
 }
@@ -86,6 +87,7 @@ func TestUpdate_KeepsAServiceUnpublishedUntilItsEntriesAreReset(t *testing.T) {
 		wantDBEntriesAt(t, server, hostA)
 
 		update(t, server, model.UpdateServiceInput{ID: "db", RegisterWhenStable: noEntries()})
+		// A later update of other settings does not mention the entries.
 		update(t, server, model.UpdateServiceInput{ID: "db", Port: new(dbPort + 1), Checks: []model.Check{}})
 		time.Sleep(time.Second)
 		wantNoDBEntries(t, server)
@@ -110,7 +112,7 @@ func TestUpdate_WorksAfterTheLossOfTheServicesNode(t *testing.T) {
 		register(t, cluster.Server, input)
 
 		cluster.Silent[node.UID] = true // its agent sends no more reports
-		cluster.RunFor(6 * time.Minute)
+		cluster.RunFor(6 * time.Minute) // long enough for the server to remove the node
 
 		fixture.Equal(t, "the node is live", false, cluster.View().NodeByUID(node.UID).Live())
 		wantDBEntriesAt(t, cluster.Server, hostA)

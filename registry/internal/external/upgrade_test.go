@@ -38,6 +38,7 @@ func openLeaderWithFollowerOfFormat(t *testing.T, format core.Format) *fixture.S
 // A follower from before external services could not store one, so the leader refuses it until the upgrade is complete.
 func TestExternal_WaitsForTheUpgradeOfAllServers(t *testing.T) {
 	t.Parallel()
+	// The follower is named s2. Its data format is the last one without external services.
 	server := openLeaderWithFollowerOfFormat(t, core.FormatExternalServices-1)
 
 	_, _, err := server.RegisterService(fixture.Ctx, leasedDB(hostA))
@@ -59,8 +60,9 @@ func TestExternal_IsAcceptedDuringALaterUpgrade(t *testing.T) {
 // them in registrations and updates, and accepts other checks.
 func TestExternal_NewSettingsOfChecksWaitForAllServers(t *testing.T) {
 	t.Parallel()
+	// The follower's data format has external services, but not the settings in the table.
 	server := openLeaderWithFollowerOfFormat(t, core.FormatExternalChecks-1)
-	register(t, server, tcpCheckedDB(hostA))
+	register(t, server, tcpCheckedDB(hostA)) // a plain TCP check is accepted
 
 	for name, check := range map[string]model.Check{
 		"a minimum size":   {Kind: model.HTTPCheck, MinBytes: 1},
@@ -85,14 +87,15 @@ func TestExternal_NewSettingsOfChecksWaitForAllServers(t *testing.T) {
 func TestCheck_NewKindsNeedANewAgent(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
-	joinNode(t, server, "without-features")
-	instance := server.Launch(t, fixture.Launch(model.Nano))
+	joinNode(t, server, "without-features")                  // like an old agent, it announces no features
+	instance := server.Launch(t, fixture.Launch(model.Nano)) // on that node
 
 	for missingFeature, check := range map[string]model.Check{
 		model.FeatureCheckGRPC:    {Name: "c", Kind: model.GRPCCheck},
 		model.FeatureCheckHeaders: {Name: "c", Kind: model.HTTPCheck, Headers: []model.CheckHeader{{Name: "A"}}},
 	} {
-		input := model.RegisterServiceInput{InstanceID: instance.ID, Name: "api", Port: 80, Checks: []model.Check{check}}
+		input := model.RegisterServiceInput{InstanceID: instance.ID, Name: "api", Port: 80}
+		input.Checks = []model.Check{check}
 
 		_, _, err := server.RegisterService(fixture.Ctx, input)
 

@@ -50,6 +50,7 @@ func TestUptime_AnOutageBeginsWithItsFirstFailedRun(t *testing.T) {
 		time.Sleep(4 * time.Minute)
 		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: dbB.ID, Duration: new(time.Minute)})
 		time.Sleep(2 * time.Minute)
-		fixture.Equal(t, "outages, latest first", []time.Duration{time.Minute, 5 * time.Minute}, outageDurations(t, server))
+		latestFirst := []time.Duration{time.Minute, 5 * time.Minute}
+		fixture.Equal(t, "outages", latestFirst, outageDurations(t, server))
 	})
 }

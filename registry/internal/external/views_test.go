@@ -71,7 +71,7 @@ func TestExternal_IsSelectedByNameAndAddress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
-		joinNode(t, server, "unrelated")
+		joinNode(t, server, "unrelated") // the watcher of a service must not get this node
 		register(t, server, tcpCheckedDB(hostA))
 		register(t, server, tcpCheckedDB(hostB))
 		watcherOfB := watchHealth(t, server, model.HealthFilter{ServiceID: new(model.ServiceID("db@" + hostB))})
@@ -123,9 +123,11 @@ func TestExternal_ALookupShowsTheCallersOwnWrite(t *testing.T) {
 		fixture.NoError(t, err)
 		wantNoDBEntries(t, server)
 
+		// Only the service at C is left, so the name db means that one.
 		reportAlive(t, server, "db")
 		wantDBEntriesAt(t, server, hostC)
 
+		// Time is virtual, so it passes only if the request waits.
 		began := time.Now()
 		reportAlive(t, server, "db")
 		fixture.Equal(t, "duration of the second report", 0, time.Since(began))

@@ -16,12 +16,13 @@ func TestAdvice_ADomainThatOutlastsItsDatabaseNeedsARestart(t *testing.T) {
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
 		ingress := deployBehindIngress(t, cluster, web)
-		ledger := addExternalService(t, cluster, "ledger")
+		ledger := addExternalService(t, cluster, "ledger") // the database, which the server checks by TCP
+		// An update adds the host name of ledger to the environment of web, so the server knows that web uses it.
 		web.Command, web.Uses = "serve-v2", ledger
 		updateWithoutAlerts(t, cluster, web)
 		cluster.RunFor(5 * time.Minute)
 
-		// Pages fail, but the database has not been down.
+		// Some pages get server errors, but the database has not been down.
 		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true})
 		cluster.RunFor(10 * time.Second)
 		wantNotContains(t, whyText(t, cluster, "shop/web"), "is back")
@@ -54,11 +55,16 @@ func TestAdvice_AnAppThatOutlastsItsDependencyNeedsARestart(t *testing.T) {
 		cluster.deployAndWait(t, shopProject(
 			appSpec{
 				Name:          "web",
+				Command:       "web",
 				PublishedPort: 8080,
 				DependsOn:     []model.Dependency{{App: "migrate", Condition: "COMPLETED"}},
 			},
-			appSpec{Name: "migrate", DependsOn: []model.Dependency{{App: "db", Condition: "HEALTHY"}}},
-			appSpec{Name: "db", Volume: "data"}))
+			appSpec{
+				Name:      "migrate",
+				Command:   "migrate",
+				DependsOn: []model.Dependency{{App: "db", Condition: "HEALTHY"}},
+			},
+			appSpec{Name: "db", Command: "db", Volume: "data"}))
 		cluster.Advance(5 * time.Minute)
 
 		// Only web fails.
@@ -98,7 +104,7 @@ func TestAdvice_PagesThatHangBlameARunningMigration(t *testing.T) {
 		// An update starts a migration, which does not end.
 		update := shopProject(web)
 		update.Apps[0].App.BeforeDeploy = []string{"migrate"}
-		cluster.simulateCommand("migrate", runsHealthy)
+		cluster.simulateCommand("migrate", runsHealthy) // keeps running, and never exits
 		cluster.startUpdate(t, update)
 		cluster.RunFor(15 * time.Second)
 		why = whyText(t, cluster, "shop/web")
@@ -121,7 +127,7 @@ func TestAdvice_AFailedJobNamesItsExternalService(t *testing.T) {
 		project := shopProject(appSpec{Name: "web"})
 		project.Jobs = []model.JobInput{{
 			JobSettings: model.JobSettings{Name: "report", App: "web", Command: []string{"report"}},
-			Env:         model.Map{"DB": ledger.FeedName},
+			Env:         model.Map{"DB": ledger.FeedName}, // its host name
 		}}
 		cluster.deployAndWait(t, project)
 

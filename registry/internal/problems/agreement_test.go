@@ -21,7 +21,7 @@ func TestSeverity_AllViewsAgreeOnEachStatusOfAnAppOrProject(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		cluster.deployAndWait(t, shopProject(appSpec{Name: "web"}))
-		cluster.deployWebApp(t, model.HostInput{Host: "a.localhost"}) // an app outside of that project
+		cluster.deployWebApp(t, model.HostInput{Host: "a.localhost"}) // the app "web", outside of that project
 		cluster.RunFor(time.Minute)
 		subscriber := subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
 
@@ -68,6 +68,7 @@ func TestSeverity_AllViewsAgreeOnEachStatusOfAnInstanceOrService(t *testing.T) {
 		cluster.deployAndWait(t, shopProject(appSpec{Name: "web"})) // a bystander on another node
 		cluster.RunFor(time.Minute)
 		const cpus, memoryMB = 4, 4096
+		// No simulated agent reports for n4, so nothing corrects what the test writes.
 		node := cluster.Join(t, "n4", cpus, memoryMB)
 		subscriber := subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
 
@@ -96,6 +97,7 @@ func TestSeverity_AllViewsAgreeOnEachStatusOfAnInstanceOrService(t *testing.T) {
 			t.Log("the node", step.name)
 			cluster.editNode(node.ID, step.edit)
 
+			// The combinations give over 100 objects. Fewer would mean that the comparison has skipped some.
 			if compared := wantAllViewsAgree(t, subscriber); compared < 100 {
 				t.Errorf("only %d objects were compared, want at least 100", compared)
 			}

@@ -17,13 +17,13 @@ import (
 func TestAlerts_NoneForOneJumpOfTheClock(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		cluster.RunFor(time.Minute)
+		cluster.RunFor(time.Minute) // the server finishes its start
 
 		for range 6 {
 			cluster.setClockForward(time.Hour)
 
 			runUntilProblem(t, cluster, "EXPIRY_POSTPONED")
-			cluster.RunFor(70 * time.Second)
+			cluster.RunFor(70 * time.Second) // a problem that lasted would get its alert in this time
 			wantNoNewAlerts(t, cluster)
 		}
 	})
@@ -38,12 +38,13 @@ func TestAlerts_AnOpenOneHidesNoLaterOne(t *testing.T) {
 		cluster.Wait(time.Minute)
 		wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "app/web"})
 
+		// Two outages, so that the end of the first is shown not to hide the second.
 		for range 2 {
 			cluster.simulateCommand("serve", crashes)
 			cluster.Wait(time.Minute)
 			wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "app/web"})
 
-			cluster.setClockForward(24 * time.Hour)
+			cluster.setClockForward(24 * time.Hour) // a reminder is due
 			cluster.Wait(time.Minute)
 			reminder := wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "app/web"})
 			fixture.Equal(t, "the code of the reminder", "APP_UNHEALTHY", reminder.Code)
@@ -60,10 +61,12 @@ func TestAlerts_AnOpenOneHidesNoLaterOne(t *testing.T) {
 func TestAlerts_ANewerBrokenVersionIsSentAgain(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		// The server requests the front page of each new version, and gets the status given to proxiedShopAnswering.
 		cluster.restartServerWith(simulateFrontPages)
 		cluster.deployAndWait(t, proxiedShopAnswering(http.StatusOK)) // version 1
 		cluster.Wait(time.Minute)
-		wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "cluster/NO_INGRESS"}) // unrelated
+		// The project has a domain, and this cluster has no ingress. That alert is unrelated to the versions.
+		wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "cluster/NO_INGRESS"})
 
 		cluster.startUpdate(t, proxiedShopAnswering(http.StatusInternalServerError))
 		cluster.Wait(4 * time.Minute)
@@ -75,7 +78,7 @@ func TestAlerts_ANewerBrokenVersionIsSentAgain(t *testing.T) {
 		second := wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "project/shop"})
 		wantContains(t, second.Summary, "version 3 of project shop is broken")
 
-		cluster.Wait(15 * time.Minute)
+		cluster.Wait(15 * time.Minute) // the same broken version is not sent again
 		wantNoNewAlerts(t, cluster)
 	})
 }

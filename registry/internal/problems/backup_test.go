@@ -31,6 +31,7 @@ func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
 		}
 
 		failBackupsWithNewestOfAge(47 * time.Hour)
+		// The destination fails with the error "away", which has hit the backups of both volumes.
 		destination := volumes.PlaceHealth{Fault: "away", Backups: names}
 		recordHealthOfDestination(cluster, destination)
 		cluster.Wait(time.Minute)
@@ -47,10 +48,12 @@ func TestBackups_BecomeCriticalByTheAgeOfTheNewest(t *testing.T) {
 		fixture.Equal(t, "the severity of the second alert", model.SeverityCritical, escalation.Severity)
 		wantContains(t, whyTextOfCluster(cluster), "CRITICAL BACKUP_PLACE_FAILING",
 			"the newest backup of the volume data is 2d")
+		// Each volume still has its own problem, which why hides behind that of the destination.
 		ofVolumes := openProblems(t, cluster, "VOLUME_BACKUP_LATE")
 		fixture.Equal(t, "the severity of the second volume's own problem", model.SeverityCritical,
 			ofVolumes[1].Severity)
 
+		// The server also finds a damaged file in a backup of the volume data.
 		destination.Damage = []volumes.Damage{{Volume: "data", File: "data/config"}}
 		recordHealthOfDestination(cluster, destination)
 		cluster.Wait(time.Minute)
@@ -70,8 +73,9 @@ func TestBackups_BecomeCriticalADayAfterTheFirstFailure(t *testing.T) {
 		cluster.runWebAppWithVolumes(t, "data")
 
 		cluster.setClockForward(23 * time.Hour)
-		cluster.Advance(40 * time.Second)
+		cluster.Advance(40 * time.Second) // the server evaluates its backups again
 		wantContains(t, whyTextOfCluster(cluster), "WARNING BACKUP_LATE", "WARNING VOLUME_BACKUP_LATE")
+		// A restart must not begin the day again. HOLDS is the status of a condition that is present.
 		cluster.restartServer()
 		subscription := subscribeToHealth(t, cluster.Server, healthArguments{Filter: allOfHealth(), Initial: true})
 		fixture.Equal(t, "the conditions after 23 hours", []statusEvent{

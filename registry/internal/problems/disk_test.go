@@ -21,14 +21,14 @@ const mebibyte = 1 << 20
 func TestDisk_TheAdviceNamesWhatCanBeDeleted(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		cluster.runWebAppWithVolumes(t, "data")
+		cluster.runWebAppWithVolumes(t, "data") // on n1
 		copies := []model.KeptVolume{
 			{Name: "data.a", Node: "n1"},
 			{Name: "data.b", Node: "n1"},
-			{Name: "data.newer", Node: "n1", LeftBy: model.OperationRecovery},
+			{Name: "data.newer", Node: "n1", LeftBy: model.OperationRecovery}, // so it may have newer data
 		}
 		for _, kept := range copies {
-			cluster.putVolumeOnDisk("n1", kept.Name, "rows")
+			cluster.putVolumeOnDisk("n1", kept.Name, "any content")
 		}
 		cluster.editVolumeRecord("data", func(record *model.VolumeRecord) { record.Kept = copies })
 		// The node has measured only one of the copies.
@@ -69,7 +69,7 @@ func TestDisk_BecomesCriticalWhenItsSpaceIsExhausted(t *testing.T) {
 		full := model.NodeConditionInput{
 			Code:          model.DiskFull,
 			Message:       "full",
-			ReasonCode:    model.BecauseNoSpace,
+			ReasonCode:    model.BecauseNoSpace, // nearly full
 			ReasonSubject: "/",
 		}
 		cluster.keepReportingConditions(t, "n1", full)
@@ -77,7 +77,7 @@ func TestDisk_BecomesCriticalWhenItsSpaceIsExhausted(t *testing.T) {
 		fixture.Equal(t, "the severity at first", model.SeverityWarning,
 			openProblems(t, cluster, model.DiskFull)[0].Severity)
 
-		full.ReasonCode = model.BecauseSpaceExhausted
+		full.ReasonCode = model.BecauseSpaceExhausted // completely full
 		cluster.keepReportingConditions(t, "n1", full)
 		cluster.RunFor(15 * time.Second)
 
@@ -92,7 +92,7 @@ func TestDisk_TheAdviceForTheServerNamesUnusedImages(t *testing.T) {
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		storeUnusedImagesOf32MiB(cluster)
 
-		causeProblem(t, cluster, "DISK_LOW")
+		causeProblem(t, cluster, "DISK_LOW") // the server's disk has no free space
 
 		problem := runUntilProblem(t, cluster, "DISK_LOW")
 		wantContains(t, problem.Remedies[1].Text, "images take 32 MiB")
@@ -105,10 +105,11 @@ func TestAdvice_OthersFillTheDisk(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		cluster.runWebAppWithVolumes(t, "data")
+		// The volume data takes 7 MiB of the 990 MiB in use on n1. A restore has kept the empty copy data.empty.
 		cluster.editVolumeRecord("data", func(record *model.VolumeRecord) {
 			record.Kept = []model.KeptVolume{{Name: "data.empty", Node: "n1"}}
 		})
-		cluster.putVolumeOnDisk("n1", "data", "rows")
+		cluster.putVolumeOnDisk("n1", "data", "any content")
 		cluster.putVolumeOnDisk("n1", "data.empty", "")
 		cluster.Disks.Directories = []model.VolumeDirectory{
 			{Name: "data", Size: new(int64(7 * mebibyte))},
@@ -138,6 +139,7 @@ func TestAdvice_OthersFillTheDiskOfTheServer(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		dataDir := cluster.Dir
+		// The server's own files take about 20 MiB of a full disk of 1024 MiB.
 		fixture.NoError(t, os.WriteFile(filepath.Join(dataDir, "image"), make([]byte, 20*mebibyte), 0o600))
 
 		fullDisk := model.Disk{Path: dataDir, Size: 1024 * mebibyte, Free: 0}
@@ -148,7 +150,7 @@ func TestAdvice_OthersFillTheDiskOfTheServer(t *testing.T) {
 		problem := runUntilProblem(t, cluster, "DISK_LOW")
 		reasons := fmt.Sprint(problem.Because)
 		wantContains(t, reasons, "the server's own files take", "of the 1024 MiB in use")
-		wantNotContains(t, reasons, "less than") // the 20 MiB are enough to get a figure
+		wantNotContains(t, reasons, "less than") // the wording for a size too small to state
 		fixture.Equal(t, "the first fix", `du -xhd3 "$(stat -Lc %m `+dataDir+`)" | sort -h`,
 			problem.Remedies[0].Command)
 	})

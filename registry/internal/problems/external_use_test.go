@@ -29,12 +29,13 @@ func TestExternalUse_IsTheFirstCauseOfADomain(t *testing.T) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
 		ingress := deployBehindIngress(t, cluster, web)
 		ledger := addExternalService(t, cluster, "ledger")
+		// An update adds the host name of ledger to the environment of web, so the server knows that web uses it.
 		web.Command, web.Uses = "serve-v2", ledger
 		updateWithoutAlerts(t, cluster, web)
 
 		ledger.refuseConnections()
 		cluster.RunFor(15 * time.Second)
-		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true})
+		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true}) // some pages get server errors
 		cluster.RunFor(2 * time.Minute)
 
 		const cause = "shop/web uses the external service ledger, which is down"
@@ -42,7 +43,7 @@ func TestExternalUse_IsTheFirstCauseOfADomain(t *testing.T) {
 		ofService := openProblems(t, cluster, "SERVICE_UNHEALTHY")[0]
 		ofDomain := openProblems(t, cluster, "HOST_NOT_SERVED")[0]
 		fixture.Equal(t, "the cause of the domain's problem", &ofService.ID, ofDomain.CauseID)
-		fixture.Equal(t, "its severity", model.SeverityWarning, ofDomain.Severity)
+		fixture.Equal(t, "its severity", model.SeverityWarning, ofDomain.Severity) // because the outage is partial
 		fixture.Equal(t, "its first reason", cause, ofDomain.Because[0])
 		for _, object := range []string{"shop", "shop/web"} {
 			why := askWhy(t, fixture.Ctx, cluster.Server, object)
@@ -60,6 +61,8 @@ func TestExternalUse_IsTheFirstCauseOfAnApp(t *testing.T) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
 		deployBehindIngress(t, cluster, web)
 		ledger := addExternalService(t, cluster, "ledger")
+		// An update adds the host name of ledger to the environment of web, so the server knows that web uses it. That
+		// recent update would also be a reason to advise a rollback.
 		web.Command, web.Uses = "serve-v2", ledger
 		updateWithoutAlerts(t, cluster, web)
 
@@ -93,6 +96,8 @@ func TestExternalUse_ASilentServiceIsOnlyAPossibleCause(t *testing.T) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
 		deployBehindIngress(t, cluster, web)
 		ledger := addExternalService(t, cluster, "ledger")
+		// An update adds the host name of ledger to the environment of web, so the server knows that web uses it. That
+		// recent update would also be a reason to advise a rollback.
 		web.Command, web.Uses = "serve-v2", ledger
 		updateWithoutAlerts(t, cluster, web)
 
@@ -114,12 +119,15 @@ func TestExternalUse_TheLastServiceOfANameNamesItsApps(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		ledger := addExternalService(t, cluster, "ledger")
+		// Uses puts the host name of ledger into the environment of web.
 		cluster.deployAndWait(t, shopProject(appSpec{Name: "web", Uses: ledger}))
 		keyOfBlog := callerWithKey(t, cluster.Server, "ci", model.Deployer, model.KeyScope{Project: "blog"})
 
+		// As an administrator.
 		wantContains(t, warningsOfService(fixture.Ctx, cluster, ledger), "SERVICE_IN_USE", "is used by shop/web")
 		wantNotContains(t, warningsOfService(keyOfBlog, cluster, ledger), "shop")
 
+		// A second ledger, at another address.
 		_, _, err := cluster.RegisterService(fixture.Ctx, serviceWithTCPCheck("ledger", "198.51.100.6"))
 		fixture.NoError(t, err)
 		cluster.RunFor(15 * time.Second)
@@ -144,12 +152,14 @@ func TestExternalUse_AStoredValueStaysOutOfTheChangeLog(t *testing.T) {
 			model.SetProjectVariablesInput{Project: "shop", Variables: model.Map{"DB": ledger.FeedName}})
 		fixture.NoError(t, err)
 		revisionBefore := cluster.View().Head().Revision
+		// An update makes web use ledger, through the stored variable only.
 		web.Command = "serve-v2"
 		update := shopProject(web)
 		update.Apps[0].App.Env["DB"] = "{{muster.env:DB}}" // refers to the stored variable
 		cluster.deployAndWait(t, update)
 		wantContains(t, warningsOfService(fixture.Ctx, cluster, ledger), "shop/web") // the server has noticed the use
 
+		// ledger goes down, and then both the app and its domain fail, so both get a problem with that cause.
 		ledger.refuseConnections()
 		cluster.RunFor(15 * time.Second)
 		cluster.simulateCommand("serve-v2", runsUnhealthy)
@@ -169,7 +179,7 @@ func TestExternalUse_AStoredValueStaysOutOfTheChangeLog(t *testing.T) {
 		wantContains(t, reasons, causeWithID)
 		wantNotContains(t, reasons, "ledger")
 
-		// So does every change about the project. The service's own alert may name both.
+		// Every change about the project has only the id too. The service's own alert may name both ledger and shop.
 		const mostChanges = 1000
 		changes, err := cluster.Database.ChangesAfter(fixture.Ctx, revisionBefore, mostChanges)
 		fixture.NoError(t, err)

@@ -103,8 +103,9 @@ func wantNoGroups(t *testing.T, caller context.Context, cluster *healthtest.Upti
 	wantGroups(t, caller, cluster)
 }
 
-// A group of external services is WARNING while some of its checked members work, and CRITICAL when none does. A member
-// without a check counts neither way. After the removal of all members, the group remains only for its uptime.
+// A group is all external services of one name, which are its members. It is WARNING while only some of its checked
+// members work, and CRITICAL when none does. A member without a check counts neither way. After the removal of all
+// members, the group remains only for its uptime.
 func TestGroups_SeverityFollowsTheCheckedMembers(t *testing.T) {
 	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
 		const id = "service/main/db"
@@ -113,7 +114,7 @@ func TestGroups_SeverityFollowsTheCheckedMembers(t *testing.T) {
 		wantGroups(t, fixture.Ctx, cluster,
 			group{ID: id, Severity: model.SeverityOK, Members: 1, OKMembers: 0, HasUptime: false})
 
-		first := registerHealthyService(t, cluster, "db", firstHost)
+		first := registerHealthyService(t, cluster, "db", firstHost) // with a check named alive, on port 5432
 		second := registerHealthyService(t, cluster, "db", secondHost)
 		cluster.Advance(timeToJudge)
 		wantGroups(t, fixture.Ctx, cluster,
@@ -145,7 +146,7 @@ func TestGroups_SeverityFollowsTheCheckedMembers(t *testing.T) {
 }
 
 // Groups come by name, or with the worst first. Each page has the counts of the whole list, and a cursor of one order
-// is refused in the other.
+// is refused in the other. A group is the replicas of an app, or the external services of one name.
 func TestGroups_ComeInPagesByNameOrWorstFirst(t *testing.T) {
 	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
 		// The group db is OK. The group web is CRITICAL, because the node of its two replicas is silent.
@@ -156,7 +157,7 @@ func TestGroups_ComeInPagesByNameOrWorstFirst(t *testing.T) {
 		fixture.NoError(t, err)
 		cluster.Advance(30 * time.Second)
 		fixture.Equal(t, "the status of web", model.AppRunning, cluster.View().AppAt("web").Status)
-		cluster.Silent[cluster.View().LiveNode("n1").UID] = true
+		cluster.Silent[cluster.View().LiveNode("n1").UID] = true // the only node
 		cluster.Advance(time.Minute)
 		fixture.Equal(t, "the outages of web", 1, healthtest.UptimeOf(t, cluster.Server, "web").OutageCount)
 
@@ -178,6 +179,7 @@ func TestGroups_ComeInPagesByNameOrWorstFirst(t *testing.T) {
 			}
 			fixture.Equal(t, "the order", test.wantNames, names)
 
+			// next still has the cursor of the last page.
 			_, errInOtherOrder := cluster.ServiceGroups(fixture.Ctx, nil, next, !test.worstFirst)
 			fixture.WantCode(t, errInOtherOrder, model.Invalid)
 		}
@@ -188,11 +190,11 @@ func TestGroups_ComeInPagesByNameOrWorstFirst(t *testing.T) {
 // name, the app comes first.
 func TestGroups_AppsAndExternalServicesAreSortedTogether(t *testing.T) {
 	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
-		const defaultProject = ""
+		const defaultProject = "" // is named main, and also has the external services
 		for _, project := range []string{"shop", defaultProject, "blog"} {
 			deployWebAppIn(t, cluster, project)
 		}
-		for index, name := range []string{"web-2", "web", "db", "web", "worker"} { // two of them form one group
+		for index, name := range []string{"web-2", "web", "db", "web", "worker"} { // both named web form one group
 			registerService(t, cluster, serviceWithTCPCheck(name, fmt.Sprint("198.51.100.", index+1)))
 		}
 
@@ -239,8 +241,9 @@ func TestGroups_AKeyWithAScopeLearnsNothingOfOthers(t *testing.T) {
 			OKMembers: 1,
 			HasUptime: true,
 		}
+		// The id of a group is KIND/PROJECT/NAME. The key of n1 sees no project, and only the member on n1.
 		partOfDB := group{ID: "service//db", Severity: model.SeverityOK, Members: 1, OKMembers: 1, HasUptime: false}
-		wantGroups(t, fixture.Ctx, cluster, blog, wholeDB, shop)
+		wantGroups(t, fixture.Ctx, cluster, blog, wholeDB, shop) // an administrator
 		wantGroups(t, keyOfShop, cluster, shop)
 		wantGroups(t, keyOfN1, cluster, partOfDB)
 		wantNoGroups(t, keyOfN2, cluster)
@@ -253,7 +256,7 @@ func TestGroups_AKeyOfAProjectLearnsNothingOfARemovedApp(t *testing.T) {
 	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
 		const day = 24 * time.Hour
 		keyOfShop := callerWithKey(t, cluster.Server, "shop", model.Deployer, model.KeyScope{Project: "shop"})
-		deployWebAppIn(t, cluster, "Shop")
+		deployWebAppIn(t, cluster, "Shop") // the project shop, because the case of a project's name does not matter
 		cluster.Advance(30 * time.Second)
 
 		_, _, err := cluster.RemoveApp(fixture.Ctx, "Shop/web")
@@ -261,6 +264,7 @@ func TestGroups_AKeyOfAProjectLearnsNothingOfARemovedApp(t *testing.T) {
 		cluster.Advance(30 * time.Second)
 		wantNoGroups(t, keyOfShop, cluster)
 
+		// A new app takes the name. It shares today with the removed one, so the key sees no uptime yet.
 		deployWebAppIn(t, cluster, "shop")
 		cluster.Advance(30 * time.Second)
 		wantGroups(t, keyOfShop, cluster,
@@ -289,7 +293,7 @@ func TestGroups_AWarningThatEmptiesTheFeedIsAnOutage(t *testing.T) {
 			group{ID: "service/main/db", Severity: model.SeverityCritical, Members: 1, OKMembers: 0, HasUptime: true})
 		fixture.Equal(t, "the outages", 1, healthtest.UptimeOf(t, cluster.Server, "db").OutageCount)
 
-		unpublish := model.UpdateServiceInput{ID: "db", RegisterWhenStable: []model.RegistrationSpec{}}
+		unpublish := model.UpdateServiceInput{ID: "db", RegisterWhenStable: []model.RegistrationSpec{}} // no entries
 		_, _, err := cluster.UpdateService(fixture.Ctx, unpublish)
 		fixture.NoError(t, err)
 		cluster.Advance(timeToJudge)
@@ -302,6 +306,7 @@ func TestGroups_AWarningThatEmptiesTheFeedIsAnOutage(t *testing.T) {
 // and has a critical problem, in all views, until some member works again.
 func TestGroups_AnOutageByWarningsIsOneCriticalProblem(t *testing.T) {
 	withNodeAndExternalHosts(t, func(t *testing.T, cluster *healthtest.UptimeSite) {
+		// Both form the group db, and are published. A service whose check warns leaves the feed.
 		first := registerHealthyService(t, cluster, "db", firstHost)
 		second := registerHealthyService(t, cluster, "db", secondHost)
 		subscriber := subscribeToSeverities(t, cluster.Server, model.HealthFilter{})

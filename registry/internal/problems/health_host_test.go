@@ -18,6 +18,7 @@ func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 		deployBehindIngress(t, cluster, web) // in shop
 		start := cluster.ServerInfo().Cursor
 
+		// The app of shop is removed, and an app of the project blog takes its domain.
 		_, _, err := cluster.RemoveApp(fixture.Ctx, "shop/web")
 		fixture.NoError(t, err)
 		blog := shopProject(appSpec{Name: "web", Domain: "shop.localhost"})
@@ -25,6 +26,7 @@ func TestHealth_AHostLeavesOneProjectForAnother(t *testing.T) {
 		_, _, err = cluster.Versions().Apply(fixture.Ctx, blog)
 		fixture.NoError(t, err)
 
+		// Each subscriber replays the changes since the start, and gets one event about the domain.
 		for _, test := range []struct {
 			project  string
 			wantLeft bool
@@ -58,7 +60,7 @@ func TestHealth_AnAppFollowsTheOutageOfItsDomain(t *testing.T) {
 			Since:  new(cluster.ServerInfo().Cursor),
 		})
 
-		ingress.reportOutage(outage{Cause: routing.Errors})
+		ingress.reportOutage(outage{Cause: routing.Errors}) // all requests get server errors
 		cluster.RunFor(10 * time.Second)
 		fixture.Equal(t, "during the outage", model.SeverityCritical, severityInLastChange(cluster, apps.newEvents()))
 

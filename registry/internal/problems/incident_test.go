@@ -18,7 +18,7 @@ func TestAdvice_OffersARollbackOnlyAfterARecentUpdate(t *testing.T) {
 		web := appSpec{Name: "web", Command: "serve-v1", Domain: "shop.localhost", BackedUpVolume: "data"}
 		deployBehindIngress(t, cluster, web)
 		web.Command = "serve-v2"
-		cluster.deployAndWait(t, shopProject(web))
+		cluster.deployAndWait(t, shopProject(web)) // the update
 
 		// The app fails just after the update, and recovers.
 		cluster.simulateCommand("serve-v2", runsUnhealthy)
@@ -31,7 +31,7 @@ func TestAdvice_OffersARollbackOnlyAfterARecentUpdate(t *testing.T) {
 
 		// A day later, somebody restarts the app, which does not count as an update. Then it fails again.
 		cluster.setClockForward(25 * time.Hour)
-		cluster.restartServer()
+		cluster.restartServer() // so that it starts with the new time
 		cluster.RunFor(time.Minute)
 		_, err := cluster.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/web"})
 		fixture.NoError(t, err)
@@ -69,7 +69,7 @@ func TestAdvice_TheServerHasAnotherAddress(t *testing.T) {
 		wantContains(t, whyText(t, cluster, "n1"), "systemctl status muster-agent")
 		wantNotContains(t, whyText(t, cluster, "n1"), "MUSTER_SERVER")
 
-		// The server has other addresses, of which one is in the network of n1.
+		// The server has two other addresses. The advice must pick newAddress, which is in the network of n1.
 		restartServerListeningAt(cluster, addressOfABridge, newAddress)
 		cluster.RunFor(2 * time.Minute)
 		whyOfNode := cluster.WhyNode(fixture.Ctx, cluster.View().LiveNode("n1"))
@@ -79,7 +79,7 @@ func TestAdvice_TheServerHasAnotherAddress(t *testing.T) {
 			wantContains(t, why.Remedies[0].Command,
 				"://"+newAddress+"' >>/etc/default/muster-agent && systemctl restart muster-agent")
 		}
-		wantNotContains(t, whyText(t, cluster, "n2"), "MUSTER_SERVER")
+		wantNotContains(t, whyText(t, cluster, "n2"), "MUSTER_SERVER") // n2 is on the server's machine
 
 		// The server has no address that another machine could reach.
 		restartServerListeningAt(cluster)

@@ -45,9 +45,11 @@ func TestProblems_EachCode(t *testing.T) {
 			withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 				start := cluster.ServerInfo().Cursor
 				subscriber := subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
+				// Unlike subscriber, this one gets only nodes, instances, services and conditions of the cluster.
 				plainSubscriber := subscribeWithoutArguments(t, cluster.Server)
 
 				// The problem begins.
+				// causeProblem looks up, in faultsByCode, how to cause and repair the problem of this code.
 				repair := causeProblem(t, cluster, code)
 				problem := runUntilProblem(t, cluster, code)
 				wantProblemInWhyOfItsProjectAndVolume(t, cluster, problem)
@@ -57,10 +59,10 @@ func TestProblems_EachCode(t *testing.T) {
 				wantPlainViewsAgree(t, plainSubscriber)
 
 				// While it lasts, the server writes nothing, unless the fault itself keeps changing a service.
-				head := cluster.View().Head()
+				headBefore := cluster.View().Head()
 				cluster.RunFor(30 * time.Second)
 				if code != "SERVICE_FLAPPING" {
-					fixture.Equal(t, "the head of the change log", head, cluster.View().Head())
+					fixture.Equal(t, "the head of the change log", headBefore, cluster.View().Head())
 				}
 
 				// It outlives a restart. Some codes are also conditions of the cluster.
@@ -188,9 +190,10 @@ func TestProblems_OneThatBeginsDuringAPollHasOneEvent(t *testing.T) {
 			start := cluster.ServerInfo().Cursor
 			var questionsLeft atomic.Int64
 			questionsLeft.Store(math.MaxInt64) // nothing is lost yet
+			// Each question counts down. From zero on, the answer is that the file with lostDigest is lost.
 			files := imageFiles{isLost: func() bool { return questionsLeft.Add(-1) < 0 }}
 			cluster.restartServerWith(func(r *registry.Registry) { r.Files = files })
-			storeImage(cluster, model.Image{Name: "box", Digest: lostDigest()})
+			storeImage(cluster, model.Image{Name: "box", Digest: lostDigest()}) // an image that needs that file
 			cluster.RunFor(10 * time.Second)
 
 			questionsLeft.Store(questionsBeforeLoss)
@@ -211,6 +214,7 @@ func TestProblems_ThatCannotBeStored(t *testing.T) {
 		failingWith func(isBroken *atomic.Bool, setup *fixture.Setup) // makes the database fail while isBroken is set
 	}{
 		{
+			// The disk fails its check, and each write finds it full.
 			code: "DISK_FAILED",
 			failingWith: func(isBroken *atomic.Bool, setup *fixture.Setup) {
 				setup.Wrap = func(s registry.Store) registry.Store {
@@ -225,6 +229,7 @@ func TestProblems_ThatCannotBeStored(t *testing.T) {
 			},
 		},
 		{
+			// Each commit has an unknown outcome, and the database cannot be read to find it out.
 			code: "READ_ONLY",
 			failingWith: func(isBroken *atomic.Bool, setup *fixture.Setup) {
 				setup.Wrap = func(s registry.Store) registry.Store {
@@ -235,7 +240,8 @@ func TestProblems_ThatCannotBeStored(t *testing.T) {
 	} {
 		t.Run(test.code, func(t *testing.T) {
 			withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-				for _, id := range []string{"n1", "n2", "n3"} { // the server would refuse their reports
+				// Remove the nodes, because a server that cannot write would refuse their reports.
+				for _, id := range []string{"n1", "n2", "n3"} {
 					_, _, err := cluster.RemoveNode(fixture.Ctx, id)
 					fixture.NoError(t, err)
 				}
@@ -254,6 +260,7 @@ func TestProblems_ThatCannotBeStored(t *testing.T) {
 				wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "cluster/" + test.code})
 				wantEventsOfCode(t, connected.newEvents(), test.code,
 					eventsOfCode{Condition: []string{"HOLDS"}, Problem: []string{"CRITICAL"}})
+				// A subscriber without a filter gets the conditions of the cluster, but no problems.
 				newPlainSubscriber := subscribeToHealth(t, cluster.Server, healthArguments{Initial: true})
 				wantEventsOfCode(t, newPlainSubscriber.newEvents(), test.code,
 					eventsOfCode{Condition: []string{"HOLDS"}})
@@ -318,13 +325,13 @@ func TestProblems_FollowTheFilterAndTheScopeOfASubscriber(t *testing.T) {
 			ID   string
 		}
 		start := cluster.ServerInfo().Cursor
-		causeProblem(t, cluster, "SERVICE_UNHEALTHY") // on the instance i-1 of the node n1
+		causeProblem(t, cluster, "SERVICE_UNHEALTHY") // fails svc-1, on the instance i-1 of the node n1
 		service := subject{Kind: model.KindService, ID: "svc-1"}
-		causeProblem(t, cluster, "JOB_FAILING") // in the project shop
+		causeProblem(t, cluster, "JOB_FAILING") // deploys app-1 in the project shop, and fails its job tidy
 		job := subject{Kind: model.KindJob, ID: "job:shop/tidy"}
-		causeProblem(t, cluster, "APP_UNHEALTHY") // in another project
+		causeProblem(t, cluster, "APP_UNHEALTHY") // crashes app-2, in another project
 		app := subject{Kind: model.KindApp, ID: "app-2"}
-		causeProblem(t, cluster, "VOLUME_BACKUP_SLOW") // which none of the subscribers may get
+		causeProblem(t, cluster, "VOLUME_BACKUP_SLOW") // a volume's problem, which matches none of the cases
 		cluster.RunFor(time.Minute)
 
 		for _, test := range []struct {
@@ -339,7 +346,7 @@ func TestProblems_FollowTheFilterAndTheScopeOfASubscriber(t *testing.T) {
 				want:   []subject{job},
 			},
 			{
-				name:   "a project, in any case",
+				name:   "a project, in upper or lower case",
 				filter: model.HealthFilter{Project: new("Shop")},
 				want:   []subject{job},
 			},
@@ -380,7 +387,7 @@ func TestProblems_FollowTheFilterAndTheScopeOfASubscriber(t *testing.T) {
 			}
 		}
 
-		// The list of problems follows the scope of a key too.
+		// The list of problems follows the scope of a key too: this key gets only that of svc-1.
 		const mostWithTexts = 10
 		fixture.Equal(t, "the problems listed for a key for n1", 1,
 			len(cluster.Problems(viewerOfNode("n1"), mostWithTexts)))
@@ -392,7 +399,7 @@ func TestProblems_FollowTheFilterAndTheScopeOfASubscriber(t *testing.T) {
 func TestProblems_AreDamped(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		runAppWithDefaults(t, cluster, "worker")
+		runAppWithDefaults(t, cluster, "worker") // its command is worker too
 		subscription := subscribeToHealth(t, cluster.Server, healthArguments{Filter: allOfHealth()})
 
 		for range 10 {
@@ -415,7 +422,7 @@ func TestProblems_AreDamped(t *testing.T) {
 func TestProblems_AnUpdateWithoutAReadyReplicaIsToleratedBriefly(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		const newRelease = 2
+		const newRelease = 2 // the update below creates it
 		cluster.runWebAppWithVolumes(t, "data")
 		cluster.editReports(func(report *model.InstanceReportInput) { // the new replica never becomes ready
 			for index, service := range report.Services {
@@ -429,7 +436,7 @@ func TestProblems_AnUpdateWithoutAReadyReplicaIsToleratedBriefly(t *testing.T) {
 		fixture.NoError(t, err)
 
 		cluster.RunFor(15 * time.Second)
-		cluster.Advance(2 * time.Second)
+		cluster.Advance(2 * time.Second) // RunFor has steps of 5 s, and Advance of 1 s
 		fixture.Equal(t, "the problems after 17 s", 0, len(cluster.WhyCluster(fixture.Ctx).Problems))
 
 		cluster.RunFor(15 * time.Second)

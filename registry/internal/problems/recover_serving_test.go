@@ -62,6 +62,7 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 				_, _, err := cluster.StopApp(fixture.Ctx, "shop/web") // the silent node does not learn of that
 				fixture.NoError(t, err)
 				cluster.RunFor(10 * time.Second)
+				// An import needs this feature on the node that receives the files.
 				cluster.editNode("n2", func(node *model.Node) {
 					node.Features = append([]string{model.FeatureVolumeFiles}, node.Features...)
 				})
@@ -79,10 +80,10 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 				web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
 				ingress := deployBehindIngress(t, cluster, web) // the app is on n1, the ingress on n2
 				cluster.silenceAgents("n1")
-				cluster.RunFor(40 * time.Second)
+				cluster.RunFor(40 * time.Second) // the server notices the silence
 				ingress.reportSuccessfulRequests()
 				cluster.RunFor(20 * time.Second)
-				ingress.reportNoRequests()
+				ingress.reportNoRequests() // no further visitors; the last answer is still recent
 				if test.prepare != nil {
 					test.prepare(t, cluster)
 				}
@@ -91,7 +92,7 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 
 				wantRefusalBecauseAppServes(t, err, "shop/web has answered a visitor")
 				cluster.RunFor(20 * time.Second)
-				volumesByNode := fmt.Sprint(cluster.AllVolumes()) // such as "n1 data"
+				volumesByNode := fmt.Sprint(cluster.AllVolumes()) // "NODE VOLUME"; only n1 may have data
 				wantNotContains(t, volumesByNode, "n2 data", "n3 data")
 
 				fixture.NoError(t, test.request(cluster, confirmed))
@@ -100,8 +101,9 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 	}
 }
 
-// If an app on a silent node has no visitors, the server asks another node to connect to its replica. A connection is a
-// sign of life too. A restore under another name needs no confirmation, because it leaves the app alone.
+// If only the agent of a node has failed, its app may still serve, so a recovery is refused while the app shows a sign
+// of life. If the app has no visitors, the server asks another node to connect to its replica, and a connection is such
+// a sign. A restore under another name needs no confirmation, because it leaves the app alone.
 func TestRecover_AsksOtherNodesAboutAnAppWithoutVisitors(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
@@ -110,7 +112,7 @@ func TestRecover_AsksOtherNodesAboutAnAppWithoutVisitors(t *testing.T) {
 		addressOfReplica := net.JoinHostPort(cluster.View().AnyInstance(replica.InstanceID).Addr, "80")
 		answerProbes(t, cluster, fakeProber{Node: "n2", CanConnectTo: addressOfReplica})
 		cluster.silenceAgents("n1")
-		cluster.RunFor(40 * time.Second)
+		cluster.RunFor(40 * time.Second) // the server notices the silence
 
 		err := recoverProject(cluster, model.RecoverProjectInput{Name: "shop"})
 		wantRefusalBecauseAppServes(t, err, "shop/web accepts connections from n2")
@@ -121,11 +123,13 @@ func TestRecover_AsksOtherNodesAboutAnAppWithoutVisitors(t *testing.T) {
 }
 
 // After minutes of silence, the server removes a node and its replicas. If that node has an ingress, the server still
-// asks another node to connect to it, and takes a connection as a sign of life.
+// asks another node to connect to it, and takes a connection as a sign of life. The node may still serve its app, so a
+// recovery on another node is refused.
 func TestRecover_AsksTheIngressOfAPrunedNode(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}) // on n1
+		// n1 also has an ingress, on the ports 80 and 443 of its address.
 		cluster.editNode("n1", func(node *model.Node) {
 			node.Addr, node.Features = "192.0.2.77", append(model.Features(), model.IngressFeature(80, 443))
 		})
@@ -139,8 +143,8 @@ func TestRecover_AsksTheIngressOfAPrunedNode(t *testing.T) {
 	})
 }
 
-// The refusal advises switching the machine off. Ten seconds after the last answer to a visitor, and with no node able
-// to connect, the recovery then needs no confirmation.
+// The recovery of an app on a silent node is refused while the app answers visitors, with the advice to switch the
+// machine off. Ten seconds after the last answer, and with no node able to connect, the recovery needs no confirmation.
 func TestRecover_NeedsNoConfirmationOnceTheMachineIsOff(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
@@ -148,13 +152,13 @@ func TestRecover_NeedsNoConfirmationOnceTheMachineIsOff(t *testing.T) {
 		ingress := deployBehindIngress(t, cluster, web)  // the app is on n1, the ingress on n2
 		answerProbes(t, cluster, fakeProber{Node: "n2"}) // it can connect to nothing
 		cluster.silenceAgents("n1")
-		cluster.RunFor(40 * time.Second)
+		cluster.RunFor(40 * time.Second) // the server notices the silence
 		ingress.reportSuccessfulRequests()
 		cluster.RunFor(20 * time.Second)
 		wantRefusalBecauseAppServes(t, recoverProject(cluster, model.RecoverProjectInput{Name: "shop"}),
 			"has answered a visitor")
 
-		ingress.reportNoRequests()
+		ingress.reportNoRequests() // the machine is switched off
 		cluster.RunFor(10 * time.Second)
 
 		fixture.NoError(t, recoverProject(cluster, model.RecoverProjectInput{Name: "shop"}))

@@ -17,12 +17,12 @@ func TestProblems_ANewLeaderKeepsAConditionUntilItCanTell(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		const code = "FEED_FLAWED"
-		causeProblem(t, cluster, code)
+		causeProblem(t, cluster, code) // gives the server a feed that reports a flaw
 		runUntilProblem(t, cluster, code)
 		cluster.RunFor(10 * time.Second)
 
 		cluster.Setup = fixture.Setup{} // without the flawed feed
-		cluster.restartServer()
+		cluster.restartServer()         // a restarted server stands for a new leader
 
 		for range 3 { // after 0, 20 and 40 seconds
 			fixture.Equal(t, "whether the condition holds", true, hasClusterCondition(cluster, code))
@@ -40,7 +40,7 @@ func TestProblems_ANewLeaderEndsTheSilenceOfAServerThatAnswers(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		s3IsSilent := &healthtest.ServerGroup{}
-		s3IsSilent.LoseServer("s3", "s3.test")
+		s3IsSilent.LoseServer("s3", "s3.test") // its name and its host
 
 		for _, leader := range []struct {
 			name        string
@@ -51,6 +51,7 @@ func TestProblems_ANewLeaderEndsTheSilenceOfAServerThatAnswers(t *testing.T) {
 			{name: "the second, which knows nothing yet", servers: &healthtest.ServerGroup{}, wantProblem: true},
 			{name: "the third, which s3 answers", servers: &groupInWhichS3Answers{}, wantProblem: false},
 		} {
+			// Each restart stands for a new leader, which inherits the stored problems.
 			cluster.restartServerWith(func(r *registry.Registry) { fixture.SetServers(r, leader.servers) })
 			cluster.RunFor(15 * time.Second)
 

@@ -74,6 +74,7 @@ func whyTextOfService(server *fixture.Host, service *model.Service) string {
 // problem.
 func TestCheck_ThatSaysUnknownIsAProblem(t *testing.T) {
 	t.Parallel()
+	// The events that a subscriber can get about the service api.
 	ok := statusEvent{Name: "api", Status: "RUNNING", Severity: model.SeverityOK}
 	critical := statusEvent{Name: "api", Status: "RUNNING", Severity: model.SeverityCritical}
 	for _, test := range []struct {
@@ -120,6 +121,7 @@ func TestCheck_ThatSaysUnknownIsAProblem(t *testing.T) {
 				sleepWithHeartbeats(t, server, 30*time.Second)
 				fixture.Equal(t, "an early problem", test.wantEarlyProblem, hasProblem())
 
+				// In every case, the check now answers UNKNOWN, and 40 seconds are enough for three runs.
 				reportCheckResult(t, server, service,
 					model.CheckResult{Status: model.CheckUnknown, Output: "exited with status 7"})
 				sleepWithHeartbeats(t, server, 10*time.Second)
@@ -130,10 +132,10 @@ func TestCheck_ThatSaysUnknownIsAProblem(t *testing.T) {
 				fixture.WantService(t, server, service.ID, model.ServiceRunning, model.HealthUnknown)
 
 				// The same status again writes nothing.
-				head := server.View().Head()
+				headBefore := server.View().Head()
 				reportCheckResult(t, server, service, model.CheckResult{Status: model.CheckUnknown, Output: "again"})
 				sleepWithHeartbeats(t, server, 10*time.Second)
-				fixture.Equal(t, "the head of the change log", head, server.View().Head())
+				fixture.Equal(t, "the head of the change log", headBefore, server.View().Head())
 
 				reportCheckResult(t, server, service, model.CheckResult{Status: model.CheckOK})
 				sleepWithHeartbeats(t, server, time.Second)
@@ -161,6 +163,7 @@ func TestCheck_APastChangeLacksLaterOutput(t *testing.T) {
 			sleepWithHeartbeats(t, server, time.Second)
 		}
 
+		// Each result has caused one event. All three are read only now, after the newest result.
 		var outputs []string
 		for _, event := range subscription.newEvents() {
 			outputs = append(outputs, server.CheckResults(event.Service)[0].Output)
@@ -190,7 +193,7 @@ func TestCheck_OfARegisteredServiceIsExplainedByItsReports(t *testing.T) {
 
 		reportCheckResult(t, server, service, model.CheckResult{Status: model.CheckCritical})
 		sleepWithHeartbeats(t, server, time.Second)
-		const endOfCommandThatReportsOK = " c ok"
+		const endOfCommandThatReportsOK = " c ok" // the name of the check, and the status
 		wantNotContains(t, whyTextOfService(server, service), endOfCommandThatReportsOK)
 	})
 }

@@ -14,9 +14,11 @@ func TestSeverity_AllViewsAgreeOnAStuckInstance(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		subscriberOfAll := subscribeToSeverities(t, cluster.Server, model.HealthFilter{})
+		// A subscription without arguments gets only nodes, instances and services, so it is compared separately.
 		plainSubscriber := subscribeWithoutArguments(t, cluster.Server)
 		reportedStatus := model.Provisioning
 		cluster.editReports(func(report *model.InstanceReportInput) { report.Status = reportedStatus })
+		// I-1, which stays PROVISIONING.
 		cluster.Launch(t, model.LaunchInstanceInput{Type: model.Small, Image: "minimal"})
 
 		cluster.RunFor(6 * time.Minute)

@@ -22,7 +22,7 @@ func TestProblems_ACrashLoopIsOneProblem(t *testing.T) {
 		)
 		cluster.deployWebApp(t, model.HostInput{Host: "a.localhost"})
 		cluster.RunFor(time.Minute)
-		cluster.keepReportingNoOutage(t)
+		cluster.keepReportingNoOutage(t) // the ingress sees no failed requests
 		start := cluster.ServerInfo().Cursor
 
 		for crash := 1; crash <= crashCount; crash++ {
@@ -43,6 +43,7 @@ func TestProblems_ACrashLoopIsOneProblem(t *testing.T) {
 		reportReplica(cluster, replicaReport{Behaviour: runsHealthy, Restarts: crashCount + 1})
 		cluster.RunFor(40 * time.Second)
 
+		// Each problem has one event, its beginning. An all-clear would appear as RESOLVED.
 		events := healthEventsSince(t, cluster, start)
 		fixture.Equal(t, "the events of the app's problem", []string{"CRITICAL"},
 			problemStatusesIn(events, "APP_UNHEALTHY"))
@@ -80,6 +81,7 @@ func TestProblems_AnOutageThatWasNotSeenToEnd(t *testing.T) {
 		cluster.RunFor(2 * time.Minute)
 		wantContains(t, whyText(t, cluster, "web"), "that used to work get no answer")
 
+		// Nobody requests those pages any more. The ingress first reports that, and then drops the outage.
 		cluster.keepReportingOutage(t, "a.localhost", routing.Unconfirmed)
 		cluster.RunFor(2 * time.Minute)
 		cluster.keepReportingNoOutage(t)
@@ -116,7 +118,7 @@ func TestWhy_AnAppWithAFullVolumeIsUnhealthy(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		const app, project, volume = "web", "main", "data"
-		cluster.runWebAppWithVolumes(t, volume) // on the instance i-1
+		cluster.runWebAppWithVolumes(t, volume) // on the instance i-1 of n1, in the default project main
 
 		cluster.keepReportingConditions(t, "n1", model.NodeConditionInput{
 			Code:          model.MountFull,
@@ -138,7 +140,7 @@ func TestWhy_AnAppThatLacksAMountIsUnhealthy(t *testing.T) {
 	for _, code := range []string{model.MountHidden, model.DataNotKept} {
 		t.Run(code, func(t *testing.T) {
 			withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-				cluster.runWebAppWithVolumes(t, "data") // on the instance i-1
+				cluster.runWebAppWithVolumes(t, "data") // the app web, on the instance i-1 of n1
 
 				cluster.keepReportingConditions(t, "n1",
 					model.NodeConditionInput{Code: code, Object: "i-1", Message: "its files are in no volume"})

@@ -20,7 +20,7 @@ func TestUptime_ServerErrorsBehindAFrontPageAreAnOutage(t *testing.T) {
 		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
 		ingress := deployBehindIngress(t, cluster, web)
 
-		// Only five paths fail.
+		// Only five paths get server errors, so the downtime does not grow.
 		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true, FailingPaths: 5})
 		cluster.RunFor(time.Minute)
 		downtimeBefore := healthtest.UptimeOf(t, cluster.Server, "web").Down
@@ -28,7 +28,7 @@ func TestUptime_ServerErrorsBehindAFrontPageAreAnOutage(t *testing.T) {
 		fixture.Equal(t, "the downtime a minute later", downtimeBefore,
 			healthtest.UptimeOf(t, cluster.Server, "web").Down)
 
-		// All but the front page fails for more than a minute.
+		// All but the front page fails for more than a minute: Partial without a number of paths says that.
 		ingress.reportOutage(outage{Cause: routing.BrokenPages, Partial: true})
 		cluster.RunFor(70 * time.Second)
 		ingress.reportNoOutage()
@@ -46,13 +46,14 @@ func TestUptime_ServerErrorsBehindAFrontPageAreAnOutage(t *testing.T) {
 func TestUptime_AOneShotHasNone(t *testing.T) {
 	t.Parallel()
 	withOneNode(t, func(t *testing.T, cluster *testCluster) {
+		// migrate counts as an app that runs once, because web waits for it to be COMPLETED.
 		project := shopProject(
 			appSpec{
 				Name:          "web",
 				PublishedPort: 8080,
 				DependsOn:     []model.Dependency{{App: "migrate", Condition: "COMPLETED"}},
 			},
-			appSpec{Name: "migrate"})
+			appSpec{Name: "migrate", Command: "migrate"})
 
 		cluster.simulateCommand("migrate", runsHealthy)
 		cluster.startUpdate(t, project)
@@ -78,10 +79,11 @@ func TestUptime_AnOutageBesideAHiddenMount(t *testing.T) {
 		cluster.RunFor(5 * time.Minute)
 		alertsBefore := len(allAlerts(cluster))
 
+		// The replica accepts requests, but does not answer.
 		cluster.keepReportingOutage(t, "a.localhost", routing.Frozen)
 		cluster.RunFor(2 * time.Minute)
 
-		reason := cluster.GroupOf(fixture.Ctx, cluster.View().Service("svc-1")).Reason
+		reason := cluster.GroupOf(fixture.Ctx, cluster.View().Service("svc-1")).Reason // of the app of that replica
 		beginsWithDomain := strings.HasPrefix(reason, "requests to a.localhost fail")
 		if !beginsWithDomain || !strings.HasSuffix(reason, "a mount is hidden") {
 			t.Errorf("reason = %q, want the domain first, and then the mount", reason)

@@ -18,8 +18,8 @@ func TestProblems_CountFailingPathsOnceARolloutHasEnded(t *testing.T) {
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
 		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
 		ingress := deployBehindIngress(t, cluster, web)
-		addWorker := shopProject(appSpec{Name: "worker"})
-		addWorker.Keep = []string{"web"}
+		addWorker := shopProject(appSpec{Name: "worker", Command: "worker"})
+		addWorker.Keep = []string{"web"}                 // the update leaves web as it is
 		cluster.simulateCommand("worker", runsUnhealthy) // keeps the rollout from ending
 		cluster.startUpdate(t, addWorker)
 
@@ -27,8 +27,9 @@ func TestProblems_CountFailingPathsOnceARolloutHasEnded(t *testing.T) {
 		cluster.RunFor(10 * time.Second)
 		fixture.Equal(t, "the problems during the rollout", 0, len(openProblems(t, cluster, "HOST_NOT_SERVED")))
 
-		cluster.simulateCommand("worker", runsHealthy)
+		cluster.simulateCommand("worker", runsHealthy) // the rollout ends
 		cluster.RunFor(15 * time.Second)
+		// The status says that an ingress routes the domain, and the state how its requests fare.
 		wantDomain(t, cluster,
 			domainState{Status: model.HostReady, State: "DEGRADED", ReasonContains: "7 paths of shop/web"})
 	})
@@ -43,6 +44,7 @@ func TestProblems_EachViewHasAnOutage(t *testing.T) {
 		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
 		ingress := deployBehindIngress(t, cluster, web)
 
+		// The ingress blames the replica web-1. The status of the domain stays READY, since it is still routed.
 		ingress.reportOutage(outage{Cause: routing.Errors, Partial: true})
 		cluster.RunFor(10 * time.Second)
 		wantDomain(t, cluster, domainState{Status: model.HostReady, State: "DEGRADED", ReasonContains: cause})
@@ -54,7 +56,7 @@ func TestProblems_EachViewHasAnOutage(t *testing.T) {
 		wantContains(t, whyTextOfURL(t, cluster, "https://shop.localhost"), "is not served", cause,
 			"muster logs shop/web")
 		verdictOfApp := cluster.AppVerdict(fixture.Ctx, cluster.View().AppAt("shop/web"))
-		wantContains(t, fmt.Sprint(verdictOfApp), "DEGRADED CRITICAL", cause)
+		wantContains(t, fmt.Sprint(verdictOfApp), "DEGRADED CRITICAL", cause) // its state and its severity
 		wantContains(t, whyText(t, cluster, "shop"), "DEGRADED", cause)
 	})
 }
@@ -87,16 +89,17 @@ func TestProblems_TheOnlyIngressLacksPort80(t *testing.T) {
 		// The ingress is on n2.
 		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
 
+		// nginx holds the port for plain HTTP. The message is the agent's advice.
 		cluster.keepReportingConditions(t, "n2",
 			model.NodeConditionInput{Code: model.IngressPortInUse, Message: "stop nginx", Notice: true})
-		cluster.RunFor(70 * time.Second)
+		cluster.RunFor(70 * time.Second) // until the alert is sent
 
 		wantNewAlert(t, cluster, alert{Type: notify.Problem, Subject: "node/n2"})
 		wantContains(t, whyTextOfURL(t, cluster, "http://shop.localhost"), "is not served", "stop nginx")
 		wantContains(t, whyTextOfURL(t, cluster, "https://shop.localhost"), "may be served")
 		wantDomain(t, cluster, domainState{Status: model.HostReady, State: "DEGRADED", ReasonContains: "plain HTTP"})
 
-		cluster.keepReportingConditions(t, "n2") // none
+		cluster.keepReportingConditions(t, "n2") // no conditions: the port is free again
 		cluster.RunFor(70 * time.Second)
 
 		allClear := wantNewAlert(t, cluster, alert{Type: notify.Resolved, Subject: "node/n2"})
@@ -112,7 +115,7 @@ func TestProblems_AnAppOutlivesItsAgent(t *testing.T) {
 		web := appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}
 		ingress := deployBehindIngress(t, cluster, web) // the app is on n1, the ingress on n2
 
-		// Without visitors, nothing is known of the app.
+		// Without visitors, nothing is known of the app. why advises a recovery in case the node does "not return".
 		cluster.silenceAgents("n1")
 		cluster.RunFor(40 * time.Second)
 		wantContains(t, whyText(t, cluster, "shop/web"),
@@ -140,7 +143,8 @@ func TestProblems_AnAppOutlivesItsAgent(t *testing.T) {
 func TestProblems_AVolumeWithoutAnyBackup(t *testing.T) {
 	t.Parallel()
 	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
-		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}) // on n1
+		// The app runs on n1, and its volume has a first backup.
+		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"})
 		wantContains(t, whyText(t, cluster, "data"), "nothing is wrong")
 
 		clear(cluster.Disks.Backups) // somebody empties the backup destination
@@ -150,7 +154,7 @@ func TestProblems_AVolumeWithoutAnyBackup(t *testing.T) {
 
 		wantContains(t, whyText(t, cluster, "shop"), "DEGRADED", "the volume data has no backup",
 			"muster volume backup data")
-		// For the key of another node, why counts only the problems that this key can list.
+		// The volume is on n1. For a key that is limited to n2, why counts only the problems that this key can list.
 		keyOfN2 := viewerOfNode("n2")
 		fixture.Equal(t, "the count in why", len(listProblems(keyOfN2, cluster)),
 			cluster.WhyCluster(keyOfN2).ProblemCount)

@@ -22,10 +22,12 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 		filterByName := model.HealthFilter{ServiceID: new(model.ServiceID("api"))}
 		byName := subscribeToSeverities(t, server.Server, filterByName)
 		byID := subscribeToSeverities(t, server.Server, model.HealthFilter{ServiceID: &first.ID})
+		// The node has not reported the service yet, so the service and its instance are BUSY.
 		wantSeverities(t, byName, severities{"n1": "OK", "i-1": "BUSY", "svc-1": "BUSY"})
 		beforeTheRemoval := server.ServerInfo().Cursor
 
-		// The service is removed.
+		// The service is removed, and the node confirms that. The name now selects nothing, while the id still
+		// selects the instance and the node.
 		_, _, err := server.RemoveService(fixture.Ctx, first.ID)
 		fixture.NoError(t, err)
 		reportInstanceWithoutServices(t, server)
@@ -33,7 +35,7 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 		wantSeverities(t, byID, severities{"n1": "OK", "i-1": "OK"})
 
 		// Once its record is deleted, a new subscription to the name is refused, but an earlier one can resume.
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // longer than TerminatedTTL
 		_, err = server.WatchHealth(fixture.Ctx, &filterByName, watch.Request{})
 		fixture.WantCode(t, err, model.NotFound)
 		resumed := subscribeToHealth(t, server.Server, healthArguments{Filter: &filterByName, Since: &beforeTheRemoval})
@@ -47,6 +49,7 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 		wantSeverities(t, byName, severities{"n1": "OK", "i-2": "WARNING", "svc-2": "CRITICAL"})
 		fixture.Equal(t, "new events of services for the id", nil,
 			statusEventsOfKind(server.Server, byID.newEvents(), model.KindService))
+		// The first event is the removal of svc-1. The others are those of svc-2.
 		fixture.Equal(t, "the events of services for the resumed subscription", []statusEvent{
 			{Name: "api", Status: "REMOVED", Severity: model.SeverityIdle},
 			{Name: "api", Status: "DEPLOYING", Severity: model.SeverityBusy},
@@ -61,7 +64,7 @@ func TestWatch_FollowsTheNameOfAnInstance(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		type severities = map[string]model.Severity
-		server := newServerWithInstance(t, registry.Options{}) // i-1 on n1, which has another name
+		server := newServerWithInstance(t, registry.Options{}) // n1, with the unrelated instance i-1
 		name := model.InstanceID("box")
 		box := model.LaunchInstanceInput{Name: "box", Type: model.Nano, Image: "minimal"}
 		server.Launch(t, box) // i-2
@@ -73,6 +76,7 @@ func TestWatch_FollowsTheNameOfAnInstance(t *testing.T) {
 		reportInstanceWithoutServices(t, server) // the node has only i-1, so i-2 has ended
 		wantSeverities(t, health, severities{"i-2": "IDLE"})
 
+		// A new instance takes the name, and gets a service. Both are BUSY, because the node has not reported them.
 		server.TheInstance = server.Launch(t, box)  // i-3
 		registerServiceOnInstance(t, server, "api") // svc-1
 		wantSeverities(t, health, severities{"i-2": "IDLE", "n1": "OK", "i-3": "BUSY", "svc-1": "BUSY"})
@@ -111,7 +115,7 @@ func TestWatch_DeliversARemovalAfterItsInstanceIsDeleted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := newServerWithInstance(t, registry.Options{TerminatedTTL: time.Second}) // i-1 on n1
-		registerServiceOnInstance(t, server, "api")
+		registerServiceOnInstance(t, server, "api")                                      // on i-1
 		cursor := server.ServerInfo().Cursor
 		_, _, err := server.TerminateInstance(fixture.Ctx, "i-1")
 		fixture.NoError(t, err)

@@ -21,10 +21,12 @@ func TestUptime_AHundredDays(t *testing.T) {
 		cluster.Runs(fixture.WebApp(replicas)) // deploys web, and waits until it runs
 		registerHealthyDB(t, cluster, firstAddress)
 		began := time.Now()
+		// These are the test's notes. The server judges health at each full second, and avoidNextFullSecond keeps that
+		// moment from falling between a change and its note.
 		db, web := newTrueHistory(up), newTrueHistory(up)
 		random := rand.New(rand.NewPCG(1, 2))
 
-		// In one of three pauses, no server runs.
+		// A pause lets up to 36 hours pass without a change. In one of three pauses, no server runs.
 		pause := func() {
 			const longestPause = 36 * time.Hour
 			avoidNextFullSecond()
@@ -69,7 +71,7 @@ func TestUptime_AHundredDays(t *testing.T) {
 			failDB()
 			cluster.Advance(4 * time.Second)
 			healthtest.Maintain(t, cluster.Server, model.SetMaintenanceInput{ServiceID: "db"})
-			db.note(idle)
+			db.note(idle) // neither up nor down
 			pause()
 			healthtest.Maintain(t, cluster.Server, model.SetMaintenanceInput{ServiceID: "db", End: true})
 			recoverDB()
@@ -106,7 +108,7 @@ func TestUptime_AHundredDays(t *testing.T) {
 			pause()
 			incidents[k%len(incidents)]()
 		}
-		cluster.Advance(3 * time.Second)
+		cluster.Advance(3 * time.Second) // the server sees the end of the last incident
 
 		wantUptimeToMatch(t, cluster.Server, "db", db)
 		wantUptimeToMatch(t, cluster.Server, "web", web)

@@ -25,7 +25,7 @@ func TestUptime_AnOutageBeginsWithItsFirstFailedRequest(t *testing.T) {
 			cause           routing.Cause
 			frontPageWorks  bool
 			firstFailureAgo time.Duration // by the clock of the node
-			upFor           time.Duration // before the report
+			upFor           time.Duration // between the previous recovery and the report
 			wantBeganAgo    time.Duration
 			wantInReason    string
 		}{
@@ -67,9 +67,10 @@ func TestUptime_AnOutageBeginsWithItsFirstFailedRequest(t *testing.T) {
 				frontPageWorks:  true,
 				firstFailureAgo: day,
 				upFor:           6 * time.Minute,
-				wantBeganAgo:    6 * time.Minute,
+				wantBeganAgo:    6 * time.Minute, // the previous recovery
 			},
 		} {
+			// The ingress reports no failures, so the app recovers from the previous case, and stays up.
 			shop.IngressReport.Outages = nil
 			shop.RunFor(timeToNotice + test.upFor)
 			reportedAt := time.Now()
@@ -108,9 +109,9 @@ func TestUptime_AnExpiredCertificateIsAnOutage(t *testing.T) {
 		expiry := addCertificate(t, shop.Server, certificate{Domain: domain, ExpiresIn: 3 * time.Minute})
 		project := fixture.ShopFile("web @data") // the running project: the app web, with the volume data
 		project.Apps[0].App.Hosts = []model.HostInput{{Host: domain, Port: new(80)}}
-		shop.Up(project)
+		shop.Up(project) // gives web that domain
 
-		shop.RunFor(5 * time.Minute)
+		shop.RunFor(5 * time.Minute) // the certificate expires meanwhile
 		addCertificate(t, shop.Server, certificate{Domain: domain, ExpiresIn: day})
 		shop.RunFor(time.Minute)
 

@@ -16,22 +16,23 @@ import (
 	"github.com/muster-cloud/muster/registry/store"
 )
 
-// Only changes of status are stored, so a service that stays healthy causes no writes. The time of a stopped server is
-// stored as not observed, outside the change log. A crash would add at most a minute to that time.
+// A service that stays healthy causes no writes, because only changes of status are stored. The time in which the
+// server is stopped counts as not observed, and adds nothing to the change log.
 func TestUptime_WritesNothingWhileIdleAndLogsNoChange(t *testing.T) {
 	withSimulatedHosts(t, func(t *testing.T, server *healthtest.ExternalSite) {
 		const serverDowntime = time.Hour
-		rowsWithoutServices := countRowsWrittenWhileIdle(t, server.Server)
+		rowsWithoutServices := countRowsWrittenWhileIdle(t, server.Server) // the baseline: what any idle server writes
 		server.AddServices(databaseWithTCPCheck("db", firstAddress))
-		time.Sleep(time.Minute)
-		endOfChangeLog := server.View().Head()
+		time.Sleep(time.Minute) // db becomes healthy, and stays so
+		endOfLogBeforeRestart := server.View().Head()
 
 		server.RestartAfter(serverDowntime)
 
 		rowsWithAService := countRowsWrittenWhileIdle(t, server.Server)
 		fixture.Equal(t, "rows written while idle", rowsWithoutServices, rowsWithAService)
-		fixture.Equal(t, "end of the change log", endOfChangeLog, server.View().Head())
+		fixture.Equal(t, "end of the change log", endOfLogBeforeRestart, server.View().Head())
 		fixture.Equal(t, "not observed", serverDowntime, uptimeOf(t, server.Server, "db").Unobserved.Round(time.Minute))
+		// The server regularly stores that it still runs, so a crash loses at most a minute of observed time.
 		observedUntil, err := server.Database.ObservedUntil(fixture.Ctx)
 		fixture.NoError(t, err)
 		if age := time.Since(observedUntil); age > time.Minute {
@@ -46,13 +47,14 @@ func TestUptime_ARestoreCountsTheLostTimeAsNotObserved(t *testing.T) {
 		const beforeBackup, afterBackup = 10 * time.Hour, 3 * time.Hour
 		registerHealthyDB(t, cluster, firstAddress)
 		cluster.Advance(time.Second)
-		skipObservedTime(cluster, beforeBackup)
+		skipObservedTime(cluster, beforeBackup) // db is up all that time
 		cluster.Advance(time.Second)
 		backup := filepath.Join(cluster.Dir, "backup")
 		fixture.NoError(t, cluster.Database.Snapshot(fixture.Ctx, backup))
-		failDBFor(t, cluster, 5*time.Second)
+		failDBFor(t, cluster, 5*time.Second) // this outage is not in the backup, so the restore loses it
 		skipObservedTime(cluster, afterBackup)
 
+		// The backup replaces the database.
 		cluster.Stop()
 		fixture.NoError(t, os.Rename(backup, filepath.Join(cluster.Dir, store.FileName)))
 		restartServer(cluster)
@@ -79,7 +81,7 @@ func TestUptime_AServerThatIsCutOffRecordsNoOutage(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 
-		server.Outside.Set(outside.Silent, firstAddress, secondAddress, thirdAddress)
+		server.Outside.Set(outside.Silent, firstAddress, secondAddress, thirdAddress) // all connections time out
 		time.Sleep(cutOffFor)
 		server.Outside.Set(outside.Accepts, firstAddress, secondAddress, thirdAddress)
 		time.Sleep(time.Minute)
@@ -128,22 +130,24 @@ func TestUptime_SurvivesAWrongClock(t *testing.T) {
 func TestUptime_DeletesOldDaysAndRemovedGroups(t *testing.T) {
 	withCluster(t, func(t *testing.T, cluster *testCluster) {
 		cluster.Stop()
+		// The group db-0 has a row for each of the last 100 days. Its services no longer exist.
 		storePastOutages(t, cluster.Dir, pastOutages{Groups: 1, Days: 100})
 		restartServer(cluster)
 		cluster.Advance(time.Second)
-		// Just after a time without a server, the clock might be wrong, and nothing is deleted.
+		// A server that has just started distrusts its clock and deletes nothing, so let that time pass.
 		skipObservedTime(cluster, 2*time.Hour)
 
-		// Old rows are deleted when a change is recorded, here the first of db.
+		// Old rows are deleted when a change is recorded, here the first status of the new group db.
 		registerHealthyDB(t, cluster, firstAddress)
 		cluster.Advance(time.Second)
 		wantRows := map[string]int{"service/main/db-0": model.MaxUptimeDays + 1, "service/main/db": 1}
 		fixture.Equal(t, "rows by group", wantRows, countRowsByGroup(t, cluster.Server))
 
+		// After 91 more days, the next change also deletes all rows of db-0.
 		skipObservedTime(cluster, (model.MaxUptimeDays+1)*day)
 		cluster.Advance(time.Second)
 		failDBFor(t, cluster, time.Second)
-		wantRows = map[string]int{"service/main/db": 2} // today's, and the earlier one
+		wantRows = map[string]int{"service/main/db": 2} // today's, and that of its registration
 		fixture.Equal(t, "rows by group, 91 days later", wantRows, countRowsByGroup(t, cluster.Server))
 	})
 }
@@ -153,11 +157,12 @@ func TestUptime_RemovedGroupsGiveWayAtTheLimit(t *testing.T) {
 	withCluster(t, func(t *testing.T, cluster *testCluster) {
 		const outage = 3 * time.Second
 		cluster.Stop()
+		// Groups whose services no longer exist fill the limit.
 		storePastOutages(t, cluster.Dir, pastOutages{Groups: uptime.MaxGroups, Days: 1})
 		restartServer(cluster)
 		cluster.Advance(time.Second)
 
-		registerHealthyDB(t, cluster, firstAddress)
+		registerHealthyDB(t, cluster, firstAddress) // the new group
 		failDBFor(t, cluster, outage)
 
 		fixture.Equal(t, "downtime of the new group", outage, uptimeOf(t, cluster.Server, "db").Down)

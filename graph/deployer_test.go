@@ -46,6 +46,7 @@ func TestDeployerRules_NameOnlyInputsThatADeployerCanReach(t *testing.T) {
 // A key with the role DEPLOYER may not set an input field that has no rule, so a new field is safe until somebody has
 // decided about it.
 func TestDeployerRules_RefuseAFieldWithoutOne(t *testing.T) {
+	// deployer_rules.txt has a rule for the field sticky of HostInput. The gate checks inputs against the rules.
 	rules := parseDeployerRules()
 	checker := gate{schema: NewSchema(nil).Schema(), rules: rules}
 	inputType := ast.NamedType("DeployAppInput", nil)

@@ -37,9 +37,10 @@ func TestGraph_ReadsTheChangesOfManyInstancesInOneStatement(t *testing.T) {
 
 		data := api.mustExecute(t, query)
 
+		// The one statement has returned the launch of each instance, without the value of its environment variable.
 		wantEqual(t, "SQL statements", 1, api.store.Statements()-statementsBefore)
 		wantEqual(t, "launches among the changes", instances, strings.Count(data, `"reason":"launched"`))
-		wantNotContains(t, data, "secret") // the value of the environment variable
+		wantNotContains(t, data, "secret")
 	})
 }
 
@@ -54,6 +55,8 @@ func TestGraph_LaunchAnswersWithTheInstance(t *testing.T) {
 		revision
 	} }`)
 
+	// The launch is the second change. The name defaults to the id, the image to minimal, and the address is the first
+	// free one in the subnet of n1. The time of the creation varies, so it is taken from the answer.
 	createdAt := jsonValueAt(t, data, "launchInstance.instance.createdAt")
 	wantJSON(t, "the answer", `{"launchInstance": {
 		"instance": {
@@ -69,7 +72,7 @@ func TestGraph_LaunchAnswersWithTheInstance(t *testing.T) {
 // A refused request gets one error, whose extensions have a code and, where one input is at fault, its name.
 func TestGraph_ErrorsHaveACodeAndAField(t *testing.T) {
 	api := newAPI(t)
-	api.registerNode(t, "n1")
+	api.registerNode(t, "n1") // with the image minimal and the label zone=a
 	for _, test := range []struct {
 		name      string
 		query     string
@@ -182,9 +185,10 @@ func TestGraph_DescribesAFreshCluster(t *testing.T) {
 	}`)
 
 	wantContains(t, data, `"name":"STARTUP_GRACE"`) // the condition of a server that has just started
+	// The field brake describes partition protection.
 	wantContains(t, data,
 		`"brake":{"state":"CLEAR","reason":"it has never been active","since":null,"releasesAt":null}`)
-	wantContains(t, data, `"heartbeatInterval":"10s"`)
+	wantContains(t, data, `"heartbeatInterval":"10s"`) // the default
 	wantContains(t, data, `"unhealthyBecause":null`)
 	wantContains(t, data, `"instances":253`)   // the free addresses in the node's /24 subnet
 	wantContains(t, data, `"actor":"node n1"`) // of the registration

@@ -17,6 +17,8 @@ const (
 // While a client that has stopped reading holds the memory for large answers, another large answer waits, and a small
 // one passes. The server disconnects the stalled client, and then sends the waiting answer.
 func TestLargeAnswer_WaitsUntilAStalledClientIsDisconnected(t *testing.T) {
+	// The cases are a query, a mutation and a subscription over each protocol. The discovery feed has one entry of 28
+	// kB, and an operation makes its answer large by selecting that entry many times.
 	for _, test := range operationsForCopiesOfEntry(copiesInLargeAnswer) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -45,19 +47,21 @@ func TestLargeAnswer_WaitsUntilAStalledClientIsDisconnected(t *testing.T) {
 func TestLargeAnswer_FailsAfterWaitingForASlowClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newServerWithLargeEntry(t, memoryForOneLargeAnswer)
+		// The cases are a query, a mutation and a subscription over each protocol. Each makes its answer large by
+		// selecting the server's one entry of 28 kB many times.
 		for _, test := range operationsForCopiesOfEntry(copiesInLargeAnswer) {
 			t.Log(test.name)
-			slowAnswer := server.sendWithoutReading(t, test.protocol, test.query).beginAnswer(t)
+			slowAnswer := server.sendWithoutReading(t, test.protocol, test.query).beginAnswer(t) // holds the memory
 			waitingClient := server.sendWithoutReading(t, test.protocol, test.query)
 
-			readSlowly(slowAnswer, 31*time.Second)
+			readSlowly(slowAnswer, 31*time.Second) // a second longer than the other answer may wait
 
 			wantError := "this one was not processed"
 			if test.isMutation {
 				wantError = "the mutation was executed"
 			}
 			wantContainsOnce(t, readAnswer(t, waitingClient), wantError)
-			wantAnswerMemory(t, server, answerMemory{InUse: true, WaitingAnswers: 0})
+			wantAnswerMemory(t, server, answerMemory{InUse: true, WaitingAnswers: 0}) // the slow client still holds it
 
 			// After a minute in all, the server disconnects the slow client.
 			readSlowly(slowAnswer, 30*time.Second)
@@ -75,6 +79,8 @@ func TestLargeAnswer_IsRefusedIfTheMemoryCannotHoldIt(t *testing.T) {
 		fittingCopies = 25           // 700 kB
 	)
 	synctest.Test(t, func(t *testing.T) {
+		// The discovery feed has one entry of 28 kB. An operation sets the size of its answer by how often it selects
+		// that entry. The cases are a query, a mutation and a subscription over each protocol.
 		server := newServerWithLargeEntry(t, memory)
 		for _, test := range operationsForCopiesOfEntry(tooManyCopies) {
 			t.Log(test.name)
@@ -84,7 +90,7 @@ func TestLargeAnswer_IsRefusedIfTheMemoryCannotHoldIt(t *testing.T) {
 
 			wantContainsOnce(t, refused, `"code":"LIMIT","limit":"answer"`)
 			wantCopiesOfEntry(t, fitting, fittingCopies)
-			wantAnswerMemory(t, server, answerMemory{InUse: false, WaitingAnswers: 0})
+			wantAnswerMemory(t, server, answerMemory{InUse: false, WaitingAnswers: 0}) // both have freed their memory
 		}
 	})
 }
@@ -93,7 +99,10 @@ func TestLargeAnswer_IsRefusedIfTheMemoryCannotHoldIt(t *testing.T) {
 // answers have used up theirs.
 func TestLargeAnswer_DelaysNeitherAgentsNorOrdinaryAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const copiesInOrdinaryAnswer, mostClients = 4, 20
+		const (
+			copiesInOrdinaryAnswer = 4  // of the entry of 28 kB; on this server, an answer is large from 256 KiB
+			mostClients            = 20 // ends the loop if no answer ever waits
+		)
 		server := newServerWithLargeEntry(t, 64*mebibyte)
 		// Clients ask for large answers and do not read them, until one answer has to wait.
 		for server.Stats().WaitingAnswers == 0 && server.Stats().Operations < mostClients {
@@ -113,11 +122,12 @@ func TestLargeAnswer_DelaysNeitherAgentsNorOrdinaryAnswers(t *testing.T) {
 	})
 }
 
-// A shortcut answers a repeated lookup in the feed without gqlgen. Its answer holds memory like any other until the
-// client has read it. A lookup whose answer has become too large for the shortcut goes to gqlgen again.
+// A shortcut is hand-written code that answers a repeated lookup in the discovery feed without gqlgen. Its answer holds
+// memory like any other until the client has read it. A lookup whose answer has become too large for the shortcut goes
+// to gqlgen again.
 func TestLargeAnswer_OfAShortcutHoldsMemoryToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const copies = 10
+		const copies = 10 // the lookup selects each entry of 28 kB this many times
 		server := newServerWithLargeEntry(t, 64*mebibyte)
 		lookUp := queryForCopiesOfEntry(copies)
 		server.mustExecute(t, lookUp) // only repetitions take the shortcut
@@ -128,15 +138,15 @@ func TestLargeAnswer_OfAShortcutHoldsMemoryToo(t *testing.T) {
 			wantCopiesOfEntry(t, readAnswer(t, client), copies)
 			wantAnswerMemory(t, server, answerMemory{InUse: false})
 		}
-		wantEqual(t, "lookups that took the shortcut", 2, server.Stats().Shortcuts)
+		wantEqual(t, "lookups that took the shortcut: one for each protocol", 2, server.Stats().Shortcuts)
 
-		// With six entries, the answer is too large for the shortcut.
+		// Five more entries make the answer too large for the shortcut. The answer is still complete.
 		const entries = 6
 		for port := firstPort + 1; port < firstPort+entries; port++ {
-			server.mustExecute(t, mutationOfLargeEntry(port, "port"))
+			server.mustExecute(t, mutationOfLargeEntry(port, "port")) // registers an entry with another port
 		}
 		wantCopiesOfEntry(t, server.sendAndRead(t, overHTTP, lookUp), entries*copies)
-		wantEqual(t, "lookups that took the shortcut, afterwards", 2, server.Stats().Shortcuts)
+		wantEqual(t, "lookups that took the shortcut: no further one", 2, server.Stats().Shortcuts)
 	})
 }
 
@@ -144,18 +154,25 @@ func TestLargeAnswer_OfAShortcutHoldsMemoryToo(t *testing.T) {
 // own subscription do not overtake it.
 func TestLargeAnswer_AWaitingEventBlocksNoSocketAndKeepsItsPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		// The discovery feed has one entry of 28 kB, and an operation makes its answer large by selecting that entry
+		// many times. An HTTP client does not read such an answer, and so holds all memory for large answers.
 		server := newServerWithLargeEntry(t, memoryForOneLargeAnswer)
 		holderOfMemory := server.sendWithoutReading(t, overHTTP, queryForCopiesOfEntry(copiesInLargeAnswer))
-		socket := server.openWebSocket(t)
-		socket.sendOperation(t, "large", subscriptionForCopiesOfEntry(copiesInLargeAnswer)) // its first event must wait
 
-		socket.sendOperation(t, "small", `{ __typename }`)
+		// The subscription begins with two events: a large one with the entry, which must wait for memory, and then the
+		// small event SYNCED, which ends the present state.
+		socket := server.openWebSocket(t)
+		socket.sendOperation(t, "subscription", subscriptionForCopiesOfEntry(copiesInLargeAnswer))
+
+		// A query on the same socket gets its data and its closing message "complete". Neither event comes first.
+		socket.sendOperation(t, "query", `{ __typename }`)
 		wantContainsOnce(t, readAnswer(t, socket), `"__typename":"Query"`)
 		wantContainsOnce(t, readAnswer(t, socket), `"type":"complete"`)
 
-		// The first client frees the memory by reading. The large event then arrives before the small one that follows
-		// it.
+		// The HTTP client reads its answer, which frees the memory.
 		wantCopiesOfEntry(t, readAnswer(t, holderOfMemory), copiesInLargeAnswer)
+
+		// Now the two events arrive in their order, although SYNCED needed no memory and could have been sent earlier.
 		wantCopiesOfEntry(t, readAnswer(t, socket), copiesInLargeAnswer)
 		wantContainsOnce(t, readAnswer(t, socket), `"type":"SYNCED"`)
 	})
@@ -167,16 +184,18 @@ func TestLargeAnswer_CountsItsObjects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const manyObjects = `types { fields { d: isDeprecated } }` // one for each field in the schema
 		server := newServerWithLargeEntry(t, 32*mebibyte)
-		wantData := server.mustExecute(t, `{ __schema { `+manyObjects+` } }`)
-		for range 3 { // these clients hold most of the memory for large answers
+		wantData := server.mustExecute(t, `{ __schema { `+manyObjects+` } }`) // while the memory is still free
+		// These clients never read their large answers, and so hold most of the memory.
+		for range 3 {
 			server.sendWithoutReading(t, overHTTP, queryForCopiesOfEntry(copiesInLargeAnswer))
 		}
 
 		client := server.sendWithoutReading(t, overHTTP, `{ __schema { `+manyObjects+` } }`)
 		wantAnswerMemory(t, server, answerMemory{InUse: true, WaitingAnswers: 1})
-		time.Sleep(11 * time.Second) // the server disconnects the stalled clients
+		time.Sleep(11 * time.Second) // the server disconnects a stalled HTTP client after 10 s
 		wantContainsOnce(t, readAnswer(t, client), wantData)
 
+		// These objects need more than the limit for one answer, which is a quarter of the server's memory.
 		fiveTimesAsMany := server.sendAndRead(t, overHTTP, `{ __schema { `+repeatWithAliases(manyObjects, 5)+` } }`)
 		wantContainsOnce(t, fiveTimesAsMany, `"limit":"answer"`)
 	})
@@ -184,11 +203,12 @@ func TestLargeAnswer_CountsItsObjects(t *testing.T) {
 
 // If one field of a large answer fails, the client gets that error together with all other data.
 func TestLargeAnswer_KeepsItsErrors(t *testing.T) {
-	const copies = 10
+	const copies = 10 // the query selects the entry this many times
 	api := newAPI(t)
-	api.mustExecute(t, mutationOfLargeEntry(firstPort, "port"))
+	api.mustExecute(t, mutationOfLargeEntry(firstPort, "port")) // registers an entry of 28 kB in the discovery feed
 	api.registerNode(t, "n1")
 
+	// The first field fails, because the size of a page can't be negative.
 	got := api.execute(t, `{
 		invalid: node(id: "n1") { changes(first: -1) { revision } }
 		large: registrations { entries { `+repeatWithAliases("annotations", copies)+` } }

@@ -31,6 +31,8 @@ func TestLargeRequest_IsAllowedByTheInputTypeAndTheRole(t *testing.T) {
 	api.caller = model.Principal{Name: "reader", Role: model.Viewer}
 	schema := generated.ParseSchema()
 
+	// The reader sends each operation of the schema. One that may not be large gets the status 429 for its size. Any
+	// other must be forbidden to the reader.
 	var mayBeLarge []string
 	for _, root := range []*ast.Definition{schema.Query, schema.Mutation, schema.Subscription} {
 		for _, field := range root.Fields {
@@ -45,6 +47,7 @@ func TestLargeRequest_IsAllowedByTheInputTypeAndTheRole(t *testing.T) {
 		}
 	}
 
+	// These operations take much data, so the server must not have refused them for their size.
 	for _, name := range []string{
 		"registerNode", "reportInstances", "answerAgentRequest", "reportIngress", "reportPaths", "setSecret",
 		"launchInstance", "deployService", "deployApp", "planApp", "applyProject", "planProject", "fillConflicts",
@@ -139,16 +142,16 @@ func TestLargeRequest_IsForbiddenLikeASmallOne(t *testing.T) {
 			... { alias: applyProject(input: $input) { __typename } }
 		}`
 		api := newAPIWith(t, apiOptions{WithoutShortcuts: true})
-		api.caller = model.Principal{Name: "reader", Role: model.Viewer}
+		api.caller = model.Principal{Name: "reader", Role: model.Viewer} // may not apply a project
 
 		small := api.postQuery(t, apply, variablesWithApps(1))
-		large := api.postQuery(t, apply, variablesWithApps(5000))
+		large := api.postQuery(t, apply, variablesWithApps(5000)) // above the usual limit of 64 KiB
 
 		wantEqual(t, "the status for the large request", small.Code, large.Code)
 		wantEqual(t, "the body for the large request", small.Body.String(), large.Body.String())
 
-		time.Sleep(time.Minute) // the server writes refusals in batches
-		api.caller = model.Local()
+		time.Sleep(time.Minute)    // the server writes refusals in batches
+		api.caller = model.Local() // an administrator, who may read the audit log
 		audit := api.mustExecute(t, `{ auditLog(filter: {refused: true}) { nodes { action } } }`)
 		wantEqual(t, "refusals of applyProject in the audit log", 2, strings.Count(audit, "applyProject"))
 	})
@@ -181,8 +184,8 @@ func TestLargeRequest_WaitsForMemoryWhileOthersPass(t *testing.T) {
 		const (
 			setSecret      = `mutation { setSecret(input: {name: "a"}) { revision } }`
 			heartbeat      = `mutation { heartbeat(input: {uid: "u", incarnation: 1}) { epoch } }`
-			overHalfBudget = 200_000 // objects
-			largeForAgent  = 30_000
+			overHalfBudget = 200_000 // objects of padding; two such requests don't fit together
+			largeForAgent  = 30_000  // needs memory too, but agents have a budget of their own
 			tiny           = 1
 		)
 
@@ -195,6 +198,7 @@ func TestLargeRequest_WaitsForMemoryWhileOthersPass(t *testing.T) {
 		ofAgent := sendInBackground(model.NodeAgent, heartbeat, largeForAgent)
 		wantEqual(t, "operations started after an agent's request", 3, started.Load())
 
+		// The first request keeps its memory, so the second one waits until its time is up.
 		wantEqual(t, "the status after waiting in vain", http.StatusServiceUnavailable, <-secondLarge)
 
 		// A third large request waits too, but gets the memory of the first one in time.

@@ -15,9 +15,11 @@ func TestLinks_LeadBothWays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t)
 		// Each project has an image of its name, the secret token, and:
-		//   - the app web (app-1 and app-2), with a domain, that image, that secret and the volume PROJECT-data
+		//   - the app web, with the domain PROJECT.internal, that image, that secret and the volume PROJECT-data
 		//   - the job clean, which uses the settings of that app
 		//   - the job report, with that image and the volume PROJECT-out
+		// The app of shop is app-1, with the replica svc-1 in the instance i-1 on the node n1. blog has app-2, svc-2
+		// and i-2.
 		cluster.deployExampleProjects(t, "shop", "blog")
 
 		for _, test := range []struct{ name, query, want string }{
@@ -177,6 +179,7 @@ func TestLinks_LeadFromAnObjectToItsChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t)
 		cluster.deployExampleProjects(t, "shop") // has jobs, a secret, an image and the domain shop.internal
+		// One of the jobs also gets a run.
 		cluster.mustMutate(t, `runJob(input: {name: "shop/report"})`)
 		cluster.runFor(t, 2*time.Second)
 		project := cluster.mustExecute(t, `{ project(name: "shop") {
@@ -192,7 +195,8 @@ func TestLinks_LeadFromAnObjectToItsChanges(t *testing.T) {
 			}
 		}
 
-		// The field `changes` finds them too, newest first, even if the caller spells the domain in another case.
+		// The field `changes` of an object has its history too, even if the caller spells the domain in another case.
+		// The domain was PENDING until the ingress of its node served it, and the newest change comes first.
 		domain := cluster.mustExecute(t, `{ host(id: "SHOP.internal") { changes { status } } }`)
 		wantJSON(t, "the domain", `{"host": {"changes": [{"status": "READY"}, {"status": "PENDING"}]}}`, domain)
 	})
@@ -261,6 +265,7 @@ func TestLinks_ShowNothingFromTheNewNodeOfAService(t *testing.T) {
 		cluster.mustMutate(t, `updateService(input: {id: "db", nodeId: "n2", address: "`+addressOnN2+`"})`)
 		cluster.mustExecuteWith(t, reportFailure, map[string]any{"output": "output on n2"})
 		const details = `address checkResults { output } why { summary because changes { service { address } } }`
+		// The subscription replays the whole change log. The fields why and changes link from an old event to others.
 		replay := fmt.Sprintf(
 			`serviceChanges(filter: {name: "db"}, since: %q) { service { %s changes { service { %s } } } }`,
 			cluster.oldestCursor(t), details, details)
@@ -269,6 +274,7 @@ func TestLinks_ShowNothingFromTheNewNodeOfAService(t *testing.T) {
 		cluster.caller = model.Principal{Name: "rack", Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{"n1"}}}
 		forKeyOfN1 := cluster.subscribe(t, replay).eventsAsJSON(t)
 
+		// The administrator's events prove that the selection can reach the later data.
 		wantContains(t, forAdmin, addressOnN2)
 		wantContains(t, forAdmin, "output on n2")
 		wantContains(t, forKeyOfN1, addressOnN1)
@@ -277,7 +283,8 @@ func TestLinks_ShowNothingFromTheNewNodeOfAService(t *testing.T) {
 	})
 }
 
-// stateAt answers as the server did at the time of a cursor. Links within that answer stay at that time too.
+// stateAt answers as the server did at the time of a cursor. Links within that answer stay at that time too. A link is
+// a field that leads to a related object, such as inProject.
 func TestStateAt_LinksStayInThePast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t)
@@ -296,7 +303,7 @@ func TestStateAt_LinksStayInThePast(t *testing.T) {
 		answerThen := cluster.mustExecute(t, selection)
 		cursorThen := cluster.currentCursor(t)
 
-		// Everything that the selection reads changes.
+		// Everything that the selection reads changes, so any link into the present would show in the answer.
 		cluster.mustMutate(t, `deployApp(input: {project: "shop", name: "web", hosts: [{host: "later.internal"}]})`)
 		cluster.mustMutate(t, `deployApp(input: {project: "shop", name: "later", command: ["serve"]})`)
 		cluster.mustMutate(t, `setSecret(input: {name: "shop/later", generate: true})`)

@@ -23,7 +23,7 @@ import (
 // Generated clients send null for what a program leaves unset. At each optional argument and input field of the schema,
 // the resolver must then get the same arguments as if the value were absent, including its default.
 func TestNull_MeansTheSameAsAbsent(t *testing.T) {
-	recorder := newArgumentRecorder(t)
+	recorder := newArgumentRecorder(t) // an API that records the arguments of resolvers instead of running them
 	optionals := optionalValuesOf(generated.ParseSchema())
 	if len(optionals) < 500 {
 		t.Fatalf("found %d optional values in the schema, want several hundred", len(optionals))
@@ -31,6 +31,7 @@ func TestNull_MeansTheSameAsAbsent(t *testing.T) {
 
 	for _, optional := range optionals {
 		want := recorder.argumentsOf(t, optional.asLiteral(absent{}))
+		// A client can send null in three forms: `f(a: null)`, `f(a: $null)`, or within the JSON object of a variable.
 		withNull := map[string]request{
 			"a literal":            optional.asLiteral(nil),
 			"a variable":           optional.asOwnVariable(),
@@ -44,12 +45,16 @@ func TestNull_MeansTheSameAsAbsent(t *testing.T) {
 	}
 }
 
-// The three shortcuts answer a repeated operation without gqlgen, so they must read null in the same way.
+// A shortcut is hand-written code that answers a repeated heartbeat, register or registrations without gqlgen. It must
+// also treat null like an absent value: the answer is the same, and so is what a heartbeat stores about its node.
 func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := newAPI(t)
 		api.registerNode(t, "a")
+		// The requests are derived from the schema. These required input fields need real values instead of made-up
+		// ones.
 		validValues := map[string]any{"uid": string(api.registry.Node("a").UID), "address": "127.0.0.1", "code": "DISK_FULL"}
+		// What to select of the answer, for each operation with a shortcut.
 		selections := map[string]string{
 			"heartbeat":     "epoch peers",
 			"register":      "registration { key port priority annotations ttl }",
@@ -64,12 +69,14 @@ func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 
 		for _, optional := range optionalValuesOf(generated.ParseSchema()) {
 			selection, hasShortcut := selections[optional.fields[0].Name]
+			// Only the operation's own arguments matter, not those of the fields in its answer.
 			if !hasShortcut || len(optional.fields) > 1 {
 				continue
 			}
 			optional.selection, optional.validValues = selection, validValues
 			withoutValue, withNull := optional.withinVariable(absent{}), optional.withinVariable(nil)
-			want := api.execute(t, withoutValue.Query, withoutValue.Variables) // the first request teaches the shortcut
+			// Both requests have the same query, so the second one is a repetition, which takes the shortcut.
+			want := api.execute(t, withoutValue.Query, withoutValue.Variables)
 			wantState, shortcutsBefore := stateOfNode(), api.Stats().Shortcuts
 
 			got := api.execute(t, withNull.Query, withNull.Variables)
@@ -85,17 +92,20 @@ func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 	})
 }
 
+// If a client sends null for a variable that has a default, the resolver gets that default.
 func TestNull_GivesAVariableItsDefault(t *testing.T) {
-	recorder := newArgumentRecorder(t)
+	recorder := newArgumentRecorder(t) // an API that records the arguments of resolvers instead of running them
 	const query = `query ($first: Int = 7) { nodes(first: $first) { totalCount } }`
 
 	got := recorder.argumentsOf(t, request{Query: query, Variables: map[string]any{"first": nil}})
 
-	if first := got[0]["first"].(*int); *first != 7 {
+	argumentsOfNodes := got[0]
+	if first := argumentsOfNodes["first"].(*int); *first != 7 {
 		t.Errorf("the resolver gets first = %d, want 7", *first)
 	}
 }
 
+// Null means "absent" only where the schema accepts null. For a non-null type, and as a value in a Map, it is an error.
 func TestNull_IsRefusedWhereItIsNotOptional(t *testing.T) {
 	api := newAPI(t)
 	const launchWithInput = `mutation ($input: LaunchInstanceInput!) { launchInstance(input: $input) { revision } }`

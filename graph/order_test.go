@@ -51,6 +51,7 @@ func TestOrder_HoldsAcrossPages(t *testing.T) {
 			{list: "services", orderBy: "{field: NAME}", field: "id", want: []string{"svc-3", "svc-1", "svc-2"}},
 			{list: "apps", orderBy: "{field: NAME, direction: DESC}", field: "project", want: []string{"blog", "shop"}},
 		} {
+			// Read the list in pages of one object each.
 			var got []string
 			for after, hasNextPage := "null", true; hasNextPage; {
 				page := cluster.mustExecute(t, fmt.Sprintf(
@@ -73,6 +74,7 @@ func TestOrder_AppliesAfterTheFilterAndTheScopeOfTheKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t)
 		cluster.deployExampleProjects(t, "shop", "blog") // each has one app, with one RUNNING instance
+		// These three stay PROVISIONING, because their node does not report again. Names sort without regard to case.
 		for _, name := range []string{"Zed", "box", "web"} {
 			cluster.mustMutate(t, `launchInstance(input: {type: NANO, name: "`+name+`"})`)
 		}

@@ -55,11 +55,13 @@ func TestProjectFilter_SelectsOneProjectInEachList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t)
 		cluster.deployExampleProjects(t, "shop", "blog") // both have the same number of objects of each kind
+		// A backup, which needs a key, gives each project an object in the list volumeJobs.
 		cluster.mustMutate(t, `setVolumeBackupKey(input: {})`)
-		cluster.mustMutate(t, `backUpVolume(input: {name: "shop-data"})`) // adds to the list volumeJobs
+		cluster.mustMutate(t, `backUpVolume(input: {name: "shop-data"})`)
 		cluster.mustMutate(t, `backUpVolume(input: {name: "blog-data"})`)
 		cluster.runFor(t, 12*time.Second)
 
+		// The cases are the lists that have this filter, each with the number of objects that one project has there.
 		for _, list := range listsWithProjectFilter() {
 			got := cluster.mustExecute(t, `{
 				both:  `+list.name+` { totalCount }
@@ -114,6 +116,8 @@ func TestProjectFilter_SelectsOneProjectInEachStream(t *testing.T) {
 		presentState := `filter: {project: "shop"}`
 		replay := `filter: {project: "shop"}, since: "` + cluster.oldestCursor(t) + `"`
 
+		// The cases are the subscriptions that have this filter, each with fields whose values contain the name of the
+		// object's project.
 		for _, stream := range streamsWithProjectFilter() {
 			for _, arguments := range []string{presentState, replay} {
 				field := stream.name + "(" + arguments + ") { " + stream.fieldsWithProject + " }"
@@ -159,9 +163,12 @@ func TestProjectFilter_ReportsADomainThatLeavesForAnotherProject(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t)
 		cluster.deployExampleProjects(t, "shop", "blog") // shop/web has the domain shop.internal
+		// With initial: false, the subscription skips the present state, and begins with the event SYNCED.
 		ofShop := cluster.subscribe(t,
 			`hostChanges(filter: {project: "shop"}, initial: false) { type host { name } left }`)
 
+		// The takeover has two steps, because a domain belongs to one app at a time: shop gives it up, and blog adds
+		// it.
 		cluster.mustMutate(t, `removeApp(input: {id: "shop/web"})`)
 		cluster.mustMutate(t, `deployApp(input: {project: "blog", name: "web", hosts: [{host: "shop.internal"}]})`)
 		cluster.runFor(t, 3*time.Second)

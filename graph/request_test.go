@@ -128,7 +128,8 @@ func TestMutations_AreSafeToRepeatOrTakeARequestID(t *testing.T) {
 		takesRequestID := input.Fields.ForName("requestId") != nil
 		isListedAsSafe := slices.Contains(safeMutations, mutation.Name)
 		hasCase := slices.ContainsFunc(requestCases(), func(c requestCase) bool { return c.mutation == mutation.Name })
-		isRepeatedInSimulation := strings.HasPrefix(mutation.Name, "recover") // these need a lost node
+		// The mutations for disaster recovery need a lost node, so the simulation repeats them instead of requestCases.
+		isRepeatedInSimulation := strings.HasPrefix(mutation.Name, "recover")
 		isTested := hasCase || isRepeatedInSimulation
 
 		switch {
@@ -147,6 +148,7 @@ func TestMutations_AreSafeToRepeatOrTakeARequestID(t *testing.T) {
 
 // A mutation that is sent again with the same requestId returns the first answer, and changes nothing.
 func TestRequestID_RepetitionHasNoEffect(t *testing.T) {
+	// The cases are the mutations that take a requestId, each with a valid input.
 	for _, test := range requestCases() {
 		t.Run(test.mutation, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -172,12 +174,14 @@ func TestRequestID_RepetitionHasNoEffect(t *testing.T) {
 					test.mutation, test.input, test.selection)
 				firstAnswer := cluster.mustExecute(t, request)
 				synctest.Wait() // until the server has committed all that follows from the mutation
+				// The revision rises with each change that the server commits.
 				revision := cluster.revision()
 
 				secondAnswer := cluster.mustExecute(t, request)
 
 				wantJSON(t, "the second answer", firstAnswer, secondAnswer)
 				wantEqual(t, "the revision after the repetition", revision, cluster.revision())
+				// Two answers with only nulls and empty texts would be equal without proving anything.
 				if isBlank(decodeJSON(t, firstAnswer)) {
 					t.Errorf("the answer is %s, want a value to compare", firstAnswer)
 				}
@@ -224,8 +228,8 @@ func TestRequestID_SimultaneousRequestsHaveOneEffect(t *testing.T) {
 func TestRequestID_ReturnsTheWaitingJobThatItJoined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t)
-		cluster.deployExampleProjects(t, "shop") // has the volume shop-data
-		cluster.mustMutate(t, `setVolumeBackupKey(input: {})`)
+		cluster.deployExampleProjects(t, "shop")               // has the volume shop-data
+		cluster.mustMutate(t, `setVolumeBackupKey(input: {})`) // backups need a key
 		const backUp = `mutation { backUpVolume(input: {name: "shop-data", requestId: %q}) { job { id } } }`
 		cluster.mustExecute(t, fmt.Sprintf(backUp, "first"))                // this job runs
 		waitingJob := cluster.mustExecute(t, fmt.Sprintf(backUp, "second")) // this one waits for it

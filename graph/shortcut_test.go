@@ -24,6 +24,7 @@ func TestShortcuts_AreTheSameAsGqlgen(t *testing.T) {
 	seeds := load.Size[uint64](2, 4) // more under the full load
 	for seed := range seeds {
 		traffic := randomTraffic{Seed: seed, Requests: requests, NewSender: newHTTPSender}
+		// Even seeds send over HTTP, and odd ones over WebSockets.
 		if seed%2 == 1 {
 			traffic.NewSender = newSocketSender
 		}

@@ -139,11 +139,13 @@ func statusCases() []statusCase {
 // A subscription delivers each status that its object goes through, whether the client listens at the time or resumes
 // from a cursor later. In each event, status is that of the object, and previousStatus that of the event before.
 func TestStreams_DeliverEachStatus(t *testing.T) {
+	// Each case has a subscription, an act, and the statuses that the act causes. For example, stopping the app
+	// shop/web must deliver RUNNING, STOPPING and STOPPED to appChanges.
 	for _, test := range statusCases() {
 		t.Run(test.stream, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cluster := newCluster(t)
-				cluster.deployExampleProjects(t, "shop")
+				cluster.deployExampleProjects(t, "shop") // runs the app shop/web on the node n1
 				selection := "{ previousStatus status " + test.selection + " }"
 				cursor := cluster.currentCursor(t)
 				live := cluster.subscribe(t, fmt.Sprintf("%s(filter: %s) %s", test.stream, test.filter, selection))
@@ -152,6 +154,8 @@ func TestStreams_DeliverEachStatus(t *testing.T) {
 				resumed := cluster.subscribe(t,
 					fmt.Sprintf("%s(filter: %s, since: %q) %s", test.stream, test.filter, cursor, selection))
 
+				// sequenceOfStatuses lists previousStatus, status and the object's own status of each event, and merges
+				// equal neighbours. So a disagreement among the three shows as an extra status.
 				wantEqual(t, "the live statuses", test.wantStatuses, sequenceOfStatuses(t, live, test.path))
 				wantEqual(t, "the resumed statuses", test.wantStatuses, sequenceOfStatuses(t, resumed, test.path))
 			})
@@ -177,7 +181,8 @@ func sequenceOfStatuses(t *testing.T, s *subscription, pathOfObjectStatus string
 	return slices.Compact(sequence)
 }
 
-// Every subscription whose events offer a status needs a case in statusCases, so that a new one cannot be forgotten.
+// TestStreams_DeliverEachStatus checks the subscriptions that statusCases lists. Every subscription whose events offer
+// a status needs a case there, so that a new one cannot be forgotten.
 func TestStreams_WithAStatusHaveATestCase(t *testing.T) {
 	schema := graph.NewSchema(nil).Schema()
 	reasonsForExemption := map[string]string{

@@ -13,8 +13,8 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// The feed sends many entries in one batch. Each message still has its own headers and its own result, and the follower
-// gets the same as if it had decoded the stored message.
+// The feed sends many entries in one batch. Each message still has its own headers and its own result. The feed's
+// follower, which is told of each entry in the stream, gets the same as if it had decoded the stored message.
 func TestFeed_PublishesInBatches(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		var batches atomic.Int64 // the feed asks for a permit once for each batch
@@ -24,9 +24,11 @@ func TestFeed_PublishesInBatches(t *testing.T) {
 		}})
 		time.Sleep(5 * time.Second)                          // the feed creates its stream
 		invalid := entryWithTTL("invalid", time.Millisecond) // NATS refuses a TTL under a second
-		contested := entryWithoutTTL("contested")            // another cluster has published it first
+		// Another cluster publishes this entry first, so the feed's first write of it is rejected.
+		contested := entryWithoutTTL("contested")
 		publishEntries(t, registration.NewJetStream(feed.Stream(), otherOrigin), contested)
 		time.Sleep(time.Second)
+		// Two entries with unusual fields, which could differ after encoding and decoding.
 		annotated := entryWithTTL("annotated", model.RegistrationTTLForever)
 		annotated.Address, annotated.Annotations = "::1", model.Map{"a": "<b>"}
 		bare := entryWithoutTTL("bare")
@@ -39,7 +41,7 @@ func TestFeed_PublishesInBatches(t *testing.T) {
 
 		wantEqual(t, "batches: one for all, one to retry the contested entry", batches.Load(), 2)
 		wantEqual(t, "publishes: all but the invalid entry", feed.Counts().Publishes, len(desired)-1)
-		wantEqual(t, "messages that another publisher overtook", feed.Counts().Overtaken, 1)
+		wantEqual(t, "rejected messages: the first write of the contested entry", feed.Counts().Overtaken, 1)
 		wantErrorIs(t, feed.Refused()[registration.Subject(invalid)], registration.ErrRefused)
 		wantStreamAsDesired(t, feed)
 		followed := feed.follower.messages()
@@ -69,13 +71,15 @@ func TestFeed_AdoptsItsEntriesAfterARestart(t *testing.T) {
 			batches.Add(1)
 			return nil
 		}
+		// The feed restarts in the same directory, and is given two unchanged entries.
 		feed = startFeed(t, options)
 		feed.Set(bySubject(early)) // while the feed still reads its stream
 		waitUntilWritten(t, feed.Keeper)
-		feed.Set(bySubject(late))
+		feed.Set(bySubject(late)) // after the feed has read its stream
 		waitUntilWritten(t, feed.Keeper)
 		wantEqual(t, "batches for entries that the stream has", batches.Load(), 0)
 
+		// Another cluster removes one entry. The feed is then given that entry again, and another with a new priority.
 		removeEntry(t, registration.NewJetStream(feed.Stream(), otherOrigin), removed)
 		time.Sleep(time.Second)
 		feed.Set(bySubject(withPriority(changed, 7), removed))
@@ -83,8 +87,9 @@ func TestFeed_AdoptsItsEntriesAfterARestart(t *testing.T) {
 		wantStreamAsDesired(t, feed)
 		wantEqual(t, "publishes of the changed and the removed entry", feed.Counts().Publishes, 2)
 
+		// All four outlive their TTL. The feed refreshes them, which it does not count as publishes.
 		time.Sleep(ttl + time.Minute)
 		wantStreamAsDesired(t, feed)
-		wantEqual(t, "publishes after the TTL", feed.Counts().Publishes, 2)
+		wantEqual(t, "publishes after the TTL: no further one", feed.Counts().Publishes, 2)
 	})
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// An entry whose message is replaced while somebody reads the stream never seems to be missing, neither to Held nor to
-// a Mirror.
+// An entry whose message is replaced while somebody reads the stream never seems to be missing. That holds for Held,
+// which reads the stream once, and for a Mirror, which keeps reading it and reports each entry to its follower.
 func TestFeed_NothingIsMissedWhileItIsRefreshed(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		const entryCount, rounds = 200, 20
@@ -29,7 +29,8 @@ func TestFeed_NothingIsMissedWhileItIsRefreshed(t *testing.T) {
 			noError(t, err)
 			wantEqual(t, "messages that Held returns", len(held), entryCount)
 
-			// Without its consumer, the mirror reads the stream again from the beginning.
+			// Make the mirror read during the next round too: once it has finished a reading, delete its NATS consumer.
+			// It then reads the stream again from the beginning. syncCount counts the finished readings.
 			follower.waitUntil(t, "the mirror is in sync again", func() bool { return follower.syncCount() > round })
 			for consumer := range natsStream(t, js).ConsumerNames(t.Context()).Name() {
 				_ = natsStream(t, js).DeleteConsumer(t.Context(), consumer)

@@ -106,7 +106,8 @@ func newCCMProgram(t testing.TB, bin, serverAddress string) *ccmProgram {
 	return &ccmProgram{bin: bin, env: []string{"XDG_CONFIG_HOME=" + home, "HOME=" + home, "NATS_CONTEXT=muster"}}
 }
 
-// The real ccm program reads and watches the entries that muster publishes, and muster follows those of ccm.
+// muster's feed has the format of the program choria-io/ccm. The real ccm program reads and watches the entries that
+// muster publishes, and muster follows those of ccm.
 func TestCCM_AndMusterReadEachOthersEntries(t *testing.T) {
 	bin := os.Getenv("MUSTER_CCM_BIN")
 	if bin == "" {
@@ -121,12 +122,14 @@ func TestCCM_AndMusterReadEachOthersEntries(t *testing.T) {
 	waitUntilUp(t, feed)
 	ccm := newCCMProgram(t, bin, feed.Addr())
 	watchOutput := ccm.startWatch(t)
-	waitUntil(t, "ccm's watch has a consumer beside that of our mirror", func() bool {
+	// Each reader of the stream has a NATS consumer: the feed itself, and now ccm's watch.
+	waitUntil(t, "ccm's watch has a consumer beside that of the feed", func() bool {
 		stream, err := feed.Conn().JetStream().Stream(t.Context(), "REGISTRATION")
 		return err == nil && stream.CachedInfo().State.Consumers == 2
 	})
 
-	// ccm reads what muster publishes. Of two examples with one subject, the later one counts.
+	// ccm reads what muster publishes. Each example is an entry with the JSON that ccm writes for it. Of two examples
+	// with one subject, the later one counts.
 	desired, payloads := entriesBySubject{}, map[string]string{}
 	for _, example := range ccmExamples() {
 		desired[registration.Subject(&example.entry)] = &example.entry
@@ -164,7 +167,7 @@ func TestCCM_AndMusterReadEachOthersEntries(t *testing.T) {
 	feed.follower.waitForExactly(t, entryOfCCM)
 	message := feed.follower.messageOf(entryOfCCM)
 	wantEqual(t, "payload", string(message.Data), encode(t, entryOfCCM))
-	wantEqual(t, "origin", message.Origin, "")
+	wantEqual(t, "origin", message.Origin, "") // only muster names its cluster in a message
 	wantEqual(t, "TTL", message.TTL, "36h0m0s")
 	ccm.run(t, append([]string{"rm", "--force"}, entryFlags...)...)
 	feed.follower.waitUntilEmpty(t)

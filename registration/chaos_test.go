@@ -17,7 +17,8 @@ import (
 )
 
 // The desired entries change at random, while the network loses and delays messages, other programs damage the stream,
-// and the server crashes. Once all that has ended, the stream and its mirror have the desired entries, and keep them.
+// and the server crashes. Once all that has ended, the stream has the desired entries and keeps them. A Mirror, which
+// follows the stream, reports as many entries as the stream has.
 func TestFeed_ConvergesAfterChaos(t *testing.T) {
 	for seed := range load.Size[uint64](4, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -34,7 +35,7 @@ func TestFeed_ConvergesAfterChaos(t *testing.T) {
 				waitUntilWritten(t, feed.keeper)
 
 				feed.wantStreamAndMirrorAsDesired(t)
-				time.Sleep(time.Hour)
+				time.Sleep(time.Hour) // many times the entries' TTLs, so they must have been refreshed
 				feed.wantStreamAndMirrorAsDesired(t)
 			})
 		})

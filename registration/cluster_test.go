@@ -24,6 +24,7 @@ func TestCluster_GoesOnWithoutItsLeader(t *testing.T) {
 	feed.Replace(desired)
 	waitForCluster(t, "all entries are published", func() bool { return hasWrittenAll(t, feed.Keeper) })
 
+	// Kill the current leader twice. Each round first waits until all three servers have the whole stream again.
 	for round := range 2 {
 		info := streamInfoFromLeader(t, js)
 		wantEqual(t, "replicas", info.Config.Replicas, 3)
@@ -42,6 +43,7 @@ func TestCluster_GoesOnWithoutItsLeader(t *testing.T) {
 		waitForCluster(t, "the follower has the desired entries", func() bool {
 			return slices.Equal(sortedSubjects(feed.follower.messages()), sortedSubjects(desired))
 		})
+		// Verify finds no difference between the desired entries and the stream.
 		wantEqual(t, "findings without the leader", verifyWithRetries(t, feed), nil)
 		cluster.start(t, leader)
 	}
@@ -56,6 +58,7 @@ func TestCluster_GoesOnWithoutItsLeader(t *testing.T) {
 func TestCluster_WaitsForEnoughServersToCreateTheStream(t *testing.T) {
 	t.Parallel()
 	cluster := configureCluster(t, "n1", "n2", "n3")
+	// n3 stays down for now.
 	cluster.start(t, "n1", "n2")
 	feed := startFeedWithThreeReplicas(t, cluster)
 	feed.Replace(bySubject(entryWithTTL("web", time.Hour)))
@@ -79,13 +82,14 @@ func TestCluster_WaitsForEnoughServersToCreateTheStream(t *testing.T) {
 	waitForCluster(t, "the entry is published", func() bool { return feed.follower.entryCount() == 1 })
 }
 
-// The feed uses an existing stream that has too few replicas, and reports that as a flaw. It adds the missing replicas
-// when the cluster has enough servers.
+// The feed uses an existing stream that has too few replicas. It reports that as a flaw: a problem of a feed that still
+// works. It adds the missing replicas when the cluster has enough servers.
 func TestCluster_UsesAStreamWithFewerReplicas(t *testing.T) {
 	t.Parallel()
 	cluster := configureCluster(t, "n1", "n2", "n3")
 	cluster.start(t, "n1", "n2")
 	js := cluster.connectPlainClient(t)
+	// The stream is valid, except for two settings: the feed wants three replicas, and allow_direct.
 	existing := ccmStreamConfig()
 	existing.Replicas, existing.AllowDirect = 1, false
 	retryUntilCreated(t, js, existing)
@@ -118,21 +122,22 @@ func TestCluster_ReadersTellANewLeaderFromANewStream(t *testing.T) {
 	cluster := configureCluster(t, "n1", "n2", "n3")
 	cluster.start(t, "n1", "n2", "n3")
 	js := cluster.connectPlainClient(t)
-	retryUntilCreated(t, js, jetstream.StreamConfig{Name: "PROBE", Replicas: 3}) // all three have joined
+	// A stream with three replicas can be created only once all three servers have joined the cluster.
+	retryUntilCreated(t, js, jetstream.StreamConfig{Name: "PROBE", Replicas: 3})
 	toCluster := registration.ConnectOptions{URL: cluster.url()}
 	publisher := connectForeignPublisher(t, toCluster)
 	publisher.createStream(t)
 	web := endpoint{Service: "web", Address: "10.0.0.1", Port: 80, Role: "old"}
 	publisher.register(t, web)
-	restoreStreamWithThreeReplicas(t, js)
+	restoreStreamWithThreeReplicas(t, js) // from a snapshot of itself
 	waitForThreeCurrentReplicas(t, js)
 	options := registration.StreamOptions{CheckEvery: 50 * time.Millisecond, Logger: discardLogger()}
 	stream := registration.NewStream(connect(t, toCluster), options)
 	original, originalID := streamInfoFromLeader(t, js), lookUpStreamID(t, stream)
 	watch := startWatch(t, stream, noFilter())
-	watch.waitForEvent(t, watchEvent{Type: registration.EventSynced})
+	watch.waitForEvent(t, watchEvent{Type: registration.EventSynced}) // the watch has read the stream
 
-	// With another leader, the stream keeps its id, and the watch goes on.
+	// The leader steps down. With another leader, the stream keeps its id, and the watch goes on.
 	_, err := js.Conn().Request("$JS.API.STREAM.LEADER.STEPDOWN.REGISTRATION", nil, time.Minute)
 	noError(t, err)
 	waitForCluster(t, "another server leads", func() bool {
@@ -140,7 +145,8 @@ func TestCluster_ReadersTellANewLeaderFromANewStream(t *testing.T) {
 	})
 	t.Logf("the leaders' creation times are %s apart", original.Created.Sub(streamInfoFromLeader(t, js).Created))
 	wantEqual(t, "the stream's id under another leader", lookUpStreamID(t, stream), originalID)
-	for _, role := range []string{"a", "b", "c"} { // the watch checks its stream between these changes
+	// Each new role changes the entry. There are several, so that the watch checks its stream between them.
+	for _, role := range []string{"a", "b", "c"} {
 		web.Role = role
 		publisher.register(t, web)
 		watch.waitForEvent(t, watchEvent{Type: registration.EventRegister, Entry: web})
@@ -152,6 +158,7 @@ func TestCluster_ReadersTellANewLeaderFromANewStream(t *testing.T) {
 	if id := lookUpStreamID(t, stream); id == originalID {
 		t.Errorf("the recreated stream has kept the id %q", id)
 	}
+	// The error depends on whether the watch checks before or after the new stream exists.
 	waitForCluster(t, "the watch ends", func() bool {
 		events := watch.takeEvents()
 		return slices.Contains(events, watchEvent{EndsWith: registration.ErrRecreated}) ||

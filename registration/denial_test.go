@@ -17,7 +17,7 @@ func TestFeed_NamesThePermissionThatIsMissing(t *testing.T) {
 	for _, test := range []struct {
 		name        string
 		permissions string
-		wantUp      bool // a feed that can read, but not write, is up with a flaw
+		wantUp      bool // a feed that can read, but not write, is up, and reports a problem as its Flaw
 		wantProblem string
 	}{
 		{
@@ -67,6 +67,7 @@ func TestFeed_NamesThePermissionThatIsMissing(t *testing.T) {
 			})
 			firstState := feed.State()
 			wantEqual(t, "up", firstState.Up, test.wantUp)
+			// The feed checks its stream ten more times, and fails in the same way.
 			for range 10 {
 				time.Sleep(checkEvery)
 				wantEqual(t, "state after another check", feed.State(), firstState)

@@ -33,7 +33,7 @@ func TestFeed_HealsAfterAFullDisk(t *testing.T) {
 		feed.Replace(bySubject(first))
 		waitUntilWritten(t, feed.Keeper)
 
-		// 100 entries of 2 KB don't fit on the disk.
+		// A limit on the size of files imitates a full disk. 100 entries of 2 KB don't fit.
 		freeTheDisk := limitFileSize(t, 64*kilobyte)
 		defer freeTheDisk()
 		desired := bySubject(first)

@@ -130,6 +130,7 @@ func TestEmbedded_KeepsItsStreamAcrossRestarts(t *testing.T) {
 	sequence, err := publisher.Publish(t.Context(), entry, noPreviousMessage)
 	noError(t, err)
 
+	// Restart twice. Each time, the stream needs no repair, and has the last message, which a new one then replaces.
 	for range 2 {
 		conn.Close()
 		noError(t, server.Close())
@@ -152,7 +153,7 @@ func TestEmbedded_KeepsItsStreamAcrossRestarts(t *testing.T) {
 	noError(t, server.Close())
 }
 
-// Close is final: a second Close does no harm, and Heal does not start the server again.
+// Close is final: a second Close does no harm, and Heal, which otherwise starts a stopped server, does nothing.
 func TestEmbedded_StaysClosed(t *testing.T) {
 	server := startServer(t, registration.EmbeddedOptions{})
 
@@ -182,6 +183,7 @@ func TestEmbedded_LeavesNoGoroutineIfItStopsWhileAStreamIsCreated(t *testing.T) 
 				_, _ = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "NEW"}) // the crash may make it fail
 			}()
 
+			// NATS makes the stream's directory in the middle of the creation. $G is its default account.
 			spinUntilFileExists(t, filepath.Join(dir, "jetstream", "$G", "streams", "NEW"))
 			server.Crash()
 

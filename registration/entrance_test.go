@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/internal/text/textfile/texttest"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
@@ -27,6 +28,8 @@ type wrongLogin struct {
 // If the NATS server refuses the login, the feed keeps running, and names the setting to correct without showing a
 // secret. Once that setting is correct, the feed works without a restart.
 func TestConnect_NamesTheWrongSettingOfALoginAndRecovers(t *testing.T) {
+	// Each arrange function returns a server configuration and client options that disagree in one setting, and a fix
+	// that makes them agree. A context is a settings file of the nats command.
 	for _, test := range []struct {
 		name       string
 		arrange    func(*testing.T, *standaloneServer) wrongLogin
@@ -64,6 +67,7 @@ func TestConnect_NamesTheWrongSettingOfALoginAndRecovers(t *testing.T) {
 				reason = feed.State().Reason
 				return strings.Contains(reason, test.wantReason)
 			})
+			// The follower, which is told of the stream's entries, also learns why the feed can't read them.
 			feed.follower.waitUntil(t, "the follower has the same reason", func() bool {
 				return strings.Contains(feed.follower.lastLossReason(), test.wantReason)
 			})
@@ -96,7 +100,7 @@ func TestConnect_ARefusalStaysTheReason(t *testing.T) {
 		Logger:  log.logger(),
 	})
 	waitUntil(t, "the feed reports the refusal", func() bool { return strings.Contains(feed.State().Reason, refusal) })
-	const attempts = 7 // each failed attempt is a call of the follower's Lost
+	const attempts = 7 // the feed reports each failed attempt to its follower
 	feed.follower.waitUntil(t, "the feed has retried", func() bool { return feed.follower.callCount() >= attempts })
 
 	wasRefused := false
@@ -117,6 +121,7 @@ func TestConnect_ByContextFile(t *testing.T) {
 
 	conn := connect(t, registration.ConnectOptions{Context: file})
 
+	// Ensure creates the stream, which proves that the server has admitted the connection.
 	_, err := registration.NewStream(conn, registration.StreamOptions{Logger: discardLogger()}).Ensure(t.Context())
 	noError(t, err)
 }
@@ -128,7 +133,8 @@ func TestConnect_RefusesMissingFiles(t *testing.T) {
 	_, err := registration.Connect(registration.ConnectOptions{Context: missingFile})
 	wantErrorCode(t, err, model.Invalid)
 
-	_, err = registration.Connect(registration.ConnectOptions{URL: "nats://x", Credentials: missingFile})
+	url := "nats://" + testport.Address(t)
+	_, err = registration.Connect(registration.ConnectOptions{URL: url, Credentials: missingFile})
 	wantErrorCode(t, err, model.Invalid)
 }
 
@@ -145,6 +151,7 @@ func TestConnect_ByTLS(t *testing.T) {
 	trusted := x509.NewCertPool()
 	trusted.AddCert(authority.cert)
 
+	// These connect, so Ensure can create or check the stream.
 	for name, opts := range map[string]registration.ConnectOptions{
 		"the server's own process": {Embedded: server},
 		"a client that trusts it":  {URL: "tls://token@" + server.Addr(), TLS: &tls.Config{RootCAs: trusted}},
@@ -154,6 +161,7 @@ func TestConnect_ByTLS(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	// These can't connect, although they have the right token.
 	for name, option := range map[string]nats.Option{
 		"a client that does not trust it":    nats.Secure(),
 		"a client that does not ask for TLS": nats.Name("no TLS"),

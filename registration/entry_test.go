@@ -124,7 +124,8 @@ func TestEntry_IsWrittenAndReadAsCCMDoes(t *testing.T) {
 	}
 }
 
-// The last token of a subject is a hash of the entry's identity. It must equal the hash that choria-io/ccm computes.
+// The last token of a subject is a hash of the entry's identity, which Instance returns. The feed shares its format
+// with the program choria-io/ccm, so the expected values are the hashes that ccm computes.
 func TestInstance_IsTheHashThatCCMComputes(t *testing.T) {
 	for _, test := range []struct {
 		cluster, service, protocol, address string
@@ -180,6 +181,7 @@ func TestDecode_AcceptsWhatOtherPublishersWrite(t *testing.T) {
 		{name: "a line break", extraFields: `,"annotations":{"a":"x\ny"}`, wantAnnotations: model.Map{"a": "x\ny"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
+			// If a case repeats a required field, the later value counts.
 			got, err := registration.Decode(subject, []byte("{"+requiredFields+test.extraFields+"}"))
 
 			noError(t, err)
@@ -209,6 +211,7 @@ func wantShortErrorContains(t *testing.T, err error, text string) {
 // Decode refuses a payload that is no valid entry, and names the wrong field.
 func TestDecode_RefusesAnInvalidPayload(t *testing.T) {
 	const subject = registration.Prefix + ".c.http.web.10_0_0_5.0"
+	// The added field is the only fault. If it repeats a field, the later value counts.
 	validEntryWith := func(field string) string {
 		return `{"cluster":"c","service":"web","protocol":"http","address":"10.0.0.5",` + field + `}`
 	}
@@ -261,7 +264,8 @@ func TestDecode_RefusesAWrongSubject(t *testing.T) {
 	}
 }
 
-// Filter returns a subject pattern of NATS, in which each part that is empty or "*" matches any value.
+// Filter returns a subject pattern of NATS, in which each part that is empty or "*" matches any value. After the
+// prefix, a subject is CLUSTER.PROTOCOL.SERVICE.ADDRESS.INSTANCE, with underscores for the dots of the address.
 func TestFilter_UsesWildcardsForMissingParts(t *testing.T) {
 	for _, test := range []struct{ name, cluster, protocol, service, address, want string }{
 		{name: "empty parts", want: "*.*.*.*.*"},

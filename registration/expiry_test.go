@@ -50,8 +50,8 @@ func (s neverExpiringStream) publishWithTTL(t *testing.T, service, ttl string) {
 	noError(t, err)
 }
 
-// After a crash, NATS can keep a message beyond its TTL. A Mirror then expires the entry itself, but only while it can
-// reach the server.
+// A Mirror follows the stream, and reports its entries to a follower. After a crash, NATS can keep a message beyond its
+// TTL. The Mirror then reports the entry as expired itself, but only while it can reach the server.
 func TestMirror_ExpiresWhatTheStreamKeepsTooLong(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		server := startServer(t, registration.EmbeddedOptions{})
@@ -59,7 +59,7 @@ func TestMirror_ExpiresWhatTheStreamKeepsTooLong(t *testing.T) {
 		stream.publishWithTTL(t, "overdue", "10s")
 		stream.publishWithTTL(t, "lasting", "never")
 		stream.publishWithTTL(t, "web", "60") // a plain number means seconds
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second)          // the TTL of overdue passes
 
 		// The mirror never reports the entry whose TTL has already passed.
 		_, follower := startMirror(t, stream.Stream)
@@ -76,20 +76,22 @@ func TestMirror_ExpiresWhatTheStreamKeepsTooLong(t *testing.T) {
 		noError(t, err)
 		wantEqual(t, "messages in the stream", len(held), 3)
 
-		// web returns. Its TTL passes during an outage, but it expires only afterwards.
+		// web is published again. Its TTL passes while the server is down, but the mirror then reports only that it has
+		// lost the stream. web expires when the mirror has read the stream a second time.
 		stream.publishWithTTL(t, "web", "30s")
 		time.Sleep(time.Second)
 		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Put", Service: "web"})
 		server.Crash()
 		time.Sleep(2 * time.Minute)
 		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Lost"})
-		noError(t, server.Heal(t.Context()))
+		noError(t, server.Heal(t.Context())) // starts the server again
 		follower.waitUntil(t, "the mirror is in sync again", func() bool { return follower.syncCount() >= 2 })
 		wantEqual(t, "entries after the outage: only lasting", follower.entryCount(), 1)
 	})
 }
 
-// A Mirror that is behind must not expire an entry whose refresh it has not read yet.
+// A Mirror follows the stream, and reports an entry as Gone when its TTL has passed. A Mirror that is behind must not
+// do that for an entry whose refresh it has not read yet.
 func TestMirror_KeepsAnEntryWhoseRefreshIsUnread(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		stream := createNeverExpiringStream(t, startServer(t, registration.EmbeddedOptions{}))
@@ -97,7 +99,7 @@ func TestMirror_KeepsAnEntryWhoseRefreshIsUnread(t *testing.T) {
 		mirror := registration.NewMirror(stream.Stream, follower, registration.MirrorOptions{Logger: discardLogger()})
 		runInBackground(t, mirror.Run)
 		time.Sleep(time.Second)
-		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Synced"})
+		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Synced"}) // it has read the empty stream
 
 		// The follower blocks the mirror for longer than the entry's TTL.
 		follower.blockNextPutFor(15 * time.Second)

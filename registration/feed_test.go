@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
@@ -21,11 +22,11 @@ func TestFeed_RunsItsOwnServerByDefault(t *testing.T) {
 		feed.Replace(bySubject(web, db))
 
 		waitUntilWritten(t, feed.Keeper)
-		feed.follower.waitForExactly(t, web, db)
+		feed.follower.waitForExactly(t, web, db) // the follower has what the feed reads back from its stream
 		wantEqual(t, "up", feed.State().Up, true)
 		wantEqual(t, "kind", feed.Kind(), registration.JetStream)
 		wantEqual(t, "age limit", feed.MaxAge(), 24*time.Hour)
-		wantEqual(t, "address", feed.Addr(), "")
+		wantEqual(t, "address", feed.Addr(), "") // it listens nowhere
 
 		// After a restart, both entries are there until one is no longer desired.
 		feed.stop(t)
@@ -37,10 +38,12 @@ func TestFeed_RunsItsOwnServerByDefault(t *testing.T) {
 	})
 }
 
-// A stray is an entry that this cluster published before a restart, and no longer desires. The feed removes strays once
-// Replace has named the desired entries. Replace can spare a subject, whose entry is then left to expire.
+// Replace gives a feed all entries that it should publish. A stray is any other entry that this cluster has left in the
+// stream before a restart. The feed removes strays, but only after the first Replace. Replace can also name subjects to
+// spare: their entries are neither removed nor refreshed, and so expire.
 func TestFeed_RemovesStraysButSparesSome(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
+		// A feed publishes three entries and stops. Its directory keeps the stream.
 		options := registration.FeedOptions{Embedded: registration.EmbeddedOptions{Dir: t.TempDir()}}
 		kept, stray := entryWithTTL("kept", time.Hour), entryWithTTL("stray", time.Hour)
 		spared := entryWithTTL("spared", time.Minute)
@@ -49,15 +52,18 @@ func TestFeed_RemovesStraysButSparesSome(t *testing.T) {
 		waitUntilWritten(t, feed.Keeper)
 		feed.stop(t)
 
-		// Before the first Replace, nothing is a stray. The pause ends between two checks of the mirror, so that Verify
-		// below finds the stray before a check removes it.
+		// The feed restarts. It checks its stream at an interval, and each check removes strays. But before the first
+		// Replace nothing is a stray, so all three entries outlast three checks, and Verify, which compares the stream
+		// with the desired entries, finds nothing to repair.
 		feed = startFeed(t, options)
-		time.Sleep(3*registration.DefaultCheckEvery + 3*time.Second)
-		feed.follower.waitForExactly(t, kept, spared, stray)
+		const offsetFromCheck = 3 * time.Second // so that no check runs between the coming Replace and its Verify
+		time.Sleep(3*registration.DefaultCheckEvery + offsetFromCheck)
+		feed.follower.waitForExactly(t, kept, spared, stray) // the follower has the entries that are in the stream
 		findings, err := feed.Verify(t.Context(), withRepair)
 		noError(t, err)
 		wantEqual(t, "findings before Replace", findings, nil)
 
+		// Replace desires one entry and spares another. That makes only the third one a stray.
 		sparedSubject := registration.Subject(spared)
 		feed.Replace(bySubject(kept), sparedSubject)
 
@@ -65,8 +71,12 @@ func TestFeed_RemovesStraysButSparesSome(t *testing.T) {
 		noError(t, err)
 		wantEqual(t, "findings after Replace", findings,
 			[]registration.Finding{{Subject: registration.Subject(stray), Damage: registration.Stray}})
+
+		// The next check removes the stray.
 		time.Sleep(2 * registration.DefaultCheckEvery)
 		feed.follower.waitForExactly(t, kept, spared)
+
+		// The spared entry expires. The feed writes a marker for each entry that it removes, but none for this one.
 		time.Sleep(*spared.TTL)
 		feed.follower.waitForExactly(t, kept)
 		wantEqual(t, "removal markers: only for the stray", feed.Counts().Markers, 1)
@@ -88,14 +98,15 @@ func TestFeed_RepairsWhatOtherProgramsDamage(t *testing.T) {
 			return err == nil
 		})
 
-		// A purge before the feed's mirror has read the entry.
+		// The feed reads its own stream back, and reports the entries to feed.follower. The first purge comes before
+		// the feed has read the entry back.
 		purgeSubject(t, js, registration.Subject(web))
 		time.Sleep(3 * checkEvery)
 		wantEqual(t, "all is written after the first purge", hasWrittenAll(t, feed.Keeper), true)
 		feed.follower.waitForExactly(t, web)
 
-		// A purge of an entry that the mirror knows.
-		feed.follower.takeCalls()
+		// The second purge hits an entry that the feed has read back, so the follower sees it go and return.
+		feed.follower.takeCalls() // forgets the calls so far
 		purgeSubject(t, js, registration.Subject(web))
 		time.Sleep(2 * checkEvery)
 		wantEqual(t, "all is written after the second purge", hasWrittenAll(t, feed.Keeper), true)
@@ -104,7 +115,7 @@ func TestFeed_RepairsWhatOtherProgramsDamage(t *testing.T) {
 			followerCall{Method: "Gone", Service: "web", Reason: registration.Purged},
 			followerCall{Method: "Put", Service: "web"})
 
-		// allow_direct is switched off, as by ccm's init.
+		// Another program switches allow_direct off, and leaves the other settings as the feed has made them.
 		config := ccmStreamConfig()
 		config.AllowDirect = false
 		config.MaxAge, config.SubjectDeleteMarkerTTL = registration.DefaultMaxAge, registration.DefaultMaxAge
@@ -123,6 +134,7 @@ func TestFeed_RepairsWhatOtherProgramsDamage(t *testing.T) {
 
 // A feed starts even if its NATS server is down. It says so, and publishes its entries when the server appears.
 func TestFeed_StartsWithoutItsServer(t *testing.T) {
+	// A server runs for a moment, only to find an address at which it can start again later.
 	dir := t.TempDir()
 	server := startServer(t, registration.EmbeddedOptions{Dir: dir, Listen: "127.0.0.1:0", Token: serverToken})
 	address := server.Addr()
@@ -135,6 +147,7 @@ func TestFeed_StartsWithoutItsServer(t *testing.T) {
 	waitUntil(t, "the feed says why it is down", func() bool {
 		return strings.Contains(feed.State().Reason, "no connection to the NATS server")
 	})
+	// Wait does not return while the entry is unpublished.
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	wantErrorIs(t, feed.Wait(ctx), context.DeadlineExceeded)
@@ -160,19 +173,22 @@ func TestFeed_LeavesAnEntryThatAnotherClusterHasTakenOver(t *testing.T) {
 		return first.follower.messageOf(shared).Origin == "second"
 	})
 
+	// The first cluster withdraws all its entries. Only the one that it still owns leaves the stream.
 	first.Replace(nil)
 	waitUntilWritten(t, first.Keeper)
 
 	second.follower.waitForExactly(t, shared)
 	wantEqual(t, "publishes of the second cluster, which has nothing to restore", second.Counts().Publishes, 1)
 
+	// The new owner can remove the shared entry.
 	second.Replace(nil)
 
 	first.follower.waitUntilEmpty(t)
 	wantEqual(t, "takeovers that the first cluster has counted", first.Counts().Disputes, 1)
 }
 
-// The kinds Noop and Plain have no stream. Such a feed accepts changes and is up, but Verify has nothing to read.
+// A feed of the kind Noop sends nothing, and one of the kind Plain sends NATS messages that no stream stores. Such a
+// feed accepts changes and is up. But Verify, which compares the stream with the desired entries, has nothing to read.
 func TestFeed_WithoutAStreamWorksButCannotBeVerified(t *testing.T) {
 	server := startListeningServer(t)
 	for _, options := range []registration.FeedOptions{
@@ -188,29 +204,32 @@ func TestFeed_WithoutAStreamWorksButCannotBeVerified(t *testing.T) {
 			_, err := feed.Verify(t.Context(), withoutRepair)
 			wantErrorIs(t, err, registration.ErrUnavailable)
 
+			// A removal completes too.
 			feed.Replace(nil)
 			waitUntilWritten(t, feed.Keeper)
 		})
 	}
 }
 
-// OpenFeed refuses options that are incomplete or contradict each other.
+// OpenFeed refuses options that are incomplete or contradict each other. The origin identifies the muster cluster that
+// publishes, and is required.
 func TestFeedOptions_InvalidOnesAreRefused(t *testing.T) {
+	url := "nats://" + testport.Address(t)
 	for name, options := range map[string]registration.FeedOptions{
 		"an unknown kind": {Kind: "kafka"},
 		"no origin":       {},
 		"both a URL and a context": {
 			Origin:  ourOrigin,
-			Connect: registration.ConnectOptions{URL: "nats://x", Context: "y"},
+			Connect: registration.ConnectOptions{URL: url, Context: "y"},
 		},
 		"both a URL and a server of its own": {
 			Origin:   ourOrigin,
-			Connect:  registration.ConnectOptions{URL: "nats://x"},
-			Embedded: registration.EmbeddedOptions{Listen: "127.0.0.1:1", Token: "x"},
+			Connect:  registration.ConnectOptions{URL: url},
+			Embedded: registration.EmbeddedOptions{Listen: "127.0.0.1:0", Token: "x"},
 		},
 		"a server that listens without a secret": {
 			Origin:   ourOrigin,
-			Embedded: registration.EmbeddedOptions{Listen: "0.0.0.0:4222"},
+			Embedded: registration.EmbeddedOptions{Listen: "127.0.0.1:0"},
 		},
 		"more replicas than NATS allows": {Origin: ourOrigin, Stream: registration.StreamOptions{Replicas: 7}},
 	} {
@@ -222,10 +241,12 @@ func TestFeedOptions_InvalidOnesAreRefused(t *testing.T) {
 	}
 }
 
-// After 30 minutes without its NATS server, the stream and its mirror have the entries that are desired by then.
+// The desired entries change while the NATS server is down for 30 minutes. Afterwards the stream has the new entries,
+// and a Mirror, which follows the stream, has reported them to its follower.
 func TestFeed_RecoversFromALongOutage(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		server := startServer(t, registration.EmbeddedOptions{})
+		// stream.Run calls Heal at each check, which would restart the crashed server at once. The test delays that.
 		var mayRestart atomic.Bool
 		stream := connectStream(t, server, registration.StreamOptions{Heal: func(ctx context.Context) error {
 			if mayRestart.Load() {
@@ -236,6 +257,7 @@ func TestFeed_RecoversFromALongOutage(t *testing.T) {
 		runInBackground(t, stream.Run)
 		keeper, _ := startKeeper(t, registration.NewJetStream(stream, ourOrigin), registration.KeeperOptions{})
 		_, follower := startMirror(t, stream)
+		// The TTL of unchanged ends during the outage, so it must be published again. removed would never expire.
 		unchanged, removed := entryWithTTL("unchanged", time.Minute), entryWithTTL("removed", model.RegistrationTTLForever)
 		keeper.Replace(bySubject(unchanged, removed, entryWithTTL("changed", time.Hour)))
 		waitUntilWritten(t, keeper)

@@ -16,6 +16,7 @@ func TestFeed_LookupReturnsLiveEntriesInOrder(t *testing.T) {
 		stream, publisher := connectReaderAndPublisher(t, startServer(t, registration.EmbeddedOptions{}))
 		publisher.createStream(t) // without allow_direct, which Ensure would switch on
 		wantLookupReturnsNothing(t, stream, noFilter())
+		// An endpoint has the cluster prod and the protocol http, unless it names others. Role is an annotation.
 		var (
 			web443  = endpoint{Service: "web", Address: "10.0.0.9", Port: 443}
 			db      = endpoint{Cluster: "test", Protocol: "tcp", Service: "db", Address: "10.0.0.9", Port: 5432}
@@ -34,7 +35,7 @@ func TestFeed_LookupReturnsLiveEntriesInOrder(t *testing.T) {
 		publisher.register(t, removed)
 		publisher.remove(t, removed)
 		publishMessage(t, publisher.js, invalid.subject(), "no JSON", nil)
-		time.Sleep(6 * time.Second)
+		time.Sleep(6 * time.Second) // the TTL of expired passes
 
 		type filter = model.RegistrationFilter
 		wantLookupReturns(t, stream, filter{Cluster: "*"}, web443, db, web8080, web80, webIPv6, dns)
@@ -44,6 +45,7 @@ func TestFeed_LookupReturnsLiveEntriesInOrder(t *testing.T) {
 		wantLookupReturns(t, stream, filter{Address: "2001:db8:0::6"}, dns)
 		wantLookupReturns(t, stream, filter{Annotations: &model.Map{"role": "canary"}}, web8080)
 
+		// A lookup without a match returns at once, instead of waiting for a message.
 		began := time.Now()
 		wantLookupReturnsNothing(t, stream, filter{Service: "absent"})
 		if took := time.Since(began); took > time.Second {
@@ -62,12 +64,12 @@ func TestFeed_LookupReturnsLiveEntriesInOrder(t *testing.T) {
 func TestFeed_LookupLeavesOutWhatTheStreamKeepsTooLong(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		stream := createNeverExpiringStream(t, startServer(t, registration.EmbeddedOptions{}))
-		stream.publishWithTTL(t, "web", "10s")
+		stream.publishWithTTL(t, "web", "10s") // at 10.0.0.1:80
 
 		time.Sleep(9 * time.Second)
 		wantLookupReturns(t, stream.Stream, noFilter(), endpoint{Service: "web", Address: "10.0.0.1", Port: 80})
 
-		time.Sleep(1500 * time.Millisecond)
+		time.Sleep(1500 * time.Millisecond) // now half a second beyond the TTL
 		wantLookupReturnsNothing(t, stream.Stream, noFilter())
 	})
 }
@@ -106,6 +108,7 @@ func TestFeed_LookupFailsWithoutAStream(t *testing.T) {
 // Watch sends one event when an entry begins to match its filter, and one with the reason when that ends. Refreshes and
 // other entries cause no events.
 func TestFeed_WatchReportsEachChangeOnce(t *testing.T) {
+	// The service is part of the subject, so NATS can filter by it. Only Watch itself can filter by annotations.
 	for name, primariesOnly := range map[string]model.RegistrationFilter{
 		"NATS filters by service": {Service: "db", Annotations: &model.Map{"role": "primary"}},
 		"Watch filters alone":     {Annotations: &model.Map{"role": "primary"}},
@@ -119,7 +122,7 @@ func TestFeed_WatchReportsEachChangeOnce(t *testing.T) {
 				stream, publisher := connectReaderAndPublisher(t, startServer(t, registration.EmbeddedOptions{}))
 				publisher.createStream(t)
 				publisher.register(t, first)
-				publisher.remove(t, primaryAt("10.0.0.9")) // an old marker, which is no event
+				publisher.remove(t, primaryAt("10.0.0.9")) // leaves a removal marker, which must cause no event
 
 				watch := startWatch(t, stream, primariesOnly)
 				time.Sleep(time.Second)
@@ -153,7 +156,8 @@ func TestFeed_WatchReportsEachChangeOnce(t *testing.T) {
 				time.Sleep(2 * time.Second)
 				watch.wantNewEvents(t, watchEvent{Type: registration.EventRemove, Entry: expiring, Reason: registration.Expired})
 
-				// An entry is purged from among those of another service.
+				// An entry is purged, which leaves no marker, so Watch notices it only at its next check of the stream.
+				// The entries of web never match, and must not hide the loss.
 				purged, web := primaryAt("10.0.0.4"), endpoint{Service: "web", Port: 80}
 				publisher.register(t, purged, web.withAddress("10.0.0.5"), web.withAddress("10.0.0.6"))
 				time.Sleep(time.Second)
@@ -185,10 +189,10 @@ func TestFeed_WatchOutlastsAReconnect(t *testing.T) {
 			watchEvent{Type: registration.EventSynced})
 
 		server.Crash()
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // the TTL of expiring passes
 		watch.wantNewEvents(t, watchEvent{Type: registration.EventInterrupted})
 
-		noError(t, server.Heal(t.Context()))
+		noError(t, server.Heal(t.Context())) // starts the server again
 		time.Sleep(20 * time.Second)
 		watch.wantNewEventsAfterAnyInterruptions(t,
 			watchEvent{Type: registration.EventRemove, Entry: expiring, Reason: registration.Expired},
@@ -228,7 +232,7 @@ func TestFeed_WatchEndsWithItsStream(t *testing.T) {
 				if test.recreate {
 					time.Sleep(10 * time.Millisecond) // NATS deletes the files
 					publisher.createStream(t)
-					publisher.register(t, web.withAddress("10.0.0.2"))
+					publisher.register(t, web.withAddress("10.0.0.2")) // the watch must not report this entry
 				}
 				time.Sleep(20 * time.Second)
 

@@ -100,9 +100,9 @@ func repeatEvery(t *testing.T, interval time.Duration, act func()) (stop func())
 func TestFeed_DistantReaderOfABusyFeedFinishesAndMissesNothing(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		const entryCount = 1000
-		stream, publisher := startDistantServer(t)
+		stream, publisher := startDistantServer(t) // stream reads with a round trip of 80 ms; publisher has no delay
 		for number := range entryCount {
-			publisher.register(t, numberedEndpoint(number))
+			publisher.register(t, numberedEndpoint(number)) // of the service even or odd, as its number is
 		}
 		random := rand.New(rand.NewPCG(1, 2))
 		refreshRandomEntry := func() { publisher.register(t, numberedEndpoint(random.IntN(entryCount))) }
@@ -123,6 +123,7 @@ func TestFeed_DistantReaderOfABusyFeedFinishesAndMissesNothing(t *testing.T) {
 				wantEntries:  entryCount / 2,
 			},
 			{
+				// Held reads all messages of the stream.
 				name:         "Held",
 				countEntries: func() int { return countByHeld(t, stream) },
 				wantEntries:  entryCount,
@@ -161,12 +162,12 @@ func countByHeld(t *testing.T, stream *registration.Stream) int {
 	return len(held)
 }
 
-// A Mirror is in sync once it has the entries from before its start, even if new entries arrive faster than it can read
-// them.
+// A Mirror reads the stream, and tells its follower when it is in sync. That happens once it has the entries from
+// before its start, even if new entries arrive faster than it can read them.
 func TestMirror_SyncsWhileNewEntriesOutrunIt(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		const entriesBeforeStart = 100
-		stream, publisher := startDistantServer(t)
+		stream, publisher := startDistantServer(t) // stream reads with a round trip of 80 ms; publisher has no delay
 		for number := range entriesBeforeStart {
 			publisher.register(t, numberedEndpoint(number))
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // The NATS server is killed five times while the feed writes. Afterwards the stream has exactly the desired entries,
-// and so has the feed's follower.
+// and so has the feed's follower, which gets the entries that the feed reads back from the stream.
 func TestFeed_SurvivesKills(t *testing.T) {
 	t.Parallel()
 	const kills, services = 5, 200
@@ -18,7 +18,7 @@ func TestFeed_SurvivesKills(t *testing.T) {
 	feed := startFeed(t, registration.FeedOptions{Connect: registration.ConnectOptions{URL: urlWithToken(server.addr)}})
 	acknowledgedWrites := func() int {
 		counts := feed.Counts()
-		return counts.Publishes + counts.Markers
+		return counts.Publishes + counts.Markers // a marker is the message that removes an entry
 	}
 
 	var desired entriesBySubject

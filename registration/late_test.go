@@ -12,10 +12,12 @@ import (
 )
 
 // A publication that has timed out may still reach the server. If its entry is no longer desired, the Keeper writes a
-// removal marker on the empty subject, so that the server rejects the late message.
+// removal marker on the empty subject, so that the server rejects the late message. That works because each write names
+// the message that it replaces, and the late one expects none.
 func TestKeeper_BlocksAPublicationThatIsStillOnItsWay(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		stream, _ := startServerWithStream(t)
+		// This publisher holds back its first message, and reports a timeout for it.
 		publisher := &delayingPublisher{Publisher: registration.NewJetStream(stream, ourOrigin)}
 		keeper, _ := startKeeper(t, publisher, registration.KeeperOptions{MaxAge: stream.MaxAge})
 		web := entryWithTTL("web", time.Minute)

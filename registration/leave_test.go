@@ -7,8 +7,8 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// A program that is killed can't delete the consumer of its Mirror. The server deletes such consumers within a minute,
-// and keeps that of a running Mirror.
+// A Mirror reads the stream through a consumer on the NATS server. A program that is killed can't delete that consumer.
+// The server deletes such consumers within a minute, and keeps that of a running Mirror.
 func TestMirror_LeavesNoConsumers(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		server := startServer(t, registration.EmbeddedOptions{})
@@ -16,6 +16,7 @@ func TestMirror_LeavesNoConsumers(t *testing.T) {
 		wantEnsureChanges(t, stream, "created")
 		js := connect(t, registration.ConnectOptions{Embedded: server}).JetStream()
 
+		// One program after another starts a mirror, and is killed.
 		for range 100 {
 			conn := connect(t, registration.ConnectOptions{Embedded: server})
 			ownStream := registration.NewStream(conn, registration.StreamOptions{Logger: discardLogger()})
@@ -27,6 +28,7 @@ func TestMirror_LeavesNoConsumers(t *testing.T) {
 			stopMirror()
 			time.Sleep(time.Second)
 		}
+		// The server has already deleted the older consumers, but not those of the last seconds.
 		if count := countConsumers(t, js); count < 2 {
 			t.Errorf("%d consumers, want several that the killed mirrors have left", count)
 		}

@@ -9,11 +9,12 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// A feed publishes thousands of entries without a goroutine for each, refreshes all of them in time, and follows all.
+// A feed publishes thousands of entries without a goroutine for each, and refreshes all of them in time. It also reads
+// all of them back from the stream, and reports them to its follower.
 func TestFeed_KeepsThousandsOfEntriesAlive(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		const maxGoroutines = 200
-		entryCount := load.Size(2000, 10_000)
+		entryCount := load.Size(2000, 10_000) // the larger number under the full load
 		feed := startFeed(t, registration.FeedOptions{})
 
 		feed.Replace(manyEntries(entryCount))
@@ -34,6 +35,7 @@ func TestFeed_KeepsThousandsOfEntriesAlive(t *testing.T) {
 		if counts.Refreshes < 3*entryCount || counts.Refreshes > 4*entryCount {
 			t.Errorf("%d refreshes, want three or four for each of %d entries", counts.Refreshes, entryCount)
 		}
+		// Each entry was published once. The feed never took one of its own messages for that of another publisher.
 		wantEqual(t, "publishes", counts.Publishes, entryCount)
 		wantEqual(t, "overtaken messages", counts.Overtaken, 0)
 		wantEqual(t, "disputes", counts.Disputes, 0)

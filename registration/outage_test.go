@@ -44,6 +44,7 @@ func TestKeeper_RefreshesBetweenElections(t *testing.T) {
 				if gap := publisher.longestGapBetweenMessages(); gap >= ttl {
 					t.Errorf("%s without a refresh, want less than %s", gap, ttl)
 				}
+				// The entry can only have stayed alive with at least one refresh for each TTL.
 				if got, want := keeper.Counts().Refreshes, int(time.Hour/ttl); got < want {
 					t.Errorf("%d refreshes in an hour, want at least %d", got, want)
 				}
@@ -52,7 +53,8 @@ func TestKeeper_RefreshesBetweenElections(t *testing.T) {
 	}
 }
 
-// After a failure, the Keeper's retries wait long enough for a link that takes three seconds for each message.
+// After a failure, the Keeper retries a publication. Its retries must not time out too early for a slow link: here the
+// link is down for a second, and then takes three seconds for each message. The entry still gets published.
 func TestKeeper_RecoversOverASlowLink(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		const outage, latency = time.Second, 3 * time.Second
@@ -75,7 +77,7 @@ func TestKeeper_RecoversOverASlowLink(t *testing.T) {
 		keeper, _ := startKeeper(t, publisher, registration.KeeperOptions{MaxAge: stream.MaxAge})
 
 		keeper.Set(bySubject(entryWithTTL("web", 30*time.Second)))
-		time.Sleep(40 * time.Second)
+		time.Sleep(40 * time.Second) // enough for several retries
 
 		wantEqual(t, "publishes", keeper.Counts().Publishes, 1)
 	})

@@ -198,7 +198,7 @@ func manyTargets(count int) []registration.Target {
 
 // The output has each target, and does not depend on their order, so a file of unchanged entries stays the same.
 func TestPrometheus_SameEntriesSameBytes(t *testing.T) {
-	targets := manyTargets(10_000)
+	targets := manyTargets(10_000) // spread over targetServices services, each in targetZones zones
 	inOrder, err := registration.Prometheus(targets)
 	noError(t, err)
 

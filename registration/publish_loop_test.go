@@ -12,7 +12,8 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// A desired entry never expires. The Keeper refreshes it after a third of its TTL, or of the stream's age limit.
+// A desired entry never expires. The Keeper refreshes it after a third of its TTL. An entry without a TTL would expire
+// at the stream's age limit, so it is refreshed after a third of that.
 func TestKeeper_RefreshesWhileDesired(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		const shortTTL = 30 * time.Second
@@ -37,6 +38,7 @@ func TestKeeper_RefreshesWhileDesired(t *testing.T) {
 		wantEqual(t, "removal markers", counts.Markers, 0)
 		wantEqual(t, "overtaken messages", counts.Overtaken, 0)
 
+		// The other two outlast the age limit. The short entry is dropped, which saves a day of its refreshes.
 		keeper.Replace(bySubject(withoutTTL, forever))
 		time.Sleep(registration.DefaultMaxAge + time.Hour)
 		wantStreamHolds(t, stream, withoutTTL, forever)
@@ -59,6 +61,7 @@ func TestKeeper_RemovesAtOnce(t *testing.T) {
 			t.Errorf("the removal took %s", took)
 		}
 
+		// Replace removes the other entry by omitting it. Each removal has written one marker to the stream.
 		keeper.Replace(nil)
 		waitUntilWritten(t, keeper)
 		wantStreamHoldsNoEntry(t, stream)
@@ -68,7 +71,7 @@ func TestKeeper_RemovesAtOnce(t *testing.T) {
 		wantEqual(t, "pending subjects", counts.Pending, 0)
 
 		time.Sleep(time.Hour)
-		wantEqual(t, "refreshes an hour later", keeper.Counts().Refreshes, counts.Refreshes)
+		wantEqual(t, "refreshes an hour later: no further one", keeper.Counts().Refreshes, counts.Refreshes)
 	})
 }
 
@@ -105,7 +108,7 @@ func TestKeeper_LateRetriesDoNotResurrect(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
 				stream, _ := startServerWithStream(t)
 				publisher := &controlledPublisher{Publisher: registration.NewJetStream(stream, ourOrigin)}
-				publisher.failWith(test.publishError)
+				publisher.failWith(test.publishError) // takes effect when the publication is released; nil: no failure
 				release := publisher.blockPublications()
 				keeper, _ := startKeeper(t, publisher, registration.KeeperOptions{MaxAge: stream.MaxAge})
 				web := entryWithTTL("web", time.Minute)
@@ -116,7 +119,7 @@ func TestKeeper_LateRetriesDoNotResurrect(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				release()
 				waitUntilWritten(t, keeper)
-				time.Sleep(10 * time.Minute)
+				time.Sleep(10 * time.Minute) // time for any retry or refresh
 
 				wantStreamHoldsNoEntry(t, stream)
 				wantEqual(t, "attempts to publish", publisher.attemptCount(), 1)
@@ -149,13 +152,15 @@ func TestKeeper_AnOutageCostsOneTryAtATime(t *testing.T) {
 			firstAttempts = 32                              // sent together, before the first failure is known
 			quickRetries  = 4 * 30                          // four a second, for 30 s
 			slowRetries   = int(outage / (5 * time.Second)) // then one every 5 s
-			maxAttempts   = firstAttempts + quickRetries + slowRetries + 10
+			margin        = 10
+			maxAttempts   = firstAttempts + quickRetries + slowRetries + margin
 			minAttempts   = 300 // the keeper must not give up
 		)
 		if attempts := publisher.attemptCount(); attempts < minAttempts || attempts > maxAttempts {
 			t.Errorf("%d attempts during the outage, want %d to %d", attempts, minAttempts, maxAttempts)
 		}
 
+		// The outage ends. Wake makes the keeper retry at once.
 		publisher.failWith(nil)
 		keeper.Wake()
 		waitUntilWritten(t, keeper)
@@ -172,6 +177,7 @@ func TestKeeper_AnOutageCostsOneTryAtATime(t *testing.T) {
 func TestKeeper_ReportsARefusedEntryAndPublishesTheOthers(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		stream, _ := startServerWithStream(t)
+		// This publisher passes each message on, and counts the attempts.
 		publisher := &controlledPublisher{Publisher: registration.NewJetStream(stream, ourOrigin)}
 		keeper, _ := startKeeper(t, publisher, registration.KeeperOptions{MaxAge: stream.MaxAge})
 		valid := entryWithTTL("valid", time.Minute)
@@ -190,6 +196,7 @@ func TestKeeper_ReportsARefusedEntryAndPublishesTheOthers(t *testing.T) {
 			t.Errorf("%d attempts in a minute, want at most %d", attempts, maxAttempts)
 		}
 
+		// Once the invalid entry is no longer desired, the keeper stops reporting it.
 		keeper.Set(removalOf(invalid))
 		waitUntilWritten(t, keeper)
 

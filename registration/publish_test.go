@@ -51,6 +51,7 @@ func TestPublisher_PlainSendsWithoutAStreamAndNoopSendsNothing(t *testing.T) {
 		}
 	}
 
+	// Noop went first, so a message from it would arrive before these two of Plain.
 	publication, err := subscription.NextMsg(5 * time.Second)
 	noError(t, err)
 	wantEqual(t, "subject of the entry", publication.Subject, registration.Subject(web))
@@ -71,6 +72,7 @@ func TestPublisher_WritesTheDocumentedHeaders(t *testing.T) {
 	publisher := registration.NewJetStream(stream, ourOrigin)
 	lastSequence := map[string]uint64{} // by subject
 
+	// Each example is an entry with the subject, payload and TTL header that the program choria-io/ccm writes for it.
 	for _, example := range ccmExamples() {
 		t.Run("entry with "+example.name, func(t *testing.T) {
 			sequence, err := publisher.Publish(t.Context(), &example.entry, lastSequence[example.subject])
@@ -82,12 +84,13 @@ func TestPublisher_WritesTheDocumentedHeaders(t *testing.T) {
 			wantEqual(t, "subject", message.Subject, example.subject)
 			wantEqual(t, "payload", string(message.Data), example.payload)
 			wantEqual(t, "Nats-TTL", message.Header.Get("Nats-TTL"), example.ttlHeader)
+			// With the rollup "sub", a message replaces all earlier ones on its subject.
 			wantEqual(t, "Nats-Rollup", message.Header.Get("Nats-Rollup"), "sub")
 			wantEqual(t, "Muster-Origin", message.Header.Get("Muster-Origin"), ourOrigin)
 		})
 	}
 	t.Run("removal marker", func(t *testing.T) {
-		subject := ccmExamples()[0].subject
+		subject := ccmExamples()[0].subject // of an entry that was published above
 		sequence, err := publisher.Remove(t.Context(), subject, lastSequence[subject])
 		noError(t, err)
 
@@ -96,6 +99,6 @@ func TestPublisher_WritesTheDocumentedHeaders(t *testing.T) {
 		wantEqual(t, "payload", string(marker.Data), "")
 		wantEqual(t, "Nats-Marker-Reason", marker.Header.Get("Nats-Marker-Reason"), "Remove")
 		wantEqual(t, "Nats-Rollup", marker.Header.Get("Nats-Rollup"), "sub")
-		wantEqual(t, "Nats-TTL", marker.Header.Get("Nats-TTL"), "24h0m0s")
+		wantEqual(t, "Nats-TTL", marker.Header.Get("Nats-TTL"), "24h0m0s") // the stream's default age limit
 	})
 }

@@ -22,13 +22,14 @@ func TestKeeper_ARestartPublishesNothingAgain(t *testing.T) {
 		waitUntilWritten(t, keeper)
 		stopKeeper()
 		before := storedMessages(t, stream)
-		time.Sleep(15 * time.Second) // the short entry is now due for a refresh
+		time.Sleep(15 * time.Second) // over a third of the short entry's TTL, so it is due for a refresh
 
 		keeper, _ = startKeeper(t, registration.NewJetStream(stream, ourOrigin), options)
 		keeper.Replace(bySubject(withoutTTL, withPriority(changed, 7), forever, short))
 		waitUntilWritten(t, keeper)
 		time.Sleep(time.Second)
 
+		// A message that was written again has a new sequence.
 		wasRewritten := map[string]bool{}
 		for subject, message := range storedMessages(t, stream) {
 			wasRewritten[message.Entry.Service] = message.Sequence != before[subject].Sequence
@@ -40,6 +41,7 @@ func TestKeeper_ARestartPublishesNothingAgain(t *testing.T) {
 		wantEqual(t, "refreshes: the short entry", counts.Refreshes, 1)
 		wantEqual(t, "pending subjects", counts.Pending, 0)
 
+		// The new keeper also refreshes the entries that it did not write, so they outlast the stream's age limit.
 		time.Sleep(registration.DefaultMaxAge + 6*time.Hour)
 		wantStreamHolds(t, stream, withoutTTL, changed, forever, short)
 	})
@@ -59,6 +61,7 @@ func TestKeeper_RemovesOnlyItsOwnLeftoversAfterARestart(t *testing.T) {
 		stopKeeper()
 		publishEntries(t, registration.NewJetStream(stream, otherOrigin), takenOver)
 
+		// The new keeper desires only kept. It is never told of leftover, and is asked to remove takenOver.
 		keeper, _ = startKeeper(t, publisher, registration.KeeperOptions{})
 		keeper.Replace(bySubject(kept))
 		keeper.Set(removalOf(takenOver))
@@ -66,6 +69,7 @@ func TestKeeper_RemovesOnlyItsOwnLeftoversAfterARestart(t *testing.T) {
 		findings := verifyKeeper(t, keeper, stream, withRepair)
 		waitUntilWritten(t, keeper)
 
+		// A stray is an entry of this cluster that is not desired.
 		wantEqual(t, "findings", findings,
 			[]registration.Finding{{Subject: registration.Subject(leftover), Damage: registration.Stray}})
 		wantStreamHolds(t, stream, kept, takenOver)
@@ -75,7 +79,8 @@ func TestKeeper_RemovesOnlyItsOwnLeftoversAfterARestart(t *testing.T) {
 	})
 }
 
-// Update does for the subjects that it mentions what Replace does for all: it adds, removes and spares them.
+// Update does for the subjects that it mentions what Replace does for all: it adds, removes and spares them. To spare a
+// subject means to leave its entry in the stream until it expires.
 func TestKeeper_UpdateIsAPartialReplace(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		keeper, stream := startKeeperOnNewStream(t)
@@ -84,11 +89,13 @@ func TestKeeper_UpdateIsAPartialReplace(t *testing.T) {
 		keeper.Replace(bySubject(removed, unmentioned))
 		waitUntilWritten(t, keeper)
 
+		// nil removes an entry.
 		keeper.Update(entriesBySubject{registration.Subject(removed): nil, registration.Subject(added): added})
 		waitUntilWritten(t, keeper)
 		wantStreamHolds(t, stream, unmentioned, added)
 
-		// An entry with our origin that the keeper does not desire is a stray, unless its subject is spared.
+		// An entry appears that has our origin, but is not from this keeper. Verify reports such an entry as a stray,
+		// unless its subject is spared or desired.
 		leftover := entryWithTTL("leftover", time.Hour)
 		subject := registration.Subject(leftover)
 		stray := []registration.Finding{{Subject: subject, Damage: registration.Stray}}
@@ -99,6 +106,8 @@ func TestKeeper_UpdateIsAPartialReplace(t *testing.T) {
 		keeper.Update(nil, spared...)
 		wantEqual(t, "findings while it is spared", verifyKeeper(t, keeper, stream, withoutRepair), nil)
 
+		// Any mention of the subject among the changes ends the sparing. The entry stays in the stream, because this
+		// keeper never desired it.
 		keeper.Update(removalOf(leftover))
 		wantEqual(t, "findings when it is no longer spared", verifyKeeper(t, keeper, stream, withoutRepair), stray)
 

@@ -19,6 +19,7 @@ func TestFeed_FitsIntoAnAccountThatDemandsASizeLimit(t *testing.T) {
 		{name: "the whole account is smaller", accountLimit: "8MB", streamLimit: unlimited},
 	} {
 		t.Run(test.name, func(t *testing.T) {
+			// max_bytes: true is the demand for a size limit.
 			server := startStandaloneServer(t, fmt.Sprintf(`accounts: {A: {
 				jetstream: {max_bytes: true, max_file: %s, store_max_stream_bytes: %s},
 				users: [{user: us, password: pw}]}}`, test.accountLimit, test.streamLimit))
@@ -29,6 +30,7 @@ func TestFeed_FitsIntoAnAccountThatDemandsASizeLimit(t *testing.T) {
 			})
 			feed.Replace(bySubject(web))
 
+			// The feed has created its stream, reads the entry back from it, and reports no problem.
 			feed.follower.waitForExactly(t, web)
 			wantEqual(t, "up", feed.State().Up, true)
 			wantEqual(t, "flaw", feed.State().Flaw, "")
@@ -65,7 +67,7 @@ func TestStream_NamesWhatCannotHoldTheFeed(t *testing.T) {
 			wantError: "its retention is WorkQueue",
 		},
 		{
-			name:      "a mirror",
+			name:      "a NATS mirror of another stream",
 			existing:  jetstream.StreamConfig{Mirror: &jetstream.StreamSource{Name: "ORIGIN"}},
 			wantError: "it mirrors the stream ORIGIN",
 		},
@@ -92,7 +94,7 @@ func TestStream_NamesWhatCannotHoldTheFeed(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			server := startListeningServer(t)
-			test.existing.Name = "REGISTRATION"
+			test.existing.Name = "REGISTRATION" // the name of the feed's stream
 			createStream(t, connectPlainClient(t, server), test.existing)
 
 			_, err := connectStream(t, server, registration.StreamOptions{}).Ensure(t.Context())
@@ -106,7 +108,7 @@ func TestStream_NamesWhatCannotHoldTheFeed(t *testing.T) {
 func TestStream_RefusesASealedStream(t *testing.T) {
 	server := startListeningServer(t)
 	js := connectPlainClient(t, server)
-	config := ccmStreamConfig()
+	config := ccmStreamConfig() // a stream that the feed could use
 	createStream(t, js, config)
 	config.Sealed = true // only an existing stream can be sealed
 	_, err := js.UpdateStream(t.Context(), config)
@@ -127,7 +129,7 @@ func TestStream_RepairsSettingsThatBlockPublishers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := startListeningServer(t)
-			config := ccmStreamConfig()
+			config := ccmStreamConfig() // a stream that the feed could use
 			misconfigure(&config)
 			createStream(t, connectPlainClient(t, server), config)
 			stream := connectStream(t, server, registration.StreamOptions{})
@@ -142,7 +144,8 @@ func TestStream_RepairsSettingsThatBlockPublishers(t *testing.T) {
 
 // A full stream silently drops its oldest entries. So Ensure names the limit to raise when the stream is nearly full.
 func TestStream_ReportsThatItIsNearlyFull(t *testing.T) {
-	const unlimited, messageBytes = -1, 850
+	const unlimited = -1
+	const messageBytes = 850 // one message nearly fills the 1000 bytes of the first case
 	for _, test := range []struct {
 		name        string
 		maxBytes    int64
@@ -155,10 +158,11 @@ func TestStream_ReportsThatItIsNearlyFull(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			server := startListeningServer(t)
 			js := connectPlainClient(t, server)
-			config := ccmStreamConfig()
+			config := ccmStreamConfig() // a stream that the feed could use
 			config.MaxBytes, config.MaxMsgs = test.maxBytes, test.maxMessages
 			createStream(t, js, config)
 			stream := connectStream(t, server, registration.StreamOptions{})
+			// The empty stream is fine.
 			_, err := stream.Ensure(t.Context())
 			noError(t, err)
 

@@ -99,6 +99,8 @@ func TestStream_RepairsTheSettingsOfAnExistingStream(t *testing.T) {
 // If Ensure can't give the stream the settings that it needs, its error names the obstacle.
 func TestStream_NamesWhatItCannotRepair(t *testing.T) {
 	server := startListeningServer(t)
+	// The stream OTHER has the feed's subjects and one replica. Of the settings that the feed needs, it lacks only
+	// allow_direct.
 	config := ccmStreamConfig()
 	config.Name = "OTHER"
 	createStream(t, connectPlainClient(t, server), config)
@@ -109,6 +111,7 @@ func TestStream_NamesWhatItCannotRepair(t *testing.T) {
 		wantErrorContains(t, err, "OTHER")
 	})
 	t.Run("one server can't hold three replicas", func(t *testing.T) {
+		// This time the feed is told to use OTHER as its own stream.
 		stream := connectStream(t, server, registration.StreamOptions{Name: "OTHER", Replicas: 3})
 
 		changes, err := stream.Ensure(t.Context())
@@ -155,6 +158,7 @@ func TestStream_ExpiresAfterItsRepair(t *testing.T) {
 		publishEntries(t, registration.NewJetStream(stream, ourOrigin), entryWithTTL("web", 5*time.Second))
 		time.Sleep(7 * time.Second)
 
+		// Held returns all messages of the stream, including the markers that stand for entries that are gone.
 		held, err := registration.Held(t.Context(), stream)
 		noError(t, err)
 		if len(held) != 1 || held[0].Gone != registration.Expired {
@@ -170,7 +174,7 @@ func TestStream_RunReportsEachChangeOfState(t *testing.T) {
 		js := conn.JetStream()
 		states := make(chan registration.State, 10)
 		stream := registration.NewStream(conn, registration.StreamOptions{
-			CheckEvery: time.Hour,
+			CheckEvery: time.Hour, // so only Kick causes further checks
 			Logger:     discardLogger(),
 			OnState:    func(state registration.State) { states <- state },
 		})
@@ -180,9 +184,9 @@ func TestStream_RunReportsEachChangeOfState(t *testing.T) {
 		wantEqual(t, "up at first", first.Up, true)
 		wantEqual(t, "result of State", stream.State(), first)
 
-		// A stream of another name takes the feed's subjects.
+		// The feed's stream is deleted, and a stream of another name takes its subjects, so Run can't create it again.
 		noError(t, js.DeleteStream(t.Context(), "REGISTRATION"))
-		config := ccmStreamConfig()
+		config := ccmStreamConfig() // has the feed's subjects
 		config.Name = "OTHER"
 		createStream(t, js, config)
 		stream.Kick()

@@ -67,11 +67,13 @@ func TestParseTTL_RefusesInvalidText(t *testing.T) {
 // NATS would silently shorten a TTL that is longer than the stream's age limit, so CheckTTL refuses it.
 func TestCheckTTL_RefusesATTLBeyondTheAgeLimit(t *testing.T) {
 	const ageLimit = 24 * time.Hour
+	const field = "ttl" // the name for the error
+	var noTTL *time.Duration
 
-	noError(t, registration.CheckTTL("ttl", nil, ageLimit))
-	noError(t, registration.CheckTTL("ttl", new(model.RegistrationTTLForever), ageLimit))
-	noError(t, registration.CheckTTL("ttl", new(ageLimit), ageLimit))
-	wantErrorCode(t, registration.CheckTTL("ttl", new(ageLimit+time.Second), ageLimit), model.Invalid)
+	noError(t, registration.CheckTTL(field, noTTL, ageLimit))
+	noError(t, registration.CheckTTL(field, new(model.RegistrationTTLForever), ageLimit))
+	noError(t, registration.CheckTTL(field, new(ageLimit), ageLimit))
+	wantErrorCode(t, registration.CheckTTL(field, new(ageLimit+time.Second), ageLimit), model.Invalid)
 }
 
 // An entry is published again after a third of its lifetime, which is its TTL, but at most the stream's age limit.

@@ -21,7 +21,8 @@ func TestKeeper_VerifyFindsAndRepairsEachDamage(t *testing.T) {
 		keeper.Replace(bySubject(intact, changed, expired, longer, removed, takenOver))
 		waitUntilWritten(t, keeper)
 
-		// Write to the stream behind the keeper's back.
+		// Write to the stream behind the keeper's back. Only intact is left alone. A service's name decides its
+		// subject, so a new entry named "longer" or "expired" replaces the keeper's message.
 		asUs, asOtherCluster := registration.NewJetStream(stream, ourOrigin), registration.NewJetStream(stream, otherOrigin)
 		undesired, neighbour := entryWithTTL("undesired", time.Hour), entryWithTTL("neighbour", time.Hour)
 		removeEntry(t, asUs, removed)
@@ -30,7 +31,7 @@ func TestKeeper_VerifyFindsAndRepairsEachDamage(t *testing.T) {
 		publishEntries(t, asUs, undesired)
 		publishEntries(t, asOtherCluster, takenOver, neighbour)
 		publishEntries(t, asUs, entryWithTTL("expired", time.Second))
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // the TTL of one second passes
 
 		want := []registration.Finding{
 			{Subject: registration.Subject(changed), Damage: registration.Different},
@@ -49,7 +50,8 @@ func TestKeeper_VerifyFindsAndRepairsEachDamage(t *testing.T) {
 }
 
 // Verify also finds and repairs messages that no Publisher of this package would write. It compares the TTL in the
-// header, which NATS goes by, and it treats any message with our origin as ours, even one that is no entry.
+// header, which NATS goes by, and it treats any message with our origin as ours, even one that is no entry. The origin
+// is the header that names the muster cluster which has published a message.
 func TestKeeper_VerifyRepairsHandMadeMessages(t *testing.T) {
 	web := entryWithTTL("web", time.Hour)
 	webSubject, webPayload := registration.Subject(web), encode(t, web)
@@ -110,11 +112,11 @@ func TestKeeper_VerifyRepairsHandMadeMessages(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
-				stream, js := startServerWithStream(t) // without a mirror, which would repair some damage first
+				stream, js := startServerWithStream(t) // no whole Feed, which would repair some damage before Verify
 				keeper, _ := startKeeper(t, registration.NewJetStream(stream, ourOrigin), registration.KeeperOptions{})
 				keeper.Replace(bySubject(web))
 				waitUntilWritten(t, keeper)
-				publishMessage(t, js, test.subject, test.payload, test.headers)
+				publishMessage(t, js, test.subject, test.payload, test.headers) // replaces what the subject holds
 				time.Sleep(time.Second)
 
 				findings := verifyKeeper(t, keeper, stream, withRepair)

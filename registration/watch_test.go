@@ -11,7 +11,8 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// A Mirror tells its Follower of each publication, removal and expiry, with the details of the message.
+// A Mirror reads the stream, and tells its Follower of each publication, removal and expiry, with the details of the
+// message.
 func TestMirror_ReportsEachChange(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		stream, _ := startServerWithStream(t)
@@ -19,6 +20,7 @@ func TestMirror_ReportsEachChange(t *testing.T) {
 		publishEntries(t, registration.NewJetStream(stream, ourOrigin), web, db)
 		mirror, follower := startSyncedMirror(t, stream, web, db)
 
+		// Another cluster overwrites web, adds an entry that soon expires, and removes db.
 		otherCluster := registration.NewJetStream(stream, otherOrigin)
 		publishEntries(t, otherCluster, web, entryWithTTL("short", 5*time.Second))
 		removeEntry(t, otherCluster, db)
@@ -35,11 +37,13 @@ func TestMirror_ReportsEachChange(t *testing.T) {
 		wantEqual(t, "TTL", message.TTL, "1h0m0s")
 		wantEqual(t, "sequence: the stream's third message", message.Sequence, 3)
 		wantEqual(t, "has a time", !message.At.IsZero(), true)
+		// Only web is left, and the mirror has read the stream from its beginning only once, at its start.
 		wantEqual(t, "counts", mirror.Counts(), registration.MirrorCounts{Entries: 1, Resyncs: 1})
 	})
 }
 
-// A purge leaves no marker in the stream. A Mirror notices it at its next check, without reading the stream again.
+// A Mirror reads the stream, and reports its entries to a follower. A purge leaves no message that the Mirror could
+// read. The Mirror notices it at its next periodic check, without reading the stream again.
 func TestMirror_NoticesAPurge(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		stream, js := startServerWithStream(t)
@@ -49,10 +53,10 @@ func TestMirror_NoticesAPurge(t *testing.T) {
 		mirror, follower := startSyncedMirror(t, stream, web, db)
 
 		purgeSubject(t, js, registration.Subject(web))
-		time.Sleep(registration.DefaultCheckEvery + 6*time.Second)
+		time.Sleep(registration.DefaultCheckEvery + 6*time.Second) // until the next check has finished
 
 		follower.wantNewCalls(t, followerCall{Method: "Gone", Service: "web", Reason: registration.Purged})
-		wantEqual(t, "readings from the beginning", mirror.Counts().Resyncs, 1)
+		wantEqual(t, "readings from the beginning: only that at the start", mirror.Counts().Resyncs, 1)
 
 		// The purged subject can be used again, here by a publisher without an origin.
 		publishEntries(t, registration.NewJetStream(stream, ""), web)
@@ -61,8 +65,9 @@ func TestMirror_NoticesAPurge(t *testing.T) {
 	})
 }
 
-// While its stream is missing, a Mirror reports the loss, and keeps its entries. It then reads the new stream from the
-// beginning, because the same sequence can now belong to another message.
+// A Mirror reads the stream, and reports its entries to a follower. While its stream is missing, the Mirror reports
+// Lost, and keeps its entries. It then reads the new stream from the beginning, because the same sequence can now
+// belong to another message.
 func TestMirror_FollowsARecreatedStream(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		stream, js := startServerWithStream(t)
@@ -78,7 +83,8 @@ func TestMirror_FollowsARecreatedStream(t *testing.T) {
 		}
 		follower.wantNewCallsIgnoringRepeats(t, followerCall{Method: "Lost"})
 
-		// web is the first message again, but has changed. db is missing, and cache is new.
+		// The stream is created again. web is its first message again, but has changed. cache is new. db is missing
+		// without a removal marker, which counts as a purge.
 		wantEnsureChanges(t, stream, "created")
 		changedWeb := withPriority(web, 7)
 		publishEntries(t, publisher, changedWeb, entryWithTTL("cache", time.Hour))
@@ -94,7 +100,8 @@ func TestMirror_FollowsARecreatedStream(t *testing.T) {
 	})
 }
 
-// A Mirror also notices a stream that was replaced between two of its checks, by one with as many messages.
+// A Mirror reads the stream, reports its entries to a follower, and checks the stream at an interval. It also notices a
+// stream that was replaced between two checks, by one with as many messages.
 func TestMirror_FollowsAStreamThatIsReplacedAtOnce(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		stream, js := startServerWithStream(t)
@@ -103,12 +110,14 @@ func TestMirror_FollowsAStreamThatIsReplacedAtOnce(t *testing.T) {
 		publishEntries(t, publisher, web, db)
 		_, follower := startSyncedMirror(t, stream, web, db)
 
+		// Ensure creates the new stream. It gets db and cache, in place of web and db.
 		noError(t, js.DeleteStream(t.Context(), "REGISTRATION"))
 		_, err := stream.Ensure(t.Context())
 		noError(t, err)
 		publishEntries(t, publisher, db, entryWithTTL("cache", time.Hour))
 		time.Sleep(time.Minute)
 
+		// The mirror reads the new stream from the beginning. web is missing without a marker, which counts as a purge.
 		follower.wantNewCallsIgnoringLost(t,
 			followerCall{Method: "Put", Service: "db"},
 			followerCall{Method: "Put", Service: "cache"},
@@ -117,8 +126,8 @@ func TestMirror_FollowsAStreamThatIsReplacedAtOnce(t *testing.T) {
 	})
 }
 
-// A Mirror skips invalid messages, even with our origin, and logs one short line for each subject. An entry that such a
-// message replaces is gone.
+// A Mirror reads the stream, and reports its entries to a follower. It skips invalid messages, even if they name our
+// own cluster as their origin, and logs one short line for each subject. An entry that such a message replaces is gone.
 func TestMirror_SkipsInvalidMessages(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		stream, js := startServerWithStream(t)
@@ -129,12 +138,13 @@ func TestMirror_SkipsInvalidMessages(t *testing.T) {
 		mirror := registration.NewMirror(stream, follower, registration.MirrorOptions{Logger: log.logger()})
 		runInBackground(t, mirror.Run)
 		follower.waitUntilSynced(t)
-		follower.takeCalls()
+		follower.takeCalls() // forgets the calls of the first reading
 		subjectOf := func(service string) string { return registration.Subject(entryWithoutTTL(service)) }
 		fromUs := map[string]string{"Muster-Origin": ourOrigin}
 		unknownMarker := map[string]string{"Muster-Origin": ourOrigin, "Nats-Marker-Reason": "NoSuchReason"}
 		const brokenJSON, nearlyOneMegabyte = `{"cluster":`, 1<<20 - 200
 
+		// Six invalid messages on five subjects: web gets two, which must cause one line in the log.
 		publishMessage(t, js, subjectOf("web"), brokenJSON, fromUs)
 		time.Sleep(time.Second)
 		publishMessage(t, js, subjectOf("web"), brokenJSON, fromUs)
@@ -145,10 +155,12 @@ func TestMirror_SkipsInvalidMessages(t *testing.T) {
 		publishEntries(t, publisher, entryWithTTL("valid", time.Hour))
 		time.Sleep(time.Minute)
 
+		// An entry that garbage has replaced counts as purged, and one with a marker of unknown reason as removed.
 		follower.wantNewCalls(t,
 			followerCall{Method: "Gone", Service: "web", Reason: registration.Purged},
 			followerCall{Method: "Gone", Service: "db", Reason: registration.Removed},
 			followerCall{Method: "Put", Service: "valid"})
+		// Only valid is left, and the mirror has read the stream from its beginning only once, at its start.
 		wantEqual(t, "counts", mirror.Counts(), registration.MirrorCounts{Bad: 6, Entries: 1, Resyncs: 1})
 		const maxLineBytes = 500
 		lines := log.lines()
@@ -164,7 +176,8 @@ func TestMirror_SkipsInvalidMessages(t *testing.T) {
 	})
 }
 
-// A Mirror follows at most MaxEntries subjects, and counts the messages that it skips.
+// A Mirror, which reads the stream and remembers its subjects, follows at most MaxEntries of them. It counts the
+// messages that it skips.
 func TestMirror_FollowsAtMostMaxEntries(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		const published, maxEntries = 20, 15
@@ -184,8 +197,9 @@ func TestMirror_FollowsAtMostMaxEntries(t *testing.T) {
 	})
 }
 
-// The server crashes a hundred times, and the desired entries change during each outage. A Mirror has the right entries
-// after each restart, and does not pile up consumers.
+// The server crashes a hundred times, and the desired entries change during each outage. After each restart, a Mirror
+// of the stream has reported the right entries to its follower. It does not pile up consumers, through which it reads,
+// on the server.
 func TestMirror_SurvivesRestarts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		const crashes, services = 100, 7
@@ -208,7 +222,7 @@ func TestMirror_SurvivesRestarts(t *testing.T) {
 				desired[subject] = entry
 				keeper.Set(bySubject(entry))
 			}
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // the server is restarted, and both clients reconnect
 			waitUntilWritten(t, keeper)
 			synctest.Wait()
 

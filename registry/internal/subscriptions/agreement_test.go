@@ -18,10 +18,12 @@ import (
 func TestSeverity_AFailureAndItsRecoveryAreTwoEvents(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		host := startHostWithHealthyService(t)
-		newEvents := host.Follow(t, fixture.Ctx, nil, watch.Request{})
+		host := startHostWithHealthyService(t) // one node, with one instance and the service web
+		var noFilter *model.HealthFilter
+		newEvents := host.Follow(t, fixture.Ctx, noFilter, watch.Request{})
 		newEvents() // discards any events from before the failure
 
+		// The node reports each result. A minute is enough for the severity to settle.
 		host.reportHealth(t, model.HealthBad)
 		host.sleepWithHeartbeats(t, time.Minute)
 		host.reportHealth(t, model.HealthOK)
@@ -45,17 +47,21 @@ func TestSeverity_SubscribersAgreeWithTheQuery(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const rounds, maxChangesInARound = 6, 5
 				random := rand.New(rand.NewPCG(seed, 0))
-				host := startHostWithHealthyService(t)
+				host := startHostWithHealthyService(t) // one node, with one instance and the service web
 				oldCursor := host.ServerInfo().Cursor
+				// A subscription to health without a filter. Each call returns the events since the previous call, and
+				// the first call the present state.
 				newLiveEvents := host.Follow(t, fixture.Ctx, nil, watch.Request{Initial: true})
 				stateAtOldCursor := newLiveEvents()
 				liveEvents := slices.Clone(stateAtOldCursor)
 
 				for range rounds {
 					for range 1 + random.IntN(maxChangesInARound) {
+						// Changes its health, its restarts or a condition. Its status stays RUNNING.
 						host.changeServiceAtRandom(t, random)
 					}
-					host.waitUntilSeverityIsSteadyFor(t, 45*time.Second) // events may lag while a problem is damped
+					// Events may lag, because the severity of a problem takes up to 30 s to fall.
+					host.waitUntilSeverityIsSteadyFor(t, 45*time.Second)
 
 					want := serviceEvent{Name: "web", Status: "RUNNING", Severity: host.queriedSeverity()}
 					liveEvents = append(liveEvents, newLiveEvents()...)

@@ -32,9 +32,10 @@ func TestWatch_EachFieldOfAFilterHasSamplesOrIsRefused(t *testing.T) {
 				wantSampled = append(wantSampled, field)
 				continue
 			}
+			// A subscription with this field is refused, and the error names the field.
 			bySeverity := filterType.parse(t, `{"severity": ["OK"]}`)
 			_, err := subscription{server: server, caller: fixture.Ctx, filter: bySeverity}.startScan()
-			fixture.WantField(t, err, "severity") // refused, with the name of the field
+			fixture.WantField(t, err, "severity")
 		}
 		slices.Sort(wantSampled)
 		sampled := slices.Sorted(maps.Keys(filterType.samples))

@@ -15,12 +15,14 @@ func TestWatchHealth_AProblemFollowsItsServiceToAnotherNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t, "n1", "n2")
+		// db is listed under n1, and has a check whose results the test reports. A failed check opens one problem.
 		db := cluster.registerExternalService(t, externalService{Name: "db", Node: "n1"})
 		dbID := string(db.ID)
 		failure := model.ReportCheckInput{ServiceID: db.ID, Check: ttlCheck, Status: model.CheckCritical}
 		_, err := cluster.ReportCheck(fixture.Ctx, failure)
 		fixture.NoError(t, err)
 		cluster.Advance(5 * time.Second)
+		// With All, a subscription to health also delivers problems.
 		filterByN1 := cluster.subscribe(t, &model.HealthFilter{All: true, NodeID: new("n1")})
 		filterByN2 := cluster.subscribe(t, &model.HealthFilter{All: true, NodeID: new("n2")})
 		keyForN1 := cluster.subscribeWithKeyForNode(t, "n1", &model.HealthFilter{All: true})
@@ -40,14 +42,16 @@ func TestWatchHealth_AProblemFollowsItsServiceToAnotherNode(t *testing.T) {
 	})
 }
 
-// A filter by an instance's name also selects that instance's node, with the node's problems. When the name passes to
-// an instance on another node, the subscriber gets the problems of that node. One who has the old name loses them.
+// A filter by an instance's name also selects that instance's node, with the node's problems. When an instance is
+// renamed, a subscriber to the new name gets the problems of its node, and a subscriber to the old name loses them.
 func TestWatchHealth_TheProblemOfANodeEntersAndLeavesWithTheNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t, "n1", "n2", "n3")
+		// A filter must name an existing instance, so an instance on the healthy node n1 already has the new name.
 		cluster.launchRunningInstance(t, instanceSpec{Name: "new-name", Node: "n1"})
 		cluster.launchRunningInstance(t, instanceSpec{Name: "old-name", Node: "n3"})
+		// n3 falls silent, which opens one problem. With All, a subscription to health also delivers problems.
 		silentNode := string(cluster.Node("n3").UID)
 		cluster.stopHeartbeats("n3")
 		cluster.Advance(unhealthyAfter + 9*time.Second)
@@ -56,6 +60,7 @@ func TestWatchHealth_TheProblemOfANodeEntersAndLeavesWithTheNode(t *testing.T) {
 		fixture.Equal(t, "problems of n3 at first, by the old name", 1, byOldName.openProblemsOf(t, silentNode))
 		fixture.Equal(t, "problems of n3 at first, by the new name", 0, byNewName.openProblemsOf(t, silentNode))
 
+		// The instance on n3 gets the new name too.
 		cluster.renameByNodeReport(t, "old-name", "new-name")
 		cluster.Advance(time.Second)
 
@@ -64,16 +69,18 @@ func TestWatchHealth_TheProblemOfANodeEntersAndLeavesWithTheNode(t *testing.T) {
 	})
 }
 
-// An external service loses its node when that node is pruned and deleted. With derived events, a subscriber's copy of
-// the service equals the query at each second on the way.
+// An external service runs outside of any instance, but can be listed under a node. It loses that node when the node is
+// pruned and deleted. Derived events send a service again when its node changes. With them, a subscriber's copy of the
+// service equals the query at each second on the way.
 func TestWatchServices_AnExternalServiceLosesItsPrunedNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newCluster(t, "n1", "n2", "n3")
 		dbID := string(cluster.registerExternalService(t, externalService{Name: "db", Node: "n3"}).ID)
 		subscriber := cluster.subscribe(t, &model.ServiceFilter{Derived: true})
-		copyWithNode := subscriber.objects[dbID]
+		copyWithNode := subscriber.objects[dbID] // a text with the service's status, health and node
 
+		// A silent node is pruned after pruneAfter, and deleted keepPrunedNodes later.
 		cluster.stopHeartbeats("n3")
 		end := time.Now().Add(pruneAfter + keepPrunedNodes + time.Minute)
 		for time.Now().Before(end) {

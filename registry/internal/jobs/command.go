@@ -11,9 +11,9 @@ import (
 // commandIn returns the command of a job for a release of its app. A command that was deployed together with a release
 // may exist only in that release.
 func commandIn(v View, j *state.Job, release func(*model.App) int) []string {
-	if a := v.App(j.AppID); a != nil && j.NextCommand != nil {
-		if catalog.IsOrRepeats(v, a, release(a), j.NextCommand.Release) {
-			return j.NextCommand.Command
+	if a := v.App(j.AppID); a != nil && j.NextCommandRelease > 0 {
+		if catalog.IsOrRepeats(v, a, release(a), j.NextCommandRelease) {
+			return j.NextCommand
 		}
 	}
 	return j.Command
@@ -31,7 +31,7 @@ func deferCommand(v View, before, j *state.Job) {
 		return
 	}
 	if command := commandIn(v, before, currentRelease); !slices.Equal(command, j.Command) {
-		j.NextCommand = &state.NextCommand{Command: j.Command, Release: a.TargetRelease}
+		j.NextCommand, j.NextCommandRelease = j.Command, a.TargetRelease
 		j.Command = command
 	}
 }
@@ -48,11 +48,12 @@ func applyNextCommand(v View, w *Writes, j *state.Job) error {
 		return nil
 	}
 	j = new(*j)
-	j.Command, j.NextCommand = j.NextCommand.Command, nil
+	j.Command = j.NextCommand
+	j.NextCommand, j.NextCommandRelease = nil, 0
 	return state.Jobs.Put(w, j.Key(), j, state.Jobs.Row(v, j.Key()).Sealed, "the release for its new command runs")
 }
 
 // hasOutdatedCommand reports whether the next command of a job waits for a release that is no longer the target.
 func hasOutdatedCommand(v View, j *state.Job) bool {
-	return j.NextCommand != nil && !slices.Equal(commandIn(v, j, targetRelease), j.NextCommand.Command)
+	return j.NextCommandRelease > 0 && !slices.Equal(commandIn(v, j, targetRelease), j.NextCommand)
 }

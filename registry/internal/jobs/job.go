@@ -69,7 +69,8 @@ func (r *Area) withSettings(v View, in model.JobInput, applied bool) (*state.Job
 		return nil, model.Errorf(model.Limit, "the cluster has %d jobs, which is the maximum: remove some", maxJobs)
 	}
 	keepsTimes := j.Schedule == in.Schedule && j.TimeZone == in.TimeZone
-	j.JobSettings, j.NextCommand = in.JobSettings, nil
+	j.JobSettings = in.JobSettings
+	j.NextCommand, j.NextCommandRelease = nil, 0
 	j.AppID = a.ID
 	j.Applied = applied
 	j.EnvNames = model.EnvNamesOf(in.Env)

@@ -24,14 +24,10 @@ type Job struct {
 	LogKey string      `json:"logKey"` // the name of its log on nodes
 	// ScheduledAt is the time up to which the schedule has its runs.
 	ScheduledAt time.Time `json:"scheduledAt"`
-	// NextCommand replaces Command when its release has completed its rollout; nil for none.
-	NextCommand *NextCommand `json:"nextCommand,omitempty"`
-}
-
-// NextCommand is the command of a job that was deployed together with a release of the job's app.
-type NextCommand struct {
-	Command []string `json:"command"`
-	Release int      `json:"release"`
+	// NextCommand was deployed together with the release NextCommandRelease of the job's app. It replaces Command when
+	// that release has completed its rollout. NextCommandRelease is 0 if no command waits.
+	NextCommand        []string `json:"nextCommand,omitempty"`
+	NextCommandRelease int      `json:"nextCommandRelease,omitempty"`
 }
 
 // Run is a stored run.

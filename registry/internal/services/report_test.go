@@ -92,7 +92,8 @@ func TestReport_CannotOverruleTheStatusThatFollowsFromTheInstance(t *testing.T) 
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running, Services: webIsHealthy})
 	wantService(t, server, web.ID, model.ServiceRunning, model.HealthOK)
 
-	// The instance stops, so the service is PENDING, although the node calls it healthy.
+	// From the request to stop on, the instance no longer counts as running. So the service is PENDING, even while the
+	// node still reports a running instance and a healthy service.
 	_, _, err := server.StopInstance(fixture.Ctx, instance.ID)
 	fixture.NoError(t, err)
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running, Services: webIsHealthy})

@@ -28,7 +28,7 @@ func TestUndo_ReturnsToTheDataBeforeTheFirstAttempt(t *testing.T) {
 						s.Must(s.Versions().Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"}))
 					}
 					s.Advance(time.Minute)
-					s.Has(s.Explain("shop"), "return to version 1 with its data")
+					s.Has(s.Explain("shop"), "muster project rollback shop --with-data")
 				}
 				plan := s.Undo(0)
 				s.WantUndone()

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // oldRelease is in Host.Withheld of a shielded host: its app still has a release that was deployed while another app had
@@ -32,6 +34,46 @@ func unshielded(h *model.Host) *model.Host {
 	h = new(*h)
 	h.Withheld = without(h.Withheld, []string{oldRelease})
 	return h
+}
+
+// shieldedNames returns the domain names that have a shielded host.
+func shieldedNames(v View) (names []string) {
+	v.Scope = state.Scope{}
+	projects := map[string]bool{}
+	for a := range v.Apps() {
+		projects[a.Project] = true
+	}
+	for project := range projects {
+		for _, d := range deferredIn(v, project) {
+			if name, _, _ := strings.Cut(d.Key, "/"); d.isShielded() {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// describeShield returns the outage of a shielded host. No ingress reports that outage, because it refuses the requests
+// on purpose. But the site is down all the same, also while its app is healthy.
+func describeShield(v View, h *model.Host) state.Symptom {
+	return state.Symptom{
+		Code:       model.HostNotServed,
+		Kind:       model.KindHost,
+		Name:       keyOf(h),
+		App:        h.AppID,
+		Severity:   model.SeverityCritical,
+		IsDowntime: true,
+		Summary:    "requests to " + keyOf(h) + " get 403, because the update of " + h.AppName + " is unfinished",
+		Because:    []string{whyDeferred(v, h)},
+		Remedies: []model.Remedy{
+			{Title: "Deploy again", Text: "complete the update with %s", Command: "muster up"},
+			{
+				Title:   "Open the domain",
+				Text:    "or, if the release that runs may be reached directly, open the domain with %s",
+				Command: "muster deploy " + h.AppName + " --host " + quoteHost(keyOf(h)),
+			},
+		},
+	}
 }
 
 // needsShield reports whether the visitors of a host would newly reach a release that the update replaces, and that was

@@ -83,6 +83,40 @@ func TestOldRelease_TheDomainIsClosedUntilItIsReplaced(t *testing.T) {
 	}
 }
 
+// Visitors of a closed domain get 403, so the cluster must have a critical problem for as long as the domain is closed.
+// That holds also when a deployment of another release has made the app healthy again.
+func TestOldRelease_AClosedDomainIsAnOutage(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		outage := func() string {
+			for _, problem := range s.Problems(fixture.Ctx, 10) {
+				if problem.Code == model.HostNotServed {
+					return string(problem.Severity) + ": " + problem.Summary
+				}
+			}
+			return "none"
+		}
+		const closed = "CRITICAL: requests to shop.localhost get 403, because the update of shop/web is unfinished"
+		s.Up(composeFile("web=open", "proxy | shop.localhost"))
+		s.Acts["bad"] = "fail"
+
+		s.Apply(composeFile("web=bad | shop.localhost"))
+		s.Reach(model.ProjectFailed, "stays closed")
+		s.Advance(time.Minute)
+		fixture.Equal(t, "the outage after the failure", closed, outage())
+
+		repair := model.DeployAppInput{Project: "shop", Name: "web", AppSettings: model.AppSettings{Command: []string{"web"}}}
+		fixture.NoError(t, fixture.ErrOf(s.DeployApp(fixture.Ctx, repair)))
+		s.Advance(2 * time.Minute)
+		wantVisitorsReach(t, s)
+		fixture.Equal(t, "the outage after a deployment that leaves the domain closed", closed, outage())
+
+		s.Up(composeFile("web | shop.localhost"))
+		s.Advance(time.Minute)
+		wantVisitorsReach(t, s, "web")
+		fixture.Equal(t, "the outage after the advised muster up", "none", outage())
+	})
+}
+
 func TestOldRelease_AnUndoOpensTheDomainForTheRestoredRelease(t *testing.T) {
 	t.Parallel()
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {

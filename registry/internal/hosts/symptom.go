@@ -64,6 +64,9 @@ func Symptoms(r *Area, v View) (found []state.Symptom) {
 		name, _, _ := strings.Cut(key, "/")
 		names[name] = true
 	}
+	for _, name := range shieldedNames(v) {
+		names[name] = true
+	}
 	for h := range liveNamed(v, names) {
 		if outage := s.findOutage(h); outage != nil {
 			found = append(found, *outage)
@@ -84,6 +87,9 @@ func HasAllReports(r *Area, v View) bool {
 // findOutage returns why requests to a host fail, or nil.
 func (s *survey) findOutage(h *model.Host) *state.Symptom {
 	v := s.stock.view
+	if isShielded(h) && sendsTo(v, h, h.AppID) {
+		return new(describeShield(v, h))
+	}
 	if reported := s.outages[keyOf(h)]; reported != nil {
 		return new(describeOutages(v, h, reported))
 	}

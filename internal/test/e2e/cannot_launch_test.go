@@ -91,7 +91,7 @@ func TestDev_SimulatesANode(t *testing.T) {
 				t.Errorf("it offers what does not work, or logs:\n%s", told)
 			}
 			c.runBlocks(strings.Replace(string(story), "its process runs", "simulated: it runs no program", 1))
-			c.awaitText(muster+"instance list | grep 'box .*RUNNING'", "simulated: it runs no program")
+			c.awaitText(muster+"instance list | grep 'hello .*RUNNING'", "simulated: it runs no program")
 			c.awaitText(muster+"why", user.cause)
 			c.awaitText(muster+"why simulated", "is SIMULATED")
 			c.awaitText(muster+"logs i-2", "it runs no program")

@@ -3,14 +3,14 @@ package e2e_test
 // rowOf returns the selector of a group's row in the list of services.
 func rowOf(name string) string { return `.groups tr[data-id="service/main/` + name + `"]` }
 
-// seeSitePage reads the open page of the healthy service api, whose certificate expires within a day.
+// seeSitePage reads the open page of the service api, whose certificate expires within a day.
 func (s servicePages) seeSitePage(url string) {
 	b := s.b
 	b.await(`document.querySelector(".title a[target]")?.href === %q`, url)
 	b.shows(".title + .service-figures", "Response time", " ms", "Uptime", "Certificate Expires in")
 	b.shows("[aria-label=checks]", "Expects status 201-299, 401",
 		"Expects JSON db.status=UP", "Expects at least 10 bytes")
-	b.shows("[aria-label=Remarks]", "Renew the certificate")
+	b.shows("main", "Service api is degraded", "Renew the certificate")
 	b.await(`document.querySelector("main").innerText.match(/healthy|checks are OK/gi).length === 1`)
 }
 

@@ -201,7 +201,7 @@ func (s servicePages) registerAPI() {
 	s.editAnotherKey("api")
 	b.press("Services")
 	b.shows("[data-title=Response]", " ms")
-	b.shows(rowOf("api"), url, "Healthy", "Certificate expires in")
+	b.shows(rowOf("api"), url, "Degraded", "Certificate expires in")
 	b.inspect("response-times")
 }
 

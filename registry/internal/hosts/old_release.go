@@ -39,12 +39,8 @@ func unshielded(h *model.Host) *model.Host {
 // shieldedNames returns the domain names that have a shielded host.
 func shieldedNames(v View) (names []string) {
 	v.Scope = state.Scope{}
-	projects := map[string]bool{}
-	for a := range v.Apps() {
-		projects[a.Project] = true
-	}
-	for project := range projects {
-		for _, d := range deferredIn(v, project) {
+	for _, list := range state.WithPrefix(v, deferredHosts, deferredKey("")) {
+		for _, d := range list.Changes {
 			if name, _, _ := strings.Cut(d.Key, "/"); d.isShielded() {
 				names = append(names, name)
 			}

@@ -89,7 +89,10 @@ func (c comparison) needsShield(v View, key string, old *model.Host, to *model.A
 			continue
 		}
 		owner := ownerWhenDeployed(v, to, release, key)
-		if isShielded(old) && old.AppID == to.ID || owner != to.Name && (owner != "" || comesFromOther) {
+		isShieldedAlready := isShielded(old) && old.AppID == to.ID
+		hadOtherOwner := owner != "" && owner != to.Name
+		movesToUnknownRelease := owner == "" && comesFromOther
+		if isShieldedAlready || hadOtherOwner || movesToUnknownRelease {
 			return true
 		}
 	}

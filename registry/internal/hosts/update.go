@@ -59,7 +59,9 @@ func (u *Update) begin(v View, w *Writes, inputs []*model.DeployAppInput, pruned
 	storedHosts.BeginDraft(w)
 	return u, discardDeferred(v, w, u.project, func(d deferred) bool {
 		isFromFile := d.Wanted == nil || !d.Wanted.Pinned
-		return isNamed[d.Key] || isReplaced[d.To] && isFromFile || u.isRollback && !d.isShielded()
+		isDroppedByFile := isReplaced[d.To] && isFromFile
+		isDroppedByRollback := u.isRollback && !d.isShielded()
+		return isNamed[d.Key] || isDroppedByFile || isDroppedByRollback
 	})
 }
 

@@ -25,7 +25,9 @@ func TestNames_DefaultChecksDoNotDelayTheProtectionOfQuickOnes(t *testing.T) {
 	healthtest.WithExternals(t, func(_ *testing.T, s *healthtest.ExternalSite) {
 		backends := addQuickBackends(s)
 		sites := addOthers(s, 10*time.Second, 5, 6, 7, 8, 9, 10)
-		time.Sleep(time.Minute)
+		// The checks run at each full five seconds. A cut-off at that very moment would hit only some of these runs, and
+		// the backends that have passed would then take the place of the others for one interval.
+		time.Sleep(time.Minute + time.Second)
 
 		s.Outside.Set(outside.Silent, slices.Concat(backends, sites)...)
 		wantFilledFor(s, 30*time.Second, 4)

@@ -57,10 +57,23 @@ func generate(seed uint64) script.Script {
 		}
 		routine := all[(int(seed-seed/8-1)*routinesPerSeed+k)%len(all)]
 		if g.nodes > 1 || !needsSecondNode(routine) {
-			g.steps = append(g.steps, stepsOfRoutine(routine, pick(g.random, g.projects))...)
+			g.addRoutine(routine)
 		}
 	}
 	return g.steps
+}
+
+// addRoutine plays a routine on one of the seed's projects. It first deploys blog, if only that project suits.
+func (g *generator) addRoutine(routine string) {
+	project := pick(g.random, g.projects)
+	if needsBlog(routine) {
+		project = "blog"
+	}
+	if !slices.Contains(g.projects, project) {
+		g.projects = append(g.projects, project)
+		g.steps = append(g.steps, stepsOfRoutine("up good; up good", project)...)
+	}
+	g.steps = append(g.steps, stepsOfRoutine(routine, project)...)
 }
 
 // overlappingSteps returns a script for projects without routines.
@@ -79,6 +92,12 @@ func newGenerator(seed uint64) *generator {
 func needsSecondNode(routine string) bool {
 	words := []string{"next", "lose", "recover", "evict", "drain"}
 	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(routine, word) })
+}
+
+// needsBlog reports whether a routine tests something that shop lacks. Only blog has an anonymous volume to renew, and a
+// second volume, for which a recovery has to find the backup of the same moment as the chosen one.
+func needsBlog(routine string) bool {
+	return routine == "renew" || strings.Contains(routine, "recover oldest")
 }
 
 // deployProjects deploys twice: the second version has an undo point, and with it the first backup.

@@ -103,8 +103,8 @@ func TestRoutines(t *testing.T) {
 		t.Run(routine, func(t *testing.T) {
 			t.Parallel()
 			project := projectNames()[k%2]
-			if routine == "renew" {
-				project = "blog" // it has the anonymous volume
+			if needsBlog(routine) {
+				project = "blog"
 			}
 			steps := stepsOfRoutine("up good; "+routine+"; end", project)
 			out := simulate(t, twoNodes, steps)

@@ -107,3 +107,45 @@ func (p *interceptedPublisher) Publish(ctx context.Context, entry *model.Registr
 func (p *interceptedPublisher) longestGapBetweenMessages() time.Duration {
 	return time.Duration(p.longestGap.Load())
 }
+
+// An entry that expires during an outage and is withdrawn meanwhile needs no marker. So that readers still learn of the
+// Keeper's return, it refreshes its other entries after a long outage. A short outage causes no such messages.
+func TestKeeper_RefreshesAllEntriesAfterALongOutage(t *testing.T) {
+	for name, c := range map[string]struct {
+		outage        time.Duration
+		wantRefreshed bool
+	}{
+		"a short outage": {outage: 12 * time.Second, wantRefreshed: false},
+		"a long outage":  {outage: 45 * time.Second, wantRefreshed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				stream, _ := startServerWithStream(t)
+				var isDown atomic.Bool
+				publisher := &interceptedPublisher{
+					Publisher: registration.NewJetStream(stream, ourOrigin),
+					beforePublish: func(context.Context) error {
+						if isDown.Load() {
+							return errors.New("no responders")
+						}
+						return nil
+					},
+				}
+				keeper, _ := startKeeper(t, publisher, registration.KeeperOptions{MaxAge: stream.MaxAge})
+				short, lasting := entryWithTTL("short", 30*time.Second), entryWithoutTTL("lasting")
+				keeper.Set(bySubject(short, lasting))
+				waitUntilWritten(t, keeper)
+				before := storedMessages(t, stream)[registration.Subject(lasting)]
+
+				isDown.Store(true)
+				time.Sleep(c.outage)
+				keeper.Set(removalOf(short))
+				isDown.Store(false)
+				time.Sleep(10 * time.Second)
+
+				after := storedMessages(t, stream)[registration.Subject(lasting)]
+				wantEqual(t, "the lasting entry was refreshed", after.Sequence != before.Sequence, c.wantRefreshed)
+			})
+		})
+	}
+}

@@ -36,6 +36,10 @@ const (
 	urgentTimeout = time.Second
 )
 
+// longOutage is the time without the feed after which an entry may have expired. An entry with the shortest TTL of a
+// service lasts for 20 s after its first refresh has failed.
+const longOutage = 15 * time.Second
+
 // clockError is the assumed difference between the clocks of this machine and the NATS server. If an entry is refreshed
 // more often, the time of its last message does not show when to refresh it next.
 const clockError = time.Minute
@@ -370,8 +374,24 @@ func (k *Keeper) downLocked(j job, err error) {
 
 func (k *Keeper) upLocked() {
 	k.fails, k.retry = 0, time.Time{}
-	if !k.state.Up {
-		k.turnLocked(State{Up: true, Since: time.Now()})
+	if k.state.Up {
+		return
+	}
+	if time.Since(k.state.Since) >= longOutage {
+		k.refreshAllLocked()
+	}
+	k.turnLocked(State{Up: true, Since: time.Now()})
+}
+
+// refreshAllLocked makes every entry due, to show readers that this publisher is back. muster render keeps entries that
+// have expired until it sees a message from their publisher. Without this refresh, it could keep an entry that was
+// withdrawn during the outage for hours, because an expired entry needs no marker.
+func (k *Keeper) refreshAllLocked() {
+	now := time.Now()
+	for _, s := range k.slots {
+		if s.there && s.due.After(now) {
+			k.scheduleLocked(s, now)
+		}
 	}
 }
 

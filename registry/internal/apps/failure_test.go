@@ -64,6 +64,21 @@ func TestFailure_OfAComposeServiceLastsUntilItsReleaseIsReplaced(t *testing.T) {
 			act:  func(_ *testing.T, s *fixture.Shop) { s.Apply(asComposeRestart(webWithFile("bad", "two"))) },
 			want: model.ProjectFailed,
 		},
+		"compose restart with broken files, and then with corrected ones": {
+			act: func(t *testing.T, s *fixture.Shop) {
+				s.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
+					for k, r := range m.Services {
+						hasBrokenFile := s.View().Service(r.ID).Replica.Release == 4
+						fixture.ApplyBehaviour(&m.Services[k], fixture.When(hasBrokenFile, "fail"))
+					}
+				}
+				s.Apply(asComposeRestart(webWithFile("bad", "broken")))
+				s.Reach(model.ProjectFailed, "release 4 of web")
+				restartShopWeb(t, s)
+				s.Apply(asComposeRestart(webWithFile("bad", "corrected")))
+			},
+			want: model.ProjectFailed,
+		},
 		"a rollback of the app": {
 			act: func(t *testing.T, s *fixture.Shop) {
 				_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web", Release: 1})

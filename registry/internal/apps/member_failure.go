@@ -13,7 +13,7 @@ func keepFailure(v View, a *model.App) {
 		return
 	}
 	// A repetition that has failed, as with a wrong secret, is repaired by the next one.
-	if failed := v.UnresolvedFailure(stored); failed != nil && failed.RestartOf == 0 {
+	if failed := firstFailure(v, stored); failed != nil && failed.RestartOf == 0 {
 		a.EditMember().FailedRelease = failed.Number
 	}
 }
@@ -21,10 +21,19 @@ func keepFailure(v View, a *model.App) {
 // keptFailure returns the release that keepFailure has recorded, or 0.
 func keptFailure(a *model.App) int { return core.ValueOrZero(a.Member).FailedRelease }
 
+// firstFailure returns the oldest failed release of an app that nothing has replaced, or nil. If an update fails and
+// then a restart of the old code fails too, the repair of that restart must not pass for a repair of the update.
+func firstFailure(v View, a *model.App) *model.Release {
+	if kept := v.Release(a.ID, keptFailure(a)); kept != nil && kept.Status == model.ReleaseFailed {
+		return kept
+	}
+	return v.UnresolvedFailure(a)
+}
+
 // settleFailure decides whether a deployment resolves the failure of its app, and reports whether it does. a is the copy
 // that the deployment writes, and isNew says that release gets a rollout.
 func (from origin) settleFailure(v View, a *model.App, release *model.Release, isNew bool) (isResolved bool) {
-	failed := v.UnresolvedFailure(a)
+	failed := firstFailure(v, a)
 	switch {
 	case failed == nil:
 		return false

@@ -18,7 +18,7 @@ func describeStatus(status int) (title, text string) {
 	case http.StatusUnauthorized:
 		return "Password required", "This site needs a user name and a password. Reload the page to enter them."
 	case http.StatusForbidden:
-		return "Access denied", "This site does not accept requests from your network."
+		return "Access denied", "This site is closed, or does not accept requests from your network."
 	case http.StatusNotFound:
 		return "No site at this address", "Check the address for typing errors."
 	case http.StatusTooManyRequests:

@@ -140,7 +140,7 @@ func (s *startup) judge(a *liveApp, condition model.DependencyCondition) (event,
 	switch {
 	case a.Status == model.AppFailed, a.Status == model.AppPaused, a.TargetRelease < release:
 		return "", a.service + ": " + s.hide(a.StatusReason)
-	case release > 0 && hasFallenBack(a.App):
+	case release > 0 && release != a.CurrentRelease && hasFallenBack(a.App): // a restart succeeds beside an older failure
 		return "", a.service + ": " + s.hide(a.StatusReason)
 	case a.Status == model.AppCompleted, !a.exists():
 		return "Exited", ""

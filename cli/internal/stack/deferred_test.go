@@ -43,3 +43,38 @@ func TestUp_DoesNotAdviseStartFirstForAServiceWithData(t *testing.T) {
 
 	c.muster(exit.OK, "up --plan", "stops first", "not start-first")
 }
+
+// The domain returns from a proxy to web, whose old release was deployed behind that proxy. So it is closed until the new
+// release runs. A deployment of yet another release leaves it closed, and must not report a success.
+func TestDeploy_FailsWhileItsDomainStaysClosed(t *testing.T) {
+	const service = "  %s: {image: stand-in, command: %[1]s shop 200 %s, healthcheck: {disable: true},\n" +
+		"    x-muster: {stable_for: %s, drain_for: 0s, hosts: [%s]}}\n"
+	c := newClusterWith(t, 1, func(d withHostPaths) driver.Driver { return withSites{d} })
+	c.enter("shop", "services:\n"+fmt.Sprintf(service, "web", "old", "0s", "")+
+		fmt.Sprintf(service, "proxy", "old", "0s", "shop.localhost"))
+	c.muster(exit.OK, "up"+wait)
+	c.write("compose.yaml", "services:\n"+fmt.Sprintf(service, "web", "new", "1h", "shop.localhost"))
+	c.muster(exit.OK, "up --prune --yes", "shop.localhost stays closed")
+
+	c.muster(exit.Wait, "deploy shop/web --env A=b --stable-for 0s --wait",
+		"https://shop.localhost/ is not served", "run muster deploy shop/web --host shop.localhost")
+
+	c.muster(exit.OK, "deploy shop/web --host shop.localhost --wait")
+}
+
+// A restart reads the mounted file again, and resumes the old code in its instance. That works, although the project
+// stays FAILED.
+func TestComposeRestart_SucceedsAfterAFailedUpdate(t *testing.T) {
+	const file = "services:\n  web: {image: stand-in, command: web shop %d, healthcheck: {disable: true},\n" +
+		"    volumes: ['./conf:/conf:ro'], x-muster: {stable_for: 0s, drain_for: 0s, deadline: 2s, hosts: [shop.localhost]}}\n"
+	c := newClusterWith(t, 1, func(d withHostPaths) driver.Driver { return withSites{d} })
+	c.enter("shop", fmt.Sprintf(file, 200)+"-- conf --\none")
+	c.muster(exit.OK, "up"+wait)
+	c.write("compose.yaml", fmt.Sprintf(file, 500))
+	c.muster(exit.Wait, "up"+wait)
+	c.write("conf", "two")
+
+	c.muster(exit.OK, "compose restart", "Started", "not does not answer", "not start-first")
+
+	c.muster(exit.OK, "project show shop", "FAILED")
+}

@@ -17,5 +17,9 @@ const (
 // NoAuthService begins the name of a forward authentication that is untranslated because the file lacks its service.
 const NoAuthService = "no-service."
 
+// OldRelease is in the list Withheld of a host whose app still has a release that was deployed while another app had the
+// host. That release may have turned off its own login, because it expects a proxy in front.
+const OldRelease = "old-release"
+
 // WithheldFor marks a withheld host in the changes of a plan.
 const WithheldFor = "withheld for "

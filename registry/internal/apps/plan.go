@@ -91,6 +91,8 @@ func (r *Area) planReplicas(v View, w *Writes, d *Deployment, plan *model.AppPla
 		*p = model.Placement{Replica: model.ReplicaName(a.Name, number), Action: model.StartReplica}
 		for _, s := range have[number] {
 			switch n := v.NodeByUID(v.AnyInstance(s.InstanceID).NodeUID); {
+			case number <= a.Replicas && isParking(v, s) && fitsInstance(v, s, d.Release): // it resumes once it has stopped
+				p.Action, p.Node = model.RestartReplica, n.ID
 			case s.Desired != model.WantRunning || n == nil:
 			case number > a.Replicas:
 				p.Action, p.Node = model.RemoveReplica, n.ID

@@ -6,22 +6,19 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// oldRelease is in Host.Withheld of a shielded host: its app still has a release that was deployed while another app had
-// the host. That release may have turned off its own login, because it expects a proxy in front.
-const oldRelease = "old-release"
-
-func isShielded(h *model.Host) bool { return h != nil && slices.Contains(h.Withheld, oldRelease) }
+func isShielded(h *model.Host) bool { return h != nil && slices.Contains(h.Withheld, routing.OldRelease) }
 
 // shielded returns a copy that refuses all requests.
 func (f hostForm) shielded() hostForm {
 	f.Host = new(*f.Host)
-	f.Host.Withheld = append(slices.Clone(f.Host.Withheld), oldRelease)
+	f.Host.Withheld = append(slices.Clone(f.Host.Withheld), routing.OldRelease)
 	return f
 }
 
@@ -32,7 +29,7 @@ func unshielded(h *model.Host) *model.Host {
 		return h
 	}
 	h = new(*h)
-	h.Withheld = without(h.Withheld, []string{oldRelease})
+	h.Withheld = without(h.Withheld, []string{routing.OldRelease})
 	return h
 }
 

@@ -21,6 +21,14 @@ func (r *Area) placeFaultDuring(j *model.VolumeJob) string {
 	return destinationOf(r.Core).FaultSince(*j.StartedAt)
 }
 
+// hasFoundDamage reports whether the node of a restore could not download a backup, although it had disk space and the
+// place has answered. That restore counts as a failed test restore. Otherwise nothing would report the damage, and later
+// backups would refer to the same damaged files.
+func (r *Area) hasFoundDamage(restore *model.VolumeJob) bool {
+	hasFailedOnNode := restore.Status == model.JobFailed && restore.ReasonCode == model.BecauseTaskFailed
+	return hasFailedOnNode && r.placeFaultDuring(restore) == ""
+}
+
 // PlaceFaultSince returns why the place has failed a request since a time, or "".
 func PlaceFaultSince(r *Area, since time.Time) string { return destinationOf(r.Core).FaultSince(since) }
 

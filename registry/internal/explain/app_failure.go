@@ -3,6 +3,7 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -87,6 +88,10 @@ func (w answer) adviseOnDamagedData(app *model.App) {
 		return
 	}
 	records := w.Facts.VolumeRecordsOf(app)
+	if restore := w.recentRestore(app, records); restore != nil {
+		w.adviseOnRestoredData(restore)
+		return
+	}
 	for _, record := range records[:min(len(records), named)] {
 		k := slices.IndexFunc(record.Backups, func(backup model.VolumeBackup) bool {
 			return !backup.Foreign && !backup.Damaged && !backup.Former
@@ -102,6 +107,47 @@ func (w answer) adviseOnDamagedData(app *model.App) {
 			Command: "muster volume restore " + record.Name + " --backup " + backup.ID + " --stop-apps",
 		})
 	}
+}
+
+// recentRestore returns the last restore that has replaced a volume of an app shortly before the app began to fail, or
+// later. It returns nil if there is none.
+func (e Explainer) recentRestore(app *model.App, records []*model.VolumeRecord) (last *model.VolumeJob) {
+	isOfApp := func(volume model.JobVolume) bool {
+		return slices.ContainsFunc(records, func(record *model.VolumeRecord) bool { return record.Name == volume.As })
+	}
+	for job := range e.View.VolumeJobs() {
+		isRestored := job.Kind == model.RestoreJob && job.Status == model.JobSucceeded
+		isLater := last == nil || job.Revision > last.Revision
+		if isRestored && isLater && slices.ContainsFunc(job.Volumes, isOfApp) && e.isRecent(*job.EndedAt, string(app.ID)) {
+			last = job
+		}
+	}
+	return last
+}
+
+// adviseOnRestoredData advises on an app that fails after a restore. Its newest backup would not help, because that is
+// either the restored one, or was made of the restored data.
+func (w answer) adviseOnRestoredData(restore *model.VolumeJob) {
+	first := restore.Volumes[0]
+	w.because("%s was restored from the backup %s at %s", first.As, first.Backup, restore.EndedAt.UTC().Format(time.RFC3339))
+	w.advise(model.Remedy{
+		Title:   "Choose another backup",
+		Text:    "only if the log shows damaged data, restore an older backup; to list them: %s",
+		Command: "muster volume list-backups " + first.Name,
+	})
+	commands := []string{"muster app stop " + w.Name + " --wait"}
+	for _, volume := range restore.Volumes {
+		isKept := func(kept model.KeptVolume) bool { return kept.Name == volume.KeptAs }
+		if record := w.View.VolumeRecord(volume.As); record == nil || !slices.ContainsFunc(record.Kept, isKept) {
+			return // a part of the volumes would mix two moments
+		}
+		commands = append(commands, "muster volume export "+volume.KeptAs+" - | muster volume import "+volume.As+" -")
+	}
+	w.advise(model.Remedy{
+		Title:   "Take the restore back",
+		Text:    "or return to the data from before the restore: %s",
+		Command: strings.Join(append(commands, "muster app start "+w.Name), " && "),
+	})
 }
 
 // mayHaveDamagedData reports whether an app crashes, fails its checks or gives server errors, for no known reason.

@@ -13,6 +13,11 @@ func (w answer) adviseInstanceRecovery(i *model.Instance) {
 		return
 	}
 	o := w.View.VolumeRecord(i.Root.Volume)
+	if o != nil {
+		for _, kept := range o.Kept {
+			w.because("the previous data of %s is kept as %s on %s", o.Name, kept.Name, kept.Node)
+		}
+	}
 	if o == nil || len(o.Backups) == 0 || o.Backups[0].Foreign {
 		w.because("its root volume %s has no backup", i.Root.Volume)
 		return

@@ -51,6 +51,30 @@ func TestAdvice_OffersARollbackOnlyAfterARecentUpdate(t *testing.T) {
 	})
 }
 
+// If an app fails on restored data, its newest backup has that same data. So why advises an older backup, or the return
+// to the data that the restore has set aside.
+func TestAdvice_AnAppThatFailsAfterARestore(t *testing.T) {
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		deployBehindIngress(t, cluster, appSpec{Name: "web", Command: "serve", Domain: "shop.localhost", BackedUpVolume: "data"})
+		cluster.RunFor(time.Minute)
+
+		_, _, err := cluster.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
+		fixture.NoError(t, err)
+		cluster.RunFor(time.Minute)
+		cluster.simulateCommand("serve", runsUnhealthy)
+		cluster.RunFor(time.Minute)
+
+		previousData := cluster.View().VolumeRecord("data").Kept[0].Name
+		why := whyText(t, cluster, "shop/web")
+		wantNotContains(t, why, "restore the newest backup")
+		wantContains(t, why,
+			"muster volume list-backups data",
+			"muster app stop shop/web --wait && muster volume export "+previousData+" - | muster volume import data - && "+
+				"muster app start shop/web")
+	})
+}
+
 // Agents on other machines go silent if the server's address changes. why then names the old address, and gives the
 // command that sets MUSTER_SERVER to the new one. An agent on the server's own machine does not need that.
 func TestAdvice_TheServerHasAnotherAddress(t *testing.T) {

@@ -206,6 +206,40 @@ func TestPlace_DamageIsFoundAndRepaired(t *testing.T) {
 	})
 }
 
+// A restore that cannot read a backup has found the same damage as a test restore would. So it opens a problem, and the
+// next backup examines the repository, instead of referring to the damaged files again.
+func TestPlace_AFailedRestoreReportsTheDamage(t *testing.T) {
+	t.Parallel()
+	withShopBackups(t, func(t *testing.T, f *fixture.Cluster, _ string) {
+		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
+		f.Advance(time.Minute)
+		fixture.Commit(t, f.Registry, func(v state.View, w *state.Writes) error {
+			n := v.LiveNode("n1").Clone()
+			n.Features = append(slices.Clip(n.Features), model.FeatureBackupRepair)
+			w.Node(n, "")
+			return nil
+		})
+		var examined []string
+		work := f.Disks.Repository
+		f.Disks.Repository = func(task *model.VolumeTask, o model.JobVolume, here map[string]string) (model.VolumeResult, error) {
+			if task.Kind == model.FetchTask {
+				return model.VolumeResult{}, errors.New("a pack file does not exist")
+			}
+			if o.Examine == model.ExamineFiles {
+				examined = append(examined, o.Name)
+			}
+			return work(task, o, here)
+		}
+
+		_, _, err := f.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", As: "trial"})
+		fixture.NoError(t, err)
+		f.Advance(time.Minute)
+
+		fixture.Equal(t, "the problems", []string{"VOLUME_BACKUP_UNVERIFIED"}, backupProblems(f))
+		fixture.Equal(t, "the examined repositories", []string{"rows"}, examined)
+	})
+}
+
 func TestPlace_TheRepairOfALostVolumeNeedsNoUpgrade(t *testing.T) {
 	t.Parallel()
 	withShopBackups(t, func(t *testing.T, f *fixture.Cluster, root string) {

@@ -2,7 +2,6 @@ package restores
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -77,8 +76,7 @@ func leftBehind(v View, n *model.Node, lost []string) (sentences []string) {
 	for _, name := range lost {
 		if k := backups.NewerCopy(v.VolumeRecord(name)); k >= 0 {
 			kept := v.VolumeRecord(name).Kept[k]
-			sentences = append(sentences, fmt.Sprintf("a move has left %s on %s, which is newer than any backup of %s: "+
-				"muster volume export reads it", kept.Name, kept.Node, name))
+			sentences = append(sentences, describeNewerCopy(name, kept)+": muster volume export reads it")
 		}
 		switch {
 		case state.CopyWithVolume(v, name) != nil:

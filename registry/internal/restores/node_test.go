@@ -229,3 +229,19 @@ func TestRecovery_AfterARestoreAndAMoveTakesTheNewestBackup(t *testing.T) {
 		f.Has(f.Explain(f.View().VolumeRecord("home").Kept[1].Name), "newer than its backup")
 	})
 }
+
+// The target of a move dies before its first backup. A recovery takes an older backup, and says where the newer data is.
+func TestRecoverInstance_NamesTheNewerCopyThatAMoveHasLeft(t *testing.T) {
+	withRoot(t, func(t *testing.T, f rootCluster) {
+		f.write("second")
+		f.Disks.Stalled = model.BackupTask
+		f.move("n2")
+		f.Lose(1)
+
+		recovery, err := f.RecoverInstance(fixture.Ctx, model.RecoverInstanceInput{ID: "dev"})
+
+		fixture.NoError(t, err)
+		newerCopy := f.View().VolumeRecord("home").Kept[0].Name
+		f.Has(recovery.Warnings, "NEWER_DATA_KEPT", "muster volume export "+newerCopy+" - | muster volume import home -")
+	})
+}

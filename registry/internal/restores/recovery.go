@@ -173,7 +173,7 @@ func (r *Area) startJobs(v View, w *Writes, o workload, jobs []*model.VolumeJob)
 		out.Apps = append(out.Apps, a)
 	}
 	out.Warnings = append(returnWarnings(v, lost), pathWarnings(v, out.Apps)...)
-	out.Warnings = append(out.Warnings, emptyWarnings(v, names)...)
+	out.Warnings = slices.Concat(out.Warnings, emptyWarnings(v, names), newerCopyWarnings(v, names))
 	if o.instance != nil {
 		for _, i := range append([]*model.Instance{o.instance}, o.sharers...) {
 			out.Warnings = append(out.Warnings, recoveredInstanceWarnings(v, i, jobs)...)

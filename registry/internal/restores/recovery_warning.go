@@ -6,6 +6,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/claims"
+	"github.com/muster-cloud/muster/registry/internal/problemcode"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -58,6 +59,29 @@ func emptyWarnings(v View, lost []string) (warnings []model.Warning) {
 		}
 	}
 	return warnings
+}
+
+// newerCopyWarnings names the copies that moves have left of lost volumes, if they are newer than any backup.
+func newerCopyWarnings(v View, lost []string) (warnings []model.Warning) {
+	for _, name := range lost {
+		k := backups.NewerCopy(v.VolumeRecord(name))
+		if k < 0 {
+			continue
+		}
+		kept := v.VolumeRecord(name).Kept[k]
+		warnings = append(warnings, model.Warning{
+			Code:    problemcode.NewerDataKept,
+			Message: describeNewerCopy(name, kept),
+			Avoid: fmt.Sprintf("stop what uses %s after the recovery, and switch to that copy with "+
+				"muster volume export %s - | muster volume import %[1]s -", name, kept.Name),
+			Acknowledge: "do nothing: the copy is kept",
+		})
+	}
+	return warnings
+}
+
+func describeNewerCopy(volume string, kept model.KeptVolume) string {
+	return fmt.Sprintf("a move has left %s on %s, which is newer than any backup of %s", kept.Name, kept.Node, volume)
 }
 
 func instanceWarnings(v View, i *model.Instance) []model.Warning {

@@ -29,14 +29,18 @@ type monitor struct {
 	env map[string]string
 }
 
-func startMonitor(t *testing.T) *monitor {
+func startMonitor(t *testing.T) *monitor { return startMonitorWith(t, func(*server.Options) {}) }
+
+func startMonitorWith(t *testing.T, change func(*server.Options)) *monitor {
 	dir := t.TempDir()
-	s, err := server.Open(t.Context(), server.Options{
+	options := server.Options{
 		DataDir:         dir,
 		Listen:          "127.0.0.1:0",
 		Logger:          slog.New(slog.DiscardHandler),
 		DefaultRegistry: "none",
-	})
+	}
+	change(&options)
+	s, err := server.Open(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -220,6 +224,21 @@ func TestServiceRegister_PrunesOnlyWhenAllItemsOfANameWork(t *testing.T) {
 	m.muster(exit.Conflict, moved+" --prune", "has kept 2")
 	m.muster(exit.OK, "service maintenance svc-4 --end")
 	m.muster(exit.OK, moved+" --prune", "removed web@127.0.0.1:80", "removed web@127.0.0.2:80")
+}
+
+// Load balancers read NATS, so they don't know a successor that the server cannot publish there.
+func TestServiceRegister_PrunesNothingWhileNATSIsUnreachable(t *testing.T) {
+	t.Parallel()
+	refusesConnections := httptest.NewServer(nil)
+	refusesConnections.Close()
+	m := startMonitorWith(t, func(o *server.Options) {
+		o.Feed = server.FeedOptions{Publish: "jetstream", URL: "nats://" + refusesConnections.Listener.Addr().String()}
+	})
+	m.muster(exit.OK, m.applying(backend(1, 80, "main"), backend(2, 80, "main")))
+	m.muster(exit.OK, "service check svc-1 up ok")
+	m.muster(exit.OK, "service check svc-2 up ok")
+
+	m.muster(exit.Conflict, m.applying(backend(2, 80, "main"))+pruneAtOnce, "kept web@127.0.0.1:80", "cannot reach NATS")
 }
 
 func TestServiceRegister_PrunesNoFailureAway(t *testing.T) {

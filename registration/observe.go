@@ -61,7 +61,12 @@ func (k *Keeper) compare(seen map[string]sight) {
 		}
 	}
 	var strays []string
+	isStarting := !k.hasCompared
+	k.hasCompared = true
 	for subject, saw := range seen {
+		if isStarting && saw.hasExpired && !k.hasReturned { // markers have no origin, so the entry may have been ours
+			k.refreshAllLocked()
+		}
 		if saw.ours && k.isStrayLocked(subject) {
 			strays = append(strays, subject)
 			k.setLocked(subject, nil) // its removal checks the origin first

@@ -93,6 +93,9 @@ type Keeper struct {
 	since   time.Time     // since when there are refused entries
 	changed chan struct{} // closed at the next change of a slot; nil: no caller waits
 
+	hasCompared bool // a Mirror has read the whole stream
+	hasReturned bool // refreshAllLocked was called, and also applies to entries that are found in the stream later
+
 	readingUntil time.Time                 // no job starts before; see awaitReading
 	earlier      map[string]earlierMessage // by subject, until its first job
 }
@@ -350,6 +353,8 @@ func (k *Keeper) nextLocked(s *slot, now, wrote time.Time) time.Time {
 	switch {
 	case !wrote.IsZero() && every < clockError:
 		return now // it might expire first
+	case !wrote.IsZero() && k.hasReturned:
+		return now
 	case wrote.IsZero() || wrote.After(now):
 		wrote = now
 	}
@@ -385,9 +390,10 @@ func (k *Keeper) upLocked() {
 
 // refreshAllLocked makes every entry due, to show readers that this publisher is back. muster render keeps entries that
 // have expired until it sees a message from their publisher. Without this refresh, it could keep an entry that was
-// withdrawn during the outage for hours, because an expired entry needs no marker.
+// withdrawn during the absence for hours, because an expired entry needs no marker.
 func (k *Keeper) refreshAllLocked() {
 	now := time.Now()
+	k.hasReturned = true
 	for _, s := range k.slots {
 		if s.there && s.due.After(now) {
 			k.scheduleLocked(s, now)

@@ -116,3 +116,33 @@ func TestKeeper_UpdateIsAPartialReplace(t *testing.T) {
 		wantEqual(t, "findings when it is desired", verifyKeeper(t, keeper, stream, withoutRepair), nil)
 	})
 }
+
+// An entry has expired while its publisher was stopped, and is no longer desired afterwards. So that readers which have
+// kept that entry learn of the publisher's return, it refreshes its other entries.
+func TestFeed_ARestartRefreshesAllEntriesIfOneHasExpired(t *testing.T) {
+	for name, c := range map[string]struct {
+		absence       time.Duration
+		wantRefreshes int
+	}{
+		"nothing has expired":  {absence: 10 * time.Second, wantRefreshes: 0},
+		"an entry has expired": {absence: time.Minute, wantRefreshes: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				options := registration.FeedOptions{Embedded: registration.EmbeddedOptions{Dir: t.TempDir()}}
+				short, lasting := entryWithTTL("short", 30*time.Second), entryWithoutTTL("lasting")
+				feed := startFeed(t, options)
+				feed.Replace(bySubject(short, lasting))
+				waitUntilWritten(t, feed.Keeper)
+				feed.stop(t)
+				time.Sleep(c.absence)
+
+				feed = startFeed(t, options)
+				feed.Replace(bySubject(lasting))
+				time.Sleep(5 * time.Second)
+
+				wantEqual(t, "refreshes", feed.Counts().Refreshes, c.wantRefreshes)
+			})
+		})
+	}
+}

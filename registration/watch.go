@@ -91,6 +91,8 @@ type sight struct {
 	ours    bool  // an entry with the keeper's origin
 	hasTTL  bool  // expires comes from its own header
 	expires int64 // when the server deletes it, in microseconds since 1970; 0: never
+
+	hasExpired bool // it marks an expiry, or is an entry that is overdue
 }
 
 // NewMirror returns a Mirror. Run does its work.
@@ -262,6 +264,7 @@ func (m *Mirror) take(msg Message, opened time.Time) {
 	if isOverdue {
 		seen.entry = false
 	}
+	seen.hasExpired = isOverdue || msg.Gone == Expired
 	m.known[msg.Subject] = seen
 	switch {
 	case isOverdue:

@@ -34,6 +34,9 @@ type Ask struct {
 	NeedsContainer bool
 	// DespiteCordon admits a cordoned node, such as the one to which a failed move returns a replica.
 	DespiteCordon bool
+	// ReturnsTo is the node that has the data of a replica which is down. It is admitted although its disk is nearly full,
+	// as it is for an instance that starts again.
+	ReturnsTo model.NodeUID
 	// Reserved has the capacity, by node, that is kept for others although nothing uses it.
 	Reserved map[model.NodeUID]model.Capacity
 	// Refuse returns another reason against a node, or "". It may be nil.
@@ -187,8 +190,8 @@ func (o Options) unfit(ask Ask, c Candidate) model.Reason {
 		return model.Reason{Text: fmt.Sprintf("it is %s", n.Status)}
 	case !n.Schedulable && !ask.DespiteCordon:
 		return model.Reason{Code: model.BecauseCordoned, Text: "it is cordoned"}
-	case !ask.HasAddress && blocked(n) != "": // the disk of an instance that starts again is already there
-		return model.Reason{Text: blocked(n)}
+	case !ask.HasAddress && blocked(ask, n) != "": // the disk of an instance that starts again is already there
+		return model.Reason{Text: blocked(ask, n)}
 	case !n.Labels.Matches(ask.Selector):
 		return model.Reason{Text: "it lacks the requested labels"}
 	case ask.exceedsSimulation(n):
@@ -208,9 +211,10 @@ func (o Options) unfit(ask Ask, c Candidate) model.Reason {
 }
 
 // blocked returns the message of a condition that excludes a node from new instances, or "".
-func blocked(n *model.Node) string {
+func blocked(ask Ask, n *model.Node) string {
 	for k := range n.Conditions {
-		if problemcode.Has(n.Conditions[k].Code, problemcode.BlocksLaunches) {
+		isTolerated := n.Conditions[k].Code == model.DiskFull && n.UID == ask.ReturnsTo
+		if problemcode.Has(n.Conditions[k].Code, problemcode.BlocksLaunches) && !isTolerated {
 			return n.Conditions[k].Message
 		}
 	}

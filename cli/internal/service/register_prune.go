@@ -216,7 +216,9 @@ func (p pruner) awaitItems(ctx context.Context, name string) (whyUnready string,
 		if err := p.readItems(ctx, name); err != nil {
 			return "", err
 		}
-		whyUnready = p.describeUnreadyItem(name)
+		if whyUnready = p.describeUnreadyItem(name); whyUnready == "" {
+			whyUnready = p.describeUnreachableFeed(ctx, name)
+		}
 		if whyUnready == "" || time.Now().After(p.deadline) {
 			return whyUnready, nil
 		}
@@ -262,4 +264,17 @@ func (p pruner) describeUnreadyItem(name string) string {
 		}
 	}
 	return ""
+}
+
+// describeUnreachableFeed returns a reason if the listed services with a name have entries that the server cannot send
+// to NATS now. Otherwise it returns "".
+func (p pruner) describeUnreachableFeed(ctx context.Context, name string) string {
+	if !slices.ContainsFunc(p.listed, func(s *client.Service) bool { return s.Name == name && isInFeed(s) }) {
+		return ""
+	}
+	found, err := p.api.Registrations(ctx, model.RegistrationFilter{Service: name}, false)
+	if err != nil || found.Complete { // the key may lack the right to read the feed
+		return ""
+	}
+	return "the server cannot reach NATS, so readers of the feed may not know the services of the file yet"
 }

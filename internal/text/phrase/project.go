@@ -1,6 +1,7 @@
 package phrase
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -32,12 +33,16 @@ func Outcome(former, latest model.ProjectVersion, apps map[string]AppCode) strin
 	if len(old)+len(absent) == 0 {
 		return ""
 	}
-	text := "no service has the new code"
+	wanted, replaced := "the new code", "the old code"
+	if latest.RollbackOf > 0 {
+		wanted, replaced = fmt.Sprint("the code of version ", latest.RollbackOf), "the code from before the rollback"
+	}
+	text := "no service has " + wanted
 	if len(updated) > 0 {
-		text = "the new code is in " + strings.Join(updated, ", ")
+		text = wanted + " is in " + strings.Join(updated, ", ")
 	}
 	if len(old) > 0 {
-		text += "; the old code is still in " + strings.Join(old, ", ")
+		text += "; " + replaced + " is still in " + strings.Join(old, ", ")
 	}
 	if len(absent) > 0 {
 		text += "; nothing runs of " + strings.Join(absent, ", ")

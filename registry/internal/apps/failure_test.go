@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
@@ -278,5 +280,68 @@ func TestRollout_NamesEachCrashOfAnUpdate(t *testing.T) {
 		web := s.View().AppAt("shop/web")
 		s.Has(web.StatusReason, "attempt 4: ")
 		fixture.Equal(t, "the code", model.BecauseCrashing, web.ReasonCode())
+	})
+}
+
+// After a failed update, a restart records the old code with the new files. That version has not worked, so an undo must
+// not return to it.
+func TestFailure_ARestartCompletesNoVersion(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		s.Acts["bad"] = "fail"
+		fixture.SetSecret(t, s.Registry, "shop/pw", "old")
+		s.Up(webWithFile("web", "one"))
+		s.Apply(webWithFile("bad", "two"))
+		s.Reach(model.ProjectFailed, "")
+
+		s.Apply(asComposeRestart(webWithFile("bad", "two")))
+		s.Advance(20 * time.Second)
+
+		latest := core.VersionsOf(s.View(), "shop")[0]
+		fixture.Equal(t, "the latest version", 3, latest.Number)
+		fixture.Equal(t, "it has completed", false, latest.Completed)
+	})
+}
+
+// A replica with a volume can run on one node only. If the disk of that node fills up during a failing update, the
+// previous release still returns, because the app would otherwise stay down.
+func TestFailure_ThePreviousReleaseReturnsToANearlyFullDisk(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		s.Acts["bad"] = "sick"
+		s.Up(fixture.ShopFile("db @data"))
+		s.Apply(fixture.ShopFile("db=bad @data"))
+		s.Advance(15 * time.Second)
+
+		fixture.Commit(t, s.Registry, func(v state.View, w *state.Writes) error {
+			n := v.LiveNode("n1").Clone()
+			n.Conditions = []model.NodeCondition{{Code: model.DiskFull, Message: "the disk is full"}}
+			w.Node(n, "")
+			return nil
+		})
+		s.Advance(time.Minute)
+
+		fixture.Equal(t, "the conditions of the node", 1, len(s.View().LiveNode("n1").Conditions))
+		db := s.View().AppAt("shop/db")
+		fixture.Equal(t, "the release and its ready replicas", []int{1, 1}, []int{db.TargetRelease, db.ReadyReplicas})
+	})
+}
+
+// Version 2 has updated web, and has failed in worker. The rollback of web then fails too.
+func TestFailure_OfARollbackSaysWhichCodeRuns(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		s.Acts["bad"] = "fail"
+		s.Up(fixture.ShopFile("web=one", "worker"))
+		s.Apply(fixture.ShopFile("web=two", "worker=bad"))
+		s.Reach(model.ProjectFailed, "")
+		s.Advance(20 * time.Second)
+
+		s.Acts["one"] = "fail"
+		_, _, err := s.Versions().Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"})
+		fixture.NoError(t, err)
+		s.Reach(model.ProjectFailed, "of web has failed")
+
+		s.Has(s.Explain("shop"), "the code from before the rollback is still in web", "!the old code", "!return to version 1")
 	})
 }

@@ -90,3 +90,47 @@ func TestJob_ANewCommandWaitsForItsRelease(t *testing.T) {
 		wantJob("tidy3", "@weekly")
 	})
 }
+
+// withCronService returns a project with a migration, and a service without replicas whose job needs that migration.
+func withCronService(migration, version string) model.ApplyProjectInput {
+	in := fixture.ShopFile("cron migrate:COMPLETED", "migrate="+migration)
+	in.Apps[0].App.Replicas, in.Apps[0].App.Env = new(0), model.Map{"VERSION": version}
+	in.Jobs = []model.JobInput{fixture.TidyJob("* * * * *")}
+	in.Jobs[0].App, in.Jobs[0].Command = "cron", []string{"tidy" + version}
+	return in
+}
+
+// A service without replicas has no rollout that could fail. Its job must not run new code on unmigrated data either.
+func TestJob_OfAServiceWithoutReplicasKeepsItsReleaseAfterAFailedMigration(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		wantNextRun := func(version, command string) {
+			t.Helper()
+			s.Advance(time.Minute)
+			run := s.Attempt()
+			fixture.Equal(t, "the code and the command", []string{version, command}, []string{run.Env["VERSION"], run.Command[0]})
+			s.Must(s.Jobs().Cancel(fixture.Ctx, "tidy"))
+		}
+		s.Acts["good"], s.Acts["bad"], s.Acts["corrected"] = "exit 0", "fail", "exit 0"
+		s.Up(withCronService("good", "1"))
+
+		s.Apply(withCronService("bad", "2"))
+		s.Reach(model.ProjectFailed, "")
+		wantNextRun("1", "tidy1")
+
+		s.Up(withCronService("corrected", "2"))
+		wantNextRun("2", "tidy2")
+	})
+}
+
+func TestJob_OfANewServiceWithoutReplicasWaitsAfterAFailedMigration(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(_ *testing.T, s *fixture.Shop) {
+		s.Acts["bad"] = "fail"
+
+		s.Apply(withCronService("bad", "1"))
+		s.Advance(90 * time.Second)
+
+		s.WantRuns("WAITING", "its dependency migrate has failed")
+	})
+}

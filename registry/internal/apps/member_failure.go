@@ -39,6 +39,7 @@ func (from origin) settleFailure(v View, a *model.App, release *model.Release, i
 		return false
 	case a.Member == nil:
 		return true
+	case from.avoids: // as for muster compose scale: the image that the file names still does not run
 	case from.restarts:
 		isResolved = differOnlyInFiles(failed, release)
 	default:
@@ -69,6 +70,19 @@ func RestartDeployer(r *Area) MemberDeployer {
 			project:  true,
 			restores: old,
 			restarts: true,
+		})
+	}
+}
+
+// AvoidingDeployer returns DeployMember for an app that keeps its present image in the place of a rejected one.
+func AvoidingDeployer(r *Area, present *model.Image) MemberDeployer {
+	return func(v View, w *Writes, in *model.DeployAppInput, old *model.Release, actor string) (*Deployment, error) {
+		return r.deployApp(v, w, in, origin{
+			actor:    actor,
+			project:  true,
+			restores: old,
+			image:    present,
+			avoids:   true,
 		})
 	}
 }

@@ -157,6 +157,9 @@ func (p *Placer) need(v View, release *model.Release, s *model.Service, i *model
 		ask.MemoryMB = max(ask.MemoryMB, used)
 	}
 	home := v.NodeByUID(p.home[s.Replica.Number])
+	if isDown := p.live[s.Replica.Number] == nil; isDown && release.Tied() {
+		ask.ReturnsTo = p.home[s.Replica.Number]
+	}
 	if i.PinnedNode == "" {
 		if s.SharedPort() != "" && keepsPort(v, home, i, s) && !p.mayLeaveHome(release, s) {
 			ask.Pinned = home.UID

@@ -172,8 +172,12 @@ func (r *Area) Resume(v View, w *Writes, i *model.Instance) {
 	if o := claims.Holder(v, claims.Start, claims.Instance(i)); o != nil && o.LostNode == nil {
 		return
 	}
-	if !TakesReplicasBack(v.NodeByUID(i.NodeUID)) {
-		if !awaitsMove(v, i) {
+	if n := v.NodeByUID(i.NodeUID); !TakesReplicasBack(n) {
+		switch {
+		case awaitsMove(v, i):
+		case n != nil && n.Drain != nil && n.Drain.DataFailure != "": // it was stopped only until its move
+			strand(w, i, "the drain of its node could not move it; drain "+string(n.ID)+" again, or uncordon it")
+		default:
 			r.BeginStop(v, w, i, "its node is drained")
 		}
 		return
@@ -186,6 +190,11 @@ func (r *Area) Resume(v View, w *Writes, i *model.Instance) {
 	if model.CodeOf(err) == model.NoCapacity {
 		reason = "it does not fit on its node; muster instance start " + string(i.ID) + " says why"
 	}
+	strand(w, i, reason)
+}
+
+// strand records that a suspended instance should run again and cannot, which is an outage.
+func strand(w *Writes, i *model.Instance, reason string) {
 	if !state.IsStranded(i) || i.StatusReason != reason {
 		next := i.Clone()
 		next.Desired, next.StatusReason = model.WantRunning, reason

@@ -13,7 +13,9 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-func isShielded(h *model.Host) bool { return h != nil && slices.Contains(h.Withheld, routing.OldRelease) }
+func isShielded(h *model.Host) bool {
+	return h != nil && slices.Contains(h.Withheld, routing.OldRelease)
+}
 
 // shielded returns a copy that refuses all requests.
 func (f hostForm) shielded() hostForm {

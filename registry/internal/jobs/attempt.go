@@ -84,6 +84,7 @@ func (r *Area) placeAttempt(v View, j *state.Job, run *state.Run) (*model.Servic
 	if err = cmp.Or(err, checkOverlap(v, j, run)); err != nil {
 		return nil, nil, err
 	}
+	in.Command = commandIn(v, j, releaseForRuns)
 	a, release, err := r.releaseOf(v, in)
 	if err != nil {
 		return nil, nil, err

@@ -10,28 +10,33 @@ import (
 
 // commandIn returns the command of a job for a release of its app. A command that was deployed together with a release
 // may exist only in that release.
-func commandIn(v View, j *state.Job, release func(*model.App) int) []string {
+func commandIn(v View, j *state.Job, release func(View, *model.App) int) []string {
 	if a := v.App(j.AppID); a != nil && j.NextCommandRelease > 0 {
-		if catalog.IsOrRepeats(v, a, release(a), j.NextCommandRelease) {
+		if catalog.IsOrRepeats(v, a, release(v, a), j.NextCommandRelease) {
 			return j.NextCommand
 		}
 	}
 	return j.Command
 }
 
-func targetRelease(a *model.App) int { return a.TargetRelease }
-
-func currentRelease(a *model.App) int { return a.CurrentRelease }
+func targetRelease(_ View, a *model.App) int { return a.TargetRelease }
 
 // deferCommand lets the new command of a job wait while its app rolls out a release, so that the previous release keeps
 // its command after a failure. j is a copy with the new settings.
 func deferCommand(v View, before, j *state.Job) {
 	a := v.App(j.AppID)
-	if a == nil || before.AppID != a.ID || !a.RollsOut() || a.CurrentRelease == 0 {
+	if a == nil || before.AppID != a.ID {
 		return
 	}
-	if command := commandIn(v, before, currentRelease); !slices.Equal(command, j.Command) {
-		j.NextCommand, j.NextCommandRelease = j.Command, a.TargetRelease
+	awaited := a.TargetRelease
+	if failed := v.UnresolvedFailure(a); failed != nil { // as after muster compose scale, which keeps the old image
+		awaited = failed.Number
+	}
+	if proven := provenRelease(v, a); proven == 0 || proven == awaited {
+		return
+	}
+	if command := commandIn(v, before, provenRelease); !slices.Equal(command, j.Command) {
+		j.NextCommand, j.NextCommandRelease = j.Command, awaited
 		j.Command = command
 	}
 }
@@ -39,7 +44,7 @@ func deferCommand(v View, before, j *state.Job) {
 // isCommandDue reports whether the release for which the next command of a job waits has completed its rollout. The job
 // may be nil.
 func isCommandDue(v View, j *state.Job) bool {
-	return j != nil && !slices.Equal(commandIn(v, j, currentRelease), j.Command)
+	return j != nil && !slices.Equal(commandIn(v, j, provenRelease), j.Command)
 }
 
 // applyNextCommand replaces the command of a job if that is due.

@@ -28,6 +28,7 @@ func (r *Area) avoidRejectedImages(v View, t *Target) error {
 		case reason == "":
 		case present != nil:
 			m.image, m.App.Image = present, &present.Name
+			m.avoidsImage = true
 			t.warnings = append(t.warnings, model.Warning{
 				Code:        model.WarnImageRejected,
 				Message:     fmt.Sprintf("%s keeps its present image, because the newer one %s", m.App.Name, reason),

@@ -50,6 +50,8 @@ type member struct {
 	restores *model.Release // in a rollback
 	ended    bool           // restores has run to its end as a one-shot
 	image    *model.Image   // in place of the one that it names; may be nil
+	// avoidsImage says that image is the app's present one, because the named one has failed or was rolled back.
+	avoidsImage bool
 }
 
 // qualify adds the app to an error about its settings.

@@ -2,6 +2,7 @@ package rehearsals_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
@@ -96,8 +97,14 @@ func TestBuilds_ThatWereRejectedAreAvoided(t *testing.T) {
 				reject(s)
 				in := builtFile("web", "true")
 				in.AvoidRejectedImages = true
+				status := model.ProjectRunning
+				if reason == "has failed in release" { // avoiding the image does not repair the failed update
+					status = model.ProjectFailed
+				}
 				for range 2 {
-					s.Has(fixture.WarningsOfProject(s.Up(in)), reason)
+					s.Has(fixture.WarningsOfProject(s.Apply(in)), reason)
+					s.Advance(20 * time.Second)
+					s.Reach(status, "")
 					s.wantBuilds("b", "a")
 				}
 				s.build("shop.web", "c")
@@ -143,5 +150,31 @@ func TestStartBackup_IsOnlyForOtherCode(t *testing.T) {
 			fixture.NoError(t, err)
 			fixture.Equal(t, "the backup for "+migrate, backsUp, len(plan.BacksUp) > 0)
 		}
+	})
+}
+
+// An update changes the image and a job's command, and fails. muster compose scale keeps the old image, so the job must
+// keep its old command too.
+func TestBuilds_AnAvoidedImageKeepsTheCommandOfItsJob(t *testing.T) {
+	withBuiltShop(t, func(t *testing.T, s *rehearsalShop) {
+		withJob := func(web, command string) model.ApplyProjectInput {
+			in := builtFile(web, "true")
+			in.Jobs = []model.JobInput{fixture.TidyJob("@daily")}
+			in.Jobs[0].App, in.Jobs[0].Command = "web", []string{command}
+			return in
+		}
+		s.Up(withJob("web", "old"))
+		s.build("shop.web", "b")
+		s.Apply(withJob("broken", "new"))
+		s.Reach(model.ProjectFailed, "")
+
+		scaled := withJob("web", "new")
+		scaled.AvoidRejectedImages = true
+		s.Apply(scaled)
+		s.Advance(20 * time.Second)
+
+		job, err := s.Jobs().Get(fixture.Ctx, "shop/tidy")
+		fixture.NoError(t, err)
+		fixture.Equal(t, "the command", []string{"old"}, job.Command)
 	})
 }

@@ -33,10 +33,7 @@ func TestDrain_AfterTheDeadlineOnlyAMovedInstanceRuns(t *testing.T) {
 	}{
 		"it is being copied":    {withRoot, func(rootCluster) {}, "RUNNING n2"},
 		"it waits for its turn": {withNodeData, func(rootCluster) {}, "RUNNING n4"},
-		"its move fails": {withRoot, func(f rootCluster) {
-			f.must(f.CancelOperation(fixture.Ctx, "move:instance:i-1"))
-		}, "STOPPED n1"},
-		"a person stops it": {withRoot, func(f rootCluster) { f.must(f.StopInstance(fixture.Ctx, "i-1")) }, "STOPPED n2"},
+		"a person stops it":     {withRoot, func(f rootCluster) { f.must(f.StopInstance(fixture.Ctx, "i-1")) }, "STOPPED n2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.with(t, func(t *testing.T, f rootCluster) {
@@ -49,6 +46,42 @@ func TestDrain_AfterTheDeadlineOnlyAMovedInstanceRuns(t *testing.T) {
 				fixture.Equal(t, "whether the drain is done", true, f.View().LiveNode("n1").Drain.Done != nil)
 				f.must(f.UncordonNode(fixture.Ctx, "n1"))
 				f.want(c.want + " newer newer")
+			})
+		})
+	}
+}
+
+// The deadline has stopped the instance only until its move. If that move fails, the instance is in an outage, and starts
+// again as soon as it can.
+func TestDrain_AnInstanceWhoseMoveFailsAfterTheDeadlineIsAnOutage(t *testing.T) {
+	for name, c := range map[string]struct {
+		repair func(rootCluster)
+		want   string
+	}{
+		"the node is uncordoned": {
+			repair: func(f rootCluster) { f.must(f.UncordonNode(fixture.Ctx, "n1")) },
+			want:   "RUNNING n1 newer newer",
+		},
+		"the node is drained again": {
+			repair: func(f rootCluster) { f.must(f.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", MoveData: true})) },
+			want:   "RUNNING n2 newer newer",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoot(t, func(t *testing.T, f rootCluster) {
+				f.Disks.Stalled = model.ReceiveTask
+				f.must(f.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", MoveData: true, Deadline: new(3 * time.Second)}))
+				f.want("STOPPED n1 newer newer")
+
+				f.must(f.CancelOperation(fixture.Ctx, "move:instance:i-1"))
+				f.unstall()
+				f.Advance(30 * time.Second)
+
+				f.Has(f.Explain("i-1"), "drain n1 again, or uncordon it")
+				fixture.Equal(t, "the cluster", model.SeverityCritical, f.WhyCluster(fixture.Ctx).Severity)
+				c.repair(f)
+				f.Advance(30 * time.Second)
+				f.want(c.want)
 			})
 		})
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,6 +44,38 @@ func TestWatch_SlowHandlerGetsThroughThePresentState(t *testing.T) {
 		want := append(slices.Repeat([]string{"PRESENT 1"}, 300), "SYNCED 7", "CHANGE 8")
 		if !errors.Is(err, errEnough) || !slices.Equal(got, want) {
 			t.Errorf("the watch ended with %v after %d events, want 300 PRESENT, SYNCED 7 and CHANGE 8", err, len(got))
+		}
+	})
+}
+
+// The present state needs 100 s on a slow link, and no ping gets through before its end. The client still shows that it
+// is alive, because a server closes a connection that has been silent for about a minute.
+func TestWatch_SendsPongsWhileItReadsFromASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pongs atomic.Int32
+		_, c := newScriptedServer(t, opened(func(p *peer) {
+			p.conn.SetPongHandler(func(string) error {
+				pongs.Add(1)
+				return nil
+			})
+			var sending sync.WaitGroup
+			defer sending.Wait()
+			sending.Go(func() {
+				for range 100 {
+					time.Sleep(time.Second)
+					p.event("PRESENT", 1)
+				}
+				p.event("SYNCED", 1)
+			})
+			p.drain()
+		}))
+		var got []string
+
+		err := c.WatchHealth(t.Context(), nil, client.WatchOptions{}, until(101, &got))
+
+		synctest.Wait()
+		if !errors.Is(err, errEnough) || pongs.Load() != 5 {
+			t.Errorf("the watch ended with %v after %d pongs, want one pong in every 20 s", err, pongs.Load())
 		}
 	})
 }

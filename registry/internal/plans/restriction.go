@@ -52,10 +52,11 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 		c.plan.Warnings = append(c.plan.Warnings, exposure.Warnings()...)
 		for _, gap := range hosts.AuthGaps(v) {
 			isOld := slices.ContainsFunc(gaps, func(old hosts.AuthGap) bool { return old.Key == gap.Key })
-			if isOld || !routes.Serves(gap.Key) {
+			outlastsRollback := c.rollbackOf > 0 && slices.Contains(keys, gap.Key)
+			if isOld && !outlastsRollback || !routes.Serves(gap.Key) {
 				continue
 			}
-			if c.rollbackOf > 0 {
+			if c.rollbackOf > 0 && !isOld {
 				return refuseRollback(gap.Warning, "first give the domain a login instead, "+
 					"with the keys forward-auth=none,logins=FILE of muster deploy --host")
 			}

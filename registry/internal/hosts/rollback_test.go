@@ -1,0 +1,76 @@
+package hosts_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/test/fixture"
+)
+
+// The new web has a login of its own, so its owner lifts the restrictions although the worker has failed. The rollback
+// brings back the old web, which needs them.
+func TestRollback_RestoresTheRestrictionsThatWereLiftedForTheNewCode(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web=old | shop.localhost login office", "worker"))
+		s.Apply(composeFile("web=new | shop.localhost", "worker=bad"))
+		s.Reach(model.ProjectFailed, "")
+		lifted := model.HostInput{Host: "shop.localhost", Logins: []string{}, AllowFrom: []string{}, Pinned: new(true)}
+		deployApp(t, s, model.DeployAppInput{Project: "shop", Name: "web", Hosts: []model.HostInput{lifted}})
+		wantHosts(t, s, "web shop.localhost")
+
+		rollBack(s)
+
+		wantHosts(t, s, "web shop.localhost login office")
+	})
+}
+
+func TestRollback_ReplacesAForwardAuthenticationThatNeverWorkedByTheOldLogin(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web | shop.localhost login"))
+		s.Apply(composeFile("web | shop.localhost sso", "auth=bad"))
+		s.Reach(model.ProjectFailed, "")
+
+		rollBack(s)
+
+		wantHosts(t, s, "web shop.localhost login")
+	})
+}
+
+// The old version had no authentication, so nothing can take the place of the new one.
+func TestRollback_KeepsTheOnlyAuthenticationAndWarnsThatItFails(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web | shop.localhost"))
+		s.Apply(composeFile("web | shop.localhost sso", "auth=bad"))
+		s.Reach(model.ProjectFailed, "")
+
+		plan := rollBack(s)
+
+		wantHosts(t, s, "web shop.localhost sso")
+		s.Has(plan.Warnings, "AUTH_APP_MISSING")
+	})
+}
+
+// A port belongs to the release of the service. The rest of the URL may be a stricter rule, which has to stay.
+func TestRollback_RestoresOnlyThePortOfAForwardAuthentication(t *testing.T) {
+	for updated, want := range map[string]string{
+		"http://auth:9091/verify":            "http://auth:80/verify",
+		"http://auth:80/verify?group=admins": "http://auth:80/verify?group=admins",
+	} {
+		t.Run(updated, func(t *testing.T) {
+			withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+				s.Up(composeFile("web | shop.localhost sso", "auth"))
+				update := composeFile("web | shop.localhost", "auth=bad")
+				update.Apps[0].App.Hosts[0].ForwardAuth = &updated
+				s.Apply(update)
+				s.Reach(model.ProjectFailed, "")
+				s.Advance(10 * time.Second)
+
+				rollBack(s)
+
+				fixture.Equal(t, "the URL", want, hosts.RouteOf(s.View(), "shop.localhost", "").ForwardAuth)
+			})
+		})
+	}
+}

@@ -1,0 +1,170 @@
+package plans
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/net/routing"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+)
+
+// restoreHosts gives the members of a rollback the hosts of its version. Pinned hosts of existing apps stay with
+// their apps, and no host or path loses a present restriction of access that works.
+func (t *Target) restoreHosts(v View, version *model.ProjectVersion, encoded []byte) error {
+	var former map[string][]model.HostInput
+	if err := json.Unmarshal(encoded, &former); err != nil {
+		return fmt.Errorf("read the domains of version %d: %w", version.Number, err)
+	}
+	present, staysWith := map[string]model.HostInput{}, map[string]*member{}
+	for _, a := range projects.MembersOf(v, t.Name) {
+		m := t.member(a.Name)
+		for _, h := range hosts.InputsOf(v, a.ID) {
+			present[h.Host] = h
+			if *h.Pinned {
+				staysWith[h.Host] = m
+			}
+			had := slices.ContainsFunc(former[a.Name], func(old model.HostInput) bool { return old.Host == h.Host })
+			guardsPath := isProtected(h) && strings.Contains(h.Host, "/") // a wider route would serve it
+			isAddedByFile := !had && !*h.Pinned
+			if m != nil && isAddedByFile && !guardsPath {
+				m.App.RemoveHosts = append(m.App.RemoveHosts, h.Host)
+			}
+		}
+	}
+	for _, m := range t.members {
+		routes := hosts.RoutesOf(v, hosts.KeysOf(former[m.App.Name]))
+		appPath := model.AppPath(t.Name, m.App.Name)
+		exists := v.AppAt(appPath) != nil && v.AppAt(appPath).Desired != model.WantTerminated
+		for _, h := range former[m.App.Name] {
+			now, served := present[h.Host]
+			wasRemovedByPerson := *h.Pinned && exists && !served
+			if wasRemovedByPerson {
+				continue
+			}
+			if owner := staysWith[h.Host]; owner != nil {
+				if guarded, hasRegained := regainRestrictions(now, h); hasRegained {
+					owner.App.Hosts = append(owner.App.Hosts, guarded)
+				}
+				continue
+			}
+			if served {
+				h = keepProtections(h, t.withoutFailedAuthentication(v, now, h))
+				h.Pinned = new(*h.Pinned || *now.Pinned)
+			} else if cover, ok := routes.Cover(v, appPath, h.Host); ok {
+				h = keepRestrictions(h, cover)
+			}
+			if !served && h.Untranslated != nil && exists { // the consent may have been withdrawn
+				h.Waive = []string{}
+			}
+			m.App.Hosts = append(m.App.Hosts, h.WithDefaults(noRules()))
+		}
+	}
+	for _, h := range t.prunedHosts(v) {
+		if isProtected(h) {
+			t.adoptPath(v, h)
+		}
+	}
+	return t.prepareHosts(v)
+}
+
+// regainRestrictions returns a pinned host with the kinds of restriction that the file of a restored version gave it, and
+// that it lacks now. muster deploy --host pins a host when it lifts a restriction for new code, but the old code that
+// returns may have no login of its own. A host that was pinned in that version too stays as its owner has set it.
+func regainRestrictions(now, former model.HostInput) (_ model.HostInput, hasRegained bool) {
+	if *former.Pinned {
+		return now, false
+	}
+	if authenticates(former) && !authenticates(now) {
+		now.Logins, now.ForwardAuth, now.AuthHeaders = former.Logins, former.ForwardAuth, former.AuthHeaders
+		hasRegained = true
+	}
+	if len(former.AllowFrom) > 0 && len(now.AllowFrom) == 0 {
+		now.AllowFrom = former.AllowFrom
+		hasRegained = true
+	}
+	return now, hasRegained
+}
+
+func authenticates(h model.HostInput) bool { return len(h.Logins) > 0 || h.ForwardAuth != nil }
+
+// withoutFailedAuthentication returns the present form of a host. It leaves out a forward authentication that could
+// admit nobody after the rollback, if the former host has an authentication to take its place. That is so if its service
+// has never worked and is removed, or returns to a release with another port.
+func (t *Target) withoutFailedAuthentication(v View, now, former model.HostInput) model.HostInput {
+	if now.ForwardAuth == nil || !authenticates(former) {
+		return now
+	}
+	project, name := routing.AppOfURL(*now.ForwardAuth)
+	service := v.AppAt(model.AppPath(t.Name, name))
+	if service == nil || service.Member == nil || cmp.Or(project, t.Name) != t.Name {
+		return now
+	}
+	hasNeverWorked := t.lacks(name) && service.CurrentRelease == 0
+	hasOtherPort := former.ForwardAuth != nil && withoutPort(*former.ForwardAuth) == withoutPort(*now.ForwardAuth)
+	switch {
+	case hasNeverWorked:
+		now.ForwardAuth, now.AuthHeaders = nil, nil
+	case hasOtherPort:
+		now.ForwardAuth = former.ForwardAuth
+	}
+	return now
+}
+
+func withoutPort(address string) string {
+	parsed, err := url.Parse(address)
+	if err != nil {
+		return address
+	}
+	parsed.Host = parsed.Hostname()
+	return parsed.String()
+}
+
+// noRules returns an input that clears the rules of a host. hosts.InputsOf omits unused rules, and so clears none.
+func noRules() model.HostInput {
+	return model.HostInput{
+		Headers:     []string{},
+		Redirects:   []string{},
+		RateLimit:   new(""),
+		RateBurst:   new(0),
+		ForwardAuth: new(""),
+		AuthHeaders: []string{},
+
+		Sticky:        new(false),
+		NoCompression: new(false),
+		RequestGrace:  new(time.Duration),
+	}
+}
+
+func isProtected(h model.HostInput) bool {
+	restrictions, _ := hosts.DescribeRestrictions(h)
+	return restrictions != nil || hosts.IsWithheld(h)
+}
+
+// keepProtections returns a former host with the protections and the consent that it has now.
+func keepProtections(h, now model.HostInput) model.HostInput {
+	h.Untranslated = now.Untranslated
+	h.Waive = now.Waive
+	return keepRestrictions(h, now)
+}
+
+// keepRestrictions returns a former host with the restrictions of the route that gets its requests now.
+func keepRestrictions(h, now model.HostInput) model.HostInput {
+	if len(now.Logins) > 0 {
+		h.Logins = now.Logins
+	}
+	if len(now.AllowFrom) > 0 {
+		h.AllowFrom = now.AllowFrom
+	}
+	if now.ForwardAuth != nil {
+		h.ForwardAuth = now.ForwardAuth
+		h.AuthHeaders = now.AuthHeaders
+	}
+	return h
+}

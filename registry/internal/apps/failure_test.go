@@ -345,3 +345,27 @@ func TestFailure_OfARollbackSaysWhichCodeRuns(t *testing.T) {
 		s.Has(s.Explain("shop"), "the code from before the rollback is still in web", "!the old code", "!return to version 1")
 	})
 }
+
+// The backup fails before an update that prunes an app, so the server returns to the previous version.
+// The file of that version changes no app, but it ends the failure. A client that waits must not be told FAILED first.
+func TestFailure_OfABackupEndsInTheCommitOfTheNextUpdate(t *testing.T) {
+	t.Parallel()
+	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		previous := fixture.Untested(fixture.ShopFile("db @data", "web"))
+		previous.Prune = true
+		s.Up(previous)
+		s.Disks.Failure = "no room"
+		update := fixture.Untested(fixture.ShopFile("db=db2 @data", "renamed"))
+		update.Prune, update.Backup = true, new(true)
+		s.Apply(update)
+		s.Advance(time.Minute)
+		s.Reach(model.ProjectFailed, "the backup before the update has failed")
+
+		s.Apply(previous)
+
+		if status := s.Applied().Status; status == model.ProjectFailed {
+			t.Errorf("the project is still %s", status)
+		}
+		s.Reach(model.ProjectRunning, "")
+	})
+}

@@ -25,6 +25,7 @@ func (c *change) recordVersion(v View, w *Writes) error {
 	c.plan.BaseVersion = applied.Version
 	c.plan.RollbackOf = c.rollbackOf
 	live := checkouts.ComparedVersion(v, c.Name)
+	hadFailedBackup := hasFailedBackup(applied)
 	c.recordUndoPoints(v, &applied)
 	if err := c.addVersion(v, w, &applied); err != nil {
 		return err
@@ -35,7 +36,8 @@ func (c *change) recordVersion(v View, w *Writes) error {
 	}
 	c.request().CopyInputsToCheckout(&applied, live)
 	c.warnOfBackups(v)
-	c.plan.Changed = v.Head().Revision != c.head || !w.Empty()
+	endsFailure := hadFailedBackup && !hasFailedBackup(applied) // a client that waits must not read the old FAILED
+	c.plan.Changed = v.Head().Revision != c.head || !w.Empty() || endsFailure
 	if applied.Version == live.Number {
 		w.Require(c.updateVariableUses)
 	}
@@ -57,6 +59,10 @@ func (c *change) recordVersion(v View, w *Writes) error {
 	c.plan.Changed = c.plan.Changed || c.plan.TakesOver != "" || !core.SameJSON(withoutOrigin(*before), withoutOrigin(p))
 	reason := fmt.Sprintf("version %d was applied", applied.Version)
 	return core.Projects.Put(w, p.Name, &p, c.remembered.Encode(), reason)
+}
+
+func hasFailedBackup(applied model.AppliedProject) bool {
+	return slices.ContainsFunc(applied.UndoPoints, func(p model.UndoPoint) bool { return p.Status == model.JobFailed })
 }
 
 // withoutOrigin returns a project without what differs between two checkouts of one description.

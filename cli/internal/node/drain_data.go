@@ -30,16 +30,19 @@ func confirmDataMoves(ctx context.Context, cli *kit.CLI, api *client.Client, nod
 // confirmLeftData names the data that leaves the cluster with a node, and asks if there is a terminal.
 func confirmLeftData(ctx context.Context, cli *kit.CLI, api *client.Client, node string) error {
 	moves, _ := api.PlanDrain(ctx, node) // the removal reports its errors
+	n, err := api.Node(ctx, node)
+	// The server refuses to remove a HEALTHY node that has the data of an app, so that needs no question.
+	protectsApps := err != nil || n.Status == model.Healthy
 	hasData := false
 	for _, m := range moves {
 		m.Name, m.Reason = output.OneLine(m.Name), output.OneLine(m.Reason)
 		volume, isVolume := strings.CutPrefix(m.Name, "volume:")
-		isPersistent := m.App == "" && m.StaysForVolume()
+		losesData := m.StaysForVolume() && (m.App == "" || !protectsApps)
 		switch {
 		case isVolume:
 			cli.Notify("warning: the volume %s leaves the cluster with %s: %s", volume, node, m.Reason)
-		case m.Instance == "", isPersistent:
-			cli.Notify("%s cannot start without %s: %s", m.Name, node, m.Reason)
+		case m.Instance == "", losesData:
+			cli.Notify("%s cannot start without %s: %s", qualifiedName(m), node, m.Reason)
 		default:
 			continue
 		}

@@ -21,12 +21,21 @@ func (r *Area) placeFaultDuring(j *model.VolumeJob) string {
 	return destinationOf(r.Core).FaultSince(*j.StartedAt)
 }
 
-// hasFoundDamage reports whether the node of a restore could not download a backup, although it had disk space and the
-// place has answered. That restore counts as a failed test restore. Otherwise nothing would report the damage, and later
-// backups would refer to the same damaged files.
-func (r *Area) hasFoundDamage(restore *model.VolumeJob) bool {
+// suspectDamage has the repositories of a restore examined and repaired by their next backup, if its node could not
+// download from them. Otherwise later backups could refer to the same damaged files. The failure alone opens no problem,
+// because it may have another cause, such as a restart of the server.
+func (r *Area) suspectDamage(w *Writes, restore *model.VolumeJob) {
 	hasFailedOnNode := restore.Status == model.JobFailed && restore.ReasonCode == model.BecauseTaskFailed
-	return hasFailedOnNode && r.placeFaultDuring(restore) == ""
+	if !hasFailedOnNode || r.placeFaultDuring(restore) != "" {
+		return
+	}
+	volumes.ChangePlaceHealth(w, restore.ID+" has failed", func(v View, h *volumes.PlaceHealth) {
+		for _, name := range volumeNamesOf(restore) {
+			if v.VolumeRecord(name) != nil && !isSuspect(*h, name) {
+				h.Damage = append(h.Damage, volumes.Damage{Volume: name, FoundAt: *restore.EndedAt, FromRestore: true})
+			}
+		}
+	})
 }
 
 // PlaceFaultSince returns why the place has failed a request since a time, or "".
@@ -89,8 +98,16 @@ func (r Jobs) NoteTestHealth(v View, w *Writes, j *model.VolumeJob, wasDownloadi
 	return unreadable
 }
 
-func hasOwnDamage(h volumes.PlaceHealth, name string) bool {
+// isSuspect reports whether the next backup of a volume has to examine all files of its repository.
+func isSuspect(h volumes.PlaceHealth, name string) bool {
 	return slices.ContainsFunc(h.Damage, func(d volumes.Damage) bool { return d.Volume == name && d.Inherited == "" })
+}
+
+// hasOwnDamage reports whether the repository of a volume also needs that backup at once.
+func hasOwnDamage(h volumes.PlaceHealth, name string) bool {
+	return slices.ContainsFunc(h.Damage, func(d volumes.Damage) bool {
+		return d.Volume == name && d.Inherited == "" && !d.FromRestore
+	})
 }
 
 // needsRepair reports whether a backup would now repair known or suspected damage.
@@ -145,7 +162,7 @@ func (r *Area) planExaminations(v View, j *model.VolumeJob) {
 func examinationOf(v View, name string, now time.Time) string {
 	known := Of(v, name)
 	switch {
-	case hasOwnDamage(volumes.PlaceHealthOf(v), name):
+	case isSuspect(volumes.PlaceHealthOf(v), name):
 		return model.ExamineFiles
 	case len(known) == 0:
 		return ""

@@ -244,8 +244,8 @@ func (r *Area) recordEnd(w *Writes, j *model.VolumeJob, failure string, cancelle
 			if claims.StopsApps(j) {
 				r.parts.Restores.StartStoppedApps(v, w, j)
 			}
-			if usedPlace && !cancelled && r.hasFoundDamage(j) {
-				r.parts.Tests.NoteEnd(v, w, j, false, true)
+			if usedPlace && !cancelled {
+				r.suspectDamage(w, j)
 			}
 		}
 		return nil

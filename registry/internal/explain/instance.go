@@ -229,7 +229,7 @@ func (w answer) refused(refusals []*model.Refusal) {
 func (w answer) ended(i *model.Instance) {
 	w.because("%s", orNothing(i.StatusReason))
 	if i.Resumes() {
-		w.because("a restore or a move has stopped it, and it starts again by itself")
+		w.because("a restore or a move has stopped it, and it starts again as soon as it can")
 		return
 	}
 	if i.NodeUID == "" && i.Root != nil {

@@ -206,9 +206,9 @@ func TestPlace_DamageIsFoundAndRepaired(t *testing.T) {
 	})
 }
 
-// A restore that cannot read a backup has found the same damage as a test restore would. So it opens a problem, and the
-// next backup examines the repository, instead of referring to the damaged files again.
-func TestPlace_AFailedRestoreReportsTheDamage(t *testing.T) {
+// A restore that cannot read a backup may have met damage. So the next backup examines the repository, instead of
+// referring to the same files again. No backup begins by itself, because a repeated restore would then take that one.
+func TestPlace_AFailedRestoreHasTheRepositoryExamined(t *testing.T) {
 	t.Parallel()
 	withShopBackups(t, func(t *testing.T, f *fixture.Cluster, _ string) {
 		fixture.NoError(t, backups.EnableDaily(fixture.Ctx, f.Backups()))
@@ -223,7 +223,7 @@ func TestPlace_AFailedRestoreReportsTheDamage(t *testing.T) {
 		work := f.Disks.Repository
 		f.Disks.Repository = func(task *model.VolumeTask, o model.JobVolume, here map[string]string) (model.VolumeResult, error) {
 			if task.Kind == model.FetchTask {
-				return model.VolumeResult{}, errors.New("a pack file does not exist")
+				return model.VolumeResult{}, errors.New("the download has failed")
 			}
 			if o.Examine == model.ExamineFiles {
 				examined = append(examined, o.Name)
@@ -235,7 +235,13 @@ func TestPlace_AFailedRestoreReportsTheDamage(t *testing.T) {
 		fixture.NoError(t, err)
 		f.Advance(time.Minute)
 
-		fixture.Equal(t, "the problems", []string{"VOLUME_BACKUP_UNVERIFIED"}, backupProblems(f))
+		fixture.Equal(t, "the problems", nil, backupProblems(f))
+		fixture.Equal(t, "the repositories that were examined at once", nil, examined)
+
+		_, _, err = f.BackUpVolume(fixture.Ctx, "rows")
+		fixture.NoError(t, err)
+		f.Advance(time.Minute)
+
 		fixture.Equal(t, "the examined repositories", []string{"rows"}, examined)
 	})
 }

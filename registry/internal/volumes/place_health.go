@@ -34,9 +34,12 @@ type Damage struct {
 	Volume string `json:"volume"`
 	// Inherited is the id of its line if that is a former server's, which this one never changes.
 	Inherited string `json:"inherited,omitempty"`
-	// File is the path of one damaged file. It is empty if a test restore has only raised the suspicion.
+	// File is the path of one damaged file. It is empty if a failed download has only raised the suspicion.
 	File    string    `json:"file,omitempty"`
 	FoundAt time.Time `json:"foundAt"`
+	// FromRestore says that a failed restore has raised the suspicion. That makes no backup due, because the next attempt
+	// would restore this new backup, which has the very data that its owner wants to replace.
+	FromRestore bool `json:"fromRestore,omitempty"`
 }
 
 // PlaceHealthOf returns the setting, whatever the scope of the view. Its lists must not be changed.

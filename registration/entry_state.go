@@ -37,13 +37,23 @@ type job struct {
 	seq     uint64
 	ours    bool
 	tried   bool
+	existed bool // this Keeper has had an entry on the subject
 	refresh bool // the entry should already be there
 	probe   bool // tests whether the feed is up again
 	urgent  bool // a probe with urgentTimeout
 }
 
 func (s *slot) job() job {
-	return job{subject: s.subject, want: s.want, version: s.version, seq: s.seq, ours: s.ours, tried: s.tried, refresh: s.there}
+	return job{
+		subject: s.subject,
+		want:    s.want,
+		version: s.version,
+		seq:     s.seq,
+		ours:    s.ours,
+		tried:   s.tried,
+		existed: !s.wrote.IsZero(),
+		refresh: s.there,
+	}
 }
 
 // onlyChecks reports whether the job refreshes an entry that never expires, which is written only if it is missing.
@@ -149,6 +159,8 @@ func (k *Keeper) remove(ctx context.Context, j job) outcome {
 		if err != nil {
 			return outcome{err: err}
 		}
+		// A reader may keep an entry that has expired, so it needs a marker too.
+		hasExpired := j.existed && (last == nil || last.Gone == Expired)
 		if last == nil {
 			last = &Message{Gone: Purged}
 		}
@@ -156,6 +168,7 @@ func (k *Keeper) remove(ctx context.Context, j job) outcome {
 		// it.
 		late := j.tried && last.Sequence == j.seq
 		switch {
+		case hasExpired:
 		case last.Gone == "" && last.Origin != k.opts.Origin && late:
 			return outcome{err: ErrOvertaken} // not ours to remove: check again later
 		case last.Gone == "" && last.Origin != k.opts.Origin, last.Gone != "" && !late:

@@ -94,6 +94,9 @@ const (
 	// EventRefresh reports that an entry was published again unchanged, which shows that its publisher is running. It
 	// is sent only with StreamOptions.ReportRefreshes.
 	EventRefresh EventType = "REFRESH"
+	// EventWithdraw reports that the publisher of an expired entry has removed that entry, so it will not return with a
+	// refresh. It is sent only with StreamOptions.ReportRefreshes.
+	EventWithdraw EventType = "WITHDRAW"
 	// EventRemove reports that an entry was removed, has expired, or no longer matches the filter.
 	EventRemove EventType = "REMOVE"
 	// EventSynced reports that the events so far describe the whole stream. It follows the entries that exist at the
@@ -172,6 +175,7 @@ type watcher struct {
 
 	mirror   *Mirror
 	entries  map[string]*model.Entry // that were registered and not removed, by subject
+	expired  map[string]*model.Entry // that may still be withdrawn, by subject; empty without ReportRefreshes
 	streamID string                  // of the stream that the first event came from
 	stop     context.CancelFunc      // ends the mirror
 	err      error                   // why the watch ends; nil: it goes on
@@ -181,7 +185,7 @@ func (w *watcher) run(ctx context.Context, stream *Stream) error {
 	if err := w.filter.Normalise(); err != nil {
 		return err
 	}
-	w.entries = map[string]*model.Entry{}
+	w.entries, w.expired = map[string]*model.Entry{}, map[string]*model.Entry{}
 	// A limit would make the result partial without an error.
 	options := MirrorOptions{CheckEvery: stream.opts.CheckEvery, MaxEntries: math.MaxInt, Logger: stream.log}
 	w.mirror = NewMirror(stream, w, options)
@@ -213,6 +217,7 @@ func (w *watcher) Put(m Message) {
 		RegisteredAt: m.At.UTC(),
 	}
 	w.entries[m.Subject] = entry
+	delete(w.expired, m.Subject)
 	isRefresh := known != nil && known.Origin == m.Origin && reflect.DeepEqual(&known.Registration, m.Entry)
 	switch {
 	case !isRefresh:
@@ -226,7 +231,18 @@ func (w *watcher) Put(m Message) {
 func (w *watcher) Gone(d Departure) {
 	if known := w.entries[d.Subject]; known != nil {
 		delete(w.entries, d.Subject)
+		if d.Reason == Expired && known.Origin != "" && w.mirror.stream.opts.ReportRefreshes {
+			w.expired[d.Subject] = known
+		}
 		w.send(Event{Type: EventRemove, Entry: known, Reason: d.Reason, At: d.At.UTC()})
+	}
+}
+
+// Withdrawn sends the event for the removal of an entry that has expired.
+func (w *watcher) Withdrawn(marker Message) {
+	if known := w.expired[marker.Subject]; known != nil {
+		delete(w.expired, marker.Subject)
+		w.send(Event{Type: EventWithdraw, Entry: known, Reason: Removed, At: marker.At.UTC()})
 	}
 }
 

@@ -108,8 +108,8 @@ func (p *interceptedPublisher) longestGapBetweenMessages() time.Duration {
 	return time.Duration(p.longestGap.Load())
 }
 
-// An entry that expires during an outage and is withdrawn meanwhile needs no marker. So that readers still learn of the
-// Keeper's return, it refreshes its other entries after a long outage. A short outage causes no such messages.
+// Readers may keep entries that expire during an outage. So that they learn of the Keeper's return, it refreshes its
+// other entries after a long outage. A short outage causes no such messages.
 func TestKeeper_RefreshesAllEntriesAfterALongOutage(t *testing.T) {
 	for name, c := range map[string]struct {
 		outage        time.Duration
@@ -148,4 +148,44 @@ func TestKeeper_RefreshesAllEntriesAfterALongOutage(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The only entry of a cluster expires during an outage, and is removed meanwhile. A reader that keeps expired entries
+// learns of that removal afterwards.
+func TestWatch_ReportsTheWithdrawalOfAnExpiredEntry(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		server := startServer(t, registration.EmbeddedOptions{})
+		stream := connectStream(t, server, registration.StreamOptions{ReportRefreshes: true})
+		_, err := stream.Ensure(t.Context())
+		noError(t, err)
+		var isDown atomic.Bool
+		publisher := &interceptedPublisher{
+			Publisher: registration.NewJetStream(stream, ourOrigin),
+			beforePublish: func(context.Context) error {
+				if isDown.Load() {
+					return errors.New("no responders")
+				}
+				return nil
+			},
+		}
+		keeper, _ := startKeeper(t, publisher, registration.KeeperOptions{MaxAge: stream.MaxAge})
+		only := entryWithTTL("only", 30*time.Second)
+		keeper.Set(bySubject(only))
+		waitUntilWritten(t, keeper)
+		isDown.Store(true)
+		time.AfterFunc(time.Minute, func() { keeper.Set(removalOf(only)) })
+
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		var events []registration.EventType
+		err = registration.Watch(ctx, stream, model.RegistrationFilter{}, func(event registration.Event) error {
+			events = append(events, event.Type)
+			return nil
+		})
+
+		wantErrorIs(t, err, context.DeadlineExceeded)
+		wantEqual(t, "events", events, []registration.EventType{
+			registration.EventRegister, registration.EventSynced, registration.EventRemove, registration.EventWithdraw,
+		})
+	})
 }

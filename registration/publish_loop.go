@@ -390,7 +390,7 @@ func (k *Keeper) upLocked() {
 
 // refreshAllLocked makes every entry due, to show readers that this publisher is back. muster render keeps entries that
 // have expired until it sees a message from their publisher. Without this refresh, it could keep an entry that was
-// withdrawn during the absence for hours, because an expired entry needs no marker.
+// withdrawn during the absence for hours, because a Keeper that has restarted writes no marker for it.
 func (k *Keeper) refreshAllLocked() {
 	now := time.Now()
 	k.hasReturned = true

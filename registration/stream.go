@@ -41,7 +41,8 @@ type StreamOptions struct {
 	MaxAge     time.Duration
 	Replicas   int           // 1 to MaxReplicas; 0: 1. A Host overrides it.
 	CheckEvery time.Duration // 0: DefaultCheckEvery
-	// ReportRefreshes makes Watch send an EventRefresh for each message that repeats an entry unchanged.
+	// ReportRefreshes makes Watch send an EventRefresh for each message that repeats an entry unchanged, and an
+	// EventWithdraw for the removal of an entry that has expired.
 	ReportRefreshes bool
 	// Heal is called before each check to start or restart the server. It may be nil.
 	Heal func(context.Context) error

@@ -36,6 +36,13 @@ type Follower interface {
 	Lost(err error)
 }
 
+// withdrawalFollower is a Follower that also learns of the removal of an entry that was gone already.
+type withdrawalFollower interface {
+	Withdrawn(marker Message)
+}
+
+var _ withdrawalFollower = (*watcher)(nil)
+
 // Departure is the end of an entry.
 type Departure struct {
 	Subject  string
@@ -269,6 +276,10 @@ func (m *Mirror) take(msg Message, opened time.Time) {
 	switch {
 	case isOverdue:
 		m.gone(before, Departure{Subject: msg.Subject, Reason: Expired, At: time.Now()})
+	case msg.Gone == Removed && !before.entry:
+		if follower, wants := m.follow.(withdrawalFollower); wants {
+			follower.Withdrawn(msg)
+		}
 	case msg.Entry == nil:
 		// A marker or an invalid message has replaced the entry.
 		m.gone(before,

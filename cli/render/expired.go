@@ -73,6 +73,58 @@ func (x *expiredEntries) notePublication(key, origin string, at time.Time) (hasR
 	return hasReturned
 }
 
+// withdraw drops an entry that its server has removed, and reports whether it was kept.
+func (x *expiredEntries) withdraw(key string) (wasKept bool) {
+	_, wasKept = x.byKey[key]
+	delete(x.byKey, key)
+	return wasKept
+}
+
+// beside returns the kept entries that the files get together with the live ones. It leaves out an entry that would be
+// preferred to a live backup, because the whole site may have died together with its server. An entry of the same
+// cluster with the same TTL does not count as live here, because it is about to expire too.
+func (x *expiredEntries) beside(live map[string]*model.Entry) (entries []*model.Entry) {
+	if len(x.byKey) == 0 {
+		return nil
+	}
+	worstPriority := map[entryName]map[lifetime]int{}
+	for _, entry := range live {
+		name := nameOf(entry)
+		if worstPriority[name] == nil {
+			worstPriority[name] = map[lifetime]int{}
+		}
+		worstPriority[name][lifetimeOf(entry)] = max(worstPriority[name][lifetimeOf(entry)], entry.Priority)
+	}
+	for _, kept := range x.byKey {
+		hidesBackup := false
+		for other, priority := range worstPriority[nameOf(kept.Entry)] {
+			hidesBackup = hidesBackup || (other != lifetimeOf(kept.Entry) && priority > kept.Priority)
+		}
+		if !hidesBackup {
+			entries = append(entries, kept.Entry)
+		}
+	}
+	return entries
+}
+
+// entryName is what clients look up.
+type entryName struct{ cluster, protocol, service string }
+
+func nameOf(e *model.Entry) entryName { return entryName{e.Cluster, e.Protocol, e.Service} }
+
+// lifetime is equal for entries that expire together when their server stops.
+type lifetime struct {
+	origin string
+	ttl    time.Duration // 0: the maximum of the feed
+}
+
+func lifetimeOf(e *model.Entry) lifetime {
+	if e.TTL == nil {
+		return lifetime{origin: e.Origin}
+	}
+	return lifetime{origin: e.Origin, ttl: *e.TTL}
+}
+
 // dropOverdue drops the entries that have been kept long enough.
 func (x *expiredEntries) dropOverdue() {
 	before, now := len(x.byKey), time.Now()

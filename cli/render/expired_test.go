@@ -120,6 +120,44 @@ func TestRun_KeepsExpiredEntriesUntil30SecondsAfterTheirClusterReturns(t *testin
 	})
 }
 
+// The main site may have died together with its server, so its expired entry must not be preferred to a live backup.
+func TestRun_KeepsNoExpiredEntryAboveALiveBackup(t *testing.T) {
+	for name, c := range map[string]struct {
+		originOfBackup, ttlOfBackup string
+		wantFile                    string
+	}{
+		"another cluster has the backup":    {"c-2", "30s", "10.0.0.2 "},
+		"the backup has a longer TTL":       {"c-1", "1h", "10.0.0.2 "},
+		"the backup is about to expire too": {"c-1", "30s", "10.0.0.1 10.0.0.2 "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				main, backup := entryFrom("c-1", "10.0.0.1"), entryFrom(c.originOfBackup, "10.0.0.2")
+				main.Priority, main.Ttl = 10, "30s"
+				backup.Priority, backup.Ttl = 100, c.ttlOfBackup
+				r := renderFromStream(t, main, backup)
+
+				r.expire(main)
+
+				r.wantAfter(time.Minute, rendered{File: c.wantFile, IsFailing: true})
+			})
+		})
+	}
+}
+
+func TestRun_DropsAnExpiredEntryThatItsServerWithdraws(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		only := entryFrom("c-1", "10.0.0.1")
+		r := renderFromStream(t, only)
+		r.expire(only)
+		r.wantAfter(time.Minute, rendered{File: "10.0.0.1 ", IsFailing: true})
+
+		r.source.events <- client.Event{Type: model.EventProgress, Registration: only, Left: true, Reason: "Remove"}
+
+		r.wantAfter(time.Minute, rendered{File: ""})
+	})
+}
+
 func TestRun_StopsFailingWhenAllExpiredEntriesAreBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		web := entryFrom("c-1", "10.0.0.1")

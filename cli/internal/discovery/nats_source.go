@@ -161,11 +161,11 @@ func (w *natsWatch) forward(event registration.Event) error {
 		ObjectID:     event.Entry.ObjectID(),
 		Status:       string(event.Entry.Status),
 		Reason:       string(event.Reason),
-		Left:         event.Type == registration.EventRemove,
+		Left:         event.Type == registration.EventRemove || event.Type == registration.EventWithdraw,
 		Registration: clientEntry(event.Entry),
 	}
 	switch {
-	case event.Type == registration.EventRefresh:
+	case event.Type == registration.EventRefresh, event.Type == registration.EventWithdraw:
 		change.Type = model.EventProgress
 	case !w.isSynced && !change.Left:
 		change.Type = model.EventPresent

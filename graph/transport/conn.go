@@ -35,10 +35,12 @@ type conn struct {
 	acknowledged bool
 	hurried      bool // the reader is in the middle of a large message
 
-	control  chan message
-	wake     chan struct{} // the writer has something else to do
-	informed atomic.Bool   // it gets announcements
-	leaving  atomic.Bool   // the server is shutting down
+	control            chan message
+	wake               chan struct{} // the writer has something else to do
+	takesAnnouncements bool          // once it is acknowledged
+
+	informed atomic.Bool // it gets announcements
+	leaving  atomic.Bool // the server is shutting down
 	writer   *writer
 	tasks    sync.WaitGroup
 
@@ -63,6 +65,8 @@ func newConn(h *Handler, ws *websocket.Conn, raw *steadyConn, r *http.Request) (
 		control:    make(chan message, controlQueue),
 		wake:       make(chan struct{}, 1),
 		operations: map[string]*operation{},
+
+		takesAnnouncements: takesAnnouncements(r),
 	}
 	c.writer = &writer{conn: c, catchUpDone: make(chan error, 1)}
 	return c, ctx

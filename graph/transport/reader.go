@@ -200,7 +200,7 @@ func (c *conn) initialise(ctx context.Context, payload json.RawMessage) bool {
 	c.asCaller = model.WithPrincipal(ctx, principal)
 	c.ws.SetReadLimit(c.h.options.Limits.AgentBody)
 	open := c.tell(ctx, acknowledgement())
-	c.informed.Store(true)
+	c.informed.Store(c.takesAnnouncements)
 	c.poke()
 	return open
 }

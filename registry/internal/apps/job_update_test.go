@@ -134,3 +134,22 @@ func TestJob_OfANewServiceWithoutReplicasWaitsAfterAFailedMigration(t *testing.T
 		s.WantRuns("WAITING", "its dependency migrate has failed")
 	})
 }
+
+// Version 2 has migrated the data, although its worker has failed. So the job must not go back beyond that version.
+func TestJob_OfAServiceWithoutReplicasKeepsTheReleaseOfTheLastMigration(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		s.Acts["good"], s.Acts["better"], s.Acts["bad"] = "exit 0", "exit 0", "fail"
+		s.Up(withCronService("good", "1"))
+		second := withCronService("better", "2")
+		second.Apps = append(second.Apps, fixture.ShopFile("worker=bad").Apps...)
+		s.Apply(second)
+		s.Advance(10 * time.Second)
+		s.Apply(withCronService("bad", "3"))
+		s.Reach(model.ProjectFailed, "")
+
+		s.Advance(time.Minute)
+
+		fixture.Equal(t, "the code", "2", s.Attempt().Env["VERSION"])
+	})
+}

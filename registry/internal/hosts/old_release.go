@@ -3,6 +3,7 @@ package hosts
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -130,6 +131,12 @@ func isSameCode(v View, a *model.App, one, other int) bool {
 // ownerWhenDeployed returns the name of the app that had the requests of NAME[/PATH] in the first retained version with a
 // release. It returns "" if no app had them, or if no version has the release.
 func ownerWhenDeployed(v View, a *model.App, release int, key string) string {
+	return core.ValueOrZero(hostWhenDeployed(v, a, release, key)).AppName
+}
+
+// hostWhenDeployed returns the host that passed the requests of NAME[/PATH] on in the first retained version with a
+// release, or nil.
+func hostWhenDeployed(v View, a *model.App, release int, key string) *model.Host {
 	hasRelease := func(member model.VersionApp) bool {
 		return member.AppID == a.ID && isSameCode(v, a, member.Release, release)
 	}
@@ -144,11 +151,11 @@ func ownerWhenDeployed(v View, a *model.App, release int, key string) string {
 			}
 		}
 		if h := routes.find(key); h != nil && h.RedirectTo == "" {
-			return h.AppName
+			return h
 		}
-		return ""
+		return nil
 	}
-	return ""
+	return nil
 }
 
 // hostsOfVersion returns the hosts of a project's version by the names of their apps; nil if it is not retained.
@@ -164,4 +171,31 @@ func (d deferred) isOldReleaseGone(v View) bool {
 	to := v.App(d.To)
 	isOther := func(release int) bool { return !isSameCode(v, to, release, to.CurrentRelease) }
 	return hasRolledOut(v, to, d.ToRelease) && !slices.ContainsFunc(presentReleases(v, to), isOther)
+}
+
+// CheckRollback examines the domains through which visitors would reach an earlier release of an app without a login.
+// It returns CONFLICT if another app had such a domain when that release was deployed, because only a rollback of the
+// whole project returns the domain too. It only warns if the domain had a login, which its owner has lifted since.
+func CheckRollback(v View, a *model.App, release int) (warnings []model.Warning, _ error) {
+	if isSameCode(v, a, release, a.CurrentRelease) {
+		return nil, nil
+	}
+	for _, h := range Of(v, a.ID) {
+		former := hostWhenDeployed(v, a, release, keyOf(h))
+		switch {
+		case former == nil || !passesRequests(h) || authenticates(h):
+		case former.AppName != a.Name:
+			return nil, model.Errorf(model.Conflict, "release %d of %s was deployed while %s had %s, so it may lack a login: "+
+				"run muster project rollback %s, or first give that domain a login",
+				release, a.Name, former.AppName, keyOf(h), a.Project)
+		case authenticates(former):
+			warnings = append(warnings, model.Warning{
+				Code:        model.WarnPathOpened,
+				Message:     fmt.Sprintf("release %d was deployed behind a login, which %s no longer has", release, keyOf(h)),
+				Avoid:       "run muster project rollback " + a.Project + ", which restores that login too",
+				Acknowledge: "do nothing",
+			})
+		}
+	}
+	return warnings, nil
 }

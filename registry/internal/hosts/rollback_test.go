@@ -74,3 +74,62 @@ func TestRollback_RestoresOnlyThePortOfAForwardAuthentication(t *testing.T) {
 		})
 	}
 }
+
+// The command open has no login, because it was deployed behind the proxy. The domain is pinned, as by up --host.
+func TestRollback_ReturnsAPinnedDomainToTheProxy(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		behindProxy := composeFile("web=open", "proxy | shop.localhost")
+		behindProxy.Apps[1].App.Hosts[0].Pinned = new(true)
+		s.Up(behindProxy)
+		direct := composeFile("web | shop.localhost", "proxy")
+		direct.Apps[0].App.Hosts[0].Pinned = new(true)
+		direct.Apps[1].App.RemoveHosts = []string{"shop.localhost"}
+		s.Up(direct)
+		wantHosts(t, s, "web shop.localhost")
+
+		rollBack(s)
+
+		wantHosts(t, s, "proxy shop.localhost")
+	})
+}
+
+func TestRollback_OfOneAppDoesNotExposeItsReleaseFromBehindTheProxy(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web=open", "proxy | shop.localhost"))
+		s.Up(composeFile("web | shop.localhost"))
+
+		_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
+
+		fixture.WantCode(t, err, model.Conflict)
+		fixture.WantText(t, err, "run muster project rollback shop, or first give that domain a login")
+
+		login := hostInput("shop.localhost login")
+		deployApp(t, s, model.DeployAppInput{Project: "shop", Name: "web", Hosts: []model.HostInput{login}})
+		_, err = s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
+		fixture.NoError(t, err)
+	})
+}
+
+func TestRollback_OfOneAppWarnsOfALoginThatWasLiftedSince(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web=old | shop.localhost login"))
+		s.Up(composeFile("web=new | shop.localhost"))
+
+		rollback, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
+
+		fixture.NoError(t, err)
+		s.Has(rollback.Warnings, "release 1 was deployed behind a login, which shop.localhost no longer has")
+	})
+}
+
+// The old web expects a login in front of it, and the ingress now provides one.
+func TestOldRelease_ANewLoginKeepsTheDomainOpen(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web=open", "proxy | shop.localhost"))
+
+		s.Apply(composeFile("web=bad | shop.localhost login"))
+		s.Reach(model.ProjectFailed, "")
+
+		wantHosts(t, s, "web shop.localhost login")
+	})
+}

@@ -171,7 +171,8 @@ func (c comparison) split(v View, key string) (d deferred, interim hostForm, wai
 		open.Host.Pinned = c.before.exactly(key).Pinned
 	}
 	d = deferred{Key: key, Wanted: wanted, From: to.ID, To: to.ID, ToRelease: awaitedRelease(v, to)}
-	d.Version, d.Shields = c.version, c.needsShield(v, key, old, to)
+	replacesLogin := authenticates(now) && (old == nil || !authenticates(old)) // that of the proxy, by one of the ingress
+	d.Version, d.Shields = c.version, !replacesLogin && c.needsShield(v, key, old, to)
 	if c.keepsOldRelease(v, key, old, to) {
 		d.Shields, d.ToRelease = true, overtakenRelease
 	}

@@ -11,12 +11,13 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 )
 
-// restoreHosts gives the members of a rollback the hosts of its version. Pinned hosts of existing apps stay with
-// their apps, and no host or path loses a present restriction of access that works.
+// restoreHosts gives the members of a rollback the hosts of its version. A pinned host stays with its app, unless
+// that app returns to code from a time when another app had the host. No host or path loses a restriction that works.
 func (t *Target) restoreHosts(v View, version *model.ProjectVersion, encoded []byte) error {
 	var former map[string][]model.HostInput
 	if err := json.Unmarshal(encoded, &former); err != nil {
@@ -48,7 +49,10 @@ func (t *Target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 			if wasRemovedByPerson {
 				continue
 			}
-			if owner := staysWith[h.Host]; owner != nil {
+			owner := staysWith[h.Host]
+			if owner != nil && owner != m && changesCode(v, owner) { // its old code was not deployed for this domain
+				owner.App.RemoveHosts = append(owner.App.RemoveHosts, h.Host)
+			} else if owner != nil {
 				if guarded, hasRegained := regainRestrictions(now, h); hasRegained {
 					owner.App.Hosts = append(owner.App.Hosts, guarded)
 				}
@@ -72,6 +76,12 @@ func (t *Target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 		}
 	}
 	return t.prepareHosts(v)
+}
+
+// changesCode reports whether a rollback gives the present app of a member another release.
+func changesCode(v View, m *member) bool {
+	a := v.AppAt(model.AppPath(m.App.Project, m.App.Name))
+	return !catalog.IsOrRepeats(v, a, a.CurrentRelease, m.restores.Number)
 }
 
 // regainRestrictions returns a pinned host with the kinds of restriction that the file of a restored version gave it, and

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -87,8 +88,10 @@ func TestKeeper_RecoversOverASlowLink(t *testing.T) {
 type interceptedPublisher struct {
 	registration.Publisher
 	beforePublish func(context.Context) error
-	lastMessage   time.Time
-	longestGap    atomic.Int64
+
+	mu          sync.Mutex
+	lastMessage time.Time
+	longestGap  time.Duration
 }
 
 func (p *interceptedPublisher) Publish(ctx context.Context, entry *model.Registration, after uint64) (uint64, error) {
@@ -97,15 +100,19 @@ func (p *interceptedPublisher) Publish(ctx context.Context, entry *model.Registr
 	if err := p.beforePublish(ctx); err != nil {
 		return 0, fmt.Errorf("%w: %w", registration.ErrUnavailable, err)
 	}
+	p.mu.Lock()
 	if !p.lastMessage.IsZero() {
-		p.longestGap.Store(max(p.longestGap.Load(), int64(time.Since(p.lastMessage))))
+		p.longestGap = max(p.longestGap, time.Since(p.lastMessage))
 	}
 	p.lastMessage = time.Now()
+	p.mu.Unlock()
 	return p.Publisher.Publish(ctx, entry, after)
 }
 
 func (p *interceptedPublisher) longestGapBetweenMessages() time.Duration {
-	return time.Duration(p.longestGap.Load())
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.longestGap
 }
 
 // Readers may keep entries that expire during an outage. So that they learn of the Keeper's return, it refreshes its

@@ -213,6 +213,9 @@ func (r *route) judgeBrokenRedirect(redirect answer, failed *finding) *finding {
 	case redirect.lack != nil:
 		return failure(redirect.lack.cause, "%s, which is not followed, and %s", redirect.status(), redirect.lack.text)
 	case r.isPublished():
+		if failed.cause == model.CauseAnswer { // the page may only be slow, so the service stays in the feed
+			r.warning = cmp.Or(r.warning, *failure(failed.cause, "the page behind its redirect fails: %s", failed.text))
+		}
 		r.passUnchecked(redirect)
 		return nil
 	}

@@ -209,6 +209,22 @@ func TestHTTP_KeysHideNoDeadPageOfAnUnpublishedService(t *testing.T) {
 	}
 }
 
+// A web server redirects to its application, which does not answer. The page may only be slow, so a published service
+// keeps its entries. But the check must not hide that failure.
+func TestHTTP_APublishedServiceWarnsOfAMissingAnswerBehindItsRedirect(t *testing.T) {
+	pages := http.NewServeMux()
+	pages.Handle("/{$}", http.RedirectHandler("/login", http.StatusFound))
+	pages.HandleFunc("/login", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	endpoint := serve(t, "127.0.0.1", nil, pages)
+
+	result := run(published(site(endpoint, model.Check{Kind: model.HTTPCheck})))
+
+	wantResult(t, result, unchecked)
+	if result.WarningCause != model.CauseAnswer || !strings.Contains(result.Warning, "behind its redirect") {
+		t.Errorf("the warning is %s: %q", result.WarningCause, result.Warning)
+	}
+}
+
 func TestHTTP_RejectedCredentialsAreNoLogin(t *testing.T) {
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if target := r.FormValue("to"); target != "" {

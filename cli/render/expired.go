@@ -80,31 +80,34 @@ func (x *expiredEntries) withdraw(key string) (wasKept bool) {
 	return wasKept
 }
 
-// beside returns the kept entries that the files get together with the live ones. It leaves out an entry that would be
-// preferred to a live backup, because the whole site may have died together with its server. An entry of the same
-// cluster with the same TTL does not count as live here, because it is about to expire too.
-func (x *expiredEntries) beside(live map[string]*model.Entry) (entries []*model.Entry) {
+// dropReplaced drops the kept entries whose place a live entry of the same name can take. A whole site may have died
+// together with its server, and its entries must then neither hide a backup nor stay beside the surviving site. It
+// also drops an entry whose address and port another publisher now uses.
+func (x *expiredEntries) dropReplaced(live map[string]*model.Entry) {
 	if len(x.byKey) == 0 {
-		return nil
+		return
 	}
-	worstPriority := map[entryName]map[lifetime]int{}
+	worstPriority, originAt := map[entryName]map[lifetime]int{}, map[string]string{}
 	for _, entry := range live {
+		originAt[socketOf(entry)] = entry.Origin
 		name := nameOf(entry)
 		if worstPriority[name] == nil {
 			worstPriority[name] = map[lifetime]int{}
 		}
 		worstPriority[name][lifetimeOf(entry)] = max(worstPriority[name][lifetimeOf(entry)], entry.Priority)
 	}
-	for _, kept := range x.byKey {
-		hidesBackup := false
-		for other, priority := range worstPriority[nameOf(kept.Entry)] {
-			hidesBackup = hidesBackup || (other != lifetimeOf(kept.Entry) && priority > kept.Priority)
+	for key, kept := range x.byKey {
+		if origin, isUsed := originAt[socketOf(kept.Entry)]; isUsed && origin != kept.Origin {
+			delete(x.byKey, key)
 		}
-		if !hidesBackup {
-			entries = append(entries, kept.Entry)
+		for other, priority := range worstPriority[nameOf(kept.Entry)] {
+			isOfOtherCluster := other.origin != "" && other.origin != kept.Origin
+			isLastingBackup := priority > kept.Priority && other != lifetimeOf(kept.Entry)
+			if isOfOtherCluster || isLastingBackup {
+				delete(x.byKey, key)
+			}
 		}
 	}
-	return entries
 }
 
 // entryName is what clients look up.

@@ -120,24 +120,31 @@ func TestRun_KeepsExpiredEntriesUntil30SecondsAfterTheirClusterReturns(t *testin
 	})
 }
 
-// The main site may have died together with its server, so its expired entry must not be preferred to a live backup.
-func TestRun_KeepsNoExpiredEntryAboveALiveBackup(t *testing.T) {
+// The main site may have died together with its server. So its expired entry gives way for good to a live entry of
+// another cluster, and to a backup that outlasts it.
+func TestRun_DropsAnExpiredEntryThatAnotherCanReplace(t *testing.T) {
+	const mainPriority, backupPriority = 10, 100
 	for name, c := range map[string]struct {
-		originOfBackup, ttlOfBackup string
-		wantFile                    string
+		origin, ttl string
+		priority    int
+		wantFile    string
 	}{
-		"another cluster has the backup":    {"c-2", "30s", "10.0.0.2 "},
-		"the backup has a longer TTL":       {"c-1", "1h", "10.0.0.2 "},
-		"the backup is about to expire too": {"c-1", "30s", "10.0.0.1 10.0.0.2 "},
+		"a backup of another cluster":          {"c-2", "30s", backupPriority, "10.0.0.2 "},
+		"an equal entry of another cluster":    {"c-2", "30s", mainPriority, "10.0.0.2 "},
+		"a backup with a longer TTL":           {"c-1", "1m", backupPriority, "10.0.0.2 "},
+		"a backup that is about to expire too": {"c-1", "30s", backupPriority, "10.0.0.1 10.0.0.2 "},
+		"an equal entry with a longer TTL":     {"c-1", "1m", mainPriority, "10.0.0.1 10.0.0.2 "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				main, backup := entryFrom("c-1", "10.0.0.1"), entryFrom(c.originOfBackup, "10.0.0.2")
-				main.Priority, main.Ttl = 10, "30s"
-				backup.Priority, backup.Ttl = 100, c.ttlOfBackup
-				r := renderFromStream(t, main, backup)
+				main, other := entryFrom("c-1", "10.0.0.1"), entryFrom(c.origin, "10.0.0.2")
+				main.Priority, main.Ttl = mainPriority, "30s"
+				other.Priority, other.Ttl = c.priority, c.ttl
+				r := renderFromStream(t, main, other)
 
 				r.expire(main)
+				time.Sleep(30 * time.Second)
+				r.expire(other)
 
 				r.wantAfter(time.Minute, rendered{File: c.wantFile, IsFailing: true})
 			})
@@ -199,15 +206,31 @@ func TestRun_OnlyANewMessageOfTheSameClusterEndsTheHold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shortLived, longLived := entryFrom("c-1", "10.0.0.1"), entryFrom("c-1", "10.0.0.2")
 		ofAnotherCluster := entryFrom("c-2", "10.0.0.3")
+		ofAnotherCluster.Service = "another-name"
 		r := renderFromStream(t, shortLived, longLived, ofAnotherCluster)
 		r.expire(shortLived)
 
 		r.refresh(longLived, time.Now().Add(-time.Minute))
 		r.refresh(ofAnotherCluster, time.Now().Add(time.Second))
-		r.wantAfter(time.Hour, rendered{File: "10.0.0.1 10.0.0.2 10.0.0.3 ", IsFailing: true})
+		r.wantAfter(time.Hour, rendered{File: "10.0.0.1 10.0.0.2 ", IsFailing: true})
 
 		r.refresh(longLived, time.Now())
-		r.wantAfter(31*time.Second, rendered{File: "10.0.0.2 10.0.0.3 "})
+		r.wantAfter(31*time.Second, rendered{File: "10.0.0.2 "})
+	})
+}
+
+// Otherwise the requests for web would reach the other service.
+func TestRun_DropsAnExpiredEntryWhoseAddressAnotherClusterReuses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		web := entryFrom("c-1", "10.0.0.1")
+		r := renderFromStream(t, web)
+		r.expire(web)
+		admin := entryFrom("c-2", "10.0.0.1")
+		admin.Key, admin.Service = "admin", "admin"
+
+		r.publish(admin)
+
+		r.wantAfter(time.Minute, rendered{File: ""})
 	})
 }
 

@@ -3,7 +3,6 @@ package hosts
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -49,9 +48,25 @@ func shieldedNames(v View) (names []string) {
 	return names
 }
 
+// ClosedForGood returns a shielded host of a project that no rollout will open, as NAME[/PATH]. It returns "" if there is
+// none.
+func ClosedForGood(v View, project string) string {
+	for _, d := range deferredIn(v, project) {
+		if d.isShielded() && d.isOvertaken(v) {
+			return d.Key
+		}
+	}
+	return ""
+}
+
 // describeShield returns the outage of a shielded host. No ingress reports that outage, because it refuses the requests
 // on purpose. But the site is down all the same, also while its app is healthy.
 func describeShield(v View, h *model.Host) state.Symptom {
+	again := model.Remedy{Title: "Deploy again", Text: "complete the update with %s", Command: "muster up"}
+	if h.Pinned { // the Compose file does not name it
+		again.Text = "deploy again, and name the domain with the service that is to get it: %s"
+		again.Command = "muster up --host SERVICE=" + quoteHost(keyOf(h))
+	}
 	return state.Symptom{
 		Code:       model.HostNotServed,
 		Kind:       model.KindHost,
@@ -62,7 +77,7 @@ func describeShield(v View, h *model.Host) state.Symptom {
 		Summary:    "requests to " + keyOf(h) + " get 403, because the update of " + h.AppName + " is unfinished",
 		Because:    []string{whyDeferred(v, h)},
 		Remedies: []model.Remedy{
-			{Title: "Deploy again", Text: "complete the update with %s", Command: "muster up"},
+			again,
 			{
 				Title:   "Open the domain",
 				Text:    "or, if the release that runs may be reached directly, open the domain with %s",
@@ -137,23 +152,31 @@ func ownerWhenDeployed(v View, a *model.App, release int, key string) string {
 // hostWhenDeployed returns the host that passed the requests of NAME[/PATH] on in the first retained version with a
 // release, or nil.
 func hostWhenDeployed(v View, a *model.App, release int, key string) *model.Host {
+	version := firstVersionWith(v, a, release)
+	if version == nil {
+		return nil
+	}
+	routes := Routes{}
+	for name, inputs := range hostsOfVersion(v, a.Project, version.Number) {
+		for _, in := range inputs {
+			routes.AddFormer(v, name, in)
+		}
+	}
+	if h := routes.find(key); h != nil && h.RedirectTo == "" {
+		return h
+	}
+	return nil
+}
+
+// firstVersionWith returns the oldest retained version of an app's project that has the code of a release, or nil.
+func firstVersionWith(v View, a *model.App, release int) *model.ProjectVersion {
 	hasRelease := func(member model.VersionApp) bool {
 		return member.AppID == a.ID && isSameCode(v, a, member.Release, release)
 	}
 	for _, version := range slices.Backward(core.VersionsOf(v, a.Project)) {
-		if !slices.ContainsFunc(version.Apps, hasRelease) {
-			continue
+		if slices.ContainsFunc(version.Apps, hasRelease) {
+			return version
 		}
-		routes := Routes{}
-		for name, inputs := range hostsOfVersion(v, a.Project, version.Number) {
-			for _, in := range inputs {
-				routes.AddFormer(v, name, in)
-			}
-		}
-		if h := routes.find(key); h != nil && h.RedirectTo == "" {
-			return h
-		}
-		return nil
 	}
 	return nil
 }
@@ -171,31 +194,4 @@ func (d deferred) isOldReleaseGone(v View) bool {
 	to := v.App(d.To)
 	isOther := func(release int) bool { return !isSameCode(v, to, release, to.CurrentRelease) }
 	return hasRolledOut(v, to, d.ToRelease) && !slices.ContainsFunc(presentReleases(v, to), isOther)
-}
-
-// CheckRollback examines the domains through which visitors would reach an earlier release of an app without a login.
-// It returns CONFLICT if another app had such a domain when that release was deployed, because only a rollback of the
-// whole project returns the domain too. It only warns if the domain had a login, which its owner has lifted since.
-func CheckRollback(v View, a *model.App, release int) (warnings []model.Warning, _ error) {
-	if isSameCode(v, a, release, a.CurrentRelease) {
-		return nil, nil
-	}
-	for _, h := range Of(v, a.ID) {
-		former := hostWhenDeployed(v, a, release, keyOf(h))
-		switch {
-		case former == nil || !passesRequests(h) || authenticates(h):
-		case former.AppName != a.Name:
-			return nil, model.Errorf(model.Conflict, "release %d of %s was deployed while %s had %s, so it may lack a login: "+
-				"run muster project rollback %s, or first give that domain a login",
-				release, a.Name, former.AppName, keyOf(h), a.Project)
-		case authenticates(former):
-			warnings = append(warnings, model.Warning{
-				Code:        model.WarnPathOpened,
-				Message:     fmt.Sprintf("release %d was deployed behind a login, which %s no longer has", release, keyOf(h)),
-				Avoid:       "run muster project rollback " + a.Project + ", which restores that login too",
-				Acknowledge: "do nothing",
-			})
-		}
-	}
-	return warnings, nil
 }

@@ -133,3 +133,150 @@ func TestOldRelease_ANewLoginKeepsTheDomainOpen(t *testing.T) {
 		wantHosts(t, s, "web shop.localhost login")
 	})
 }
+
+// pinned returns a project whose domains are pinned, as by muster up --host.
+func pinned(in model.ApplyProjectInput) model.ApplyProjectInput {
+	for _, app := range in.Apps {
+		for k := range app.App.Hosts {
+			app.App.Hosts[k].Pinned = new(true)
+		}
+	}
+	return in
+}
+
+// liftLogin does what muster deploy shop/web --host shop.localhost,logins=none does.
+func liftLogin(t *testing.T, s *fixture.Shop) {
+	t.Helper()
+	lifted := model.HostInput{Host: "shop.localhost", Logins: []string{}, Pinned: new(true)}
+	deployApp(t, s, model.DeployAppInput{Project: "shop", Name: "web", Hosts: []model.HostInput{lifted}})
+	s.Advance(5 * time.Second)
+}
+
+// The shop had a password until its launch. Its old code has been public since, so a rollback must not lock it again.
+func TestRollback_RestoresNoLoginThatWasLiftedForTheOldCode(t *testing.T) {
+	for name, update := range map[string]model.ApplyProjectInput{
+		"only the worker changes": composeFile("web=old", "worker=new"),
+		"web changes too":         composeFile("web=new", "worker=new"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+				s.Up(composeFile("web=old | shop.localhost login", "worker"))
+				liftLogin(t, s)
+				s.Up(update)
+
+				rollBack(s)
+
+				wantHosts(t, s, "web shop.localhost")
+			})
+		})
+	}
+}
+
+func TestRollback_RestoresTheLoginOfAPinnedDomainThatWasLiftedForTheNewCode(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(pinned(composeFile("web=old | shop.localhost login")))
+		s.Up(composeFile("web=new"))
+		liftLogin(t, s)
+
+		rollBack(s)
+
+		wantHosts(t, s, "web shop.localhost login")
+	})
+}
+
+func TestRollback_RestoresAPinnedPathThatGuardedTheOldCode(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(pinned(composeFile("web=old | shop.localhost, shop.localhost/admin login")))
+		update := composeFile("web=new")
+		update.Apps[0].App.RemoveHosts = []string{"shop.localhost/admin"}
+		s.Up(update)
+		wantHosts(t, s, "web shop.localhost")
+
+		rollBack(s)
+
+		wantHosts(t, s, "web shop.localhost", "web shop.localhost/admin login")
+	})
+}
+
+func TestRollback_ReplacesTheFailedForwardAuthenticationOfAPinnedDomain(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(pinned(composeFile("web | shop.localhost login")))
+		update := pinned(composeFile("web | shop.localhost sso", "auth=bad"))
+		update.Apps[0].App.Hosts[0].Logins = []string{}
+		s.Apply(update)
+		s.Reach(model.ProjectFailed, "")
+
+		rollBack(s)
+
+		wantHosts(t, s, "web shop.localhost login")
+	})
+}
+
+// The domain has moved to api before the update of api, so the old code of api has served it.
+func TestRollback_LeavesADomainThatTheOldCodeHasServed(t *testing.T) {
+	for name, takeBack := range map[string]func(*testing.T, *fixture.Shop){
+		"of the project": func(_ *testing.T, s *fixture.Shop) { rollBack(s) },
+		"of the app": func(t *testing.T, s *fixture.Shop) {
+			_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/api"})
+			fixture.NoError(t, err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+				s.Up(pinned(composeFile("web | shop.localhost", "api=old")))
+				moved := model.HostInput{Host: "shop.localhost", Port: new(80), Pinned: new(true)}
+				deployApp(t, s, model.DeployAppInput{Project: "shop", Name: "web", RemoveHosts: []string{"shop.localhost"}})
+				deployApp(t, s, model.DeployAppInput{Project: "shop", Name: "api", Hosts: []model.HostInput{moved}})
+				s.Up(composeFile("web", "api=new"))
+
+				takeBack(t, s)
+
+				wantHosts(t, s, "api shop.localhost")
+			})
+		})
+	}
+}
+
+func TestRollback_OfOneAppWarnsOfAProtectedPathThatWasRemovedSince(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web=old | shop.localhost, shop.localhost/admin login"))
+		s.Up(composeFile("web=new | shop.localhost"))
+
+		rollback, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
+
+		fixture.NoError(t, err)
+		s.Has(rollback.Warnings, "behind a login, which shop.localhost/admin no longer has")
+	})
+}
+
+func TestRollback_WithholdsADomainAgainForCodeThatWasNeverServed(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web=old | shop.localhost withheld"))
+		s.Up(composeFile("web=new | shop.localhost"))
+
+		rollBack(s)
+
+		wantHosts(t, s, "web shop.localhost withheld")
+	})
+}
+
+// A failed rollback has closed the pinned domain. The next update does not name that domain, so it stays closed, and the
+// project must not be called RUNNING.
+func TestOldRelease_AProjectWithAClosedDomainIsDegraded(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(pinned(composeFile("web=old | shop.localhost")))
+		withProxy := pinned(composeFile("web=open", "proxy | shop.localhost"))
+		withProxy.Apps[0].App.RemoveHosts = []string{"shop.localhost"}
+		s.Up(withProxy)
+		s.Acts["old"] = "fail"
+		rollBack(s)
+		s.Reach(model.ProjectFailed, "stays closed")
+
+		s.Apply(composeFile("web=open", "proxy"))
+		s.Reach(model.ProjectDegraded, "shop.localhost answers 403")
+
+		deployApp(t, s, model.DeployAppInput{Project: "shop", Name: "web", Hosts: []model.HostInput{{Host: "shop.localhost"}}})
+		s.Advance(2 * time.Second)
+		fixture.Equal(t, "the status", model.ProjectRunning, s.Applied().Status)
+	})
+}

@@ -12,12 +12,13 @@ import (
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 )
 
 // restoreHosts gives the members of a rollback the hosts of its version. A pinned host stays with its app, unless
-// that app returns to code from a time when another app had the host. No host or path loses a restriction that works.
+// that app returns to code that has never served the host. No host or path loses a restriction that works.
 func (t *Target) restoreHosts(v View, version *model.ProjectVersion, encoded []byte) error {
 	var former map[string][]model.HostInput
 	if err := json.Unmarshal(encoded, &former); err != nil {
@@ -32,9 +33,8 @@ func (t *Target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 				staysWith[h.Host] = m
 			}
 			had := slices.ContainsFunc(former[a.Name], func(old model.HostInput) bool { return old.Host == h.Host })
-			guardsPath := isProtected(h) && strings.Contains(h.Host, "/") // a wider route would serve it
 			isAddedByFile := !had && !*h.Pinned
-			if m != nil && isAddedByFile && !guardsPath {
+			if m != nil && isAddedByFile && !isProtectedPath(h) {
 				m.App.RemoveHosts = append(m.App.RemoveHosts, h.Host)
 			}
 		}
@@ -46,19 +46,22 @@ func (t *Target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 		for _, h := range former[m.App.Name] {
 			now, served := present[h.Host]
 			wasRemovedByPerson := *h.Pinned && exists && !served
-			if wasRemovedByPerson {
+			guardsOldCode := exists && isProtectedPath(h) && changesCode(v, m)
+			if wasRemovedByPerson && !guardsOldCode {
 				continue
 			}
-			owner := staysWith[h.Host]
-			if owner != nil && owner != m && changesCode(v, owner) { // its old code was not deployed for this domain
-				owner.App.RemoveHosts = append(owner.App.RemoveHosts, h.Host)
-			} else if owner != nil {
-				if guarded, hasRegained := regainRestrictions(now, h); hasRegained {
-					owner.App.Hosts = append(owner.App.Hosts, guarded)
+			if owner := staysWith[h.Host]; owner != nil {
+				isNewForOldCode := !hosts.HasServed(v, presentApp(v, owner), owner.restores.Number, h.Host)
+				if owner == m || !isNewForOldCode {
+					t.keepPinnedHost(v, owner, now, h, isNewForOldCode)
+					continue
 				}
-				continue
+				owner.App.RemoveHosts = append(owner.App.RemoveHosts, h.Host)
 			}
 			if served {
+				if hosts.IsWithheld(h) && now.Untranslated == nil && exists && changesCode(v, m) {
+					now.Untranslated, now.Waive = h.Untranslated, []string{} // the old code was never served without it
+				}
 				h = keepProtections(h, t.withoutFailedAuthentication(v, now, h))
 				h.Pinned = new(*h.Pinned || *now.Pinned)
 			} else if cover, ok := routes.Cover(v, appPath, h.Host); ok {
@@ -78,28 +81,35 @@ func (t *Target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 	return t.prepareHosts(v)
 }
 
+// isProtectedPath reports whether a wider route would serve the restricted pages of a host, if that host were removed.
+func isProtectedPath(h model.HostInput) bool { return isProtected(h) && strings.Contains(h.Host, "/") }
+
+func presentApp(v View, m *member) *model.App {
+	return v.AppAt(model.AppPath(m.App.Project, m.App.Name))
+}
+
 // changesCode reports whether a rollback gives the present app of a member another release.
 func changesCode(v View, m *member) bool {
-	a := v.AppAt(model.AppPath(m.App.Project, m.App.Name))
+	a := presentApp(v, m)
 	return !catalog.IsOrRepeats(v, a, a.CurrentRelease, m.restores.Number)
 }
 
-// regainRestrictions returns a pinned host with the kinds of restriction that the file of a restored version gave it, and
-// that it lacks now. muster deploy --host pins a host when it lifts a restriction for new code, but the old code that
-// returns may have no login of its own. A host that was pinned in that version too stays as its owner has set it.
-func regainRestrictions(now, former model.HostInput) (_ model.HostInput, hasRegained bool) {
-	if *former.Pinned {
-		return now, false
+// keepPinnedHost leaves a pinned host as it is now, except for what would expose the old code or admit nobody.
+//
+// With isNewForOldCode, the host gets back the kinds of restriction that it has lost since the restored version. They
+// were lifted for the new code, and the old code may have no login of its own.
+func (t *Target) keepPinnedHost(v View, owner *member, now, former model.HostInput, isNewForOldCode bool) {
+	next := t.withoutFailedAuthentication(v, now, former)
+	hasLostItsOnlyAuthentication := authenticates(now) && !authenticates(next)
+	if !authenticates(next) && (isNewForOldCode || hasLostItsOnlyAuthentication) {
+		next.Logins, next.ForwardAuth, next.AuthHeaders = former.Logins, former.ForwardAuth, former.AuthHeaders
 	}
-	if authenticates(former) && !authenticates(now) {
-		now.Logins, now.ForwardAuth, now.AuthHeaders = former.Logins, former.ForwardAuth, former.AuthHeaders
-		hasRegained = true
+	if len(next.AllowFrom) == 0 && isNewForOldCode {
+		next.AllowFrom = former.AllowFrom
 	}
-	if len(former.AllowFrom) > 0 && len(now.AllowFrom) == 0 {
-		now.AllowFrom = former.AllowFrom
-		hasRegained = true
+	if !core.SameJSON(next, now) {
+		owner.App.Hosts = append(owner.App.Hosts, next.WithDefaults(noRules()))
 	}
-	return now, hasRegained
 }
 
 func authenticates(h model.HostInput) bool { return len(h.Logins) > 0 || h.ForwardAuth != nil }

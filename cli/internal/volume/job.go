@@ -83,6 +83,10 @@ func AwaitJob(ctx context.Context, cli *kit.CLI, api *client.Client, j *model.Vo
 	if j.IsWithdrawn() {
 		return j, &exit.WaitError{Text: j.StatusReason}
 	}
+	if j.Status == model.JobFailed && j.Kind == model.RestoreJob && j.ReasonCode == model.BecauseTaskFailed {
+		cli.Notify("the backup may be damaged: muster volume verify %s tests the newest one, and muster volume "+
+			"list-backups %[1]s lists the others", j.Volumes[0].Name)
+	}
 	if j.Status == model.JobFailed {
 		return j, &exit.WaitError{Text: fmt.Sprintf("%s has failed: %s", j.ID, j.StatusReason)}
 	}

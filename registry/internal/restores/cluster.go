@@ -125,12 +125,12 @@ func noBackupText(v View, name string) string {
 	return text
 }
 
-// failedRestoreText offers the backup before the one that could not be restored.
+// failedRestoreText offers the backup before the one that could not be restored, unless only disk space was missing.
 func failedRestoreText(v View, name string, j *model.VolumeJob) string {
 	text := "the volume " + name + " was not restored: " + j.StatusReason
 	known := slices.DeleteFunc(slices.Clone(backups.Of(v, name)), func(b model.VolumeBackup) bool { return b.Former })
 	k := slices.IndexFunc(known, func(b model.VolumeBackup) bool { return b.ID == j.Volumes[0].Backup })
-	if k >= 0 && k+1 < len(known) {
+	if k >= 0 && k+1 < len(known) && j.FailureCode() != model.BecauseDiskFull {
 		text += fmt.Sprintf("; for the backup before, of %s, run muster volume restore %s --alone --backup %s",
 			known[k+1].At.UTC().Format(time.RFC3339), name, known[k+1].ID)
 	}

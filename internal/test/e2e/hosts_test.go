@@ -288,7 +288,10 @@ func (l *lightNode) upgrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	next := filepath.Join(l.dir, "next-"+l.id(), "muster") // the test's binary goes by its name
-	command(t, "install", "-D", program, next)
+	// After an earlier upgrade, the running agent starts supervisors from that path. So the file is replaced at once, as
+	// by a package manager.
+	command(t, "install", "-D", program, next+".new")
+	command(t, "mv", next+".new", next)
 	l.stop()
 	l.start(t, next)
 }

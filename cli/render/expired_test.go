@@ -297,3 +297,34 @@ func TestRun_SaysWhyItHasNoFirstResultAfter10Seconds(t *testing.T) {
 		})
 	}
 }
+
+// revokedSource refuses its watch for good after a minute.
+type revokedSource struct{ *source }
+
+func (s revokedSource) WatchRegistrations(
+	ctx context.Context, f *model.RegistrationFilter, o client.WatchOptions, each func(client.Event) error,
+) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	_ = s.source.WatchRegistrations(ctx, f, o, each)
+	return model.Errorf(model.Forbidden, "the key was revoked")
+}
+
+func TestRun_SetsTheMetricWhenItsWatchIsRefusedForGood(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := keep(t, addresses)
+		k.source.set(at("10.0.0.1"))
+		options := render.Options{Log: slog.New(slog.DiscardHandler), MetricsFile: filepath.Join(k.dir, "metrics")}
+		renderer, err := render.New(revokedSource{k.source}, []render.Target{k.target}, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		err = renderer.Run(t.Context(), client.WatchOptions{})
+
+		if model.CodeOf(err) != model.Forbidden {
+			t.Errorf("it ended with %v", err)
+		}
+		runningRender{k}.wantAfter(0, rendered{File: "10.0.0.1 ", IsFailing: true})
+	})
+}

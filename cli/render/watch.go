@@ -35,7 +35,7 @@ const slowStart = 10 * time.Second
 // hooks are used.
 //
 // With a StreamSource, the files keep the expired entries of a muster cluster until 30 s after that cluster has
-// published again, and at most for 24 hours.
+// published again, and at most for 24 hours. They drop such an entry at once if another cluster publishes its name.
 func (r *Renderer) Run(ctx context.Context, o client.WatchOptions) (err error) {
 	if err := r.open(); err != nil {
 		return err
@@ -45,7 +45,13 @@ func (r *Renderer) Run(ctx context.Context, o client.WatchOptions) (err error) {
 	r.whole = r.whole || f.stream != nil
 	o.Since, o.FromNow, o.StartOver = "", false, true
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return r.source.WatchRegistrations(ctx, nil, r.withConnectionHooks(o, f), f.take) })
+	g.Go(func() error {
+		err := r.source.WatchRegistrations(ctx, nil, r.withConnectionHooks(o, f), f.take)
+		if ctx.Err() != nil {
+			return err
+		}
+		return errors.Join(err, r.metrics.noteConnection(false)) // as after a revoked key: the files go stale now
+	})
 	g.Go(func() error { return r.explainSlowStart(ctx, f) })
 	g.Go(func() error { return r.keep(ctx, f) })
 	return g.Wait()

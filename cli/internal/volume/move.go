@@ -63,6 +63,8 @@ func (move Move) await(ctx context.Context, cli *kit.CLI, m *model.ProjectMove) 
 
 func (move Move) print(w io.Writer, m *model.ProjectMove) {
 	switch {
+	case len(m.Replicas)+len(m.Volumes) == 0 && m.SwitchedAt != nil:
+		_, _ = fmt.Fprintf(w, "%s is now on %s, which had its volumes already\n", move.Name, m.To)
 	case len(m.Replicas)+len(m.Volumes) == 0:
 		_, _ = fmt.Fprintf(w, "%s has nothing to move to %s\n", move.Name, m.To)
 	case m.SwitchedAt != nil:

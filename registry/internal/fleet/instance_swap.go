@@ -208,6 +208,22 @@ func attach(v View, i *model.Instance) {
 	editRoot(i).Resume = false
 	volumes.SetMountsUnknown(i, false) // only a person starts such an instance
 	if i.Generation == i.Root.Since {
-		i.Machine = fmt.Sprintf("%s-%s-r%d-%[3]d", state.ShortID(v.Meta().ClusterUID), i.ID, i.Generation)
+		i.Machine = fmt.Sprintf("%s-%d", unusedDiskName(v, i), i.Generation)
 	}
+}
+
+// unusedDiskName returns the name for the new container of a persistent instance. After a restore of the server, the node
+// may have a container of the lost history with the usual name. Reports would then be taken for those of that container.
+func unusedDiskName(v View, i *model.Instance) string {
+	isTaken := map[string]bool{}
+	for other := range v.InstancesOn(i.NodeUID) {
+		if other.ID != i.ID {
+			isTaken[core.DiskName(other.Machine)] = true
+		}
+	}
+	name := fmt.Sprintf("%s-%s-r%d", state.ShortID(v.Meta().ClusterUID), i.ID, i.Generation)
+	for isTaken[name] {
+		name += "x"
+	}
+	return name
 }

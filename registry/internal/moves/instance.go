@@ -8,6 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/claims"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -28,8 +29,22 @@ func (r *Area) StartInstance(ctx context.Context, in model.MoveInstanceInput) (*
 		if err != nil {
 			return nil, err
 		}
+		if i := v.AnyInstance(m.Instance); isBehindItsVolumes(v, i, m) {
+			r.uses.Fleet.Detach(v, w, i, m.Target)
+			m.Status, m.StatusReason = model.MoveSucceeded, "its volumes were on "+string(m.To)+" already"
+			m.SwitchedAt, m.EndedAt = &m.CreatedAt, &m.CreatedAt
+			return m, nil
+		}
 		return m, r.Begin(v, w, m, model.PrincipalOf(ctx).Actor().Name)
 	})
+}
+
+// isBehindItsVolumes reports whether the target of a planned move has all volumes of an instance, but not the instance.
+// That happens if the server is restored from a backup that is older than an earlier move.
+func isBehindItsVolumes(v View, i *model.Instance, m *state.Move) bool {
+	copiesNothing := m.Status == model.MovePlanned && len(m.Volumes) == 0
+	home := core.ValueOrZero(v.VolumeRecord(i.Root.Volume)).Home
+	return copiesNothing && i.HasEnded() && i.NodeUID != m.Target && home == m.Target
 }
 
 // PlanInstance returns the PLANNED move of an instance, or the same one in progress.

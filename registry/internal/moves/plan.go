@@ -118,7 +118,11 @@ func whyNoTransfer(n *model.Node) string {
 
 // addVolume adds a volume to a move if it is on a node that is left.
 func (r *Area) addVolume(v View, m *state.Move, name string) error {
-	homes := volumes.HomeNodes(v, &model.Instance{Volumes: []model.VolumeMount{{Name: name}}})[name]
+	user := &model.Instance{Volumes: []model.VolumeMount{{Name: name}}}
+	if moved := v.AnyInstance(m.Instance); moved != nil && moved.HasEnded() {
+		user.ID = moved.ID // its own node counts only if that has the volume
+	}
+	homes := volumes.HomeNodes(v, user)[name]
 	isOnLeftNode := slices.ContainsFunc(homes, func(n *model.Node) bool { return leaves(m, n) })
 	if !isOnLeftNode && m.From != "" {
 		return nil

@@ -212,3 +212,33 @@ func TestRecoverInstance_OnTheSuccessorOfAForgottenNode(t *testing.T) {
 		}
 	})
 }
+
+// The server is restored from a backup that is older than a move. So it has the instance on n1, while the volumes are on
+// n2, where a container of the lost history has the name that the next start would choose.
+func TestRestoredServer_AnInstanceFollowsItsVolumesByAMove(t *testing.T) {
+	withRoot(t, func(t *testing.T, f rootCluster) {
+		f.move("n2")
+		f.Advance(30 * time.Second)
+		f.must(f.StopInstance(fixture.Ctx, "i-1"))
+		var twin *model.Instance
+		fixture.Commit(t, f.Registry, func(v state.View, w *state.Writes) error {
+			twin = f.dev().Clone()
+			twin.ID, twin.Name, twin.Root, twin.Volumes = "i-100", "twin", nil, nil
+			twin.Status, twin.Reserved = model.Unknown, false
+			w.Instance(twin, "")
+			atBackup := f.dev().Clone()
+			atBackup.NodeUID, atBackup.Generation = f.Machines[0].UID, twin.Generation-1
+			w.Instance(atBackup, "")
+			return nil
+		})
+		f.refusal("run muster instance move i-1 --to n2")(f.StartInstance(fixture.Ctx, "i-1"))
+
+		f.move("n2")
+		f.must(f.StartInstance(fixture.Ctx, "i-1"))
+
+		f.want("RUNNING n2 newer newer")
+		if f.dev().Machine == twin.Machine {
+			t.Errorf("both containers are named %s", twin.Machine)
+		}
+	})
+}

@@ -44,8 +44,8 @@ func TestUp_DoesNotAdviseStartFirstForAServiceWithData(t *testing.T) {
 	c.muster(exit.OK, "up --plan", "stops first", "not start-first")
 }
 
-// The domain returns from a proxy to web, whose old release was deployed behind that proxy. So it is closed until the new
-// release runs. A deployment of yet another release leaves it closed, and must not report a success.
+// The domain returns from a proxy to web, whose old release was deployed behind that proxy. So it is closed until the
+// new release runs. A deployment of yet another release leaves it closed, and must not report a success.
 func TestDeploy_FailsWhileItsDomainStaysClosed(t *testing.T) {
 	const service = "  %s: {image: stand-in, command: %[1]s shop 200 %s, healthcheck: {disable: true},\n" +
 		"    x-muster: {stable_for: %s, drain_for: 0s, hosts: [%s]}}\n"

@@ -129,7 +129,8 @@ func (e Explainer) recentRestore(app *model.App, records []*model.VolumeRecord) 
 // either the restored one, or was made of the restored data.
 func (w answer) adviseOnRestoredData(restore *model.VolumeJob) {
 	first := restore.Volumes[0]
-	w.because("%s was restored from the backup %s at %s", first.As, first.Backup, restore.EndedAt.UTC().Format(time.RFC3339))
+	restoredAt := restore.EndedAt.UTC().Format(time.RFC3339)
+	w.because("%s was restored from the backup %s at %s", first.As, first.Backup, restoredAt)
 	w.advise(model.Remedy{
 		Title:   "Choose another backup",
 		Text:    "only if the log shows damaged data, restore an older backup; to list them: %s",

@@ -212,8 +212,9 @@ func attach(v View, i *model.Instance) {
 	}
 }
 
-// unusedDiskName returns the name for the new container of a persistent instance. After a restore of the server, the node
-// may have a container of the lost history with the usual name. Reports would then be taken for those of that container.
+// unusedDiskName returns the name for the new container of a persistent instance. After a restore of the server, the
+// node may have a container of the lost history with the usual name. Reports about the new container would then be taken
+// for reports about that one.
 func unusedDiskName(v View, i *model.Instance) string {
 	isTaken := map[string]bool{}
 	for other := range v.InstancesOn(i.NodeUID) {

@@ -48,8 +48,8 @@ func shieldedNames(v View) (names []string) {
 	return names
 }
 
-// ClosedForGood returns a shielded host of a project that no rollout will open, as NAME[/PATH]. It returns "" if there is
-// none.
+// ClosedForGood returns a shielded host of a project that no rollout will open, as NAME[/PATH]. It returns "" if there
+// is none.
 func ClosedForGood(v View, project string) string {
 	for _, d := range deferredIn(v, project) {
 		if d.isShielded() && d.isOvertaken(v) {

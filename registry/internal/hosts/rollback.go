@@ -13,12 +13,12 @@ import (
 // present settings of that host. A return to that release then exposes nothing new, whatever the host was like when the
 // release was deployed.
 func HasServed(v View, a *model.App, release int, key string) bool {
+	row := storedHosts.Row(v, key)
+	if row == nil || isShielded(storedHosts.Get(v, key)) {
+		return false
+	}
 	if isSameCode(v, a, release, a.CurrentRelease) {
 		return true
-	}
-	row := storedHosts.Row(v, key)
-	if row == nil {
-		return false
 	}
 	changed := state.ObservationOf(row).Settings
 	for _, other := range v.Releases(a.ID) {

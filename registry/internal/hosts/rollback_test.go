@@ -93,6 +93,20 @@ func TestRollback_ReturnsAPinnedDomainToTheProxy(t *testing.T) {
 	})
 }
 
+// The failed update has removed the proxy, and has left its pinned domain closed at web.
+func TestRollback_ReturnsAClosedPinnedDomainToTheProxy(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(pinned(composeFile("web=open", "proxy | shop.localhost")))
+		s.Apply(pinned(composeFile("web=bad | shop.localhost")))
+		s.Reach(model.ProjectFailed, "stays closed")
+
+		rollBack(s)
+
+		s.Reach(model.ProjectRunning, "")
+		wantHosts(t, s, "proxy shop.localhost")
+	})
+}
+
 func TestRollback_OfOneAppDoesNotExposeItsReleaseFromBehindTheProxy(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web=open", "proxy | shop.localhost"))

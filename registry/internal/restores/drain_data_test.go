@@ -51,8 +51,8 @@ func TestDrain_AfterTheDeadlineOnlyAMovedInstanceRuns(t *testing.T) {
 	}
 }
 
-// The deadline has stopped the instance only until its move. If that move fails, the instance is in an outage, and starts
-// again as soon as it can.
+// The deadline has stopped the instance only until its move. If that move fails, the instance is in an outage, and
+// starts again as soon as it can.
 func TestDrain_AnInstanceWhoseMoveFailsAfterTheDeadlineIsAnOutage(t *testing.T) {
 	for name, c := range map[string]struct {
 		repair func(rootCluster)

@@ -135,16 +135,16 @@ func TestNATS_RenderKeepsTheEntriesOfAStoppedServer(t *testing.T) {
 	events.await(`"type":"SYNCED"`)
 	renders.await("entries=1")
 
-	f.publish(nats.Header{"Muster-Origin": {"c-1"}, "Nats-TTL": {"1s"}}, 2)
+	f.publish(nats.Header{"Muster-Origin": {"c-1"}, "Nats-TTL": {"1s"}}, 3) // the port is also the priority
 	events.await(`"reason":"MaxAge"`)
 	renders.await("its server is probably down")
-	f.publish(byOthers(), 3)
+	f.publish(byOthers(), 2) // no backup of the expired entry, which would take its place
 	renders.await("entries=3")
 	f.wantFile("1 2 3 ")
 
 	f.publish(byMuster(), 1)
 	renders.await("publishes again")
-	f.publish(asMarker(), 3)
+	f.publish(asMarker(), 2)
 	events.await(`"reason":"Remove"`)
 	events.mu.Lock()
 	defer events.mu.Unlock()

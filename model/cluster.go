@@ -206,7 +206,7 @@ const (
 	// RecordDamaged: a file of the agent about an instance is unreadable and could not be restored.
 	RecordDamaged = "RECORD_DAMAGED"
 	// DiskFull: less than 5 % and less than 1 GiB of the node's disk are free, or too few inodes. It gets no new
-	// instances.
+	// instances, except to replace a replica whose volumes it has.
 	// It is critical once instances can no longer write.
 	DiskFull = "DISK_FULL"
 	// MountFull: an instance writes to a full file system other than the node's disk. Object is the instance.

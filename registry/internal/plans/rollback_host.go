@@ -126,7 +126,7 @@ func (t *Target) withoutFailedAuthentication(v View, now, former model.HostInput
 	if service == nil || service.Member == nil || cmp.Or(project, t.Name) != t.Name {
 		return now
 	}
-	hasNeverWorked := t.lacks(name) && service.CurrentRelease == 0
+	hasNeverWorked := t.lacks(name) && service.TargetRelease == 0 // its first release has failed
 	hasOtherPort := former.ForwardAuth != nil && withoutPort(*former.ForwardAuth) == withoutPort(*now.ForwardAuth)
 	switch {
 	case hasNeverWorked:

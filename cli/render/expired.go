@@ -87,10 +87,10 @@ func (x *expiredEntries) dropReplaced(live map[string]*model.Entry) {
 	if len(x.byKey) == 0 {
 		return
 	}
-	worstPriority, originAt := map[entryName]map[lifetime]int{}, map[string]string{}
+	worstPriority, originAt := map[string]map[lifetime]int{}, map[string]string{}
 	for _, entry := range live {
 		originAt[socketOf(entry)] = entry.Origin
-		name := nameOf(entry)
+		name := serviceOf(entry)
 		if worstPriority[name] == nil {
 			worstPriority[name] = map[lifetime]int{}
 		}
@@ -100,7 +100,7 @@ func (x *expiredEntries) dropReplaced(live map[string]*model.Entry) {
 		if origin, isUsed := originAt[socketOf(kept.Entry)]; isUsed && origin != kept.Origin {
 			delete(x.byKey, key)
 		}
-		for other, priority := range worstPriority[nameOf(kept.Entry)] {
+		for other, priority := range worstPriority[serviceOf(kept.Entry)] {
 			isOfOtherCluster := other.origin != "" && other.origin != kept.Origin
 			isLastingBackup := priority > kept.Priority && other != lifetimeOf(kept.Entry)
 			if isOfOtherCluster || isLastingBackup {
@@ -109,11 +109,6 @@ func (x *expiredEntries) dropReplaced(live map[string]*model.Entry) {
 		}
 	}
 }
-
-// entryName is what clients look up.
-type entryName struct{ cluster, protocol, service string }
-
-func nameOf(e *model.Entry) entryName { return entryName{e.Cluster, e.Protocol, e.Service} }
 
 // lifetime is equal for entries that expire together when their server stops.
 type lifetime struct {

@@ -17,8 +17,8 @@ const (
 // NoAuthService begins the name of a forward authentication that is untranslated because the file lacks its service.
 const NoAuthService = "no-service."
 
-// OldRelease is in the list Withheld of a host whose app still has a release that was deployed while another app had the
-// host. That release may have turned off its own login, because it expects a proxy in front.
+// OldRelease is in the list Withheld of a host that answers 403 until its app has replaced an old release. That release
+// was deployed behind a proxy, so direct visitors might reach it without any login.
 const OldRelease = "old-release"
 
 // WithheldFor marks a withheld host in the changes of a plan.

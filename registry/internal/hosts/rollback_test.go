@@ -9,8 +9,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/test/fixture"
 )
 
-// The new web has a login of its own, so its owner lifts the restrictions although the worker has failed. The rollback
-// brings back the old web, which needs them.
+// An update gives web a built-in login, and fails in the worker. The operator lifts the domain's restrictions by hand.
+// A rollback must restore those restrictions, because the old web has no login.
 func TestRollback_RestoresTheRestrictionsThatWereLiftedForTheNewCode(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web=old | shop.localhost login office", "worker"))

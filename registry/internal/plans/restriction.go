@@ -53,7 +53,8 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 		for _, gap := range hosts.AuthGaps(v) {
 			isOld := slices.ContainsFunc(gaps, func(old hosts.AuthGap) bool { return old.Key == gap.Key })
 			outlastsRollback := c.rollbackOf > 0 && slices.Contains(keys, gap.Key)
-			if isOld && !outlastsRollback || !routes.Serves(gap.Key) {
+			isWorthReporting := !isOld || outlastsRollback
+			if !isWorthReporting || !routes.Serves(gap.Key) {
 				continue
 			}
 			if c.rollbackOf > 0 && !isOld {

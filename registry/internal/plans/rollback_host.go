@@ -96,8 +96,8 @@ func changesCode(v View, m *member) bool {
 
 // keepPinnedHost leaves a pinned host as it is now, except for what would expose the old code or admit nobody.
 //
-// With isNewForOldCode, the host gets back the kinds of restriction that it has lost since the restored version. They
-// were lifted for the new code, and the old code may have no login of its own.
+// isNewForOldCode says that the restored code has never served the host with its present settings. That code may rely
+// on the ingress for its login, so the host then regains the login and the allowed networks of the restored version.
 func (t *Target) keepPinnedHost(v View, owner *member, now, former model.HostInput, isNewForOldCode bool) {
 	next := t.withoutFailedAuthentication(v, now, former)
 	hasLostItsOnlyAuthentication := authenticates(now) && !authenticates(next)
@@ -114,9 +114,9 @@ func (t *Target) keepPinnedHost(v View, owner *member, now, former model.HostInp
 
 func authenticates(h model.HostInput) bool { return len(h.Logins) > 0 || h.ForwardAuth != nil }
 
-// withoutFailedAuthentication returns the present form of a host. It leaves out a forward authentication that could
-// admit nobody after the rollback, if the former host has an authentication to take its place. That is so if its service
-// has never worked and is removed, or returns to a release with another port.
+// withoutFailedAuthentication returns the present form of a host. If the former host had an authentication, it
+// corrects a forward authentication that would admit nobody after the rollback. It drops the URL of a service whose first
+// release has failed and that the rollback removes. It restores the former URL if only the port differs.
 func (t *Target) withoutFailedAuthentication(v View, now, former model.HostInput) model.HostInput {
 	if now.ForwardAuth == nil || !authenticates(former) {
 		return now

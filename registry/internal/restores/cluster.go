@@ -125,7 +125,7 @@ func noBackupText(v View, name string) string {
 	return text
 }
 
-// failedRestoreText offers the backup before the one that could not be restored, unless only disk space was missing.
+// failedRestoreText describes a failed restore. It advises the next older backup, unless the node's disk was full.
 func failedRestoreText(v View, name string, j *model.VolumeJob) string {
 	text := "the volume " + name + " was not restored: " + j.StatusReason
 	known := slices.DeleteFunc(slices.Clone(backups.Of(v, name)), func(b model.VolumeBackup) bool { return b.Former })

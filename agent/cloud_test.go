@@ -317,7 +317,7 @@ func (c *cloud) start(id model.InstanceID) bool {
 }
 
 func (c *cloud) restart(id model.InstanceID) bool {
-	return c.change(id, model.WantRunning, model.Provisioning, model.Running)
+	return c.change(id, model.WantRunning, model.Provisioning, model.Running, model.Provisioning)
 }
 
 func (c *cloud) terminate(id model.InstanceID) bool {

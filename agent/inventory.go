@@ -61,12 +61,18 @@ func (s *reportSource) reportDisk(group *diskGroup, current step) []model.Instan
 }
 
 // reportPending returns the report of a wanted generation that has no machine yet; nil: it has one, or needs none.
+//
+// A launch in progress counts as a live machine, although the driver may not list it yet. Otherwise the registry would
+// conclude that the instance has ended, and give its address and its volumes to another one.
 func (s *reportSource) reportPending(group *diskGroup, current step) *model.InstanceReportInput {
 	assignment := group.wanted
-	if assignment == nil || assignment.Ended || assignment.Desired == model.WantTerminated {
+	if assignment == nil || assignment.Ended {
 		return nil
 	}
 	starting := current.startsMachine()
+	if assignment.Desired == model.WantTerminated && !starting {
+		return nil
+	}
 	newest := group.newest()
 	hasMachine := newest != nil && newest.Spec.Generation >= assignment.Generation
 	isStillStarting := hasMachine && starting && current.machine == newest.Spec.Machine
@@ -96,7 +102,7 @@ func (s *reportSource) reportPending(group *diskGroup, current step) *model.Inst
 		report.Reason = "waiting until its previous run has shut down"
 	case reason != "":
 		report.Status, report.Reason = model.Failed, reason
-	case assignment.Desired == model.WantStopped && group.hasLiveMachine():
+	case assignment.Desired == model.WantStopped && (starting || group.hasLiveMachine()):
 		report.Status = model.Stopping // an earlier generation has not ended yet
 	case assignment.Desired == model.WantStopped:
 		report.Status, report.Reason = model.Stopped, "stopped before it was launched"

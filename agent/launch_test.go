@@ -82,6 +82,79 @@ func TestAgent_ReportsProvisioningWhileItLaunches(t *testing.T) {
 	})
 }
 
+// slowToList is a driver that lists a machine only a minute after its launch has begun.
+type slowToList struct{ driver.Driver }
+
+func (d slowToList) Launch(ctx context.Context, spec driver.Spec) (driver.Status, error) {
+	pause(ctx, time.Minute)
+	return d.Driver.Launch(ctx, spec)
+}
+
+// The server gives the address and the volumes of a terminated instance to the next one.
+func TestAgent_ConfirmsATerminationOnlyAfterTheLaunchInProgress(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		w.wrap = func(d driver.Driver) driver.Driver { return slowToList{d} }
+		a := w.start()
+		id := w.cloud.launch()
+		a.nudgeNow(w, id)
+		pass(time.Second)
+
+		w.cloud.terminate(id)
+		pass(30 * time.Second)
+
+		w.want(id, model.Terminating)
+		pass(time.Minute)
+		w.want(id, model.Terminated)
+		if left := w.host.Machines(); len(left) > 0 {
+			t.Errorf("the node still has %v", left)
+		}
+	})
+}
+
+func TestAgent_ConfirmsAStopOnlyAfterTheLaunchOfAnEarlierGeneration(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		w.wrap = func(d driver.Driver) driver.Driver { return slowToList{d} }
+		w.start()
+		id := w.cloud.launch()
+		pass(20 * time.Second)
+
+		w.cloud.restart(id)
+		w.cloud.stop(id)
+		pass(20 * time.Second)
+
+		w.want(id, model.Stopping)
+		pass(time.Minute)
+		w.want(id, model.Stopped)
+	})
+}
+
+func TestAgent_DropsAQueuedLaunchThatIsNoLongerWanted(t *testing.T) {
+	for name, end := range map[string]func(*cloud, model.InstanceID) bool{
+		"stopped":    (*cloud).stop,
+		"terminated": (*cloud).terminate,
+	} {
+		t.Run(name, func(t *testing.T) {
+			play(t, func(t *testing.T, w *world) {
+				w.host.OnLaunch(func(ctx context.Context, _ driver.Spec) error { pause(ctx, time.Minute); return nil })
+				w.start()
+				for range 4 { // as many as are launched at once
+					w.cloud.launch()
+				}
+				pass(15 * time.Second)
+				queued := w.cloud.launch()
+				pass(15 * time.Second)
+
+				end(w.cloud, queued)
+				pass(5 * time.Minute)
+
+				if launches := w.host.Launches("k3f9-i-5-1"); launches != 0 {
+					t.Errorf("the instance was launched %d times after it was %s", launches, name)
+				}
+			})
+		})
+	}
+}
+
 func TestAgent_LaunchesAFewAtOnceAndBeatsMeanwhile(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		var now, most atomic.Int64

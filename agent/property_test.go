@@ -23,13 +23,18 @@ type judge struct {
 	cloud *cloud
 	dead  atomic.Bool
 	fail  *atomic.Int64 // how many of the next removals and stops fail
+	slow  time.Duration // the time of a launch before the driver lists its machine
 }
 
 var errDead = errors.New("this agent has been killed")
 
 func (j *judge) Launch(ctx context.Context, spec driver.Spec) (driver.Status, error) {
+	pause(ctx, j.slow)
 	if j.dead.Load() {
 		return driver.Status{}, errDead
+	}
+	if status := j.cloud.status(model.InstanceID(spec.Instance)); status == model.Terminated || status == model.Stopped {
+		j.cloud.with(func() { j.cloud.fault("%s is launched while its instance is %s", spec.Machine, status) })
 	}
 	all, err := j.List(ctx)
 	if err != nil {
@@ -115,11 +120,12 @@ type history struct {
 	judge *judge
 	fail  atomic.Int64
 	boots int
+	slow  time.Duration
 }
 
 func (h *history) begin() {
 	h.wrap = func(d driver.Driver) driver.Driver {
-		h.judge = &judge{Driver: d, cloud: h.cloud, fail: &h.fail}
+		h.judge = &judge{Driver: d, cloud: h.cloud, fail: &h.fail, slow: h.slow}
 		return h.judge
 	}
 	h.agent = h.start()
@@ -262,9 +268,9 @@ func TestAgent_ConvergesIfAnInstanceIsUnassignedDuringAReboot(t *testing.T) {
 // faultsOf plays a plan on a host whose launches take a given time. It returns the faults with the log, or "".
 func faultsOf(t *testing.T, slow time.Duration, plan []event) (faults string) {
 	play(t, func(t *testing.T, w *world) {
-		h := &history{world: w}
+		h := &history{world: w, slow: slow / 2}
 		w.host.OnLaunch(func(ctx context.Context, _ driver.Spec) error {
-			pause(ctx, slow)
+			pause(ctx, slow/2)
 			return ctx.Err()
 		})
 		h.begin()

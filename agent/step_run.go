@@ -42,9 +42,11 @@ func (a *Agent) runStep(ctx, stepCtx context.Context, slots chan struct{}, disk 
 	case <-ctx.Done():
 		return
 	}
-	// A disk may have gone while the step waited for its slot. The next pass then finds out.
+	// While the step waited for its slot, a disk may have gone or the instance may have been stopped. The next pass then
+	// finds out.
 	confirmed, _ := a.volumes.PrepareLaunch(ctx, step.wanted, step.verb == relaunch)
-	if !confirmed || ctx.Err() != nil {
+	isOutdated := step.startsMachine() && !a.wants(step.machine)
+	if !confirmed || isOutdated || ctx.Err() != nil {
 		<-slots
 		return
 	}

@@ -72,7 +72,7 @@ func TestVerdict_ACrashIsToldBriefly(t *testing.T) {
 	runComposeSteps(t, site, crashingProject, []composeStep{
 		{`cp '` + recorded + `' crash && END=0 muster up --wait`, exitOK, "COMPLETED"},
 		{`END=1 muster up --wait 2>&1 | tee out && test $(wc -l <out) -le 22 && grep -q 'status 1: .*"mailed"' out`, exitOK, "FAILED"},
-		{`END=2 c up -d 2>&1 | grep 'migrate-1 | '`, exitOK, `column "mailed"`},
+		{`END=2 c up -d`, exitFailure, `migrate-1 | error: column "mailed"`},
 	})
 }
 

@@ -1,7 +1,6 @@
 package hosts
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
@@ -30,12 +29,11 @@ func HasServed(v View, a *model.App, release int, key string) bool {
 	return false
 }
 
-// CheckRollback examines the pages at which visitors would newly reach an earlier release of an app without a login. It
-// returns CONFLICT if another app had their domain when that release was deployed, because only a rollback of the whole
-// project returns the domain too. It only warns if the pages had a restriction that their owner has lifted since.
-func CheckRollback(v View, a *model.App, release int) (warnings []model.Warning, _ error) {
+// CheckRollback returns CONFLICT if visitors would newly reach an earlier release of an app without the proxy or the
+// restriction behind which that release was deployed. Only a rollback of the whole project brings those back too.
+func CheckRollback(v View, a *model.App, release int) error {
 	if isSameCode(v, a, release, a.CurrentRelease) {
-		return nil, nil
+		return nil
 	}
 	keys := keysOfOwner(v, a.ID)
 	if version := firstVersionWith(v, a, release); version != nil {
@@ -49,20 +47,16 @@ func CheckRollback(v View, a *model.App, release int) (warnings []model.Warning,
 			continue
 		}
 		if former.AppName != a.Name && !authenticates(now) {
-			return nil, model.Errorf(model.Conflict, "release %d of %s was deployed while %s had %s, so it may lack a login: "+
+			return model.Errorf(model.Conflict, "release %d of %s was deployed while %s had %s, so it may lack a login: "+
 				"run muster project rollback %s, or first give that domain a login",
 				release, a.Name, former.AppName, key, a.Project)
 		}
 		if lost := describeLostRestriction(former, now); lost != "" {
-			warnings = append(warnings, model.Warning{
-				Code:        model.WarnPathOpened,
-				Message:     fmt.Sprintf("release %d was deployed behind %s, which %s no longer has", release, lost, key),
-				Avoid:       "run muster project rollback " + a.Project + ", which restores that restriction too",
-				Acknowledge: "do nothing",
-			})
+			return model.Errorf(model.Conflict, "release %d of %s was deployed behind %s, which %s no longer has: "+
+				"run muster project rollback %s, or first restore that restriction", release, a.Name, lost, key, a.Project)
 		}
 	}
-	return warnings, nil
+	return nil
 }
 
 // describeLostRestriction names a kind of restriction that a host has lost entirely, or returns "".

@@ -124,16 +124,40 @@ func TestRollback_OfOneAppDoesNotExposeItsReleaseFromBehindTheProxy(t *testing.T
 	})
 }
 
-func TestRollback_OfOneAppWarnsOfALoginThatWasLiftedSince(t *testing.T) {
+func TestRollback_OfOneAppNeedsTheLoginThatWasLiftedSince(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web=old | shop.localhost login"))
 		s.Up(composeFile("web=new | shop.localhost"))
 
-		rollback, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
+		_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
 
-		fixture.NoError(t, err)
-		s.Has(rollback.Warnings, "release 1 was deployed behind a login, which shop.localhost no longer has")
+		fixture.WantCode(t, err, model.Conflict)
+		fixture.WantText(t, err, "release 1 of web was deployed behind a login, which shop.localhost no longer has")
 	})
+}
+
+// The refusal names both ways.
+func TestRollback_ReturnsToTheOldCodeTogetherWithItsLogin(t *testing.T) {
+	for name, takeBack := range map[string]func(*testing.T, *fixture.Shop){
+		"of the project": func(_ *testing.T, s *fixture.Shop) { rollBack(s) },
+		"of the app, with the login restored first": func(t *testing.T, s *fixture.Shop) {
+			login := hostInput("shop.localhost login")
+			deployApp(t, s, model.DeployAppInput{Project: "shop", Name: "web", Hosts: []model.HostInput{login}})
+			_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
+			fixture.NoError(t, err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+				s.Up(composeFile("web=old | shop.localhost login"))
+				s.Up(composeFile("web=new | shop.localhost"))
+
+				takeBack(t, s)
+
+				wantHosts(t, s, "web shop.localhost login")
+			})
+		})
+	}
 }
 
 // The old web expects a login in front of it, and the ingress now provides one.
@@ -251,15 +275,15 @@ func TestRollback_LeavesADomainThatTheOldCodeHasServed(t *testing.T) {
 	}
 }
 
-func TestRollback_OfOneAppWarnsOfAProtectedPathThatWasRemovedSince(t *testing.T) {
+func TestRollback_OfOneAppNeedsTheProtectedPathThatWasRemovedSince(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
 		s.Up(composeFile("web=old | shop.localhost, shop.localhost/admin login"))
 		s.Up(composeFile("web=new | shop.localhost"))
 
-		rollback, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
+		_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/web"})
 
-		fixture.NoError(t, err)
-		s.Has(rollback.Warnings, "behind a login, which shop.localhost/admin no longer has")
+		fixture.WantCode(t, err, model.Conflict)
+		fixture.WantText(t, err, "behind a login, which shop.localhost/admin no longer has")
 	})
 }
 

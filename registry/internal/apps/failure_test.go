@@ -1,6 +1,7 @@
 package apps_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -188,6 +189,62 @@ func TestFailure_OfASingleAppEndsWithARestart(t *testing.T) {
 		s.Advance(time.Minute)
 
 		s.HasProblems()
+	})
+}
+
+// failReleases lets the replicas of some releases fail from now on.
+func failReleases(f *fixture.Cluster, numbers ...int) {
+	f.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
+		for k, r := range m.Services {
+			fails := slices.Contains(numbers, f.View().Service(r.ID).Replica.Release)
+			fixture.ApplyBehaviour(&m.Services[k], fixture.When(fails, "fail"))
+		}
+	}
+}
+
+// Release 2 has failed. Three new values of a secret make the releases 3 to 5, of which 4 fails too.
+func TestFailure_OfASingleAppOutlastsNewSecrets(t *testing.T) {
+	t.Parallel()
+	for name, accept := range map[string]func(*testing.T, *fixture.Cluster){
+		"until a restart": func(t *testing.T, f *fixture.Cluster) {
+			_, err := f.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "web"})
+			fixture.NoError(t, err)
+		},
+		"until a deployment without changes": func(_ *testing.T, f *fixture.Cluster) { f.MustDeploy(model.DeployAppInput{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithPassword(t, func(t *testing.T, f *fixture.Cluster) {
+				failReleases(f, 2, 4)
+				f.MustDeploy(model.DeployAppInput{Env: model.Map{"A": "broken"}})
+				f.Advance(20 * time.Second)
+
+				for _, value := range []string{"second", "wrong", "third"} {
+					fixture.SetSecret(t, f.Registry, "pw", value)
+					f.Advance(20 * time.Second)
+				}
+
+				f.GetsPassword(t, "third")
+				f.Is(model.AppRunning, "release 2 has failed, and release 5 runs")
+				accept(t, f)
+				f.Advance(20 * time.Second)
+				fixture.Equal(t, "the reason afterwards", "", f.Seen(fixture.Ctx).App("web").StatusReason)
+			})
+		})
+	}
+}
+
+func TestFailure_BecauseOfAWrongSecretEndsWithTheRightOne(t *testing.T) {
+	t.Parallel()
+	fixture.WithPassword(t, func(t *testing.T, f *fixture.Cluster) {
+		failReleases(f, 2)
+		fixture.SetSecret(t, f.Registry, "pw", "wrong")
+		f.Advance(20 * time.Second)
+		f.Is(model.AppRunning, "release 2 has failed")
+
+		fixture.SetSecret(t, f.Registry, "pw", "right")
+
+		f.GetsPassword(t, "right")
+		fixture.Equal(t, "the reason", "", f.Seen(fixture.Ctx).App("web").StatusReason)
 	})
 }
 

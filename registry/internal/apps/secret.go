@@ -65,12 +65,26 @@ func (r *Area) rollOutSecret(v View, w *Writes, in model.SetSecretInput, id, act
 		if !a.RollsOut() { // otherwise it is still the deployment or the restart that it was
 			release.RestartOf = target.Number
 		}
-		r.addRelease(v, w, a, release, actor)
+		r.addRelease(v, w, a, release, actorOfSecret(v, a, actor))
 		a.Paused = before.Paused
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling out the secret %s as release %d", in.Name, release.Number))
 		names = append(names, core.AppPath(a))
 	}
 	return names, nil
+}
+
+// actorOfSecret returns the actor for the release that brings a secret to an app. If an update of a single app has failed,
+// that is state.MissedSecretActor, so that the failure lasts. keepFailure does the same for the apps of a project. A release
+// that has failed only because of an earlier value is repaired by the new one.
+func actorOfSecret(v View, a *model.App, requester string) string {
+	failed := v.UnresolvedFailure(a)
+	if failed == nil || a.Member != nil {
+		return requester
+	}
+	if failed.RestartOf == 0 || failed.Actor == state.MissedSecretActor {
+		return state.MissedSecretActor
+	}
+	return requester
 }
 
 // takesSecretNow reports whether a new value of a secret gives an app a release at once.

@@ -242,3 +242,68 @@ func TestRestoredServer_AnInstanceFollowsItsVolumesByAMove(t *testing.T) {
 		}
 	})
 }
+
+// forgetRecovery recovers dev from the lost n1 to n2, and then restores the server from a backup of the time before. So
+// the server has dev as i-1 on n1, and finds the recovered dev on n2 as an UNKNOWN instance, its twin.
+func (s devSite) forgetRecovery() (twin model.InstanceID) {
+	s.must(s.BackUpInstance(fixture.Ctx, model.BackUpInstanceInput{ID: "dev"}))
+	s.Lose(0)
+	s.Stop()
+	putBack := fixture.Snapshot(s.t, s.Dir)
+	s.ReopenServer(s.t, fixture.Setup{})
+	_, err := s.RecoverInstance(fixture.Ctx, model.RecoverInstanceInput{ID: "dev"})
+	fixture.NoError(s.t, err)
+	s.Advance(time.Minute)
+	s.write("dev", "second")
+	report := s.Reports[0]
+	report.Instances[0].Name, report.Instances[0].Volumes = "dev", s.named("dev").Volumes
+	s.Stop()
+	putBack()
+	s.RestoreServer(s.t)
+	s.Sequence++
+	report.Sequence = s.Sequence
+	_, _, err = s.ReportInstances(fixture.Ctx, report)
+	fixture.NoError(s.t, err)
+	return s.named("dev").ID
+}
+
+func TestRestoredServer_RecoversAnInstanceBesideItsTwinOnlyWithConsent(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		twin := s.forgetRecovery()
+
+		_, err := s.RecoverInstance(fixture.Ctx, model.RecoverInstanceInput{ID: "i-1"})
+
+		fixture.WantCode(t, err, model.Conflict)
+		fixture.WantText(t, err, "instance "+string(twin)+" on node n2 has its own volume dev.root")
+		_, err = s.RecoverInstance(fixture.Ctx, model.RecoverInstanceInput{ID: "i-1", EvenIfServing: true})
+		fixture.NoError(t, err)
+	})
+}
+
+func TestRestoredServer_ProtectsAnAdoptedTwinFromARecovery(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		twin := s.forgetRecovery()
+		s.must(s.AdoptInstance(fixture.Ctx, twin))
+
+		_, err := s.RecoverInstance(fixture.Ctx, model.RecoverInstanceInput{ID: "i-1"})
+
+		fixture.WantText(t, err, "instance "+string(twin)+" on node n2 has its own volume dev.root")
+	})
+}
+
+// The refusal of a recovery advises these steps.
+func TestRestoredServer_ContinuesWithTheDataOfATwin(t *testing.T) {
+	withDev(t, func(t *testing.T, s devSite) {
+		twin := s.forgetRecovery()
+		s.must(s.AdoptInstance(fixture.Ctx, twin))
+
+		s.must(s.ForgetNode(fixture.Ctx, "n1"))
+		s.must(s.AcceptVolume(fixture.Ctx, model.AcceptVolumeInput{Name: "dev.root", NodeID: new("n2")}))
+		s.must(s.AcceptVolume(fixture.Ctx, model.AcceptVolumeInput{Name: "home", NodeID: new("n2")}))
+		s.must(s.TerminateInstance(fixture.Ctx, "i-1"))
+
+		s.must(s.RestartInstance(fixture.Ctx, twin))
+		s.must(s.BackUpInstance(fixture.Ctx, model.BackUpInstanceInput{ID: twin}))
+		s.want("dev", "RUNNING dev.root=second home=second")
+	})
+}

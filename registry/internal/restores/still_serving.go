@@ -13,10 +13,13 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// checkNotServing refuses to give up the lost replicas of apps, and lost volumes, while their node still serves. Call
-// it before the mutation, because it asks other nodes.
+// checkNotServing refuses to give up the lost replicas of apps, and lost volumes, while their node still serves, or while
+// another node has an instance with those volumes. Call it before the mutation, because it asks other nodes.
 func (r *Area) checkNotServing(ctx context.Context, owners []*model.App, volumeNames ...string) error {
 	if err := core.RequireAllNodes(ctx); err != nil {
+		return err
+	}
+	if err := checkNoTwin(r.View(), volumeNames); err != nil {
 		return err
 	}
 	for _, n := range lostNodes(r.View(), owners, volumeNames) {
@@ -31,6 +34,42 @@ func (r *Area) checkNotServing(ctx context.Context, owners []*model.App, volumeN
 		return err
 	}
 	return ctx.Err()
+}
+
+// checkNoTwin refuses to replace a lost volume if it has a twin, because the twin has newer data than any backup that the
+// server knows.
+func checkNoTwin(v View, volumeNames []string) error {
+	for _, name := range volumeNames {
+		twin := findTwin(v, name)
+		if twin == nil {
+			continue
+		}
+		err := model.Errorf(model.Conflict, "nothing has changed, because instance %s on node %s has its own volume %s, "+
+			"which may be newer than the backups. To continue with that data, run muster node forget for the lost node, and "+
+			"muster volume accept --node %[2]s for each lost volume. To use a backup anyway, give --acknowledge %[4]s",
+			twin.ID, v.NodeByUID(twin.NodeUID).ID, name, model.WarnAppStillServes)
+		err.Field = model.EvenIfServingField
+		return err
+	}
+	return nil
+}
+
+// findTwin returns an instance that a HEALTHY node has with its own copy of a lost volume, or nil. A server finds such an
+// instance if it is restored from a backup that is older than an earlier recovery of that volume.
+func findTwin(v View, volume string) *model.Instance {
+	if volumes.WhereLost(v, volume) == "" {
+		return nil
+	}
+	home := core.ValueOrZero(v.VolumeRecord(volume)).Home
+	for i := range state.InstancesWith(v, volume) {
+		n := v.NodeByUID(i.NodeUID)
+		hasOwnCopy := n != nil && n.UID != home && n.Status == model.Healthy && n.HasVolume(volume)
+		wasFound := i.Status == model.Unknown || i.RootVolume() == volume // only adoption gives a root a second instance
+		if hasOwnCopy && wasFound {
+			return i
+		}
+	}
+	return nil
 }
 
 // lostNodes returns the nodes that are not HEALTHY, and have replicas of the apps or some of the volumes.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -224,6 +225,29 @@ func TestRecoverAll_NamesWhatIsMissing(t *testing.T) {
 		fixture.NoError(t, err)
 		fixture.Equal(t, "what is missing", 0, len(recoverAll(f, t)))
 		fixture.Equal(t, "the places", "n2 cache, n2 db, n2 hot: empty, n2 media: saved, n2 queue: saved, n2 rows: saved, n2 web, n2 worker", shopPlaces(f))
+	})
+}
+
+// An older backup needs that space too.
+func TestRecoverAll_AdvisesNoOlderBackupIfTheDiskIsFull(t *testing.T) {
+	t.Parallel()
+	withShopBackups(t, func(t *testing.T, f *fixture.Cluster, root string) {
+		f.BackUpShop(t) // so that each volume has an older backup
+		replaceMachines(f, t, root)
+		repository := f.Disks.Repository
+		f.Disks.Repository = func(task *model.VolumeTask, o model.JobVolume, here map[string]string) (model.VolumeResult, error) {
+			found, err := repository(task, o, here)
+			if task.Kind == model.FetchTask { // the disk fills up after the node has chosen the backup
+				err = syscall.ENOSPC
+			}
+			return found, err
+		}
+
+		missing := strings.Join(recoverAll(f, t), "\n")
+
+		if !strings.Contains(missing, "the volume rows was not restored: no space left") || strings.Contains(missing, "--backup") {
+			t.Errorf("want the lack of space and no other backup, got:\n%s", missing)
+		}
 	})
 }
 

@@ -49,6 +49,9 @@ async function click(selector, text = '') {
 // runTab runs the only operation of a tab, or the named one, and waits for a text on the page.
 async function runTab({ tab, operation, shows }) {
   await click('.graphiql-tab-button', tab);
+  // GraphiQL reads the operation's name a moment after the tab's text, and would run the previous name until then.
+  const tabState = `JSON.parse(localStorage['graphiql:tabState'] ?? null)`;
+  await waitFor(`(s => s?.tabs[s.activeTabIndex].operationName)(${tabState}) === '${tab}'`);
   await click('.graphiql-execute-button');
   if (operation) await click('[role=menuitem]', operation);
   await waitFor(`document.body.innerText.includes('${shows}')`);

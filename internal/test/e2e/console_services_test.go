@@ -217,7 +217,8 @@ func (s servicePages) inspectPlayground() {
 	b.shows(".muster-health [role=status]", "Live")
 	b.shows(".graphiql-query-editor", "{")
 	b.do(chromedp.Click(`//button[normalize-space()="Watch"]`))
-	b.shows(".graphiql-query-editor", "subscription")
+	// GraphiQL reads the operation's name a moment after the tab's text, and would run the previous name until then.
+	b.await(`(s => s?.tabs[s.activeTabIndex].operationName)(JSON.parse(localStorage["graphiql:tabState"] ?? null)) === "Watch"`)
 	b.do(chromedp.Click(".graphiql-execute-button"))
 	b.shows(".muster-events", "listening")
 	id := s.registerReporter("queue", 1, model.CheckCritical, "the disk is full")

@@ -205,6 +205,7 @@ func (l *logReader) end() error {
 // step reads one part of the log and yields it. It returns false when there is no more data until the instance changes.
 func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err error) {
 	if i.NodeUID == "" && i.Status == model.Pending {
+		l.pinTail(0)
 		return false, nil
 	}
 	answer, err := l.ask(ctx, i)
@@ -213,6 +214,7 @@ func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err
 	}
 	switch {
 	case answer.Code != nil && *answer.Code == model.NotFound, answer.Ended:
+		l.pinTail(answer.Offset)
 		l.whole = l.whole || answer.Ended
 		if l.place.Generation >= i.Generation {
 			return false, nil
@@ -223,6 +225,7 @@ func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err
 		return false, model.Errorf(model.Unavailable,
 			"the agent on the node of %s cannot read the log: %s", i.ID, answer.Message)
 	case len(answer.Data) == 0:
+		l.pinTail(answer.Offset)
 		delay.Sleep(ctx, logPause)
 		return l.in.Follow, ctx.Err()
 	}
@@ -233,6 +236,14 @@ func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err
 		l.stop = answer.End
 	}
 	return l.in.Follow || l.stop < 0 || l.place.Offset < l.stop, nil
+}
+
+// pinTail records where a tail without any output has ended. Otherwise the agent would look for the tail again at the next
+// request, and skip what was written in between.
+func (l *logReader) pinTail(offset int64) {
+	if l.place.Offset < 0 {
+		l.place.Offset = offset
+	}
 }
 
 // nextGeneration continues with the log of a later start. A node deletes the log of a start after the next one, so that

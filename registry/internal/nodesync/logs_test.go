@@ -76,7 +76,7 @@ func TestInstanceLogs_FollowsAcrossARestart(t *testing.T) {
 		agent := connectLogAgent(t, node)
 		agent.setLog(instance.Machine, machineLog{Text: "one\n"})
 
-		follower := followLog(t, server, instance.ID)
+		follower := followLog(t, server, model.InstanceLogsInput{ID: instance.ID})
 		fixture.Equal(t, "at first", "one\n", follower.received().text())
 
 		agent.setLog(instance.Machine, machineLog{Text: "one\ntwo\n"})
@@ -99,6 +99,38 @@ func TestInstanceLogs_FollowsAcrossARestart(t *testing.T) {
 	})
 }
 
+// With a tail of 0, a follower gets what is written after its request. The agent's first answer then has no output, and
+// more output comes before the server asks again.
+func TestInstanceLogs_FollowsFromTheFirstAnswerOn(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		atFirst *machineLog // nil: the node has not created the container yet
+		later   string
+	}{
+		"a quiet log":            {atFirst: &machineLog{Text: "old\n"}, later: "old\nnew\n"},
+		"a log that has ended":   {atFirst: &machineLog{Text: "old\n", HasEnded: true}, later: "old\nnew\n"},
+		"a log that begins soon": {later: "new\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := fixture.Open(t, fixture.Setup{})
+				node := joinNode(t, server, firstRegistration("n1"))
+				instance := server.Launch(t, fixture.Launch(model.Nano))
+				agent := connectLogAgent(t, node)
+				if test.atFirst != nil {
+					agent.setLog(instance.Machine, *test.atFirst)
+				}
+				follower := followLog(t, server, model.InstanceLogsInput{ID: instance.ID, Tail: new(0)})
+
+				agent.setLog(instance.Machine, machineLog{Text: test.later})
+				node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running})
+
+				fixture.Equal(t, "the output", "new\n", follower.received().text())
+			})
+		})
+	}
+}
+
 // Following a log ends without an error when the instance is terminated. After that, there is no log to read.
 func TestInstanceLogs_FollowingEndsWithTheInstance(t *testing.T) {
 	t.Parallel()
@@ -108,7 +140,7 @@ func TestInstanceLogs_FollowingEndsWithTheInstance(t *testing.T) {
 		instance := launchRunningInstance(t, node)
 		agent := connectLogAgent(t, node)
 		agent.setLog(instance.Machine, machineLog{Text: "one\n"})
-		follower := followLog(t, server, instance.ID)
+		follower := followLog(t, server, model.InstanceLogsInput{ID: instance.ID})
 
 		_, _, err := server.TerminateInstance(fixture.Ctx, instance.ID)
 		fixture.NoError(t, err)
@@ -205,7 +237,7 @@ func TestInstanceLogs_LimitsTheReadersOfANode(t *testing.T) {
 		instance := launchRunningInstance(t, node)
 		agent := connectLogAgent(t, node)
 		agent.setLog(instance.Machine, machineLog{Text: "one\n"})
-		follower := followLog(t, server, instance.ID) // takes the only place
+		follower := followLog(t, server, model.InstanceLogsInput{ID: instance.ID}) // takes the only place
 
 		_, err := readLog(server, model.InstanceLogsInput{ID: instance.ID})
 		fixture.WantCode(t, err, model.Limit)
@@ -345,6 +377,9 @@ func (a *logAgent) answer(request *model.LogRequest) model.AgentAnswerInput {
 		return model.AgentAnswerInput{Code: new(model.NotFound), Message: "there is no machine"}
 	}
 	from := max(request.Offset, log.KeptFrom)
+	if request.Offset < 0 && request.Tail == 0 { // the only tail that these tests ask for
+		from = int64(len(log.Text))
+	}
 	data := log.Text[from:min(len(log.Text), int(from)+request.Limit)]
 	return model.AgentAnswerInput{
 		Offset: from,
@@ -384,7 +419,8 @@ type logFollower struct {
 }
 
 // followLog follows the log of an instance, at most until the test ends. It must be called under synctest.
-func followLog(t *testing.T, server *fixture.Server, id model.InstanceID) *logFollower {
+func followLog(t *testing.T, server *fixture.Server, input model.InstanceLogsInput) *logFollower {
+	input.Follow = true
 	follower := &logFollower{result: make(chan error, 1)}
 	collect := func(piece *model.LogPiece) error {
 		follower.mu.Lock()
@@ -395,7 +431,7 @@ func followLog(t *testing.T, server *fixture.Server, id model.InstanceID) *logFo
 	ctx := fixture.UntilEnd(t)
 	var following sync.WaitGroup
 	following.Go(func() {
-		follower.result <- server.InstanceLogs(ctx, model.InstanceLogsInput{ID: id, Follow: true}, collect)
+		follower.result <- server.InstanceLogs(ctx, input, collect)
 	})
 	t.Cleanup(following.Wait)
 	synctest.Wait()

@@ -46,8 +46,9 @@ func TestAgent_BatchesABurstOfRegistrations(t *testing.T) {
 		}
 		wantReported(200*time.Millisecond, 200)
 		for _, call := range []string{"Assignments", "ReportInstances"} {
-			if count := len(w.cloud.times(call)); count > 30 {
-				t.Errorf("200 registrations caused %d calls of %s, want at most 30", count, call)
+			// About 25 are usual. The race detector's random scheduling adds some reports before the pauses begin.
+			if count := len(w.cloud.times(call)); count > 50 {
+				t.Errorf("200 registrations caused %d calls of %s, want at most 50", count, call)
 			}
 		}
 		pass(time.Second)

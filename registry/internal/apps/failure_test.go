@@ -1,6 +1,7 @@
 package apps_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -231,6 +232,22 @@ func TestFailure_OfASingleAppOutlastsNewSecrets(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFailure_OfASingleAppOutlastsTheRetentionOfReleases(t *testing.T) {
+	t.Parallel()
+	fixture.WithPassword(t, func(t *testing.T, f *fixture.Cluster) {
+		failReleases(f, 2)
+		f.MustDeploy(model.DeployAppInput{Env: model.Map{"A": "broken"}})
+		f.Advance(20 * time.Second)
+
+		for k := range model.KeptReleases + 3 {
+			fixture.SetSecret(t, f.Registry, "pw", fmt.Sprint("value-", k))
+			f.Advance(20 * time.Second)
+		}
+
+		f.Is(model.AppRunning, "release 2 has failed")
+	})
 }
 
 func TestFailure_BecauseOfAWrongSecretEndsWithTheRightOne(t *testing.T) {

@@ -111,6 +111,9 @@ func (r *Area) addRelease(v View, w *Writes, a *model.App, release *model.Releas
 	superseded := a.TargetRelease
 	r.setTargetRelease(v, w, a, release, fmt.Sprintf("release %d was deployed", release.Number))
 	used := map[int]bool{superseded: true, a.CurrentRelease: true, a.PreviousRelease: true, keptFailure(a): true}
+	if stored := v.App(a.ID); stored != nil && actor == state.MissedSecretActor { // its failure lasts
+		used[core.ValueOrZero(v.UnresolvedFailure(stored)).Number] = true
+	}
 	for s := range v.ReplicasOf(a.ID) {
 		used[s.Replica.Release] = used[s.Replica.Release] || !s.Gone()
 	}

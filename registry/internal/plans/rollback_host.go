@@ -114,9 +114,13 @@ func (t *Target) keepPinnedHost(v View, owner *member, now, former model.HostInp
 
 func authenticates(h model.HostInput) bool { return len(h.Logins) > 0 || h.ForwardAuth != nil }
 
-// withoutFailedAuthentication returns the present form of a host. If the former host had an authentication, it
-// corrects a forward authentication that would admit nobody after the rollback. It drops the URL of a service whose first
-// release has failed and that the rollback removes. It restores the former URL if only the port differs.
+// withoutFailedAuthentication returns the present form of a host, without a forward authentication that would admit
+// nobody after the rollback. There are two such cases:
+//
+//   - The rollback removes the authentication's service, whose first release has failed. The host then loses the URL.
+//   - The URL differs from the former one only in its port. The host then gets the former URL.
+//
+// If the former host had no authentication, nothing changes, because the pages would become public.
 func (t *Target) withoutFailedAuthentication(v View, now, former model.HostInput) model.HostInput {
 	if now.ForwardAuth == nil || !authenticates(former) {
 		return now

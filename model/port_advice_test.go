@@ -10,7 +10,8 @@ import (
 
 func TestPortCheckAdvice_WithoutTheOutputOfTheCheck(t *testing.T) {
 	check := model.Check{Name: "tcp", Kind: model.TCPCheck, Interval: 5 * time.Second, Tries: 2}
-	s := model.Service{Port: 80, Replica: &model.Replica{}, Checks: []model.Check{check.WithDefaults()}}
+	s := model.Service{Replica: &model.Replica{}}
+	s.Port, s.Checks = 80, []model.Check{check.WithDefaults()}
 	s.CheckResults = []model.CheckResult{{Name: "tcp", Status: model.CheckCritical}}
 	for reason, want := range map[string]string{
 		"the program listens on port 3000, not on port 80":                       "another --port",

@@ -31,16 +31,9 @@ type Service struct {
 	EnvNames []string `gorm:"column:env_names;serializer:json" json:"envNames"`
 	User     string   `gorm:"column:user" json:"user"`
 	Dir      string   `gorm:"column:dir" json:"dir"`
-	Port     int      `gorm:"column:port" json:"port"` // port in the instance; 0: none
-	// Publish is the port of the node that is forwarded to Port; nil for none. See also Ports.
-	Publish *Published    `gorm:"column:publish;serializer:json" json:"publish"`
-	Checks  []Check       `gorm:"column:checks;serializer:json" json:"checks"`
-	Restart RestartPolicy `gorm:"column:restart;serializer:json" json:"restart"`
 
-	RegisterWhenStable []RegistrationSpec `gorm:"column:registrations;serializer:json" json:"registerWhenStable"`
-	StableFor          time.Duration      `gorm:"column:stable_for" json:"stableFor"`
-	// RequireReachable withdraws the entries while other hosts cannot reach the forwarded port.
-	RequireReachable bool `gorm:"column:require_reachable" json:"requireReachable,omitempty"`
+	ServiceSettings
+	Restart RestartPolicy `gorm:"column:restart;serializer:json" json:"restart"`
 	// DrainFor is how long the service continues to run for existing clients after its entries were withdrawn, before
 	// it is stopped.
 	DrainFor time.Duration `gorm:"column:drain_for" json:"drainFor"`
@@ -89,8 +82,6 @@ type Service struct {
 	Registrant *Registrant `gorm:"column:registrant;serializer:json" json:"registrant,omitempty"`
 	// External is set for a service that runs outside muster. Its InstanceID is empty. It is shared between copies.
 	External *External `gorm:"column:external;serializer:json" json:"external,omitempty"`
-	// RemoveAfter is how long a check may be CRITICAL before the service is removed; 0: no limit.
-	RemoveAfter time.Duration `gorm:"column:remove_after" json:"removeAfter,omitempty"`
 	// Maintenance is nil unless the service is in maintenance. It is shared between copies.
 	Maintenance *Maintenance `gorm:"column:maintenance;serializer:json" json:"maintenance,omitempty"`
 	// LeftOutage reports that it is an expired lease, and that nothing serves a name in RegisterWhenStable since.

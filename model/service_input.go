@@ -278,61 +278,6 @@ func (x exposure) validateEntries() error {
 	return checkRegistrations(x.entries)
 }
 
-// RegisterServiceInput has the settings of a service whose process already runs.
-type RegisterServiceInput struct {
-	InstanceID         InstanceID         `json:"instanceId"`
-	Name               string             `json:"name"`
-	Port               int                `json:"port,omitempty"`
-	Publish            *Published         `json:"publish,omitempty"`
-	Checks             []Check            `json:"checks,omitempty"`
-	RegisterWhenStable []RegistrationSpec `json:"registerWhenStable,omitzero"` // nil: the default
-	StableFor          time.Duration      `json:"stableFor,omitempty"`
-	RequireReachable   bool               `json:"requireReachable,omitempty"`
-	RequestID          string             `json:"requestId,omitempty"`
-	Ports              []PortMapping      `json:"ports,omitempty"` // instead of Publish
-	// IfMissing returns the service that already has Name, unchanged.
-	IfMissing bool `json:"ifMissing,omitempty"`
-	// Address is the IP address or host name of an external service, instead of InstanceID.
-	Address string `json:"address,omitempty"`
-	// NodeID is the node under which an external service is listed. Its address is the default.
-	NodeID string `json:"nodeId,omitempty"`
-	// RemoveAfter is how long a check may be CRITICAL before the service is removed; 0: no limit.
-	RemoveAfter time.Duration `json:"removeAfter,omitempty"`
-	// Replace gives a service that is already registered exactly these settings. It keeps its id and its results.
-	Replace bool `json:"replace,omitempty"`
-}
-
-// Service returns the settings in the form of a deployment, with complete ports. INVALID: a mapping is invalid.
-func (in *RegisterServiceInput) Service() (*DeployServiceInput, error) {
-	out := &DeployServiceInput{
-		Name:               in.Name,
-		Port:               in.Port,
-		Publish:            in.Publish,
-		Checks:             in.Checks,
-		RegisterWhenStable: in.RegisterWhenStable,
-		StableFor:          in.StableFor,
-		RequireReachable:   in.RequireReachable,
-		Runtime:            Runtime{Ports: in.Ports},
-	}
-	return out, first(checkPorts("ports", in.Ports), out.resolvePorts(in.Port, nil))
-}
-
-// Validate refuses invalid settings.
-func (in *RegisterServiceInput) Validate() error {
-	if in.Replace && in.IfMissing {
-		return InvalidField("replace", "it changes a registered service, and ifMissing leaves that as it is; use only one")
-	}
-	s, err := in.Service()
-	return first(
-		in.validatePlace(),
-		in.validateRemoveAfter(),
-		err,
-		checkPorts("ports", s.Runtime.Ports), // a default target can move the end of a range
-		exposure{s.Name, s.Port, s.Publish, s.Checks, s.RegisterWhenStable, s.StableFor}.validate(in.IsExternal()),
-		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
-	)
-}
-
 // ReportCheckInput is the result of a TTL check, reported by the service.
 type ReportCheckInput struct {
 	ServiceID ServiceID   `json:"serviceId"`

@@ -122,9 +122,11 @@ func site(endpoint string, check model.Check) model.ExternalChecks {
 	}
 	return model.ExternalChecks{
 		Service: &model.Service{
-			External:  &model.External{Address: host},
-			Port:      must(net.LookupPort("tcp", port)),
-			Checks:    []model.Check{check.WithDefaults()},
+			External: &model.External{Address: host},
+			ServiceSettings: model.ServiceSettings{
+				Port:   must(net.LookupPort("tcp", port)),
+				Checks: []model.Check{check.WithDefaults()},
+			},
 			CreatedAt: time.Now().Add(-day),
 		},
 		Permit:         onlyLoopback,

@@ -24,9 +24,10 @@ func TestStore_EachKindOfObject(t *testing.T) {
 	instance.QueueDeadline, instance.DrainUntil = &at, &at
 	b := j.batch(node, instance)
 	b.Services = []*model.Service{{
-		ID: "svc-1", InstanceID: instance.ID, Command: []string{}, EnvNames: []string{}, Checks: []model.Check{},
-		RegisterWhenStable: []model.RegistrationSpec{}, CheckResults: []model.CheckResult{},
-		CreatedAt: at, StartedAt: &at, EndedAt: &at, RemovedAt: &at, DrainUntil: &at,
+		ID: "svc-1", InstanceID: instance.ID, Command: []string{}, EnvNames: []string{},
+		ServiceSettings: model.ServiceSettings{Checks: []model.Check{}, RegisterWhenStable: []model.RegistrationSpec{}},
+		CheckResults:    []model.CheckResult{},
+		CreatedAt:       at, StartedAt: &at, EndedAt: &at, RemovedAt: &at, DrainUntil: &at,
 	}}
 	b.Conditions = []*model.Condition{{Name: model.Brake, Since: at, Until: &at}}
 	b.Images = []*model.Image{{Name: "debian", ImportedAt: at}}

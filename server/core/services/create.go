@@ -137,31 +137,33 @@ func (r *Area) createService(
 // NewService returns a service for an input, without an instance.
 func (r *Area) NewService(v View, input *model.DeployServiceInput) *model.Service {
 	service := &model.Service{
-		ID:                 model.ServiceIDOf(v.Meta().Sequences[model.ServiceSequence] + 1),
-		Name:               input.Name,
-		DeployURL:          input.DeployURL,
-		SHA256:             strings.ToLower(input.SHA256),
-		Command:            slices.Clone(input.Command),
-		EnvNames:           model.EnvNamesOf(input.Env),
-		Env:                base.OrEmpty(input.Env),
-		User:               input.User,
-		Dir:                input.Dir,
+		ID:           model.ServiceIDOf(v.Meta().Sequences[model.ServiceSequence] + 1),
+		Name:         input.Name,
+		DeployURL:    input.DeployURL,
+		SHA256:       strings.ToLower(input.SHA256),
+		Command:      slices.Clone(input.Command),
+		EnvNames:     model.EnvNamesOf(input.Env),
+		Env:          base.OrEmpty(input.Env),
+		User:         input.User,
+		Dir:          input.Dir,
+		StopSignal:   input.StopSignal,
+		Restart:      model.RestartPolicy{}.WithDefaults(),
+		Status:       model.ServicePending,
+		Health:       model.HealthUnknown,
+		Desired:      model.WantRunning,
+		Generation:   1,
+		CreatedAt:    state.Stamp(r.Opts.Now()),
+		CheckResults: []model.CheckResult{},
+		Runtime:      input.Runtime,
+	}
+	service.ServiceSettings = withDefaults(model.ServiceSettings{
 		Port:               input.Port,
 		Publish:            input.Publish,
-		StopSignal:         input.StopSignal,
-		RegisterWhenStable: withDefaultPriority(input.RegisterWhenStable),
+		Checks:             input.Checks,
+		RegisterWhenStable: input.RegisterWhenStable,
 		StableFor:          input.StableFor,
 		RequireReachable:   input.RequireReachable,
-		Restart:            model.RestartPolicy{}.WithDefaults(),
-		Status:             model.ServicePending,
-		Health:             model.HealthUnknown,
-		Desired:            model.WantRunning,
-		Generation:         1,
-		CreatedAt:          state.Stamp(r.Opts.Now()),
-		Checks:             []model.Check{},
-		CheckResults:       []model.CheckResult{},
-		Runtime:            input.Runtime,
-	}
+	})
 	if input.Restart != nil {
 		service.Restart = input.Restart.WithDefaults()
 	}
@@ -172,19 +174,27 @@ func (r *Area) NewService(v View, input *model.DeployServiceInput) *model.Servic
 	if input.DrainFor != nil {
 		service.DrainFor = *input.DrainFor
 	}
-	for _, check := range input.Checks {
-		service.Checks = append(service.Checks, check.WithDefaults())
-	}
 	if service.Command == nil {
 		service.Command = []string{}
 	}
 	if service.EnvNames == nil {
 		service.EnvNames = []string{}
 	}
-	if service.RegisterWhenStable == nil {
-		service.RegisterWhenStable = []model.RegistrationSpec{}
-	}
 	return service
+}
+
+// withDefaults returns settings as they are stored: with the defaults of checks and entries, and without nil lists.
+func withDefaults(settings model.ServiceSettings) model.ServiceSettings {
+	checks := []model.Check{}
+	for _, check := range settings.Checks {
+		checks = append(checks, check.WithDefaults())
+	}
+	settings.Checks = checks
+	settings.RegisterWhenStable = withDefaultPriority(settings.RegisterWhenStable)
+	if settings.RegisterWhenStable == nil {
+		settings.RegisterWhenStable = []model.RegistrationSpec{}
+	}
+	return settings
 }
 
 // findHostInstance returns the instance for a new or updated service, or the reason why the service cannot run there.

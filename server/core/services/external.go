@@ -71,7 +71,7 @@ func (c externalChange) update(ctx context.Context, v View, w *Writes, service *
 	}
 	principal := model.PrincipalOf(ctx)
 	v.Scope = state.Everything
-	next, err := c.area.withSettings(v, service, c.input)
+	next, err := c.area.withSettings(service, c.input)
 	if err != nil {
 		return nil, err
 	}

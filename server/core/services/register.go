@@ -18,12 +18,13 @@ func (r *Area) RegisterService(
 	if err := requireRoleToRegister(ctx, &input); err != nil {
 		return nil, 0, err
 	}
-	complete, err := r.completeRegistration(&input)
+	settings, ports, err := r.settingsOf(&input)
 	if err != nil {
 		return nil, 0, err
 	}
 	register := func(v View, w *Writes) (*model.Service, error) {
-		service := r.newRegistered(v, &input, complete)
+		service := r.NewService(v, &model.DeployServiceInput{Name: input.Name})
+		service.Announced, service.ServiceSettings, service.Runtime.Ports = true, settings, ports
 		if input.IsExternal() {
 			change := externalChange{area: r, input: &input, checkEntries: checkEntries}
 			return change.register(ctx, v, w, service)
@@ -73,26 +74,13 @@ func (r *Area) RegisterService(
 	})
 }
 
-// completeRegistration validates the settings of a registered service, and returns them with complete ports.
-func (r *Area) completeRegistration(input *model.RegisterServiceInput) (*model.DeployServiceInput, error) {
-	if err := input.Validate(); err != nil {
-		return nil, err
+// settingsOf validates a registration, and returns its settings and its port mappings as they are stored.
+func (r *Area) settingsOf(input *model.RegisterServiceInput) (model.ServiceSettings, []model.PortMapping, error) {
+	settings, ports, err := input.Settings()
+	if err != nil {
+		return settings, nil, err
 	}
-	if err := r.CheckTTLs(input.RegisterWhenStable); err != nil {
-		return nil, err
-	}
-	return input.Service()
-}
-
-// newRegistered returns a new service with the settings of a registration. complete is the result of
-// completeRegistration, which has the settings that deployments have too.
-func (r *Area) newRegistered(
-	v View, input *model.RegisterServiceInput, complete *model.DeployServiceInput,
-) *model.Service {
-	service := r.NewService(v, complete)
-	service.Announced = true
-	service.RemoveAfter = input.RemoveAfter
-	return service
+	return withDefaults(settings), ports, r.CheckTTLs(settings.RegisterWhenStable)
 }
 
 // setRegistrant records the caller's NODE key in a service, if that key may register it.

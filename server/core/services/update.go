@@ -43,7 +43,7 @@ type hostedChange externalChange
 // update replaces the settings of the service. It writes nothing if they are unchanged.
 func (c hostedChange) update(ctx context.Context, v View, w *Writes, s *model.Service) (*model.Service, error) {
 	v.Scope = state.Everything // the names and ports of what the caller cannot see count too
-	next, err := c.area.withSettings(v, s, c.input)
+	next, err := c.area.withSettings(s, c.input)
 	if err != nil {
 		return nil, err
 	}
@@ -106,29 +106,14 @@ func (r *Area) admitUpdate(ctx context.Context, v View, next *model.Service) (*m
 // mergeUpdate returns the input that would register a service with its updated settings.
 func mergeUpdate(s *model.Service, in model.UpdateServiceInput) *model.RegisterServiceInput {
 	requested := fleet.WithoutAssignedPorts(s)
-	merged := &model.RegisterServiceInput{
-		InstanceID:         s.InstanceID,
-		Name:               s.Name,
-		Port:               *cmp.Or(in.Port, new(cmp.Or(s.Port, model.NoPort))),
-		Checks:             s.Checks,
-		RegisterWhenStable: s.RegisterWhenStable,
-		StableFor:          *cmp.Or(in.StableFor, &s.StableFor),
-		RequireReachable:   *cmp.Or(in.RequireReachable, &s.RequireReachable),
-		RemoveAfter:        *cmp.Or(in.RemoveAfter, &s.RemoveAfter),
-	}
+	requested.Port = cmp.Or(s.Port, model.NoPort)
+	merged := in.ApplyTo(requested.ServiceSettings)
+	merged.InstanceID, merged.Name = s.InstanceID, s.Name
 	switch {
 	case in.Publish != nil, in.Ports != nil:
 		merged.Publish, merged.Ports = in.Publish, in.Ports
 	case len(requested.Runtime.Ports) > 0:
-		merged.Ports = retarget(requested.Runtime.Ports, s.Port, merged.Port)
-	default:
-		merged.Publish = requested.Publish
-	}
-	if in.Checks != nil {
-		merged.Checks = in.Checks
-	}
-	if in.RegisterWhenStable != nil || in.ResetEntries {
-		merged.RegisterWhenStable = in.RegisterWhenStable
+		merged.Publish, merged.Ports = nil, retarget(requested.Runtime.Ports, s.Port, merged.Port)
 	}
 	return merged
 }
@@ -146,16 +131,13 @@ func retarget(ports []model.PortMapping, previous, next int) []model.PortMapping
 
 // withSettings returns a copy of a registered service that has the settings of a registration. Every update and every
 // replacement passes through here.
-func (r *Area) withSettings(v View, s *model.Service, input *model.RegisterServiceInput) (*model.Service, error) {
-	complete, err := r.completeRegistration(input)
+func (r *Area) withSettings(s *model.Service, input *model.RegisterServiceInput) (*model.Service, error) {
+	settings, ports, err := r.settingsOf(input)
 	if err != nil {
 		return nil, err
 	}
-	settings, next := r.newRegistered(v, input, complete), s.Clone()
-	next.RemoveAfter = settings.RemoveAfter
-	next.Port, next.Publish, next.Runtime.Ports = settings.Port, settings.Publish, settings.Runtime.Ports
-	next.Checks, next.RegisterWhenStable = settings.Checks, settings.RegisterWhenStable
-	next.StableFor, next.RequireReachable = settings.StableFor, settings.RequireReachable
+	next := s.Clone()
+	next.ServiceSettings, next.Runtime.Ports = settings, ports
 	next.FixedPort = next.RequestsFixedPort()
 	next.CheckResults = slices.DeleteFunc(slices.Clone(s.CheckResults), func(result model.CheckResult) bool {
 		return !slices.ContainsFunc(next.Checks, func(c model.Check) bool { return c.Name == result.Name })

@@ -28,8 +28,8 @@ func newServiceFacts() *serviceFacts {
 		n: model.Node{UID: "n-1", ID: "a", Hostname: "a.example", Status: model.Healthy, Schedulable: true},
 		i: model.Instance{ID: "i-7", Name: "web", NodeUID: "n-1", Status: model.Running, Desired: model.WantRunning},
 		s: model.Service{
-			ID: "svc-1", Name: "web", InstanceID: "i-7", Port: 80, Status: model.ServiceRunning, Health: model.HealthOK,
-			Desired: model.WantRunning,
+			ID: "svc-1", Name: "web", InstanceID: "i-7", Status: model.ServiceRunning, Health: model.HealthOK,
+			Desired: model.WantRunning, ServiceSettings: model.ServiceSettings{Port: 80},
 		},
 		changed: now.Add(-time.Minute),
 	}

@@ -14,12 +14,14 @@ import (
 
 func external(name, address string, port int) *model.Service {
 	return &model.Service{
-		Name:               name,
-		Port:               port,
-		Status:             model.ServiceRunning,
-		Health:             model.HealthOK,
-		External:           &model.External{Address: address},
-		RegisterWhenStable: []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp"}},
+		Name:     name,
+		Status:   model.ServiceRunning,
+		Health:   model.HealthOK,
+		External: &model.External{Address: address},
+		ServiceSettings: model.ServiceSettings{
+			Port:               port,
+			RegisterWhenStable: []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp"}},
+		},
 	}
 }
 

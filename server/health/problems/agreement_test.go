@@ -125,18 +125,17 @@ func writeInstancesAndServicesOfEachStatus(w *state.Writes, node model.NodeUID) 
 		}
 		for _, status := range shortestPathTo(ofService, model.ServiceStatuses()) {
 			w.Service(&model.Service{
-				ID:                 model.ServiceIDOf(number),
-				Name:               name,
-				InstanceID:         id,
-				Status:             status,
-				Health:             health,
-				Desired:            model.WantRunning,
-				Command:            []string{},
-				EnvNames:           []string{},
-				Env:                model.Map{},
-				Checks:             []model.Check{},
-				CheckResults:       []model.CheckResult{},
-				RegisterWhenStable: []model.RegistrationSpec{},
+				ID:              model.ServiceIDOf(number),
+				Name:            name,
+				InstanceID:      id,
+				Status:          status,
+				Health:          health,
+				Desired:         model.WantRunning,
+				Command:         []string{},
+				EnvNames:        []string{},
+				Env:             model.Map{},
+				CheckResults:    []model.CheckResult{},
+				ServiceSettings: model.ServiceSettings{Checks: []model.Check{}, RegisterWhenStable: []model.RegistrationSpec{}},
 			}, "")
 		}
 	}

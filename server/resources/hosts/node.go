@@ -68,8 +68,12 @@ func awaitsReplacement(v View, n *model.Node, s *model.Service) bool {
 		}
 	}
 	next := v.Release(a.ID, a.TargetRelease)
-	return next != nil && s.Replica.Number <= a.Replicas &&
-		claimedPort(n, &model.Service{Publish: next.Spec.Publish, Runtime: next.Spec.Runtime}) != 0
+	if next == nil || s.Replica.Number > a.Replicas {
+		return false
+	}
+	successor := &model.Service{Runtime: next.Spec.Runtime}
+	successor.Publish = next.Spec.Publish
+	return claimedPort(n, successor) != 0
 }
 
 // PortRefusal returns why a node cannot take services because its ingress has one of their ports, or "".

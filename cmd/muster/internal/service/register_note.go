@@ -1,11 +1,8 @@
 package service
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
-	"maps"
 	"slices"
 	"strings"
 
@@ -19,7 +16,7 @@ import (
 
 // noteSettings says if a registered service has no check, or other settings than were asked for.
 func noteSettings(cli *kit.CLI, input model.RegisterServiceInput, service *client.Service) {
-	if ignored := differingSettings(input, service); input.IfMissing && len(ignored) > 0 {
+	if ignored := spec.DifferingSettings(input, service); input.IfMissing && len(ignored) > 0 {
 		cli.Notify("%s (%s) is already registered, and keeps its previous %s; --replace applies the new settings",
 			service.Name, service.ID, output.JoinWords(ignored, "and"))
 	}
@@ -60,7 +57,7 @@ func noteChanges(cli *kit.CLI, input model.RegisterServiceInput, before, after *
 	}
 	stored := input
 	stored.Checks = after.Checks // the server completes them, for example with the port of a DNS check
-	if changed := differingSettings(stored, before); len(changed) > 0 {
+	if changed := spec.DifferingSettings(stored, before); len(changed) > 0 {
 		cli.Notify("changed the %s of %s (%s)", output.JoinWords(changed, "and"), after.Name, after.ID)
 	}
 	if input.RegisterWhenStable == nil {
@@ -81,51 +78,6 @@ func noteNewProtocol(cli *kit.CLI, before, after *client.Service) {
 	cli.Notify("%s is now published as %s, so lookups of %s no longer find it; to go back: "+
 		"muster service update %s --register cluster=%s,protocol=%[3]s",
 		after.Name, entry.Protocol, previous.Protocol, after.ID, previous.Cluster)
-}
-
-// differingSettings names the settings in which a service differs from an input.
-func differingSettings(input model.RegisterServiceInput, service *client.Service) (names []string) {
-	add := func(name string, isSame bool) {
-		if !isSame {
-			names = append(names, name)
-		}
-	}
-	add("port", input.Port <= 0 || input.Port == service.Port)
-	add("node port", input.Publish == nil || hasNodePort(service, input.Publish.Port))
-	add("checks", slices.EqualFunc(input.Checks, service.Checks, isSameCheck))
-	add("entries", hasEntries(service, input.RegisterWhenStable))
-	add("--stable-for", input.StableFor == service.StableFor)
-	add("--remove-after", input.RemoveAfter == service.RemoveAfter)
-	add("--require-reachable", input.RequireReachable == service.RequireReachable)
-	return names
-}
-
-func hasNodePort(service *client.Service, port int) bool {
-	return slices.ContainsFunc(service.Ports, func(m model.PortMapping) bool { return port == 0 || port == m.Port })
-}
-
-// hasEntries reports whether a service has the wanted entries. Nil stands for the default.
-func hasEntries(service *client.Service, wanted []model.RegistrationSpec) bool {
-	stored := service.RegisterWhenStable
-	if wanted == nil && service.Address != "" && len(stored) == 1 {
-		wanted = []model.RegistrationSpec{
-			{Cluster: model.DefaultProject, Protocol: stored[0].Protocol, Service: model.FeedName(service.Name)},
-		}
-	}
-	return slices.EqualFunc(wanted, stored, func(a, b model.RegistrationSpec) bool {
-		a.Priority = cmp.Or(a.Priority, new(model.DefaultPriority))
-		hasSameAnnotations := maps.Equal(a.Annotations, b.Annotations)
-		a.Annotations, b.Annotations = nil, nil
-		return hasSameAnnotations && isSameJSON(a, b)
-	})
-}
-
-func isSameCheck(a, b model.Check) bool { return isSameJSON(a.WithDefaults(), b.WithDefaults()) }
-
-func isSameJSON(a, b any) bool {
-	left, _ := json.Marshal(a) // inputs of the API always encode
-	right, _ := json.Marshal(b)
-	return bytes.Equal(left, right)
 }
 
 // noteName says how clients find a service, and how many addresses its name has.

@@ -223,7 +223,7 @@ func PublishedAddress(cli *kit.CLI, s *client.Service) string {
 	if s.Node == nil || s.Status == model.ServiceRemoved {
 		return ""
 	}
-	published := &model.Service{Port: s.Port}
+	published := &model.Service{ServiceSettings: model.ServiceSettings{Port: s.Port}}
 	published.SetPorts(s.Ports)
 	p := phrase.WidestPort(published, s.Node.PublishAddress)
 	if p.Port == 0 {
@@ -277,9 +277,7 @@ func printService(cli *kit.CLI, w io.Writer, s *client.Service) {
 		"id", string(s.ID), "name", s.Name, "status", string(s.Status), "reason", s.StatusReason,
 		"health", healthText(s), "maintenance", phrase.Maintenance(s.Maintenance),
 	}
-	if s.RemoveAfter > 0 {
-		shown = append(shown, "removed after", output.FormatDuration(s.RemoveAfter)+" with a CRITICAL check")
-	}
+	shown = append(shown, spec.FormatServiceSettings(s)...)
 	if r := s.Replica; r != nil {
 		shown = append(shown, "replica of", fmt.Sprintf("%s, release %d", r.AppID, r.Release))
 	}

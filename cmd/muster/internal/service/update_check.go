@@ -46,7 +46,7 @@ func (u *serviceUpdate) confirmReplacedChecks(ctx context.Context, cli *kit.CLI,
 		return nil
 	}
 	replaced := slices.DeleteFunc(slices.Clone(before.Checks), func(stored model.Check) bool {
-		return slices.ContainsFunc(u.input.Checks, func(check model.Check) bool { return isSameCheck(stored, check) })
+		return slices.ContainsFunc(u.input.Checks, func(check model.Check) bool { return spec.IsSameCheck(stored, check) })
 	})
 	if len(replaced) == 0 {
 		return nil

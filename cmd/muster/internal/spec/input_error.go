@@ -64,11 +64,9 @@ func FlagOfField(field string) (flag, below string) {
 		"image": "--image", "volumes": "--volume", "labels": "--label", "setLabels": "--label",
 		"sshKeys": "--ssh-key", "userData": "--user-data", "rootVolume": "--root", "removeVolumes": "--remove-volume",
 		"temporaryVolumes": "--temporary-volume", "acknowledge": "--acknowledge",
-		"nodeId": "--node", "nodeSelector": "--selector", "queueTimeout": "--queue-timeout",
+		"nodeSelector": "--selector", "queueTimeout": "--queue-timeout",
 		"deployUrl": "--url", "sha256": "--sha256", "env": "--env", "user": "--user", "dir": "--dir",
-		"port": "--port", "publish": "--publish", "checks": "--check", "registerWhenStable": "--register",
-		"address": "--address", "removeAfter": "--remove-after",
-		"stableFor": "--stable-for", "drainFor": "--drain-for", "ports": "--publish",
+		"drainFor": "--drain-for", "ports": "--publish",
 		"restart": "--restart", "restart.attempts": "--restart-attempts", "restart.window": "--restart-window",
 		"restart.onCheck": "--restart-on-check",
 		"replicas":        "--replicas", "surge": "--surge", "unavailable": "--unavailable", "deadline": "--deadline",
@@ -78,9 +76,12 @@ func FlagOfField(field string) (flag, below string) {
 		"backupKeep": "--backup-keep", "backupKeepDays": "--backup-keep-days", "backupPause": "--backup-pause",
 		"alerts": "--alerts", "alertAfter": "--alert-after",
 		"beforeBackup": "--before-backup", "afterBackup": "--after-backup", "verifyEvery": "--verify-every",
-		"skipImageCheck": "--skip-image-check", "requireReachable": "--require-reachable",
+		"skipImageCheck": "--skip-image-check",
 	}
 	for _, s := range runtimeSettings() {
+		flags[s.field] = "--" + s.flag
+	}
+	for _, s := range serviceSettings() {
 		flags[s.field] = "--" + s.flag
 	}
 	field = strings.TrimPrefix(field, "runtime.")

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -15,8 +14,7 @@ import (
 // RegisterFlags are the flags of `service register` and `service update`.
 type RegisterFlags struct {
 	ExposeFlags
-	address, node      string
-	removeAfter        time.Duration
+	given              model.RegisterServiceInput // the values of the flags that serviceSettings declares
 	ifMissing, replace bool
 }
 
@@ -38,10 +36,11 @@ func (x *RegisterFlags) DeclareForUpdate(f *pflag.FlagSet) {
 }
 
 func (x *RegisterFlags) declareShared(f *pflag.FlagSet) {
-	f.StringVar(&x.address, "address", "", "IP address or `HOSTNAME` of a service outside muster")
-	f.StringVar(&x.node, "node", "",
-		"`NODE` under which a service outside muster is listed; without --address, the node's address is used")
-	f.DurationVar(&x.removeAfter, "remove-after", 0, "remove the service when a check has been CRITICAL for this long")
+	for _, setting := range serviceSettings() {
+		if setting.declare != nil {
+			setting.declare(f, setting, &x.given)
+		}
+	}
 }
 
 func isNone(text string) bool { return strings.EqualFold(text, "none") }
@@ -52,9 +51,9 @@ func (x *RegisterFlags) BuildUpdateInput(f *pflag.FlagSet, id model.ServiceID) (
 	emptiesChecks := slices.ContainsFunc(x.Checks, isNone)
 	x.Checks, x.Entries = slices.DeleteFunc(x.Checks, isNone), slices.DeleteFunc(x.Entries, isNone)
 	in := model.UpdateServiceInput{ID: id}
-	var given model.DeployServiceInput
+	var given model.RegisterServiceInput
 	x.isKindOptional = true
-	if err := x.ApplyTo(f, &given); err != nil {
+	if err := x.applyFlags(f, &given); err != nil {
 		return in, err
 	}
 	hasKind := func(check model.Check) bool { return !LacksKind(check) }
@@ -63,34 +62,15 @@ func (x *RegisterFlags) BuildUpdateInput(f *pflag.FlagSet, id model.ServiceID) (
 		return in, exit.UsageError("--check: kind is missing; give each --check a kind to replace all checks, " +
 			"or give no kind to change single keys")
 	}
-	x.Origin = InputOrigin{Flags: f, Service: given}
-	in.Publish, in.Ports = given.Publish, given.Runtime.Ports
-	if len(given.Ports()) == 0 && slices.ContainsFunc(x.publish, isNone) {
+	x.Origin = InputOrigin{Flags: f, Service: asDeployment(given)}
+	for _, setting := range serviceSettings() {
+		if f.Changed(setting.flag) {
+			setting.addTo(&in, &given)
+		}
+	}
+	in.Ports = given.Ports
+	if given.Publish == nil && len(given.Ports) == 0 && slices.ContainsFunc(x.publish, isNone) {
 		in.Ports = []model.PortMapping{}
-	}
-	if f.Changed("port") {
-		in.Port = &given.Port
-	}
-	if f.Changed("check") {
-		in.Checks = append([]model.Check{}, given.Checks...)
-	}
-	if f.Changed("register") {
-		in.RegisterWhenStable = append([]model.RegistrationSpec{}, given.RegisterWhenStable...)
-	}
-	if f.Changed("stable-for") {
-		in.StableFor = &given.StableFor
-	}
-	if f.Changed("require-reachable") {
-		in.RequireReachable = &given.RequireReachable
-	}
-	if f.Changed("address") {
-		in.Address = &x.address
-	}
-	if f.Changed("node") {
-		in.NodeID = &x.node
-	}
-	if f.Changed("remove-after") {
-		in.RemoveAfter = &x.removeAfter
 	}
 	if reflect.DeepEqual(in, model.UpdateServiceInput{ID: id}) {
 		return in, exit.UsageError("nothing to change; give a flag such as --port, --publish, --check or --register")

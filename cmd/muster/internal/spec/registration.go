@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"cmp"
 	"io"
 	"slices"
 
@@ -110,15 +109,16 @@ func (x *RegisterFlags) applyFlags(f *pflag.FlagSet, in *model.RegisterServiceIn
 		return err
 	}
 	in.InstanceID, in.RequestID = *all.InstanceID, all.RequestID
-	in.Address, in.NodeID = cmp.Or(x.address, in.Address), cmp.Or(x.node, in.NodeID)
 	in.Port, in.Publish, in.Ports = all.Port, all.Publish, all.Runtime.Ports
 	in.Checks, in.RegisterWhenStable = all.Checks, all.RegisterWhenStable
 	in.StableFor, in.RequireReachable = all.StableFor, all.RequireReachable
 	if x.ifMissing || x.replace {
 		in.IfMissing, in.Replace = x.ifMissing, x.replace
 	}
-	if f.Changed("remove-after") {
-		in.RemoveAfter = x.removeAfter
+	for _, setting := range serviceSettings() {
+		if setting.declare != nil && f.Changed(setting.flag) {
+			setting.applyTo(in, &x.given)
+		}
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ func RegistersInstances(r *model.Release) bool {
 	if r == nil {
 		return false
 	}
-	s := model.Service{Port: r.Spec.Port, Runtime: r.Spec.Runtime}
+	s := model.Service{ServiceSettings: model.ServiceSettings{Port: r.Spec.Port}, Runtime: r.Spec.Runtime}
 	s.SetPorts(r.Spec.Ports())
 	return s.Publish == nil &&
 		slices.ContainsFunc(r.Spec.RegisterWhenStable, func(e model.RegistrationSpec) bool { return e.Address == "" })

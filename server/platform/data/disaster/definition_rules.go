@@ -125,9 +125,8 @@ func fleetRules() Rules {
 			},
 		},
 		reflect.TypeFor[model.Service](): {
-			Covered: `ID Name InstanceID OwnsInstance Announced DeployURL SHA256 Command User Dir Port Publish
-				Checks Restart RegisterWhenStable StableFor RequireReachable DrainFor Desired Process
-				FixedPort StopSignal Runtime Env Registrant External RemoveAfter Maintenance`,
+			Covered: `ID Name InstanceID OwnsInstance Announced DeployURL SHA256 Command User Dir ServiceSettings
+				Restart DrainFor Desired Process FixedPort StopSignal Runtime Env Registrant External Maintenance`,
 			Excluded: Reasons{
 				isDerived:    "EnvNames",
 				isReported:   "Health HealthReason CheckResults PID ExitCode",

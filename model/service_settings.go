@@ -1,0 +1,156 @@
+package model
+
+import (
+	"reflect"
+	"time"
+)
+
+// ServiceSettings has the settings that a registration gives to a service, as the server stores them.
+//
+// RegisterServiceInput and UpdateServiceInput declare each of these fields again under the same name, because a Go
+// literal cannot name the fields of an embedded struct. The conversions copy the fields by name, so a new setting needs
+// only its three declarations and its rule in validate.
+type ServiceSettings struct {
+	Port int `gorm:"column:port" json:"port"` // in the instance, or at the address; 0: none
+	// Publish is the port of the node that is forwarded to Port; nil for none. See also Service.Ports.
+	Publish            *Published         `gorm:"column:publish;serializer:json" json:"publish"`
+	Checks             []Check            `gorm:"column:checks;serializer:json" json:"checks"`
+	RegisterWhenStable []RegistrationSpec `gorm:"column:registrations;serializer:json" json:"registerWhenStable"`
+	StableFor          time.Duration      `gorm:"column:stable_for" json:"stableFor"`
+	// RequireReachable withdraws the entries while other hosts cannot reach the forwarded port.
+	RequireReachable bool `gorm:"column:require_reachable" json:"requireReachable,omitempty"`
+	// RemoveAfter is how long a check may be CRITICAL before the service is removed; 0: no limit.
+	RemoveAfter time.Duration `gorm:"column:remove_after" json:"removeAfter,omitempty"`
+}
+
+// RegisterServiceInput has the settings of a service whose process already runs.
+type RegisterServiceInput struct {
+	InstanceID         InstanceID         `json:"instanceId"`
+	Name               string             `json:"name"`
+	Port               int                `json:"port,omitempty"`
+	Publish            *Published         `json:"publish,omitempty"`
+	Checks             []Check            `json:"checks,omitempty"`
+	RegisterWhenStable []RegistrationSpec `json:"registerWhenStable,omitzero"` // nil: the default
+	StableFor          time.Duration      `json:"stableFor,omitempty"`
+	RequireReachable   bool               `json:"requireReachable,omitempty"`
+	RequestID          string             `json:"requestId,omitempty"`
+	Ports              []PortMapping      `json:"ports,omitempty"` // instead of Publish
+	// IfMissing returns the service that already has Name, unchanged.
+	IfMissing bool `json:"ifMissing,omitempty"`
+	// Address is the IP address or host name of an external service, instead of InstanceID.
+	Address string `json:"address,omitempty"`
+	// NodeID is the node under which an external service is listed. Its address is the default.
+	NodeID string `json:"nodeId,omitempty"`
+	// RemoveAfter is how long a check may be CRITICAL before the service is removed; 0: no limit.
+	RemoveAfter time.Duration `json:"removeAfter,omitempty"`
+	// Replace gives a service that is already registered exactly these settings. It keeps its id and its results.
+	Replace bool `json:"replace,omitempty"`
+}
+
+// UpdateServiceInput changes a registered service. A nil field stays as it is, and an empty list removes all elements.
+// The fields mean the same as in RegisterServiceInput.
+type UpdateServiceInput struct {
+	ID                 ServiceID          `json:"id"` // or its name
+	Port               *int               `json:"port,omitzero"`
+	Publish            *Published         `json:"publish,omitzero"`
+	Ports              []PortMapping      `json:"ports,omitzero"` // instead of Publish
+	Checks             []Check            `json:"checks,omitzero"`
+	RegisterWhenStable []RegistrationSpec `json:"registerWhenStable,omitzero"`
+	StableFor          *time.Duration     `json:"stableFor,omitzero"`
+	RequireReachable   *bool              `json:"requireReachable,omitzero"`
+	Address            *string            `json:"address,omitzero"` // empty: that of its node
+	NodeID             *string            `json:"nodeId,omitzero"`  // empty: none
+	RemoveAfter        *time.Duration     `json:"removeAfter,omitzero"`
+	// ResetEntries returns to the entries of a registration without RegisterWhenStable.
+	ResetEntries bool `json:"resetEntries,omitzero"`
+}
+
+func (s *ServiceSettings) validate(name string, isExternal bool) error {
+	return first(
+		s.validateRemoveAfter(),
+		exposure{name, s.Port, s.Publish, s.Checks, s.RegisterWhenStable, s.StableFor}.validate(isExternal),
+	)
+}
+
+func (s *ServiceSettings) validateRemoveAfter() error {
+	switch {
+	case s.RemoveAfter == 0:
+	case s.RemoveAfter < time.Second, s.RemoveAfter > MaxRemoveAfter:
+		return InvalidField("removeAfter", "%s is not between 1s and 720h", s.RemoveAfter)
+	case len(s.Checks) == 0:
+		return InvalidField("removeAfter", "the service has no health check that could fail; add one")
+	}
+	return nil
+}
+
+// Validate refuses invalid settings.
+func (in *RegisterServiceInput) Validate() error {
+	_, _, err := in.Settings()
+	return err
+}
+
+// Settings returns the settings of a registration, and its complete port mappings for Runtime.Ports. INVALID: the
+// input breaks a rule.
+func (in *RegisterServiceInput) Settings() (settings ServiceSettings, ports []PortMapping, err error) {
+	if in.Replace && in.IfMissing {
+		return settings, nil,
+			InvalidField("replace", "it changes a registered service, and ifMissing leaves that as it is; use only one")
+	}
+	resolved := DeployServiceInput{Port: in.Port, Publish: in.Publish, Runtime: Runtime{Ports: in.Ports}}
+	if err := first(in.validatePlace(), checkPorts("ports", in.Ports), resolved.resolvePorts(in.Port, nil)); err != nil {
+		return settings, nil, err
+	}
+	copySettings(&settings, in)
+	settings.Port, settings.Publish = resolved.Port, resolved.Publish
+	return settings, resolved.Runtime.Ports, first(
+		checkPorts("ports", resolved.Runtime.Ports), // a default target can move the end of a range
+		settings.validate(in.Name, in.IsExternal()),
+		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
+	)
+}
+
+// AsUpdate returns an update after which a service has exactly the settings of the registration.
+func (in *RegisterServiceInput) AsUpdate(id ServiceID) UpdateServiceInput {
+	update := UpdateServiceInput{ID: id, Ports: in.Ports, ResetEntries: in.RegisterWhenStable == nil}
+	copySettings(&update, in)
+	update.Checks = append([]Check{}, in.Checks...)
+	if in.Publish == nil && in.Ports == nil {
+		update.Ports = []PortMapping{}
+	}
+	if in.IsExternal() {
+		update.Address, update.NodeID = new(in.Address), new(in.NodeID)
+	}
+	return update
+}
+
+// ApplyTo returns a registration that has the settings of the update, and the stored ones where the update has none.
+// The caller adds what ServiceSettings lacks: the name, the place and the port mappings.
+func (in *UpdateServiceInput) ApplyTo(stored ServiceSettings) *RegisterServiceInput {
+	merged := &RegisterServiceInput{}
+	copySettings(merged, &stored)
+	copySettings(merged, in)
+	if in.ResetEntries {
+		merged.RegisterWhenStable = in.RegisterWhenStable
+	}
+	return merged
+}
+
+// copySettings copies each field of ServiceSettings from one struct to another. Both arguments are pointers. A nil
+// pointer, list or map is a setting that was not given, so it leaves its target as it is.
+func copySettings(to, from any) {
+	for field := range reflect.TypeFor[ServiceSettings]().Fields() {
+		target := reflect.ValueOf(to).Elem().FieldByName(field.Name)
+		value := reflect.ValueOf(from).Elem().FieldByName(field.Name)
+		canBeNil := value.Kind() == reflect.Pointer || value.Kind() == reflect.Slice || value.Kind() == reflect.Map
+		switch {
+		case canBeNil && value.IsNil():
+		case value.Type() == target.Type():
+			target.Set(value)
+		case value.Kind() == reflect.Pointer: // from an update
+			target.Set(value.Elem())
+		default: // to an update
+			target.Set(reflect.New(value.Type()))
+			target.Elem().Set(value)
+		}
+	}
+}

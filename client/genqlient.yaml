@@ -151,6 +151,8 @@ bindings:
   RegisterServiceInput:
     type: github.com/muster-cloud/muster/model.RegisterServiceInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRegisterServiceInput
+  RemoveServicesInput:
+    type: github.com/muster-cloud/muster/model.RemoveServicesInput
   UpdateServiceInput:
     type: github.com/muster-cloud/muster/model.UpdateServiceInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalUpdateServiceInput

@@ -21,7 +21,7 @@ func safeToRepeat() map[string]string {
 			cordonNode uncordonNode drainNode labelNode removeNode forgetNode releaseBrake removeServer
 			startInstance stopInstance adoptInstance terminateInstance labelInstance updateInstance
 			moveInstance
-			startService stopService updateService removeService scaleApp stopApp startApp removeApp
+			startService stopService updateService removeService removeServices scaleApp stopApp startApp removeApp
 			pauseRollout resumeRollout
 			closeProject openProject allowProject moveProject cancelProjectMove cancelRehearsal
 			addHostCertificate removeHostCertificate setConsoleHost setForwarding addAlertTarget removeAlertTarget

@@ -29,6 +29,8 @@ func riskyMutations() map[string]string {
 		"rollbackProject": `{name: "shop", CONSENT}`,
 		"removeProject":   `{name: "shop", CONSENT}`,
 		"removeNode":      `{id: "n1", CONSENT}`,
+		"setMaintenance":  `{selector: {team: "shop"}, CONSENT}`,
+		"removeServices":  `{selector: {team: "shop"}, CONSENT}`,
 		"cancelOperation": `{id: "rollout/web", CONSENT}`,
 
 		"applyProjectVariables": `{project: "shop", CONSENT}`,
@@ -47,7 +49,7 @@ func harmlessMutations() map[string]string {
 			enableEncryption addHostCertificate renewHostCertificate createAccessKey createJoinToken createSignIn
 			startInstance restartInstance startService restartService`,
 		"its name says what ends, opens or is replaced": `stopInstance terminateInstance stopService removeService
-			setMaintenance register deregister registerService updateService removeAlertTarget removeServer stopApp
+			register deregister registerService updateService removeAlertTarget removeServer stopApp
 			stopProject cancelJob removeJob closeProject openProject allowProject isolateProject setForwarding
 			cancelProjectMove cancelRehearsal unfollowProject removeImage pruneImages logoutRegistry importVolume
 			acceptVolume removeVolume cancelVolumeJob scheduleVolumeBackups pruneBackups setVolumeBackupTarget

@@ -130,6 +130,24 @@ func (r *mutationResolver) RemoveService(
 	return &generated.RemoveServicePayload{Service: service, Revision: revision}, nil
 }
 
+func (r *mutationResolver) RemoveServices(
+	ctx context.Context, input model.RemoveServicesInput,
+) (*model.RemoveServicesPayload, error) {
+	return r.registry.RemoveServices(ctx, input)
+}
+
+func (r *queryResolver) PlanServiceRemoval(
+	ctx context.Context, input model.RemoveServicesInput,
+) (*model.ServicePlan, error) {
+	return r.registry.Services.PlanRemoval(ctx, input)
+}
+
+func (r *queryResolver) PlanMaintenance(
+	ctx context.Context, input model.SetMaintenanceInput,
+) (*model.ServicePlan, error) {
+	return r.registry.Services.PlanMaintenance(ctx, input)
+}
+
 func (r *mutationResolver) ReportCheck(
 	ctx context.Context, input model.ReportCheckInput,
 ) (*generated.ReportCheckPayload, error) {
@@ -164,6 +182,14 @@ func (r *serviceResolver) Node(ctx context.Context, service *model.Service) (*mo
 		return nil, nil
 	}
 	return r.at(ctx).Seen(ctx).Node(string(instance.NodeUID)), nil
+}
+
+// Labels returns an empty map for a service without labels, because nil would be null.
+func (r *serviceResolver) Labels(_ context.Context, service *model.Service) (model.Map, error) {
+	if service.Labels == nil {
+		return model.Map{}, nil
+	}
+	return service.Labels, nil
 }
 
 func (r *serviceResolver) CheckResults(ctx context.Context, service *model.Service) ([]*model.CheckResult, error) {

@@ -101,6 +101,8 @@ type Facets struct {
 	Name string `json:"name,omitempty"`
 	// ExternalNode is the node of an external service, which may be empty; nil if the change has left it as it was.
 	ExternalNode *NodeUID `json:"externalNode,omitempty"`
+	// ServiceLabels are the labels of a service; nil if the change has left them as they were.
+	ServiceLabels *Map `json:"serviceLabels,omitempty"`
 	// Owners are those of an entry of the discovery feed; nil if the change has left them as they were.
 	Owners []string `json:"owners,omitempty"`
 	// Instance describes the instance of a service that is removed or deleted, because the change outlasts both.

@@ -67,6 +67,8 @@ type HealthFilter struct {
 	ServiceID  *ServiceID   `json:"serviceId,omitempty"`
 	NodeUID    NodeUID      `json:"-"`
 	Project    *string      `json:"project,omitempty"`
+	// Labels selects the services that have all of these labels, and no other kind of object.
+	Labels Map `json:"labels,omitempty"`
 	// All asks for all kinds and for problems. It is the argument all of the subscription.
 	All bool `json:"-"`
 	// SkipEnded leaves instances that have ended out of the present state. Their changes are still delivered.

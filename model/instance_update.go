@@ -27,17 +27,21 @@ type UpdateInstanceInput struct {
 
 // Validate refuses invalid settings.
 func (in *UpdateInstanceInput) Validate() error {
-	if err := CheckMap("setLabels", in.SetLabels); err != nil {
+	if err := checkLabelEdits(in.SetLabels, in.RemoveLabels); err != nil {
 		return err
-	}
-	for _, name := range in.RemoveLabels {
-		if _, isSet := in.SetLabels[name]; isSet {
-			return InvalidField("removeLabels", "the label %.80q is also being set; do one or the other", name)
-		}
 	}
 	size := LaunchInstanceInput{Type: cmp.Or(in.Type, Nano), CPULimit: in.CPULimit, MemLimitMB: in.MemLimitMB}
 	return first(size.validateSize(), checkLifeCycle(in.Restart, in.StopGrace),
 		CheckVolumeMounts("volumes", in.Volumes), checkRemovedMounts(in.RemoveVolumes))
+}
+
+func checkLabelEdits(set Map, remove []string) error {
+	for _, name := range remove {
+		if _, isSet := set[name]; isSet {
+			return InvalidField("removeLabels", "the label %.80q is also being set; do one or the other", name)
+		}
+	}
+	return CheckMap("setLabels", set)
 }
 
 func checkRemovedMounts(removed []string) error {

@@ -86,6 +86,8 @@ type Service struct {
 	Maintenance *Maintenance `gorm:"column:maintenance;serializer:json" json:"maintenance,omitempty"`
 	// LeftOutage reports that it is an expired lease, and that nothing serves a name in RegisterWhenStable since.
 	LeftOutage bool `gorm:"column:left_outage" json:"leftOutage,omitempty"`
+	// RelabeledAt is when its labels last changed; nil if it still has those of its creation.
+	RelabeledAt *time.Time `gorm:"column:relabeled_at" json:"relabeledAt,omitempty"`
 }
 
 // Registrant is a NODE key that has registered a service. Its present grants limit the entries of that service.
@@ -208,6 +210,7 @@ type ServiceFilter struct {
 	InstanceID *InstanceID     `json:"instanceId,omitempty"`
 	NodeID     *string         `json:"nodeId,omitempty"`
 	Project    *string         `json:"project,omitempty"`
+	Labels     Map             `json:"labels,omitempty"`
 	// Severity is for lists only. The registry sets HasSeverity from it.
 	Severity    []Severity          `json:"severity,omitempty"`
 	HasSeverity func(*Service) bool `json:"-"`
@@ -216,8 +219,8 @@ type ServiceFilter struct {
 	Derived bool `json:"-"`
 }
 
-// Matches reports whether the filter selects s by status, name and instance. The registry checks the node and the
-// health.
+// Matches reports whether the filter selects s by status, name, instance and labels. The registry checks the node and
+// the health.
 func (f *ServiceFilter) Matches(s *Service) bool {
 	if f == nil {
 		return true
@@ -225,6 +228,7 @@ func (f *ServiceFilter) Matches(s *Service) bool {
 	return (len(f.Status) == 0 || slices.Contains(f.Status, s.Status)) &&
 		(f.Name == nil || *f.Name == s.Name) &&
 		(f.InstanceID == nil || *f.InstanceID == s.InstanceID) &&
+		s.Labels.Matches(f.Labels) &&
 		(f.HasSeverity == nil || f.HasSeverity(s))
 }
 

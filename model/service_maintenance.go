@@ -17,28 +17,49 @@ type Maintenance struct {
 	ByRegistrar bool `json:"byRegistrar,omitempty"`
 }
 
-// SetMaintenanceInput begins, changes or ends the maintenance of either a service or the services of a node.
+// SetMaintenanceInput begins, changes or ends the maintenance of services. It has exactly one of ServiceID,
+// ServiceIDs, Selector and NodeID.
 type SetMaintenanceInput struct {
 	ServiceID ServiceID      `json:"serviceId,omitempty"` // or its name
 	NodeID    string         `json:"nodeId,omitempty"`
 	Reason    string         `json:"reason,omitempty"`
 	Duration  *time.Duration `json:"duration,omitempty"` // nil: until it is ended
 	End       bool           `json:"end,omitempty"`
+
+	ServiceIDs []ServiceID `json:"serviceIds,omitzero"` // or their names
+	// Selector matches the services that have all of these labels, and that the caller may change.
+	Selector    Map      `json:"selector,omitzero"`
+	Acknowledge []string `json:"acknowledge,omitempty"`
+}
+
+// SelectsSeveral reports whether the input has a list of services or a selector.
+func (in *SetMaintenanceInput) SelectsSeveral() bool {
+	return in.ServiceIDs != nil || in.Selector != nil
 }
 
 // Validate refuses invalid input.
 func (in *SetMaintenanceInput) Validate() error {
 	hasSettings := in.Reason != "" || in.Duration != nil
+	targets := 0
+	for _, isGiven := range []bool{in.ServiceID != "", in.ServiceIDs != nil, in.Selector != nil, in.NodeID != ""} {
+		if isGiven {
+			targets++
+		}
+	}
 	switch {
-	case (in.ServiceID == "") == (in.NodeID == ""):
-		return InvalidField("serviceId", "name either a service or a node")
+	case targets != 1:
+		return InvalidField("serviceId", "name either a service or a node, or give either several services or a selector")
 	case in.End && hasSettings:
 		return InvalidField("end", "the end of a maintenance has no reason or duration; omit them")
 	case in.Duration == nil:
 	case *in.Duration < time.Second, *in.Duration > MaxMaintenance:
 		return InvalidField("duration", "%s is not between 1s and 8760h", *in.Duration)
 	}
-	return CheckText("reason", in.Reason, MaxReasonBytes)
+	return first(
+		CheckText("reason", in.Reason, MaxReasonBytes),
+		checkSelection("serviceIds", in.ServiceIDs, in.Selector),
+		CheckAcknowledge(in.Acknowledge),
+	)
 }
 
 // SetMaintenancePayload is the result of setMaintenance.

@@ -21,6 +21,8 @@ type ServiceSettings struct {
 	RequireReachable bool `gorm:"column:require_reachable" json:"requireReachable,omitempty"`
 	// RemoveAfter is how long a check may be CRITICAL before the service is removed; 0: no limit.
 	RemoveAfter time.Duration `gorm:"column:remove_after" json:"removeAfter,omitempty"`
+	// Labels let a selector find the service. They are nil if there are none, and are shared between copies.
+	Labels Map `gorm:"column:labels;serializer:json" json:"labels,omitempty"`
 }
 
 // RegisterServiceInput has the settings of a service whose process already runs.
@@ -45,6 +47,8 @@ type RegisterServiceInput struct {
 	RemoveAfter time.Duration `json:"removeAfter,omitempty"`
 	// Replace gives a service that is already registered exactly these settings. It keeps its id and its results.
 	Replace bool `json:"replace,omitempty"`
+	// Labels let a selector find the service. With Replace, nil keeps the stored labels, and an empty map removes them.
+	Labels Map `json:"labels,omitzero"`
 }
 
 // UpdateServiceInput changes a registered service. A nil field stays as it is, and an empty list removes all elements.
@@ -63,11 +67,16 @@ type UpdateServiceInput struct {
 	RemoveAfter        *time.Duration     `json:"removeAfter,omitzero"`
 	// ResetEntries returns to the entries of a registration without RegisterWhenStable.
 	ResetEntries bool `json:"resetEntries,omitzero"`
+
+	Labels       Map      `json:"labels,omitzero"`       // replaces all labels
+	SetLabels    Map      `json:"setLabels,omitzero"`    // applies after Labels, and keeps the others
+	RemoveLabels []string `json:"removeLabels,omitzero"` // applies after Labels
 }
 
 func (s *ServiceSettings) validate(name string, isExternal bool) error {
 	return first(
 		s.validateRemoveAfter(),
+		CheckMap("labels", s.Labels),
 		exposure{name, s.Port, s.Publish, s.Checks, s.RegisterWhenStable, s.StableFor}.validate(isExternal),
 	)
 }
@@ -109,7 +118,8 @@ func (in *RegisterServiceInput) Settings() (settings ServiceSettings, ports []Po
 	)
 }
 
-// AsUpdate returns an update after which a service has exactly the settings of the registration.
+// AsUpdate returns an update after which a service has exactly the settings of the registration. Like a
+// registration, the update keeps the labels of the service if Labels is nil.
 func (in *RegisterServiceInput) AsUpdate(id ServiceID) UpdateServiceInput {
 	update := UpdateServiceInput{ID: id, Ports: in.Ports, ResetEntries: in.RegisterWhenStable == nil}
 	copySettings(&update, in)

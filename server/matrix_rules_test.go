@@ -85,6 +85,8 @@ func queries() map[string]rule {
 		"images":              reading(plain(`images { totalCount }`), nil, ""),
 		"service":             reading(about(`service(id: %q) { id }`, "own service"), about(`service(id: %q) { id }`, "foreign service"), null),
 		"services":            list(`services(first: 100) { edges { node { id } } }`),
+		"planMaintenance":     services(`planMaintenance(input: {serviceIds: [%q]}) { services { id } }`),
+		"planServiceRemoval":  services(`planServiceRemoval(input: {ids: [%q]}) { services { id } }`),
 		"serviceGroups":       list(`serviceGroups(first: 100) { edges { node { services { edges { node { id } } } } } }`),
 		"app":                 none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`app(id: "none") { id }`)),
 		"project":             none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`project(name: "none") { name }`)),
@@ -355,6 +357,7 @@ func mutations() map[string]rule {
 		"restartService":    services(`restartService(input: {id: %q}) { revision }`),
 		"updateService":     alsoForNodes(updatingServices()),
 		"removeService":     alsoForNodes(services(`removeService(input: {id: %q}) { revision }`)),
+		"removeServices":    alsoForNodes(services(`removeServices(input: {ids: [%q]}) { revision }`)),
 		"reportCheck": {
 			open:    admin + operator + scopedOperator + registrar + node,
 			own:     about(`reportCheck(input: {serviceId: %q, check: "own", status: OK}) { service { id } }`, "own service"),

@@ -74,6 +74,12 @@ func namedCalls() map[string]namedCall {
 		`input: {instanceId: %q, name: "x", command: "x"}`, host)
 	add("registerService.input.instanceId", "instance", "mutation", `input: {instanceId: %q, name: "x"}`, host)
 	add("setMaintenance.input.serviceId", "service", "mutation", `input: {serviceId: %q}`, "services { id }")
+	add("setMaintenance.input.serviceIds", "service", "mutation", `input: {serviceIds: [%q]}`, "services { id }")
+	add("planMaintenance.input.serviceId", "service", "query", `input: {serviceId: %q}`, "services { id }")
+	add("planMaintenance.input.serviceIds", "service", "query", `input: {serviceIds: [%q]}`, "services { id }")
+	add("planServiceRemoval.input.ids", "service", "query", `input: {ids: [%q]}`, "services { id }")
+	add("removeServices.input.ids", "service", "mutation",
+		`input: {ids: [%q], acknowledge: ["INSTANCE_TERMINATED"]}`, "services { id }")
 	add("reportCheck.input.serviceId", "service", "mutation", `input: {serviceId: %q, check: "x", status: OK}`, host)
 	add("services.filter.instanceId", "instance", "query", inInstance, "edges { node { instanceId } }")
 	add("serviceChanges.filter.instanceId", "instance", "subscription", inInstance, host)

@@ -10,6 +10,7 @@ const (
 	FormatExternalServices Format = 31
 	FormatUptime           Format = 33
 	FormatExternalChecks   Format = 34 // the kinds and settings that only external services have
+	FormatServiceLabels    Format = 38
 )
 
 // ServerBelow returns a server that is known to lack a format, or nil. There is one only during an upgrade.

@@ -46,6 +46,19 @@ func (r *Registry) RemoveService(ctx context.Context, id model.ServiceID) (*mode
 	return service, revision, err
 }
 
+// RemoveServices removes several services in one commit. CONFLICT: the input doesn't acknowledge a risk.
+func (r *Registry) RemoveServices(
+	ctx context.Context, in model.RemoveServicesInput,
+) (*model.RemoveServicesPayload, error) {
+	before := r.View()
+	result, err := r.Services.RemoveServices(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	r.Discovery.AwaitEntries(ctx, before, result.Services...)
+	return result, nil
+}
+
 // Service returns the service, or nil when there is none.
 func (s Seen) Service(id model.ServiceID) *model.Service { return s.r.Services.Service(s.scope, id) }
 

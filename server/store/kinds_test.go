@@ -27,7 +27,7 @@ func TestStore_EachKindOfObject(t *testing.T) {
 		ID: "svc-1", InstanceID: instance.ID, Command: []string{}, EnvNames: []string{},
 		ServiceSettings: model.ServiceSettings{Checks: []model.Check{}, RegisterWhenStable: []model.RegistrationSpec{}},
 		CheckResults:    []model.CheckResult{},
-		CreatedAt:       at, StartedAt: &at, EndedAt: &at, RemovedAt: &at, DrainUntil: &at,
+		CreatedAt:       at, StartedAt: &at, EndedAt: &at, RemovedAt: &at, DrainUntil: &at, RelabeledAt: &at,
 	}}
 	b.Conditions = []*model.Condition{{Name: model.Brake, Since: at, Until: &at}}
 	b.Images = []*model.Image{{Name: "debian", ImportedAt: at}}

@@ -31,7 +31,7 @@ func instanceInUTC(i *model.Instance) {
 
 func serviceInUTC(s *model.Service) {
 	utc(&s.CreatedAt)
-	optionalUTC(&s.StartedAt, &s.EndedAt, &s.RemovedAt, &s.DrainUntil)
+	optionalUTC(&s.StartedAt, &s.EndedAt, &s.RemovedAt, &s.DrainUntil, &s.RelabeledAt)
 }
 
 func conditionInUTC(c *model.Condition) {

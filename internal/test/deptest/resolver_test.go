@@ -11,7 +11,7 @@ import (
 func TestResolvers_TakeNoShortcut(t *testing.T) {
 	shortcuts := map[string]string{
 		`\.(Mutate\w*|CommitStep|Commits|Store)\b[.(]`: "call a method of an area",
-		`\.Services\.(RegisterService|UpdateService|RemoveService|SetMaintenance)\b|\.NodeSync\.DeliverCheck\b`: "call the " +
+		`\.Services\.(RegisterService|UpdateService|RemoveServices?|SetMaintenance)\b|\.NodeSync\.DeliverCheck\b`: "call the " +
 			"method of Registry",
 	}
 	callsOfAreas := 0

@@ -122,6 +122,26 @@ func (w *world) useExternal(*project, string) {
 		isItsOutage := func(problem *model.Problem) bool { return problem.Subject == name }
 		return want(!slices.ContainsFunc(w.server().Insight.Problems(w.ctx, 0), isItsOutage), "its outage continues")
 	})
+	w.useFleet(name + "-fleet")
+}
+
+// useFleet labels two external services, takes them out of the feed by selectors, and removes them together.
+func (w *world) useFleet(name string) {
+	const first, second = "198.51.100.10", "198.51.100.11"
+	nodesResolve := func(wanted int) goal {
+		return func() error {
+			entries, _ := w.server().sentDirectory().FeedEntries(directory.FeedName(model.DefaultProject, name))
+			return want(len(entries) == wanted, "nodes have %v, want %d entries", entries, wanted)
+		}
+	}
+	all, canary := fields{"fleet": name}, fields{"fleet": name, "canary": "yes"}
+	w.demandEffect("registerService", fields{"name": name, "address": first, "port": 80, "labels": all}, nodesResolve(1))
+	w.demandEffect("registerService", fields{"name": name, "address": second, "port": 80}, nodesResolve(2))
+	w.demandEffect("updateService", fields{"id": name + "@" + second, "setLabels": canary}, nodesResolve(2))
+	w.demandEffect("setMaintenance", fields{"selector": canary}, nodesResolve(1))
+	w.demandEffect("setMaintenance", fields{"selector": all, "end": true}, nodesResolve(2))
+	removal := fields{"selector": all, "acknowledge": []string{model.WarnFeedNameEmptied}}
+	w.demandEffect("removeServices", removal, nodesResolve(0))
 }
 
 // sentDirectory returns the directory that a node would get now.

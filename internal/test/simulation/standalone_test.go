@@ -19,7 +19,7 @@ func standaloneOperations() []operation {
 			mutations: "registerService updateService",
 			variants:  "power resize rescue reboot protect service",
 		},
-		{name: "external", run: (*world).useExternal, mutations: "setMaintenance"},
+		{name: "external", run: (*world).useExternal, mutations: "setMaintenance removeServices"},
 		{name: "single-app", run: (*world).useSingleApp},
 	}
 }

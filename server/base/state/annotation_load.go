@@ -7,13 +7,15 @@ import (
 )
 
 const (
-	// maxAnnotationMiB limits the annotations of all external services and manual entries, which stay in memory.
+	// maxAnnotationMiB limits the annotations of all external services and manual entries, together with the labels of
+	// all services. They stay in memory.
 	maxAnnotationMiB = 32
 	// annotationOverhead is what each annotation counts besides its key and value, in bytes.
 	annotationOverhead = 32
 )
 
-func annotationBytes(annotations model.Map) (size int64) {
+// MapBytes returns the size with which annotations or labels count towards the limit of the cluster.
+func MapBytes(annotations model.Map) (size int64) {
 	for key, value := range annotations {
 		size += int64(len(key) + len(value) + annotationOverhead)
 	}
@@ -23,7 +25,7 @@ func annotationBytes(annotations model.Map) (size int64) {
 // ServiceAnnotationBytes returns the size of the annotations that a service asks for.
 func ServiceAnnotationBytes(service *model.Service) (size int64) {
 	for _, spec := range service.RegisterWhenStable {
-		size += annotationBytes(spec.Annotations)
+		size += MapBytes(spec.Annotations)
 	}
 	return size
 }
@@ -33,7 +35,7 @@ func ManualAnnotationBytes(entry *model.Entry) int64 {
 	if entry == nil || !slices.Contains(entry.Owners, model.ManualOwner) {
 		return 0
 	}
-	return annotationBytes(entry.Annotations)
+	return MapBytes(entry.Annotations)
 }
 
 // CheckAnnotationGrowth returns LIMIT if some more bytes of annotations would exceed the cluster's total.
@@ -41,8 +43,8 @@ func CheckAnnotationGrowth(v View, growth int64) error {
 	if growth <= 0 || ExternalLoadAfter(v, nil, nil).AnnotationBytes+growth <= maxAnnotationMiB<<20 {
 		return nil
 	}
-	err := model.Errorf(model.Limit, "external services and manual entries can have %d MiB of annotations in all: "+
-		"shorten or remove some", maxAnnotationMiB)
+	err := model.Errorf(model.Limit, "external services and manual entries can have %d MiB of annotations in all, "+
+		"including the labels of services: shorten or remove some", maxAnnotationMiB)
 	err.Details = map[string]any{"limit": "annotations"}
 	return err
 }

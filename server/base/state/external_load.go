@@ -13,7 +13,7 @@ const CheckLoadUnit = 1_000_000
 type ExternalLoad struct {
 	Services int64
 	Checks   int64 // the load of the checks that connect; see CheckLoadUnit
-	// AnnotationBytes also counts manual entries.
+	// AnnotationBytes also counts manual entries, and the labels of all services.
 	AnnotationBytes int64
 }
 
@@ -30,10 +30,13 @@ func ExternalLoadAfter(v View, before, after *model.Service) (total ExternalLoad
 }
 
 func externalLoadOf(s *model.Service) ExternalLoad {
-	if s == nil || s.External == nil || s.Gone() {
+	if s == nil || s.Gone() {
 		return ExternalLoad{}
 	}
-	load := ExternalLoad{Services: 1, AnnotationBytes: ServiceAnnotationBytes(s)}
+	if s.External == nil {
+		return ExternalLoad{AnnotationBytes: MapBytes(s.Labels)}
+	}
+	load := ExternalLoad{Services: 1, AnnotationBytes: ServiceAnnotationBytes(s) + MapBytes(s.Labels)}
 	for _, check := range s.Checks {
 		if check.Connects() {
 			interval := min(check.WithDefaults().Interval, model.DefaultCheckInterval)

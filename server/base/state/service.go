@@ -38,6 +38,7 @@ func services() kind[model.ServiceID, model.Service] {
 				index(byAwaitedCheck, awaitedCheckKey, optional),
 				listIndex(byEndpoint, endpointKeys),
 				listIndex(bySilentName, silentNames),
+				listIndex(byLabel, labelKeys),
 				listIndex(byTrait, serviceTraits),
 				listIndex(byFailedName, failedNames),
 				listIndex(byFeedName, nodeServiceFeedNames),
@@ -65,6 +66,7 @@ func optionalInstance(id model.InstanceID) []byte {
 func (b *Batch) serviceChanged(c change[model.Service]) {
 	b.indexResident(cmp.Or(c.after, c.before).InstanceID)
 	b.countExternalLoad(c.before, c.after)
+	b.stampRelabeling(c)
 	if c.before != nil && c.after != nil { // a mutation's second write was copied before its first one was applied
 		c.after.DesiredRevision = max(c.after.DesiredRevision, c.before.DesiredRevision)
 	}

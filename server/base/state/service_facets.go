@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"maps"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -16,6 +17,9 @@ func serviceFacets(v View, before, after *model.Service) *model.Facets {
 	if before.External != nil && after.External != nil && before.External.NodeUID != after.External.NodeUID {
 		facets.ExternalNode = new(before.External.NodeUID)
 		facets.MovedService = before
+	}
+	if !maps.Equal(before.Labels, after.Labels) {
+		facets.ServiceLabels = new(before.Labels.Edited(nil)) // not nil, which the change log would read back as no change
 	}
 	if after.Gone() {
 		facets.Instance = facetsForServices(v.AnyInstance(after.InstanceID))

@@ -89,6 +89,9 @@ func (r *Area) deployWithInstance(v View, w *Writes, input *model.DeployServiceI
 	}
 	service := r.NewService(v, &complete)
 	service.OwnsInstance = true
+	if r.ServerBelow(base.FormatServiceLabels) == nil { // a deployment with labels must also work during an upgrade
+		service.Labels = storedLabels(input.Labels)
+	}
 	instance, err := r.fleet.PrepareInstance(v, &launch, service)
 	if err != nil {
 		return nil, err
@@ -190,6 +193,7 @@ func withDefaults(settings model.ServiceSettings) model.ServiceSettings {
 		checks = append(checks, check.WithDefaults())
 	}
 	settings.Checks = checks
+	settings.Labels = storedLabels(settings.Labels)
 	settings.RegisterWhenStable = withDefaultPriority(settings.RegisterWhenStable)
 	if settings.RegisterWhenStable == nil {
 		settings.RegisterWhenStable = []model.RegistrationSpec{}
@@ -267,6 +271,9 @@ func (r *Area) storeNewService(v View, w *Writes, service *model.Service, instan
 
 // AttachService gives a new service its instance and its node port.
 func (r *Area) AttachService(v View, service *model.Service, instance *model.Instance) error {
+	if err := r.admitLabels(v, &model.Service{}, service); err != nil {
+		return err
+	}
 	service.InstanceID = instance.ID
 	if instance.Status == model.Running {
 		service.Status = model.ServiceDeploying

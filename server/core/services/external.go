@@ -179,7 +179,7 @@ func (c externalChange) admit(principal model.Principal, v View, before, next *m
 	if err := c.checkEntries(v, next); err != nil && !feedname.IsDisplaced(v, next) {
 		return err
 	}
-	return checkExternalLimits(v, before, next)
+	return cmp.Or(c.area.admitLabels(v, before, next), checkExternalLimits(v, before, next))
 }
 
 // redirectsSecret reports whether a check would send a secret in a request that it has not sent before. That needs an

@@ -135,19 +135,25 @@ func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Se
 		return r.dismissOutage(ctx, lease.ID)
 	}
 	return r.changeService(ctx, id, func(v View, w *Writes, service *model.Service) (*model.Service, error) {
-		if err := RequireOwnService(ctx, v, service); err != nil {
+		if err := admitRemoval(ctx, v, service); err != nil {
 			return nil, err
-		}
-		if service.OwnsInstance {
-			if err := fleet.CheckUnprotected(v.AnyInstance(service.InstanceID)); err != nil {
-				return nil, err
-			}
-			if err := hosts.CheckTermination(v, v.AnyInstance(service.InstanceID)); err != nil {
-				return nil, err
-			}
 		}
 		return r.BeginRemoval(v, w, service, "removal was requested"), nil
 	})
+}
+
+// admitRemoval refuses a removal that is beyond the caller's key, or that would terminate an instance which must stay.
+func admitRemoval(ctx context.Context, v View, service *model.Service) error {
+	if err := RequireOwnService(ctx, v, service); err != nil {
+		return err
+	}
+	if !service.OwnsInstance {
+		return nil
+	}
+	if err := fleet.CheckUnprotected(v.AnyInstance(service.InstanceID)); err != nil {
+		return err
+	}
+	return hosts.CheckTermination(v, v.AnyInstance(service.InstanceID))
 }
 
 // BeginRemoval begins the removal of a service, unless it has begun, and returns the changed service.
@@ -215,6 +221,7 @@ func (r *Area) MarkRemoved(service *model.Service, reason string) {
 	service.Status = model.ServiceRemoved
 	service.StatusReason = reason
 	dropLargeAnnotations(service)
+	dropLargeLabels(service)
 	service.RemovedAt = new(state.Stamp(r.Opts.Now()))
 	service.DrainUntil = nil
 	service.PID = nil

@@ -73,6 +73,8 @@ func candidatesFor(v View, filter *model.ServiceFilter, from model.ServiceID) it
 		return state.Where(slices.Values(v.ServicesOf(*filter.InstanceID)), v.SeesService)
 	case filter.Name != nil:
 		candidates = v.ServicesNamed(*filter.Name)
+	case len(filter.Labels) > 0:
+		candidates = state.ServicesWithLabels(v, filter.Labels, from)
 	case filter.NodeID != nil:
 		uid, _ := base.ResolveNodeUID(v, filter.NodeID) // ServiceMatcher has returned its error
 		candidates = slices.Values(servicesOn(v, uid))

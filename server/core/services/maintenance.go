@@ -1,7 +1,9 @@
 package services
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,8 +13,8 @@ import (
 	"github.com/muster-cloud/muster/server/core/fleet"
 )
 
-// SetMaintenance begins, changes or ends the maintenance of a service, or of the present services of a node.
-// CONFLICT: the service is a replica, or is being removed.
+// SetMaintenance begins, changes or ends the maintenance of some services, or of the present services of a node, in one
+// commit. CONFLICT: a service is a replica or is being removed, or the input doesn't acknowledge a risk.
 func (r *Area) SetMaintenance(ctx context.Context, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
 	if err := in.Validate(); err != nil {
 		return nil, err
@@ -27,6 +29,9 @@ func (r *Area) SetMaintenance(ctx context.Context, in model.SetMaintenanceInput)
 		if result, err = selectForMaintenance(ctx, v, in); err != nil {
 			return err
 		}
+		if err := model.RefuseRisks(maintenanceRisks(v, in, result.Services), in.Acknowledge); err != nil {
+			return err
+		}
 		for k, s := range result.Services {
 			result.Services[k] = r.writeMaintenance(w, s, in, principal.Role)
 		}
@@ -37,6 +42,28 @@ func (r *Area) SetMaintenance(ctx context.Context, in model.SetMaintenanceInput)
 	}
 	result.Revision = revision
 	return result, nil
+}
+
+// PlanMaintenance returns the services that SetMaintenance would change, and its risks. It changes nothing.
+func (r *Area) PlanMaintenance(ctx context.Context, in model.SetMaintenanceInput) (*model.ServicePlan, error) {
+	if err := cmp.Or(in.Validate(), checkRegistrarMaintenance(model.PrincipalOf(ctx), in)); err != nil {
+		return nil, err
+	}
+	v := r.ViewFor(ctx)
+	selected, err := selectForMaintenance(ctx, v, in)
+	if err != nil {
+		return nil, err
+	}
+	return &model.ServicePlan{Services: selected.Services, Warnings: maintenanceRisks(v, in, selected.Services)}, nil
+}
+
+// maintenanceRisks returns the risks of a maintenance for a list or a selector, which can cover a whole name by mistake.
+func maintenanceRisks(v View, in model.SetMaintenanceInput, services []*model.Service) []model.Warning {
+	if in.End || !in.SelectsSeveral() {
+		return []model.Warning{}
+	}
+	isOutAlready := func(s *model.Service) bool { return s.Maintenance != nil }
+	return emptiedNameRisks(v, slices.DeleteFunc(slices.Clone(services), isOutAlready))
 }
 
 // longestOwnMaintenance limits a REGISTRAR's maintenance, during which the lease of a dead program would not expire.
@@ -64,14 +91,34 @@ func hasOperatorMaintenance(s *model.Service) bool {
 }
 
 func selectForMaintenance(ctx context.Context, v View, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
-	if in.NodeID != "" {
+	selected := &model.SetMaintenancePayload{Skipped: []*model.Service{}}
+	ids := in.ServiceIDs
+	switch {
+	case in.NodeID != "":
 		return selectOnNode(ctx, v, in)
+	case in.Selector != nil:
+		selected.Services = selectToChange(ctx, v, in.Selector)
+		if model.PrincipalOf(ctx).Role == model.Registrar {
+			selected.Services = slices.DeleteFunc(selected.Services, hasOperatorMaintenance)
+		}
+		return selected, nil
+	case in.ServiceID != "":
+		ids = []model.ServiceID{in.ServiceID}
 	}
-	if err := model.CheckID("serviceId", string(in.ServiceID)); err != nil {
+	var err error
+	selected.Services, err = findEach(ids, func(id model.ServiceID) (*model.Service, error) {
+		return findForMaintenance(ctx, v, id)
+	})
+	return selected, err
+}
+
+// findForMaintenance returns the service with an id or name, if the caller may change its maintenance.
+func findForMaintenance(ctx context.Context, v View, id model.ServiceID) (*model.Service, error) {
+	if err := model.CheckID("serviceId", string(id)); err != nil {
 		return nil, err
 	}
-	s, err := findServiceToChange(ctx, v, in.ServiceID)
-	namesApp := model.CodeOf(err) == model.NotFound && base.FindApp(v, model.AppID(in.ServiceID)) != nil
+	s, err := findServiceToChange(ctx, v, id)
+	namesApp := model.CodeOf(err) == model.NotFound && base.FindApp(v, model.AppID(id)) != nil
 	switch {
 	case namesApp, err == nil && s.Replica != nil:
 		return nil, model.Errorf(model.Conflict,
@@ -85,7 +132,7 @@ func selectForMaintenance(ctx context.Context, v View, in model.SetMaintenanceIn
 	case s.Status == model.ServiceRemoving:
 		return nil, model.Errorf(model.Conflict, "service %s is being removed: it needs no maintenance", s.ID)
 	}
-	return &model.SetMaintenancePayload{Services: []*model.Service{s}, Skipped: []*model.Service{}}, nil
+	return s, nil
 }
 
 // selectOnNode returns the services that the maintenance of a node changes. Replicas have no maintenance, and are

@@ -61,6 +61,10 @@ func registrationSettings() []registrationSetting {
 			isStored: func(s *model.Service) bool { return s.RemoveAfter == time.Hour },
 		},
 		{
+			field: "Labels", value: model.Map{"team": "shop"}, inInstance: true, external: true,
+			isStored: func(s *model.Service) bool { return s.Labels["team"] == "shop" },
+		},
+		{
 			field: "Address", value: "127.0.0.3", external: true,
 			isStored: func(s *model.Service) bool { return s.Address() == "127.0.0.3" },
 		},
@@ -124,6 +128,7 @@ func openServerForSettings(t *testing.T) *fixture.Host {
 func wantSettingArrivesOnEachPath(t *testing.T, plain model.RegisterServiceInput, setting registrationSetting) {
 	t.Helper()
 	server := openServerForSettings(t)
+	plain.Labels = model.Map{} // nil would keep the stored labels
 	withSetting := plain
 	reflect.ValueOf(&withSetting).Elem().FieldByName(setting.field).Set(reflect.ValueOf(setting.value))
 	register := func(input model.RegisterServiceInput) *model.Service {

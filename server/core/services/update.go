@@ -13,15 +13,23 @@ import (
 )
 
 // UpdateService changes a registered service, with the checks of RegisterService. Its generation stays, so that its
-// node interrupts only what has changed.
+// node interrupts only what has changed. A deployed service accepts an update that changes only its labels.
 func (r *Area) UpdateService(
 	ctx context.Context, in model.UpdateServiceInput, checkEntries func(View, *model.Service) error,
 ) (*model.Service, int64, error) {
 	return r.changeService(ctx, in.ID, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
-		if err := cmp.Or(RequireOwnService(ctx, v, s), checkRegistered(s)); err != nil {
+		if err := RequireOwnService(ctx, v, s); err != nil {
+			return nil, err
+		}
+		if in.ChangesOnlyLabels() {
+			return r.relabel(v, w, s, in)
+		}
+		labels, err := in.LabelsAfter(s.Labels)
+		if err := cmp.Or(checkRegistered(s), err); err != nil {
 			return nil, err
 		}
 		merged := mergeUpdate(s, in)
+		merged.Labels = labels
 		if s.External != nil {
 			mergeExternalUpdate(merged, s, in)
 			return externalChange{r, merged, checkEntries}.update(ctx, v, w, s)
@@ -45,6 +53,9 @@ func (c hostedChange) update(ctx context.Context, v View, w *Writes, s *model.Se
 	v.Scope = state.Everything // the names and ports of what the caller cannot see count too
 	next, err := c.area.withSettings(s, c.input)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.area.admitLabels(v, s, next); err != nil {
 		return nil, err
 	}
 	i, err := c.area.admitUpdate(ctx, v, next)
@@ -135,6 +146,9 @@ func (r *Area) withSettings(s *model.Service, input *model.RegisterServiceInput)
 	settings, ports, err := r.settingsOf(input)
 	if err != nil {
 		return nil, err
+	}
+	if input.Labels == nil { // a lease repeats its registration, which must not undo the labels of an operator
+		settings.Labels = s.Labels
 	}
 	next := s.Clone()
 	next.ServiceSettings, next.Runtime.Ports = settings, ports

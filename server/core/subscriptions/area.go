@@ -59,7 +59,7 @@ func (r *Area) WatchHealth(
 		return nil, err
 	}
 	explainer := func() explain.Explainer { return r.judge.QuickExplainerOf(ctx, r.ViewFor(ctx)) }
-	deriver := healthDeriver{watcher, explainer}
+	deriver := selectingDeriver{healthDeriver{watcher, explainer}}
 	wantsKind := func(object *model.Change) bool { return watcher.wantsKind(object.Kind) }
 	return r.Hub.Serve(ctx, watch.Spec{
 		Deriver:    r.withScopeExits(scope, deriver, wantsKind),

@@ -85,6 +85,10 @@ func (a *randomActs) byName(t *testing.T) map[string]func() error {
 			node := pick(a.random, a.pickNode(), a.pickNode(), "")
 			return errOf(a.UpdateService(ctx, model.UpdateServiceInput{ID: a.pickExternalService(), NodeID: &node}))
 		},
+		"label a service": func() error {
+			input := model.UpdateServiceInput{ID: a.pickService(), SetLabels: a.pickLabels("").Set}
+			return errOf(a.UpdateService(ctx, input))
+		},
 		"maintain": func() error {
 			input := model.SetMaintenanceInput{ServiceID: a.pickService(), End: a.random.IntN(2) == 0}
 			return fixture.ErrOf(a.SetMaintenance(ctx, input))
@@ -192,6 +196,7 @@ func (a *randomActs) registerIn(instance model.InstanceID, name string) error {
 		Name:               name,
 		Port:               1000 + a.random.IntN(1000),
 		RegisterWhenStable: []model.RegistrationSpec{entry},
+		Labels:             model.Map{"zone": "a"},
 	}))
 }
 
@@ -201,6 +206,7 @@ func (a *randomActs) registerExternal(name string) error {
 		Address: "127.0.0.1",
 		Port:    1000 + a.random.IntN(1000),
 		NodeID:  a.pickNode(),
+		Labels:  model.Map{"zone": "a"},
 		Checks:  []model.Check{{Name: "alive", Kind: model.TTLCheck, Interval: 30 * time.Minute}},
 	}))
 }

@@ -60,6 +60,7 @@ func filterTypes() []filterType {
 		"serviceId":  {`"svc-1"`, `"svc-3"`, `"db"`},
 		"project":    projects,
 		"skipEnded":  {`true`},
+		"labels":     labels,
 	}
 	return []filterType{
 		{
@@ -95,6 +96,7 @@ func filterTypes() []filterType {
 				"instanceId": instances,
 				"nodeId":     nodes,
 				"project":    projects,
+				"labels":     labels,
 			},
 		},
 		{name: "HealthFilter", empty: func() any { return &model.HealthFilter{All: true} }, samples: ofHealth},
@@ -137,5 +139,8 @@ func (f filterType) sampleFilters(random *rand.Rand) []string {
 				first, pick(random, f.samples[first]...), second, pick(random, f.samples[second]...)))
 		}
 	}
-	return filters
+	// Labels select only services, so a filter of health refuses them beside other kinds.
+	return slices.DeleteFunc(filters, func(filter string) bool {
+		return strings.Contains(filter, `"labels"`) && strings.Contains(filter, `"NODE"`)
+	})
 }

@@ -300,10 +300,12 @@ func (w *watchTrial) wantObjectsOfLists(t *testing.T, group *watchGroup, fresh *
 		return
 	}
 	var listed []string
-	for _, same := range []any{
-		&model.InstanceFilter{NodeID: filter.NodeID, Project: filter.Project, SkipEnded: filter.SkipEnded},
-		&model.ServiceFilter{NodeID: filter.NodeID, Project: filter.Project},
-	} {
+	lists := []any{&model.ServiceFilter{NodeID: filter.NodeID, Project: filter.Project, Labels: filter.Labels}}
+	if filter.Labels == nil { // labels select only services
+		instances := &model.InstanceFilter{NodeID: filter.NodeID, Project: filter.Project, SkipEnded: filter.SkipEnded}
+		lists = append(lists, instances)
+	}
+	for _, same := range lists {
 		objects, err := subscription{server: w.Server, caller: group.caller, filter: same}.query()
 		fixture.NoError(t, err)
 		listed = slices.AppendSeq(listed, maps.Keys(objects))

@@ -24,6 +24,7 @@ type healthWatch struct {
 	node     *watchedNode
 	instance watchedName
 	service  watchedName
+	selector selector
 	scope    state.Scope
 	project  string
 	all      bool
@@ -41,6 +42,9 @@ func (r *Area) newHealthWatch(scope state.Scope, filter *model.HealthFilter) (*h
 	watcher.all = filter.All
 	watcher.node.id = filter.NodeID
 	watcher.skipEnded = filter.SkipEnded
+	if err := watcher.setSelector(filter.Labels); err != nil {
+		return nil, err
+	}
 	if filter.Project != nil {
 		watcher.project = strings.ToLower(model.ProjectName(*filter.Project))
 		if err := model.CheckName("project", watcher.project); err != nil {
@@ -194,7 +198,7 @@ func (h *healthWatch) wantsService(service *model.Service) bool {
 // Callers pass the instance as it was before a change, or what is known of a deleted one, to find out whether a
 // subscriber may have the service from that time.
 func (h *healthWatch) wantsServiceIn(instance *model.Instance, service *model.Service) bool {
-	if !h.wantsKind(model.KindService) || !h.instance.matchesInstance(instance) {
+	if !h.wantsKind(model.KindService) || !h.instance.matchesInstance(instance) || !h.selector.selects(service) {
 		return false
 	}
 	if h.project != "" && h.project != projectOfService(h.area.View(), service, instance) {

@@ -240,6 +240,7 @@ func (d *derivation) followService(service *model.Service) {
 		d.correctSeverity(state.PresentService(d.v, service))
 	}
 	d.followServiceName()
+	d.followLabels()
 	if instance == nil || !d.all {
 		return
 	}

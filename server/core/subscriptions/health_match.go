@@ -76,6 +76,9 @@ func (h *healthWatch) matchInstance(change *model.Change) (deliver, left bool) {
 // A service leaves with its removal, so the later deletion of its record is usually not sent. The exception is a filter
 // by node, which may have missed the removal because the instance had moved; see mayOutlastMove.
 func (h *healthWatch) matchService(change *model.Change) (deliver, left bool) {
+	if !h.selector.selects(change.Service) {
+		return h.selector.isCrossedBy(change) && h.wantsKind(model.KindService), true
+	}
 	if change.PreviousStatus == string(model.ServiceRemoved) { // it has left already, unless a move has hidden that
 		mayBeKept := h.nodeID != nil && mayOutlastMove(change)
 		return mayBeKept && h.wantsServiceIn(instanceBeforeService(h.area.View(), change), change.Service), true
@@ -86,7 +89,7 @@ func (h *healthWatch) matchService(change *model.Change) (deliver, left bool) {
 	newMaintenance := change.Previous != nil && change.Previous.Maintenance != state.IsInMaintenance(change.Service)
 	newNode := hasMoved(change) && (h.hasOptedIn() || h.nodeID != nil || !h.scope.All())
 	isNews := left || newHealth || altersSeverity(change) || newStatus || newMaintenance || newNode
-	if !isNews {
+	if !isNews && !h.selector.isCrossedBy(change) {
 		return false, false
 	}
 	if h.wantsService(change.Service) {

@@ -33,7 +33,7 @@ func (h *healthWatch) wantsProblem(problem *state.Problem, revision int64) bool 
 	wasOnNode := hasEnded && h.node.mayHaveBeen(problem.NodeUID)
 	isOnNode := h.matchesNode(problem.NodeUID) || wasOnNode
 	switch {
-	case !isOnNode, !h.requestsProblem(problem):
+	case !isOnNode, !h.requestsProblem(problem), !h.selectsSubject(problem):
 		return false
 	case !h.namesObject():
 		return true

@@ -79,6 +79,10 @@ func (w serviceWatch) match(change *model.Change) (deliver, left bool) {
 	if change.Kind != model.KindService {
 		return false, false
 	}
+	if labels := selector(w.others.Labels); !labels.selects(change.Service) {
+		hasLeft := labels.isCrossedBy(change)
+		return hasLeft, hasLeft
+	}
 	v := w.area.ViewOf(w.scope)
 	matcher := w.matcherOn
 	if w.others.Derived {

@@ -154,10 +154,13 @@ func ownersOf(v View, change *model.Change) (services []*model.Service) {
 	return services
 }
 
-// mayConcern reports whether an affected service has the name, the project and the instance of the filter. It skips the
+// mayConcern reports whether an affected service has the labels, name, project and instance of the filter. It skips the
 // test of the instance if the cause is a change of an instance: instanceAndNamesakes has made that test already, and
 // also with the instance's previous name.
 func (w serviceWatch) mayConcern(v View, cause *model.Change, service *model.Service) bool {
+	if !selector(w.others.Labels).selects(service) {
+		return false
+	}
 	instance := instanceOf(v, service)
 	isCauseWatched := cause != nil && cause.Kind == model.KindInstance // perhaps by its previous name
 	if !isCauseWatched && !w.instance.matchesInstance(instance) {

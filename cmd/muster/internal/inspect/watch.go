@@ -40,6 +40,7 @@ const watchKinds = "node, instance, service, cluster, app, project, host, job, v
 type watchFlags struct {
 	since, node, instance, service, project string
 	kinds                                   []string
+	labels                                  map[string]string
 	fromNow, all, skipEnded                 bool
 }
 
@@ -72,6 +73,7 @@ func WatchCommand(cli *kit.CLI) *cobra.Command {
 	f.StringVar(&flags.node, "node", "", "only this `NODE` and everything on it, by id or uid")
 	f.StringVar(&flags.instance, "instance", "", "only this `INSTANCE`, its services and its node")
 	f.StringVar(&flags.service, "service", "", "only this `SERVICE`, its instance and its node")
+	f.StringToStringVar(&flags.labels, "label", nil, "only services with the label `KEY=VALUE`; may be repeated")
 	return c
 }
 
@@ -80,6 +82,7 @@ func (f *watchFlags) filter() (*model.HealthFilter, error) {
 	filter := &model.HealthFilter{NodeID: flagvalue.NilIfEmpty(f.node)}
 	filter.Project = flagvalue.NilIfEmpty(f.project)
 	filter.SkipEnded = f.skipEnded
+	filter.Labels = f.labels
 	filter.All = f.all || f.project != ""
 	for _, word := range f.kinds {
 		kind := model.ChangeKind(strings.ToUpper(word))

@@ -29,7 +29,7 @@ func newFilterFlags() *kit.FilterFlags[model.ServiceFilter] {
 			Add: func(f *filter, v string) { f.NodeID = &v },
 		},
 		kit.SeverityCriterion(func(f *filter) *[]model.Severity { return &f.Severity }),
-	}}
+	}, Label: func(f *filter, labels model.Map) { f.Labels = labels }}
 }
 
 func serviceHealths() []model.ServiceHealth {

@@ -44,10 +44,14 @@ func (g *useGuard) confirm(ctx context.Context, yes bool, ids ...model.ServiceID
 	return access.RequireYes(ctx, g.cli, yes, "Continue?")
 }
 
-// confirmMaintenance is confirm for the service of an input, or for the external services of its node.
+// confirmMaintenance is confirm for the services of an input, or for the external services of its node.
 func (g *useGuard) confirmMaintenance(ctx context.Context, yes bool, input model.SetMaintenanceInput) error {
 	if input.End {
 		return nil
+	}
+	if input.SelectsSeveral() {
+		plan, _ := g.api.PlanMaintenance(ctx, input) // the change itself reports what is wrong with the input
+		return g.confirm(ctx, yes, externalIDs(plan)...)
 	}
 	if input.NodeID == "" {
 		return g.confirm(ctx, yes, input.ServiceID)

@@ -30,14 +30,22 @@ The replicas of apps cannot be put into maintenance. To move them off a node, us
 muster node drain.`
 
 func serviceMaintenanceCommand(cli *kit.CLI) *cobra.Command {
+	var which selection
 	c := &cobra.Command{
-		Use:     "maintenance SERVICE",
-		Short:   "Take a service out of the discovery feed without stopping it",
-		Long:    "Take a service out of the discovery feed without stopping it." + maintenanceEffects,
-		Example: "  muster service maintenance db --reason 'new disk' --for 1h\n  muster service maintenance db --end",
-		Args:    kit.ExactArgs(1, kit.ServiceArgument),
+		Use:   "maintenance SERVICE...",
+		Short: "Take a service out of the discovery feed without stopping it",
+		Long:  "Take a service out of the discovery feed without stopping it." + selectionHelp + maintenanceEffects,
+		Example: "  muster service maintenance db --reason 'new disk' --for 1h\n  muster service maintenance db --end\n" +
+			"  muster service maintenance --label rack=7 --for 1h",
+		Args: which.checkArgs,
 	}
-	return withMaintenance(cli, c, func(in *model.SetMaintenanceInput, name string) { in.ServiceID = model.ServiceID(name) })
+	return withMaintenance(cli, c, &which, func(in *model.SetMaintenanceInput, names []string) {
+		if len(names) == 1 {
+			in.ServiceID = model.ServiceID(names[0])
+			return
+		}
+		in.ServiceIDs, in.Selector = serviceIDs(names), which.labels
+	})
 }
 
 // NodeMaintenanceCommand returns `muster node maintenance`.
@@ -51,42 +59,65 @@ func NodeMaintenanceCommand(cli *kit.CLI) *cobra.Command {
 		Example: "  muster node maintenance web-1 --reason 'new kernel' --for 30m\n  muster node maintenance web-1 --end",
 		Args:    kit.ExactArgs(1, "the name of a node"),
 	}
-	return withMaintenance(cli, c, func(in *model.SetMaintenanceInput, name string) { in.NodeID = name })
+	return withMaintenance(cli, c, nil, func(in *model.SetMaintenanceInput, names []string) {
+		in.NodeID = names[0]
+	})
 }
 
-// withMaintenance gives a command its flags and its action. setTarget puts its argument into the input.
-func withMaintenance(cli *kit.CLI, c *cobra.Command, setTarget func(*model.SetMaintenanceInput, string)) *cobra.Command {
+// withMaintenance gives a command its flags and its action. setTarget puts its arguments into the input. which is
+// nil for a command that takes no selector.
+func withMaintenance(
+	cli *kit.CLI, c *cobra.Command, which *selection, setTarget func(*model.SetMaintenanceInput, []string),
+) *cobra.Command {
 	var input model.SetMaintenanceInput
 	var duration time.Duration
 	var yes bool
+	if which == nil {
+		which = &selection{}
+	} else {
+		which.declare(c.Flags())
+	}
 	c.Flags().BoolVarP(&yes, "yes", "y", false, yesHelp)
 	c.Flags().StringVar(&input.Reason, "reason", "", "`TEXT` that tells others the reason for the maintenance")
 	c.Flags().DurationVar(&duration, "for", 0,
 		"time after which the maintenance ends by itself; if unset, it lasts until --end")
 	c.Flags().BoolVar(&input.End, "end", false, "end the maintenance")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		setTarget(&input, args[0])
+		setTarget(&input, args)
 		if c.Flags().Changed("for") {
 			input.Duration = &duration
 		}
-		return setMaintenance(c.Context(), cli, input, yes)
+		return setMaintenance(c.Context(), cli, which, input, yes)
 	}
 	return c
 }
 
-func setMaintenance(ctx context.Context, cli *kit.CLI, input model.SetMaintenanceInput, yes bool) error {
+func setMaintenance(ctx context.Context, cli *kit.CLI, which *selection, input model.SetMaintenanceInput, yes bool) error {
 	api, err := cli.Connect()
 	if err != nil {
 		return err
+	}
+	if which.plan {
+		plan, err := api.PlanMaintenance(ctx, input)
+		if err != nil {
+			return err
+		}
+		return which.printPlan(cli, plan)
 	}
 	guard := useGuard{cli: cli, api: api}
 	if err := guard.confirmMaintenance(ctx, yes, input); err != nil {
 		return err
 	}
-	result, err := api.SetMaintenance(ctx, input)
+	var result *client.MaintenanceResult
+	err = which.consent.Send(ctx, cli, func(acknowledge []string) (err error) {
+		input.Acknowledge = acknowledge
+		result, err = api.SetMaintenance(ctx, input)
+		return err
+	})
 	if err != nil {
 		return err
 	}
+	which.noteIfEmpty(cli, result.Services)
 	if !input.End {
 		noteWhatStillServes(cli, result, input.NodeID)
 		for _, service := range result.Services {
@@ -96,13 +127,7 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, input model.SetMaintenanc
 			}
 		}
 	}
-	return cli.PrintResult(result, func(w io.Writer) {
-		table := serviceTable(cli)
-		for _, s := range result.Services {
-			addService(cli, table, &s, "")
-		}
-		table.Print(w)
-	})
+	return cli.PrintResult(result, func(w io.Writer) { printServices(cli, w, pointersTo(result.Services)) })
 }
 
 func noteWhatStillServes(cli *kit.CLI, result *client.MaintenanceResult, node string) {

@@ -40,10 +40,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 			use: "restart", short: "Stop a service and start it again", goal: Healthy,
 			call: (*client.Client).RestartService,
 		}),
-		serviceVerbCommand(cli, serviceVerb{
-			use: "remove", short: "Remove a service, and its instance if that was launched for it", goal: Removed,
-			call: (*client.Client).RemoveService,
-		}),
+		serviceRemoveCommand(cli), serviceLabelCommand(cli),
 		inspect.LogsCommand(cli, "SERVICE"), serviceCheckCommand(cli), serviceMaintenanceCommand(cli),
 	)
 	cli.SetCompletion("SERVICE", completeServices)
@@ -63,19 +60,12 @@ type serviceVerb struct {
 
 func serviceVerbCommand(cli *kit.CLI, v serviceVerb) *cobra.Command {
 	var w kit.WaitFlags
-	var yes bool
 	c := &cobra.Command{
 		Use: v.use + " SERVICE", Short: v.short, Args: kit.ExactArgs(1, kit.ServiceArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()
 			if err != nil {
 				return err
-			}
-			if v.goal == Removed {
-				guard := useGuard{cli: cli, api: api}
-				if err := guard.confirm(c.Context(), yes, model.ServiceID(args[0])); err != nil {
-					return err
-				}
 			}
 			service, err := v.call(api, c.Context(), model.ServiceID(args[0]))
 			if err != nil {
@@ -85,9 +75,6 @@ func serviceVerbCommand(cli *kit.CLI, v serviceVerb) *cobra.Command {
 		},
 	}
 	w.Declare(c.Flags())
-	if v.goal == Removed {
-		c.Flags().BoolVarP(&yes, "yes", "y", false, yesHelp)
-	}
 	return c
 }
 

@@ -16,7 +16,7 @@ import (
 const updateLong = `Change the ports, checks or discovery feed entries of a service that you added with
 muster service register. The service keeps its id, and every setting for which you pass
 no flag. --publish replaces all forwarded ports, and --register replaces all entries. To
-remove them all, pass the value none.
+remove them all, pass the value none. --label keeps the other labels.
 For the keys of --check and --register, see muster service register --help.
 
 --check without a kind changes only the keys that you give. If the service has several

@@ -68,6 +68,7 @@ func (x *RegisterFlags) BuildUpdateInput(f *pflag.FlagSet, id model.ServiceID) (
 			setting.addTo(&in, &given)
 		}
 	}
+	in.Labels, in.SetLabels = nil, in.Labels // --label keeps the other labels, as it does for an instance
 	in.Ports = given.Ports
 	if given.Publish == nil && len(given.Ports) == 0 && slices.ContainsFunc(x.publish, isNone) {
 		in.Ports = []model.PortMapping{}

@@ -52,6 +52,20 @@ func serviceSettings() []serviceSetting {
 				return output.FormatDuration(s.RemoveAfter) + " with a CRITICAL check"
 			},
 		},
+		{
+			field: "labels",
+			flag:  "label",
+			declare: func(f *pflag.FlagSet, s serviceSetting, given *registerInput) {
+				f.StringToStringVar((*map[string]string)(&given.Labels), s.flag, nil,
+					"label `KEY=VALUE` of the service; may be repeated")
+			},
+			noun: "labels",
+			isSame: func(in *registerInput, s *client.Service) bool {
+				return in.Labels == nil || maps.Equal(in.Labels, s.Labels)
+			},
+			title: "labels",
+			show:  func(s *client.Service) string { return output.FormatPairs(s.Labels) },
+		},
 	})
 }
 
@@ -96,9 +110,13 @@ func (s serviceSetting) fieldIn(pointer any) reflect.Value {
 	return reflect.ValueOf(pointer).Elem().FieldByNameFunc(isField)
 }
 
-// applyTo gives an input the value of the setting's flag.
+// applyTo gives an input the value of the setting's flag. The entries of a map are added to those from a file.
 func (s serviceSetting) applyTo(in, given *registerInput) {
-	s.fieldIn(in).Set(s.fieldIn(given))
+	target, value := s.fieldIn(in), s.fieldIn(given)
+	if entries, isMap := value.Interface().(model.Map); isMap {
+		value = reflect.ValueOf(MergeMaps(target.Interface().(model.Map).Clone(), entries))
+	}
+	target.Set(value)
 }
 
 // addTo makes an update change the setting to its value in an input.

@@ -132,7 +132,7 @@ func fleetRules() Rules {
 				isReported:   "Health HealthReason CheckResults PID ExitCode",
 				isStatus:     "Status StatusReason StoredCode DrainUntil NeverPublished LeftOutage",
 				isShortLived: "Replica",
-				isCounter:    "Generation Restarts CreatedAt StartedAt EndedAt RemovedAt DesiredRevision Revision",
+				isCounter:    "Generation Restarts CreatedAt StartedAt EndedAt RemovedAt RelabeledAt DesiredRevision Revision",
 			},
 		},
 		reflect.TypeFor[model.External](): {

@@ -20,6 +20,7 @@ import {
   withInstance,
   withKind,
 } from '../service/draft';
+import { textSettings } from '../service/settings';
 import { AddRow, Rows } from '../settings/controls';
 
 export function RegisterButton({ look }: { look?: 'primary' }): ReactNode {
@@ -109,7 +110,7 @@ interface Form {
 interface TextBinding {
   name: string;
   value: string;
-  onChange: (event: ChangeEvent<HTMLInputElement | HTMLSelectElement>) => void;
+  onChange: (event: ChangeEvent<HTMLInputElement | HTMLSelectElement | HTMLTextAreaElement>) => void;
 }
 
 type TextName = { [Name in keyof Draft]: Draft[Name] extends string ? Name : never }[keyof Draft];
@@ -245,18 +246,15 @@ function Settings({ omit, ...form }: Form & { omit?: string }): ReactNode {
       )}
       <Advanced>
         <div className="fields">
-          <Input
-            label="Healthy for"
-            placeholder="0s"
-            hint="Before its entries are published."
-            {...bindText(form, 'stableFor')}
-          />
-          <Input
-            label="Remove after"
-            placeholder="Never"
-            hint="When a check has failed this long, such as 10m."
-            {...bindText(form, 'removeAfter')}
-          />
+          {textSettings.map(([name, { label, placeholder, hint, isMultiline }]) =>
+            isMultiline ? (
+              <Field key={name} label={label} hint={hint}>
+                <textarea placeholder={placeholder} rows={2} spellCheck={false} {...bindText(form, name)} />
+              </Field>
+            ) : (
+              <Input key={name} label={label} placeholder={placeholder} hint={hint} {...bindText(form, name)} />
+            ),
+          )}
           {isExternal && nodes.length > 0 && (
             <Field label="Node" hint="It is listed there, and shares its maintenance.">
               <select {...bindText(form, 'nodeId')}>

@@ -10,7 +10,6 @@ import { Missing } from '../parts/gone';
 import { AppName } from '../parts/lines';
 import { Logs } from '../parts/logs';
 import { Facts, Page } from '../parts/page';
-import { brief } from '../parts/resource';
 import { Sections } from '../parts/sections';
 import { Name, State } from '../parts/state';
 import { Terminal } from '../parts/terminal';
@@ -25,6 +24,7 @@ import { urlOf } from '../service/checks';
 import type { Service } from '../service/draft';
 import { Figures } from '../service/figures';
 import { Health } from '../service/health';
+import { factsOf } from '../service/settings';
 
 // The output of checks is not in the change log, so it is read at this interval, in milliseconds.
 const outputEvery = 3000;
@@ -70,7 +70,7 @@ export function ServicePage({ id }: { id: string }): ReactNode {
             s.hasDefaultEntries && s.registerWhenStable.length === 0 && sentence(prose(s.noEntryBecause)),
           Restarts: !s.announced && String(s.restarts),
           Variables: s.envNames.join(', '),
-          'Removed after failing for': s.removeAfter !== '0s' && brief(s.removeAfter),
+          ...factsOf(s),
           Created: <Ago at={s.createdAt} />,
         }}
       />

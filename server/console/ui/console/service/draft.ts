@@ -1,19 +1,17 @@
 // The form of a registered service, and the inputs that it becomes.
 import type * as api from '../operations';
-import { brief } from '../parts/resource';
 import { makeRow, type Row, same, type Values } from '../settings/draft';
 import { parseRow } from '../settings/input';
 import * as rows from '../settings/rows';
 import { choice, list, type Setting } from '../settings/setting';
 import { describeMistake, type Target } from './address';
+import { mapSettings, type SettingName } from './settings';
 
 export type Service = NonNullable<api.ServicePageQuery['service']>;
 
-export interface Draft extends Target {
+export interface Draft extends Target, Record<SettingName, string> {
   name: string;
   nodeId: string;
-  stableFor: string;
-  removeAfter: string;
   requireReachable: boolean;
   ports: Row[];
   entries: Row[];
@@ -85,8 +83,7 @@ export const newDraft = (instanceId = '', publishes = false): Draft => ({
   address: '',
   nodeId: '',
   port: '',
-  stableFor: '',
-  removeAfter: '',
+  ...mapSettings(() => ''),
   requireReachable: false,
   hasDefaultEntry: true,
   isPublishingChosen: false,
@@ -113,8 +110,6 @@ export function withInstance(draft: Draft, instanceId: string): Draft {
   );
   return { ...draft, instanceId, checks };
 }
-
-const optionalDuration = (duration: string): string => (duration === '0s' ? '' : brief(duration));
 
 // checkRow leaves out a default timeout, so that it follows a shorter interval.
 const checkRow = (check: Service['checks'][number], service: Service): Row =>
@@ -144,8 +139,7 @@ export const draftOf = (service: Service): Draft => ({
   address: service.address,
   nodeId: service.node?.id ?? '',
   port: String(service.port || ''),
-  stableFor: optionalDuration(service.stableFor),
-  removeAfter: optionalDuration(service.removeAfter),
+  ...mapSettings(({ format }) => format(service)),
   requireReachable: service.requireReachable,
   hasDefaultEntry: service.hasDefaultEntries,
   isPublishingChosen: true,
@@ -162,8 +156,7 @@ function settingsOf(draft: Draft): Values {
     port: Number(draft.port) || noPort,
     checks: parse('checks'),
     registerWhenStable: parse('entries'),
-    stableFor: draft.stableFor.trim() || '0s',
-    removeAfter: draft.removeAfter.trim() || '0s',
+    ...mapSettings((setting, name) => setting.parse(draft[name])),
   };
   if (draft.instanceId) return { ...common, ports: parse('ports'), requireReachable: draft.requireReachable };
   const mistake = describeMistake(draft.address.trim());

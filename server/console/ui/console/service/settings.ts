@@ -1,0 +1,75 @@
+// The settings of a registered service that are one text in its form.
+import type * as api from '../operations';
+import { brief } from '../parts/resource';
+
+type Service = NonNullable<api.ServicePageQuery['service']>;
+
+interface TextSetting {
+  label: string;
+  placeholder: string;
+  hint: string;
+  isMultiline?: boolean;
+  fact?: string; // its name on the page of the service, if that shows it
+  format: (service: Service) => string; // empty for the default
+  parse: (text: string) => unknown; // returns the value for the input
+}
+
+const formatDuration = (duration: string): string => (duration === '0s' ? '' : brief(duration));
+const parseDuration = (text: string): string => text.trim() || '0s';
+
+function parseLabel(line: string): [string, string] {
+  const [name = '', ...value] = line.split('=');
+  return [name.trim(), value.join('=')];
+}
+
+const table = {
+  stableFor: {
+    label: 'Healthy for',
+    placeholder: '0s',
+    hint: 'Before its entries are published.',
+    format: ({ stableFor }) => formatDuration(stableFor),
+    parse: parseDuration,
+  },
+  removeAfter: {
+    label: 'Remove after',
+    placeholder: 'Never',
+    hint: 'When a check has failed this long, such as 10m.',
+    fact: 'Removed after failing for',
+    format: ({ removeAfter }) => formatDuration(removeAfter),
+    parse: parseDuration,
+  },
+  labels: {
+    label: 'Labels',
+    placeholder: 'None',
+    hint: 'One NAME=VALUE on each line.',
+    isMultiline: true,
+    fact: 'Labels',
+    format: ({ labels }) =>
+      Object.entries(labels)
+        .map(([name, value]) => `${name}=${value}`)
+        .join('\n'),
+    parse: (text) => {
+      const lines = text.split('\n').filter((line) => line.trim());
+      return Object.fromEntries(lines.map(parseLabel));
+    },
+  },
+} satisfies Record<string, TextSetting>;
+
+export type SettingName = keyof typeof table;
+
+export const textSettings = Object.entries(table) as [SettingName, TextSetting][];
+
+// mapSettings returns an object with one value for each setting, under its name in the API.
+export const mapSettings = <Value>(
+  valueOf: (setting: TextSetting, name: SettingName) => Value,
+): Record<SettingName, Value> =>
+  Object.fromEntries(textSettings.map(([name, setting]) => [name, valueOf(setting, name)])) as Record<
+    SettingName,
+    Value
+  >;
+
+// factsOf returns the settings that the page of a service shows.
+export const factsOf = (service: Service): Record<string, string> =>
+  Object.fromEntries(
+    textSettings.flatMap(([, { fact, format }]) => (fact ? [[fact, format(service).replaceAll('\n', ', ')]] : [])),
+  );

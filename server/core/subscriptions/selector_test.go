@@ -1,0 +1,63 @@
+package subscriptions_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/watch"
+	"github.com/muster-cloud/muster/server/registry/test/fixture"
+)
+
+// A service enters a selection when it gains the labels, and leaves when it loses them. Other selectors get nothing.
+func TestWatch_FollowsTheLabelsOfAService(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t, "n1")
+		db := cluster.registerExternalService(t, externalService{Name: "db"})
+		shop, blog := model.Map{"team": "shop"}, model.Map{"team": "blog"}
+		ofServices := cluster.subscribe(t, &model.ServiceFilter{Labels: shop})
+		ofHealth := cluster.subscribe(t, &model.HealthFilter{Labels: shop})
+		ofBlog := cluster.subscribe(t, &model.HealthFilter{Labels: blog, All: true})
+
+		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, SetLabels: shop})
+		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, RemoveLabels: []string{"team"}})
+		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, SetLabels: model.Map{"tier": "1"}})
+
+		want := []eventSummary{{ID: string(db.ID), Status: "RUNNING"}, {ID: string(db.ID), Status: "RUNNING", Left: true}}
+		fixture.Equal(t, "events of services", want, ofServices.newEvents(t))
+		fixture.Equal(t, "events of health", want, ofHealth.newEvents(t))
+		fixture.Equal(t, "events of another selector", nil, ofBlog.newEvents(t))
+
+		ofNodes := &model.HealthFilter{Labels: shop, Kinds: []model.ChangeKind{model.KindNode}}
+		_, err := cluster.Subscriptions.WatchHealth(fixture.Ctx, ofNodes, watch.Request{})
+		fixture.WantField(t, err, "labels")
+	})
+}
+
+// A slow subscriber has the problem of a service, which then loses its labels and recovers. The subscriber gets the
+// end of that problem, although the service no longer matches.
+func TestWatchHealth_EndsTheProblemOfAServiceThatLostItsLabels(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newCluster(t, "n1")
+		db := cluster.registerExternalService(t, externalService{Name: "db"})
+		shop := model.Map{"team": "shop"}
+		subscriber := cluster.subscribe(t, &model.HealthFilter{Labels: shop, All: true})
+		report := func(status model.CheckStatus) {
+			input := model.ReportCheckInput{ServiceID: db.ID, Check: ttlCheck, Status: status}
+			fixture.NoError(t, fixture.ErrOf(cluster.ReportCheck(fixture.Ctx, input)))
+			cluster.Advance(2 * time.Minute)
+		}
+		report(model.CheckCritical)
+		fixture.Equal(t, "problems without the labels", 0, subscriber.openProblemsOf(t, string(db.ID)))
+		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, Labels: shop})
+		fixture.Equal(t, "problems with the labels", 1, subscriber.openProblemsOf(t, string(db.ID)))
+
+		cluster.updateService(t, model.UpdateServiceInput{ID: db.ID, Labels: model.Map{}})
+		report(model.CheckOK)
+
+		fixture.Equal(t, "problems after the recovery", 0, subscriber.openProblemsOf(t, string(db.ID)))
+	})
+}

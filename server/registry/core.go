@@ -53,7 +53,7 @@ func (s Seen) FindInstance(idOrName string) (*model.Instance, error) {
 	return s.r.Core.FindInstance(s.scope, idOrName)
 }
 
-// FindService returns the service with an id or name, or nil when there is none.
+// FindService returns the service or the lost lease with an id or name, or nil when there is none.
 func (s Seen) FindService(idOrName string) (*model.Service, error) {
-	return s.r.Core.FindService(s.scope, idOrName)
+	return s.r.Services.FindListedService(s.scope, idOrName)
 }

@@ -79,6 +79,9 @@ func InstanceRecordVerdict(i *model.Instance) model.Verdict {
 
 // ServiceRecordVerdict judges the record of a service.
 func ServiceRecordVerdict(s *model.Service) model.Verdict {
+	if s.LeftOutage {
+		return verdict(s.Status, model.SeverityCritical)
+	}
 	if IsInMaintenance(s) {
 		return verdict("MAINTENANCE", model.SeverityIdle)
 	}

@@ -72,6 +72,10 @@ func LostLeases(v View) iter.Seq[*model.Service] {
 	return Where(tableService.all(v, byTrait, lostLease), v.SeesService)
 }
 
+// IsListedService reports whether lists and boards show a service. They show a removed one only while it is a lost
+// lease, so that they don't turn green during the outage of its name.
+func IsListedService(s *model.Service) bool { return !s.Gone() || s.LeftOutage }
+
 // TimedMaintenances walks the services whose maintenance ends by itself. It ignores the scope.
 func TimedMaintenances(v View) iter.Seq[*model.Service] {
 	return tableService.all(v, byTrait, timedMaintenance)

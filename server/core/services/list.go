@@ -101,11 +101,11 @@ func servicesOn(v View, uid model.NodeUID) (services []*model.Service) {
 	return services
 }
 
-// ServiceMatcher returns a function that evaluates a filter, including node and health. Removed services match only a
-// filter with a status.
+// ServiceMatcher returns a function that evaluates a filter, including node and health. A removed service matches only
+// a filter with a status, unless it is a lost lease.
 func ServiceMatcher(v View, filter *model.ServiceFilter) (func(*model.Service) bool, error) {
 	if filter == nil {
-		return func(service *model.Service) bool { return !service.Gone() }, nil
+		return state.IsListedService, nil
 	}
 	uid, err := base.ResolveNodeUID(v, filter.NodeID)
 	if err != nil {
@@ -115,7 +115,7 @@ func ServiceMatcher(v View, filter *model.ServiceFilter) (func(*model.Service) b
 		switch {
 		case !filter.Matches(service):
 			return false
-		case service.Gone() && len(filter.Status) == 0:
+		case !state.IsListedService(service) && len(filter.Status) == 0:
 			return false
 		case uid != "" && state.NodeOfService(v, service) != uid:
 			return false

@@ -67,6 +67,22 @@ func endOutage(w *Writes, lease *model.Service, reason string) *model.Service {
 	return next
 }
 
+// FindListedService returns the service with an id or name. If no service has the name, it returns the oldest lost
+// lease that has, or nil. CONFLICT: several services have the name.
+func (r *Area) FindListedService(scope state.Scope, idOrName string) (*model.Service, error) {
+	if service, err := r.FindService(scope, idOrName); service != nil || err != nil {
+		return service, err
+	}
+	name, endpoint, hasEndpoint := strings.Cut(strings.TrimPrefix(idOrName, model.DefaultProject+"/"), "@")
+	for service := range r.ViewOf(scope).ServicesNamed(name) {
+		isAtEndpoint := service.External != nil && naming.SelectsEndpoint(endpoint, service.Address(), service.Port)
+		if service.LeftOutage && (isAtEndpoint || !hasEndpoint) {
+			return service, nil
+		}
+	}
+	return nil, nil
+}
+
 // findLostLease returns the expired lease with an id or name, or nil if no such lease has left an outage. It returns
 // CONFLICT with the ids to choose from if another service has that name too, so that a caller who means the expired
 // lease never removes a live service.

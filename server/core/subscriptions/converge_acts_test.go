@@ -81,6 +81,10 @@ func (a *randomActs) byName(t *testing.T) map[string]func() error {
 		"register external": func() error { return a.registerExternal(pick(a.random, "api", "db")) },
 		"remove":            func() error { return errOf(a.RemoveService(ctx, a.pickService())) },
 		"change health":     a.changeHealth,
+		"expire": func() error {
+			a.expireLease(t, a.pickService())
+			return nil
+		},
 		"list elsewhere": func() error {
 			node := pick(a.random, a.pickNode(), a.pickNode(), "")
 			return errOf(a.UpdateService(ctx, model.UpdateServiceInput{ID: a.pickExternalService(), NodeID: &node}))

@@ -263,7 +263,9 @@ func (h *healthWatch) snapshot(v View) []state.Walk {
 		v.WalkConditions(h.wantsCluster()),
 		v.WalkNodes(h.snapshotHasNode),
 		v.WalkInstances(h.snapshotHasInstance),
-		v.WalkServices(func(service *model.Service) bool { return !service.Gone() && h.wantsService(service) }),
+		v.WalkServices(func(service *model.Service) bool {
+			return state.IsListedService(service) && h.wantsService(service)
+		}),
 		v.WalkApps(h.wantsApp),
 		h.filterProjectsOrDomains(state.Projects.Walk(v)),
 		h.filterProjectsOrDomains(storedHosts.Walk(v)),

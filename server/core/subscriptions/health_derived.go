@@ -264,7 +264,8 @@ func (d *derivation) mayAlterInstance(instance *model.Instance) bool {
 		return false
 	}
 	return !slices.ContainsFunc(d.v.ServicesOf(instance.ID), func(other *model.Service) bool {
-		return other.Revision < d.cause.Revision && state.ServiceRecordVerdict(other).Severity.IsProblem()
+		effect := explain.EffectOnInstance(other.Status, state.ServiceRecordVerdict(other).Severity)
+		return other.Revision < d.cause.Revision && effect.IsProblem()
 	})
 }
 
@@ -472,11 +473,13 @@ func (d *derivation) isNewerThanCause(object *model.Change) bool {
 	return object.Instance.CreatedAt.After(d.cause.At)
 }
 
-// instanceAndServices returns an instance, and then its services.
+// instanceAndServices returns an instance, and then its listed services.
 func (d *derivation) instanceAndServices(instance *model.Instance) []*model.Change {
 	all := []*model.Change{state.PresentInstance(d.v, instance)}
-	for _, service := range state.LiveServicesOf(d.v, instance.ID) {
-		all = append(all, state.PresentService(d.v, service))
+	for _, service := range d.v.ServicesOf(instance.ID) {
+		if state.IsListedService(service) {
+			all = append(all, state.PresentService(d.v, service))
+		}
 	}
 	return all
 }

@@ -93,7 +93,7 @@ func (d *derivation) followNodeName() {
 	for _, service := range servicesOn(d.v, uids) {
 		instance := instanceOf(d.v, service)
 		switch {
-		case service.Gone():
+		case !state.IsListedService(service):
 		case d.matchesNode(instance.NodeUID):
 			d.addPresent(state.PresentService(d.v, service))
 		case d.wantsServiceIn(instance, service):

@@ -73,27 +73,29 @@ func (h *healthWatch) matchInstance(change *model.Change) (deliver, left bool) {
 // matchService is match for a service. A change is news if it alters the service's health, severity or maintenance, or
 // removes the service. Other changes of status go only to subscribers that have opted in; see hasOptedIn.
 //
-// A service leaves with its removal, so the later deletion of its record is usually not sent. The exception is a filter
-// by node, which may have missed the removal because the instance had moved; see mayOutlastMove.
+// A service leaves with its removal, and a lost lease with the end of its outage. So the later deletion of its record
+// is usually not sent. The exception is a filter by node, which may have missed the removal because the instance had
+// moved; see mayOutlastMove.
 func (h *healthWatch) matchService(change *model.Change) (deliver, left bool) {
 	if !h.selector.selects(change.Service) {
 		return h.selector.isCrossedBy(change) && h.wantsKind(model.KindService), true
 	}
-	if change.PreviousStatus == string(model.ServiceRemoved) { // it has left already, unless a move has hidden that
+	hasLeftBefore := change.PreviousStatus == string(model.ServiceRemoved) && !mayHaveBeenLostLease(change)
+	if hasLeftBefore { // unless a move has hidden that
 		mayBeKept := h.nodeID != nil && mayOutlastMove(change)
 		return mayBeKept && h.wantsServiceIn(instanceBeforeService(h.area.View(), change), change.Service), true
 	}
-	left = change.Deleted || change.Service.Gone()
+	isRemoved := change.Deleted || change.Service.Gone()
 	newHealth := change.Previous == nil || change.Previous.Health != change.Service.Health
 	newStatus := (change.Status != change.PreviousStatus || state.IsPaused(change.Service)) && h.hasOptedIn()
 	newMaintenance := change.Previous != nil && change.Previous.Maintenance != state.IsInMaintenance(change.Service)
 	newNode := hasMoved(change) && (h.hasOptedIn() || h.nodeID != nil || !h.scope.All())
-	isNews := left || newHealth || altersSeverity(change) || newStatus || newMaintenance || newNode
+	isNews := isRemoved || newHealth || altersSeverity(change) || newStatus || newMaintenance || newNode
 	if !isNews && !h.selector.isCrossedBy(change) {
 		return false, false
 	}
 	if h.wantsService(change.Service) {
-		return true, left
+		return true, change.Deleted || !state.IsListedService(change.Service)
 	}
 	return change.PreviousRevision != 0 && h.mayHaveWantedService(change), true
 }

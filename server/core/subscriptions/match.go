@@ -85,6 +85,15 @@ func isOrphan(v View, service *model.Service) bool {
 	return service.External == nil && v.AnyInstance(service.InstanceID) == nil
 }
 
+// mayHaveBeenLostLease reports whether a service was removed before a change, but may still have been listed. The log
+// doesn't record the previous LeftOutage, so any change of a removed lease counts. A deletion shows the last record.
+func mayHaveBeenLostLease(change *model.Change) bool {
+	if change.Deleted {
+		return change.Service.LeftOutage
+	}
+	return change.PreviousStatus == string(model.ServiceRemoved) && change.Service.RemoveAfter > 0
+}
+
 // mayOutlastMove reports whether a change deletes a service whose instance can move between nodes.
 //
 // Take a slow subscriber with a filter by the node n1, whose log has: the instance moves to n2, its service is removed,

@@ -151,7 +151,9 @@ func (w serviceWatch) mayHaveMatched(v View, change *model.Change) bool {
 	if change.Deleted && w.others.Derived && w.dependsOnInstance() { // earlier consequences may no longer find it
 		return true
 	}
-	return w.wantsStatus(model.ServiceStatus(change.PreviousStatus)) && w.mayHaveHadHealth(v, change)
+	wasListed := len(w.others.Status) == 0 && mayHaveBeenLostLease(change)
+	hadStatus := wasListed || w.wantsStatus(model.ServiceStatus(change.PreviousStatus))
+	return hadStatus && w.mayHaveHadHealth(v, change)
 }
 
 // hasNameAndProject matches the properties that a service never changes. instance may be one that was deleted.

@@ -227,7 +227,10 @@ func (e Explainer) collectGroup(key model.GroupKey, isEnough func(*Group) bool) 
 }
 
 func (e Explainer) countsInGroup(service *model.Service) bool {
-	return !service.Gone() || feedname.IsLostLease(e.View, service)
+	if service.LeftOutage {
+		return feedname.IsLostLease(e.View, service)
+	}
+	return !service.Gone()
 }
 
 func (e Explainer) addFailure(group *Group, service *model.Service) {

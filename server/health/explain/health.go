@@ -55,7 +55,7 @@ func (e Explainer) InstanceReason(i *model.Instance, severity model.Severity) st
 		return n.Conditions[slices.IndexFunc(n.Conditions, isTroubleOf(string(i.ID)))].Message
 	}
 	for _, s := range e.View.ServicesOf(i.ID) {
-		if verdict := e.serviceVerdict(s, i, n); verdict.Severity.IsProblem() {
+		if verdict := e.serviceVerdict(s, i, n); verdict.Severity.IsProblem() && !s.LeftOutage {
 			return ReasonOfService(s, verdict)
 		}
 	}

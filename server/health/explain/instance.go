@@ -302,7 +302,7 @@ func (w answer) itsServices(i *model.Instance, n *model.Node) {
 	}
 	for _, s := range w.View.ServicesOf(i.ID) {
 		fine := s.Health == model.HealthOK || s.Desired != model.WantRunning
-		if s.Gone() || fine && !w.serviceVerdict(s, i, n).Severity.IsProblem() {
+		if s.Gone() || s.LeftOutage || fine && !w.serviceVerdict(s, i, n).Severity.IsProblem() {
 			continue
 		}
 		w.because("its service %s (%s) is %s: %s", s.ID, s.Name, w.serviceState(s), w.serviceReason(s))

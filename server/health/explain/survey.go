@@ -38,6 +38,11 @@ func (e Explainer) Summaries(capacity func(*model.Node) model.Capacity) []*model
 	for service := range state.ExternalServices(e.View) {
 		s.external(service)
 	}
+	for lease := range state.LostLeases(e.View) {
+		if lease.External != nil {
+			s.external(lease)
+		}
+	}
 	return s.Summaries
 }
 
@@ -98,10 +103,13 @@ func (s *surveyor) instance(i *model.Instance) {
 	}
 	s.Summaries = append(s.Summaries, o)
 	for _, service := range s.View.ServicesOf(i.ID) {
-		if service.Gone() {
+		if !state.IsListedService(service) {
 			continue
 		}
 		of := s.service(service, i, n, o)
+		if service.Gone() {
+			continue
+		}
 		o.AppID, o.Count = cmp.Or(o.AppID, of.AppID), o.Count+1
 		if own.Severity == model.SeverityOK && o.State != degraded {
 			o.Verdict = withService(o.Verdict, of.Verdict)

@@ -89,6 +89,8 @@ func withService(v, service model.Verdict) model.Verdict {
 // EffectOnInstance returns the severity of a running instance with only this service. An empty severity stays empty.
 func EffectOnInstance(status model.ServiceStatus, severity model.Severity) model.Severity {
 	switch {
+	case status == model.ServiceRemoving, status == model.ServiceRemoved: // also a lost lease, which is CRITICAL
+		return model.SeverityOK
 	case severity.IsProblem():
 		return model.SeverityWarning
 	case severity == model.SeverityIdle, isServiceEnding(status):
@@ -142,7 +144,7 @@ func (e Explainer) ServiceVerdict(s *model.Service) model.Verdict {
 
 // placedService judges a service by its record and those of its instance and node. Both may be nil.
 func placedService(s *model.Service, i *model.Instance, n *model.Node) model.Verdict {
-	if s.External != nil || state.IsInMaintenance(s) {
+	if s.External != nil || s.LeftOutage || state.IsInMaintenance(s) {
 		return state.ServiceRecordVerdict(s)
 	}
 	if i == nil {
@@ -192,7 +194,7 @@ func (e Explainer) serviceVerdict(service *model.Service, instance *model.Instan
 func (e Explainer) memberVerdict(s *model.Service, i *model.Instance, n *model.Node) model.Verdict {
 	v := placedService(s, i, n)
 	switch {
-	case state.IsInMaintenance(s):
+	case s.LeftOutage, state.IsInMaintenance(s):
 	case s.External != nil:
 		return e.runningVerdict(v, s, nil)
 	case i == nil, v.Stale, endedWithInstance(s):

@@ -79,6 +79,9 @@ func findServiceOrInstance(
 			hasExternal = true
 			continue
 		}
+		if s.Status == model.ServiceRemoved { // an expired lease
+			continue
+		}
 		if s.RegisteredByNode { // a node must not attract the commands for an app
 			if o, err := api.App(ctx, model.AppID(given)); err == nil {
 				return string(o.ID), hasExternal, nil

@@ -58,7 +58,10 @@ func (g *useGuard) confirmMaintenance(ctx context.Context, yes bool, input model
 	}
 	var ids []model.ServiceID
 	for service, err := range g.api.AllServices(ctx, &model.ServiceFilter{NodeID: &input.NodeID}) {
-		if err == nil && service.InstanceID == "" { // the change itself reports an unknown node
+		if err != nil { // the change itself reports an unknown node
+			break
+		}
+		if service.InstanceID == "" && service.Status != model.ServiceRemoved {
 			ids = append(ids, service.ID)
 		}
 	}

@@ -110,7 +110,7 @@ func externalsNamed(ctx context.Context, api *client.Client, name string) (found
 		if err != nil { // the registration has succeeded in any case
 			return nil
 		}
-		if service.Address != "" {
+		if service.Address != "" && service.Status != model.ServiceRemoved {
 			found = append(found, service)
 		}
 	}

@@ -40,7 +40,8 @@ func findUnlisted(
 		if err != nil {
 			return nil, err
 		}
-		if other.Address != "" && names[other.Name] && !listed[identityOfService(other)] {
+		isRegistered := other.Address != "" && other.Status != model.ServiceRemoved
+		if isRegistered && names[other.Name] && !listed[identityOfService(other)] {
 			unlisted = append(unlisted, other)
 		}
 	}

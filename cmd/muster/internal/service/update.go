@@ -167,7 +167,7 @@ func (u *serviceUpdate) sendToInstance(ctx context.Context, api *client.Client) 
 		if err != nil {
 			return nil, err
 		}
-		if s.Status != model.ServiceRemoving {
+		if s.Status != model.ServiceRemoving && s.Status != model.ServiceRemoved {
 			u.input.ID = s.ID
 			return api.UpdateService(ctx, u.input)
 		}

@@ -19,7 +19,8 @@ type (
 	PageInfo       = operations.PageInfo
 )
 
-// Node returns a node by its id or uid. It returns NOT_FOUND if there is none.
+// Node returns a node by its id or uid. It returns NOT_FOUND if there is none. A PRUNED node is returned until it is
+// forgotten, or another node has its name.
 func (c *Client) Node(ctx context.Context, id string) (*Node, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Node, error) {
 		answer, err := operations.NodeByID(ctx, api, id)

@@ -12,7 +12,7 @@ func (r *queryResolver) Node(ctx context.Context, id string) (*model.Node, error
 	if err := model.CheckID("id", id); err != nil {
 		return nil, err
 	}
-	return r.registry.Seen(ctx).Node(id), nil
+	return r.registry.Seen(ctx).ListedNode(id), nil
 }
 
 func (r *queryResolver) Nodes(

@@ -281,7 +281,7 @@ func (r *Area) explainName(ctx context.Context, explainer explain.Explainer, giv
 	if node := explainer.View.LiveNode(given); node != nil {
 		return r.withPaths(ctx, node, explainer.Node(node)), nil
 	}
-	if node := explainer.LostNode(model.NodeID(given)); node != nil {
+	if node := explainer.View.ListedNode(given); node != nil {
 		return explainer.Node(node), nil
 	}
 	project, apps := projects.SettingsOf(explainer.View, given), projects.AppsOf(explainer.View, given)

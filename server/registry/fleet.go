@@ -14,8 +14,11 @@ func (s Seen) Instances(f *model.InstanceFilter, page model.PageInput) (*model.I
 	return s.r.Insight.Instances(s.scope, f, page)
 }
 
-// Node returns the node of that id or uid, or nil when there is none.
+// Node returns the live node of that id or uid, or nil when there is none.
 func (s Seen) Node(id string) *model.Node { return s.r.Fleet.Node(s.scope, id) }
+
+// ListedNode is Node, but also returns a pruned node that Nodes lists.
+func (s Seen) ListedNode(id string) *model.Node { return s.r.ViewOf(s.scope).ListedNode(id) }
 
 // Nodes returns a page of the nodes in order of their id.
 func (s Seen) Nodes(f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {

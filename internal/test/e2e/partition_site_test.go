@@ -320,8 +320,12 @@ func (w *partitionSite) realLoss(t *testing.T) {
 	if span := pruned.Sub(let); span < weatherPrune-weatherCommit || span > weatherPrune+weatherSlack {
 		t.Errorf("they were pruned %s after the brake ended instead of %s", span, weatherPrune)
 	}
-	if left := w.nodes(); len(left) != 2 || left[0].Status != model.Healthy || left[1].Status != model.Healthy {
-		t.Errorf("left are %+v", left)
+	statuses := map[model.NodeStatus]int{}
+	for _, n := range w.nodes() {
+		statuses[n.Status]++
+	}
+	if statuses[model.Healthy] != 2 || statuses[model.Pruned] != 3 {
+		t.Errorf("the listed nodes are %v, want 2 HEALTHY and 3 PRUNED", statuses)
 	}
 }
 

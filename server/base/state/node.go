@@ -112,6 +112,46 @@ func (v View) LiveNode(id string) *model.Node {
 	return nil
 }
 
+// IsLostNode reports whether a node was pruned, and nobody has given it up.
+func IsLostNode(n *model.Node) bool { return n.Status == model.Pruned && !n.Forgotten }
+
+// ListedNode returns the node that lists and boards show for an id or uid, or nil. That is the live node with the name,
+// or else the lost node that was pruned last. Without the lost node, a board would turn green during its outage.
+func (v View) ListedNode(id string) *model.Node {
+	if n := v.listedNamesake(model.NodeID(id)); n != nil {
+		return n
+	}
+	if n := v.NodeByUID(model.NodeUID(id)); n != nil && v.ListsNode(n) {
+		return n
+	}
+	return nil
+}
+
+// ListsNode reports whether lists and boards show a node; see ListedNode.
+func (v View) ListsNode(n *model.Node) bool {
+	if !IsLostNode(n) {
+		return n.Live() && v.Scope.SeesNode(n)
+	}
+	listed := v.listedNamesake(n.ID)
+	return listed != nil && listed.UID == n.UID
+}
+
+func (v View) listedNamesake(id model.NodeID) (listed *model.Node) {
+	for n := range v.NodesNamed(id) {
+		if n.Live() {
+			listed = n
+			break
+		}
+		if IsLostNode(n) && (listed == nil || n.StatusSince.After(listed.StatusSince)) {
+			listed = n
+		}
+	}
+	if listed == nil || !v.Scope.SeesNode(listed) {
+		return nil
+	}
+	return listed
+}
+
 // Nodes walks all nodes in order of their id, pruned and removed ones included.
 func (v View) Nodes() iter.Seq[*model.Node] { return v.redactNodes(tableNode.all(v, byName)) }
 
@@ -141,6 +181,6 @@ func (v View) LiveNodes() iter.Seq[*model.Node] {
 // WalkNodes walks the live nodes that keep selects. The scope of a project has no events of nodes.
 func (v View) WalkNodes(keep func(*model.Node) bool) Walk {
 	return nodes().walk(v, byName, func(n *model.Node) bool {
-		return n.Live() && v.Scope.Project() == "" && v.Scope.SeesNode(n) && keep(n)
+		return v.Scope.Project() == "" && v.ListsNode(n) && keep(n)
 	})
 }

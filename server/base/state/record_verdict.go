@@ -26,7 +26,7 @@ func verdict[S ~string](state S, severity model.Severity) model.Verdict {
 func NodeVerdict(n *model.Node) model.Verdict {
 	isDrained := n.Drain != nil && n.Drain.Done != nil
 	isOwnProblem := func(c model.NodeCondition) bool { return !c.Notice && IsOfNode(c) }
-	isSilent := n.Status == model.Unhealthy || n.Status == model.Pruned && !n.Forgotten
+	isSilent := n.Status == model.Unhealthy || IsLostNode(n)
 	switch {
 	case isSilent && !isDrained:
 		return model.Verdict{State: string(n.Status), Severity: model.SeverityCritical, Stale: true}

@@ -11,19 +11,19 @@ import (
 	"github.com/muster-cloud/muster/server/resources/network"
 )
 
-// Node returns the node of that id or uid, or nil when there is none.
+// Node returns the live node of that id or uid, or nil when there is none.
 func (r *Area) Node(scope state.Scope, id string) *model.Node {
 	return r.ViewOf(scope).LiveNode(id)
 }
 
-// Nodes returns a page of the nodes in order of their id.
+// Nodes returns a page of the listed nodes in order of their id. It includes lost nodes; see [state.View.ListedNode].
 func (r *Area) Nodes(scope state.Scope, f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
 	}
 	v := r.ViewOf(scope)
-	matches := func(n *model.Node) bool { return n.Live() && v.Scope.SeesNode(n) && f.Matches(n) }
+	matches := func(n *model.Node) bool { return v.ListsNode(n) && f.Matches(n) }
 	all := state.Where(v.Nodes(), matches)
 	c := &model.NodeConnection{Edges: []*model.NodeEdge{}, Count: func() int { return base.Count(all) }}
 	add := func(cursor string, n *model.Node) {

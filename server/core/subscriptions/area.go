@@ -38,6 +38,7 @@ func (r *Area) WatchNodes(
 		return nil, base.SeverityNotWatchable()
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
+		Deriver: nodeDeriver{area: r, scope: state.ScopeOf(ctx), filter: filter},
 		Match: r.ScopedMatch(state.ScopeOf(ctx), func(change *model.Change) (bool, bool) {
 			return matchNode(change, filter)
 		}),

@@ -56,6 +56,7 @@ func (a *randomActs) byName(t *testing.T) map[string]func() error {
 		"silence":      a.toggleSilence,
 		"replace":      a.replaceNode,
 		"return":       a.returnNode,
+		"forget":       func() error { return errOf(a.Fleet.ForgetNode(ctx, a.pickNode())) },
 
 		"launch":    a.launch,
 		"stop":      func() error { return errOf(a.Fleet.StopInstance(ctx, a.pickInstance())) },

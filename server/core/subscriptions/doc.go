@@ -35,6 +35,7 @@
 //   - The severity of a record judges that record alone. The present severity also counts other objects, such as the
 //     node. See healthWatch.presentSeverity.
 //   - A node is silent while it is UNHEALTHY.
+//   - A lost node was pruned, and is not forgotten. It stays listed unless a namesake hides it; see lost_node.go.
 //   - A lost lease is a removed service that stays listed as CRITICAL while nothing serves its name in the feed.
 //   - An orphan is a service whose instance has been deleted.
 //   - Namesakes are nodes or instances that have had the same name. A filter by name follows the name from one to the

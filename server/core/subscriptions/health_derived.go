@@ -49,7 +49,7 @@ func (h healthDeriver) HasConsequences(change *model.Change) bool {
 		return !problem.Notice || problem.BeyondRecords
 	case model.KindNode:
 		isNews := !change.Deleted && (altersSilence(change) || altersSeverity(change))
-		return isNews || h.node.isReassignedBy(change)
+		return isNews || h.node.isReassignedBy(change) || mayRelistNamesakes(h.area.View(), change)
 	case model.KindVolumeJob:
 		return len(state.LeftByTestRestore(h.area.View(), change)) > 0
 	case model.KindInstance, model.KindService, model.KindApp, model.KindProject, model.KindHost:
@@ -130,6 +130,9 @@ type derivation struct {
 }
 
 func (d *derivation) addEverything() {
+	for node := range state.Where(d.v.Nodes(), state.IsLostNode) {
+		d.followNamesakes(node.ID)
+	}
 	for _, walk := range d.snapshot(d.v) {
 		for object, more := walk(); more; object, more = walk() {
 			d.addPresent(object)
@@ -146,8 +149,11 @@ func (d *derivation) followNode(node *model.Node) {
 	if d.node.isReassignedBy(d.cause) {
 		d.followNodeName()
 	}
-	if d.cause.Status == d.cause.PreviousStatus {
+	if d.cause.Status == d.cause.PreviousStatus && !d.cause.Deleted {
 		d.addNode(node)
+	}
+	if mayRelistNamesakes(d.v, d.cause) {
+		d.followNamesakes(node.ID)
 	}
 	if !altersSilence(d.cause) {
 		return
@@ -420,7 +426,7 @@ func (d *derivation) presentObject(kind model.ChangeKind, id string) *model.Chan
 func (h *healthWatch) wantsPresent(object *model.Change) bool {
 	switch object.Kind {
 	case model.KindNode:
-		return object.Node.Live() && h.snapshotHasNode(object.Node)
+		return h.area.View().ListsNode(object.Node) && h.snapshotHasNode(object.Node)
 	case model.KindInstance:
 		return h.wantsInstance(object.Instance, atPresent)
 	case model.KindService:

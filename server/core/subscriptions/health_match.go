@@ -19,7 +19,8 @@ func (h *healthWatch) match(change *model.Change) (deliver, left bool) {
 		return h.matchInstance(change)
 	}
 	hasNewVerdict := change.Kind == model.KindProject && change.Previous != nil && altersSeverity(change)
-	if change.Status == change.PreviousStatus && !change.Deleted && !hasNewVerdict {
+	isForgotten := change.Kind == model.KindNode && change.Node.Forgotten // a pruned node keeps its status
+	if change.Status == change.PreviousStatus && !change.Deleted && !hasNewVerdict && !isForgotten {
 		return false, false
 	}
 	switch change.Kind {
@@ -43,14 +44,15 @@ func (h *healthWatch) match(change *model.Change) (deliver, left bool) {
 	return false, false
 }
 
-// matchNode is match for a node. A node with the watched name always gets left when it is pruned or removed. The usual
-// test would miss that change if a new node has the name by now, because the filter then selects the new node.
+// matchNode is match for a node. A node with the watched name gets left when it is pruned or removed and the filter no
+// longer selects it, as when a new node has the name by now.
 func (h *healthWatch) matchNode(change *model.Change) (deliver, left bool) {
 	node := change.Node
-	if !node.Live() && h.node.names(node) {
-		return h.wantsKind(model.KindNode) && h.project == "", true
+	if h.wantsNode(node, change.Revision) {
+		return true, !mayBeListed(change)
 	}
-	return h.wantsNode(node, change.Revision), !node.Live()
+	hadName := !node.Live() && h.node.names(node)
+	return hadName && h.wantsKind(model.KindNode) && h.project == "", true
 }
 
 // matchInstance is match for an instance. Beside a new status or a deletion, a move is news to a filter by node, and a

@@ -14,7 +14,7 @@ func matchNode(change *model.Change, filter *model.NodeFilter) (deliver, left bo
 	if change.Kind != model.KindNode {
 		return false, false
 	}
-	matchesNow := filter.Matches(change.Node) && change.Node.Live() && !change.Deleted
+	matchesNow := filter.Matches(change.Node) && mayBeListed(change)
 	if matchesNow || change.PreviousRevision == 0 {
 		return matchesNow, false
 	}
@@ -25,7 +25,7 @@ func matchNode(change *model.Change, filter *model.NodeFilter) (deliver, left bo
 		before.Role = change.Previous.Role
 		before.Schedulable = change.Previous.Schedulable
 	}
-	matchedBefore := before.Live() && filter.Matches(&before)
+	matchedBefore := before.Status != model.Removed && filter.Matches(&before)
 	return matchedBefore, matchedBefore
 }
 

@@ -80,6 +80,42 @@ func TestOutage_ALostLeaseSparesItsInstance(t *testing.T) {
 	})
 }
 
+// A pruned node stays CRITICAL in queries and on boards until it is forgotten. A live node with its name hides it.
+func TestOutage_APrunedNodeStaysCritical(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "n1", "n2", "n3")
+		lost := string(c.Node("n1").UID)
+		board := c.subscribe(t, &model.HealthFilter{})
+		list := c.subscribe(t, &model.NodeFilter{})
+		wantListed := func(when string, isListed bool) {
+			t.Helper()
+			board.catchUp(t)
+			list.catchUp(t)
+			queried, err := list.query()
+			fixture.NoError(t, err)
+			fixture.Equal(t, "the board "+when, fixture.When(isListed, "PRUNED CRITICAL"), board.objects[lost])
+			fixture.Equal(t, "a new board "+when, board.objects, c.subscribe(t, &model.HealthFilter{}).objects)
+			fixture.Equal(t, "nodes "+when, fixture.When(isListed, "PRUNED"), queried[lost])
+			fixture.Equal(t, "nodeChanges "+when, queried, list.objects)
+			fixture.Equal(t, "node "+when, isListed, c.Seen(fixture.Ctx).ListedNode(lost) != nil)
+		}
+
+		c.stopHeartbeats("n1")
+		c.Advance(pruneAfter + 3*time.Second)
+		wantListed("after the pruning", true)
+
+		fixture.NoError(t, c.registerNode("n1"))
+		wantListed("beside another n1", false)
+
+		fixture.NoError(t, fixture.ErrOf3(c.Fleet.RemoveNode(fixture.Ctx, "n1")))
+		wantListed("after the removal of the other n1", true)
+
+		fixture.NoError(t, fixture.ErrOf3(c.Fleet.ForgetNode(fixture.Ctx, lost)))
+		wantListed("after it was forgotten", false)
+	})
+}
+
 // registerWorkingLease registers the external service worker, and reports once that it works.
 func (c *testCluster) registerWorkingLease(t *testing.T) *model.Service {
 	t.Helper()

@@ -96,7 +96,7 @@ func VerdictOf(found Findings, key string) (v model.Verdict, exists bool) {
 func (e Explainer) subjectVerdict(subject string) model.Verdict {
 	switch kind, name, _ := strings.Cut(subject, "/"); kind {
 	case "node":
-		if n := e.listedNode(name); n != nil {
+		if n := e.View.ListedNode(name); n != nil {
 			return state.NodeVerdict(n)
 		}
 	case "app":

@@ -11,14 +11,6 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// listedNode returns the node with a name that is in the cluster or was lost, or nil.
-func (e Explainer) listedNode(name string) *model.Node {
-	if n := e.View.LiveNode(name); n != nil {
-		return n
-	}
-	return e.LostNode(model.NodeID(name))
-}
-
 func (e Explainer) judgeNode(n *model.Node) (found []*Finding) {
 	if n == nil {
 		return nil

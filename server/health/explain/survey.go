@@ -21,7 +21,7 @@ type surveyor struct {
 func (e Explainer) Summaries(capacity func(*model.Node) model.Capacity) []*model.Summary {
 	s := &surveyor{Explainer: e}
 	for n := range e.View.Nodes() {
-		if gone := n.Status == model.Pruned && !n.Forgotten && e.LostNode(n.ID) == n; n.Live() || gone {
+		if e.View.ListsNode(n) {
 			s.node(n, capacity(n))
 		}
 	}
@@ -46,24 +46,7 @@ func (e Explainer) Summaries(capacity func(*model.Node) model.Capacity) []*model
 	return s.Summaries
 }
 
-// LostNode returns the node of that name that was pruned last, unless a node in the cluster has the name.
-func (e Explainer) LostNode(id model.NodeID) (last *model.Node) {
-	for n := range e.View.NodesNamed(id) {
-		if n.Live() {
-			return nil
-		}
-		if n.Status == model.Pruned && !n.Forgotten && e.View.Scope.SeesNode(n) &&
-			(last == nil || n.StatusSince.After(last.StatusSince)) {
-			last = n
-		}
-	}
-	return last
-}
-
 func (s *surveyor) node(n *model.Node, total model.Capacity) {
-	if !s.View.Scope.SeesNode(n) {
-		return
-	}
 	held := s.View.Allocation(n.UID).Held
 	o := &model.Summary{
 		Verdict: state.NodeVerdict(n), Kind: model.KindNode, ID: string(n.ID), Name: string(n.ID), Address: n.Addr,

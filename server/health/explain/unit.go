@@ -99,7 +99,7 @@ func AddChanged(v state.View, changes []*model.Change, due map[Unit]bool) {
 func (e Explainer) Judge(u Unit) (found []*Finding, unsettled bool) {
 	switch u.Kind {
 	case model.KindNode:
-		found = e.judgeNode(e.listedNode(u.ID))
+		found = e.judgeNode(e.View.ListedNode(u.ID))
 	case model.KindApp:
 		found = e.judgeApp(e.View.App(model.AppID(u.ID)))
 	case model.KindInstance:

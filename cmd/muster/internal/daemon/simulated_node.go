@@ -134,10 +134,13 @@ func (t *quickstart) removeSimulatedNode(ctx context.Context) error {
 		if n.ID != simulatedID {
 			continue
 		}
+		uids = append(uids, n.UID)
+		if n.Status == model.Pruned {
+			continue
+		}
 		if _, err := t.api.RemoveNode(ctx, string(n.UID)); err != nil {
 			return err
 		}
-		uids = append(uids, n.UID)
 	}
 	for _, uid := range slices.Compact(uids) {
 		if _, err := t.api.ForgetNode(ctx, string(uid)); err != nil && model.CodeOf(err) != model.NotFound {

@@ -40,6 +40,9 @@ func (b *imageBuild) hasSeveralPlatforms() bool {
 func commonPlatform(nodes []*client.Node) (platform string) {
 	counts := map[string]int{}
 	for _, n := range nodes {
+		if n.Status == model.Pruned {
+			continue
+		}
 		if architecture := (&model.Node{Features: n.Features}).Architecture(); architecture != "" {
 			name := "linux/" + architecture
 			if counts[name]++; counts[name] > counts[platform] {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/model"
 )
 
 // completeImages suggests the images of the server and of the nodes.
@@ -25,7 +26,7 @@ func completeImages(
 	}
 	_, _ = kit.CompleteObjects(ctx, cli, "",
 		func(ctx context.Context, api *client.Client) iter.Seq2[*client.Node, error] {
-			return api.AllNodes(ctx, nil)
+			return api.AllNodes(ctx, &model.NodeFilter{Status: []model.NodeStatus{model.Healthy, model.Unhealthy}})
 		}, func(n *client.Node) cobra.Completion {
 			for _, ref := range n.Images {
 				name, _, _ := strings.Cut(ref, "@") // the digest follows

@@ -21,7 +21,7 @@ func FindNodes(ctx context.Context, api *client.Client) (here []*client.Node, _ 
 			return nil, err
 		}
 		isHere := n.BootID == strings.TrimSpace(string(boot)) && strings.EqualFold(n.Hostname, hostname)
-		if isHere && n.Status != model.Removed {
+		if isHere && n.Status != model.Pruned {
 			here = append(here, n)
 		}
 	}

@@ -16,13 +16,14 @@ import (
 func completeNodes(
 	ctx context.Context, cli *kit.CLI, c *cobra.Command, prefix string,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
-	if c.Name() == "forget" { // removed nodes are in no list
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	var filter *model.NodeFilter
-	if c.Name() == "cordon" || c.Name() == "uncordon" {
-		schedulable := c.Name() == "cordon"
-		filter = &model.NodeFilter{Schedulable: &schedulable}
+	filter := &model.NodeFilter{Status: []model.NodeStatus{model.Healthy, model.Unhealthy}}
+	switch c.Name() {
+	case "forget": // removed nodes are in no list
+		filter.Status = []model.NodeStatus{model.Pruned}
+	case "show", "recover":
+		filter = nil
+	case "cordon", "uncordon":
+		filter.Schedulable = new(c.Name() == "cordon")
 	}
 	return kit.CompleteObjects(ctx, cli, prefix,
 		func(ctx context.Context, api *client.Client) iter.Seq2[*client.Node, error] {

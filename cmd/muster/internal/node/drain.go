@@ -212,6 +212,10 @@ func awaitRemoval(ctx context.Context, cli *kit.CLI, api *client.Client, n *clie
 			return n, nil
 		case err != nil && model.CodeOf(err) != model.Unavailable:
 			return nil, err
+		case err == nil && now.Status == model.Pruned:
+			return nil, &exit.WaitError{Text: fmt.Sprintf(
+				"%s was pruned before its replicas had moved; if it is gone for good, run muster node forget %[1]s",
+				n.ID)}
 		case err == nil && (now.Drain == nil || !now.Drain.Removes):
 			return nil, &exit.WaitError{Text: fmt.Sprintf("the removal of %s was cancelled", n.ID)}
 		}
@@ -263,7 +267,8 @@ func awaitDrained(
 			_, _ = fmt.Fprintf(cli.Std.Err, "%s: the drain's deadline has passed: stopping the remaining instances\n",
 				n.ID)
 		}
-		if e.Left || n.Drain == nil || n.Drain.Done != nil || n.Drain.DataFailure != "" {
+		isGone := e.Left || n.Status == model.Pruned
+		if isGone || n.Drain == nil || n.Drain.Done != nil || n.Drain.DataFailure != "" {
 			return kit.ErrDecided
 		}
 		return nil

@@ -12,7 +12,7 @@ func newFilterFlags() *kit.FilterFlags[model.NodeFilter] {
 		Criteria: []kit.Criterion[filter]{
 			{
 				Key: "status", Flag: "only nodes with this `STATUS`; may be repeated",
-				Words: output.Strings(liveNodeStatuses()), Many: true,
+				Words: output.Strings(listedNodeStatuses()), Many: true,
 				Add: func(f *filter, v string) { f.Status = append(f.Status, model.NodeStatus(v)) },
 			},
 			{Key: "role", Words: output.Strings(model.NodeRoles()), Add: func(f *filter, v string) {
@@ -29,7 +29,7 @@ func newFilterFlags() *kit.FilterFlags[model.NodeFilter] {
 	}
 }
 
-// liveNodeStatuses returns the statuses of listed nodes.
-func liveNodeStatuses() []model.NodeStatus {
-	return []model.NodeStatus{model.Healthy, model.Unhealthy}
+// listedNodeStatuses returns the statuses of listed nodes.
+func listedNodeStatuses() []model.NodeStatus {
+	return []model.NodeStatus{model.Healthy, model.Unhealthy, model.Pruned}
 }

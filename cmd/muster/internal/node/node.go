@@ -30,7 +30,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		inspect.NodeTopCommand(cli), nodeLabelCommand(cli), nodeRemoveCommand(cli), nodeForgetCommand(cli))
 	cli.SetCompletion("NODE", completeNodes)
 	cli.SetCompletion("ROLE", kit.CompleteWords(model.NodeRoles()...))
-	cli.SetCompletionIn(c, "STATUS", kit.CompleteWords(liveNodeStatuses()...))
+	cli.SetCompletionIn(c, "STATUS", kit.CompleteWords(listedNodeStatuses()...))
 	cli.SetCompletionIn(c, "--filter", newFilterFlags().CompleteTerms)
 	return c
 }

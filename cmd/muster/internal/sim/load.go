@@ -203,8 +203,10 @@ func (s *simulation) takeOut(ctx context.Context) error {
 			return errors.Join(err, group.Wait())
 		}
 		group.Go(func() error {
-			if _, err := s.api.RemoveNode(ctx, string(n.UID), model.WarnNodeInUse); err != nil {
-				return err
+			if n.Status != model.Pruned {
+				if _, err := s.api.RemoveNode(ctx, string(n.UID), model.WarnNodeInUse); err != nil {
+					return err
+				}
 			}
 			_, err := s.api.ForgetNode(ctx, string(n.UID))
 			return err

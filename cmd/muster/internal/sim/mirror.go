@@ -33,7 +33,7 @@ func (m *mirror) followNodes(ctx context.Context, api *client.Client, labels mod
 		switch {
 		case e.Type == client.EventRestart:
 			clear(m.nodes)
-		case e.Node != nil && e.Left:
+		case e.Node != nil && (e.Left || e.Node.Status == model.Pruned):
 			delete(m.nodes, e.Node.UID)
 		case e.Node != nil:
 			m.nodes[e.Node.UID] = e.Node.Status

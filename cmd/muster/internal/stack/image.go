@@ -52,8 +52,8 @@ func (u *up) prepareImages(ctx context.Context) error {
 func isBuilt(s *compose.Service) bool { return s.Image.Build != nil }
 
 func isOnNode(nodes []*client.Node, name string) bool {
-	return name == model.DefaultImage ||
-		slices.ContainsFunc(nodes, func(n *client.Node) bool { return slices.Contains(n.Images, name) })
+	hasImage := func(n *client.Node) bool { return n.Status != model.Pruned && slices.Contains(n.Images, name) }
+	return name == model.DefaultImage || slices.ContainsFunc(nodes, hasImage)
 }
 
 // storedImage returns an image of the server, or nil.

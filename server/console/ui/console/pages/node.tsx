@@ -40,7 +40,7 @@ export function NodePage({ id }: { id: string }): ReactNode {
           {why.remedies.some((r) => r.command.startsWith('muster node recover ')) && (
             <Opens label="Recover" sends={api.RecoverNode.text} dialog={() => <RecoverDialog id={id} />} />
           )}
-          {node && <Actions node={node} />}
+          {node && why.state !== 'PRUNED' && <Actions node={node} />}
         </>
       }
       source={{ op: api.NodePage, variables: { id }, command: `muster node show ${quoted(id)}` }}

@@ -11,6 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/problemcode"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 )
 
@@ -137,5 +139,75 @@ func (c *cluster) checkBoards() (all []finding) {
 			all = append(all, finding{invariant: mirrorsAgree, text: text})
 		}
 	}
+	return append(all, c.checkOutagesAreShown(c.serverRun.Load())...)
+}
+
+// checkOutagesAreShown checks that no board is green during an outage. If the cluster is CRITICAL because of a node, an
+// instance or a service, that object is CRITICAL in its query and on a board without all. Any other cause is a problem
+// in healthChanges with all.
+//
+// It reads new boards. Those that have followed the whole run equal new ones, by compare.
+func (c *cluster) checkOutagesAreShown(l *serverRun) (all []finding) {
+	plain := &board{random: newRandom(c.seed, "outages")}
+	if !plain.read(l, 0) {
+		return []finding{{invariant: boardsShowOutage, text: "a board cannot subscribe"}}
+	}
+	for _, cause := range l.Insight.WhyCluster(l.ctx).Problems {
+		if cause.Severity != model.SeverityCritical {
+			continue
+		}
+		if text := describeHiddenOutage(l, plain, cause); text != "" {
+			all = append(all, finding{invariant: boardsShowOutage, text: cause.Summary + ", but " + text})
+		}
+	}
 	return all
+}
+
+// describeHiddenOutage returns which view doesn't show a critical problem of the cluster, or "".
+func describeHiddenOutage(l *serverRun, plain *board, cause *model.Why) string {
+	var id string
+	var queried model.Severity
+	switch cause.Code {
+	case problemcode.NodeSilent:
+		if node := l.Seen(l.ctx).ListedNode(cause.ID); node != nil {
+			id, queried = string(node.UID), state.NodeVerdict(node).Severity
+		}
+	case problemcode.InstanceUnhealthy:
+		if instance, _ := l.Seen(l.ctx).FindInstance(cause.ID); instance != nil {
+			id, queried = cause.ID, l.Insight.InstanceVerdict(l.ctx, instance).Severity
+		}
+	case problemcode.ServiceUnhealthy:
+		if service, _ := l.Seen(l.ctx).FindService(cause.ID); service != nil {
+			id, queried = cause.ID, l.Insight.ServiceVerdict(l.ctx, service).Severity
+		}
+	default:
+		return describeHiddenProblem(l, cause.Code)
+	}
+	isDrainedNode := cause.Code == problemcode.NodeSilent && queried == model.SeverityWarning
+	if isDrainedNode && plain.severities[id] == queried { // the problems that follow from it make it critical
+		return describeHiddenProblem(l, cause.Code)
+	}
+	if queried != model.SeverityCritical || plain.severities[id] != model.SeverityCritical {
+		return fmt.Sprintf("its query says %q, and a board %q", queried, plain.severities[id])
+	}
+	return ""
+}
+
+// describeHiddenProblem returns "" if healthChanges with all has an open problem with a code.
+func describeHiddenProblem(l *serverRun, code string) string {
+	ctx, cancel := context.WithCancel(l.ctx)
+	defer cancel()
+	events, err := l.Subscriptions.WatchHealth(ctx, &model.HealthFilter{All: true}, watch.Request{Initial: true})
+	if err != nil {
+		return "a board cannot subscribe: " + err.Error()
+	}
+	for e := range events {
+		if e.Type == model.EventSynced {
+			break
+		}
+		if problem := e.Problem(); problem != nil && problem.Code == code {
+			return ""
+		}
+	}
+	return "healthChanges has no problem " + code
 }

@@ -24,6 +24,7 @@ const (
 	problemsAreTrue  invariant = "a problem is open exactly if something is wrong"
 	remediesWork     invariant = "following a remedy ends its problem"
 	mirrorsAgree     invariant = "a watcher's mirror equals a fresh query"
+	boardsShowOutage invariant = "what makes the cluster CRITICAL is CRITICAL in queries and on boards"
 	nothingIsLeft    invariant = "nothing is left behind"
 	// The next two have one exception: muster deploy --host without a release, which applies at once.
 	restrictionsStay      invariant = "no stranger reaches a release that its own file did not make public"

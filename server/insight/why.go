@@ -245,19 +245,48 @@ func (r *Area) WhyApp(ctx context.Context, app *model.App) *model.Why {
 func (r *Area) WhyCluster(ctx context.Context) *model.Why { return r.recentSurvey(ctx, false).Why }
 
 // Why explains the node, instance, service, app, project, job or volume with an id or name, or returns nil. With
-// lookUpTag, it asks the registry of the object's image whether its tag has moved. CONFLICT: the name is ambiguous.
+// lookUpTag, it asks the registry of the object's image whether its tag has moved. Of several services with one name, it
+// explains the worst. CONFLICT: the name is ambiguous in another way.
 func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Why, error) {
 	if err := model.CheckID("id", given); err != nil {
 		return nil, err
 	}
 	explainer := r.explainer(ctx, lookUpTag)
-	if why, err := r.explainName(ctx, explainer, given); why != nil || err != nil {
+	why, err := r.explainName(ctx, explainer, given)
+	if model.CodeOf(err) == model.Conflict {
+		if fleet := fleetNamed(explainer.View, given); len(fleet) > 0 {
+			return explainer.WorstService(fleet), nil
+		}
+	}
+	if why != nil || err != nil {
 		return why, err
 	}
 	if why := explainer.LostLease(given); why != nil {
 		return why, nil
 	}
 	return explainer.WorstService(slices.Collect(base.ExternalsNamed(explainer.View, given))), nil
+}
+
+// fleetNamed returns the services that share a name. It returns nil if the name also means something else: a replica,
+// or an instance that has none of these services.
+func fleetNamed(v View, name string) (fleet []*model.Service) {
+	hasMember := map[model.InstanceID]bool{}
+	for service := range v.ServicesNamed(name) {
+		if service.Gone() {
+			continue
+		}
+		if service.Replica != nil {
+			return nil
+		}
+		fleet = append(fleet, service)
+		hasMember[service.InstanceID] = true
+	}
+	for instance := range v.InstancesNamed(name) {
+		if instance.Desired != model.WantTerminated && instance.Status != model.Terminated && !hasMember[instance.ID] {
+			return nil
+		}
+	}
+	return fleet
 }
 
 // explainName explains what an id or a name means apart from the names of external services, which count last.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
@@ -66,8 +67,8 @@ func (r *Area) newHealthWatch(scope state.Scope, filter *model.HealthFilter) (*h
 	return watcher, nil
 }
 
-// checkObjects returns NOT_FOUND if the instance or the service of the filter does not exist, and CONFLICT if its name
-// is ambiguous. External services may share a name.
+// checkObjects returns NOT_FOUND if the instance of the filter does not exist, and CONFLICT if its name is ambiguous.
+// A service must exist only if the filter has its id. A name stands for any number of services, also for none yet.
 func (h *healthWatch) checkObjects() error {
 	v := h.area.ViewOf(h.scope)
 	if h.instance.isSet() && len(h.instance.instances(v)) == 0 {
@@ -76,15 +77,13 @@ func (h *healthWatch) checkObjects() error {
 	if err := h.instance.checkOneInstance(v); err != nil {
 		return err
 	}
+	if h.service.name != "" && !naming.IsServiceID(h.service.given) {
+		return model.CheckID("serviceId", h.service.given)
+	}
 	if !h.service.isSet() {
 		return nil
 	}
 	services := h.service.services(v)
-	isInInstance := func(service *model.Service) bool { return service.InstanceID != "" && !service.Gone() }
-	_, err := base.ResolveServiceID(v, model.ServiceID(h.service.given))
-	if err != nil && !h.instance.isSet() && slices.ContainsFunc(services, isInInstance) {
-		return err
-	}
 	if len(services) == 0 {
 		return base.ServiceNotFound(model.ServiceID(h.service.given))
 	}
@@ -118,18 +117,30 @@ func (h *healthWatch) namedInstances(revision int64) (found []*model.Instance) {
 		})
 	}
 	for _, service := range h.service.services(v) {
-		hasEnded := h.service.name != "" && service.Gone() && service.Revision < revision
-		instance := instanceOf(v, service)
-		if !hasEnded && service.External == nil && h.instance.matchesInstance(instance) {
-			found = append(found, instance)
+		if h.leadsToInstance(v, service, revision) {
+			found = append(found, instanceOf(v, service))
 		}
 	}
 	return found
 }
 
+// leadsToInstance reports whether a watched service brings its instance into the subscription.
+func (h *healthWatch) leadsToInstance(v View, service *model.Service, revision int64) bool {
+	hasEnded := h.service.name != "" && service.Gone() && service.Revision < revision
+	return !hasEnded && service.External == nil && h.instance.matchesInstance(instanceOf(v, service))
+}
+
+// namesInstance reports whether namedInstances has an instance. For the name of a service, it reads only the services
+// of that instance, because thousands of others may have the name.
 func (h *healthWatch) namesInstance(id model.InstanceID, revision int64) bool {
-	return slices.ContainsFunc(h.namedInstances(revision), func(instance *model.Instance) bool {
-		return instance.ID == id
+	if h.service.name == "" {
+		return slices.ContainsFunc(h.namedInstances(revision), func(instance *model.Instance) bool {
+			return instance.ID == id
+		})
+	}
+	v := h.area.ViewOf(h.scope)
+	return id != "" && slices.ContainsFunc(v.ServicesOf(id), func(service *model.Service) bool {
+		return h.service.matchesService(v, service) && v.SeesService(service) && h.leadsToInstance(v, service, revision)
 	})
 }
 

@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
@@ -85,7 +86,7 @@ func (s *surveyor) external(service *model.Service) {
 	s.Summaries = append(s.Summaries, summary)
 }
 
-// WorstService explains the worst of the external services that a name matches. It returns nil if there is none.
+// WorstService explains the worst of the services that a name matches. It returns nil if there is none.
 func (e Explainer) WorstService(named []*model.Service) *model.Why {
 	if len(named) == 0 {
 		return nil
@@ -96,8 +97,12 @@ func (e Explainer) WorstService(named []*model.Service) *model.Why {
 	}
 	why := e.Service(cmp.Or(group.worst, named[0]))
 	if len(named) > 1 {
-		answer{e, why}.because("%d services are named %s, with problems in %d: select one with %[2]s@ADDRESS",
-			len(named), named[0].Name, group.Counts.Critical+group.Counts.Warning)
+		selection := "with " + named[0].Name + "@ADDRESS"
+		if slices.ContainsFunc(named, func(service *model.Service) bool { return service.External == nil }) {
+			selection = "by its id"
+		}
+		answer{e, why}.because("%d services are named %s, with problems in %d: select one %s",
+			len(named), named[0].Name, group.Counts.Critical+group.Counts.Warning, selection)
 	}
 	return why
 }

@@ -34,9 +34,9 @@ func TestWatch_FollowsANameAndAnID(t *testing.T) {
 		wantSeverities(t, byName, severities{})
 		wantSeverities(t, byID, severities{"n1": "OK", "i-1": "OK"})
 
-		// Once its record is deleted, a new subscription to the name is refused, but an earlier one can resume.
+		// Once its record is deleted, a new subscription to the id is refused. One to the name can resume.
 		time.Sleep(3 * time.Second) // longer than TerminatedTTL
-		_, err = server.Subscriptions.WatchHealth(fixture.Ctx, &filterByName, watch.Request{})
+		_, err = server.Subscriptions.WatchHealth(fixture.Ctx, &model.HealthFilter{ServiceID: &first.ID}, watch.Request{})
 		fixture.WantCode(t, err, model.NotFound)
 		resumed := subscribeToHealth(t, server.Server, healthArguments{Filter: &filterByName, Since: &beforeTheRemoval})
 

@@ -108,3 +108,25 @@ func TestLease_InAnInstanceWaitsForItsNode(t *testing.T) {
 		fixture.Equal(t, "status after the node's return", model.ServiceRemoving, server.Service(lease.ID).Status)
 	})
 }
+
+// A program that restarts registers its lease again, and needs time for its first report. So a registration gives a
+// failing lease its whole RemoveAfter again, even if no setting changes.
+func TestLease_CountsAgainAfterARegistration(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const margin = 5 * time.Second
+		setup, _ := setupWithSimulatedHosts(t)
+		server := fixture.Open(t, setup)
+		input := leasedDB(hostA)
+		input.Replace = true
+		lease := register(t, server, input) // nobody ever reports
+		time.Sleep(leaseTTL + leaseRemoveAfter - margin)
+
+		register(t, server, input)
+
+		time.Sleep(leaseRemoveAfter - margin)
+		fixture.Equal(t, "status after the first deadline", model.ServiceRunning, server.Service(lease.ID).Status)
+		time.Sleep(2 * margin)
+		fixture.Equal(t, "status after a whole RemoveAfter", model.ServiceRemoved, server.Service(lease.ID).Status)
+	})
+}

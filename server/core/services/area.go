@@ -28,6 +28,7 @@ type Area struct {
 	CheckOutputs checkOutputs
 	protected    protectedNetworks
 	leases       leaseClock
+	renewed      renewedLeases
 	leasesDueAt  time.Time // when RemoveExpiredLeases next looks at them
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
@@ -17,6 +18,31 @@ import (
 // leaseClock holds when this leader first saw each failure that counts towards a removal. It is not stored, so a new
 // leader counts from its own start. Only RemoveExpiredLeases uses it.
 type leaseClock map[failure]time.Time
+
+// renewedLeases holds the leases that have registered again since RemoveExpiredLeases last read their clocks.
+type renewedLeases struct{ ids sync.Map }
+
+// add restarts the clock of a service, which may be nil. A program that registers is alive, and needs time to report.
+func (r *renewedLeases) add(service *model.Service) {
+	if service != nil && service.RemoveAfter > 0 {
+		r.ids.Store(service.ID, true)
+	}
+}
+
+func (r *renewedLeases) has(id model.ServiceID) bool {
+	_, found := r.ids.Load(id)
+	return found
+}
+
+// take returns the leases, and forgets them.
+func (r *renewedLeases) take() map[model.ServiceID]bool {
+	taken := map[model.ServiceID]bool{}
+	for id := range r.ids.Range {
+		r.ids.Delete(id)
+		taken[id.(model.ServiceID)] = true
+	}
+	return taken
+}
 
 // leaseRest is multiplied by the number of failing and lost leases, and lies between two looks at them. Those then take
 // the same share of a core in an outage of any size: among 10,000 leases, a look follows the last after 5 s.
@@ -34,7 +60,8 @@ type failure struct {
 //
 // The time is measured in memory, and not from the stored start of the failure. Otherwise a server that was down for an
 // hour would remove failing leases as soon as it starts, before their programs could report. A failure that stops
-// counting for a while, such as during maintenance, begins again at zero.
+// counting for a while, such as during maintenance, begins again at zero. So does that of a service which registers
+// again.
 func (r *Area) RemoveExpiredLeases(ctx context.Context) {
 	now := time.Now()
 	if now.Before(r.leasesDueAt) {
@@ -43,8 +70,12 @@ func (r *Area) RemoveExpiredLeases(ctx context.Context) {
 	v := r.View()
 	r.leasesDueAt = now.Add(time.Duration(countWatchedLeases(v)) * leaseRest)
 	clock, hasAnyExpired := leaseClock{}, false
+	renewed := r.renewed.take()
 	for _, failed := range r.failuresTowardsRemoval(v) {
 		clock[failed] = cmp.Or(r.leases[failed], now)
+		if renewed[failed.service] {
+			clock[failed] = now
+		}
 		hasAnyExpired = hasAnyExpired || now.Sub(clock[failed]) >= v.Service(failed.service).RemoveAfter
 	}
 	r.leases = clock
@@ -57,7 +88,7 @@ func (r *Area) RemoveExpiredLeases(ctx context.Context) {
 		for _, failed := range r.failuresTowardsRemoval(v) { // a service may have recovered since
 			service := v.Service(failed.service)
 			since, known := clock[failed]
-			hasExpired := known && now.Sub(since) >= service.RemoveAfter
+			hasExpired := known && now.Sub(since) >= service.RemoveAfter && !r.renewed.has(service.ID)
 			if hasExpired && service.ID != removed {
 				removed = service.ID
 				reason := fmt.Sprintf("removed because its check %s was CRITICAL for %s",

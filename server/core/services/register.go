@@ -67,6 +67,9 @@ func (r *Area) RegisterService(
 	}
 	return r.createService(ctx, input.RequestID, input, func(v View, w *Writes) (*model.Service, error) {
 		service, err := register(v, w)
+		if err == nil {
+			r.renewed.add(service)
+		}
 		if input.Replace && w.Empty() { // programs repeat this call every few seconds
 			w.SkipAudit()
 		}

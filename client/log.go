@@ -89,8 +89,11 @@ func (l *logReader) connection(ctx context.Context) error {
 		variables["tail"] = *l.options.Tail
 	}
 	return pull(ctx, l.client, operation{l.name, l.document, variables, ""}, func(piece *model.LogPiece) error {
-		if err := l.each(*piece); err != nil {
-			return &callbackError{err}
+		hasOnlyPlace := piece.Text == "" && !piece.End
+		if !hasOnlyPlace {
+			if err := l.each(*piece); err != nil {
+				return &callbackError{err}
+			}
 		}
 		l.options.After = piece.Place
 		return nil

@@ -131,6 +131,29 @@ func TestInstanceLogs_FollowsFromTheFirstAnswerOn(t *testing.T) {
 	}
 }
 
+// A follower with a tail of 0 learns its place before any output. So after a lost connection, it can resume without
+// missing what was written meanwhile.
+func TestInstanceLogs_AnEmptyTailHasAPlace(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := fixture.Open(t, fixture.Setup{})
+		node := joinNode(t, server, firstRegistration("n1"))
+		instance := launchRunningInstance(t, node)
+		agent := connectLogAgent(t, node)
+		agent.setLog(instance.Machine, machineLog{Text: "old\n"})
+		first := followLog(t, server, model.InstanceLogsInput{ID: instance.ID, Tail: new(0)}).received()
+		if len(first) != 1 {
+			t.Fatalf("pieces before any output = %+v, want one with the place", first)
+		}
+
+		agent.setLog(instance.Machine, machineLog{Text: "old\nmeanwhile\n"})
+		resumed, err := readLog(server, model.InstanceLogsInput{ID: instance.ID, After: &first[0].Place})
+
+		fixture.NoError(t, err)
+		fixture.Equal(t, "the output after the place", "meanwhile\n", resumed.text())
+	})
+}
+
 // Following a log ends without an error when the instance is terminated. After that, there is no log to read.
 func TestInstanceLogs_FollowingEndsWithTheInstance(t *testing.T) {
 	t.Parallel()

@@ -205,8 +205,7 @@ func (l *logReader) end() error {
 // step reads one part of the log and yields it. It returns false when there is no more data until the instance changes.
 func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err error) {
 	if i.NodeUID == "" && i.Status == model.Pending {
-		l.pinTail(0)
-		return false, nil
+		return false, l.pinTail(0)
 	}
 	answer, err := l.ask(ctx, i)
 	if err != nil {
@@ -214,7 +213,9 @@ func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err
 	}
 	switch {
 	case answer.Code != nil && *answer.Code == model.NotFound, answer.Ended:
-		l.pinTail(answer.Offset)
+		if err := l.pinTail(answer.Offset); err != nil {
+			return false, err
+		}
 		l.whole = l.whole || answer.Ended
 		if l.place.Generation >= i.Generation {
 			return false, nil
@@ -225,7 +226,9 @@ func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err
 		return false, model.Errorf(model.Unavailable,
 			"the agent on the node of %s cannot read the log: %s", i.ID, answer.Message)
 	case len(answer.Data) == 0:
-		l.pinTail(answer.Offset)
+		if err := l.pinTail(answer.Offset); err != nil {
+			return false, err
+		}
 		delay.Sleep(ctx, logPause)
 		return l.in.Follow, ctx.Err()
 	}
@@ -240,10 +243,18 @@ func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err
 
 // pinTail records where a tail without any output has ended. Otherwise the agent would look for the tail again at the next
 // request, and skip what was written in between.
-func (l *logReader) pinTail(offset int64) {
-	if l.place.Offset < 0 {
-		l.place.Offset = offset
+//
+// A follower gets that place in a piece without text. Otherwise it could only ask for a tail again after a lost
+// connection, and would miss what was written in between.
+func (l *logReader) pinTail(offset int64) error {
+	if l.place.Offset >= 0 {
+		return nil
 	}
+	l.place.Offset = offset
+	if !l.in.Follow || l.in.Tail == nil {
+		return nil
+	}
+	return l.yield(&model.LogPiece{Place: l.place.String(), Generation: l.place.Generation, Offset: offset})
 }
 
 // nextGeneration continues with the log of a later start. A node deletes the log of a start after the next one, so that
@@ -281,6 +292,7 @@ func (l *logReader) ask(ctx context.Context, i *model.Instance) (*model.AgentAns
 	}
 	if l.in.Tail != nil {
 		request.Tail = *l.in.Tail
+		request.Wait = l.in.Follow && l.place.Offset >= 0 // a follower needs the place of the tail at once
 	}
 	timed, cancel := context.WithTimeout(ctx, AnswerTime)
 	defer cancel()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/internal/net/nameserver"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestAnswerFeed(t *testing.T) {
@@ -18,7 +19,7 @@ func TestAnswerFeed(t *testing.T) {
 		Members: []*directory.Member{{ID: "copy", Groups: []string{directory.InternalGroup, directory.IsolatedGroup}}},
 		Feed: map[string]directory.FeedRecord{
 			"primary":   {Name: "db.prod", Protocol: "PG", Address: at("192.0.2.1"), Port: 5432, Priority: 10},
-			"standby":   {Name: "db.prod", Protocol: "tcp", Address: at("192.0.2.2"), Port: 5433, Priority: 20},
+			"standby":   {Name: "db.prod", Protocol: "tcp", Address: at("192.0.2.2"), Port: 5433, Priority: 20, Weight: 7},
 			"duplicate": {Name: "db.prod", Protocol: "tcp", Address: at("192.0.2.2"), Port: 5433, Priority: 1, Foreign: true},
 			"stale":     {Name: "db.prod", Protocol: "tcp", Address: at("192.0.2.3"), Priority: 1, Stale: true},
 			"six":       {Name: "all.prod", Protocol: "tcp", Address: at("2001:db8::1"), Priority: 1},
@@ -37,7 +38,7 @@ func TestAnswerFeed(t *testing.T) {
 	expect("i-3 A DB.prod.feed.internal", "192.0.2.1")
 	expect("i-3 AAAA db.prod.feed.internal", "NOERROR")
 	expect("i-3 AAAA all.prod.feed.internal", "2001:db8::1")
-	expect("i-3 SRV db.prod.feed.internal", primary+", 20 1 5433 c0000202.db.prod.feed.internal.")
+	expect("i-3 SRV db.prod.feed.internal", primary+", 20 7 5433 c0000202.db.prod.feed.internal.")
 	expect("i-3 SRV _pg._tcp.db.prod.feed.internal", primary)
 	expect("i-3 SRV _ftp._tcp.db.prod.feed.internal", "NXDOMAIN")
 	expect("i-3 A c0000202.db.prod.feed.internal", "192.0.2.2")
@@ -53,4 +54,19 @@ func TestAnswerFeed(t *testing.T) {
 	d.Apply(&directory.Update{Apps: []*directory.App{{ID: "app-9", Project: "feed", Name: "prod"}}})
 	expect("i-3 AAAA all.prod.feed.internal", "unknown")
 	expect("i-3 A db.prod.feed.internal", "192.0.2.1")
+}
+
+// The annotation weight sets the weight of an SRV record. Without a valid number, the weight is 1.
+func TestReplyWithEntries_UsesTheAnnotatedWeight(t *testing.T) {
+	for annotation, want := range map[string]uint16{"5": 5, "65535": 65535, "": 1, "0": 1, "-2": 1, "65536": 1, "x": 1} {
+		entry := &model.Entry{Status: model.EntryRegistered}
+		entry.Protocol, entry.Address, entry.Port = "tcp", "192.0.2.1", new(5432)
+		entry.Annotations = model.Map{"weight": annotation}
+
+		reply := nameserver.ReplyWithEntries(question("db.prod.feed.internal", dns.TypeSRV), []*model.Entry{entry})
+
+		if got := reply.Answer[0].(*dns.SRV).Weight; got != want {
+			t.Errorf("weight for the annotation %q = %d, want %d", annotation, got, want)
+		}
+	}
 }

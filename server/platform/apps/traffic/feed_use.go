@@ -127,6 +127,7 @@ func newFeedUse(key string, kind useKind, entry *model.Registration) feedUse {
 		Address:  address,
 		Port:     base.ValueOrZero(entry.Port),
 		Priority: entry.Priority,
+		Weight:   directory.FeedWeight(entry.Annotations),
 	}
 	return feedUse{name: record.Name, key: key, kind: kind, record: record}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
@@ -32,7 +31,7 @@ func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInp
 	if err != nil {
 		return nil, 0, err
 	}
-	existing, _ := existingInstance(r.ViewFor(ctx), &input) // the mutation looks again, and returns the error
+	existing := existingInstance(r.ViewFor(ctx), &input) // the mutation looks again
 	earlier, err := request.EarlierResult(r.View())
 	needsImage := err == nil && earlier == "" && existing == nil
 	if needsImage {
@@ -56,10 +55,7 @@ func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInp
 			}
 			return nil
 		}
-		launched, err = existingInstance(v, &input)
-		if err != nil {
-			return err
-		}
+		launched = existingInstance(v, &input)
 		if launched != nil {
 			request.Record(w, string(launched.ID))
 			return nil
@@ -196,27 +192,27 @@ func (r *Area) NewInstance(v View, input *model.LaunchInstanceInput) *model.Inst
 	return instance
 }
 
-// existingInstance returns the instance that a launch with ifMissing returns in place of a new one, or nil. CONFLICT:
-// several have the name.
-func existingInstance(v View, input *model.LaunchInstanceInput) (*model.Instance, error) {
+// existingInstance returns the instance that a launch with ifMissing returns in place of a new one, or nil. Of several
+// with the name, that is the oldest, so that a later namesake doesn't change the answer.
+func existingInstance(v View, input *model.LaunchInstanceInput) *model.Instance {
 	if !input.IfMissing {
-		return nil, nil
+		return nil
 	}
-	var found *model.Instance
-	var choice naming.Choice
-	for instance := range v.InstancesNamed(input.Name) {
+	return oldestNamesake(v, input.Name, "")
+}
+
+// oldestNamesake returns the oldest instance with a name, apart from one, or nil. Replicas and instances that are being
+// terminated don't count.
+func oldestNamesake(v View, name string, except model.InstanceID) (oldest *model.Instance) {
+	for instance := range v.InstancesNamed(name) {
 		isEnding := instance.Desired == model.WantTerminated || instance.Status == model.Terminated ||
 			base.EndsWithService(v, instance.ID)
-		if isEnding || base.ReplicaIn(v, instance) != nil {
+		if isEnding || instance.ID == except || base.ReplicaIn(v, instance) != nil {
 			continue
 		}
-		found = instance
-		if !choice.Add(naming.Instance(instance.ID, instance.Status, "")) {
-			break
+		if oldest == nil || state.SequenceNumber(string(instance.ID)) < state.SequenceNumber(string(oldest.ID)) {
+			oldest = instance
 		}
 	}
-	if _, err := choice.ID(input.Name); err != nil {
-		return nil, err
-	}
-	return found, nil
+	return oldest
 }

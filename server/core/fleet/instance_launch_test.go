@@ -285,8 +285,9 @@ func TestLaunchInstance_IfMissingReturnsTheLiveInstanceOfThatName(t *testing.T) 
 	}
 }
 
-// IfMissing finds an instance by its name, so it needs a name that at most one instance has.
-func TestLaunchInstance_IfMissingNeedsAnUnambiguousName(t *testing.T) {
+// IfMissing finds an instance by its name, so it needs a name. Of several instances with that name, it returns the
+// oldest.
+func TestLaunchInstance_IfMissingReturnsTheOldestNamesake(t *testing.T) {
 	t.Parallel()
 	server := fixture.Open(t, fixture.Setup{})
 	joinNode(t, server, nodeSpec{ID: "n1"})
@@ -299,8 +300,7 @@ func TestLaunchInstance_IfMissingNeedsAnUnambiguousName(t *testing.T) {
 	wantInvalidField(t, err, "ifMissing")
 
 	withSharedName := model.LaunchInstanceInput{Name: "box", Type: model.Nano, Image: "minimal", IfMissing: true}
-	_, _, err = server.Fleet.LaunchInstance(fixture.Ctx, withSharedName)
-	fixture.WantCode(t, err, model.Conflict)
+	fixture.Equal(t, "the returned instance", "i-1", server.Launch(t, withSharedName).ID)
 }
 
 // wantInvalidField expects the error INVALID for a field of the input.

@@ -91,7 +91,9 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 				return l.origin.ExplainError(err)
 			}
 			noteKeptLogins(cli, input)
-			warnOfDuplicateName(c.Context(), cli, api, instance.ID, input.Name)
+			if !input.IfMissing {
+				warnOfDuplicateName(c.Context(), cli, api, instance.ID, input.Name)
+			}
 			if len(instance.Volumes)+len(input.Hosts) > 0 {
 				printLaunchWarnings(c.Context(), cli, api, instance.ID, planned)
 			}

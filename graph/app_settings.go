@@ -13,8 +13,8 @@ type releaseResolver struct{ *Resolver }
 // Release returns the resolvers of a release's fields.
 func (r *Resolver) Release() generated.ReleaseResolver { return &releaseResolver{r} }
 
-func (r *releaseResolver) Changes(ctx context.Context, release *model.Release, from int) ([]*model.FieldChange, error) {
-	changes, found := r.at(ctx).Apps.CompareRelease(ctx, release, from)
+func (r *releaseResolver) Changes(ctx context.Context, release *model.Release, from *int) ([]*model.FieldChange, error) {
+	changes, found := r.at(ctx).Apps.CompareRelease(ctx, release, *from)
 	if !found {
 		return nil, nil
 	}

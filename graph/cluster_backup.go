@@ -24,7 +24,7 @@ func (r *mutationResolver) SetUpBackups(
 func (r *mutationResolver) RetryRecovery(
 	ctx context.Context, input generated.RetryRecoveryInput,
 ) (*generated.RetryRecoveryPayload, error) {
-	revision, err := r.registry.Disaster.RetryRecovery(ctx, input.Reason)
+	revision, err := r.registry.Disaster.RetryRecovery(ctx, *input.Reason)
 	if err != nil {
 		return nil, err
 	}

@@ -12,8 +12,8 @@ func (r *queryResolver) PlanCompose(ctx context.Context, input model.ComposeInpu
 	return composeapply.Plan(ctx, r.registry, input)
 }
 
-func (r *queryResolver) ComposeFile(ctx context.Context, project string, version int) (*model.ComposeFile, error) {
-	return composeapply.File(ctx, r.registry, project, version)
+func (r *queryResolver) ComposeFile(ctx context.Context, project string, version *int) (*model.ComposeFile, error) {
+	return composeapply.File(ctx, r.registry, project, *version)
 }
 
 func (r *mutationResolver) ApplyCompose(

@@ -41,7 +41,8 @@ func (r *mutationResolver) LaunchInstance(
 	if err != nil {
 		return nil, err
 	}
-	return &generated.LaunchInstancePayload{Instance: instance, Revision: revision}, nil
+	warnings := r.registry.Fleet.LaunchWarnings(ctx, instance)
+	return &generated.LaunchInstancePayload{Instance: instance, Warnings: warnings, Revision: revision}, nil
 }
 
 func (r *mutationResolver) StartInstance(

@@ -52,7 +52,7 @@ func (r *queryResolver) Job(ctx context.Context, name string) (*model.Job, error
 func (r *mutationResolver) CreateJob(
 	ctx context.Context, input generated.CreateJobInput,
 ) (*generated.CreateJobPayload, error) {
-	j, revision, err := r.registry.Jobs.Create(ctx, *input.Job, input.Replace)
+	j, revision, err := r.registry.Jobs.Create(ctx, *input.Job, *input.Replace)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (r *mutationResolver) CreateJob(
 func (r *mutationResolver) RunJob(
 	ctx context.Context, input generated.RunJobInput,
 ) (*generated.RunJobPayload, error) {
-	run, revision, err := r.registry.Jobs.Start(ctx, input.Name, input.RequestID)
+	run, revision, err := r.registry.Jobs.Start(ctx, input.Name, *input.RequestID)
 	if err != nil {
 		return nil, err
 	}

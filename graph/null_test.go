@@ -92,6 +92,23 @@ func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 	})
 }
 
+// An input with a default is optional, so generated clients send null for it. The validation would refuse that null if
+// the input's type were non-null.
+func TestNull_IsAcceptedByEachInputWithADefault(t *testing.T) {
+	for _, definition := range generated.ParseSchema().Types {
+		for _, field := range definition.Fields {
+			if field.DefaultValue != nil && field.Type.NonNull {
+				t.Errorf("%s.%s has a default, but refuses null", definition.Name, field.Name)
+			}
+			for _, argument := range field.Arguments {
+				if argument.DefaultValue != nil && argument.Type.NonNull && !definition.BuiltIn {
+					t.Errorf("%s.%s(%s) has a default, but refuses null", definition.Name, field.Name, argument.Name)
+				}
+			}
+		}
+	}
+}
+
 // If a client sends null for a variable that has a default, the resolver gets that default.
 func TestNull_GivesAVariableItsDefault(t *testing.T) {
 	recorder := newArgumentRecorder(t) // an API that records the arguments of resolvers instead of running them
@@ -122,14 +139,6 @@ func TestNull_IsRefusedWhereItIsNotOptional(t *testing.T) {
 		{
 			name:      "a non-null variable",
 			request:   request{Query: launchWithInput, Variables: map[string]any{"input": nil}},
-			wantError: "cannot be null",
-		},
-		{
-			name: "a non-null field with a default",
-			request: request{
-				Query:     `query ($order: Order) { nodes(orderBy: $order) { totalCount } }`,
-				Variables: map[string]any{"order": map[string]any{"field": "NAME", "direction": nil}},
-			},
 			wantError: "cannot be null",
 		},
 		{

@@ -88,10 +88,10 @@ func (r *subscriptionResolver) ProjectChanges(
 }
 
 func (r *subscriptionResolver) Directory(
-	ctx context.Context, uid string, incarnation int64, known string,
+	ctx context.Context, uid string, incarnation int64, known *string,
 ) (<-chan *model.DirectoryPart, error) {
 	return transport.Produce(ctx, func(ctx context.Context, yield func(*model.DirectoryPart) error) error {
-		return r.registry.Traffic.ServeNode(ctx, model.NodeUID(uid), incarnation, known, yield)
+		return r.registry.Traffic.ServeNode(ctx, model.NodeUID(uid), incarnation, *known, yield)
 	}), nil
 }
 

@@ -9,7 +9,7 @@ import (
 func (r *mutationResolver) IsolateProject(
 	ctx context.Context, input generated.IsolateProjectInput,
 ) (*generated.IsolateProjectPayload, error) {
-	p, revision, err := r.registry.Projects.Isolate(ctx, input.Name, input.Isolated)
+	p, revision, err := r.registry.Projects.Isolate(ctx, input.Name, *input.Isolated)
 	if err != nil {
 		return nil, err
 	}

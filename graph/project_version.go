@@ -12,9 +12,9 @@ func (r *projectResolver) Versions(ctx context.Context, p *model.Project) ([]*mo
 }
 
 func (r *queryResolver) PlanProject(
-	ctx context.Context, input model.ApplyProjectInput, image model.PlanImage,
+	ctx context.Context, input model.ApplyProjectInput, image *model.PlanImage,
 ) (*model.ProjectPlan, error) {
-	return r.registry.Versions.Plan(ctx, input, image)
+	return r.registry.Versions.Plan(ctx, input, *image)
 }
 
 func (r *queryResolver) PlanProjectRollback(

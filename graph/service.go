@@ -155,7 +155,7 @@ func (r *mutationResolver) ReportCheck(
 	if err != nil {
 		return nil, err
 	}
-	return &generated.ReportCheckPayload{Service: service}, nil
+	return &generated.ReportCheckPayload{Service: service, Revision: r.registry.View().Head().Revision}, nil
 }
 
 // Instance returns null some time after the instance was terminated.

@@ -11,10 +11,10 @@ import (
 
 // Directory yields the uid as its only part.
 func (subscriptions) Directory(
-	ctx context.Context, uid string, _ int64, known string,
+	ctx context.Context, uid string, _ int64, known *string,
 ) (<-chan *model.DirectoryPart, error) {
 	return transport.Produce(ctx, func(_ context.Context, yield func(*model.DirectoryPart) error) error {
-		return yield(&model.DirectoryPart{Data: []byte(uid), More: known == "more"})
+		return yield(&model.DirectoryPart{Data: []byte(uid), More: *known == "more"})
 	}), nil
 }
 

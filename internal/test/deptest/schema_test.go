@@ -204,7 +204,7 @@ func TestSchema_Mutations(t *testing.T) {
 			continue
 		}
 		// These commit nothing: they have no revision of their own.
-		volatile := slices.Contains([]string{"heartbeat", "answerAgentRequest", "reportPaths", "renewCertificate", "createSignIn", "reportCheck", "verifyFeed", "testAlertTarget"}, f.Name)
+		volatile := slices.Contains([]string{"heartbeat", "answerAgentRequest", "reportPaths", "renewCertificate", "createSignIn", "verifyFeed", "testAlertTarget"}, f.Name)
 		if !volatile && types[noun+"Payload"].Fields.ForName("revision") == nil {
 			t.Errorf("%sPayload has no revision", noun)
 		}

@@ -201,6 +201,19 @@ func existingInstance(v View, input *model.LaunchInstanceInput) *model.Instance 
 	return oldestNamesake(v, input.Name, "")
 }
 
+// LaunchWarnings returns what the caller of LaunchInstance may not expect of its result.
+func (r *Area) LaunchWarnings(ctx context.Context, launched *model.Instance) []*model.Warning {
+	other := oldestNamesake(r.ViewFor(ctx), launched.Name, launched.ID)
+	if other == nil {
+		return nil
+	}
+	return []*model.Warning{{
+		Code:    model.WarnInstanceNameShared,
+		Message: fmt.Sprintf("instance %s also has the name %s, so requests now need an id", other.ID, other.Name),
+		Avoid:   "give each instance its own name, or launch with ifMissing",
+	}}
+}
+
 // oldestNamesake returns the oldest instance with a name, apart from one, or nil. Replicas and instances that are being
 // terminated don't count.
 func oldestNamesake(v View, name string, except model.InstanceID) (oldest *model.Instance) {

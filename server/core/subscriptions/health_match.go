@@ -36,7 +36,7 @@ func (h *healthWatch) match(change *model.Change) (deliver, left bool) {
 		return h.wantsProjectOrDomain(change), change.Deleted
 	case model.KindProblem:
 		problem := state.Problems.Changed(change)
-		if problem.Kind == model.KindNode && !change.Deleted {
+		if !change.Deleted {
 			return h.wantsProblem(problem, change.Revision), false
 		}
 		return h.wantsProblem(problem, 0), false // a problem can end after its subject

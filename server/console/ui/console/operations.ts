@@ -103,7 +103,7 @@ export type ErrorCode =
 
 export type Order = {
   field: OrderField;
-  direction?: OrderDirection;
+  direction?: InputMaybe<OrderDirection>;
 };
 
 export type OrderField = 'NAME' | 'CREATED_AT' | 'STATUS';
@@ -855,12 +855,12 @@ export type JobRunStatus = 'WAITING' | 'RUNNING' | 'SUCCEEDED' | 'FAILED' | 'MIS
 
 export type CreateJobInput = {
   job: JobInput;
-  replace?: Scalars['Boolean']['input'];
+  replace?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type RunJobInput = {
   name: Scalars['String']['input'];
-  requestId?: Scalars['String']['input'];
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type CancelJobInput = {
@@ -876,16 +876,16 @@ export type ProjectStatus = 'DEPLOYING' | 'RUNNING' | 'DEGRADED' | 'FAILED' | 'S
 export type BindInput = {
   source: Scalars['String']['input'];
   kind: BindKind;
-  volume?: Scalars['String']['input'];
+  volume?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type BindKind = 'FILES' | 'VOLUME' | 'WRITABLE_FILE' | 'IN_PLACE';
 
 export type DependencyInput = {
   app: Scalars['String']['input'];
-  condition?: DependencyCondition;
-  optional?: Scalars['Boolean']['input'];
-  restart?: Scalars['Boolean']['input'];
+  condition?: InputMaybe<DependencyCondition>;
+  optional?: InputMaybe<Scalars['Boolean']['input']>;
+  restart?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type MigrationMode = 'STOP' | 'BESIDE';
@@ -1005,7 +1005,7 @@ export type RestartProjectInput = {
 
 export type GitCommitInput = {
   hash: Scalars['String']['input'];
-  subject?: Scalars['String']['input'];
+  subject?: InputMaybe<Scalars['String']['input']>;
   clean?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
@@ -1039,7 +1039,7 @@ export type CheckoutInput = {
 export type InputFileInput = {
   name: Scalars['String']['input'];
   kind: InputKind;
-  tracked?: Scalars['Boolean']['input'];
+  tracked?: InputMaybe<Scalars['Boolean']['input']>;
   checksum?: InputMaybe<Scalars['String']['input']>;
   opens?: InputMaybe<Array<Scalars['String']['input']>>;
   missing?: InputMaybe<Array<Scalars['String']['input']>>;
@@ -1111,7 +1111,7 @@ export type AllowProjectInput = {
 
 export type IsolateProjectInput = {
   name: Scalars['String']['input'];
-  isolated?: Scalars['Boolean']['input'];
+  isolated?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type LinkKind =
@@ -1244,9 +1244,9 @@ export type RemoveImageInput = {
 };
 
 export type PruneImagesInput = {
-  imported?: Scalars['Boolean']['input'];
-  olderThan?: Scalars['Duration']['input'];
-  plan?: Scalars['Boolean']['input'];
+  imported?: InputMaybe<Scalars['Boolean']['input']>;
+  olderThan?: InputMaybe<Scalars['Duration']['input']>;
+  plan?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type VolumeMountInput = {
@@ -1276,7 +1276,7 @@ export type RemoveVolumeInput = {
 export type AcceptVolumeInput = {
   name: Scalars['String']['input'];
   nodeId?: InputMaybe<Scalars['ID']['input']>;
-  empty?: Scalars['Boolean']['input'];
+  empty?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type ImportVolumeInput = {
@@ -1364,8 +1364,8 @@ export type RecoverAppInput = {
 
 export type SetVolumeBackupTargetInput = {
   place: Scalars['String']['input'];
-  accessKeyId?: Scalars['String']['input'];
-  secretAccessKey?: Scalars['String']['input'];
+  accessKeyId?: InputMaybe<Scalars['String']['input']>;
+  secretAccessKey?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type SetVolumeBackupKeyInput = {
@@ -1394,21 +1394,21 @@ export type RecoverProjectInput = {
 
 export type SetUpBackupsInput = {
   place: Scalars['String']['input'];
-  accessKeyId?: Scalars['String']['input'];
-  secretAccessKey?: Scalars['String']['input'];
-  at?: Scalars['String']['input'];
-  timeZone?: Scalars['String']['input'];
+  accessKeyId?: InputMaybe<Scalars['String']['input']>;
+  secretAccessKey?: InputMaybe<Scalars['String']['input']>;
+  at?: InputMaybe<Scalars['String']['input']>;
+  timeZone?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type PruneBackupsInput = {
-  ids?: Array<Scalars['ID']['input']>;
-  plan?: Scalars['Boolean']['input'];
+  ids?: InputMaybe<Array<Scalars['ID']['input']>>;
+  plan?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type RecoveryPhase = 'STARTING' | 'NODE' | 'VOLUMES' | 'APPS' | 'DONE';
 
 export type RetryRecoveryInput = {
-  reason?: Scalars['String']['input'];
+  reason?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type SetSecretInput = {
@@ -1479,7 +1479,7 @@ export type HostInput = {
 export type UntranslatedInput = {
   names: Array<Scalars['String']['input']>;
   overlooked?: InputMaybe<Array<Scalars['String']['input']>>;
-  confirmed?: Scalars['Boolean']['input'];
+  confirmed?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type HostProtocol = 'HTTP' | 'H2C' | 'HTTPS';
@@ -1676,7 +1676,7 @@ export type ReportInstancesInput = {
   instances: Array<InstanceReportInput>;
   volumeTasks?: InputMaybe<Array<VolumeTaskResultInput>>;
   volumeDirectories?: InputMaybe<Array<VolumeDirectoryInput>>;
-  since?: Scalars['Int64']['input'];
+  since?: InputMaybe<Scalars['Int64']['input']>;
   gone?: InputMaybe<Array<Scalars['String']['input']>>;
   partial?: InputMaybe<Array<Scalars['String']['input']>>;
 };
@@ -1739,13 +1739,13 @@ export type VolumeDirectoryInput = {
   id: Scalars['String']['input'];
   empty: Scalars['Boolean']['input'];
   size?: InputMaybe<Scalars['Int64']['input']>;
-  mounted?: Scalars['Boolean']['input'];
-  swapped?: Scalars['Boolean']['input'];
+  mounted?: InputMaybe<Scalars['Boolean']['input']>;
+  swapped?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type AppLogAnswerInput = {
   records?: InputMaybe<Scalars['Bytes']['input']>;
-  compressed?: Scalars['Boolean']['input'];
+  compressed?: InputMaybe<Scalars['Boolean']['input']>;
   next: Scalars['Int64']['input'];
   end: Scalars['Int64']['input'];
   count: Scalars['Int']['input'];
@@ -1758,13 +1758,13 @@ export type AnswerAgentRequestInput = {
   uid: Scalars['ID']['input'];
   incarnation: Scalars['Int64']['input'];
   id: Scalars['Int64']['input'];
-  offset?: Scalars['Int64']['input'];
+  offset?: InputMaybe<Scalars['Int64']['input']>;
   data?: InputMaybe<Scalars['Bytes']['input']>;
-  end?: Scalars['Int64']['input'];
-  ended?: Scalars['Boolean']['input'];
+  end?: InputMaybe<Scalars['Int64']['input']>;
+  ended?: InputMaybe<Scalars['Boolean']['input']>;
   appLog?: InputMaybe<AppLogAnswerInput>;
   code?: InputMaybe<ErrorCode>;
-  message?: Scalars['String']['input'];
+  message?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type ReportPathsInput = {

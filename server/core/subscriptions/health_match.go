@@ -45,14 +45,16 @@ func (h *healthWatch) match(change *model.Change) (deliver, left bool) {
 }
 
 // matchNode is match for a node. A node with the watched name gets left when it is pruned or removed and the filter no
-// longer selects it, as when a new node has the name by now.
+// longer selects it, as when a new node has the name by now. A filter by instance or service gets left for each deleted
+// node, because dropNode finds no record of it if the subscriber is slow.
 func (h *healthWatch) matchNode(change *model.Change) (deliver, left bool) {
 	node := change.Node
 	if h.wantsNode(node, change.Revision) {
 		return true, !mayBeListed(change)
 	}
 	hadName := !node.Live() && h.node.names(node)
-	return hadName && h.wantsKind(model.KindNode) && h.project == "", true
+	mayBeKept := change.Deleted && h.namesObject() && h.node.mayHaveBeen(node.UID)
+	return (hadName || mayBeKept) && h.wantsKind(model.KindNode) && h.project == "", true
 }
 
 // matchInstance is match for an instance. Beside a new status or a deletion, a move is news to a filter by node, and a

@@ -115,7 +115,7 @@ func (h *healthWatch) mayHaveWantedService(change *model.Change) bool {
 	if h.hides(instance.AppPath) && !isOrphan(v, change.Service) { // an orphan was judged without its instance
 		return false
 	}
-	mayHaveMatched := h.node.mayHaveBeen(instance.NodeUID) && h.wantsServiceIn(instance, change.Service)
+	mayHaveMatched := h.node.mayHaveHosted(change, instance) && h.wantsServiceIn(instance, change.Service)
 	return mayHaveMatched || h.wantsOrphanRemoval(change)
 }
 

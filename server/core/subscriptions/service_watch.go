@@ -138,7 +138,7 @@ func (w serviceWatch) mayHaveMatched(v View, change *model.Change) bool {
 	if !w.hasNameAndProject(v, change.Service, instance) || !w.instance.matchesInstance(instance) {
 		return false
 	}
-	if !w.node.mayHaveBeen(instance.NodeUID) {
+	if !w.node.mayHaveHosted(change, instance) {
 		return w.others.Derived && mayOutlastMove(change)
 	}
 	isRemoval := change.Service.Gone() && change.PreviousStatus != change.Status

@@ -90,6 +90,13 @@ func (w *watchedNode) mayHaveBeen(uid model.NodeUID) bool {
 	return node == nil || string(node.ID) == *w.id
 }
 
+// mayHaveHosted is mayHaveBeen for the node of a changed service, which is in an instance. The change of a removed
+// service records where the instance was then. That node counts too, because the instance may have moved since.
+func (w *watchedNode) mayHaveHosted(change *model.Change, instance *model.Instance) bool {
+	isRecorded := change.Previous != nil && change.Previous.Instance != nil
+	return w.mayHaveBeen(instance.NodeUID) || isRecorded && w.mayHaveBeen(change.Previous.Instance.NodeUID)
+}
+
 // names reports whether a node has the name or the uid of the filter.
 func (w *watchedNode) names(node *model.Node) bool {
 	return w.id != nil && (string(node.ID) == *w.id || string(node.UID) == *w.id)

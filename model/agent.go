@@ -333,6 +333,9 @@ type AgentAnswerInput struct {
 	Code        *Code   `json:"code,omitempty"` // error code if the request failed
 	Message     string  `json:"message"`
 
+	Generation      int64 `json:"generation,omitempty"`      // of the machine that has the log; 0: the requested one
+	FirstGeneration int64 `json:"firstGeneration,omitempty"` // of the machine in which the log began; 0: Generation
+
 	AppLog *AppLogAnswerInput `json:"appLog,omitempty"`
 }
 

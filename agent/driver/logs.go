@@ -10,8 +10,8 @@ import (
 // for each machine, and not much more, so that a payload cannot fill the disk with its output.
 type Logs interface {
 	// ReadLog returns the available output from an offset on. It does not wait for more. Offsets count the bytes
-	// written since the machine was launched, and stay valid when older output is dropped. The machine may have Exited.
-	// ErrNotFound: it does not exist.
+	// written since the log began, and stay valid when older output is dropped. A machine continues the log of its
+	// predecessor. The machine may have Exited. ErrNotFound: it does not exist.
 	ReadLog(ctx context.Context, machine string, r LogRead) (LogPart, error)
 }
 
@@ -31,6 +31,8 @@ type LogPart struct {
 	Data   []byte // raw bytes, in any encoding
 	End    int64  // offset after the newest available byte
 	Ended  bool   // the machine has Exited, and no more output follows
+	// FirstGeneration is that of the machine in which the log began. 0 means the machine that was asked for.
+	FirstGeneration int64
 }
 
 // Next returns the offset after the part.

@@ -43,7 +43,7 @@ func (d *Driver) claim(ctx context.Context, spec driver.Spec, img image.Image) (
 	if err := d.makeVolumes(spec); err != nil {
 		return nil, nil, err
 	}
-	lock, err := d.put(d.machine(spec.Machine), r, predecessor == nil)
+	lock, err := d.put(d.machine(spec.Machine), r, predecessor)
 	if err != nil {
 		return nil, nil, d.notStored(spec.Machine, err)
 	}
@@ -112,8 +112,8 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (m
 }
 
 // put creates the machine's disk, lock file and directory. The directory comes last, and is complete when it appears.
-func (d *Driver) put(m machine.Machine, r machine.Record, fresh bool) (*os.File, error) {
-	if fresh { // files that are there were left by a crash
+func (d *Driver) put(m machine.Machine, r machine.Record, predecessor *driver.Status) (*os.File, error) {
+	if predecessor == nil { // files that are there were left by a crash
 		if err := os.RemoveAll(r.Disk); err != nil {
 			return nil, err
 		}
@@ -141,6 +141,11 @@ func (d *Driver) put(m machine.Machine, r machine.Record, fresh bool) (*os.File,
 	m.ReportStep(failpoint.LaunchDisk)
 	if err := errors.Join(tmp.Write("machine.json", r), tmp.Reserve()); err != nil {
 		return nil, err
+	}
+	if predecessor != nil {
+		if err := d.continueLogs(tmp, predecessor.Spec); err != nil {
+			return nil, err
+		}
 	}
 	m.ReportStep(failpoint.LaunchRecord)
 	lock, err := m.TryLock()

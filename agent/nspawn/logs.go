@@ -74,6 +74,7 @@ func readSpan(m machine.Machine, s shim.Span, r driver.LogRead) (part driver.Log
 		s.Start = max(s.Start, s.Base+data)
 	}
 	end := s.Base + info.Size()
+	part.FirstGeneration = m.ConsoleStart().FirstGeneration
 	part.Offset, part.End = min(max(r.Offset, s.Start), end), end
 	if r.Offset < 0 {
 		if part.Offset, err = tail(f, s, end, r.Tail); err != nil {

@@ -169,7 +169,7 @@ func (d *Driver) putService(ctx context.Context, at machine.Machine, r machine.S
 	}
 	// The copy first: a call of ListProcesses would add a missing one, and have to wait for this start.
 	err = errors.Join(at.ForgetUnsaved(), at.ReplaceOrKeep(machine.ProcessCopy, r),
-		at.Replace(machine.ProcessFile, r), at.Reserve())
+		at.Replace(machine.ProcessFile, r), at.Reserve(), d.continueServiceLog(r.Spec.ProcessRef))
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
@@ -255,5 +255,6 @@ func (d *Driver) RemoveProcess(ctx context.Context, ref driver.ProcessRef) error
 		return err
 	}
 	defer unlock()
+	_ = os.RemoveAll(waitingLog(d.machine(ref.Machine), ref.Name).Dir()) // else it goes with the instance
 	return d.removeService(ctx, at)
 }

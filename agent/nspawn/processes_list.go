@@ -241,6 +241,10 @@ func (d *Driver) ReadProcessLog(_ context.Context, ref driver.ProcessRef, r driv
 	if !isName(at.Name) {
 		return driver.LogPart{}, fmt.Errorf("%w: process %.80q", driver.ErrNotFound, ref)
 	}
+	waiting := waitingLog(d.machine(ref.Machine), ref.Name)
+	if !machine.Exists(at.Path("console.log")) && machine.Exists(waiting.Dir()) {
+		return readLog(waiting, r, func() (bool, error) { return true, nil })
+	}
 	return readLog(at, r, func() (bool, error) {
 		s, _, err := observeService(at)
 		return s.State == driver.Exited, err

@@ -75,7 +75,7 @@ func (d *Driver) renew(
 	if lock == nil {
 		return nil, fmt.Errorf("%w: another operation on %s is in progress", driver.ErrExists, m.Name)
 	}
-	err = errors.Join(m.Write("machine.json", r), m.Reserve())
+	err = errors.Join(m.Write("machine.json", r), m.Reserve(), m.MarkStart())
 	m.ReportStep(failpoint.RelaunchRecord)
 	for _, file := range []string{"state.json", resolversFile, "stopping", machine.OverdueFile, "released", "exit.json"} {
 		if err != nil {

@@ -69,7 +69,7 @@ func (f *Fake) Relaunch(ctx context.Context, name string) (driver.Status, error)
 	}
 	m := newMachine(before.status.Spec, before.process.Disk)
 	m.process.volumes = h.mountLocked(before.status.Spec.Volumes)
-	m.process.output.WriteString(before.process.Output()) // the console continues
+	m.earlier, m.waiting = before.earlier.with(before.process, 0), before.waiting
 	h.machines[name] = m
 	h.mu.Unlock()
 	defer close(m.launched)
@@ -119,6 +119,9 @@ func (h *Host) claim(spec driver.Spec) (*machine, string, error) {
 		disk = h.machines[name].process.Disk
 	}
 	m := newMachine(spec, disk)
+	if predecessor != nil {
+		h.continueLogsLocked(m, h.machines[name])
+	}
 	m.process.volumes = h.mountLocked(spec.Volumes)
 	h.machines[spec.Machine] = m
 	return m, name, nil

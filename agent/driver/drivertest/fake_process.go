@@ -19,7 +19,7 @@ import (
 type fakeProcess struct {
 	status  driver.ProcessStatus
 	process *Process
-	log     string // output of earlier processes of that name
+	log     earlierLog // output of earlier processes of that name
 	term    func()
 	kill    func()
 	stopped bool
@@ -48,8 +48,9 @@ func (f *Fake) StartProcess(_ context.Context, spec driver.ProcessSpec) (driver.
 	p := h.newProcessLocked(spec.Machine, spec.Command, spec.Env)
 	p.status.Spec = spec
 	p.status.Spec.Env = nil
+	p.log = m.waiting[spec.Name]
 	if before != nil {
-		p.log = before.log + before.process.Output()
+		p.log = before.log.with(before.process, 0)
 	}
 	h.processes[spec.ProcessRef] = p
 	h.starts[spec.ProcessRef]++
@@ -160,6 +161,9 @@ func (f *Fake) RemoveProcess(_ context.Context, ref driver.ProcessRef) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.processes, ref)
+	if m := h.machines[ref.Machine]; m != nil {
+		delete(m.waiting, ref.Name)
+	}
 	return nil
 }
 
@@ -210,11 +214,15 @@ func (f *Fake) WatchProcesses(ctx context.Context) <-chan driver.ProcessRef {
 func (f *Fake) ReadProcessLog(_ context.Context, ref driver.ProcessRef, r driver.LogRead) (driver.LogPart, error) {
 	f.host.mu.Lock()
 	defer f.host.mu.Unlock()
-	p, ok := f.host.processes[ref]
-	if _, machine := f.host.machines[ref.Machine]; !ok || !machine {
-		return driver.LogPart{}, fmt.Errorf("%w: process %s", driver.ErrNotFound, ref)
+	if m := f.host.machines[ref.Machine]; m != nil {
+		if p, ok := f.host.processes[ref]; ok {
+			return readText(p.log.with(p.process, 0), r, p.status.State == driver.Exited), nil
+		}
+		if log, ok := m.waiting[ref.Name]; ok {
+			return readText(log, r, true), nil
+		}
 	}
-	return readText(p.log+p.process.Output(), r, p.status.State == driver.Exited), nil
+	return driver.LogPart{}, fmt.Errorf("%w: process %s", driver.ErrNotFound, ref)
 }
 
 // Exec runs a program until it ends. It passes no input, and writes the output at the end.

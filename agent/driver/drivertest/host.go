@@ -45,8 +45,10 @@ type machine struct {
 	term     func()
 	kill     func()
 	stopping bool
-	launched chan struct{} // closed when Launch has finished, with success or not
-	ended    chan struct{} // closed once Exited
+	earlier  earlierLog            // of the console
+	waiting  map[string]earlierLog // of the services that have not started in this machine
+	launched chan struct{}         // closed when Launch has finished, with success or not
+	ended    chan struct{}         // closed once Exited
 }
 
 // NewHost returns a host with these images, or with "minimal" if none are given.

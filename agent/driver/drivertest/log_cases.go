@@ -54,6 +54,68 @@ func (s *suite) logs(t *testing.T) {
 	}
 }
 
+// logsAcrossStarts tests that the logs of a machine and of its service last through later generations and a relaunch,
+// while an exit quotes only its own start.
+func (s *suite) logsAcrossStarts(t *testing.T) {
+	d, ok := s.driver.(interface {
+		driver.Logs
+		driver.Processes
+		driver.ProcessLogs
+		relauncher
+	})
+	if !ok {
+		return
+	}
+	all := driver.LogRead{Limit: 1 << 20}
+	expect := func(text string) func(driver.LogPart, error) {
+		return func(part driver.LogPart, err error) {
+			t.Helper()
+			if err != nil || string(part.Data) != text || part.FirstGeneration != 1 {
+				t.Errorf("log %q since generation %d, %v; want %q since 1", part.Data, part.FirstGeneration, err, text)
+			}
+		}
+	}
+	runService := func(machine, output string) driver.ProcessRef {
+		t.Helper()
+		ref := driver.ProcessRef{Machine: machine, Name: "svc-1"}
+		if _, err := d.StartProcess(t.Context(), driver.ProcessSpec{ProcessRef: ref, Command: s.Commands.Exit(1, output)}); err != nil {
+			t.Fatal(err)
+		}
+		p := s.awaitProcess(t, ref, func(p driver.ProcessStatus) bool { return p.State == driver.Exited })
+		if p.Output != output+"\n" {
+			t.Errorf("the exit of the service quotes %q, want only %q", p.Output, output)
+		}
+		return ref
+	}
+	first := s.ready(t, s.spec("a", 1, s.Commands.Idle)).Spec.Machine
+	runService(first, "one")
+	runService(first, "two")
+	s.stop(t, first, grace)
+
+	second := s.exited(t, s.spec("a", 2, s.Commands.Exit(1, "crash")))
+	if _, err := d.Relaunch(t.Context(), second.Spec.Machine); err != nil {
+		t.Fatal(err)
+	}
+	again := s.await(t, second.Spec.Machine, func(m driver.Status) bool { return m.State == driver.Exited })
+	if second.Output != "crash\n" || again.Output != "crash\n" {
+		t.Errorf("the exits quote %q and %q, want only their own start", second.Output, again.Output)
+	}
+	expect("one\ntwo\n")(d.ReadProcessLog(t.Context(), driver.ProcessRef{Machine: second.Spec.Machine, Name: "svc-1"}, all))
+
+	third := s.running(t, s.spec("a", 3, s.Commands.Idle)).Spec.Machine
+	ref := runService(third, "three")
+	expect("one\ntwo\nthree\n")(d.ReadProcessLog(t.Context(), ref, all))
+	const console = "ready\ncrash\ncrash\n"
+	expect(console)(d.ReadLog(t.Context(), third, driver.LogRead{Limit: len(console)}))
+
+	if err := d.RemoveProcess(t.Context(), ref); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := d.ReadProcessLog(t.Context(), ref, all); !errors.Is(err, driver.ErrNotFound) {
+		t.Errorf("the log of a removed service: %v, want ErrNotFound", err)
+	}
+}
+
 // stats tests drivers with the ability driver.Stats.
 func (s *suite) stats(t *testing.T) {
 	d, ok := s.driver.(driver.Stats)

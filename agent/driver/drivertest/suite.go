@@ -57,6 +57,7 @@ func cases() []suiteCase {
 		{"a command that is missing", (*suite).missingCommand},
 		{"a specification that is wrong", (*suite).wrongSpec},
 		{"logs", (*suite).logs},
+		{"logsAcrossStarts", (*suite).logsAcrossStarts},
 		{"stats", (*suite).stats},
 		{"processes", (*suite).processes},
 		{"a process and its machine", (*suite).machineOfProcesses},

@@ -65,8 +65,8 @@ func TestInstanceLogs_ReturnsWhatTheAgentHasAsText(t *testing.T) {
 	})
 }
 
-// Each start of an instance has its own machine (container) and log. After a restart, a follower gets the rest of the
-// old log, and then the new one from its beginning.
+// Each start of an instance has its own machine (container), which continues the log. Until the new machine exists, the
+// agent answers with the log of the old one. A follower gets each line once.
 func TestInstanceLogs_FollowsAcrossARestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -84,17 +84,17 @@ func TestInstanceLogs_FollowsAcrossARestart(t *testing.T) {
 
 		restarted, _, err := server.Fleet.RestartInstance(fixture.Ctx, instance.ID)
 		fixture.NoError(t, err)
-		agent.setLog(instance.Machine, machineLog{Text: "one\ntwo\nbye\n"})
-		fixture.Equal(t, "while the old machine stops", "one\ntwo\nbye\n", follower.received().text())
-
-		// The old container ends, and the new one starts.
-		agent.setLog(instance.Machine, machineLog{Text: "one\ntwo\nbye\n", HasEnded: true})
-		agent.setLog(restarted.Machine, machineLog{Text: "three\n"})
-		node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running})
+		agent.setLog(restarted.Machine, machineLog{Text: "one\ntwo\nbye\n", Generation: 1})
 		pieces := follower.received()
+		fixture.Equal(t, "while the old machine stops", "one\ntwo\nbye\n", pieces.text())
+		fixture.Equal(t, "the generation of its last words", 1, pieces.last().Generation)
+
+		agent.setLog(restarted.Machine, machineLog{Text: "one\ntwo\nbye\nthree\n", FirstGeneration: 1})
+		node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running})
+		pieces = follower.received()
 		fixture.Equal(t, "after the restart", "one\ntwo\nbye\nthree\n", pieces.text())
-		if last := pieces.last(); last.Generation != restarted.Generation || last.Offset != 0 || last.Incomplete {
-			t.Errorf("last piece = %+v, want the beginning of the new generation, with nothing missing", last)
+		if last := pieces.last(); last.Generation != restarted.Generation || last.Incomplete {
+			t.Errorf("last piece = %+v, want the new generation, with nothing missing", last)
 		}
 	})
 }
@@ -178,22 +178,20 @@ func TestInstanceLogs_FollowingEndsWithTheInstance(t *testing.T) {
 	})
 }
 
-// A reader continues from a position after the instance was restarted twice. Each of the three starts, or generations,
-// has its own log. If the agent no longer has all that came after that position, the first piece is marked as
-// incomplete.
+// A reader continues from a position after the instance was restarted twice. If a new log has begun since that position,
+// as after a move, the reader gets the new log from its beginning, and the first piece is marked as incomplete.
 func TestInstanceLogs_SaysThatOutputOfEarlierStartsIsMissing(t *testing.T) {
 	t.Parallel()
-	endOfFirstLog := model.LogPlace{Generation: 1, Offset: int64(len("one\n"))}
-	startOfThirdLog := model.LogPlace{Generation: 3, Offset: 0}
+	afterOne := model.LogPlace{Generation: 1, Offset: int64(len("one\n"))}
 	tests := []struct {
 		name           string
-		after          model.LogPlace
-		keepsFirstLog  bool // the second log is deleted in every case
+		log            machineLog
+		wantText       string
 		wantIncomplete bool
 	}{
-		{name: "from the first log, which was deleted", after: endOfFirstLog, wantIncomplete: true},
-		{name: "from the first log, which is kept", after: endOfFirstLog, keepsFirstLog: true, wantIncomplete: true},
-		{name: "from the third log", after: startOfThirdLog, wantIncomplete: false},
+		{"the log has continued", machineLog{Text: "one\ntwo\nthree\n", FirstGeneration: 1}, "two\nthree\n", false},
+		{"the second start began a log", machineLog{Text: "two\nthree\n", FirstGeneration: 2}, "two\nthree\n", true},
+		{"the third start began a log", machineLog{Text: "three\n"}, "three\n", true},
 	}
 	synctest.Test(t, func(t *testing.T) {
 		server := fixture.Open(t, fixture.Setup{})
@@ -204,17 +202,13 @@ func TestInstanceLogs_SaysThatOutputOfEarlierStartsIsMissing(t *testing.T) {
 		thirdStart, _, err := server.Fleet.RestartInstance(fixture.Ctx, firstStart.ID)
 		fixture.NoError(t, err)
 		agent := connectLogAgent(t, node)
-		agent.setLog(thirdStart.Machine, machineLog{Text: "three\n"})
 		for _, test := range tests {
-			agent.deleteLog(firstStart.Machine)
-			if test.keepsFirstLog {
-				agent.setLog(firstStart.Machine, machineLog{Text: "one\n", HasEnded: true})
-			}
+			agent.setLog(thirdStart.Machine, test.log)
 
-			pieces, err := readLog(server, model.InstanceLogsInput{ID: firstStart.ID, After: new(test.after.String())})
+			pieces, err := readLog(server, model.InstanceLogsInput{ID: firstStart.ID, After: new(afterOne.String())})
 
 			fixture.NoError(t, err)
-			fixture.Equal(t, test.name+": text of the first piece", "three\n", pieces[0].Text)
+			fixture.Equal(t, test.name+": text", test.wantText, pieces.text())
 			fixture.Equal(t, test.name+": the first piece is incomplete", test.wantIncomplete, pieces[0].Incomplete)
 			if last := pieces.last(); !last.End || last.Incomplete {
 				t.Errorf("%s: last piece = %+v, want it marked as the end, and not as incomplete", test.name, last)
@@ -347,6 +341,8 @@ type machineLog struct {
 	Text     string // all that the machine has printed
 	KeptFrom int64  // the bytes before this offset were deleted
 	HasEnded bool   // the machine will print no more
+
+	Generation, FirstGeneration int64 // as in model.AgentAnswerInput
 }
 
 // logAgent answers the server's requests for logs.
@@ -409,6 +405,8 @@ func (a *logAgent) answer(request *model.LogRequest) model.AgentAnswerInput {
 		Data:   []byte(data),
 		End:    int64(len(log.Text)),
 		Ended:  log.HasEnded && data == "",
+
+		Generation: log.Generation, FirstGeneration: log.FirstGeneration,
 	}
 }
 

@@ -1,6 +1,7 @@
 package agentcalls
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -140,7 +141,6 @@ type logReader struct {
 	place   model.LogPlace // the next offset to read; below 0: begin at the tail
 	stop    int64          // the offset at which a stream without Follow ends; below 0: not known yet
 	partial bool           // the last answer contained only the beginning of a character
-	whole   bool           // the log of this generation was read to its end
 	missing bool           // output of earlier generations may be missing before the next piece
 }
 
@@ -211,20 +211,22 @@ func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err
 	if err != nil {
 		return false, err
 	}
-	switch {
-	case answer.Code != nil && *answer.Code == model.NotFound, answer.Ended:
-		if err := l.pinTail(answer.Offset); err != nil {
-			return false, err
-		}
-		l.whole = l.whole || answer.Ended
-		if l.place.Generation >= i.Generation {
-			return false, nil
-		}
-		l.nextGeneration(i)
-		return true, nil
-	case answer.Code != nil:
+	if answer.Code != nil && *answer.Code == model.NotFound {
+		return false, l.pinTail(0)
+	}
+	if answer.Code != nil {
 		return false, model.Errorf(model.Unavailable,
 			"the agent on the node of %s cannot read the log: %s", i.ID, answer.Message)
+	}
+	generation := cmp.Or(answer.Generation, i.Generation)
+	isNewLog := l.place.Offset > 0 && l.place.Generation < cmp.Or(answer.FirstGeneration, generation)
+	l.place.Generation = generation
+	switch {
+	case isNewLog: // the offset belongs to a log that is gone
+		l.place.Offset, l.stop, l.missing = 0, -1, true
+		return true, nil
+	case answer.Ended:
+		return false, l.pinTail(answer.Offset)
 	case len(answer.Data) == 0:
 		if err := l.pinTail(answer.Offset); err != nil {
 			return false, err
@@ -235,7 +237,7 @@ func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err
 	if err := l.deliver(ctx, answer); err != nil {
 		return false, err
 	}
-	if l.stop < 0 && l.place.Generation == i.Generation {
+	if l.stop < 0 {
 		l.stop = answer.End
 	}
 	return l.in.Follow || l.stop < 0 || l.place.Offset < l.stop, nil
@@ -257,17 +259,6 @@ func (l *logReader) pinTail(offset int64) error {
 	return l.yield(&model.LogPiece{Place: l.place.String(), Generation: l.place.Generation, Offset: offset})
 }
 
-// nextGeneration continues with the log of a later start. A node deletes the log of a start after the next one, so that
-// output is missing if this log was not read to its end, or if there were more starts meanwhile.
-func (l *logReader) nextGeneration(i *model.Instance) {
-	next := l.place.Generation + 1
-	if !l.whole {
-		l.missing = true
-		next = i.Generation
-	}
-	l.place, l.whole = model.LogPlace{Generation: next}, false
-}
-
 // ask requests the next part of the log from the agent.
 func (l *logReader) ask(ctx context.Context, i *model.Instance) (*model.AgentAnswerInput, error) {
 	v := l.r.View()
@@ -276,23 +267,22 @@ func (l *logReader) ask(ctx context.Context, i *model.Instance) (*model.AgentAns
 		return nil, model.Errorf(model.Unavailable,
 			"the node of %s is no longer registered: the log is unavailable until the node returns", i.ID)
 	}
-	of := *i
-	of.Generation = l.place.Generation
 	process := l.service
 	if s := v.Service(l.service); s != nil {
 		process = s.ProcessID()
 	}
 	request := model.LogRequest{
-		Machine: base.MachineName(v, &of),
+		Machine: base.MachineName(v, i),
 		Process: string(process),
 		Offset:  l.place.Offset,
 		Tail:    -1,
 		Limit:   model.MaxLogData,
-		Wait:    l.in.Follow,
+		// A follower needs to know at once whether a later start has begun a new log.
+		Wait: l.in.Follow && l.place.Generation == i.Generation,
 	}
 	if l.in.Tail != nil {
 		request.Tail = *l.in.Tail
-		request.Wait = l.in.Follow && l.place.Offset >= 0 // a follower needs the place of the tail at once
+		request.Wait = request.Wait && l.place.Offset >= 0 // a follower needs the place of the tail at once
 	}
 	timed, cancel := context.WithTimeout(ctx, AnswerTime)
 	defer cancel()

@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"strings"
 	"context"
 	"errors"
 	"time"
@@ -98,15 +99,42 @@ func (p *Part) answerTo(ctx context.Context, logs driver.Logs, request model.Age
 	case request.Log == nil:
 		return unanswered(model.Invalid, "this agent does not support the request: upgrade it")
 	}
-	part, err := readLog(ctx, logs, *request.Log)
+	return p.answerLog(ctx, logs, *request.Log)
+}
+
+// answerLog reads a log. During a restart, or after a start that failed, the requested machine does not exist, and
+// another generation on its disk has the log.
+func (p *Part) answerLog(ctx context.Context, logs driver.Logs, r model.LogRequest) model.AgentAnswerInput {
+	generation := int64(0) // the requested one
+	part, err := readLog(ctx, logs, r)
 	if errors.Is(err, driver.ErrNotFound) {
-		return unanswered(model.NotFound, "there is no container "+model.Printable(request.Log.Machine, 80))
+		if other := p.newestOnDiskOf(ctx, r.Machine); other.Machine != "" && other.Machine != r.Machine {
+			r.Machine, generation = other.Machine, other.Generation
+			part, err = readLog(ctx, logs, r)
+		}
+	}
+	if errors.Is(err, driver.ErrNotFound) {
+		return unanswered(model.NotFound, "there is no container "+model.Printable(r.Machine, 80))
 	}
 	if err != nil {
-		p.o.Logger.Error("a log cannot be read", "node", p.o.ID, "machine", request.Log.Machine, "err", err)
+		p.o.Logger.Error("a log cannot be read", "node", p.o.ID, "machine", r.Machine, "err", err)
 		return unanswered(model.Internal, model.Storable(err.Error(), 1000))
 	}
-	return model.AgentAnswerInput{Offset: part.Offset, Data: part.Data, End: part.End, Ended: part.Ended}
+	return model.AgentAnswerInput{
+		Offset: part.Offset, Data: part.Data, End: part.End, Ended: part.Ended,
+		Generation: generation, FirstGeneration: part.FirstGeneration,
+	}
+}
+
+// newestOnDiskOf returns the newest machine that has the disk of a named one, or the zero value.
+func (p *Part) newestOnDiskOf(ctx context.Context, machine string) (newest driver.Spec) {
+	all, _ := p.o.Driver.List(ctx) // after an error, the log counts as missing
+	for _, m := range all {
+		if strings.HasPrefix(machine, m.Spec.Disk+"-") && m.Spec.Generation > newest.Generation {
+			newest = m.Spec
+		}
+	}
+	return newest
 }
 
 func (p *Part) answerCheck(request model.CheckRequest) model.AgentAnswerInput {

@@ -95,7 +95,7 @@ func TestGraph_ErrorsHaveACodeAndAField(t *testing.T) {
 			name:      "a NUL in a filter",
 			query:     `{ instances(filter: {nodeId: "a\u0000"}) { totalCount } }`,
 			wantCode:  model.Invalid,
-			wantField: "nodeId",
+			wantField: "filter.nodeId",
 		},
 		{
 			name:      "a page that is too large",

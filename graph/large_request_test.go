@@ -227,7 +227,7 @@ func TestLargeRequest_TheDensestReportFits(t *testing.T) {
 		`mutation($report: ReportInstancesInput!) { reportInstances(input: $report) { revision } }`,
 		`{"report":{"instances":`+instances+`}}`)
 
-	wantContains(t, response.Body.String(), `"field":"report.uid"`)
+	wantContains(t, response.Body.String(), `"field":"uid"`)
 }
 
 // jsonListOf returns a list that repeats one element.

@@ -20,7 +20,7 @@ type optionalValue struct {
 	path      []inputValue           // the argument, and the input fields down to the place
 
 	selection   string         // of the last field; default: __typename
-	validValues map[string]any // replace the made-up values of required input fields, by name
+	validValues map[string]any // of required input fields by their name, and of any input field by TYPE.NAME
 }
 
 // inputValue is an argument or an input field.
@@ -167,6 +167,9 @@ func (o optionalValue) requiredFieldsOf(input *ast.Definition) map[string]any {
 	for _, field := range input.Fields {
 		if field.Type.NonNull && field.DefaultValue == nil {
 			object[field.Name] = o.madeUp(field.Name, field.Type)
+		}
+		if value, isGiven := o.validValues[input.Name+"."+field.Name]; isGiven {
+			object[field.Name] = value
 		}
 	}
 	return object

@@ -3,6 +3,7 @@ package graph
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/99designs/gqlgen/graphql"
@@ -36,9 +37,9 @@ func (r *subscriptionResolver) ServiceChanges(
 
 // checkIntervals refuses an explicit interval of 0s. An absent interval already has the default of the schema here.
 func checkIntervals(checks []model.Check) error {
-	for _, check := range checks {
+	for k, check := range checks {
 		if check.Interval == 0 {
-			return model.InvalidField("checks.interval", "0s is not between %s and %s; leave it out for %s",
+			return model.InvalidField(fmt.Sprintf("checks[%d].interval", k), "0s is not between %s and %s; leave it out for %s",
 				model.MinCheckInterval, model.MaxCheckInterval, model.DefaultCheckInterval)
 		}
 	}

@@ -268,12 +268,10 @@ func checkReports(reports []InstanceReportInput) error {
 			checkRange("instances.generation", m.Generation, MaxGeneration),
 			checkRange("instances.cpuLimit", int64(m.CPULimit), 100*MaxCPUCount),
 			checkRange("instances.memLimitMb", int64(m.MemLimitMB), MaxMemoryMB),
+			checkServiceReports(m.Services),
 		)
 		if err != nil {
-			return err
-		}
-		if err := checkServiceReports(m.Services); err != nil {
-			return err
+			return ForItem("instances", i, err)
 		}
 		if CheckName("instances.name", m.Name) != nil {
 			m.Name = "" // an invalid name must not invalidate the whole report

@@ -20,7 +20,7 @@ func TestReport_NumbersAreInBounds(t *testing.T) {
 			spoil(&m, n)
 			in := model.ReportInstancesInput{UID: "n", Instances: []model.InstanceReportInput{m}}
 			err := in.Validate()
-			if (err == nil) != valid || err != nil && !strings.HasPrefix(err.Error(), "instances."+field+": ") {
+			if (err == nil) != valid || err != nil && !strings.HasPrefix(err.Error(), "instances[0]."+field+": ") {
 				t.Errorf("%s %d: %v", field, n, err)
 			}
 		}

@@ -3,6 +3,7 @@ package model
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // Code is the kind of an Error. The list of codes is fixed, and the same in the schema (ErrorCode), over HTTP and in
@@ -81,6 +82,21 @@ func Errorf(code Code, format string, args ...any) *Error {
 // InvalidField creates an INVALID error for a field of an input.
 func InvalidField(field, format string, args ...any) *Error {
 	return &Error{Code: Invalid, Field: field, Message: field + ": " + fmt.Sprintf(format, args...)}
+}
+
+// ForItem returns an error about a list as one about its item k: checks.port becomes checks[1].port. So a valid input
+// costs no text for the paths of its items. Other errors, and nil, stay as they are.
+func ForItem(list string, k int, err error) error {
+	e, isKnown := errors.AsType[*Error](err)
+	if !isKnown || e.Field != list && !strings.HasPrefix(e.Field, list+".") {
+		return err
+	}
+	item, indexed := fmt.Sprintf("%s[%d]", list, k), *e
+	indexed.Field = item + e.Field[len(list):]
+	if rest, hasField := strings.CutPrefix(e.Message, e.Field+": "); hasField {
+		indexed.Message = indexed.Field + ": " + rest
+	}
+	return &indexed
 }
 
 // Error returns the message.

@@ -102,7 +102,7 @@ func checkRegistrations(specs []RegistrationSpec) error {
 	}
 	for i := range specs {
 		if err := specs[i].Validate("registerWhenStable"); err != nil {
-			return err
+			return ForItem("registerWhenStable", i, err)
 		}
 		same := func(o RegistrationSpec) bool {
 			return o.Cluster == specs[i].Cluster && o.Protocol == specs[i].Protocol &&

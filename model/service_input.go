@@ -256,10 +256,11 @@ func (x exposure) validateChecks(isExternal bool) error {
 	names := map[string]bool{}
 	for i := range x.checks {
 		if err := x.checks[i].validate("checks", x.port, isExternal); err != nil {
-			return err
+			return ForItem("checks", i, err)
 		}
 		if names[x.checks[i].Name] {
-			return invalidValue("checks.name", "two checks are called %s; give each its own name", x.checks[i].Name)
+			return ForItem("checks", i,
+				invalidValue("checks.name", "two checks are called %s; give each its own name", x.checks[i].Name))
 		}
 		names[x.checks[i].Name] = true
 	}
@@ -272,7 +273,7 @@ func (x exposure) validateEntries() error {
 			continue
 		}
 		if err := CheckRegistrationName("registerWhenStable.service", x.name); err != nil {
-			return err
+			return ForItem("registerWhenStable", i, err)
 		}
 	}
 	return checkRegistrations(x.entries)
@@ -300,32 +301,40 @@ func checkServiceReports(reports []ServiceReportInput) error {
 		return InvalidField("instances.services", "there are %d, at most %d are allowed", len(reports), MaxServices)
 	}
 	for i := range reports {
-		m := &reports[i]
-		switch {
-		case !slices.Contains(ServiceStatuses(), m.Status):
-			return InvalidField("instances.services.status", "%.80q is not a status of services", m.Status)
-		case !m.Health.Valid():
-			return InvalidField("instances.services.health", "%.80q is not a health status of services", m.Health)
-		case len(m.Checks) > MaxChecks:
-			return InvalidField("instances.services.checks", "there are %d, at most %d are allowed", len(m.Checks), MaxChecks)
+		if err := reports[i].check(); err != nil {
+			return ForItem("instances.services", i, err)
 		}
-		if err := first(CheckID("instances.services.id", string(m.ID)), checkSHA256("instances.services.sha256", m.SHA256),
-			CheckText("instances.services.record", m.Record, MaxRecordBytes)); err != nil {
-			return err
+	}
+	return nil
+}
+
+// check refuses an invalid report, and makes the texts of a valid one printable.
+func (m *ServiceReportInput) check() error {
+	switch {
+	case !slices.Contains(ServiceStatuses(), m.Status):
+		return InvalidField("instances.services.status", "%.80q is not a status of services", m.Status)
+	case !m.Health.Valid():
+		return InvalidField("instances.services.health", "%.80q is not a health status of services", m.Health)
+	case len(m.Checks) > MaxChecks:
+		return InvalidField("instances.services.checks", "there are %d, at most %d are allowed", len(m.Checks), MaxChecks)
+	}
+	if err := first(CheckID("instances.services.id", string(m.ID)), checkSHA256("instances.services.sha256", m.SHA256),
+		CheckText("instances.services.record", m.Record, MaxRecordBytes)); err != nil {
+		return err
+	}
+	m.Reason, m.HealthReason = Printable(m.Reason, MaxReasonBytes), Printable(m.HealthReason, MaxReasonBytes)
+	m.ReasonOutput = Printable(m.ReasonOutput, MaxReasonBytes)
+	m.ReasonCode = reportedCode(m.ReasonCode, cmp.Or(m.Reason, m.HealthReason))
+	for k := range m.Checks {
+		c := &m.Checks[k]
+		err := CheckName("instances.services.checks.name", c.Name)
+		if !c.Status.Valid() {
+			err = InvalidField("instances.services.checks.status", "%.80q is not a status of checks", c.Status)
 		}
-		m.Reason, m.HealthReason = Printable(m.Reason, MaxReasonBytes), Printable(m.HealthReason, MaxReasonBytes)
-		m.ReasonOutput = Printable(m.ReasonOutput, MaxReasonBytes)
-		m.ReasonCode = reportedCode(m.ReasonCode, cmp.Or(m.Reason, m.HealthReason))
-		for k := range m.Checks {
-			c := &m.Checks[k]
-			if err := CheckName("instances.services.checks.name", c.Name); err != nil {
-				return err
-			}
-			if !c.Status.Valid() {
-				return InvalidField("instances.services.checks.status", "%.80q is not a status of checks", c.Status)
-			}
-			c.Output = Storable(c.Output, MaxOutputBytes)
+		if err != nil {
+			return ForItem("instances.services.checks", k, err)
 		}
+		c.Output = Storable(c.Output, MaxOutputBytes)
 	}
 	return nil
 }

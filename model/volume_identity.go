@@ -1,6 +1,7 @@
 package model
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -92,7 +93,8 @@ func checkVolumeDirectories(directories []VolumeDirectory) error {
 	names := make([]string, len(directories))
 	for k, d := range directories {
 		if d.ID != "" && !IsVolumeID(d.ID) {
-			return InvalidField("volumeDirectories.id", "%.80q is not vol- followed by 16 hex digits", d.ID)
+			return InvalidField(fmt.Sprintf("volumeDirectories[%d].id", k),
+				"%.80q is not vol- followed by 16 hex digits", d.ID)
 		}
 		names[k] = d.Name
 	}

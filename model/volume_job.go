@@ -1,6 +1,7 @@
 package model
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -222,16 +223,16 @@ func checkTaskResults(results []VolumeTaskResult) error {
 		r.Failure = Printable(r.Failure, MaxReasonBytes)
 		r.FailureOutput = Printable(r.FailureOutput, MaxReasonBytes)
 		if len(r.Volumes) > MaxJobVolumes {
-			return InvalidField("volumeTasks.volumes", "there are %d, at most %d are allowed",
+			return InvalidField(fmt.Sprintf("volumeTasks[%d].volumes", k), "there are %d, at most %d are allowed",
 				len(r.Volumes), MaxJobVolumes)
 		}
-		for _, o := range r.Volumes {
+		for j, o := range r.Volumes {
 			malformed := func(b VolumeBackup) bool {
 				return !backupID.MatchString(b.ID) || len(b.Fill) > MaxNameBytes || len(b.Provenance) > MaxProvenanceBytes
 			}
 			if len(o.Backups) > MaxListedBackups || slices.ContainsFunc(o.Backups, malformed) {
-				return InvalidField("volumeTasks.volumes.backups", "give at most %d, each with an id of 8 hex digits",
-					MaxListedBackups)
+				return InvalidField(fmt.Sprintf("volumeTasks[%d].volumes[%d].backups", k, j),
+					"give at most %d, each with an id of 8 hex digits", MaxListedBackups)
 			}
 			if err := checkBackupID(o.Backup); err != nil {
 				return err

@@ -11,7 +11,6 @@ import (
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/99designs/gqlgen/graphql/errcode"
-	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 	"github.com/vektah/gqlparser/v2/validator/rules"
 
@@ -27,7 +26,9 @@ func (h *Handler) present(ctx context.Context, err error) *gqlerror.Error {
 		shown.Path, shown.Locations = from.Path, from.Locations
 	}
 	if known, ok := errors.AsType[*model.Error](err); ok && known.Code != model.Internal {
-		return fill(shown, known)
+		placed := *known
+		placed.Field = h.placeField(ctx, known.Field)
+		return fill(shown, &placed)
 	}
 	switch {
 	case errors.Is(err, errBusy):
@@ -35,7 +36,7 @@ func (h *Handler) present(ctx context.Context, err error) *gqlerror.Error {
 	case isGQL && fromParser(from):
 		shown.Path = nil // the path names a variable, not a field of the response
 		return fill(shown,
-			&model.Error{Code: model.Invalid, Message: shorten(from.Message), Field: variableOf(from.Path)})
+			&model.Error{Code: model.Invalid, Message: shorten(from.Message), Field: variableOf(ctx, from.Path)})
 	case isGQL && inArguments(ctx):
 		return fill(shown, invalidArgument(argumentOf(ctx, from.Path), shorten(from.Message)))
 	case errors.Is(err, context.DeadlineExceeded):
@@ -97,31 +98,6 @@ func invalidArgument(field, message string) *model.Error {
 		return model.Errorf(model.Invalid, "%s", message)
 	}
 	return model.InvalidField(field, "%s", message)
-}
-
-// variableOf returns the field in a path such as variable.input.type.
-func variableOf(path ast.Path) string {
-	if len(path) < 2 {
-		return ""
-	}
-	return pathText(path[1:])
-}
-
-// argumentOf returns the path of an argument, relative to its resolver.
-func argumentOf(ctx context.Context, path ast.Path) string {
-	own := graphql.GetFieldContext(ctx).Path()
-	if len(path) <= len(own) {
-		return ""
-	}
-	return pathText(path[len(own):])
-}
-
-// pathText omits the argument `input` of mutations, so that a field has the same name in all errors.
-func pathText(path ast.Path) string {
-	if len(path) > 1 && path[0] == ast.PathName("input") {
-		path = path[1:]
-	}
-	return shorten(path.String())
 }
 
 // shorten limits a text that quotes the request.

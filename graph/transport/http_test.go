@@ -343,7 +343,14 @@ func TestErrors_AreOfTheClosedList(t *testing.T) {
 			name:      "a wrong variable",
 			query:     `query($f: Int) { nodes(first: $f) { totalCount } }`,
 			variables: map[string]any{"f": "x"},
-			want:      `"extensions":{"code":"INVALID","field":"f"}`,
+			want:      `"extensions":{"code":"INVALID","field":"first"}`,
+		},
+		{
+			name: "a variable within an input, in a fragment",
+			query: `mutation($v: CheckInput!) { ...M } fragment M on Mutation {
+				registerService(input: {name: "a", checks: [{name: "a", kind: TTL}, $v]}) { revision } }`,
+			variables: map[string]any{"v": map[string]any{"name": "b", "kind": "NOPE"}},
+			want:      `"extensions":{"code":"INVALID","field":"checks[1].kind"}`,
 		},
 		{
 			name:      "a wrong part of a variable",

@@ -71,7 +71,7 @@ func (p *Project) explainJobError(err error) error {
 	if !ok {
 		return err
 	}
-	parts := settingField().FindStringSubmatch(strings.TrimPrefix(known.Field, "input."))
+	parts := settingField().FindStringSubmatch(strings.TrimPrefix(known.Field, "update."))
 	i, noIndex := strconv.Atoi(parts[2])
 	if parts[1] != "jobs" || noIndex != nil || i >= len(p.jobs) {
 		return err

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	appField = lazy.Regexp(`^(?:input\.)?apps\[(\d+)\]\.?(?:app\.)?(.*)`)
+	appField = lazy.Regexp(`^(?:update\.)?apps\[(\d+)\]\.?(?:app\.)?(.*)`)
 	// confidentialName matches the variables whose values are hidden in the output of programs.
 	confidentialName = lazy.Regexp(`(?i)pass|.pwd|secret|token|key|salt|credential|dsn|_ur[il]`)
 )

@@ -143,7 +143,7 @@ func externalEntry(v View, service *model.Service, spec *model.RegistrationSpec)
 		return nil, err
 	}
 	if _, err := netip.ParseAddr(service.Address()); err != nil && entry.Address == "" {
-		return nil, model.InvalidField("registerWhenStable.address",
+		return nil, model.InvalidField("registerWhenStable",
 			"the discovery feed has no host names; give the entry an IP address")
 	}
 	if state.HasDefaultEntries(service) && state.IsFeedNameOfApp(v, entry.Cluster, entry.Service) {

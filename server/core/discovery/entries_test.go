@@ -138,5 +138,5 @@ func TestEntries_TTLIsLimitedByTheFeed(t *testing.T) {
 		{Cluster: "prod", Protocol: "https", TTL: tooLong},
 	}
 	_, _, err = cluster.Services.DeployService(fixture.Ctx, service)
-	wantInvalidField(t, err, "registerWhenStable.ttl")
+	wantInvalidField(t, err, "registerWhenStable[1].ttl")
 }

@@ -97,7 +97,7 @@ func TestDeploy_RefusesInvalidAndClashingInput(t *testing.T) {
 				in.Checks = []model.Check{{Name: "c", Kind: model.TCPCheck, Interval: 100 * time.Millisecond}}
 			},
 			wantCode:  model.Invalid,
-			wantField: "checks.interval",
+			wantField: "checks[0].interval",
 		},
 		{
 			name: "two checks with one name",
@@ -105,7 +105,7 @@ func TestDeploy_RefusesInvalidAndClashingInput(t *testing.T) {
 				in.Checks = []model.Check{{Name: "c", Kind: model.TTLCheck}, {Name: "c", Kind: model.TTLCheck}}
 			},
 			wantCode:  model.Invalid,
-			wantField: "checks.name",
+			wantField: "checks[1].name",
 		},
 		{
 			name:      "a URL with a password",
@@ -131,7 +131,7 @@ func TestDeploy_RefusesInvalidAndClashingInput(t *testing.T) {
 				in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "1x", Protocol: "http"}}
 			},
 			wantCode:  model.Invalid,
-			wantField: "registerWhenStable.cluster",
+			wantField: "registerWhenStable[0].cluster",
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {

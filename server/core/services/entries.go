@@ -28,7 +28,7 @@ func (r *Area) CheckTTLs(specs []model.RegistrationSpec) error {
 	}
 	for k := range specs {
 		if err := r.Feed.CheckTTL("registerWhenStable.ttl", specs[k].TTL); err != nil {
-			return err
+			return model.ForItem("registerWhenStable", k, err)
 		}
 	}
 	return nil

@@ -40,7 +40,7 @@ func withDNSPorts(before, next *model.Service) []model.Check {
 // checkNewJSONConditions returns INVALID for a JSON condition that next adds, if it is written in the syntax of another
 // tool. Such a condition would never pass. before is empty for a new service.
 func checkNewJSONConditions(before, next *model.Service) error {
-	for _, check := range next.Checks {
+	for k, check := range next.Checks {
 		for _, path := range slices.Sorted(maps.Keys(check.JSON)) {
 			value := check.JSON[path]
 			isStored := slices.ContainsFunc(before.Checks, func(stored model.Check) bool {
@@ -51,7 +51,7 @@ func checkNewJSONConditions(before, next *model.Service) error {
 				continue
 			}
 			if err := checkJSONCondition(path, value); err != nil {
-				return err
+				return model.ForItem("checks", k, err)
 			}
 		}
 	}

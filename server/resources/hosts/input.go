@@ -109,7 +109,7 @@ func normalizeInput(v View, in *model.DeployAppInput) error {
 	for k := range in.Hosts {
 		h := &in.Hosts[k]
 		if err := normalizeHost(v, h); err != nil {
-			return model.InvalidField("hosts", "%v", err)
+			return model.ForItem("hosts", k, model.InvalidField("hosts", "%v", err))
 		}
 		if h.Untranslated != nil && slices.Contains(in.RemoveHosts, h.Host) { // its labels stay, so it is withheld
 			in.RemoveHosts = slices.DeleteFunc(in.RemoveHosts, func(key string) bool { return key == h.Host })

@@ -142,10 +142,6 @@ func (d *appFlags) input(
 		return in, err
 	}
 	in.Env, in.RemoveEnv, in.RequestID = spec.MergeMaps(in.Env, env), d.removeEnv, s.RequestID
-	d.origin.Service = model.DeployServiceInput{Checks: in.Checks, RegisterWhenStable: in.RegisterWhenStable}
-	if in.Port != nil {
-		d.origin.Service.Port = *in.Port
-	}
 	return in, d.origin.ExplainError(in.Validate())
 }
 

@@ -143,9 +143,10 @@ func nameFlag(err error) error {
 		"app": "--app", "schedule": "--schedule", "timeZone": "--time-zone",
 		"timeLimit": "--time-limit", "startWithin": "--start-within", "retries": "--retries",
 	}
-	flag, _ := spec.FlagOfField(known.Field)
-	message, hasField := strings.CutPrefix(known.Message, known.Field+": ")
-	if flag = cmp.Or(own[known.Field], flag); flag == "" || !hasField {
+	field := strings.TrimPrefix(known.Field, "job.")
+	flag, _ := spec.FlagOfField(field)
+	message, hasField := strings.CutPrefix(known.Message, field+": ")
+	if flag = cmp.Or(own[field], flag); flag == "" || !hasField {
 		return err
 	}
 	named := *known

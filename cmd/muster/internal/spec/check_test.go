@@ -63,7 +63,7 @@ func TestCheck_AnErrorNamesItsField(t *testing.T) {
 			if refusal == nil {
 				return ""
 			}
-			return strings.TrimPrefix(refusal.Field, "checks.")
+			return strings.TrimPrefix(refusal.Field, "checks[0].")
 		}
 		external := refusedField(model.RegisterServiceInput{Address: "10.0.0.6"})
 		inInstance := refusedField(model.RegisterServiceInput{InstanceID: "i-1"})

@@ -2,7 +2,6 @@ package spec
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -18,8 +17,6 @@ type InputOrigin struct {
 	File          *yamlfile.File // nil without --file
 	Name, Command bool           // given on the command line
 	ReplacesLists bool           // a repeated flag replaces the list in the file
-	// Service is the merged input, in which a failing check or entry is looked up. It is empty for an instance.
-	Service model.DeployServiceInput
 }
 
 // ExplainError replaces the field in a validation error by its flag, or by its key and line in the file. If a file was
@@ -93,39 +90,15 @@ func FlagOfField(field string) (flag, below string) {
 	return flags[root], below
 }
 
-// keyOf returns the key of a file for the field of an error, with the position of the failing item in a list.
+// keyOf returns the key of a file for the field of an error.
 func (o *InputOrigin) keyOf(e *model.Error) string {
-	same := func(err error) bool { return err != nil && err.Error() == e.Message }
-	root, below, _ := strings.Cut(e.Field, ".")
-	at := -1
-	switch root {
-	case "diskLimitMb":
-		if o.File.Has("disk") {
-			return "disk"
-		}
-	case "runtime":
-		if strings.HasPrefix(below, "ports") && o.File.Has("ports") {
-			return below
-		}
-	case "checks":
-		names := map[string]bool{}
-		at = slices.IndexFunc(o.Service.Checks, func(c model.Check) bool {
-			repeated := names[c.Name]
-			names[c.Name] = true
-			if repeated && below == "name" {
-				return true
-			}
-			external := model.RegisterServiceInput{Name: "any", Address: "any", Port: o.Service.Port, Checks: []model.Check{c}}
-			return same(c.Validate(root, o.Service.Port)) || same(external.Validate())
-		})
-	case "registerWhenStable":
-		at = slices.IndexFunc(o.Service.RegisterWhenStable,
-			func(r model.RegistrationSpec) bool { return same(r.Validate(root)) })
+	if e.Field == "diskLimitMb" && o.File.Has("disk") {
+		return "disk"
 	}
-	if at < 0 {
-		return e.Field
+	if strings.HasPrefix(e.Field, "runtime.ports") && o.File.Has("ports") {
+		return strings.TrimPrefix(e.Field, "runtime.")
 	}
-	return fmt.Sprintf("%s[%d].%s", root, at, below)
+	return e.Field
 }
 
 // setByFlag reports whether the value of a key comes from the command line instead of the file.

@@ -62,7 +62,7 @@ func (x *RegisterFlags) BuildUpdateInput(f *pflag.FlagSet, id model.ServiceID) (
 		return in, exit.UsageError("--check: kind is missing; give each --check a kind to replace all checks, " +
 			"or give no kind to change single keys")
 	}
-	x.Origin = InputOrigin{Flags: f, Service: asDeployment(given)}
+	x.Origin = InputOrigin{Flags: f}
 	for _, setting := range serviceSettings() {
 		if f.Changed(setting.flag) {
 			setting.addTo(&in, &given)

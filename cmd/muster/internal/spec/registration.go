@@ -51,7 +51,6 @@ func (x *RegisterFlags) ReadRegistrations(
 		if err := one.applyArguments(args, item.Value.URL); err != nil {
 			return nil, false, err
 		}
-		one.Origin.Service = asDeployment(one.Input)
 		all = append(all, one)
 	}
 	return all, isList, nil

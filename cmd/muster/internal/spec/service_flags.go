@@ -126,7 +126,6 @@ func (d *ServiceFlags) BuildInput(
 	if err := d.Launch.applyToService(f, &in); err != nil {
 		return in, err
 	}
-	d.Origin.Service = in
 	return in, d.Origin.ExplainError(in.Validate())
 }
 

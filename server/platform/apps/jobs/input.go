@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
+	"github.com/muster-cloud/muster/server/resources/catalog"
 )
 
 const (
@@ -76,11 +77,11 @@ func checkInput(in model.JobInput) error {
 	}
 	asApp := model.DeployAppInput{Name: in.Name, Project: in.Project, Env: in.Env, AppSettings: appSettings(in)}
 	if err := asApp.Validate(); err != nil {
-		return err
+		return catalog.ExplainJobSecrets(err)
 	}
 	anyImage := &model.Image{Name: "image", OCI: &model.OCIImage{Config: model.ImageConfig{Command: []string{"any"}}}}
 	_, err := model.NewRelease(standInApp(in, nil), asApp.AppSettings, in.Env, anyImage)
-	return err
+	return catalog.ExplainJobSecrets(err)
 }
 
 // inputOf returns the input that describes a stored job.

@@ -170,7 +170,7 @@ func (r *Area) imageRelease(v View, a *model.App, in model.JobInput) (*model.Rel
 	}
 	settings := appSettings(in)
 	if err := catalog.ResolveSecrets(v, in.Project, &settings.Runtime, in.Env); err != nil {
-		return nil, err
+		return nil, catalog.ExplainJobSecrets(err)
 	}
 	return model.NewRelease(a, settings, in.Env, image)
 }

@@ -25,6 +25,7 @@ type observedMember struct {
 	heldForData bool // see holdForData
 	stopped     bool // see stopForMigrations
 
+	writer    *model.App // which has to stop before this one-shot starts; see findStoppingWriter
 	successor *model.App // for which it is stopped; see observeHandover
 
 	failureOutput string // the part of failure that a program has printed
@@ -260,6 +261,10 @@ func (r *Area) stepMember(v View, w *Writes, o *observedApp) bool {
 	a, m := o.app.Clone(), o.member
 	isWaitOver := m.awaits == "" || !a.RollsOut()
 	switch {
+	case m.writer != nil && !m.writer.Member.Stops:
+		writer := m.writer.Clone()
+		writer.EditMember().Stops = true
+		w.App(writer, "it stops before "+a.Name)
 	case m.frozen:
 		r.updateApp(v, w, o)
 	case a.Desired != model.WantRunning:

@@ -7,7 +7,6 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/discovery"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
@@ -24,7 +23,11 @@ func (o *observedApp) observeMigrations(v View, now time.Time) {
 	if len(own) > 0 {
 		o.observeOwnMigration(own[0], now)
 	}
-	if o.app.Member == nil || o.member.frozen {
+	if o.app.Member == nil {
+		o.stopForBeforeDeploy(v)
+		return
+	}
+	if o.member.frozen {
 		return
 	}
 	o.stopForMigrations(v)
@@ -35,6 +38,7 @@ func (o *observedApp) observeMigrations(v View, now time.Time) {
 		o.freezeFor(*m)
 	} else if writer := o.findStoppingWriter(v); writer != nil {
 		o.member.awaits, o.member.frozen = "it waits for "+writer.Name+" to stop", true
+		o.member.writer = writer
 	}
 }
 
@@ -124,100 +128,4 @@ func (m Migration) isAbandoned(members []*model.App) bool {
 // hasBegun reports whether the target has a replica, or runs its beforeDeploy.
 func (o *observedApp) hasBegun() bool {
 	return slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return r.Release == o.app.TargetRelease })
-}
-
-// stopForMigrations ends the replicas of an app with Member.Stops, and starts none until its migrations have ended. The
-// app still serves while its project is backed up or waits for a silent node, which may take long.
-func (o *observedApp) stopForMigrations(v View) {
-	a := o.app
-	if !a.Member.Stops || a.Desired != model.WantRunning {
-		return
-	}
-	isAwaited := func(m Migration) bool { return m.IsOneShot() && dependsOn(v, a, m.App) }
-	isMigrating := slices.ContainsFunc(migrationsAmong(v, projects.MembersOf(v, a.Project)...), isAwaited)
-	targetWaits := a.Member.Waits || !o.state.Prepared
-	isAboutToMigrate := a.RollsOut() && targetWaits
-	o.member.stopped = isMigrating || isAboutToMigrate
-	if !o.member.stopped {
-		return
-	}
-	followsBackup := !isMigrating && claims.MigrationHolder(v, a) != nil
-	isPostponed := a.Paused || followsBackup || isHeldWithItsMigrations(v, a) ||
-		claims.IsHeld(v, claims.UseRelease, claims.Project(a.Project))
-	serves := slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return r.Number > 0 && !r.Ending })
-	if isPostponed && serves {
-		return
-	}
-	if n := findSilentWriter(v, a.Project); n != nil && serves && !isMigrating {
-		o.member.awaits = fmt.Sprintf("its migration waits, because a replica may still run on the silent node %s; "+
-			"if that is off, run muster node remove %[1]s", n.ID)
-		o.state.Paused, o.state.Overdue = true, false
-		return
-	}
-	if isMigrating && o.member.awaits == "" {
-		o.member.awaits = "it waits for a migration to finish"
-	}
-	o.state.Baseline = 0 // a beforeDeploy then waits for the end of the replicas
-	for k := range o.state.Have {
-		r := &o.state.Have[k]
-		r.Dead = r.Dead || r.Number > 0
-	}
-	for number := 1; number <= a.Replicas; number++ {
-		o.state.NoRoom[number] = true
-	}
-}
-
-// isHeldWithItsMigrations reports whether an app has to go on serving for the order of its update, and no migration
-// waits for it to stop.
-func isHeldWithItsMigrations(v View, a *model.App) bool {
-	return isHeld(v, a) && !slices.ContainsFunc(projects.MembersOf(v, a.Project), func(other *model.App) bool {
-		return other.Member.OneShot && other.RollsOut() && dependsOn(v, a, other) && !isHeld(v, other)
-	})
-}
-
-// findStoppingWriter returns an app that has to stop before this one-shot starts, or nil.
-func (o *observedApp) findStoppingWriter(v View) *model.App {
-	a := o.app
-	if !a.Member.OneShot || a.HasCompleted() {
-		return nil
-	}
-	isDue := a.Desired == model.WantRunning && a.RollsOut() && !o.hasBegun()
-	if !isDue || o.member.heldForData || o.member.failure != "" {
-		return nil
-	}
-	for _, other := range projects.MembersOf(v, a.Project) {
-		if other.Member.Stops && dependsOn(v, other, a) && len(nodesOfWriters(v, other)) > 0 {
-			return other
-		}
-	}
-	return nil
-}
-
-// findSilentWriter returns a node that cannot confirm the end of a replica which stops for a migration, or nil.
-func findSilentWriter(v View, project string) *model.Node {
-	for _, a := range projects.MembersOf(v, project) {
-		if !a.Member.Stops {
-			continue
-		}
-		for _, n := range nodesOfWriters(v, a) {
-			if n.Status == model.Unhealthy {
-				return n
-			}
-		}
-	}
-	return nil
-}
-
-// nodesOfWriters returns the node of each replica that has yet to end. A silent node counts until it is pruned.
-func nodesOfWriters(v View, a *model.App) (nodes []*model.Node) {
-	for s := range v.ReplicasOf(a.ID) {
-		i := v.AnyInstance(s.InstanceID)
-		if s.Gone() || i == nil || hasStopped(i) {
-			continue
-		}
-		if n := v.NodeByUID(i.NodeUID); n != nil && n.Live() {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
 }

@@ -384,6 +384,99 @@ func TestMigration_ABeforeDeployStopsTheWriterOfItsVolume(t *testing.T) {
 	})
 }
 
+// expectAlone runs the cluster for a while, and fails if a migration ever runs beside a writer.
+func expectAlone(t *testing.T, s *fixture.Shop, migration, writer string) {
+	t.Helper()
+	for range 20 {
+		s.ReportAll()
+		s.AdvanceUnreported(time.Second)
+		if isRunning(s, migration) && strings.Contains(liveCommands(s), writer) {
+			t.Fatalf("%s runs before %s has ended", migration, writer)
+		}
+	}
+}
+
+// A migration can lose the rows of any writer, also of one that gets no new release.
+func TestMigration_StopsAWriterWithoutANewRelease(t *testing.T) {
+	t.Parallel()
+	for _, outcome := range []string{"exit 0", "fail"} {
+		fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+			s.Up(fixture.ShopFile("web migrate:COMPLETED @rows", "migrate @rows"))
+			plan := s.Apply(fixture.ShopFile("web migrate:COMPLETED @rows", "migrate=slow @rows"))
+			fixture.Equal(t, "the plan", "it stops before migrate", plan.Apps[1].Reason)
+			expectAlone(t, s, "slow", "web")
+			s.RestartServer()
+			s.Advance(10 * time.Second)
+			s.Running("slow n1")
+			s.Reach(model.ProjectDeploying, "")
+
+			s.Acts["slow"] = outcome
+			s.Advance(30 * time.Second)
+			s.Running("web n1")
+			s.Reach(map[string]model.ProjectStatus{"exit 0": model.ProjectRunning, "fail": model.ProjectFailed}[outcome], "")
+		})
+	}
+}
+
+func TestMigration_StopsItsWritersWhenItIsRunByHand(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		s.Up(fixture.ShopFile("web migrate:COMPLETED @rows", "migrate @rows"))
+		delete(s.Acts, "migrate")
+		_, err := s.Apps.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/migrate"})
+		fixture.NoError(t, err)
+		expectAlone(t, s, "migrate", "web")
+		s.Running("migrate n1")
+		s.Acts["migrate"] = "exit 0"
+		s.Advance(30 * time.Second)
+		s.Running("web n1")
+	})
+}
+
+// A pruned writer stays until the update has succeeded, but it runs neither during the migration nor on the new schema.
+func TestMigration_StopsAPrunedWriter(t *testing.T) {
+	t.Parallel()
+	for outcome, running := range map[string]string{"exit 0": "db n1, web2 n1", "fail": "db n1, web n1, worker n1"} {
+		fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+			s.Up(fixture.ShopFile("web migrate:COMPLETED", "worker migrate:COMPLETED", "migrate db:HEALTHY", "db @rows"))
+			s.Started("db migrate web worker")
+			update := fixture.ShopFile("web=web2 migrate:COMPLETED", "migrate=slow db:HEALTHY", "db @rows")
+			update.Prune, update.Apps[1].Migrations = true, model.MigrationsStop
+			s.Apply(update)
+			expectAlone(t, s, "slow", "worker")
+			s.Running("db n1, slow n1")
+			s.Acts["slow"] = outcome
+			s.Advance(time.Minute)
+			s.Running(running)
+			if outcome == "exit 0" {
+				s.Started("slow web2")
+			}
+		})
+	}
+}
+
+func TestMigration_TheBeforeDeployOfASingleAppStopsTheWriterOfItsVolume(t *testing.T) {
+	t.Parallel()
+	for outcome, running := range map[string]string{"exit 0": "web2 n1", "fail": "web n1"} {
+		fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+			deploy := func(command string, beforeDeploy ...string) {
+				in := fixture.ShopFile("web=" + command + " @rows").Apps[0].App
+				in.BeforeDeploy = beforeDeploy
+				_, err := s.Apps.DeployApp(fixture.Ctx, in)
+				fixture.NoError(t, err)
+			}
+			deploy("web")
+			s.Advance(30 * time.Second)
+			deploy("web2", "slow")
+			expectAlone(t, s, "slow", "web")
+			s.Running("slow n1")
+			s.Acts["slow"] = outcome
+			s.Advance(time.Minute)
+			s.Running(running)
+		})
+	}
+}
+
 // A failed migration may have changed half of the data. Its app returns to the previous release, which no request to
 // start or restart the app may run. The refusal advises another update.
 func TestMigration_ThePreviousOneDoesNotRunAfterAFailure(t *testing.T) {

@@ -1,7 +1,6 @@
 package plans
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,24 +32,20 @@ func (c *change) linkMigrations(v View, a *model.App, m *member, out *model.Plan
 		}
 		link.Migrations = m.Migrations
 	}
-	if !c.rolled[a.Name] {
-		return
-	}
+	isRolled := c.rolled[a.Name]
 	hasImpliedRestart := m.restores == nil && m.App.Restart == nil
-	if link.OneShot && hasImpliedRestart && !c.hadData {
+	if isRolled && link.OneShot && hasImpliedRestart && !c.hadData {
 		link.RetriedRelease = a.TargetRelease // its database may still be starting
 	}
 	if link.OneShot || a.CurrentRelease == 0 || a.Replicas == 0 {
 		return
 	}
 	migrations := c.migrationsToStopFor(v, m, m)
-	stopsByDefault := m.Migrations == "" && writesFilesOf(v, a, a)
-	stopsForOwn := m.Migrations == model.MigrationsStop || stopsByDefault
-	if stopsForOwn && !v.Release(a.ID, a.TargetRelease).Prepared {
+	if isRolled && apps.StopsFor(v, a, a, m.Migrations) && !v.Release(a.ID, a.TargetRelease).Prepared {
 		migrations = append(migrations, "its beforeDeploy")
 	}
 	if len(migrations) > 0 {
-		link.Stops = true
+		link.Stops = link.Stops || isRolled // the migration itself stops any other app, when its turn has come
 		out.Reason = "it stops before " + strings.Join(base.Sorted(migrations), " and ")
 	}
 }
@@ -73,31 +68,14 @@ func (c *change) migrationsToStopFor(v View, writer, waiter *member) (names []st
 	return names
 }
 
-// stopsFor reports whether a writer stops before a migration that it waits for. If neither app has a mode, the writer
-// stops when both use the same files, because the migration could otherwise lose what the writer adds meanwhile. The
-// mode of the request applies only if the settings of both have changed, as in Docker.
+// stopsFor is apps.StopsFor with the mode of the request. As in Docker, that applies only if the settings of both apps
+// have changed.
 func (c *change) stopsFor(v View, writer, migration *member) bool {
-	if mode := cmp.Or(writer.Migrations, migration.Migrations); mode != "" {
-		return mode == model.MigrationsStop
+	var requested model.MigrationMode
+	if c.changed[migration.App.Name] && c.changed[writer.App.Name] && c.Migrations == model.MigrationsStop {
+		requested = model.MigrationsStop
 	}
-	haveBothChanged := c.changed[migration.App.Name] && c.changed[writer.App.Name]
-	if haveBothChanged && c.Migrations == model.MigrationsStop {
-		return true
-	}
-	return writesFilesOf(v, c.app(v, writer), c.app(v, migration))
-}
-
-// writesFilesOf reports whether the running release of a writer may write to a volume or host path that the next release
-// of a migration mounts.
-func writesFilesOf(v View, writer, migration *model.App) bool {
-	running, next := v.Release(writer.ID, writer.CurrentRelease), v.Release(migration.ID, migration.TargetRelease)
-	if running == nil || next == nil {
-		return false
-	}
-	return slices.ContainsFunc(running.Spec.Volumes, func(written model.VolumeMount) bool {
-		isSame := func(m model.VolumeMount) bool { return m.Name == written.Name && m.HostPath == written.HostPath }
-		return !written.ReadOnly && slices.ContainsFunc(next.Spec.Volumes, isSame)
-	})
+	return apps.StopsFor(v, c.app(v, writer), c.app(v, migration), writer.Migrations, migration.Migrations, requested)
 }
 
 // hasData reports whether a project has run, or one of the target's volumes exists.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/platform/apps/rollout"

@@ -7,9 +7,6 @@ import (
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
-// Recovery is [backups.Recovery].
-type Recovery = backups.Recovery
-
 // VolumeJob returns a job, or nil.
 func (s Seen) VolumeJob(id string) *model.VolumeJob { return s.r.Backups.VolumeJob(s.scope, id) }
 

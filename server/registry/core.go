@@ -8,27 +8,21 @@ import (
 // The options and dependencies of a Registry.
 type (
 	Deps         = base.Deps
-	Backups      = base.Backups
-	History      = base.History
 	Agents       = base.Agents
 	Feed         = base.Feed
 	FeedEntry    = base.FeedEntry
-	Files        = base.Files
 	Logins       = base.Logins
 	Options      = base.Options
 	ImageSource  = base.ImageSource
 	PullOrder    = base.PullOrder
 	Servers      = base.Servers
 	Certificates = base.Certificates
-	Uploads      = base.Uploads
 	MountedFiles = base.MountedFiles
 )
 
 // The defaults of Options.
 const (
 	DefaultSweepInterval  = base.DefaultSweepInterval
-	DefaultMaxBatch       = base.DefaultMaxBatch
-	DefaultMaxQueue       = base.DefaultMaxQueue
 	DefaultMaxPending     = base.DefaultMaxPending
 	DefaultRequestTTL     = base.DefaultRequestTTL
 	DefaultTerminatedTTL  = base.DefaultTerminatedTTL

@@ -1,4 +1,4 @@
-package machine_test
+package remote_test
 
 import (
 	"archive/tar"
@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster/cmd/muster/internal/machine"
+	"github.com/muster-cloud/muster/cmd/muster/internal/remote"
 	"github.com/muster-cloud/muster/examples/systemd"
 	"github.com/muster-cloud/muster/model"
 )
@@ -55,11 +55,11 @@ const facts = `Welcome!
 @muster ready
 `
 
-func connect(t *testing.T) *machine.Connection {
+func connect(t *testing.T) *remote.Connection {
 	t.Helper()
-	c, err := machine.Connect(t.Context(), machine.Login{
+	c, err := remote.Connect(t.Context(), remote.Login{
 		Host: "admin@b", Options: []string{"-p", "2222"}, Servers: []string{"10.0.0.1:9000", "[fd00::1]:9000"},
-	})
+	}, func(string) {})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func connect(t *testing.T) *machine.Connection {
 
 func TestConnect(t *testing.T) {
 	dir := pretendSSH(t, facts, "")
-	want := machine.Facts{
+	want := remote.Facts{
 		System: "Debian GNU/Linux 12 (bookworm)", Arch: "arm64", Systemd: 252, Format: "deb", Server: "10.0.0.1:9000",
 	}
 	if diff := cmp.Diff(want, connect(t).Facts); diff != "" {
@@ -95,7 +95,7 @@ func TestConnection_Install(t *testing.T) {
 		"@muster step copy muster\n@muster step start the agent\n@muster fact node 0195\n@muster done\n")
 	c := connect(t)
 	var steps []string
-	err := c.Install(t.Context(), machine.Payload{Settings: "MUSTER_JOIN=secret\n"}, func(step string) {
+	err := c.Install(t.Context(), remote.Payload{Settings: "MUSTER_JOIN=secret\n"}, func(step string) {
 		steps = append(steps, step)
 	})
 	if err != nil || c.Facts.Node != "0195" || !slices.Equal(steps, []string{"copy muster", "start the agent"}) {
@@ -158,8 +158,8 @@ func TestConnection_Install_Fails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			pretendSSH(t, facts, c.after)
-			err := connect(t).Install(t.Context(), machine.Payload{}, func(string) {})
-			if _, ok := errors.AsType[*machine.StepError](err); !ok || err.Error() != c.want {
+			err := connect(t).Install(t.Context(), remote.Payload{}, func(string) {})
+			if _, ok := errors.AsType[*remote.StepError](err); !ok || err.Error() != c.want {
 				t.Errorf("it is %v, want %s", err, c.want)
 			}
 		})
@@ -167,7 +167,7 @@ func TestConnection_Install_Fails(t *testing.T) {
 }
 
 func TestChoose(t *testing.T) {
-	type facts = machine.Facts
+	type facts = remote.Facts
 	const conflict, invalid = model.Conflict, model.Invalid
 	dir := t.TempDir()
 	for _, name := range []string{"muster_1.0_amd64.deb", "muster_1.0_arm64.deb", "muster-1.0-1.aarch64.rpm"} {
@@ -194,11 +194,11 @@ func TestChoose(t *testing.T) {
 		"no such directory": {nil, dir + "/x", "no such file", invalid},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := machine.Facts{Arch: runtime.GOARCH, Systemd: 252, Format: "deb"}
+			f := remote.Facts{Arch: runtime.GOARCH, Systemd: 252, Format: "deb"}
 			if c.change != nil {
 				c.change(&f)
 			}
-			p, err := machine.Choose(f, c.packages)
+			p, err := remote.Choose(f, c.packages)
 			if model.CodeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("it is %v, want %s %q", err, c.code, c.want)
 			}
@@ -233,7 +233,7 @@ func TestConnect_NamesTheNextStep(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-			_, err := machine.Connect(t.Context(), machine.Login{Host: "admin@b"})
+			_, err := remote.Connect(t.Context(), remote.Login{Host: "admin@b"}, func(string) {})
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("it is %v, want %q in it", err, c.want)
 			}

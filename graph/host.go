@@ -39,6 +39,10 @@ func (r *hostCertificateResolver) Severity(ctx context.Context, c *model.HostCer
 	return severity, nil
 }
 
+func (r *hostResolver) SettingsVersion(ctx context.Context, h *model.Host) (string, error) {
+	return r.at(ctx).Hosts.SettingsVersion(h), nil
+}
+
 func (r *appResolver) Hosts(ctx context.Context, a *model.App) ([]*model.Host, error) {
 	return r.at(ctx).Hosts.OfApp(ctx, a.ID), nil
 }
@@ -109,9 +113,9 @@ func (r *mutationResolver) RenewHostCertificate(
 }
 
 func (r *mutationResolver) SetConsoleHost(
-	ctx context.Context, input generated.SetConsoleHostInput,
+	ctx context.Context, input model.SetConsoleHostInput,
 ) (*generated.SetConsoleHostPayload, error) {
-	h, revision, err := r.registry.Hosts.SetConsole(ctx, input.Name, input.AllowFrom)
+	h, revision, err := r.registry.Hosts.SetConsole(ctx, input)
 	if err != nil {
 		return nil, err
 	}

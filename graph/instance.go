@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/core/fleet"
 )
 
 func (r *queryResolver) Instance(ctx context.Context, id string) (*model.Instance, error) {
@@ -97,6 +98,10 @@ func (r *mutationResolver) LabelInstance(
 		return nil, err
 	}
 	return &generated.LabelInstancePayload{Instance: instance, Revision: revision}, nil
+}
+
+func (r *instanceResolver) SettingsVersion(_ context.Context, instance *model.Instance) (string, error) {
+	return fleet.SettingsVersion(instance), nil
 }
 
 func (r *mutationResolver) UpdateInstance(

@@ -24,6 +24,10 @@ func (r *jobResolver) Runs(ctx context.Context, j *model.Job) ([]*model.JobRun, 
 	return r.at(ctx).Jobs.RunsOf(ctx, j), nil
 }
 
+func (r *jobResolver) SettingsVersion(ctx context.Context, j *model.Job) (string, error) {
+	return r.at(ctx).Jobs.SettingsVersion(j), nil
+}
+
 func (r *jobResolver) Warnings(ctx context.Context, j *model.Job) ([]*model.Warning, error) {
 	return pointers(r.at(ctx).Jobs.WarningsOf(ctx, j)), nil
 }
@@ -50,9 +54,9 @@ func (r *queryResolver) Job(ctx context.Context, name string) (*model.Job, error
 }
 
 func (r *mutationResolver) CreateJob(
-	ctx context.Context, input generated.CreateJobInput,
+	ctx context.Context, input model.CreateJobInput,
 ) (*generated.CreateJobPayload, error) {
-	j, revision, err := r.registry.Jobs.Create(ctx, *input.Job, *input.Replace)
+	j, revision, err := r.registry.Jobs.Create(ctx, input)
 	if err != nil {
 		return nil, err
 	}

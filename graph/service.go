@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
+	"github.com/muster-cloud/muster/server/core/services"
 )
 
 func (r *queryResolver) Service(ctx context.Context, id string) (*model.Service, error) {
@@ -70,6 +71,10 @@ func (r *mutationResolver) RegisterService(
 		return nil, err
 	}
 	return &generated.RegisterServicePayload{Service: service, Revision: revision}, nil
+}
+
+func (r *serviceResolver) SettingsVersion(_ context.Context, service *model.Service) (string, error) {
+	return services.SettingsVersion(service), nil
 }
 
 func (r *mutationResolver) UpdateService(

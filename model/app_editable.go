@@ -1,8 +1,5 @@
 package model
 
-// NoSettingsVersion is the version of the settings of an app that does not exist.
-const NoSettingsVersion = "none"
-
 // EditableSettings are the settings from which the next deployment of an app starts.
 type EditableSettings struct {
 	// Version changes with the settings. See DeployAppInput.IfVersion.

@@ -135,6 +135,16 @@ func (c Check) WithDefaults() Check {
 	return c
 }
 
+// WithoutDefaultTimeout clears a timeout that has its default, so that the timeout follows a change of the interval.
+func (c Check) WithoutDefaultTimeout() Check {
+	cleared := c
+	cleared.Timeout = 0
+	if cleared.WithDefaults().Timeout == c.Timeout {
+		return cleared
+	}
+	return c
+}
+
 // Validate refuses an invalid check of a service in an instance. The field of the error starts with prefix.
 func (c *Check) Validate(prefix string, servicePort int) error {
 	return c.validate(prefix, servicePort, false)

@@ -50,7 +50,7 @@ type HostInput struct {
 	StripPath  *bool         `json:"stripPath,omitzero"`
 	RedirectTo *string       `json:"redirectTo,omitzero"`
 	AllowHTTP  *bool         `json:"allowHttp,omitzero"`
-	Logins     []string      `json:"logins,omitzero"` // USER:PASSWORD, or USER:HASH with a bcrypt hash
+	Logins     []string      `json:"logins,omitzero"` // USER:PASSWORD, USER:HASH with a bcrypt hash, or USER to keep one
 	AllowFrom  []string      `json:"allowFrom,omitzero"`
 
 	Headers     []string `json:"headers,omitzero"`     // of responses, as NAME: VALUE
@@ -72,10 +72,20 @@ type HostInput struct {
 
 	// Pinned makes the host and its settings outlast DeployAppInput.Replace.
 	Pinned *bool `json:"pinned,omitzero"`
+	// IfVersion, unless empty, must be the settingsVersion of the host, or NoSettingsVersion if its owner lacks it.
+	IfVersion string `json:"ifVersion,omitzero"`
 	// TakeFrom is set by the server: the app that gives up the host in the same commit.
 	TakeFrom AppID `json:"-"`
 	// WasServed is set by the server: the host was served until its app was removed.
 	WasServed bool `json:"-"`
+}
+
+// SetConsoleHostInput gives console and API a host.
+type SetConsoleHostInput struct {
+	Name      string   `json:"name"`               // empty: no host
+	AllowFrom []string `json:"allowFrom,omitzero"` // nil: as before
+	// IfVersion, unless empty, must be the settingsVersion of the present host, or NoSettingsVersion if there is none.
+	IfVersion string `json:"ifVersion,omitzero"`
 }
 
 // WithDefaults returns h with the settings of other that it omits. Untranslated, Waive and Pinned stay as they are.

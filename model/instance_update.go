@@ -23,6 +23,9 @@ type UpdateInstanceInput struct {
 
 	Volumes       []VolumeMount `json:"volumes,omitempty"`       // to attach
 	RemoveVolumes []string      `json:"removeVolumes,omitempty"` // to detach, by volume name, path or path on the node
+
+	// IfVersion, unless empty, must be the settingsVersion of the instance.
+	IfVersion string `json:"ifVersion,omitempty"`
 }
 
 // Validate refuses invalid settings.

@@ -43,6 +43,16 @@ type JobInput struct {
 	Env Map `json:"env,omitempty"`
 }
 
+// CreateJobInput creates a job, or replaces its settings.
+type CreateJobInput struct {
+	Job     JobInput `json:"job"`
+	Replace bool     `json:"replace,omitzero"`
+	// KeepEnv names the environment variables that keep their values, unless Job.Env has new ones.
+	KeepEnv []string `json:"keepEnv,omitzero"`
+	// IfVersion, unless empty, must be the settingsVersion of the job, or NoSettingsVersion for a new job.
+	IfVersion string `json:"ifVersion,omitzero"`
+}
+
 // Job is a command that runs on a schedule or on request, each time in a new instance.
 type Job struct {
 	JobSettings

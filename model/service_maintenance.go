@@ -30,6 +30,11 @@ type SetMaintenanceInput struct {
 	// Selector matches the services that have all of these labels, and that the caller may change.
 	Selector    Map      `json:"selector,omitzero"`
 	Acknowledge []string `json:"acknowledge,omitempty"`
+
+	// KeepEnd changes only the reason of a present maintenance.
+	KeepEnd bool `json:"keepEnd,omitempty"`
+	// IfVersion, unless empty, must be the settingsVersion of the service ServiceID.
+	IfVersion string `json:"ifVersion,omitempty"`
 }
 
 // SelectsSeveral reports whether the input has a list of services or a selector.
@@ -40,6 +45,7 @@ func (in *SetMaintenanceInput) SelectsSeveral() bool {
 // Validate refuses invalid input.
 func (in *SetMaintenanceInput) Validate() error {
 	hasSettings := in.Reason != "" || in.Duration != nil
+	setsEnd := in.End || in.Duration != nil
 	targets := 0
 	for _, isGiven := range []bool{in.ServiceID != "", in.ServiceIDs != nil, in.Selector != nil, in.NodeID != ""} {
 		if isGiven {
@@ -51,6 +57,10 @@ func (in *SetMaintenanceInput) Validate() error {
 		return InvalidField("serviceId", "name either a service or a node, or give either several services or a selector")
 	case in.End && hasSettings:
 		return InvalidField("end", "the end of a maintenance has no reason or duration; omit them")
+	case in.KeepEnd && setsEnd:
+		return InvalidField("keepEnd", "it excludes duration and end; use only one")
+	case in.IfVersion != "" && in.ServiceID == "":
+		return InvalidField("ifVersion", "it is the version of one service; name that service in serviceId")
 	case in.Duration == nil:
 	case *in.Duration < time.Second, *in.Duration > MaxMaintenance:
 		return InvalidField("duration", "%s is not between 1s and 8760h", *in.Duration)

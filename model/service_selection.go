@@ -11,6 +11,7 @@ const MaxNamedServices = 1000
 // ChangesOnlyLabels reports whether an update has labels to replace, set or remove, and no other setting.
 func (in *UpdateServiceInput) ChangesOnlyLabels() bool {
 	labels := UpdateServiceInput{ID: in.ID, Labels: in.Labels, SetLabels: in.SetLabels, RemoveLabels: in.RemoveLabels}
+	labels.IfVersion = in.IfVersion
 	hasLabels := in.Labels != nil || in.SetLabels != nil || in.RemoveLabels != nil
 	return hasLabels && reflect.DeepEqual(*in, labels)
 }

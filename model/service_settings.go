@@ -71,6 +71,9 @@ type UpdateServiceInput struct {
 	Labels       Map      `json:"labels,omitzero"`       // replaces all labels
 	SetLabels    Map      `json:"setLabels,omitzero"`    // applies after Labels, and keeps the others
 	RemoveLabels []string `json:"removeLabels,omitzero"` // applies after Labels
+
+	// IfVersion, unless empty, must be the settingsVersion of the service.
+	IfVersion string `json:"ifVersion,omitzero"`
 }
 
 func (s *ServiceSettings) validate(name string, isExternal bool) error {

@@ -72,7 +72,7 @@ func TestJobs_ARunFollowsAMove(t *testing.T) {
 	withMovableApps(t, func(d *volumeCluster) {
 		jobs, to := d.server().Jobs, d.hosts[1]
 		settings := model.JobSettings{Name: "tidy", App: "files", Command: []string{"exit", "0", ""}}
-		must(errorOf(jobs.Create(d.ctx, model.JobInput{JobSettings: settings}, false)))
+		must(errorOf(jobs.Create(d.ctx, model.CreateJobInput{Job: model.JobInput{JobSettings: settings}})))
 		d.moveTo(to)
 		must(errorOf(jobs.Start(d.ctx, "tidy", "")))
 		d.awaitMove(model.MoveSucceeded)
@@ -153,7 +153,7 @@ func (p *jobCluster) createJob(name, times string) {
 		TimeZone:    "Europe/Berlin",
 		StartWithin: 4 * time.Minute,
 	}}
-	if _, _, err := p.serverRun.Load().Jobs.Create(p.ctx, in, false); err != nil {
+	if _, _, err := p.serverRun.Load().Jobs.Create(p.ctx, model.CreateJobInput{Job: in}); err != nil {
 		p.fault("the job %s was refused: %v", name, err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/core/fleet"
 )
 
 // standaloneOperations each create an object outside of projects, check the effect of several requests on the
@@ -164,12 +165,27 @@ func (i *plainInstance) endFromInside() {
 }
 
 func (i *plainInstance) protect() {
+	unprotected := i.settingsVersion()
 	i.send("updateInstance", fields{"protected": true}, i.runs)
+	protected := i.settingsVersion()
+	outdated := fields{"id": i.name, "protected": false, "ifVersion": unprotected}
+	i.w.wantRefusal(request{mutation: "updateInstance", input: outdated})
 	i.w.wantRefusal(request{mutation: "terminateInstance", input: fields{"id": i.name}})
 	i.start("restartInstance", fields{})
+	i.send("updateInstance", fields{"protected": true, "ifVersion": protected}, i.runs) // a restart changes no setting
 	i.send("stopInstance", fields{}, i.isStopped)
 	i.w.wantRefusal(request{mutation: "terminateInstance", input: fields{"id": i.name}})
 	i.send("updateInstance", fields{"protected": false}, i.isStopped)
+}
+
+// settingsVersion returns the version of the instance's settings, or "" if the instance was not launched.
+func (i *plainInstance) settingsVersion() string {
+	for _, container := range i.containers() {
+		if listed := i.w.view().Instance(model.InstanceID(container.Spec.Instance)); listed != nil {
+			return fleet.SettingsVersion(listed)
+		}
+	}
+	return ""
 }
 
 func (i *plainInstance) changeService() {
@@ -184,6 +200,8 @@ func (i *plainInstance) changeService() {
 	i.w.demandEffect("registerService", fields{"instanceId": i.name, "name": i.name}, i.serviceIs(model.HealthOK))
 	unreported := []fields{{"name": "alive", "kind": model.TTLCheck, "interval": "2s"}}
 	i.send("updateService", fields{"checks": unreported}, i.serviceIs(model.HealthBad))
+	outdated := fields{"id": i.name, "checks": []fields{}, "ifVersion": "outdated"}
+	i.w.wantRefusal(request{mutation: "updateService", input: outdated})
 	i.send("updateService", fields{"checks": []fields{}}, i.serviceIs(model.HealthOK))
 }
 

@@ -82,7 +82,7 @@ func TestDeployer_IsConfinedByTheCommit(t *testing.T) {
 
 		job := model.JobSettings{Project: "shop", Name: "tidy", Image: "shop.web"}
 		job.Command, job.SecretEnv = []string{"tidy"}, model.Map{"TOKEN": "blog/token"}
-		_, _, err = s.Jobs.Create(key, model.JobInput{JobSettings: job}, false)
+		_, _, err = s.Jobs.Create(key, model.CreateJobInput{Job: model.JobInput{JobSettings: job}})
 		fixture.WantText(t, err, "use the secret blog/token")
 	})
 }

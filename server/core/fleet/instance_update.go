@@ -26,6 +26,9 @@ func (r *Area) UpdateInstance(ctx context.Context, in model.UpdateInstanceInput)
 		if err := checkUpdatable(v, i, in); err != nil {
 			return nil, err
 		}
+		if err := model.CheckVersion("the instance "+i.Name, in.IfVersion, SettingsVersion(i)); err != nil {
+			return nil, err
+		}
 		next, err := withSettings(i, in)
 		if err != nil {
 			return nil, err
@@ -59,6 +62,14 @@ func (r *Area) UpdateInstance(ctx context.Context, in model.UpdateInstanceInput)
 		}
 		return next, nil
 	})
+}
+
+// SettingsVersion identifies an instance with the settings that UpdateInstance changes, except its domains. It has the
+// size of the next start, so that a restart does not change it.
+func SettingsVersion(i *model.Instance) string {
+	size := cmp.Or(i.NextSize, &model.InstanceTypeInfo{CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB})
+	return base.SettingsVersion(i.ID, size.CPULimit, size.MemLimitMB, i.Labels, i.Volumes, i.Restart(), i.StopGrace,
+		i.Protected, i.Nesting)
 }
 
 func checkUpdatable(v View, i *model.Instance, in model.UpdateInstanceInput) error {

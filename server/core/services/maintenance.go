@@ -107,7 +107,11 @@ func selectForMaintenance(ctx context.Context, v View, in model.SetMaintenanceIn
 	}
 	var err error
 	selected.Services, err = findEach(ids, func(id model.ServiceID) (*model.Service, error) {
-		return findForMaintenance(ctx, v, id)
+		s, err := findForMaintenance(ctx, v, id)
+		if err != nil {
+			return nil, err
+		}
+		return s, checkVersion(s, in.IfVersion)
 	})
 	return selected, err
 }
@@ -172,6 +176,10 @@ func (r *Area) writeMaintenance(w *Writes, s *model.Service, in model.SetMainten
 	}
 	if s.Maintenance != nil {
 		wanted.Since = s.Maintenance.Since
+	}
+	if s.Maintenance != nil && in.KeepEnd {
+		wanted = *s.Maintenance
+		wanted.Reason = in.Reason
 	}
 	if base.EqualPointees(s.Maintenance, &wanted) {
 		return s

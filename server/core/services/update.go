@@ -21,6 +21,9 @@ func (r *Area) UpdateService(
 		if err := RequireOwnService(ctx, v, s); err != nil {
 			return nil, err
 		}
+		if err := checkVersion(s, in.IfVersion); err != nil {
+			return nil, err
+		}
 		if in.ChangesOnlyLabels() {
 			return r.relabel(v, w, s, in)
 		}
@@ -43,6 +46,20 @@ func (r *Area) UpdateService(
 		}
 		return hostedChange{r, merged, checkEntries}.update(ctx, v, w, s)
 	})
+}
+
+// SettingsVersion identifies a service with its settings and its maintenance.
+func SettingsVersion(s *model.Service) string {
+	external := base.ValueOrZero(s.External)
+	return base.SettingsVersion(s.ID, s.ServiceSettings, s.Runtime.Ports, s.Maintenance,
+		external.Address, external.NodeUID, external.DefaultEntries)
+}
+
+func checkVersion(s *model.Service, ifVersion string) error {
+	if ifVersion == "" {
+		return nil
+	}
+	return model.CheckVersion("the service "+s.Name, ifVersion, SettingsVersion(s))
 }
 
 // hostedChange updates a registered service in an instance.
@@ -120,6 +137,7 @@ func mergeUpdate(s *model.Service, in model.UpdateServiceInput) *model.RegisterS
 	requested.Port = cmp.Or(s.Port, model.NoPort)
 	merged := in.ApplyTo(requested.ServiceSettings)
 	merged.InstanceID, merged.Name = s.InstanceID, s.Name
+	merged.Checks = shortenDefaultTimeouts(s.Checks, merged.Checks)
 	switch {
 	case in.Publish != nil, in.Ports != nil:
 		merged.Publish, merged.Ports = in.Publish, in.Ports
@@ -127,6 +145,21 @@ func mergeUpdate(s *model.Service, in model.UpdateServiceInput) *model.RegisterS
 		merged.Publish, merged.Ports = nil, retarget(requested.Runtime.Ports, s.Port, merged.Port)
 	}
 	return merged
+}
+
+// shortenDefaultTimeouts lets a default timeout follow an interval that has become too short for it. A program that
+// reads a check, changes its interval and sends it back would otherwise be refused for a timeout that nobody has set.
+func shortenDefaultTimeouts(stored, given []model.Check) []model.Check {
+	given = slices.Clone(given)
+	for k, check := range given {
+		hadItByDefault := slices.ContainsFunc(stored, func(before model.Check) bool {
+			return before.Name == check.Name && before.Timeout == check.Timeout && before.WithoutDefaultTimeout().Timeout == 0
+		})
+		if hadItByDefault && check.Timeout > check.WithDefaults().Interval {
+			given[k].Timeout = 0
+		}
+	}
+	return given
 }
 
 // retarget returns mappings in which each single port that led to the service's previous port leads to its new one.

@@ -156,7 +156,11 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	if from.undo != nil {
 		catalog.RestoreSecrets(v, a.Project, &release.Spec.Runtime, from.undo.Secrets)
 	}
-	a.Desired = model.WantRunning
+	isNew := !release.SameReplicas(basis) || a.TargetRelease == 0
+	staysStopped := a.Desired == model.WantStopped && !isNew && !from.project && changesOnlyHostsOrBackups(in)
+	if !staysStopped {
+		a.Desired = model.WantRunning
+	}
 	forgetStop(a)
 	changes, err := hosts.Apply(v, w, a, release, in)
 	if err != nil {
@@ -164,7 +168,6 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	}
 	changes = append(releaseChanges(basis, release), changes...)
 	out := &Deployment{App: a, Release: release, Changes: append(appChanges(before, a), changes...)}
-	isNew := !release.SameReplicas(basis) || a.TargetRelease == 0
 	keepsPrepared := !isNew && basis.Prepared
 	restoresPrepared := from.restores != nil && from.restores.Prepared
 	release.Prepared = keepsPrepared || restoresPrepared

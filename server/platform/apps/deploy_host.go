@@ -45,3 +45,10 @@ func leavesReleaseAlone(in *model.DeployAppInput) bool {
 	changesEnv := len(in.Env)+len(in.RemoveEnv) > 0
 	return !in.Replace && len(in.Reset) == 0 && !changesEnv && base.SameJSON(in.AppSettings, model.AppSettings{})
 }
+
+// changesOnlyHostsOrBackups reports whether an input has domains or settings of backups, and says nothing about replicas.
+// Such an input is no request to start a stopped app.
+func changesOnlyHostsOrBackups(in *model.DeployAppInput) bool {
+	hasEither := len(in.Hosts)+len(in.RemoveHosts) > 0 || !base.SameJSON(in.BackupSettings, model.BackupSettings{})
+	return hasEither && in.Replicas == nil && leavesReleaseAlone(in)
+}

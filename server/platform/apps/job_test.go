@@ -141,7 +141,7 @@ func TestJob_WithAnImage(t *testing.T) {
 		s.PutOCI(t, "tools", "1", runtime.GOARCH)
 		in := fixture.TidyJob("")
 		in.Project, in.App, in.Image, in.Secrets = "shop", "", "tools", []string{"token"}
-		_, _, err := s.Jobs.Create(fixture.Ctx, in, true)
+		_, _, err := s.Jobs.Create(fixture.Ctx, model.CreateJobInput{Job: in, Replace: true})
 		fixture.WantText(t, err, "muster secret set shop/token")
 		if _, err := s.Apps.SetSecret(fixture.Ctx, model.SetSecretInput{Name: "shop/token", Generate: true}); err != nil {
 			t.Fatal(err)
@@ -191,7 +191,7 @@ func TestJob_BadInput(t *testing.T) {
 		} {
 			in := fixture.TidyJob("")
 			change(&in)
-			_, _, err := s.Jobs.Create(fixture.Ctx, in, false)
+			_, _, err := s.Jobs.Create(fixture.Ctx, model.CreateJobInput{Job: in})
 			fixture.WantText(t, err, text)
 		}
 		_, _, err := s.Jobs.Remove(fixture.Ctx, "tidy")

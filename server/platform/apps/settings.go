@@ -3,9 +3,6 @@ package apps
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"reflect"
 	"time"
 
@@ -48,24 +45,16 @@ func settingsVersion(v View, a *model.App) string {
 	return versionOfSettings(v, a, baseRelease(v, a))
 }
 
-func versionOfSettings(v View, a *model.App, base *model.Release) string {
-	text, _ := json.Marshal([]any{base.ID, a.Desired, givenSettings(a, base), hosts.InputsOf(v, a.ID)}) // cannot fail
-	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:12])
+func versionOfSettings(v View, a *model.App, release *model.Release) string {
+	return base.SettingsVersion(release.ID, a.Desired, givenSettings(a, release), hosts.InputsOf(v, a.ID))
 }
 
 // checkVersion refuses an input that was made for other settings than those of a, which may be nil.
 func checkVersion(v View, a *model.App, in *model.DeployAppInput) error {
-	switch name := model.AppPath(in.Project, in.Name); {
-	case in.IfVersion == "" || in.IfVersion == settingsVersion(v, a):
+	if in.IfVersion == "" {
 		return nil
-	case a == nil:
-		return model.Errorf(model.Conflict, "the app %s no longer exists: deploy it as a new app", name)
-	case in.IfVersion == model.NoSettingsVersion:
-		return model.Errorf(model.Conflict, "the app %s exists: choose another name, or change its settings", name)
-	default:
-		return model.Errorf(model.Conflict, "the settings of %s have changed meanwhile: review the plan again", name)
 	}
+	return model.CheckVersion("the app "+model.AppPath(in.Project, in.Name), in.IfVersion, settingsVersion(v, a))
 }
 
 func givenSettings(a *model.App, base *model.Release) map[string]any {

@@ -203,7 +203,7 @@ func TestCopy_ItsNameGivesNoAppByAccident(t *testing.T) {
 		s.AwaitTry("gone")
 		var job model.JobInput
 		job.Name, job.Project, job.Image, job.Command = "tidy", "try", model.DefaultImage, []string{"tidy"}
-		_, _, err := s.Jobs.Create(fixture.Ctx, job, false)
+		_, _, err := s.Jobs.Create(fixture.Ctx, model.CreateJobInput{Job: job})
 		s.Has(err, "the copy try of shop was removed")
 		in := fixture.WebApp(1)
 		in.Project = "Try"

@@ -14,17 +14,17 @@ import (
 
 const keylessConsole = "the server runs with --keyless, so everyone who reaches the domain would control the cluster"
 
-// SetConsole gives console and API a host, or none if name is empty. A nil allowFrom keeps the former networks.
-// CONFLICT: the server requires no keys, or an app has the name.
-func (r *Area) SetConsole(ctx context.Context, name string, allowFrom []string) (*model.Host, int64, error) {
+// SetConsole gives console and API a host, or none. CONFLICT: the server requires no keys, or an app has the name.
+func (r *Area) SetConsole(ctx context.Context, in model.SetConsoleHostInput) (*model.Host, int64, error) {
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, err
 	}
-	allowFrom, err := normalizeNetworks(allowFrom)
+	allowFrom, err := normalizeNetworks(in.AllowFrom)
 	if err != nil {
 		return nil, 0, model.InvalidField("allowFrom", "%v", err)
 	}
-	if name, err = r.checkConsoleName(name); err != nil {
+	name, err := r.checkConsoleName(in.Name)
+	if err != nil {
 		return nil, 0, err
 	}
 	var h *model.Host
@@ -34,6 +34,9 @@ func (r *Area) SetConsole(ctx context.Context, name string, allowFrom []string) 
 			if before.Name != name {
 				storedHosts.Delete(v, w, before.Name, "removed from the console")
 			}
+		}
+		if err := checkVersion(v, "the domain of the console", before, in.IfVersion); err != nil {
+			return err
 		}
 		if name == "" {
 			return nil

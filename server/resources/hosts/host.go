@@ -108,6 +108,12 @@ func applyTo(
 	}
 	for _, given := range in.Hosts {
 		before := own[given.Host]
+		if err := checkVersion(v, "the domain "+given.Host, before, given.IfVersion); err != nil {
+			return nil, err
+		}
+		if err := checkKeptLogins(before, given); err != nil {
+			return nil, err
+		}
 		h, secrets := mergeHost(v, unshielded(before), given, in.Replace)
 		h.AppID, h.AppName = o.id, o.name
 		if err := applyWaiver(unshielded(before), h, given, in.Replace); err != nil {
@@ -166,7 +172,10 @@ func mergeHost(v View, before *model.Host, given model.HostInput, replace bool) 
 	if given.Logins != nil {
 		secrets.Users = map[string]string{}
 		for _, login := range given.Logins {
-			user, hash, _ := strings.Cut(login, ":")
+			user, hash, hasPassword := strings.Cut(login, ":")
+			if !hasPassword {
+				hash = secretsOf(v, given.Host).Users[user]
+			}
 			secrets.Users[user] = hash
 		}
 	}

@@ -175,7 +175,7 @@ func TestHosts_OfTheConsole(t *testing.T) {
 	withBothOwners(t, func(t *testing.T, f owners) {
 		set := func(name string, allowed ...string) error {
 			defer f.Wait(time.Second)
-			_, _, err := f.Hosts.SetConsole(fixture.Ctx, name, allowed)
+			_, _, err := f.Hosts.SetConsole(fixture.Ctx, model.SetConsoleHostInput{Name: name, AllowFrom: allowed})
 			return err
 		}
 		f.GiveHost("web", "shop.internal/app")

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/internal/text/lazy"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 )
 
 const (
@@ -198,13 +199,14 @@ func hashLogins(logins []string, stored map[string]string) ([]string, error) {
 	hashed := slices.Clone(logins)
 	seen := map[string]bool{}
 	for k, login := range logins {
-		user, password, _ := strings.Cut(login, ":")
+		user, password, hasPassword := strings.Cut(login, ":")
 		cost, noBcrypt := bcrypt.Cost([]byte(password))
 		switch {
-		case !userPattern().MatchString(user) || password == "":
+		case !userPattern().MatchString(user), hasPassword && password == "":
 			return nil, fmt.Errorf("login %d does not have the form USER:PASSWORD", k+1)
 		case seen[user]:
 			return nil, fmt.Errorf("the user %s is given twice", user)
+		case !hasPassword: // see checkKeptLogins
 		case noBcrypt == nil && cost <= maxHashCost:
 		case hashPattern.MatchString(password):
 			return nil, fmt.Errorf("the hash of %s is not bcrypt with a cost of up to %d; "+
@@ -223,6 +225,17 @@ func hashLogins(logins []string, stored map[string]string) ([]string, error) {
 		seen[user] = true
 	}
 	return hashed, nil
+}
+
+// checkKeptLogins refuses a user without a password, unless the present host, which may be nil, has that user. The
+// error does not quote the login, which may be a password.
+func checkKeptLogins(present *model.Host, given model.HostInput) error {
+	for k, login := range given.Logins {
+		if !strings.Contains(login, ":") && !slices.Contains(base.ValueOrZero(present).Users, login) {
+			return model.InvalidField("hosts", "login %d does not have the form USER:PASSWORD", k+1)
+		}
+	}
+	return nil
 }
 
 func valueOr[T any](given *T, former T) T { return *cmp.Or(given, &former) }

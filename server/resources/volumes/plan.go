@@ -16,7 +16,7 @@ type Review struct {
 	app           *model.App // after the change
 	release       *model.Release
 	before, after []replicaMount
-	filesBefore   []model.FileMount
+	runtimeBefore model.Runtime
 	wasIdle       bool
 	running       []replicaMount // those of the current release, or else of the first one unless it has failed
 	formerCount   int            // of replicas
@@ -68,7 +68,7 @@ func ReviewChange(v View, before, a *model.App, release *model.Release) *Review 
 		if current := v.Release(a.ID, cmp.Or(before.CurrentRelease, before.TargetRelease)); current != nil {
 			c.running = replicaMounts(before, current)
 		}
-		c.filesBefore = former.Spec.Runtime.FilesAndSecrets()
+		c.runtimeBefore = former.Spec.Runtime
 	}
 	for _, m := range c.after {
 		c.reviewMount(m)
@@ -94,7 +94,10 @@ func ReviewChange(v View, before, a *model.App, release *model.Release) *Review 
 	if before == nil {
 		c.warnOfPredecessor()
 	}
-	c.warnOfUnmountedFiles()
+	had, has := c.runtimeBefore, release.Spec.Runtime
+	c.warnOfUnmountedFiles("--mount-file", model.Runtime{MountFiles: had.MountFiles}, len(has.MountFiles))
+	c.warnOfUnmountedFiles("--secret-file", model.Runtime{Secrets: had.Secrets}, len(has.Secrets))
+	c.warnOfUnmountedFiles("--secret", model.Runtime{NamedSecrets: had.NamedSecrets}, len(has.NamedSecrets))
 	c.warnOfEndedBackups()
 	c.warnOfMigration()
 	return c

@@ -209,7 +209,7 @@ func hasFileAt(files []model.FileMount, p string) bool {
 // warnOfHidingFile warns of a new mounted file inside of a mount that stays.
 func (c *Review) warnOfHidingFile(m model.FileMount) {
 	below, ok := mountAt(c.before, m.Path)
-	if !ok || hasFileAt(c.filesBefore, m.Path) || !c.keepsData(below) {
+	if !ok || hasFileAt(c.runtimeBefore.FilesAndSecrets(), m.Path) || !c.keepsData(below) {
 		return
 	}
 	c.warnOrRefuse(c.holdsLiveData(below), below, model.Warning{
@@ -219,12 +219,13 @@ func (c *Review) warnOfHidingFile(m model.FileMount) {
 	})
 }
 
-// warnOfUnmountedFiles warns when a deployment lists only some of the files. An empty list is deliberate.
-func (c *Review) warnOfUnmountedFiles() {
+// warnOfUnmountedFiles warns when a deployment lists only some of the files that a flag has given before. An empty list
+// is deliberate.
+func (c *Review) warnOfUnmountedFiles(flag string, before model.Runtime, listed int) {
 	files := c.release.Spec.Runtime.FilesAndSecrets()
 	var paths []string
-	for _, m := range c.filesBefore {
-		if len(files) > 0 && !hasFileAt(files, m.Path) {
+	for _, m := range before.FilesAndSecrets() {
+		if listed > 0 && !hasFileAt(files, m.Path) {
 			paths = append(paths, m.Path)
 		}
 	}
@@ -232,7 +233,7 @@ func (c *Review) warnOfUnmountedFiles() {
 		c.warn(model.Warning{
 			Code:    model.WarnFileUnmounted,
 			Message: "the new release no longer mounts " + base.JoinFirst(paths, ", "),
-			Avoid:   "deploy with all files, because --mount-file replaces the whole list",
+			Avoid:   "deploy with all files, because " + flag + " replaces the whole list",
 		})
 	}
 }

@@ -62,7 +62,7 @@ func overwriteKeys(check model.Check, text string) (model.Check, error) {
 	if err != nil {
 		return check, err
 	}
-	check = withoutDefaultTimeout(check)
+	check = check.WithoutDefaultTimeout()
 	check.JSON = maps.Clone(check.JSON)
 	check.Headers = slices.DeleteFunc(slices.Clone(check.Headers), func(header model.CheckHeader) bool {
 		return hasHeader(given, header.Name)
@@ -74,16 +74,6 @@ func overwriteKeys(check model.Check, text string) (model.Check, error) {
 	return check, err
 }
 
-// withoutDefaultTimeout clears a timeout that has its default, which depends on the interval.
-func withoutDefaultTimeout(check model.Check) model.Check {
-	cleared := check
-	cleared.Timeout = 0
-	if cleared.WithDefaults().Timeout == check.Timeout {
-		return cleared
-	}
-	return check
-}
-
 func hasHeader(check model.Check, name string) bool {
 	return slices.ContainsFunc(check.Headers, func(h model.CheckHeader) bool { return strings.EqualFold(h.Name, name) })
 }
@@ -92,8 +82,8 @@ func hasHeader(check model.Check, name string) bool {
 // headers, bodies and JSON fields, which may hold tokens.
 func FormatCheck(check model.Check) string {
 	kind := strings.ToLower(string(check.Kind))
-	check = withoutDefaultTimeout(check.WithDefaults())
-	defaults := withoutDefaultTimeout(model.Check{Name: kind, Kind: check.Kind}.WithDefaults())
+	check = check.WithDefaults().WithoutDefaultTimeout()
+	defaults := model.Check{Name: kind, Kind: check.Kind}.WithDefaults().WithoutDefaultTimeout()
 	keys := []string{"kind=" + kind}
 	for _, rule := range model.CheckKeys() {
 		value := fmt.Sprint(reflect.ValueOf(checkField(&check, rule)).Elem())

@@ -215,6 +215,7 @@ export type UpdateInstanceInput = {
   nesting?: InputMaybe<Scalars['Boolean']['input']>;
   hosts?: InputMaybe<Array<HostInput>>;
   removeHosts?: InputMaybe<Array<Scalars['String']['input']>>;
+  ifVersion?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type StartInstanceInput = {
@@ -488,6 +489,7 @@ export type UpdateServiceInput = {
   labels?: InputMaybe<Scalars['Map']['input']>;
   setLabels?: InputMaybe<Scalars['Map']['input']>;
   removeLabels?: InputMaybe<Array<Scalars['String']['input']>>;
+  ifVersion?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type SetMaintenanceInput = {
@@ -499,6 +501,8 @@ export type SetMaintenanceInput = {
   serviceIds?: InputMaybe<Array<Scalars['ID']['input']>>;
   selector?: InputMaybe<Scalars['Map']['input']>;
   acknowledge?: InputMaybe<Array<Scalars['String']['input']>>;
+  keepEnd?: InputMaybe<Scalars['Boolean']['input']>;
+  ifVersion?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type StartServiceInput = {
@@ -856,6 +860,8 @@ export type JobRunStatus = 'WAITING' | 'RUNNING' | 'SUCCEEDED' | 'FAILED' | 'MIS
 export type CreateJobInput = {
   job: JobInput;
   replace?: InputMaybe<Scalars['Boolean']['input']>;
+  keepEnv?: InputMaybe<Array<Scalars['String']['input']>>;
+  ifVersion?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RunJobInput = {
@@ -1474,6 +1480,7 @@ export type HostInput = {
   sticky?: InputMaybe<Scalars['Boolean']['input']>;
   noCompression?: InputMaybe<Scalars['Boolean']['input']>;
   requestGrace?: InputMaybe<Scalars['Duration']['input']>;
+  ifVersion?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type UntranslatedInput = {
@@ -1505,6 +1512,7 @@ export type RenewHostCertificateInput = {
 export type SetConsoleHostInput = {
   name: Scalars['String']['input'];
   allowFrom?: InputMaybe<Array<Scalars['String']['input']>>;
+  ifVersion?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type Role = 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR' | 'DEPLOYER';
@@ -1762,6 +1770,8 @@ export type AnswerAgentRequestInput = {
   data?: InputMaybe<Scalars['Bytes']['input']>;
   end?: InputMaybe<Scalars['Int64']['input']>;
   ended?: InputMaybe<Scalars['Boolean']['input']>;
+  generation?: InputMaybe<Scalars['Int64']['input']>;
+  firstGeneration?: InputMaybe<Scalars['Int64']['input']>;
   appLog?: InputMaybe<AppLogAnswerInput>;
   code?: InputMaybe<ErrorCode>;
   message?: InputMaybe<Scalars['String']['input']>;

@@ -5,11 +5,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/text/schedule"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
@@ -93,6 +95,45 @@ func inputOf(v View, j *state.Job) (model.JobInput, error) {
 		}
 	}
 	return in, nil
+}
+
+// withKeptEnv adds the values of some variables of a job, which may be nil, to an input that has no new ones for them.
+func withKeptEnv(v View, j *state.Job, in model.JobInput, names []string) (model.JobInput, error) {
+	if len(names) == 0 {
+		return in, nil
+	}
+	stored, err := inputOf(v, cmp.Or(j, &state.Job{}))
+	if err != nil {
+		return in, err
+	}
+	env := model.Map{}
+	for _, name := range names {
+		value, exists := stored.Env[name]
+		if !exists {
+			return in, model.InvalidField("keepEnv", "the job has no variable %.80q; give its value in env", name)
+		}
+		env[name] = value
+	}
+	maps.Copy(env, in.Env)
+	in.Env = env
+	return in, checkInput(in)
+}
+
+// SettingsVersion identifies a job with its settings and the values of its variables.
+func (r *Area) SettingsVersion(job *model.Job) string {
+	v := r.core.View()
+	j := base.ValueOrZero(state.Jobs.Get(v, state.JobKey(job.Path())))
+	j.Job = *job // the settings that the caller has read, which may be older
+	return settingsVersion(v, &j)
+}
+
+// settingsVersion also hashes the random key of the job's log, so that nobody can test guesses of a variable's value.
+func settingsVersion(v View, j *state.Job) string {
+	if j == nil {
+		return model.NoSettingsVersion
+	}
+	env := base.ValueOrZero(state.Jobs.Row(v, j.Key())).Sealed
+	return base.SettingsVersion(j.LogKey, j.JobSettings, string(env))
 }
 
 // hasSettings reports whether a job, which may be nil, is as a complete input describes it.

@@ -14,8 +14,9 @@ import (
 )
 
 // Create creates a job, and pulls its image if the cluster lacks it. CONFLICT: the job exists with other settings, and
-// replace is false; or it would overwrite the files of another project's job.
-func (r *Area) Create(ctx context.Context, given model.JobInput, replace bool) (*model.Job, int64, error) {
+// Replace is false; it lacks the version IfVersion; or it would overwrite the files of another project's job.
+func (r *Area) Create(ctx context.Context, input model.CreateJobInput) (*model.Job, int64, error) {
+	given := input.Job
 	completed, err := completeInput(r.core.ViewFor(ctx), given)
 	if err = cmp.Or(base.RequireAllNodes(ctx), err); err == nil {
 		err = base.RequireProject(ctx, completed.Project)
@@ -36,10 +37,17 @@ func (r *Area) Create(ctx context.Context, given model.JobInput, replace bool) (
 		if err != nil {
 			return err
 		}
-		switch j = state.Jobs.Get(v, state.JobKey(in.Path())); {
+		j = state.Jobs.Get(v, state.JobKey(in.Path()))
+		if err := model.CheckVersion("the job "+in.Path(), input.IfVersion, settingsVersion(v, j)); err != nil {
+			return err
+		}
+		if in, err = withKeptEnv(v, j, in, input.KeepEnv); err != nil {
+			return err
+		}
+		switch {
 		case hasSettings(v, j, in):
 			return nil
-		case j != nil && !replace:
+		case j != nil && !input.Replace:
 			return model.Errorf(model.Conflict,
 				"the job %s exists with other settings: use --replace, or choose another name", j.Path())
 		}

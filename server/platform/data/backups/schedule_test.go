@@ -91,13 +91,13 @@ func TestSchedule_CountsAJobAsAWriter(t *testing.T) {
 		fixture.NoError(t, f.Backups.EnableDaily(fixture.Ctx))
 		f.ApplyRiskyDataApps(t, []string{model.WarnVolumeLeftBehind}, photoUser("proxy", "ro 0s"))
 		fixture.Equal(t, "whether it is covered without the job", false, slices.Contains(backups.Covered(f.View()), "photos"))
-		_, _, err := f.Jobs.Create(fixture.Ctx, model.JobInput{JobSettings: model.JobSettings{
+		_, _, err := f.Jobs.Create(fixture.Ctx, model.CreateJobInput{Job: model.JobInput{JobSettings: model.JobSettings{
 			Project: "shop",
 			Name:    "fetch",
 			Image:   "minimal",
 			Command: []string{"fetch"},
 			Volumes: []model.VolumeMount{{Name: "photos", Path: "/photos"}},
-		}}, false)
+		}}})
 		fixture.NoError(t, err)
 		f.SkipHours(1)
 		fixture.Equal(t, "the backups", 1, len(f.Disks.Backups["photos"]))

@@ -30,7 +30,7 @@ func TestJob_ItsVolumeBelongsToItsProject(t *testing.T) {
 		} {
 			in := dumpJob(c.project, c.mount)
 			in.Name = "second"
-			j, _, err := s.Jobs.Create(fixture.Ctx, in, false)
+			j, _, err := s.Jobs.Create(fixture.Ctx, model.CreateJobInput{Job: in})
 			if err != nil {
 				fixture.WantCode(t, err, model.Code(c.want))
 				continue

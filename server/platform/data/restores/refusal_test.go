@@ -180,7 +180,7 @@ func TestRoot_TakesNoNameOfOtherData(t *testing.T) {
 		f.PutOCI(t, "tool", "1", "amd64", "arm64")
 		job := model.JobSettings{Name: "tidy", Image: "tool", Command: []string{"tidy"}}
 		job.Volumes = []model.VolumeMount{{Name: "dev.root", Path: "/mnt"}}
-		f.refusal("no app or job can mount")(f.Jobs.Create(fixture.Ctx, model.JobInput{JobSettings: job}, false))
+		f.refusal("no app or job can mount")(f.Jobs.Create(fixture.Ctx, model.CreateJobInput{Job: model.JobInput{JobSettings: job}}))
 	})
 }
 

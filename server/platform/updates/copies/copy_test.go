@@ -120,7 +120,7 @@ func TestCopy_RefusesWhatReachesBeyondIt(t *testing.T) {
 			"no alerts":          deploy(func(in *input) { in.Alerts = new(true) }),
 			"without a schedule": deploy(func(in *input) { in.BackupEvery = new(time.Hour) }),
 			"has shop.data":      failure(s.LaunchOneOffWith(fixture.Ctx, "try/web", &oneOff)),
-			"on a schedule":      failure(s.Jobs.Create(fixture.Ctx, job, false)),
+			"on a schedule":      failure(s.Jobs.Create(fixture.Ctx, model.CreateJobInput{Job: job})),
 			"volume export":      failure(s.Backups.BackUpVolume(fixture.Ctx, "try.data")),
 			"stays isolated":     failure(s.Projects.Open(fixture.Ctx, "try")),
 			"muster forward":     failure(s.Projects.Allow(fixture.Ctx, model.AllowProjectInput{Name: "try", Add: []string{"shop"}})),

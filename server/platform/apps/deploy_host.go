@@ -15,6 +15,9 @@ func (r *Area) deploySingleApp(v View, w *Writes, in *model.DeployAppInput, acto
 	if leavesReleaseAlone(in) {
 		return r.deployAtOnce(v, w, project, in, actor)
 	}
+	if err := checkNoHandover(v, v.AppAt(model.AppPath(project, in.Name))); err != nil {
+		return nil, err
+	}
 	update := hosts.BeginUpdate(v, w, hosts.Request{Project: project, Inputs: []*model.DeployAppInput{in}})
 	d, err := r.deployApp(v, w, in, origin{actor: actor})
 	if err != nil {

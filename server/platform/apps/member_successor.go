@@ -93,12 +93,16 @@ func clash(v View, a *model.App, ofA int, b *model.App, ofB int) bool {
 }
 
 // ActiveSuccessor returns the app for which an orphan has to be stopped now, or nil. The orphan returns when no
-// successor has a replica in its way or is about to start one, as after a failure.
+// successor has a replica in its way or is about to start one, as after a failure. It never returns after a successor
+// has taken over, because its code would meet newer data.
 func ActiveSuccessor(v View, orphan *model.App) *model.App {
 	for _, id := range orphan.Member.YieldsTo {
 		a := v.App(id)
 		if a == nil {
 			continue
+		}
+		if hasTakenOver(v, a, orphan) {
+			return a
 		}
 		stillWaits := a.Member.Waits && a.RollsOut()
 		isDue := a.Desired == model.WantRunning && a.Replicas > 0 && !stillWaits && !a.HasCompleted()
@@ -109,6 +113,27 @@ func ActiveSuccessor(v View, orphan *model.App) *model.App {
 			if !s.Gone() && clash(v, a, s.Replica.Release, orphan, orphan.CurrentRelease) {
 				return a
 			}
+		}
+	}
+	return nil
+}
+
+// hasTakenOver reports whether an app has completed a rollout with the files, ports or names of an orphan. A one-shot
+// takes nothing over.
+func hasTakenOver(v View, a, orphan *model.App) bool {
+	return !a.Member.OneShot && clash(v, a, a.CurrentRelease, orphan, orphan.CurrentRelease)
+}
+
+// checkNoHandover refuses to deploy a successor by itself while its predecessor still has the domains. The predecessor
+// would stop, and only an update of the project moves its domains.
+func checkNoHandover(v View, a *model.App) error {
+	if a == nil || a.Member == nil {
+		return nil
+	}
+	for _, orphan := range yieldingTo(v, a) {
+		if !hasTakenOver(v, a, orphan) && orphan.Desired != model.WantTerminated && len(hosts.Of(v, orphan.ID)) > 0 {
+			return model.Errorf(model.Conflict, "%s would stop for %s, and keep its domains: correct the Compose file, "+
+				"and run muster up --prune", orphan.Name, a.Name)
 		}
 	}
 	return nil

@@ -16,13 +16,7 @@ import (
 
 // isRunning reports whether a replica with a command is meant to run.
 func isRunning(s *fixture.Shop, command string) bool {
-	for service := range s.View().Services() {
-		if service.Desired == model.WantRunning && !service.Gone() && !service.Replica.Parked &&
-			service.Command[0] == command {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(replicaCommands(s), command)
 }
 
 // inMigration runs threeTiers, whose update to web2 waits for the command slow.
@@ -431,6 +425,50 @@ func TestMigration_StopsItsWritersWhenItIsRunByHand(t *testing.T) {
 		s.Advance(30 * time.Second)
 		s.Running("web n1")
 	})
+}
+
+// The run of a job has the volumes of its app. The site stays up while the migration waits for the run, even beyond the
+// deadline, and no other run starts until the migration has ended.
+func TestMigration_WaitsForTheJobsOfItsWriters(t *testing.T) {
+	t.Parallel()
+	for _, nextWeb := range []string{"web", "web2"} {
+		fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+			file := func(web, migrate string) model.ApplyProjectInput {
+				in := fixture.ShopFile("web="+web+" migrate:COMPLETED @rows", "migrate="+migrate+" @rows")
+				in.Jobs = []model.JobInput{fixture.TidyJob("@daily")}
+				in.Jobs[0].App = "web"
+				return in
+			}
+			s.Up(file("web", "migrate"))
+			s.RunJob()
+			s.Apply(file(nextWeb, "slow"))
+			s.Advance(8 * time.Minute)
+			s.WantRuns("RUNNING", "")
+			fixture.Equal(t, "whether web and the migration run", []bool{true, false}, []bool{isRunning(s, "web"), isRunning(s, "slow")})
+
+			s.Must(s.Jobs.Cancel(fixture.Ctx, "tidy"))
+			s.Advance(20 * time.Second)
+			s.RunJob()
+			s.Advance(5 * time.Second)
+			s.WantRuns("CANCELLED WAITING", "")
+			fixture.Equal(t, "the replicas", []string{"slow"}, replicaCommands(s))
+
+			s.Acts["slow"] = "exit 0"
+			s.Reach(model.ProjectRunning, "")
+			s.Advance(5 * time.Second)
+			s.WantRuns("CANCELLED RUNNING", "")
+		})
+	}
+}
+
+// replicaCommands returns the programs of the replicas that are meant to run.
+func replicaCommands(s *fixture.Shop) (commands []string) {
+	for service := range s.View().Services() {
+		if service.Replica != nil && service.Desired == model.WantRunning && !service.Gone() && !service.Replica.Parked {
+			commands = append(commands, service.Command[0])
+		}
+	}
+	return commands
 }
 
 // A pruned writer stays until the update has succeeded, but it runs neither during the migration nor on the new schema.

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/claims"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/platform/apps/rollout"
 )
@@ -19,7 +20,8 @@ func StopsFor(v View, writer, migration *model.App, modes ...model.MigrationMode
 	if mode := cmp.Or(modes...); mode != "" {
 		return mode == model.MigrationsStop
 	}
-	running, next := v.Release(writer.ID, writer.CurrentRelease), v.Release(migration.ID, migration.TargetRelease)
+	running := v.Release(writer.ID, cmp.Or(writer.CurrentRelease, writer.TargetRelease))
+	next := v.Release(migration.ID, migration.TargetRelease)
 	if running == nil || next == nil {
 		return false
 	}
@@ -46,9 +48,34 @@ func awaitsCompletion(v View, a, oneShot *model.App) bool {
 // isUnmarkedWriter reports whether an app has to stop for a one-shot although no update has set its Member.Stops. So it
 // is with an app that the update leaves unchanged or prunes, and with a migration that somebody runs by hand.
 func isUnmarkedWriter(v View, a, oneShot *model.App) bool {
-	runs := a.Desired == model.WantRunning && !a.Member.OneShot && len(activeReplicas(v, a)) > 0
+	mayWrite := len(activeReplicas(v, a)) > 0 || len(jobsOf(v, a)) > 0
+	runs := a.Desired == model.WantRunning && !a.Member.OneShot && mayWrite
 	return runs && !a.Member.Stops && awaitsCompletion(v, a, oneShot) &&
 		StopsFor(v, a, oneShot, a.Member.Migrations, oneShot.Member.Migrations)
+}
+
+func jobsOf(v View, a *model.App) []*state.Job {
+	return slices.DeleteFunc(state.JobsIn(v, a.Project), func(j *state.Job) bool { return j.AppID != a.ID })
+}
+
+// findRunningJob returns a job of some apps that has a run in progress, or nil. A run has the volumes of its app.
+func findRunningJob(v View, writers ...*model.App) *state.Job {
+	isRunning := func(run *state.Run) bool { return run.Status == model.RunRunning }
+	for _, a := range writers {
+		for _, j := range jobsOf(v, a) {
+			if slices.ContainsFunc(v.RunsOf(j), isRunning) {
+				return j
+			}
+		}
+	}
+	return nil
+}
+
+// awaitJob lets an app go on serving while its migration waits for the run of a job, which may take long.
+func (o *observedApp) awaitJob(j *state.Job) {
+	o.member.awaits = fmt.Sprintf("its migration waits until the job %s has finished; to end the job, run "+
+		"muster job cancel %s", j.Name, j.Path())
+	o.state.Paused, o.state.Overdue = true, false
 }
 
 // isDueOneShot reports whether an app is a one-shot that has yet to complete its target.
@@ -62,9 +89,14 @@ func (o *observedApp) stopForBeforeDeploy(v View) {
 	a := o.app
 	isDue := a.Desired == model.WantRunning && a.RollsOut() && !o.state.Prepared
 	isPostponed := !o.hasBegun() && (a.Paused || o.member.heldForData || claims.MigrationHolder(v, a) != nil)
-	if isDue && !isPostponed && a.Rollout.Surge == 0 && StopsFor(v, a, a) {
-		o.endReplicas()
+	if !isDue || isPostponed || a.Rollout.Surge > 0 || !StopsFor(v, a, a) {
+		return
 	}
+	if j := findRunningJob(v, a); j != nil && !o.hasBegun() {
+		o.awaitJob(j)
+		return
+	}
+	o.endReplicas()
 }
 
 // stopForMigrations ends the replicas of an app with Member.Stops, and starts none until its migrations have ended. The
@@ -89,10 +121,16 @@ func (o *observedApp) stopForMigrations(v View) {
 	followsBackup := !isMigrating && claims.MigrationHolder(v, a) != nil
 	isPostponed := a.Paused || followsBackup || isHeldWithItsMigrations(v, a) ||
 		claims.IsHeld(v, claims.UseRelease, claims.Project(a.Project))
-	serves := slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return r.Number > 0 && !r.Ending })
-	if isPostponed && serves {
+	hasBegun := isMigrating || a.RollsOut() && o.hasBegun()
+	if isPostponed && !hasBegun {
 		return
 	}
+	stopping := slices.DeleteFunc(members, func(other *model.App) bool { return !other.Member.Stops })
+	if j := findRunningJob(v, stopping...); j != nil && !hasBegun {
+		o.awaitJob(j)
+		return
+	}
+	serves := slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return r.Number > 0 && !r.Ending })
 	if n := findSilentWriter(v, a.Project); n != nil && serves && !isMigrating {
 		o.member.awaits = fmt.Sprintf("its migration waits, because a replica may still run on the silent node %s; "+
 			"if that is off, run muster node remove %[1]s", n.ID)
@@ -133,7 +171,8 @@ func (o *observedApp) findStoppingWriter(v View) *model.App {
 	}
 	isNext := o.member.awaits == "" && !a.Paused
 	for _, other := range projects.MembersOf(v, a.Project) {
-		isStopping := other.Member.Stops && dependsOn(v, other, a) && len(nodesOfWriters(v, other)) > 0
+		isStopping := other.Member.Stops && dependsOn(v, other, a) &&
+			(len(nodesOfWriters(v, other)) > 0 || findRunningJob(v, other) != nil)
 		if isStopping || isNext && isUnmarkedWriter(v, other, a) {
 			return other
 		}

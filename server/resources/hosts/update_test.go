@@ -399,6 +399,31 @@ func TestUpdate_ARenamedServiceReturnsIfItsSuccessorFailsOnlyItsCheck(t *testing
 	})
 }
 
+// After a failed renaming, the old service serves again. Only an update of the project can move its domain. When that
+// has succeeded, the old code never meets the successor's data, although the update has pruned nothing.
+func TestUpdate_TheRepairOfARenamingNeitherClosesTheSiteNorRevivesTheOldService(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web @data | shop.localhost"))
+		s.Acts["broken"] = "fail"
+		s.Apply(composeFile("site=broken @data | shop.localhost"))
+		s.Reach(model.ProjectFailed, "")
+		s.Advance(time.Minute)
+
+		alone := model.DeployAppInput{Project: "shop", Name: "site", AppSettings: model.AppSettings{Command: []string{"site"}}}
+		_, err := s.Apps.DeployApp(fixture.Ctx, alone)
+		fixture.WantCode(t, err, model.Conflict)
+		fixture.Equal(t, "the answer after the refusal", []string{"web"}, visit(s, "shop.localhost"))
+
+		repaired := composeFile("site @data | shop.localhost")
+		repaired.Prune = false
+		s.Up(repaired)
+		fixture.Equal(t, "the answer after the repair", []string{"site"}, visit(s, "shop.localhost"))
+		s.Must(s.Apps.StopApp(fixture.Ctx, model.StopAppInput{ID: "shop/site"}))
+		s.Advance(time.Minute)
+		s.Running("")
+	})
+}
+
 // The file gives the domain of a pruned proxy to web. A request that leaves web out must not take the site down.
 func TestUpdate_OfAnotherServiceDoesNotPruneTheOwnerOfADomain(t *testing.T) {
 	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {

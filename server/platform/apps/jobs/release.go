@@ -135,6 +135,8 @@ func checkRollout(v View, a *model.App, target *model.Release, isScheduled bool)
 	switch {
 	case a.Member != nil && apps.ActiveSuccessor(v, a) != nil:
 		return errors.New("its app has stopped for " + apps.ActiveSuccessor(v, a).Name)
+	case a.Member != nil && a.Member.Stops && !a.RollsOut():
+		return errors.New("its app has stopped for a migration")
 	case !a.RollsOut() || a.Desired != model.WantRunning:
 	case apps.CheckBackedUp(v, a, target.Number) != nil:
 		return fmt.Errorf("release %d of its app waits for a backup", target.Number)

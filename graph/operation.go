@@ -38,3 +38,7 @@ func projectOrAll(project *string) string {
 	}
 	return *project
 }
+
+func (r *queryResolver) PlanMutation(ctx context.Context, name string, input map[string]any) ([]string, error) {
+	return r.registry.Previews.Describe(ctx, name, input)
+}

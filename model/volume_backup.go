@@ -268,6 +268,8 @@ type RestoreVolumeInput struct {
 	EvenIfServing bool `json:"evenIfServing,omitzero"`
 	// IfSameInstance refuses to give a persistent instance the backup of an earlier one with the same volume name.
 	IfSameInstance bool `json:"ifSameInstance,omitzero"`
+	// IfNew refuses the restore if a volume has the name of the restored one.
+	IfNew bool `json:"ifNew,omitzero"`
 }
 
 // Validate refuses invalid input.

@@ -80,6 +80,7 @@ type Summary struct {
 	Reason string
 
 	NodeID     NodeID
+	NodeUID    NodeUID
 	InstanceID InstanceID
 	AppID      AppID
 	Image      string

@@ -45,7 +45,10 @@ func deployerCalls() map[string][]string {
 			`rehearsal(id: "$project.1")`, `rehearsals(project: "$project")`, `rehearsalLog(id: "$project.1")`,
 			`planApp(input: {name: "web", project: "$project", env: {A: "b"}})`, `planRollback(input: {id: "$app", release: 1})`,
 			`planProject(input: ` + wholeProject + `)`, `planCompose(input: ` + pasted + `)`,
-			`planAppRemoval(input: {id: "$app"})`,
+			`planAppRemoval(input: {id: "$app"})`, `planMutation(name: "removeApp", input: {id: "$app"})`,
+			`planMutation(name: "removeProject", input: {name: "$project"})`,
+			`planMutation(name: "removeVolume", input: {name: "$project.data"})`,
+			`planMutation(name: "restoreVolume", input: {name: "$project.data", stopApps: true})`,
 			`planProjectRollback(input: {name: "$project", version: 1})`, `planProjectRemoval(input: {name: "$project"})`,
 		},
 		"subscription": {

@@ -114,6 +114,7 @@ func queries() map[string]rule {
 		"planProjectRemoval":  none(admin+operator, plain(`planProjectRemoval(input: {name: "none"}) { version }`)),
 		"appSettings":         none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`appSettings(id: "none") { version }`)),
 		"planAppRemoval":      none(admin+operator, plain(`planAppRemoval(input: {id: "none"}) { release }`)),
+		"planMutation":        only(admin+operator+scopedOperator, plain(`planMutation(name: "removeSecret", input: {name: "none"})`)),
 		"planRollback":        none(admin+operator, plain(`planRollback(input: {id: "none"}) { release }`)),
 		"parseVariables":      only(admin+operator+scopedOperator, plain(`parseVariables(text: "A=b") { notes }`)),
 		"planApp":             only(admin+operator, plain(`planApp(input: {name: "planned", command: ["x"]}) { release }`)),

@@ -22,6 +22,7 @@ import (
 	"github.com/muster-cloud/muster/server/insight"
 	"github.com/muster-cloud/muster/server/insight/links"
 	"github.com/muster-cloud/muster/server/insight/operations"
+	"github.com/muster-cloud/muster/server/insight/previews"
 	"github.com/muster-cloud/muster/server/platform/alerts"
 	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/platform/apps/jobs"
@@ -74,6 +75,7 @@ type Registry struct {
 	Rehearsals *rehearsals.Area
 	Following  *following.Area
 	Operations *operations.Area
+	Previews   *previews.Area
 
 	Subscriptions *subscriptions.Area
 }
@@ -199,6 +201,7 @@ func (r *Registry) connectProjectAreas(c *base.Core) {
 	})
 	r.Backups.Connect(backups.Parts{Moves: r.Moves, Restores: r.Restores, Tests: tests})
 	r.Following = following.New(c, following.Areas{Catalog: r.Catalog, Backups: r.Backups, Rehearsals: r.Rehearsals})
+	r.Previews = previews.New(c, r.Restores)
 	r.Operations = operations.New(c, operations.Areas{
 		Fleet:      r.Fleet,
 		Apps:       r.Apps,

@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/effects"
 )
 
 const servesUnseen = "its visitors are still served, but the agent of its node is silent"
@@ -230,10 +231,10 @@ func (w answer) releases(a *model.App, sick bool) {
 		} else if a.CurrentRelease > 0 {
 			w.changeApp(a, fmt.Sprintf("Stay on release %d", a.CurrentRelease), "restart",
 				"deploy a corrected release, or make the running release the latest again: %s",
-				"the replicas of "+w.Name+" are replaced by identical ones, as in a rollout")
+				effects.RestartApp(w.View, a).String())
 		} else {
 			w.changeApp(a, "Remove "+w.Name, "remove", "fix the cause and deploy again, or remove the app: %s",
-				"app "+w.Name+" is deleted with its releases; volumes stay")
+				effects.RemoveApp(w.View, a).String())
 		}
 	case w.awaitsFrontPage(a):
 		w.adviseOnFrontPage(a)

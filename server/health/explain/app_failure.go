@@ -8,6 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/effects"
 )
 
 // recentUpdate is the time after an update in which a new failure may come from it.
@@ -47,7 +48,7 @@ func (w answer) adviseOnFailingReplicas(app *model.App) {
 	afterKnownFixes := slices.IndexFunc(w.Remedies, func(other *model.Remedy) bool { return other.Object != "" })
 	w.Remedies = slices.Insert(w.Remedies, max(afterKnownFixes, 0), &log)
 	w.changeApp(app, "Restart "+w.Name, "restart", "replace its replicas: %s",
-		"the replicas of "+w.Name+" are replaced by identical ones, as in a rollout")
+		effects.RestartApp(w.View, app).String())
 	hasEarlierRelease := app.PreviousRelease > 0 && app.PreviousRelease < app.CurrentRelease // a later one was rolled back
 	if hasEarlierRelease && w.followsUpdate(app) {
 		w.adviseRollback(app, app.PreviousRelease, "or return to the previous release: %s")
@@ -78,7 +79,7 @@ func (w answer) adviseRollback(app *model.App, release int, text string) {
 		return
 	}
 	w.changeApp(app, fmt.Sprintf("Roll back to release %d", release), "rollback", text,
-		fmt.Sprintf("the replicas of %s are replaced by those of release %d", w.Name, release))
+		effects.RollbackApp(app, release).String())
 }
 
 // adviseOnDamagedData names the newest backups of an app that fails without an update. These remedies have no mutation,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/effects"
 	"github.com/muster-cloud/muster/server/health/externaluse"
 )
 
@@ -29,7 +30,7 @@ func (w answer) adviseOnLostConnections(apps ...*model.App) {
 			Text:     "restart it: muster app restart " + path,
 			Command:  "muster app restart " + path,
 			Mutation: Mutation("restartApp", "id", app.ID),
-			Affects:  "the replicas of " + path + " are replaced by identical ones, as in a rollout",
+			Affects:  effects.RestartApp(w.View, app).String(),
 		})
 	}
 }

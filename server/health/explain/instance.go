@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/effects"
 )
 
 // Instance explains an instance.
@@ -148,14 +149,13 @@ func (w answer) terminate(i *model.Instance, text string) {
 	if i.Protected {
 		return
 	}
-	effect := "its disk is deleted; volumes stay"
 	if i.Root != nil {
-		text, effect = "or terminate it, which keeps its root volume: %s", "its root and its other volumes stay"
+		text = "or terminate it, which keeps its root volume: %s"
 	}
 	w.advise(model.Remedy{
 		Title: "Terminate " + i.Name, Text: text,
 		Command: "muster instance terminate " + string(i.ID), Mutation: Mutation("terminateInstance", "id", i.ID),
-		Affects: fmt.Sprintf("instance %s is terminated with its services, and %s", label(i.ID, i.Name), effect),
+		Affects: effects.TerminateInstance(w.View, i).String(),
 	})
 }
 
@@ -281,13 +281,8 @@ func (w answer) adviseCheckOfMounts(i *model.Instance, start model.Remedy) {
 		Text:    "compare its mounts with the volumes that exist, and correct them with muster instance update: %s",
 		Command: "muster volume list",
 	})
-	var mounts []string
-	for _, m := range i.Volumes {
-		mounts = append(mounts, m.FlagValue())
-	}
 	start.Text = "if they are right, start it: %s"
-	start.Affects = "instance " + i.Name + " starts with the mounts of the server's backup, which may be outdated: " +
-		some(mounts)
+	start.Affects = effects.StartInstance(i).String()
 	w.advise(start)
 }
 

@@ -2,7 +2,6 @@ package explain
 
 import (
 	"fmt"
-	"path"
 	"slices"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/effects"
 )
 
 // Node explains a node.
@@ -48,6 +48,9 @@ func (e Explainer) Node(n *model.Node) *model.Why {
 	switch {
 	case !n.Live():
 	case n.Drain != nil:
+		if n.Drain.Removes {
+			w.because("it is removed as soon as its replicas have moved, unless you uncordon it")
+		}
 		w.because("a drain began at %s; it accepts no new instances", n.Drain.Since.Format(time.RFC3339))
 		if n.Drain.DataFailure != "" {
 			w.because("%s", n.Drain.DataFailure)
@@ -166,8 +169,7 @@ func (w answer) removeNode(n *model.Node) {
 	w.advise(model.Remedy{
 		Title: "Remove " + string(n.ID), Text: "if the machine will not return: %s",
 		Command: "muster node remove --force " + string(n.ID), Mutation: Mutation("removeNode", "id", n.ID),
-		Affects: fmt.Sprintf("node %s leaves the cluster and needs a new token to join again%s",
-			n.ID, w.instancesOn(n, "; these instances are lost: ")),
+		Affects: effects.RemoveNode(w.View, n, false).String(),
 	})
 }
 
@@ -176,8 +178,7 @@ func (w answer) instancesOn(n *model.Node, prefix string) string {
 	var names []string
 	for i := range w.View.InstancesOn(n.UID) {
 		if i.Status != model.Terminated {
-			project, _ := path.Split(i.AppPath)
-			names = append(names, project+i.Name)
+			names = append(names, effects.InstanceName(i))
 		}
 	}
 	if len(names) == 0 {
@@ -249,7 +250,6 @@ func (w answer) drain(n *model.Node) {
 	w.advise(model.Remedy{
 		Title: "Drain " + string(n.ID), Text: "or move its replicas to other nodes: %s",
 		Command: "muster node drain " + string(n.ID), Mutation: Mutation("drainNode", "id", n.ID),
-		Affects: fmt.Sprintf("node %s gets no new instances, and replicas of apps move away%s",
-			n.ID, w.instancesOn(n, "; it runs ")),
+		Affects: effects.DrainNode(n).String() + w.instancesOn(n, "; it runs "),
 	})
 }

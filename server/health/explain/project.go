@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/effects"
 )
 
 // Project explains a project by its apps, which are in the order of their dependencies. id is its id in the change log.
@@ -121,9 +122,7 @@ func (w answer) adviseOnLostNode(apps ...*model.App) {
 				Text:     "if its node or disk will not return: %s",
 				Command:  "muster project recover " + name,
 				Mutation: Mutation("recoverProject", "name", name),
-				Affects: "the lost apps of " + name + " start on another node, without what they wrote after their " +
-					"last backups; keep a lost node off until it can reach the server, " +
-					"or it may run the apps a second time",
+				Affects:  effects.RecoverProject(name).String(),
 			})
 			return
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/redact"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/effects"
 	"github.com/muster-cloud/muster/server/health/feedname"
 )
 
@@ -116,7 +117,7 @@ func (w answer) service(s *model.Service) {
 		w.follow("--service", string(s.ID))
 	case model.ServiceStopped, model.ServiceStopping:
 		w.because("%s", stoppedBecause(s))
-		w.change(s, "start", "start it: %s", "")
+		w.change(s, "start", "start it: %s", nil)
 	case model.ServiceRestarting:
 		w.because("%s", orNothing(s.StatusReason))
 		w.crashes(s)
@@ -128,7 +129,7 @@ func (w answer) service(s *model.Service) {
 		w.because("its process and its node port stay unchanged until you decide; until then it is not in the " +
 			"discovery feed")
 		w.adopt(s.InstanceID, "manage it again, with its instance: %s")
-		w.change(s, "remove", "or remove it: %s", "is stopped and deleted")
+		w.change(s, "remove", "or remove it: %s", effects.RemoveService(s))
 	case model.ServiceLost:
 		w.because("%s", orNothing(s.StatusReason))
 		w.adviseNodeReturn(w.View.AnyInstance(s.InstanceID), "deploy it again")
@@ -138,20 +139,16 @@ func (w answer) service(s *model.Service) {
 			w.because("its process exited with status %d", *s.ExitCode)
 		}
 		w.looks(s)
-		w.change(s, "restart", "correct the cause, then restart it: %s", "")
+		w.change(s, "restart", "correct the cause, then restart it: %s", nil)
 	}
 }
 
-// change advises to start, stop, restart or remove a service. effect says what is lost, if anything is.
-func (w answer) change(s *model.Service, verb, text, effect string) {
-	r := model.Remedy{
-		Title: strings.ToUpper(verb[:1]) + verb[1:] + " " + s.Name, Text: text,
+// change advises to start, stop, restart or remove a service. affects says what is lost, if anything is.
+func (w answer) change(s *model.Service, verb, text string, affects effects.Sentences) {
+	w.advise(model.Remedy{
+		Title: strings.ToUpper(verb[:1]) + verb[1:] + " " + s.Name, Text: text, Affects: affects.String(),
 		Command: "muster service " + verb + " " + string(s.ID), Mutation: Mutation(verb+"Service", "id", s.ID),
-	}
-	if effect != "" {
-		r.Affects = fmt.Sprintf("service %s %s", label(s.ID, s.Name), effect)
-	}
-	w.advise(r)
+	})
 }
 
 // crashes explains a service that its restart policy starts again and again.
@@ -160,7 +157,7 @@ func (w answer) crashes(s *model.Service) {
 		phrase.Restart(s.Restart), phrase.Counted(s.Restarts, "time"))
 	w.looks(s)
 	if s.Replica == nil {
-		w.change(s, "stop", "stop it until you have corrected the cause: %s", "stays stopped until you start it")
+		w.change(s, "stop", "stop it until you have corrected the cause: %s", effects.StopService(s))
 	}
 }
 
@@ -214,7 +211,7 @@ func (w answer) runs(s *model.Service) {
 	if reason == s.HealthReason && s.ReasonCode() == model.BecauseNoNodePort {
 		w.because("%s", reason)
 		w.advise(model.Remedy{Title: "Repair the node", Text: "correct the cause on its node, which keeps retrying"})
-		w.change(s, "remove", "or remove it, and deploy it with another --publish: %s", "is stopped and deleted")
+		w.change(s, "remove", "or remove it, and deploy it with another --publish: %s", effects.RemoveService(s))
 	}
 	found := map[string]model.CheckResult{}
 	for _, r := range w.Facts.CheckResults(s) {
@@ -308,7 +305,7 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 		})
 	}
 	if !s.Announced && r.Status == model.CheckCritical {
-		w.change(s, "restart", "or restart it: %s", "is stopped and started again")
+		w.change(s, "restart", "or restart it: %s", effects.RestartService(s))
 	}
 }
 

@@ -78,7 +78,7 @@ func (s *surveyor) external(service *model.Service) {
 	}
 	summary.Unchecked = isOKWithoutChecks(service, summary.Severity)
 	if n := s.View.NodeByUID(service.External.NodeUID); n != nil && n.Live() {
-		summary.NodeID = n.ID
+		summary.NodeID, summary.NodeUID = n.ID, n.UID
 	}
 	if summary.Severity != model.SeverityOK {
 		summary.Reason = cmp.Or(s.ServiceReason(service, summary.Severity), s.serviceReason(service))

@@ -79,7 +79,7 @@ func (s *surveyor) instance(i *model.Instance) {
 		CPUPercent: i.CPULimit, MemoryMB: i.MemLimitMB,
 	}
 	if n != nil {
-		o.NodeID = n.ID
+		o.NodeID, o.NodeUID = n.ID, n.UID
 	}
 	if i.Status != model.Running {
 		o.Reason = i.StatusReason
@@ -108,7 +108,7 @@ func (s *surveyor) instance(i *model.Instance) {
 func (s *surveyor) service(v *model.Service, i *model.Instance, n *model.Node, in *model.Summary) *model.Summary {
 	o := &model.Summary{
 		Verdict: s.serviceVerdict(v, i, n), Kind: model.KindService, ID: string(v.ID), Name: v.Name,
-		NodeID: in.NodeID, InstanceID: i.ID, Image: i.BaseImage, Count: v.Restarts,
+		NodeID: in.NodeID, NodeUID: in.NodeUID, InstanceID: i.ID, Image: i.BaseImage, Count: v.Restarts,
 	}
 	if v.Replica != nil {
 		o.AppID, o.Release = v.Replica.AppID, v.Replica.Release

@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/effects"
 )
 
 // Volume explains a volume by its problems among those of the cluster. lost says what has happened to it, if it is on
@@ -112,7 +113,7 @@ func (w answer) adviseOnMissingVolume(n *model.Node, c model.NodeCondition) {
 			Text:     "if you have replaced its directory on purpose, and that has the newest files: %s",
 			Command:  "muster volume accept " + c.Object + " --node " + string(n.ID),
 			Mutation: Mutation("acceptVolume", "name", c.Object, "nodeId", n.ID),
-			Affects:  "apps and backups use that directory in place of the previous data of " + c.Object,
+			Affects:  effects.AcceptVolume(c.Object).String(),
 		})
 	}
 }

@@ -19,22 +19,13 @@ func (r *Area) Cancel(ctx context.Context, id string, acknowledge ...string) (*m
 	if err := model.CheckAcknowledge(acknowledge); err != nil {
 		return nil, 0, err
 	}
-	if err := model.CheckText("id", id, model.MaxReasonBytes); err != nil {
-		return nil, 0, err
-	}
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, err
 	}
 	v := r.core.ViewFor(ctx)
-	all := claims.List(v, "")
-	k := slices.IndexFunc(all, func(o *claims.Operation) bool { return strings.EqualFold(o.ID, id) && IsVisible(v, o) })
-	if k < 0 {
-		return nil, 0, model.Errorf(model.NotFound, "no operation %.120q is in progress: see muster operations",
-			model.Redacted(id))
-	}
-	o := all[k]
-	if o.CancelCommand == "" {
-		return nil, 0, model.Errorf(model.Conflict, "%s, and %s", o.Summary, whyNotCancelled(v, o))
+	o, err := findCancellable(v, id)
+	if err != nil {
+		return nil, 0, err
 	}
 	revision, err := r.cancel(ctx, v, o, acknowledge)
 	if refusal, ok := errors.AsType[*model.Error](err); ok && refusal.Field == model.InterruptMigrationField {
@@ -44,6 +35,32 @@ func (r *Area) Cancel(ctx context.Context, id string, acknowledge ...string) (*m
 		return nil, 0, err
 	}
 	return &o.Operation, revision, nil
+}
+
+func findCancellable(v state.View, id string) (*claims.Operation, error) {
+	if err := model.CheckText("id", id, model.MaxReasonBytes); err != nil {
+		return nil, err
+	}
+	all := claims.List(v, "")
+	k := slices.IndexFunc(all, func(o *claims.Operation) bool { return strings.EqualFold(o.ID, id) && IsVisible(v, o) })
+	if k < 0 {
+		return nil, model.Errorf(model.NotFound, "no operation %.120q is in progress: see muster operations",
+			model.Redacted(id))
+	}
+	o := all[k]
+	if o.CancelCommand == "" {
+		return nil, model.Errorf(model.Conflict, "%s, and %s", o.Summary, whyNotCancelled(v, o))
+	}
+	return o, nil
+}
+
+// DescribeCancellation returns sentences that say what Cancel would do. Its errors are those of Cancel.
+func DescribeCancellation(v state.View, id string) ([]string, error) {
+	o, err := findCancellable(v, id)
+	if err != nil {
+		return nil, err
+	}
+	return []string{"this operation ends: " + o.Summary, "that has the same effect as " + o.CancelCommand}, nil
 }
 
 func adviseOnInterruption(command string) string {

@@ -117,7 +117,8 @@ func mergeInput(v View, in model.AddAlertTargetInput, scheme string) (*target, e
 	case before == nil && len(allTargets(v)) >= maxTargets:
 		return nil, model.Errorf(model.Limit, "a cluster has at most %d targets: remove one", maxTargets)
 	case before != nil && !in.Replace:
-		return nil, model.Errorf(model.Conflict, "the target %s exists: use another name, or --replace", in.Name)
+		return nil, model.Errorf(model.Conflict, "the target %s exists: use another name, or --replace", in.Name).
+			WithConsent(model.ReplaceConsent("the alert target " + in.Name))
 	case before != nil && before.isHeartbeat() != t.isHeartbeat():
 		return nil, model.Errorf(model.Conflict, "the target %s gets alerts: give the heartbeat another name", in.Name)
 	case t.isHeartbeat() && !notify.IsHTTP(scheme):

@@ -3,6 +3,7 @@ package apps
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
@@ -10,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/fleet"
+	"github.com/muster-cloud/muster/server/health/effects"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
@@ -193,7 +195,7 @@ func (r *Area) RetireNode(ctx context.Context, id string, acknowledge ...string)
 			i := v.Instance(m.Instance)
 			isReplica := i != nil && base.ReplicaIn(v, i) != nil
 			if isReplica && m.Action == model.MoveStay {
-				stuck = append(stuck, strings.TrimSuffix(m.Name+": "+m.Reason, ": "))
+				stuck = append(stuck, strings.TrimSuffix(effects.InstanceName(i)+": "+m.Reason, ": "))
 			}
 		}
 		awaited := func(i *model.Instance) bool {
@@ -209,9 +211,9 @@ func (r *Area) RetireNode(ctx context.Context, id string, acknowledge ...string)
 		case n.Status != model.Healthy || isIdle:
 			return r.heartbeats.TakeNodeOut(v, w, n, model.Removed, "removed by "+name), nil
 		case len(stuck) > 0:
-			return nil, model.Errorf(model.Conflict, "not all replicas of %s can move (%s): see muster node drain "+
-				"%[1]s --plan and --move-data, or remove the node at once with --force",
+			obstacle := fmt.Sprintf("not all replicas of %s can move (%s)",
 				n.ID, strings.Join(stuck[:min(len(stuck), 3)], "; "))
+			return nil, refuseRetirement(obstacle, "see muster node drain "+string(n.ID)+" --plan and --move-data")
 		}
 		after := n.Clone()
 		after.Schedulable = false
@@ -230,8 +232,18 @@ func checkRetirable(v View, n *model.Node) error {
 		return err
 	}
 	if returning := fleet.ReturningReplicas(v, n); len(returning) > 0 {
-		return model.Errorf(model.Conflict, "%s is about to start again, and may need %s: try again when it runs, or "+
-			"remove the node at once with --force", returning[0].Name, n.ID)
+		obstacle := fmt.Sprintf("%s is about to start again, and may need %s", returning[0].Name, n.ID)
+		return refuseRetirement(obstacle, "try again when it runs")
 	}
 	return nil
+}
+
+// refuseRetirement returns the CONFLICT for a node that can only be removed without moving its replicas.
+func refuseRetirement(obstacle, advice string) error {
+	return model.Errorf(model.Conflict, "%s: %s, or remove the node at once with --force", obstacle, advice).
+		WithConsent(model.Consent{
+			Input:   map[string]any{"moveReplicas": false},
+			Message: obstacle + ", so the node is removed at once, without waiting for its replicas",
+			Avoid:   advice,
+		})
 }

@@ -61,7 +61,11 @@ func (m Migration) Refusal() error {
 	err := model.Errorf(model.Conflict, "%s: wait until it finishes, which muster logs %s --follow shows, "+
 		"or add --acknowledge %s", m.describe(), base.AppPath(m.App), model.WarnMigrationInterrupted)
 	err.Field = model.InterruptMigrationField
-	return err
+	return err.WithConsent(model.Consent{
+		Input:   map[string]any{err.Field: true},
+		Message: m.describe(),
+		Avoid:   "wait until the migration finishes",
+	})
 }
 
 // Warning returns Refusal in the form for a plan.

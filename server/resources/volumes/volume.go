@@ -186,13 +186,24 @@ func checkRemovable(v View, n *model.Node, in *model.RemoveVolumeInput) error {
 		return model.Errorf(model.Conflict, "volume %s is used by an app or a job: use a key for the whole cluster",
 			in.Name)
 	case !attachments[0].isOfApp():
+		jobs := base.JoinFunc(JobsOf(v, in.Name), ", ", (*state.Job).Path)
 		return model.Errorf(model.Conflict, "volume %s is used by the job %s, also between its runs: remove the job "+
 			"first, or use --force to let it continue with an empty volume",
-			in.Name, base.JoinFunc(JobsOf(v, in.Name), ", ", (*state.Job).Path))
+			in.Name, jobs).WithConsent(consentToEmpty(in.Name, "the job "+jobs))
 	}
+	apps := strings.Join(userNames(attachments), ", ")
 	return model.Errorf(model.Conflict, "volume %s is used by the app %s, even while that is stopped: remove the "+
 		"app first, or use --force to let it start with an empty volume",
-		in.Name, strings.Join(userNames(attachments), ", "))
+		in.Name, apps).WithConsent(consentToEmpty(in.Name, "the app "+apps))
+}
+
+// consentToEmpty returns the consent to remove a volume that a stopped app or a job mounts.
+func consentToEmpty(volume, user string) model.Consent {
+	return model.Consent{
+		Input:   map[string]any{"force": true},
+		Message: user + " mounts the volume " + volume + ", and will start with an empty one",
+		Avoid:   "remove " + user + " first",
+	}
 }
 
 // listed returns the ids of up to five instances and the number of others.

@@ -49,7 +49,8 @@ func (r *Area) Create(ctx context.Context, input model.CreateJobInput) (*model.J
 			return nil
 		case j != nil && !input.Replace:
 			return model.Errorf(model.Conflict,
-				"the job %s exists with other settings: use --replace, or choose another name", j.Path())
+				"the job %s exists with other settings: use --replace, or choose another name", j.Path()).
+				WithConsent(model.ReplaceConsent("the job " + j.Path()))
 		}
 		isApplied := j != nil && j.Applied && j.App == in.App
 		if j, err = r.withSettings(v, in, isApplied); err != nil {

@@ -50,7 +50,12 @@ func (r *Area) SetVolumeBackupKey(ctx context.Context, key string, replace bool)
 	revision, err := r.Mutate(ctx, func(View, *Writes) error { // first, so that there is no change without an audit
 		if have := r.volumeKey.get(); have != "" && have != key && !replace {
 			return model.Errorf(model.Conflict, "a key exists already, and the existing backups need it: "+
-				"save it with muster volume key show, and then use --replace")
+				"save it with muster volume key show, and then use --replace").
+				WithConsent(model.Consent{
+					Input:   map[string]any{"replace": true},
+					Message: "the present key is replaced, although the existing backups can be read only with that key",
+					Avoid:   "keep the present key, or save a copy of it first",
+				})
 		}
 		return nil
 	})

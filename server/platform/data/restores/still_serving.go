@@ -3,6 +3,7 @@ package restores
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -26,11 +27,9 @@ func (r *Area) checkNotServing(ctx context.Context, owners []*model.App, volumeN
 		if sign == "" {
 			continue
 		}
-		err := model.Errorf(model.Conflict, "nothing has changed, because node %s still serves without its agent: "+
-			"%s. Two instances would accept writes. Run systemctl restart muster-agent there, or switch that machine "+
-			"off and try again. To continue anyway, give --acknowledge %s", n.ID, sign, model.WarnAppStillServes)
-		err.Field = model.EvenIfServingField
-		return err
+		return refuseSecondCopy(
+			fmt.Sprintf("node %s still serves without its agent: %s. Two instances would accept writes", n.ID, sign),
+			"run systemctl restart muster-agent there, or switch that machine off and try again")
 	}
 	return ctx.Err()
 }
@@ -43,12 +42,12 @@ func checkNoTwin(v View, volumeNames []string) error {
 		if twin == nil {
 			continue
 		}
-		err := model.Errorf(model.Conflict, "nothing has changed, because instance %s on node %s has its own volume %s, "+
-			"which may be newer than the backups. To continue with that data, run muster node forget for the lost node, and "+
-			"muster volume accept --node %[2]s for each lost volume. To use a backup anyway, give --acknowledge %[4]s",
-			twin.ID, v.NodeByUID(twin.NodeUID).ID, name, model.WarnAppStillServes)
-		err.Field = model.EvenIfServingField
-		return err
+		node := v.NodeByUID(twin.NodeUID).ID
+		return refuseSecondCopy(
+			fmt.Sprintf("instance %s on node %s has its own volume %s, which may be newer than the backups",
+				twin.ID, node, name),
+			"run muster node forget for the lost node, and muster volume accept --node "+string(node)+
+				" for each lost volume, which continues with that data")
 	}
 	return nil
 }
@@ -111,4 +110,12 @@ func (r *Area) checkImport(ctx context.Context, in *model.ImportVolumeInput) err
 		return err
 	}
 	return r.checkNotServing(ctx, nil, in.Name)
+}
+
+// refuseSecondCopy returns the CONFLICT that the input field evenIfServing overrides.
+func refuseSecondCopy(effect, avoid string) error {
+	err := model.Errorf(model.Conflict, "nothing has changed, because %s. To avoid that, %s. To continue anyway, "+
+		"give --acknowledge %s", effect, avoid, model.WarnAppStillServes)
+	err.Field = model.EvenIfServingField
+	return err.WithConsent(model.Consent{Input: map[string]any{err.Field: true}, Message: effect, Avoid: avoid})
 }

@@ -18,12 +18,35 @@ import (
 // with it are restored too. CONFLICT: an instance uses one of them, or it is unclear which backup is meant.
 func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error) {
 	return r.jobs.Order(ctx, r.checkRestore(ctx, &in), func(v View, w *Writes) (*model.VolumeJob, error) {
-		set := volumes.SetOf(v, in.Name)
-		if chosen := backups.BackupForCopy(v, in.Name, in.Backup, nil); chosen != nil {
-			set.BackedUp = slices.Concat(set.BackedUp, volumes.LeftBehindWith(v, in.Name, chosen))
-		}
-		return r.enqueueRestore(v, w, in, set)
+		return r.orderRestore(v, w, in)
 	})
+}
+
+// PlanRestore returns the job that RestoreVolume would create, or its error. It changes nothing, and does not ask
+// whether a silent node still serves.
+func (r *Area) PlanRestore(ctx context.Context, in model.RestoreVolumeInput) (job *model.VolumeJob, _ error) {
+	if err := base.RequireAllNodes(ctx); err != nil {
+		return nil, err
+	}
+	if err := in.Validate(); err != nil {
+		return nil, err
+	}
+	err := r.Try(ctx, func(v View, w *Writes) (err error) {
+		job, err = r.orderRestore(v, w, in)
+		return err
+	})
+	return job, err
+}
+
+func (r *Area) orderRestore(v View, w *Writes, in model.RestoreVolumeInput) (*model.VolumeJob, error) {
+	if name := cmp.Or(in.As, in.Name); in.IfNew && volumes.Exists(v, name) {
+		return nil, model.Errorf(model.AlreadyExists, "the volume %s exists: choose another name", name)
+	}
+	set := volumes.SetOf(v, in.Name)
+	if chosen := backups.BackupForCopy(v, in.Name, in.Backup, nil); chosen != nil {
+		set.BackedUp = slices.Concat(set.BackedUp, volumes.LeftBehindWith(v, in.Name, chosen))
+	}
+	return r.enqueueRestore(v, w, in, set)
 }
 
 // chooseRestoreNode is backups.ResticNode for the restore of a volume. It refuses a node whose agent is too old for it.

@@ -1,0 +1,12 @@
+// Package effects says in sentences what a request would stop, replace or delete.
+//
+// A client asks its user before a destructive request. A sentence that is written into the client soon becomes false,
+// and cannot name the objects that go with the request. So the server describes each request from the present state.
+// The query planMutation and the fixes of problems both use these functions, and therefore say the same.
+//
+// A sentence begins in lower case and has no full stop. For example, [RemoveApp] returns:
+//
+//	the app shop/web is deleted with its releases; volumes stay
+//	these replicas are deleted: web-1, web-2
+//	these domains are removed: shop.example
+package effects

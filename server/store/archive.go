@@ -118,14 +118,20 @@ func (s *Store) ChangesBefore(
 			q = q.Where("object_id = ?", *f.ObjectID)
 		}
 		if f.Text != nil {
-			const name = "coalesce(object ->> 'name', object ->> 'id', '')"
-			q = q.Where("instr(lower(object_id || ' ' || "+name+" || ' ' || status || ' ' || reason || ' ' || actor), "+
-				"lower(?)) > 0", *f.Text)
+			q = q.Where("instr(lower("+searchedText+"), lower(?)) > 0", *f.Text)
 		}
 		return q.Order("revision DESC").Limit(limit).Find(&changes).Error
 	})
 	return s.decoded(changes, err)
 }
+
+// searchedText is the SQL expression for the text in which a search looks. Besides the stored values, it has the words
+// with which the console shows them, such as "rolled back" for ROLLED_BACK, and "failing" for a CRITICAL check.
+const searchedText = `concat_ws(' ',
+	replace(kind, '_', ' '), coalesce(object ->> 'name', object ->> 'id'), object_id, status, reason, actor,
+	replace(previous_status || ' ' || status, '_', ' '),
+	iif(deleted, iif(kind = 'PROBLEM', 'resolved', 'deleted'), ''),
+	iif(instr(reason, 'CRITICAL') OR object ->> 'health' = 'UNHEALTHY', 'failing', ''))`
 
 // AuditMatching returns up to limit audit entries below an id that match a filter, newest first. With targets, an entry
 // must name one of them.

@@ -84,6 +84,9 @@ func (b *tab) record(event any) {
 		if url := e.Request.URL; !strings.HasPrefix(url, "http://127.0.0.1:") && !strings.HasPrefix(url, "https://127.0.0.1:") && !strings.HasPrefix(url, "data:") {
 			b.complaints = append(b.complaints, "a request for "+url)
 		}
+		if mutation := mutationWithoutRequestID(e); mutation != "" {
+			b.complaints = append(b.complaints, "the console has sent "+mutation+" without a requestId")
+		}
 	case *cdpnetwork.EventWebSocketFrameReceived:
 		if b.onFrame != nil {
 			b.onFrame(string(e.RequestID), e.Response.PayloadData)
@@ -143,7 +146,7 @@ func (b *tab) await(script string, args ...any) {
 func (b *tab) giveUp(why string) {
 	b.t.Helper()
 	b.shoot("failed")
-	const text = `(document.querySelector(".modal") ?? document.body).innerText`
+	const text = `(` + topDialog + ` ?? document.body).innerText`
 	b.t.Fatalf("%s\nthe page says:\n%.3000s", why, strings.Join(strings.Fields(evaluate[string](b, text)), " "))
 }
 
@@ -173,13 +176,16 @@ func (b *tab) visit(route string) {
 	b.await(`document.querySelector("h1") && !document.querySelector("main").innerText.includes("Loading…")`)
 }
 
+// topDialog is an expression for the dialog that takes input. The question about a risk lies above another dialog.
+const topDialog = `[...document.querySelectorAll(".modal")].at(-1)`
+
 // nameOf is a function that returns the name of a control, as a screen reader does.
 const nameOf = `(e => (e.getAttribute("aria-label") ?? (e.ariaLabelledByElements?.[0] ?? e.labels?.[0]?.querySelector("span") ?? e.labels?.[0] ?? e).textContent).replace(/\s+/g, " ").trim())`
 
 // controlsNamed returns an expression for the controls with a name. If a dialog is open, they are in it: the button that
 // opened the dialog may have the same name, and keeps the focus for a moment.
 func controlsNamed(name string) string {
-	const controls = `(document.querySelector(".modal") ?? document).querySelectorAll("a, button, input, select, textarea, [role=slider]")`
+	const controls = `(` + topDialog + ` ?? document).querySelectorAll("a, button, input, select, textarea, [role=slider]")`
 	return fmt.Sprintf(`[...%s].filter(e => %s(e) === %q)`, controls, nameOf, name)
 }
 
@@ -212,6 +218,15 @@ func (b *tab) confirm(button, affects, again string) {
 	b.shows("[role=alertdialog]", affects)
 	b.press(again)
 	b.lacks(".modal")
+}
+
+// acceptRisk waits for the question about one risk, which must have some texts, and accepts the risk.
+func (b *tab) acceptRisk(texts ...string) {
+	b.t.Helper()
+	b.shows("[role=alertdialog]", "Continue despite this risk?")
+	b.shows("[role=alertdialog] .app-warnings", texts...)
+	b.toggle("I accept this risk")
+	b.press("Continue anyway")
 }
 
 // fill replaces the text of a field.

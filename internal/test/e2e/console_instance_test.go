@@ -28,6 +28,7 @@ func TestConsole_Instance(t *testing.T) {
 	c.mustCLI("exec", "dev", "--", "rm", "/note")
 	c.b.press("More actions", "Restore")
 	c.b.await(`document.querySelector(".modal option")`)
+	c.b.shows(".modal", "boots from the backup")
 	c.b.press("Restore")
 	c.b.lacks(".modal")
 	until(t, "dev is restored", func() bool {

@@ -148,7 +148,7 @@ func (c *consoleSite) useInstances(b *tab) {
 	b.shows(state("Healthy"))
 	b.confirm("Restart helper", "started again", "Restart")
 	b.shows(".toast", "Restart helper: accepted")
-	b.confirm("Remove helper", "is deleted", "Remove")
+	b.confirm("Remove helper", "stopped and deleted", "Remove")
 	b.shows(state("Removed"))
 
 	b.press(c.idOf("tool"))
@@ -213,7 +213,7 @@ func (c *consoleSite) useNodes(b *tab) {
 	b.inspect("drain")
 	b.press("Cancel", "Nodes", "light2", "Drain", "Drain")
 	b.shows(state("Drained"))
-	b.confirm("Remove light2", "It runs nothing", "Remove")
+	b.confirm("Remove light2", "forget the removed node", "Remove")
 	b.shows("main", "does not exist, or no longer")
 
 	second := c.light[1]

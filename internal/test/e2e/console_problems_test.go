@@ -232,7 +232,7 @@ func (c *problemSite) remedy(b *tab, ids map[string]string) {
 	b.press("Resume the rollout")
 	b.confirm("Release partition protection", "light3, light4, light5", "Release partition protection")
 	b.lacks(card("BRAKE"))
-	b.confirm("Remove light5", "needs a new token", "Remove light5")
+	b.confirm("Remove light5", "create a new token", "Remove light5")
 
 	layout, _ := ocitest.Layout(c.t, ocitest.Image{Layers: [][]byte{ocitest.Layer(c.t, ocitest.File("hello", "world"))}})
 	if out, err := c.beside("skopeo", "copy", "--dest-tls-verify=false", "oci:"+layout, "docker://"+plantedImage).CombinedOutput(); err != nil {

@@ -127,7 +127,7 @@ func (u projectUser) restoreBackup(dir string) {
 	u.press("I have stored it")
 	u.focus("Restore " + guestsVolume)
 	u.https.awaitPage(guestsURL+"cgi-bin/index.cgi?bob", "guests: ada bob.")
-	u.press("Restore "+guestsVolume, "Replace the present data instead", "Stop apps and restore")
+	u.press("Restore "+guestsVolume, "Replace the present data instead", "Replace")
 	u.lacks(".modal")
 	u.https.awaitPage(guestsURL, "guests: ada.")
 }
@@ -156,7 +156,7 @@ func (u projectUser) storeVariable() {
 	u.paste("Names and values", "STORE=store:8080\nEXTRA=1")
 	u.press("Save")
 	u.shows("tr[data-id=STORE]", "Pending")
-	u.confirm("Remove EXTRA", "Apps keep its value", "Remove")
+	u.confirm("Remove EXTRA", "Apps keep their values", "Remove")
 	u.lacks("tr[data-id=EXTRA]")
 	u.inspect("project-variables")
 	u.press("Edit and deploy", "Show the plan")
@@ -169,7 +169,7 @@ func (u projectUser) storeVariable() {
 
 func (u projectUser) stopAndRemove() {
 	u.press("More actions")
-	u.confirm("Stop guests", "web, store", "Stop")
+	u.confirm("Stop guests", "guests/store answers no requests", "Stop")
 	u.shows(".title", "Stopped")
 	u.press("Start guests", "Start")
 	u.https.awaitPage(guestsURL, "guests: ada.")

@@ -132,7 +132,7 @@ func (c resourcePages) backUpAndRestore(b *tab) {
 	b.shows("td", "1 kept")
 	c.in("db", "echo damaged >/data/index.html")
 	b.press("Restore files")
-	c.complete("Replace the present data instead", "Stop apps and restore")
+	c.complete("Replace the present data instead", "Replace")
 	b.shows("td", "files.kept-")
 	until(c.t, "db runs again", func() bool {
 		app, err := c.api.App(c.t.Context(), "db")

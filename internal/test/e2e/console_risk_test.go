@@ -32,18 +32,20 @@ func TestConsole_Risks(t *testing.T) {
 			b.press("Scale")
 			b.fill("Replicas", "2")
 			b.press("Scale")
-			b.shows("[role=alertdialog]", "Scale despite this risk?", "write to the same files", "To avoid that")
+			b.shows("[role=alertdialog]", "Continue despite this risk?", "write to the same files", "To avoid that")
 		}
 		scaleToTwo()
 		b.inspect("risk")
-		b.press("Scale anyway") // without the tick
+		b.press("Continue anyway") // without the tick
+		b.press("Cancel")
+		b.shows(".modal [role=alert]", "Nothing has changed")
+		b.await(`document.querySelector("[name=replicas]").value === "2"`)
 		b.press("Cancel")
 		b.lacks(".modal")
 		says(t, console.mustCLI("app", "show", "db", "-o", "json"), `"replicas": 1`)
 
 		scaleToTwo()
-		b.toggle("I accept this risk")
-		b.press("Scale anyway")
+		b.acceptRisk()
 		b.lacks(".modal")
 		says(t, console.mustCLI("app", "show", "db", "-o", "json"), `"replicas": 2`)
 	})
@@ -51,9 +53,7 @@ func TestConsole_Risks(t *testing.T) {
 	b.run("a button", func(*testing.T) {
 		b.visit("apps/admin")
 		b.press("More actions", "Remove admin", "Remove")
-		b.shows("[role=alertdialog]", "Remove despite this risk?", "a.internal/admin loses its allowed networks")
-		b.toggle("I accept this risk")
-		b.press("Remove anyway")
+		b.acceptRisk("a.internal/admin loses its allowed networks")
 		b.shows("main", "does not exist, or no longer")
 	})
 
@@ -68,10 +68,7 @@ volumes: {rows: {}}`
 		b.press("Show the plan")
 		b.shows(".plan", "write to the same files")
 		b.press("Deploy")
-		b.shows("[role=alertdialog]", "Deploy despite this risk?", "shop.rows")
-		b.shoot("risk-compose")
-		b.toggle("I accept this risk")
-		b.press("Deploy anyway")
+		b.acceptRisk("shop.rows")
 		b.shows(".toast", "Deploying version 1 of shop")
 	})
 }

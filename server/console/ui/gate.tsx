@@ -12,19 +12,24 @@ interface Props {
   command: string; // prints a sign-in link
   note: string; // below the field for a key
   start?: (code: string) => Promise<Session>;
+  refuses?: (session: Session) => string; // why the page is of no use to a session, or ''
   children: (entry: Entry) => ReactNode;
 }
 
 // Gate shows its children to a user who is signed in, and otherwise the panel.
-export function Gate({ command, note, start = resume, children }: Props): ReactNode {
+export function Gate({ command, note, start = resume, refuses, children }: Props): ReactNode {
   const [{ session, reason }, setState] = useState<{ session?: Session; reason?: string }>({});
   const enter = useCallback(
     (entering: Promise<Session>) =>
       entering.then(
-        (s) => setState({ session: s }),
+        (s) => {
+          const why = refuses?.(s);
+          if (why) forget(s.key);
+          setState(why ? { reason: why } : { session: s });
+        },
         (refusal: unknown) => setState({ reason: messageOf(refusal) }),
       ),
-    [],
+    [refuses],
   );
   const onEnd = useCallback((left: Session, why: string) => {
     forget(left.key);

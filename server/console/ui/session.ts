@@ -193,6 +193,8 @@ export async function resume(code: string): Promise<Session> {
 // signIn exchanges an access key for a session that ends by itself, so that the key is stored nowhere. A key that may
 // not have a session is used as it is.
 export async function signIn(key: string, stay = false): Promise<Session> {
+  if (/[^!-~]/.test(key))
+    throw new Refusal(401, 'The key has a space or another character that no key has: copy it again.');
   let path: string;
   try {
     const query = 'mutation ($input: CreateSignInInput!) { createSignIn(input: $input) { path } }';

@@ -1,5 +1,6 @@
 import { type Client as Socket, createClient } from 'graphql-ws';
 import { ask, headersOf, Refusal, type Session, socketOf } from '../session';
+import { Mutations, type Risk } from './mutation';
 
 // Operation is a GraphQL operation with the type of its result and of its variables.
 export interface Operation<Result, Variables> {
@@ -31,6 +32,7 @@ const whyEnded = (reason: string): string =>
 export class Client {
   heardAt = Date.now();
   private readonly socket: Socket;
+  private readonly mutations: Mutations;
   private readonly watchdog: number;
   private open = false;
   private closed = false;
@@ -38,7 +40,9 @@ export class Client {
   constructor(
     readonly session: Session,
     private readonly ended: (reason: string) => void,
+    accepts: (risks: Risk[]) => Promise<boolean>, // asks the user
   ) {
+    this.mutations = new Mutations((text, variables) => this.post(text, variables), accepts);
     this.socket = createClient({
       url: () => socketOf('graphql', session.key),
       connectionParams: headersOf(session.key),
@@ -70,6 +74,11 @@ export class Client {
   }
 
   async send<Result>(text: string, variables?: unknown): Promise<Result> {
+    if (!/^mutation\b/m.test(text)) return this.post(text, variables);
+    return (await this.mutations.send(text, variables as Record<string, unknown> | undefined)) as Result;
+  }
+
+  private async post<Result>(text: string, variables?: unknown): Promise<Result> {
     try {
       return await ask<Result>(this.session.key, text, variables);
     } catch (cause) {

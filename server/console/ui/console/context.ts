@@ -1,6 +1,7 @@
 import { createContext, type ReactNode, use, useSyncExternalStore } from 'react';
 import type { Client } from './client';
 import type { Cluster } from './cluster';
+import { fieldOf } from './mutation';
 
 export interface Console {
   client: Client;
@@ -42,6 +43,5 @@ export function useMay(role: string, whole = false, operation?: string): boolean
 
 // isOpenTo reports false if the session is for one project, and the server would refuse it an operation.
 export function isOpenTo({ deployer }: Client['session'], operation: string): boolean {
-  const field = /^(?:query|mutation|subscription)[^{]*\{\s*(?:\w+:\s*)?(\w+)/m.exec(operation)?.[1] ?? '';
-  return !deployer || deployer.operations.includes(field);
+  return !deployer || deployer.operations.includes(fieldOf(operation));
 }

@@ -1,6 +1,7 @@
 import '../session'; // takes a sign-in code out of the address before anything else runs
 import { createRoot } from 'react-dom/client';
 import { Gate } from '../gate';
+import type { Session } from '../session';
 import './styles/base.css';
 import './styles/frame.css';
 import './styles/layout.css';
@@ -14,8 +15,13 @@ applyTheme();
 const note =
   'The browser keeps a session, not the key. Unless you stay signed in, it ends after 12 hours or with the last tab.';
 
+const refuses = ({ role }: Session): string =>
+  ['REGISTRAR', 'NODE'].includes(role)
+    ? `A ${role} key may not read the cluster. Sign in with a VIEWER, OPERATOR, DEPLOYER or ADMIN key.`
+    : '';
+
 createRoot(document.getElementById('console')!).render(
-  <Gate command="muster console" note={note} start={shareSession}>
+  <Gate command="muster console" note={note} start={shareSession} refuses={refuses}>
     {(entry) => <Shell key={entry.session.key} {...entry} />}
   </Gate>,
 );

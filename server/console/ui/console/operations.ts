@@ -1337,6 +1337,7 @@ export type RestoreVolumeInput = {
   stopApps?: InputMaybe<Scalars['Boolean']['input']>;
   evenIfServing?: InputMaybe<Scalars['Boolean']['input']>;
   ifSameInstance?: InputMaybe<Scalars['Boolean']['input']>;
+  ifNew?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type VerifyVolumeBackupInput = {
@@ -1964,6 +1965,7 @@ export type LineFragment = {
   stale: boolean;
   reason: string;
   nodeId: string;
+  nodeUid: string;
   instanceId: string;
   appId: string;
   image: string;
@@ -2051,6 +2053,7 @@ export type OverviewSubscription = {
       stale: boolean;
       reason: string;
       nodeId: string;
+      nodeUid: string;
       instanceId: string;
       appId: string;
       image: string;
@@ -2261,7 +2264,7 @@ export type NodePageQuery = {
     schedulable: boolean;
     status: NodeStatus;
     registeredAt: string;
-    drain?: { since: string } | null;
+    drain?: { since: string; removes: boolean } | null;
   } | null;
   why?: {
     code: string;
@@ -2492,6 +2495,8 @@ export type TimelineQuery = {
           reason: string;
           actor: string;
           deleted: boolean;
+          service?: { reportedHealth: ServiceHealth } | null;
+          problem?: { because: Array<string> } | null;
         } | null;
         audit?: { name: string; action: string; target: string; outcome: string; reason: string; count: number } | null;
       };
@@ -2616,6 +2621,17 @@ export type ServiceLogsSubscriptionVariables = Exact<{
 
 export type ServiceLogsSubscription = { piece?: { text: string; place: string; skipped: number } | null };
 
+export type PlanMutationQueryVariables = Exact<{
+  name: Scalars['String']['input'];
+  input: Scalars['JSON']['input'];
+}>;
+
+export type PlanMutationQuery = { planMutation?: Array<string> | null };
+
+export type AuthoritiesQueryVariables = Exact<{ [key: string]: never }>;
+
+export type AuthoritiesQuery = { certificateAuthorities?: Array<{ __typename: 'CertificateAuthority' }> | null };
+
 export type PlanDrainQueryVariables = Exact<{
   id: Scalars['ID']['input'];
 }>;
@@ -2624,6 +2640,7 @@ export type PlanDrainQuery = {
   planDrain?: Array<{
     instance: string;
     name: string;
+    app: string;
     action: MoveAction;
     node: string;
     reason: string;
@@ -2672,7 +2689,6 @@ export type RecoverNodeMutation = { recoverNode?: { revision: number } | null };
 export type ScaleAppMutationVariables = Exact<{
   id: Scalars['ID']['input'];
   replicas: Scalars['Int']['input'];
-  acknowledge?: InputMaybe<Array<Scalars['String']['input']> | Scalars['String']['input']>;
 }>;
 
 export type ScaleAppMutation = {
@@ -2685,7 +2701,6 @@ export type ScaleAppMutation = {
 export type RollbackAppMutationVariables = Exact<{
   id: Scalars['ID']['input'];
   release: Scalars['Int']['input'];
-  acknowledge?: InputMaybe<Array<Scalars['String']['input']> | Scalars['String']['input']>;
 }>;
 
 export type RollbackAppMutation = {
@@ -2714,6 +2729,7 @@ export type LaunchInstanceMutation = { launchInstance?: { instance?: { id: strin
 
 export type RemoveNodeMutationVariables = Exact<{
   id: Scalars['ID']['input'];
+  moveReplicas: Scalars['Boolean']['input'];
 }>;
 
 export type RemoveNodeMutation = { removeNode?: { revision: number } | null };
@@ -2737,12 +2753,6 @@ export type VerifyVolumeBackupMutationVariables = Exact<{
 
 export type VerifyVolumeBackupMutation = { verifyVolumeBackup?: { revision: number } | null };
 
-export type RestoreVolumeMutationVariables = Exact<{
-  input: RestoreVolumeInput;
-}>;
-
-export type RestoreVolumeMutation = { restoreVolume?: { revision: number } | null };
-
 export type RemoveVolumeMutationVariables = Exact<{
   name: Scalars['String']['input'];
   nodeId?: InputMaybe<Scalars['ID']['input']>;
@@ -2759,7 +2769,10 @@ export type CreateAccessKeyMutationVariables = Exact<{
 }>;
 
 export type CreateAccessKeyMutation = {
-  createAccessKey?: { text?: string | null; accessKey?: { scope: { warnings: Array<string> } } | null } | null;
+  createAccessKey?: {
+    text?: string | null;
+    accessKey?: { id: string; name: string; scope: { warnings: Array<string> } } | null;
+  } | null;
 };
 
 export type GrantAccessKeyMutationVariables = Exact<{
@@ -2772,6 +2785,7 @@ export type GrantAccessKeyMutation = {
 
 export type RotateAccessKeyMutationVariables = Exact<{
   id: Scalars['ID']['input'];
+  overlap: Scalars['Duration']['input'];
 }>;
 
 export type RotateAccessKeyMutation = { rotateAccessKey?: { text: string } | null };
@@ -2797,15 +2811,10 @@ export type StopInstanceMutation = { stopInstance?: { revision: number } | null 
 
 export type RestartInstanceMutationVariables = Exact<{
   id: Scalars['ID']['input'];
+  rescue?: InputMaybe<Scalars['Boolean']['input']>;
 }>;
 
 export type RestartInstanceMutation = { restartInstance?: { revision: number } | null };
-
-export type RescueInstanceMutationVariables = Exact<{
-  id: Scalars['ID']['input'];
-}>;
-
-export type RescueInstanceMutation = { restartInstance?: { revision: number } | null };
 
 export type UpdateInstanceMutationVariables = Exact<{
   input: UpdateInstanceInput;
@@ -2845,7 +2854,6 @@ export type RestartAppMutation = { restartApp?: { revision: number } | null };
 
 export type StopAppMutationVariables = Exact<{
   id: Scalars['ID']['input'];
-  interruptMigration?: InputMaybe<Scalars['Boolean']['input']>;
 }>;
 
 export type StopAppMutation = { stopApp?: { revision: number } | null };
@@ -2909,6 +2917,7 @@ export type RemoveServerMutation = { removeServer?: { revision: number } | null 
 
 export type HomeAppsQueryVariables = Exact<{
   span: Scalars['Duration']['input'];
+  project?: InputMaybe<Scalars['String']['input']>;
   after?: InputMaybe<Scalars['String']['input']>;
 }>;
 
@@ -3874,6 +3883,7 @@ export type ImageListQuery = {
         source: string;
         importedAt: string;
         oci?: { reference: string } | null;
+        usedByJobs: { edges: Array<{ node: { name: string; project: string } }> };
       };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
@@ -3997,7 +4007,7 @@ export type HostListQuery = {
         state: string;
         stateReason: string;
         severity: Severity;
-        certificate?: { notAfter?: string | null } | null;
+        certificate?: { name: string; notAfter?: string | null } | null;
       };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
@@ -4430,7 +4440,7 @@ export type PeriodsFragment = {
   unregistered: string;
   outageCount: number;
   days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
-  outages: Array<{ beganAt: string; endedAt?: string | null }>;
+  outages: Array<{ beganAt: string; endedAt?: string | null; duration: string }>;
 };
 
 export type HistoryFragment = {
@@ -4503,7 +4513,7 @@ export type ServiceGroupsQuery = {
         unregistered: string;
         outageCount: number;
         days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
-        outages: Array<{ beganAt: string; endedAt?: string | null }>;
+        outages: Array<{ beganAt: string; endedAt?: string | null; duration: string }>;
       } | null;
       counts: {
         total: number;
@@ -4822,7 +4832,7 @@ export const RootBackups: Operation<RootBackupsQuery, RootBackupsQueryVariables>
   role: 'VIEWER',
 };
 export const Overview: Operation<OverviewSubscription, OverviewSubscriptionVariables> = {
-  text: 'fragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  instanceId\n  appId\n  image\n  address\n  audience\n  unchecked\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
+  text: 'fragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  nodeUid\n  instanceId\n  appId\n  image\n  address\n  audience\n  unchecked\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -4852,8 +4862,8 @@ export const ServiceList: Operation<ServiceListQuery, ServiceListQueryVariables>
   role: 'VIEWER',
 };
 export const NodePage: Operation<NodePageQuery, NodePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($id: ID!) {\n  node(id: $id) {\n    id\n    uid\n    hostname\n    addr\n    role\n    version\n    cpuCount\n    memoryMb\n    labels\n    schedulable\n    status\n    registeredAt\n    drain {\n      since\n    }\n  }\n  why(id: $id) {\n    ...Account\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      id\n      uid\n      hostname\n      addr\n      role\n      version\n      cpuCount\n      memoryMb\n      labels\n      schedulable\n      status\n      registeredAt\n      drain {\n        since\n      }\n    }\n    why(id: $id) {\n      ...Account\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($id: ID!) {\n  node(id: $id) {\n    id\n    uid\n    hostname\n    addr\n    role\n    version\n    cpuCount\n    memoryMb\n    labels\n    schedulable\n    status\n    registeredAt\n    drain {\n      since\n      removes\n    }\n  }\n  why(id: $id) {\n    ...Account\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery NodePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      id\n      uid\n      hostname\n      addr\n      role\n      version\n      cpuCount\n      memoryMb\n      labels\n      schedulable\n      status\n      registeredAt\n      drain {\n        since\n        removes\n      }\n    }\n    why(id: $id) {\n      ...Account\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const MoveInstance: Operation<MoveInstanceMutation, MoveInstanceMutationVariables> = {
@@ -4897,7 +4907,7 @@ export const VolumeJobs: Operation<VolumeJobsQuery, VolumeJobsQueryVariables> = 
   role: 'VIEWER',
 };
 export const Timeline: Operation<TimelineQuery, TimelineQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nquery Timeline($filter: TimelineFilter, $first: Int!, $after: String) {\n  timeline(filter: $filter, first: $first, after: $after) {\n    edges {\n      cursor\n      node {\n        at\n        change {\n          ...Entry\n        }\n        audit {\n          name\n          action\n          target\n          outcome\n          reason\n          count\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nquery Timeline($filter: TimelineFilter, $first: Int!, $after: String) {\n  timeline(filter: $filter, first: $first, after: $after) {\n    edges {\n      cursor\n      node {\n        at\n        change {\n          ...Entry\n          service {\n            reportedHealth\n          }\n          problem {\n            because\n          }\n        }\n        audit {\n          name\n          action\n          target\n          outcome\n          reason\n          count\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -4941,8 +4951,18 @@ export const ServiceLogs: Operation<ServiceLogsSubscription, ServiceLogsSubscrip
   past: null,
   role: 'VIEWER',
 };
+export const PlanMutation: Operation<PlanMutationQuery, PlanMutationQueryVariables> = {
+  text: 'query PlanMutation($name: String!, $input: JSON!) {\n  planMutation(name: $name, input: $input)\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const Authorities: Operation<AuthoritiesQuery, AuthoritiesQueryVariables> = {
+  text: 'query Authorities {\n  certificateAuthorities {\n    __typename\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
 export const PlanDrain: Operation<PlanDrainQuery, PlanDrainQueryVariables> = {
-  text: 'query PlanDrain($id: ID!) {\n  planDrain(id: $id) {\n    instance\n    name\n    action\n    node\n    reason\n    reasonCode\n  }\n}',
+  text: 'query PlanDrain($id: ID!) {\n  planDrain(id: $id) {\n    instance\n    name\n    app\n    action\n    node\n    reason\n    reasonCode\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -4962,12 +4982,12 @@ export const RecoverNode: Operation<RecoverNodeMutation, RecoverNodeMutationVari
   role: 'OPERATOR',
 };
 export const ScaleApp: Operation<ScaleAppMutation, ScaleAppMutationVariables> = {
-  text: 'mutation ScaleApp($id: ID!, $replicas: Int!, $acknowledge: [String!]) {\n  scaleApp(input: {id: $id, replicas: $replicas, acknowledge: $acknowledge}) {\n    warnings {\n      risk\n      code\n      message\n      avoid\n      acknowledge\n    }\n    revision\n  }\n}',
+  text: 'mutation ScaleApp($id: ID!, $replicas: Int!) {\n  scaleApp(input: {id: $id, replicas: $replicas}) {\n    warnings {\n      risk\n      code\n      message\n      avoid\n      acknowledge\n    }\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const RollbackApp: Operation<RollbackAppMutation, RollbackAppMutationVariables> = {
-  text: 'mutation RollbackApp($id: ID!, $release: Int!, $acknowledge: [String!]) {\n  rollbackApp(input: {id: $id, release: $release, acknowledge: $acknowledge}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    revision\n  }\n}',
+  text: 'mutation RollbackApp($id: ID!, $release: Int!) {\n  rollbackApp(input: {id: $id, release: $release}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -4982,7 +5002,7 @@ export const LaunchInstance: Operation<LaunchInstanceMutation, LaunchInstanceMut
   role: 'OPERATOR',
 };
 export const RemoveNode: Operation<RemoveNodeMutation, RemoveNodeMutationVariables> = {
-  text: 'mutation RemoveNode($id: ID!) {\n  removeNode(input: {id: $id, moveReplicas: true}) {\n    revision\n  }\n}',
+  text: 'mutation RemoveNode($id: ID!, $moveReplicas: Boolean!) {\n  removeNode(input: {id: $id, moveReplicas: $moveReplicas}) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -5001,11 +5021,6 @@ export const VerifyVolumeBackup: Operation<VerifyVolumeBackupMutation, VerifyVol
   past: null,
   role: 'OPERATOR',
 };
-export const RestoreVolume: Operation<RestoreVolumeMutation, RestoreVolumeMutationVariables> = {
-  text: 'mutation RestoreVolume($input: RestoreVolumeInput!) {\n  restoreVolume(input: $input) {\n    revision\n  }\n}',
-  past: null,
-  role: 'OPERATOR',
-};
 export const RemoveVolume: Operation<RemoveVolumeMutation, RemoveVolumeMutationVariables> = {
   text: 'mutation RemoveVolume($name: String!, $nodeId: ID) {\n  removeVolume(input: {name: $name, nodeId: $nodeId}) {\n    revision\n  }\n}',
   past: null,
@@ -5017,7 +5032,7 @@ export const CreateJoinToken: Operation<CreateJoinTokenMutation, CreateJoinToken
   role: 'ADMIN',
 };
 export const CreateAccessKey: Operation<CreateAccessKeyMutation, CreateAccessKeyMutationVariables> = {
-  text: 'mutation CreateAccessKey($input: CreateAccessKeyInput!) {\n  createAccessKey(input: $input) {\n    text\n    accessKey {\n      scope {\n        warnings\n      }\n    }\n  }\n}',
+  text: 'mutation CreateAccessKey($input: CreateAccessKeyInput!) {\n  createAccessKey(input: $input) {\n    text\n    accessKey {\n      id\n      name\n      scope {\n        warnings\n      }\n    }\n  }\n}',
   past: null,
   role: 'ADMIN',
 };
@@ -5027,7 +5042,7 @@ export const GrantAccessKey: Operation<GrantAccessKeyMutation, GrantAccessKeyMut
   role: 'ADMIN',
 };
 export const RotateAccessKey: Operation<RotateAccessKeyMutation, RotateAccessKeyMutationVariables> = {
-  text: 'mutation RotateAccessKey($id: ID!) {\n  rotateAccessKey(input: {id: $id, overlap: "1h"}) {\n    text\n  }\n}',
+  text: 'mutation RotateAccessKey($id: ID!, $overlap: Duration!) {\n  rotateAccessKey(input: {id: $id, overlap: $overlap}) {\n    text\n  }\n}',
   past: null,
   role: 'ADMIN',
 };
@@ -5047,12 +5062,7 @@ export const StopInstance: Operation<StopInstanceMutation, StopInstanceMutationV
   role: 'OPERATOR',
 };
 export const RestartInstance: Operation<RestartInstanceMutation, RestartInstanceMutationVariables> = {
-  text: 'mutation RestartInstance($id: ID!) {\n  restartInstance(input: {id: $id}) {\n    revision\n  }\n}',
-  past: null,
-  role: 'OPERATOR',
-};
-export const RescueInstance: Operation<RescueInstanceMutation, RescueInstanceMutationVariables> = {
-  text: 'mutation RescueInstance($id: ID!) {\n  restartInstance(input: {id: $id, rescue: true}) {\n    revision\n  }\n}',
+  text: 'mutation RestartInstance($id: ID!, $rescue: Boolean) {\n  restartInstance(input: {id: $id, rescue: $rescue}) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -5087,7 +5097,7 @@ export const RestartApp: Operation<RestartAppMutation, RestartAppMutationVariabl
   role: 'OPERATOR',
 };
 export const StopApp: Operation<StopAppMutation, StopAppMutationVariables> = {
-  text: 'mutation StopApp($id: ID!, $interruptMigration: Boolean) {\n  stopApp(input: {id: $id, interruptMigration: $interruptMigration}) {\n    revision\n  }\n}',
+  text: 'mutation StopApp($id: ID!) {\n  stopApp(input: {id: $id}) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -5132,8 +5142,8 @@ export const RemoveServer: Operation<RemoveServerMutation, RemoveServerMutationV
   role: 'ADMIN',
 };
 export const HomeApps: Operation<HomeAppsQuery, HomeAppsQueryVariables> = {
-  text: 'query HomeApps($span: Duration!, $after: String) {\n  apps(first: 50, after: $after) {\n    edges {\n      node {\n        id\n        domainName\n        hosts {\n          url\n          redirectTo\n        }\n        requests {\n          count\n          serverErrors\n        }\n        requestHistory(span: $span) {\n          points {\n            at\n            count\n            serverErrors\n          }\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query HomeApps($at: Time!, $span: Duration!, $after: String) {\n  stateAt(time: $at) {\n    apps(first: 50, after: $after) {\n      edges {\n        node {\n          id\n          domainName\n          hosts {\n            url\n            redirectTo\n          }\n          requests {\n            count\n            serverErrors\n          }\n          requestHistory(span: $span) {\n            points {\n              at\n              count\n              serverErrors\n            }\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query HomeApps($span: Duration!, $project: String, $after: String) {\n  apps(filter: {project: $project}, first: 50, after: $after) {\n    edges {\n      node {\n        id\n        domainName\n        hosts {\n          url\n          redirectTo\n        }\n        requests {\n          count\n          serverErrors\n        }\n        requestHistory(span: $span) {\n          points {\n            at\n            count\n            serverErrors\n          }\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query HomeApps($at: Time!, $span: Duration!, $project: String, $after: String) {\n  stateAt(time: $at) {\n    apps(filter: {project: $project}, first: 50, after: $after) {\n      edges {\n        node {\n          id\n          domainName\n          hosts {\n            url\n            redirectTo\n          }\n          requests {\n            count\n            serverErrors\n          }\n          requestHistory(span: $span) {\n            points {\n              at\n              count\n              serverErrors\n            }\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const HomeNode: Operation<HomeNodeQuery, HomeNodeQueryVariables> = {
@@ -5367,7 +5377,7 @@ export const CheckProjectTags: Operation<CheckProjectTagsMutation, CheckProjectT
   role: 'OPERATOR',
 };
 export const ImageList: Operation<ImageListQuery, ImageListQueryVariables> = {
-  text: 'query ImageList($after: String) {\n  images(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        digest\n        size\n        source\n        importedAt\n        oci {\n          reference\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'query ImageList($after: String) {\n  images(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        digest\n        size\n        source\n        importedAt\n        oci {\n          reference\n        }\n        usedByJobs(first: 5) {\n          edges {\n            node {\n              name\n              project\n            }\n          }\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5417,8 +5427,8 @@ export const InstanceWarnings: Operation<InstanceWarningsQuery, InstanceWarnings
   role: 'VIEWER',
 };
 export const HostList: Operation<HostListQuery, HostListQueryVariables> = {
-  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        instanceId\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        sticky\n        noCompression\n        requestGrace\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          notAfter\n        }\n        state\n        stateReason\n        severity\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          path\n          appId\n          appName\n          instanceId\n          port\n          protocol\n          stripPath\n          redirectTo\n          allowHttp\n          users\n          allowFrom\n          headers\n          redirects\n          rateLimit\n          rateBurst\n          sticky\n          noCompression\n          requestGrace\n          forwardAuth\n          authHeaders\n          withheld\n          waived\n          url\n          certificate {\n            notAfter\n          }\n          state\n          stateReason\n          severity\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        instanceId\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        sticky\n        noCompression\n        requestGrace\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          name\n          notAfter\n        }\n        state\n        stateReason\n        severity\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          path\n          appId\n          appName\n          instanceId\n          port\n          protocol\n          stripPath\n          redirectTo\n          allowHttp\n          users\n          allowFrom\n          headers\n          redirects\n          rateLimit\n          rateBurst\n          sticky\n          noCompression\n          requestGrace\n          forwardAuth\n          authHeaders\n          withheld\n          waived\n          url\n          certificate {\n            name\n            notAfter\n          }\n          state\n          stateReason\n          severity\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const HostIngress: Operation<HostIngressQuery, HostIngressQueryVariables> = {
@@ -5597,12 +5607,12 @@ export const ChartReleases: Operation<ChartReleasesQuery, ChartReleasesQueryVari
   role: 'VIEWER',
 };
 export const ServiceGroups: Operation<ServiceGroupsQuery, ServiceGroupsQueryVariables> = {
-  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      services(first: 5) {\n        nodes {\n          ...Probed\n        }\n      }\n      uptime(days: $days) {\n        ...Periods\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}',
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      services(first: 5) {\n        nodes {\n          ...Probed\n        }\n      }\n      uptime(days: $days) {\n        ...Periods\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const GroupPage: Operation<GroupPageQuery, GroupPageQueryVariables> = {
-  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nquery GroupPage($id: ID!) {\n  serviceGroups(filter: {id: $id, withRemoved: true}, first: 1) {\n    nodes {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n  }\n}',
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nquery GroupPage($id: ID!) {\n  serviceGroups(filter: {id: $id, withRemoved: true}, first: 1) {\n    nodes {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5612,8 +5622,8 @@ export const GroupMembers: Operation<GroupMembersQuery, GroupMembersQueryVariabl
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    ...Probed\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    labels\n    requireReachable\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n      duration\n      certificateExpiresAt\n      warning\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      ...Probed\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      labels\n      requireReachable\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n        duration\n        certificateExpiresAt\n        warning\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    ...Probed\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    labels\n    requireReachable\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n      duration\n      certificateExpiresAt\n      warning\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      ...Probed\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      labels\n      requireReachable\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n        duration\n        certificateExpiresAt\n        warning\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const ResponseTimes: Operation<ResponseTimesQuery, ResponseTimesQueryVariables> = {
@@ -5641,3 +5651,45 @@ export const SetMaintenance: Operation<SetMaintenanceMutation, SetMaintenanceMut
   past: null,
   role: 'REGISTRAR',
 };
+export const mutationsWithRequestId = new Set([
+  'launchInstance',
+  'registerService',
+  'deployService',
+  'restartInstance',
+  'recoverNode',
+  'recoverInstance',
+  'backUpInstance',
+  'restoreInstance',
+  'cloneInstance',
+  'restartService',
+  'deployApp',
+  'rollbackApp',
+  'restartApp',
+  'launchOneOff',
+  'runJob',
+  'applyProject',
+  'applyCompose',
+  'rollbackProject',
+  'stopProject',
+  'startProject',
+  'restartProject',
+  'removeProject',
+  'applyProjectVariables',
+  'copyProject',
+  'rehearseProject',
+  'rehearseCompose',
+  'importVolume',
+  'backUpVolume',
+  'backUpProject',
+  'restoreVolume',
+  'verifyVolumeBackup',
+  'scanVolumeBackups',
+  'recoverApp',
+  'recoverProject',
+  'setVolumeBackupKey',
+  'setSecret',
+  'renewHostCertificate',
+  'createAccessKey',
+  'rotateAccessKey',
+  'createJoinToken',
+]);

@@ -4,13 +4,8 @@ import * as api from './operations';
 
 const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 500));
 
-// restore has the server restore a volume. It only follows that job, also across a restart of the server.
-export async function restore(
-  client: Client,
-  input: api.RestoreVolumeInput,
-  progress?: (text: string) => void,
-): Promise<void> {
-  const { id } = (await client.run(api.DataRestore, { input })).restoreVolume!.job!;
+// awaitRestore follows the job of a restore until it has ended, also across a restart of the server.
+export async function awaitRestore(client: Client, id: string): Promise<void> {
   for (; ; await pause()) {
     const answer = await client.run(api.DataJob, { id }).catch((cause: unknown) => {
       if (cause instanceof Refusal && cause.status === 401) throw cause;
@@ -20,6 +15,5 @@ export async function restore(
     if (job?.status === 'SUCCEEDED') return;
     if (!job || job.status === 'FAILED')
       throw new Error(`the restore has failed: ${job?.statusReason ?? 'its job is gone'}`);
-    progress?.(job.status === 'WAITING' ? 'Stopping the apps…' : 'Restoring…');
   }
 }

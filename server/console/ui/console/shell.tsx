@@ -3,8 +3,10 @@ import type { Entry } from '../gate';
 import { Client } from './client';
 import { Cluster } from './cluster';
 import { type Console, ConsoleContext, useCluster } from './context';
+import type { Risk } from './mutation';
 import { Banners } from './parts/connection';
 import { Page } from './parts/page';
+import { useConsent } from './parts/risks';
 import { Sidebar } from './parts/sidebar';
 import { Toast, type Message } from './parts/toast';
 import { Originals } from './project/originals';
@@ -12,9 +14,12 @@ import { useRoute } from './route';
 import { sections } from './sections';
 
 // useConnection returns a client and the present state, which last as long as the session.
-function useConnection({ session, onEnd }: Entry): { client: Client; present: Cluster } {
+function useConnection(
+  { session, onEnd }: Entry,
+  accepts: (risks: Risk[]) => Promise<boolean>,
+): { client: Client; present: Cluster } {
   const [connection] = useState(() => {
-    const client = new Client(session, (reason) => onEnd(session, reason));
+    const client = new Client(session, (reason) => onEnd(session, reason), accepts);
     return { client, present: new Cluster(client) };
   });
   useEffect(() => {
@@ -29,7 +34,8 @@ function useConnection({ session, onEnd }: Entry): { client: Client; present: Cl
 
 // Shell is the frame around all pages.
 export function Shell(entry: Entry): ReactNode {
-  const { client, present } = useConnection(entry);
+  const { dialog: risks, accepts, decline } = useConsent();
+  const { client, present } = useConnection(entry, accepts);
   const route = useRoute();
   const section = sections.find((s) => s.page === route.page);
   const given = route.params.get('at') ?? '';
@@ -53,9 +59,10 @@ export function Shell(entry: Entry): ReactNode {
     if (before.current === place) return;
     before.current = place;
     show(null);
+    decline();
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
-  }, [place]);
+  }, [place, decline]);
 
   return (
     <ConsoleContext value={value}>
@@ -73,6 +80,7 @@ export function Shell(entry: Entry): ReactNode {
           </main>
         </div>
         {dialog}
+        {risks}
       </Originals>
     </ConsoleContext>
   );

@@ -2,6 +2,7 @@ import type { ReactNode } from 'react';
 import { useCluster, useConsole } from '../context';
 import { moment } from '../format';
 import * as api from '../operations';
+import { Confirm, Effects } from '../parts/confirm';
 import { Ask, Field, numberOf, textOf } from '../parts/dialog';
 import { Check, Input } from '../parts/resource';
 import { Warnings, warningsDialog } from '../parts/warnings';
@@ -17,14 +18,8 @@ export const restartPolicies: Record<api.RestartWhen, string> = {
 };
 
 // UnknownMounts warns, before an instance starts or moves, that a restored server could not verify its mounts.
-export function UnknownMounts({ of, starts }: { of: Instance; starts?: boolean }): ReactNode {
-  const warnings = of.warnings.filter(({ code }) => code === 'MOUNTS_UNKNOWN');
-  return (
-    <>
-      <Warnings warnings={warnings} brief />
-      {starts && warnings.length > 0 && <p>If you continue, it starts with these mounts all the same.</p>}
-    </>
-  );
+function UnknownMounts({ of }: { of: Instance }): ReactNode {
+  return <Warnings warnings={of.warnings.filter(({ code }) => code === 'MOUNTS_UNKNOWN')} brief />;
 }
 
 export function InstanceSettings({ of }: { of: Instance }): ReactNode {
@@ -98,7 +93,7 @@ export function MoveDialog({ of }: { of: Instance }): ReactNode {
   };
   return (
     <Ask title={`Move ${of.name}`} submit="Move" onSubmit={submit}>
-      <p>Its volumes are copied while it runs. It then shuts down for the last changes, and boots on the new node.</p>
+      <Effects mutation={api.MoveInstance.text} input={{ id: of.id }} />
       <UnknownMounts of={of} />
       <Field label="New node" hint={others.length === 0 ? 'Add a node first.' : undefined}>
         <select name="to" required autoFocus>
@@ -152,11 +147,13 @@ export function RestoreInstanceDialog({ of }: { of: Instance }): ReactNode {
     return warningsDialog(`Restoring ${of.name}`, restoreInstance?.warnings);
   };
   return (
-    <Ask title={`Restore ${of.name}`} submit="Restore" danger onSubmit={submit}>
-      <p>
-        If it runs, it shuts down after the download, and boots from the backup. Its present volumes are kept under
-        other names.
-      </p>
+    <Confirm
+      title={`Restore ${of.name}`}
+      submit="Restore"
+      mutation={api.RestoreInstance.text}
+      input={{ id: of.id }}
+      onSubmit={submit}
+    >
       <UnknownMounts of={of} />
       <Field label="Backup" hint={backups.length === 0 ? 'It has no backup yet.' : undefined}>
         <select name="backup" required autoFocus>
@@ -167,7 +164,7 @@ export function RestoreInstanceDialog({ of }: { of: Instance }): ReactNode {
           ))}
         </select>
       </Field>
-    </Ask>
+    </Confirm>
   );
 }
 

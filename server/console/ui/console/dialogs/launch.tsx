@@ -4,7 +4,7 @@ import { useConsole } from '../context';
 import { splitWords, word } from '../format';
 import { type InstanceType, LaunchImages, LaunchInstance } from '../operations';
 import { Opens, whilePulling } from '../parts/action';
-import { Ask, Field, textOf, useRequestId } from '../parts/dialog';
+import { Ask, Field, textOf } from '../parts/dialog';
 import { Advanced, Check } from '../parts/resource';
 import { usePages } from '../query';
 import { hrefOf } from '../route';
@@ -25,7 +25,6 @@ const types: InstanceType[] = ['NANO', 'MICRO', 'SMALL', 'MEDIUM', 'LARGE'];
 
 export function LaunchDialog(): ReactNode {
   const { client } = useConsole();
-  const requestId = useRequestId();
   const images = usePages(LaunchImages, {}, { pick: (result) => result.images, pages: 100 }).data ?? [];
   const [image, setImage] = useState('minimal');
   const [chosen, setChosen] = useState<{ persistent?: boolean; userNamespace?: boolean }>({});
@@ -43,7 +42,6 @@ export function LaunchDialog(): ReactNode {
       userData: textOf(form, 'userData'),
       userNamespace: chosen.userNamespace,
       persistent,
-      requestId,
     };
     const { launchInstance } = await whilePulling(() => client.run(LaunchInstance, { input }), progress);
     location.assign(hrefOf('INSTANCE', launchInstance?.instance?.id ?? ''));

@@ -3,7 +3,7 @@ import { type ChangeEvent, type FocusEvent, type ReactNode, useState } from 'rea
 import { useConsole } from '../context';
 import * as api from '../operations';
 import { Opens } from '../parts/action';
-import { Ask, Field, useRequestId } from '../parts/dialog';
+import { Ask, Field } from '../parts/dialog';
 import { Advanced, Check, Input } from '../parts/resource';
 import { href } from '../route';
 import { expandAddress } from '../service/address';
@@ -40,10 +40,9 @@ export function RegisterDialog({ instanceId, publishes }: { instanceId?: string;
   const { client, cluster } = useConsole();
   const [draft, setDraft] = useState(() => newDraft(instanceId, publishes));
   const form = { draft, setDraft };
-  const requestId = useRequestId();
   const instances = cluster.all('INSTANCE').filter((line) => !line.appId);
   const submit = async (): Promise<undefined> => {
-    const input = { ...registrationOf(expandAddress(draft)), requestId };
+    const input = registrationOf(expandAddress(draft));
     const { registerService } = await client.run(api.RegisterService, { input });
     location.assign(href('services', registerService?.service?.id));
   };

@@ -2,13 +2,14 @@ import { History } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { messageOf } from '../../session';
 import { useConsole } from '../context';
-import { bytes, moment, some } from '../format';
+import { bytes, moment } from '../format';
 import * as api from '../operations';
+import { Confirm } from '../parts/confirm';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Facts } from '../parts/page';
 import { brief, Input } from '../parts/resource';
 import { changeSetting } from '../parts/setting';
-import { restore } from '../restore';
+import { awaitRestore } from '../restore';
 
 export type Volume = NonNullable<api.VolumesQuery['volumes']>['edges'][number]['node'];
 export type Backups = NonNullable<api.VolumeRecordsQuery['volumeRecords']>['edges'][number]['node'];
@@ -20,31 +21,12 @@ export interface VolumeRow {
   record?: Backups;
 }
 
-// usersOf returns what a restore of a volume stops and starts again.
-function usersOf(volume?: Volume): string[] {
-  if (!volume) return [];
-  return [...volume.apps, ...volume.instances.flatMap((i) => (i.rootVolume ? `instance ${i.name}` : []))];
-}
-
-// restoredWith returns the volumes that a restore may replace: those that apps or a persistent instance connect with
-// one, and that have a backup of the same moment.
-function restoredWith(rows: VolumeRow[], name: string, at?: string): Volume[] {
-  const found = new Set(rows.filter((r) => r.name === name));
-  const saved = rows.filter((r) => r.record?.backups.some((b) => b.at === at));
-  for (const { volume } of found) {
-    for (const other of saved)
-      if (usersOf(other.volume).some((user) => usersOf(volume).includes(user))) found.add(other);
-  }
-  return [...found].flatMap((r) => r.volume ?? []);
-}
-
-export function RestoreDialog({ record: { name, backups }, rows }: { record: Backups; rows: VolumeRow[] }): ReactNode {
+export function RestoreDialog({ record: { name, backups }, exists }: { record: Backups; exists: boolean }): ReactNode {
   const { client, say, show } = useConsole();
   const [id, setID] = useState((backups.find((b) => !b.former && !b.foreign) ?? backups[0]!).id);
   const backup = backups.find((b) => b.id === id)!;
-  const volumes = restoredWith(rows, name, backup.at);
   const submit = async (form: FormData): Promise<undefined> => {
-    await client.run(api.DataRestore, { input: { name, backup: id, as: textOf(form, 'as') } });
+    await client.run(api.DataRestore, { input: { name, backup: id, as: textOf(form, 'as'), ifNew: true } });
     say(`Restoring ${name}.`);
   };
   return (
@@ -63,12 +45,12 @@ export function RestoreDialog({ record: { name, backups }, rows }: { record: Bac
         label="Name of the new volume"
         name="as"
         required
-        defaultValue={volumes.length > 0 ? `${name}-restored` : name}
-        hint={volumes.length > 0 ? `${name} stays as it is.` : undefined}
+        defaultValue={exists ? `${name}-restored` : name}
+        hint={exists ? `${name} stays as it is.` : undefined}
       />
-      {volumes.length > 0 && (
+      {exists && (
         <p>
-          <button type="button" onClick={() => show(<ReplaceDialog name={name} backup={backup} volumes={volumes} />)}>
+          <button type="button" onClick={() => show(<ReplaceDialog name={name} backup={backup} />)}>
             <History />
             Replace the present data instead
           </button>
@@ -78,52 +60,27 @@ export function RestoreDialog({ record: { name, backups }, rows }: { record: Bac
   );
 }
 
-function ReplaceDialog({
-  name,
-  backup,
-  volumes,
-}: {
-  name: string;
-  backup: Backups['backups'][number];
-  volumes: Volume[];
-}): ReactNode {
-  const { client, cluster, say } = useConsole();
-  const [step, setStep] = useState('');
-  const apps = [...new Set(volumes.flatMap(usersOf))];
+function ReplaceDialog({ name, backup }: { name: string; backup: Backups['backups'][number] }): ReactNode {
+  const { client, say } = useConsole();
+  const input = { name, backup: backup.id, stopApps: true };
   const submit = async (): Promise<undefined> => {
-    const other = volumes
-      .flatMap((v) => v.instances)
-      .find((i) => !i.rootVolume && cluster.lines.INSTANCE.get(i.id)?.appId === '');
-    if (other) throw new Error(`the instance ${other.name || other.id} uses the data: terminate it first`);
-    // The dialog may have been closed by then, so a toast has the result.
-    await restore(client, { name, backup: backup.id, stopApps: true }, setStep).then(
-      () => say(`Restored ${name}.`),
+    const { id } = (await client.run(api.DataRestore, { input })).restoreVolume!.job!;
+    say(`Restoring ${name}.`);
+    void awaitRestore(client, id).then(
+      () => say(`The data of ${name} is in place. Whatever was stopped for the restore is starting again.`),
       (cause: unknown) => say(messageOf(cause), true),
     );
   };
   return (
-    <Ask
+    <Confirm
       title={`Replace the data of ${name}?`}
-      submit={apps.length > 0 ? 'Stop apps and restore' : 'Restore'}
-      leave={step ? 'Hide' : 'Cancel'}
-      danger
+      submit="Replace"
+      mutation={api.DataRestore.text}
+      input={input}
       onSubmit={submit}
     >
-      <Facts
-        of={{
-          'Data as of': moment(backup.at),
-          Volumes: some(volumes.map((v) => v.name)),
-          'Apps to stop meanwhile': apps.join(', '),
-        }}
-      />
-      <p>
-        The present data is kept under another name.
-        {apps.length > 0 && ' The server starts the apps again, also if you close this tab.'}
-      </p>
-      <p role="status">
-        <b>{step}</b>
-      </p>
-    </Ask>
+      <Facts of={{ 'Data as of': moment(backup.at) }} />
+    </Confirm>
   );
 }
 

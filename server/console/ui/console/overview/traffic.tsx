@@ -38,12 +38,12 @@ function countRequests(apps: App[], { step, steps }: Period, now: number): Traff
   return traffic;
 }
 
-// useTraffic returns the addresses and requests of each app, and the sum of the requests.
-export function useTraffic(period: Period): Loaded<{ apps: Map<string, Reach>; total: Traffic }> {
+// useTraffic returns the addresses and requests of each app of a project or of the cluster, and the sum of the requests.
+export function useTraffic(period: Period, project?: string): Loaded<{ apps: Map<string, Reach>; total: Traffic }> {
   const { present } = useConsole();
   const { data, error } = usePages(
     HomeApps,
-    { span: period.span },
+    { span: period.span, project },
     { pick: (result) => result.apps, concerns: ofKinds('HOST', 'RELEASE'), pages: Infinity, every: 10_000 },
   );
   return useMemo(() => {

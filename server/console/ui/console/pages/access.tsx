@@ -3,6 +3,7 @@ import { type ReactNode, useState } from 'react';
 import { useConsole, useMay } from '../context';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
+import { Confirm } from '../parts/confirm';
 import { Code } from '../parts/copy';
 import { Ask, Field, numberOf, textOf } from '../parts/dialog';
 import { Page, Trouble } from '../parts/page';
@@ -103,7 +104,7 @@ const keyColumns: Column<Key>[] = [
             op={api.RevokeAccessKey}
             variables={{ id: k.id }}
             command={`muster key revoke ${k.id}`}
-            affects={`the ${k.role} key ${k.name} (${k.id}) stops working at once, and so do its sessions and connections. This cannot be undone`}
+            asks
           />
         </div>
       ),
@@ -125,7 +126,7 @@ const sessionColumns: Column<Key>[] = [
         look="small"
         op={api.RevokeAccessKey}
         variables={{ id: k.id }}
-        affects={`the browser in which ${k.createdBy} has this session is signed out. It may be this one`}
+        asks
       />
     ),
   },
@@ -166,7 +167,7 @@ function Tokens(): ReactNode {
                     look="small"
                     op={api.RevokeJoinToken}
                     variables={{ id: t.id }}
-                    affects={`no further node can join with token ${t.id}; those that have joined stay`}
+                    asks
                   />
                 ),
             },
@@ -233,16 +234,35 @@ function GrantsDialog({ of }: { of: Key }): ReactNode {
   );
 }
 
-const secret = (name: string, text?: string | null, warnings: string[] = []): ReactNode => (
-  <Ask key="secret" title={`The key ${name}`}>
-    <p>Store it now. It is shown only once.</p>
-    <Code text={text ?? ''} what="the key" />
-    {risks(warnings)}
-  </Ask>
-);
+// secret returns the dialog with the text of a key. The answer to a repeated request has none.
+function secret(key: Pick<Key, 'id' | 'name'>, text?: string | null, warnings: string[] = []): ReactNode {
+  if (!text) {
+    return (
+      <Ask
+        key="lost"
+        title={`The key ${key.name}`}
+        submit="Rotate"
+        leave="Close"
+        onSubmit={() => Promise.resolve(<RotateDialog of={key} />)}
+      >
+        <p>
+          Your first request has succeeded, but its answer with the secret was lost. Rotate the key to get a new one.
+        </p>
+      </Ask>
+    );
+  }
+  return (
+    <Ask key="secret" title={`The key ${key.name}`}>
+      <p>Store it now. It is shown only once.</p>
+      <Code text={text} what="the key" />
+      {risks(warnings)}
+    </Ask>
+  );
+}
 
 function CreateDialog(): ReactNode {
   const { client, present } = useConsole();
+  const [openedAt] = useState(() => present.now()); // so that a repeated request has the same input
   const [forProject, setForProject] = useState(false);
   const submit = async (form: FormData): Promise<ReactNode> => {
     const days = numberOf(form, 'days');
@@ -250,10 +270,10 @@ function CreateDialog(): ReactNode {
       name: textOf(form, 'name'),
       role: textOf(form, 'role') as api.Role,
       scope: forProject ? { project: textOf(form, 'project'), grants: grantsOf(form) } : undefined,
-      expiresAt: days ? new Date(present.now() + days * 86_400_000).toISOString() : undefined,
+      expiresAt: days ? new Date(openedAt + days * 86_400_000).toISOString() : undefined,
     };
     const made = (await client.run(api.CreateAccessKey, { input })).createAccessKey;
-    return secret(input.name, made?.text, made?.accessKey?.scope.warnings);
+    return secret(made!.accessKey!, made?.text, made?.accessKey?.scope.warnings);
   };
   return (
     <Ask title="Create a key" submit="Create" onSubmit={submit}>
@@ -284,16 +304,18 @@ function CreateDialog(): ReactNode {
   );
 }
 
-function RotateDialog({ of }: { of: Key }): ReactNode {
+function RotateDialog({ of }: { of: Pick<Key, 'id' | 'name'> }): ReactNode {
   const { client } = useConsole();
+  const input = { id: of.id, overlap: '1h' };
   const submit = async (): Promise<ReactNode> =>
-    secret(of.name, (await client.run(api.RotateAccessKey, { id: of.id })).rotateAccessKey?.text);
+    secret(of, (await client.run(api.RotateAccessKey, input)).rotateAccessKey?.text);
   return (
-    <Ask title={`Rotate ${of.name}?`} submit="Rotate" danger onSubmit={submit}>
-      <p>
-        The key <bdi>{of.name}</bdi> ({of.id}) gets a new secret. The old one, and the sessions that it has signed in,
-        work for another hour.
-      </p>
-    </Ask>
+    <Confirm
+      title={`Rotate ${of.name}?`}
+      submit="Rotate"
+      mutation={api.RotateAccessKey.text}
+      input={input}
+      onSubmit={submit}
+    />
   );
 }

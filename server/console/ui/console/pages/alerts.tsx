@@ -221,7 +221,7 @@ const targetColumns: Column<AlertTarget>[] = [
     title: 'Last delivery',
     cell: (t) => (
       <>
-        {t.deliveredAt ? <Ago at={t.deliveredAt} /> : <None />}
+        {t.deliveredAt ? <Ago at={t.deliveredAt} /> : <None text="None since the server started" />}
         <Note>{t.waiting > 0 && `${t.waiting} waiting`}</Note>
       </>
     ),
@@ -247,7 +247,7 @@ const targetColumns: Column<AlertTarget>[] = [
           op={api.AlertTargetRemove}
           variables={{ name: t.name }}
           command={`muster alert remove ${quoted(t.name)}`}
-          affects={`the target ${t.name} gets no more messages, and those that wait are deleted`}
+          asks
         />
       </Buttons>
     ),

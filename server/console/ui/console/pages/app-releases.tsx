@@ -5,10 +5,9 @@ import { useConsole } from '../context';
 import * as api from '../operations';
 import { Opens } from '../parts/action';
 import { AppPlan } from '../parts/app-plan';
-import { Ask } from '../parts/dialog';
+import { Confirm } from '../parts/confirm';
 import { FieldChanges } from '../parts/diff';
 import { Trouble } from '../parts/page';
-import { type Consent, withConsent } from '../parts/risks';
 import { State } from '../parts/state';
 import { Ago } from '../parts/time';
 import { prose } from '../prose';
@@ -30,25 +29,22 @@ function RollbackDialog({ app, release }: { app: App; release: number }): ReactN
   const loaded = useQuery(api.PlanAppRollback, variables, about(app.id));
   const plan = loaded.error ? undefined : loaded.data?.planRollback;
   const title = `Roll back to release ${release}`;
-  const rollBack = async (consent: Consent): Promise<undefined> => {
-    await client.run(api.RollbackApp, { ...variables, ...consent });
+  const rollBack = async (): Promise<undefined> => {
+    await client.run(api.RollbackApp, variables);
     say(`${title}: accepted.`);
     location.assign(hrefOf('APP', app.id));
   };
   return (
-    <Ask
+    <Confirm
       title={`${title}?`}
       submit={plan ? 'Roll back' : undefined}
-      danger
-      onSubmit={() => withConsent('Roll back', rollBack)}
+      mutation={api.RollbackApp.text}
+      input={variables}
+      onSubmit={rollBack}
     >
-      <p>
-        The replicas of <bdi>{app.why.name}</bdi> are replaced by those of release {release}. Domains and the data in
-        volumes stay as they are.
-      </p>
       <Trouble of={loaded} />
       {plan && <AppPlan plan={plan} rollback />}
-    </Ask>
+    </Confirm>
   );
 }
 

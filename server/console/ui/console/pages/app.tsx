@@ -1,7 +1,7 @@
 import { Package, Play, Rocket, RotateCw, Scaling, Square, Trash2 } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useCluster, useConsole } from '../context';
-import { counted, quoted, some } from '../format';
+import { counted, quoted } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { DeployImageDialog } from '../parts/deploy';
@@ -11,7 +11,6 @@ import { ExternalLink } from '../parts/link';
 import { AppLogs } from '../parts/logs';
 import { More } from '../parts/more';
 import { Page, Trouble } from '../parts/page';
-import { withConsent } from '../parts/risks';
 import { Sections } from '../parts/sections';
 import { Meter, Name, State } from '../parts/state';
 import { Terminal } from '../parts/terminal';
@@ -145,8 +144,6 @@ function Rollout({ app }: { app: App }): ReactNode {
 function Actions({ app, image }: { app: App; image: string }): ReactNode {
   const { name } = app.why;
   const edits = useRoute().params.get('tab') === 'settings'; // there, Deploy would seem to send the edits
-  const cluster = useCluster();
-  const replicas = some(cluster.all('SERVICE').flatMap((l) => (l.appId === app.id ? [l.name] : []))) || 'it has none';
   const of = { about: name, variables: { id: app.id } };
   const command = (verb: string): string => `muster app ${verb} ${quoted(name)}`;
   if (app.desired === 'TERMINATED') return null;
@@ -164,34 +161,13 @@ function Actions({ app, image }: { app: App; image: string }): ReactNode {
       {app.desired === 'STOPPED' ? (
         <Action label="Start" icon={Play} op={api.StartApp} {...of} />
       ) : (
-        <Action
-          label="Restart"
-          icon={RotateCw}
-          op={api.RestartApp}
-          {...of}
-          command={command('restart')}
-          affects={`its replicas are replaced by identical ones, as in a rollout: ${replicas}`}
-        />
+        <Action label="Restart" icon={RotateCw} op={api.RestartApp} {...of} command={command('restart')} asks />
       )}
       <More>
         {app.desired !== 'STOPPED' && (
-          <Action
-            label="Stop"
-            icon={Square}
-            op={api.StopApp}
-            {...of}
-            command={command('stop')}
-            affects={`it answers no requests until it is started again. Its replicas are deleted: ${replicas}`}
-          />
+          <Action label="Stop" icon={Square} op={api.StopApp} {...of} command={command('stop')} asks />
         )}
-        <Action
-          label="Remove"
-          icon={Trash2}
-          op={api.RemoveApp}
-          {...of}
-          command={command('remove')}
-          affects={`the app is deleted with its releases; volumes stay. Its replicas are deleted: ${replicas}`}
-        />
+        <Action label="Remove" icon={Trash2} op={api.RemoveApp} {...of} command={command('remove')} asks />
       </More>
       <WhoCan what="deploy, scale and roll back" />
     </>
@@ -200,14 +176,12 @@ function Actions({ app, image }: { app: App; image: string }): ReactNode {
 
 function ScaleDialog({ app }: { app: App }): ReactNode {
   const { client, say } = useConsole();
-  const submit = (form: FormData): Promise<ReactNode> =>
-    withConsent('Scale', async (consent) => {
-      const replicas = numberOf(form, 'replicas') ?? app.replicas;
-      const { scaleApp } = await client.run(api.ScaleApp, { id: app.id, replicas, ...consent });
-      say(`Scale ${app.why.name}: accepted.`);
-      const warnings = scaleApp?.warnings.filter((w) => !consent.acknowledge?.includes(w.risk));
-      return warningsDialog(`Scale ${app.why.name}`, warnings);
-    });
+  const submit = async (form: FormData): Promise<ReactNode> => {
+    const replicas = numberOf(form, 'replicas') ?? app.replicas;
+    const { scaleApp } = await client.run(api.ScaleApp, { id: app.id, replicas });
+    say(`Scale ${app.why.name}: accepted.`);
+    return warningsDialog(`Scale ${app.why.name}`, scaleApp?.warnings);
+  };
   return (
     <Ask title={`Scale ${app.why.name}`} submit="Scale" onSubmit={submit}>
       <Field label="Replicas" hint={`It has ${app.replicas} now. With fewer, those with the highest numbers stop.`}>

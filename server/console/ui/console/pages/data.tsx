@@ -75,7 +75,7 @@ export function Volumes({ only }: { only?: string[] }): ReactNode {
       {loaded && (
         <Card title="Volumes" actions={box}>
           <Table
-            columns={columnsFor(rows)}
+            columns={columns}
             id={(r) => `${r.name}/${r.volume?.node?.id}`}
             empty={
               <Empty icon={Database} title="No volumes yet">
@@ -189,7 +189,7 @@ function LastTest({ record }: VolumeRow): ReactNode {
   );
 }
 
-function Actions({ row, rows }: { row: VolumeRow; rows: VolumeRow[] }): ReactNode {
+function Actions({ row }: { row: VolumeRow }): ReactNode {
   const { name, volume, record } = row;
   const of = { about: name, look: 'small', whole: true } as const;
   const saved = record?.backups.length ?? 0;
@@ -202,11 +202,11 @@ function Actions({ row, rows }: { row: VolumeRow; rows: VolumeRow[] }): ReactNod
           variables={{ name, nodeId: volume.node?.id }}
           {...of}
           command={`muster volume accept ${quoted(name)}`}
-          affects={`apps and backups use the directory on ${volume.node?.id} in place of the previous data of ${name}. A copy that was made while an app ran lacks the later writes. If its disk is just not mounted, mount it instead`}
+          asks
         />
       )}
       {record && saved > 0 && (
-        <Opens label="Restore" {...of} dialog={() => <RestoreDialog record={record} rows={rows} />} />
+        <Opens label="Restore" {...of} dialog={() => <RestoreDialog record={record} exists={Boolean(volume)} />} />
       )}
       {volume?.status === 'PRESENT' && volume.node && !volume.removing && (
         <Action label="Back up" op={api.BackUpVolume} variables={{ name }} {...of} />
@@ -222,7 +222,7 @@ function Actions({ row, rows }: { row: VolumeRow; rows: VolumeRow[] }): ReactNod
             {...of}
             whole={false}
             command={`muster volume remove ${quoted(name)}`}
-            affects={`all files of volume ${name}${volume.node ? ` on ${volume.node.id}` : ''} are deleted. ${saved > 0 ? 'Its backups stay' : 'It has no backup'}`}
+            asks
           />
         )}
       </More>
@@ -230,33 +230,31 @@ function Actions({ row, rows }: { row: VolumeRow; rows: VolumeRow[] }): ReactNod
   );
 }
 
-function columnsFor(rows: VolumeRow[]): Column<VolumeRow>[] {
-  return [
-    {
-      title: 'Volume',
-      cell: ({ name, volume }) => (
-        <Subject
-          icon={Database}
-          name={name}
-          note={
-            volume?.node ? (
-              <>
-                On <a href={href('nodes', volume.node.id)}>{volume.node.id}</a>
-              </>
-            ) : (
-              'On no node'
-            )
-          }
-        />
-      ),
-    },
-    { title: 'Size', cell: (r) => <Size {...r} /> },
-    { title: 'Used by', wide: true, cell: ({ volume }) => volume && <Users {...volume} /> },
-    { title: 'Last backup', cell: (r) => <LastBackup {...r} /> },
-    { title: 'Restore test', cell: (r) => <LastTest {...r} /> },
-    { title: 'Actions', cell: (r) => <Actions row={r} rows={rows} /> },
-  ];
-}
+const columns: Column<VolumeRow>[] = [
+  {
+    title: 'Volume',
+    cell: ({ name, volume }) => (
+      <Subject
+        icon={Database}
+        name={name}
+        note={
+          volume?.node ? (
+            <>
+              On <a href={href('nodes', volume.node.id)}>{volume.node.id}</a>
+            </>
+          ) : (
+            'On no node'
+          )
+        }
+      />
+    ),
+  },
+  { title: 'Size', cell: (r) => <Size {...r} /> },
+  { title: 'Used by', wide: true, cell: ({ volume }) => volume && <Users {...volume} /> },
+  { title: 'Last backup', cell: (r) => <LastBackup {...r} /> },
+  { title: 'Restore test', cell: (r) => <LastTest {...r} /> },
+  { title: 'Actions', cell: (r) => <Actions row={r} /> },
+];
 
 function RecentActivity({ only }: { only?: string[] }): ReactNode {
   const jobs = usePages(api.VolumeJobs, {}, { pick: (r) => r.volumeJobs, concerns: ofKinds('VOLUME_JOB'), pages: 50 });

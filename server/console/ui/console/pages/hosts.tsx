@@ -34,7 +34,7 @@ const sources: Record<api.CertificateSource, string> = {
 
 export function HostsPage(): ReactNode {
   const seesCertificates = useMay('VIEWER', false, api.CertificateList.text);
-  const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: pollEvery, pages: 100 });
+  const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: 60_000, pages: 100 });
   const issued = usePages(
     api.CertificateList,
     {},
@@ -43,7 +43,10 @@ export function HostsPage(): ReactNode {
   const ingress = useQuery(api.HostIngress, {}, concerns, 2 * pollEvery).data?.ingress;
   const hosts = loaded.data?.map(({ node }) => node) ?? [];
   const names = useFilter('hosts', hosts, (h) => `${h.url} ${h.appName} ${h.state}`);
-  const certificates = useFilter('certificates', issued.data?.map(({ node }) => node) ?? [], (c) => c.names.join(' '));
+  // The server keeps the certificate of a removed domain for a while, in case the domain returns.
+  const used = new Set(hosts.flatMap((h) => [h.name, h.certificate?.name]));
+  const listed = issued.data?.flatMap(({ node }) => (node.source === 'OWN' || used.has(node.name) ? node : []));
+  const certificates = useFilter('certificates', listed ?? [], (c) => c.names.join(' '));
   const nodes = useFilter('nodes', ingress?.nodes ?? [], (n) => `${n.node} ${n.addr} ${n.reason}`);
   const failing = hosts.filter((h) => h.severity === 'CRITICAL').length;
   const expiry = hosts.flatMap((h) => h.certificate?.notAfter ?? []).sort()[0];
@@ -79,7 +82,7 @@ export function HostsPage(): ReactNode {
               label: 'Certificates',
               icon: ShieldCheck,
               value: seesCertificates
-                ? issued.data?.filter(({ node }) => node.notAfter).length
+                ? listed?.filter((c) => c.notAfter).length
                 : new Set(hosts.filter((h) => h.certificate?.notAfter).map((h) => h.name)).size,
             },
             { label: 'Next expiry', icon: CalendarClock, value: expiry ? <Ago at={expiry} /> : 'None' },
@@ -151,7 +154,7 @@ function Access({ users, allowFrom, allowHttp, forwardAuth, withheld, waived }: 
 
 // InstanceHosts lists the domains of an instance, and the ways around their restrictions.
 export function InstanceHosts({ id }: { id: string }): ReactNode {
-  const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: pollEvery, pages: 100 });
+  const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: 60_000, pages: 100 });
   const hosts = loaded.data?.map(({ node }) => node).filter((h) => h.instanceId === id);
   return (
     <>
@@ -267,7 +270,7 @@ const certificateColumns: Column<Certificate>[] = [
             op={api.CertificateRemove}
             {...of}
             command={`muster cert remove ${quoted(name)}`}
-            affects="the certificate and its key are deleted. Its domains have no HTTPS until they get another one"
+            asks
           />
         </Buttons>
       );

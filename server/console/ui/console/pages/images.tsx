@@ -2,12 +2,12 @@ import { Download, Eraser, HardDrive, Package, Play, Plus, Upload, Warehouse } f
 import type { ReactNode } from 'react';
 import { useCluster, useMay } from '../context';
 import { ImageDialog, ImportDialog, LoginDialog, PruneDialog, PullDialog } from '../dialogs/image';
-import { bytes, quoted, some } from '../format';
+import { bytes, quoted } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Card, Empty } from '../parts/card';
 import { Page, Trouble } from '../parts/page';
-import { AppLinks, Buttons, None, Note, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
+import { AppLinks, Buttons, None, Note, pathOf, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
 import { Meter } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
@@ -20,14 +20,17 @@ type Login = NonNullable<api.RegistryListQuery['registryLogins']>[number];
 export function ImagesPage(): ReactNode {
   const cluster = useCluster();
   const seesLogins = useMay(api.RegistryList.role, true, api.RegistryList.text);
-  const loaded = usePages(api.ImageList, {}, { pick: (r) => r.images, concerns: ofKinds('IMAGE'), pages: 100 });
+  const loaded = usePages(api.ImageList, {}, { pick: (r) => r.images, concerns: ofKinds('IMAGE', 'JOB'), pages: 100 });
   const images = loaded.data?.map(({ node }) => node) ?? [];
   const users = [...cluster.all('APP'), ...cluster.all('INSTANCE').filter((i) => !i.appId)];
   const largest = Math.max(...images.map((i) => i.size));
   const rows = images.map((i) => ({
     ...i,
     largest,
-    users: users.filter((u) => [u.image, `${u.image}:latest`].includes(i.name)).map((u) => u.name),
+    users: [
+      ...users.filter((u) => [u.image, `${u.image}:latest`].includes(i.name)).map((u) => u.name),
+      ...i.usedByJobs.edges.map(({ node }) => `job:${pathOf(node)}`),
+    ],
   }));
   const { box, table } = useFilter('images', rows, (i) => `${i.name} ${i.users.join(' ')}`);
   return (
@@ -119,7 +122,7 @@ const columns: Column<Row>[] = [
           op={api.ImageRemove}
           variables={{ name: i.name }}
           command={`muster image remove ${quoted(i.name)}`}
-          affects={`the image ${i.name} is removed${i.oci?.reference ? '' : ', and cannot be pulled again'}${i.users.length > 0 ? `. These keep running with it: ${some(i.users)}` : ''}`}
+          asks
         />
       </Buttons>
     ),
@@ -167,7 +170,7 @@ const loginColumns: Column<Login>[] = [
           op={api.RegistryRemove}
           variables={{ host }}
           command={`muster image logout ${quoted(host)}`}
-          affects={`the login for ${host} is deleted. Its images stay`}
+          asks
         />
       </Buttons>
     ),

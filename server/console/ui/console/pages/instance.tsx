@@ -9,7 +9,6 @@ import {
   MoveDialog,
   restartPolicies,
   RestoreInstanceDialog,
-  UnknownMounts,
 } from '../dialogs/instance';
 import { RegisterDialog } from '../dialogs/service';
 import { shownCommand, cores, mebibytes, some, word } from '../format';
@@ -108,12 +107,6 @@ export function InstancePage({ id }: { id: string }): ReactNode {
 const isUp = (i: Instance): boolean => i.status === 'RUNNING' || i.reasonCode === 'BOOTING';
 
 function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode {
-  const services = useCluster()
-    .all('SERVICE')
-    .flatMap((l) => (l.instanceId === of.id ? [l.name] : []));
-  const both = `instance ${of.name}${services.length > 0 ? `, with its services ${some(services)},` : ''}`;
-  const disk = of.rootVolume ? `its root stays in ${of.rootVolume}` : 'its disk is deleted';
-  const domains = of.hosts.length > 0 ? `. Its domains are removed: ${some(of.hosts.map((h) => h.url))}` : '';
   const canBeRescued = !replica && (hasEnded(of) || (isUp(of) && !of.rescue));
   const common = (verb: string): { about: string; variables: { id: string }; command: string } => ({
     about: of.name,
@@ -145,39 +138,21 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
       )}
       {isUp(of) && !replica && (
         <>
-          <Action
-            label="Restart"
-            op={api.RestartInstance}
-            {...common('restart')}
-            affects={`${both} is stopped and started again`}
-            details={<UnknownMounts of={of} starts />}
-          />
-          <Action
-            label="Stop"
-            op={api.StopInstance}
-            {...common('stop')}
-            affects={`${both} is stopped; its disk stays`}
-          />
+          <Action label="Restart" op={api.RestartInstance} {...common('restart')} asks />
+          <Action label="Stop" op={api.StopInstance} {...common('stop')} asks />
         </>
       )}
-      {!of.protected && (
-        <Action
-          label="Terminate"
-          op={api.TerminateInstance}
-          {...common('terminate')}
-          affects={`${both} ends, and ${disk}; volumes stay${replica ? '. Its app starts another replica' : domains}`}
-        />
-      )}
+      {!of.protected && <Action label="Terminate" op={api.TerminateInstance} {...common('terminate')} asks />}
       <More>
         {!replica && <Opens label="Volumes" sends={api.UpdateInstance.text} dialog={() => <MountsDialog of={of} />} />}
         {of.rootVolume && of.addr && <PersistentActions of={of} />}
         {canBeRescued && (
           <Action
             label="Rescue"
-            op={api.RescueInstance}
+            op={api.RestartInstance}
             {...common('rescue')}
-            affects={`${both} is stopped, and started once without its init, command and services`}
-            details={<UnknownMounts of={of} starts />}
+            variables={{ id: of.id, rescue: true }}
+            asks
           />
         )}
       </More>

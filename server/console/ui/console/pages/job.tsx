@@ -35,7 +35,7 @@ export function JobPage({ name }: { name: string }): ReactNode {
               op={api.JobRemove}
               variables={{ name }}
               command={`muster job remove ${quoted(name)}`}
-              affects={`the job ${name} is deleted with its history, and its runs are stopped`}
+              asks
             />
             <Opens label="Edit" about={name} icon={Pencil} whole dialog={() => <JobDialog job={job} />} />
             <RunButtons name={name} busy={job.runs.some((r) => !r.endedAt)} overlap={job.overlap} />

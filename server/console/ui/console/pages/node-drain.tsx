@@ -1,7 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { useConsole } from '../context';
 import * as api from '../operations';
-import { Ask } from '../parts/dialog';
+import { Confirm } from '../parts/confirm';
 import { Trouble } from '../parts/page';
 import { Table } from '../parts/table';
 import { useQuery } from '../query';
@@ -11,6 +11,10 @@ const steps: Record<api.MoveAction, string> = {
   STOP_FIRST: 'Stops here, then starts there',
   STAY: 'Stays',
 };
+
+// nameOf returns the name of an instance with its project, because each project may have a db-1.
+const nameOf = ({ instance, app, name }: { instance: string; app: string; name: string }): string =>
+  instance ? app.slice(0, app.indexOf('/') + 1) + name : name;
 
 export function DrainDialog({ id }: { id: string }): ReactNode {
   const { client, say } = useConsole();
@@ -22,8 +26,13 @@ export function DrainDialog({ id }: { id: string }): ReactNode {
     say(`Drain ${id}: accepted.`);
   };
   return (
-    <Ask title={`Drain ${id}?`} submit={plan.data && 'Drain'} danger onSubmit={submit}>
-      <p>The node gets no new instances until you uncordon it.</p>
+    <Confirm
+      title={`Drain ${id}?`}
+      submit={plan.data && 'Drain'}
+      mutation={api.DrainNode.text}
+      input={{ id }}
+      onSubmit={submit}
+    >
       {dataMoves.length > 0 && (
         <label className="row">
           <input
@@ -56,13 +65,13 @@ export function DrainDialog({ id }: { id: string }): ReactNode {
           id={(m) => m.instance + m.name}
           empty={moveData ? 'Nothing else runs on it.' : 'Nothing runs on it.'}
           columns={[
-            { title: 'Instance', cell: (m) => <bdi className="name">{m.name}</bdi> },
+            { title: 'Instance', cell: (m) => <bdi className="name">{nameOf(m)}</bdi> },
             { title: 'What happens', cell: (m) => steps[m.action] },
             { title: 'To', cell: (m) => m.node },
             { title: 'Reason', long: true, cell: (m) => m.reason && <bdi>{m.reason}</bdi> },
           ]}
         />
       )}
-    </Ask>
+    </Confirm>
   );
 }

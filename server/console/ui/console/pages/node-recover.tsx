@@ -1,7 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { useConsole } from '../context';
 import * as api from '../operations';
-import { Ask } from '../parts/dialog';
+import { Confirm } from '../parts/confirm';
 import { Trouble } from '../parts/page';
 import { Table } from '../parts/table';
 import { Ago } from '../parts/time';
@@ -26,8 +26,13 @@ export function RecoverDialog({ id }: { id: string }): ReactNode {
   };
   const canBegin = parts.some((part) => !part.obstacle);
   return (
-    <Ask title={`Recover ${id}?`} submit={canBegin ? 'Recover' : undefined} danger onSubmit={submit}>
-      <p>Its projects and persistent instances start on other nodes, without what they wrote after these backups.</p>
+    <Confirm
+      title={`Recover ${id}?`}
+      submit={canBegin ? 'Recover' : undefined}
+      mutation={api.RecoverNode.text}
+      input={{ id }}
+      onSubmit={submit}
+    >
       <Trouble of={loaded} />
       {plan && (
         <Table
@@ -60,6 +65,6 @@ export function RecoverDialog({ id }: { id: string }): ReactNode {
           Let volumes without a backup start empty
         </label>
       )}
-    </Ask>
+    </Confirm>
   );
 }

@@ -3,6 +3,7 @@ import type { Cluster } from '../cluster';
 import { useCluster } from '../context';
 import { EndNodeMaintenanceDialog, NodeMaintenanceDialog } from '../dialogs/maintenance';
 import { cores, mebibytes, quoted, some } from '../format';
+import type { Line } from '../line';
 import { Load } from '../overview/nodes';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
@@ -30,6 +31,8 @@ export function NodePage({ id }: { id: string }): ReactNode {
   const { node, why } = loaded.data ?? {};
   const above = <a href={href('nodes')}>Nodes</a>;
   if (why?.kind !== 'NODE') return <Missing id={id} above={above} of={loaded} />;
+  // An earlier node of this name may have left lost instances.
+  const isHere = (l: Line): boolean => (node ? l.nodeUid === node.uid : l.nodeId === id);
   return (
     <Page
       title={id}
@@ -57,6 +60,7 @@ export function NodePage({ id }: { id: string }): ReactNode {
             'CPU reserved': <CPUMeter of={line} />,
             'Memory reserved': <MemoryMeter of={line} />,
             Offers: `${cores(node.cpuCount * 100)}${line.cpuCapacity > node.cpuCount * 100 ? ', overcommitted' : ''}, ${mebibytes(node.memoryMb)}`,
+            Removal: node.drain?.removes && 'When its replicas have moved',
             'In maintenance': some(namesInMaintenance(cluster, id)),
             Host: node.hostname,
             Address: node.addr,
@@ -69,10 +73,8 @@ export function NodePage({ id }: { id: string }): ReactNode {
       <Sections
         label="Parts of the node"
         parts={{
-          Instances: (
-            <Lines kind="INSTANCE" noun="instance" where={(l) => l.nodeId === id} empty="Nothing runs here." />
-          ),
-          Services: <Lines kind="SERVICE" noun="service" where={(l) => l.nodeId === id} empty="It has no services." />,
+          Instances: <Lines kind="INSTANCE" noun="instance" where={isHere} empty="Nothing runs here." />,
+          Services: <Lines kind="SERVICE" noun="service" where={isHere} empty="It has no services." />,
           Charts: node && <Charts id={id} />,
           Changes: <Timeline filter={{ objectId: id }} logId={id} />,
         }}
@@ -86,7 +88,6 @@ const namesInMaintenance = (cluster: Cluster, nodeId: string): string[] =>
 
 function Actions({ node }: { node: Node }): ReactNode {
   const cluster = useCluster();
-  const here = cluster.all('INSTANCE').flatMap((l) => (l.nodeId === node.id ? [l.name] : []));
   const of = { about: node.id, variables: { id: node.id } };
   return (
     <>
@@ -107,9 +108,10 @@ function Actions({ node }: { node: Node }): ReactNode {
       <Action
         label="Remove"
         op={api.RemoveNode}
-        {...of}
+        about={node.id}
+        variables={{ id: node.id, moveReplicas: true }}
         command={`muster node remove ${quoted(node.id)}`}
-        affects={`the node leaves the cluster, and needs a new token to join again. Replicas of apps move away first; other instances are lost. It runs ${some(here) || 'nothing'}`}
+        asks
       />
       <WhoCan what="cordon, drain and remove nodes" />
     </>

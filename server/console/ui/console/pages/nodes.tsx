@@ -2,7 +2,7 @@ import { Plus } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { base } from '../../session';
 import { useConsole } from '../context';
-import { CreateJoinToken, NodeList } from '../operations';
+import { Authorities, CreateJoinToken, NodeList } from '../operations';
 import { Opens, WhoCan } from '../parts/action';
 import { Code } from '../parts/copy';
 import { Ask, Field, textOf } from '../parts/dialog';
@@ -10,6 +10,7 @@ import { Lines } from '../parts/lines';
 import { Page } from '../parts/page';
 import { Sections } from '../parts/sections';
 import { Servers } from '../parts/servers';
+import { useQuery } from '../query';
 
 export function NodesPage(): ReactNode {
   const { at, client } = useConsole();
@@ -42,27 +43,42 @@ export function AddNode({ look }: { look?: 'primary' }): ReactNode {
 
 export function JoinDialog(): ReactNode {
   const { client } = useConsole();
+  const authorities = useQuery(Authorities, {}).data?.certificateAuthorities;
   const local = /^(localhost|127\.|\[::1\])/.test(base.hostname);
   const direct = !local && base.pathname === '/';
   const submit = async (form: FormData): Promise<ReactNode> => {
     const { createJoinToken } = await client.run(CreateJoinToken, {});
+    if (!createJoinToken?.text) throw new Error('the answer with the first token was lost: create another line');
     return (
       <Ask key="line" title="Run this on the new machine, as root">
-        <Code text={`muster agent --join ${createJoinToken?.text}@${textOf(form, 'host')}`} />
+        <Code text={`muster agent --join ${createJoinToken.text}@${textOf(form, 'host')}`} />
         <p>It works once, within an hour, and is shown only now. The node appears in the list when it has joined.</p>
         <p>If muster is not installed there, this installs it over ssh and joins:</p>
         <Code text="muster machine add root@HOST" />
       </Ask>
     );
   };
+  // A server that listens only on loopback has no TLS, so its tokens lack the authority that it will have afterwards.
+  if (local && authorities?.length === 0) {
+    return (
+      <Ask title="Add a node">
+        <p>Other machines cannot reach this server. Set an address that they reach, and restart the server:</p>
+        <Code text="echo MUSTER_LISTEN=192.0.2.10:9000 >>/etc/default/muster-server; systemctl restart muster-server" />
+        <p>
+          If you start the server yourself, give it <code>--listen</code> instead. The server then uses TLS. Open the
+          console again with <code>muster console</code>, and add the node there.
+        </p>
+      </Ask>
+    );
+  }
   return (
-    <Ask title="Add a node" submit="Create the line" onSubmit={submit}>
+    <Ask title="Add a node" submit={authorities ? 'Create the line' : undefined} onSubmit={submit}>
       <Field
         label="Address of the server, as the new machine reaches it"
         hint={
           direct
             ? 'Nodes cannot join through a proxy that terminates TLS.'
-            : `Other machines cannot join at ${base.host}. The server must listen on an address that they reach: muster server --listen 0.0.0.0:9000.`
+            : `Other machines cannot join at ${base.host}: give the address on which the server listens for them.`
         }
       >
         <input

@@ -111,7 +111,7 @@ const columns: Column<Secret>[] = [
             op={api.SecretRemove}
             variables={{ name: pathOf(s) }}
             command={`muster secret remove ${quoted(pathOf(s))}`}
-            affects={`all values of ${pathOf(s)} are deleted`}
+            asks
           />
         )}
       </Buttons>

@@ -106,7 +106,6 @@ function Actions({ of, replica }: { of: Service; replica: boolean }): ReactNode 
     command: `muster service ${verb} ${of.id}`,
   });
   const runs = of.desired === 'RUNNING' && !of.announced && of.status !== 'UNKNOWN';
-  const also = of.ownsInstance ? `, and so is its instance ${of.instanceId} with its disk` : '';
   return (
     <>
       {of.announced && (
@@ -120,32 +119,9 @@ function Actions({ of, replica }: { of: Service; replica: boolean }): ReactNode 
       {!replica && (
         <Opens label="Maintenance" sends={api.SetMaintenance.text} dialog={() => <MaintenanceDialog of={of} />} />
       )}
-      {runs && (
-        <Action
-          label="Restart"
-          op={api.RestartService}
-          {...common('restart')}
-          affects={`service ${of.name} is stopped and started again`}
-        />
-      )}
-      {runs && !replica && (
-        <Action
-          label="Stop"
-          op={api.StopService}
-          {...common('stop')}
-          affects={`service ${of.name} stays stopped until you start it`}
-        />
-      )}
-      <Action
-        label="Remove"
-        op={api.RemoveService}
-        {...common('remove')}
-        affects={
-          of.announced
-            ? `service ${of.name} is deleted with its checks, entries and forwarded ports. The program keeps running`
-            : `service ${of.name} is deleted${also}${replica ? '. Its app starts another replica' : ''}`
-        }
-      />
+      {runs && <Action label="Restart" op={api.RestartService} {...common('restart')} asks />}
+      {runs && !replica && <Action label="Stop" op={api.StopService} {...common('stop')} asks />}
+      <Action label="Remove" op={api.RemoveService} {...common('remove')} asks />
       <WhoCan what="change and remove services" />
     </>
   );

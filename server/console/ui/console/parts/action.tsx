@@ -3,10 +3,9 @@ import { type ReactNode, useState } from 'react';
 import { messageOf, Refusal } from '../../session';
 import type { Operation } from '../client';
 import { useConsole, useMay } from '../context';
-import { sentence } from '../format';
+import { Confirm, Sentences } from './confirm';
 import { Code } from './copy';
-import { Ask, consentOf } from './dialog';
-import { type Consent, withConsent } from './risks';
+import { Ask } from './dialog';
 import { type Warning, warningsDialog } from './warnings';
 
 interface Offer {
@@ -40,35 +39,36 @@ function OfferButton(props: Offer & { onClick: () => void; busy?: boolean }): Re
 interface ActionProps extends Offer {
   mutation: string;
   variables?: unknown;
-  affects?: string; // what ends or is deleted; if there is any, the user is asked first
-  details?: ReactNode; // shown with that question
+  asks?: boolean; // the user is first shown what the mutation would do
+  affects?: string; // the same for the fix of a problem, which comes with its effects
   command?: string; // does the same
 }
 
-// acknowledging adds risks to the input of a mutation. The mutation of a fix comes from the server, without variables.
-const acknowledging = (mutation: string, risks: string[]): string =>
-  mutation.replace('(input: {', (start) => `${start}acknowledge: ${JSON.stringify(risks)}, `);
-
 // RawAction is a button that sends a mutation.
-export function RawAction({ mutation, variables, affects, details, command, ...offer }: ActionProps): ReactNode {
+export function RawAction({ mutation, variables, asks, affects, command, ...offer }: ActionProps): ReactNode {
   const { client, show, say } = useConsole();
   const [busy, setBusy] = useState(false);
   const title = offer.about ? `${offer.label} ${offer.about}` : offer.label;
-  const mutate = async ({ acknowledge, ...consent }: Consent): Promise<ReactNode> => {
-    const text = acknowledge ? acknowledging(mutation, acknowledge) : mutation;
-    const given = { ...(variables as object | undefined), ...consent };
-    const payloads = await client.send<Record<string, { warnings?: Warning[] } | null>>(text, given);
+  const send = async (): Promise<ReactNode> => {
+    const payloads = await client.send<Record<string, { warnings?: Warning[] } | null>>(mutation, variables);
     say(`${title}: accepted.`);
     return warningsDialog(title, Object.values(payloads)[0]?.warnings);
   };
-  const send = (form?: FormData): Promise<ReactNode> => withConsent(offer.label, mutate, consentOf(form));
   const click = (): void => {
+    const question = { title: `${title}?`, submit: offer.label, onSubmit: send };
+    const code = command && <Code text={command} />;
+    if (asks) {
+      return show(
+        <Confirm {...question} mutation={mutation} input={{ ...(variables as object) }}>
+          {code}
+        </Confirm>,
+      );
+    }
     if (affects) {
       return show(
-        <Ask title={`${title}?`} submit={offer.label} danger onSubmit={send}>
-          <p>{sentence(affects)}.</p>
-          {details}
-          {command && <Code text={command} />}
+        <Ask {...question} danger>
+          <Sentences of={[affects]} />
+          {code}
         </Ask>,
       );
     }
@@ -82,7 +82,7 @@ export function RawAction({ mutation, variables, affects, details, command, ...o
 }
 
 export function Action<R, V>(
-  props: Omit<ActionProps, 'mutation' | 'variables'> & { op: Operation<R, V>; variables: V },
+  props: Omit<ActionProps, 'mutation' | 'variables' | 'affects'> & { op: Operation<R, V>; variables: V },
 ): ReactNode {
   return <RawAction {...props} role={props.op.role} mutation={props.op.text} />;
 }

@@ -6,9 +6,8 @@ import * as api from '../operations';
 import { hrefOf } from '../route';
 import { whilePulling } from './action';
 import { AppPlan } from './app-plan';
-import { Ask, Field, textOf, useRequestId } from './dialog';
+import { Ask, Field, textOf } from './dialog';
 import { pathOf } from './resource';
-import { type Consent, withConsent } from './risks';
 import { warningsDialog } from './warnings';
 
 type Progress = (text: string) => void;
@@ -40,10 +39,9 @@ function PlanDialog({
   onDeployed,
 }: Deployment & { plan: api.AppPlanPartsFragment }): ReactNode {
   const { client, say } = useConsole();
-  const requestId = useRequestId();
   const title = `Deploy ${pathOf({ project: input.project || 'main', name: input.name })}`;
-  const send = async (consent: Consent): Promise<ReactNode> => {
-    const { deployApp } = await client.run(api.DeployApp, { input: { ...input, ...consent, requestId } });
+  const send = async (): Promise<ReactNode> => {
+    const { deployApp } = await client.run(api.DeployApp, { input });
     onDeployed?.();
     say(`${title}: accepted.`);
     const unplanned = deployApp?.warnings.filter((w) => !plan.warnings.some((seen) => seen.code === w.code)) ?? [];
@@ -52,7 +50,7 @@ function PlanDialog({
   };
   const deploy = async (_: FormData, progress: Progress): Promise<ReactNode> => {
     if (pull) await pullAgain(client, pull, progress);
-    return whilePulling(() => withConsent('Deploy', send), progress);
+    return whilePulling(send, progress);
   };
   return (
     <Ask title={`${title}?`} submit="Deploy" onSubmit={deploy}>

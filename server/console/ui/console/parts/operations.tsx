@@ -69,7 +69,7 @@ function Row({ operation }: { operation: Operation }): ReactNode {
           op={api.CancelOperation}
           variables={{ id: operation.id }}
           command={operation.cancelCommand}
-          affects={`the ${noun} ends as it would with this command`}
+          asks
         />
       )}
     </li>

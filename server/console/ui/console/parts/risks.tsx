@@ -1,66 +1,68 @@
-import type { ReactNode } from 'react';
-import { Refusal } from '../../session';
-import { Ask, consentOf } from './dialog';
+import { type ReactNode, useCallback, useRef, useState } from 'react';
+import type { Risk } from '../mutation';
+import { Ask } from './dialog';
 import { State } from './state';
 
-// Risk is an effect for which the server refuses a request, until the request names it in `acknowledge`.
-interface Risk {
-  risk: string;
-  code: string;
-  message: string;
-  avoid: string;
+interface Question {
+  risks: Risk[];
+  answer: (isAccepted: boolean) => void;
 }
 
-// Consent has the fields of an input that accept effects.
-export interface Consent {
-  acknowledge?: string[];
-  interruptMigration?: boolean;
+interface Consent {
+  dialog: ReactNode; // lies above any other dialog, which keeps its input
+  accepts: (risks: Risk[]) => Promise<boolean>;
+  decline: () => void; // closes the dialog
 }
 
-// withConsent sends a request, and returns what to show next. If the server refuses the request for its risks, that is
-// a dialog which shows them, and sends the request again once the user has accepted them. `verb` labels its button.
-export async function withConsent(
-  verb: string,
-  send: (consent: Consent) => Promise<ReactNode>,
-  given: Consent = {},
-): Promise<ReactNode> {
-  try {
-    return await send(given);
-  } catch (cause) {
-    const accepted = given.acknowledge ?? [];
-    const risks = risksOf(cause).filter(({ risk }) => !accepted.includes(risk));
-    if (risks.length === 0) throw cause;
-    const acknowledge = [...accepted, ...risks.map(({ risk }) => risk)];
-    const accept = (form: FormData): Promise<ReactNode> =>
-      withConsent(verb, send, { ...given, ...consentOf(form), acknowledge });
-    const these = risks.length === 1 ? 'this risk' : 'these risks';
-    return (
-      <Ask
-        key={acknowledge.join()}
-        title={`${verb} despite ${these}?`}
-        submit={`${verb} anyway`}
-        danger
-        onSubmit={accept}
-      >
-        <p>Nothing has changed yet.</p>
-        {risks.map(({ code, message, avoid }) => (
-          <div className="app-warnings" key={message}>
-            <State of={{ state: code, severity: 'WARNING' }} />
-            <p>
-              <bdi>{message}</bdi>.
-            </p>
-            <p>
-              To avoid that, <bdi>{avoid}</bdi>.
-            </p>
-          </div>
-        ))}
-        <label className="plan-choice">
-          <input type="checkbox" required />
-          <span>I accept {these}</span>
-        </label>
-      </Ask>
-    );
-  }
+// useConsent asks the user about the risks for which the server has refused a mutation.
+export function useConsent(): Consent {
+  const [question, setQuestion] = useState<Question>();
+  const open = useRef<Question>(undefined);
+  const decline = useCallback(() => open.current?.answer(false), []);
+  const accepts = (risks: Risk[]): Promise<boolean> =>
+    new Promise((resolve) => {
+      decline();
+      const answer = (isAccepted: boolean): void => {
+        open.current = undefined;
+        setQuestion(undefined);
+        resolve(isAccepted);
+      };
+      open.current = { risks, answer };
+      setQuestion(open.current);
+    });
+  return { dialog: question && <RisksDialog key={JSON.stringify(question.risks)} {...question} />, accepts, decline };
 }
 
-const risksOf = (cause: unknown): Risk[] => (cause instanceof Refusal && (cause.details.risks as Risk[])) || [];
+function RisksDialog({ risks, answer }: Question): ReactNode {
+  const these = risks.length === 1 ? 'this risk' : 'these risks';
+  const accept = (): Promise<false> => {
+    answer(true);
+    return Promise.resolve(false);
+  };
+  return (
+    <Ask
+      title={`Continue despite ${these}?`}
+      submit="Continue anyway"
+      danger
+      onSubmit={accept}
+      onLeave={() => answer(false)}
+    >
+      <p>Nothing has changed yet.</p>
+      {risks.map(({ code, message, avoid }) => (
+        <div className="app-warnings" key={message}>
+          {code && <State of={{ state: code, severity: 'WARNING' }} />}
+          <p>
+            <bdi>{message}</bdi>.
+          </p>
+          <p>
+            To avoid that, <bdi>{avoid}</bdi>.
+          </p>
+        </div>
+      ))}
+      <label className="plan-choice">
+        <input type="checkbox" required />
+        <span>I accept {these}</span>
+      </label>
+    </Ask>
+  );
+}

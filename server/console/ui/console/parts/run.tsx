@@ -58,7 +58,7 @@ export function RunButtons({
           op={api.JobCancel}
           {...of}
           command={`muster job cancel ${quoted(name)}`}
-          affects={`the unfinished runs of ${name} are cancelled. Its schedule continues`}
+          asks
         />
       )}
       {(!busy || overlap) && (

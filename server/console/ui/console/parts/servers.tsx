@@ -38,7 +38,7 @@ const remove: Column<Server> = {
       op={api.RemoveServer}
       variables={{ name: s.name }}
       command={`muster server remove ${s.name}`}
-      affects={`the server ${s.name} stops, and can return only with an empty data directory and a new token`}
+      asks
     />
   ),
 };

@@ -4,7 +4,6 @@ import * as api from '../operations';
 import { Ask } from './dialog';
 import { FieldChanges } from './diff';
 import { splitPath } from './resource';
-import { withConsent } from './risks';
 
 // changeSetting changes a setting of an app that is no part of its releases. If the deployment would create a release
 // all the same, start the app or cause a risk, it returns a dialog that asks first.
@@ -15,11 +14,10 @@ export async function changeSetting(
   done: string,
 ): Promise<ReactNode> {
   const input = { ...splitPath(app), ...setting };
-  const apply = (): Promise<ReactNode> =>
-    withConsent('Deploy', async (consent): Promise<undefined> => {
-      await client.run(api.SettingApply, { input: { ...input, ...consent } });
-      say(done);
-    });
+  const apply = async (): Promise<undefined> => {
+    await client.run(api.SettingApply, { input });
+    say(done);
+  };
   const plan = (await client.run(api.SettingPlan, { input })).planApp!;
   if (plan.creates) throw new Error(`the app ${app} no longer exists`);
   const starts = (await client.run(api.DataApp, { id: app })).app?.desired !== 'RUNNING';

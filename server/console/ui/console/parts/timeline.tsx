@@ -10,6 +10,7 @@ import { type Column, Table } from './table';
 import { Time } from './time';
 
 type Edge = NonNullable<TimelineQuery['timeline']>['edges'][number];
+type Change = NonNullable<Edge['node']['change']>;
 
 const nouns: Record<string, string> = { CLUSTER: 'condition', REGISTRATION: 'entry' };
 
@@ -37,12 +38,19 @@ export function Changed({ of }: { of: EntryFragment }): ReactNode {
 
 const isResolved = (change?: EntryFragment | null): boolean => change?.kind === 'PROBLEM' && change.deleted;
 
-function transition(change: EntryFragment): string {
+function transition(change: Change): string {
   const { deleted, status, previousStatus } = change;
   if (isResolved(change)) return 'Resolved';
   if (deleted) return 'Deleted';
+  if (status === 'RUNNING' && change.service?.reportedHealth === 'UNHEALTHY') return 'Failing';
   if (status === previousStatus) return status ? word(status) : 'Changed';
   return previousStatus ? `${word(previousStatus)} → ${word(status).toLowerCase()}` : word(status);
+}
+
+// reasonOf adds the cause to the beginning of a problem, whose reason only says what is wrong.
+function reasonOf({ reason, problem, deleted }: Change): string {
+  const cause = deleted ? undefined : problem?.because.find((text) => !reason.includes(text));
+  return cause ? `${reason}: ${cause}` : reason;
 }
 
 function outcome({ action, outcome, count }: NonNullable<Edge['node']['audit']>): ReactNode {
@@ -75,7 +83,7 @@ const columns: Column<Edge>[] = [
     title: 'Reason',
     long: true,
     cell: ({ node }) => {
-      const reason = node.change?.reason ?? node.audit?.reason;
+      const reason = node.change ? reasonOf(node.change) : node.audit?.reason;
       return (
         reason && <bdi className="clamp">{isResolved(node.change) ? inPastTense(prose(reason)) : prose(reason)}</bdi>
       );

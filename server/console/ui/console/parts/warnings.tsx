@@ -4,7 +4,7 @@ import type { PlanAppQuery } from '../operations';
 import { Ask } from './dialog';
 import { State } from './state';
 
-export type Warning = NonNullable<PlanAppQuery['planApp']>['warnings'][number];
+export type Warning = NonNullable<PlanAppQuery['planApp']>['warnings'][number] & { risk?: string };
 
 // Warnings lists warnings. With `brief`, it leaves out their advice, which is on the settings of a deployment.
 export function Warnings({ warnings, brief }: { warnings: Warning[]; brief?: boolean }): ReactNode {
@@ -25,8 +25,10 @@ export function Warnings({ warnings, brief }: { warnings: Warning[]; brief?: boo
   ));
 }
 
-// warningsDialog returns a dialog with the warnings of a change that was made, or nothing if there are none.
-export function warningsDialog(title: string, warnings: Warning[] = []): ReactNode {
+// warningsDialog returns a dialog with the warnings of a change that was made, or nothing if there are none. It leaves
+// out risks, which the user has accepted already.
+export function warningsDialog(title: string, all: Warning[] = []): ReactNode {
+  const warnings = all.filter((w) => !w.risk);
   if (warnings.length === 0) return undefined;
   return (
     <Ask key="warnings" title={sentence(`${title}: accepted, with warnings`)}>

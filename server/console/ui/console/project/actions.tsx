@@ -3,13 +3,14 @@ import { type ReactNode, useState } from 'react';
 import { messageOf } from '../../session';
 import { useConsole, useMay } from '../context';
 import { some } from '../format';
+import { Declined } from '../mutation';
 import * as api from '../operations';
 import { HostDialog } from '../dialogs/host';
 import { Opens, WhoCan } from '../parts/action';
-import { Ask, consentOf, Field, meetsMigration, textOf } from '../parts/dialog';
+import { Confirm, Effects } from '../parts/confirm';
+import { Ask, Field, textOf } from '../parts/dialog';
 import { More } from '../parts/more';
 import { Trouble } from '../parts/page';
-import { type Consent, withConsent } from '../parts/risks';
 import { useQuery } from '../query';
 import { href } from '../route';
 import { RemoveCopy } from './copies';
@@ -67,13 +68,13 @@ export function Actions({ project }: { project: Project }): ReactNode {
 function SwitchDialog({ verb, name, apps }: { verb: 'Start' | 'Stop'; name: string; apps: App[] }): ReactNode {
   const { client, say } = useConsole();
   const stops = verb === 'Stop';
-  const submit = async (form: FormData): Promise<undefined> => {
+  const submit = async (): Promise<undefined> => {
     const failures: string[] = [];
     for (const app of apps) {
       try {
-        await client.send((stops ? api.StopApp : api.StartApp).text, { id: app.id, ...consentOf(form) });
+        await client.send((stops ? api.StopApp : api.StartApp).text, { id: app.id });
       } catch (cause) {
-        if (meetsMigration(cause)) throw cause;
+        if (cause instanceof Declined) throw cause;
         failures.push(`${app.name}: ${messageOf(cause)}`);
       }
     }
@@ -85,7 +86,7 @@ function SwitchDialog({ verb, name, apps }: { verb: 'Start' | 'Stop'; name: stri
       <p>
         These apps {verb.toLowerCase()}: <b>{some(apps.map((app) => app.name))}</b>.
       </p>
-      {stops && <p>They answer no requests until you start them again. Settings and data stay.</p>}
+      {stops && apps.map(({ id }) => <Effects key={id} mutation={api.StopApp.text} input={{ id }} />)}
     </Ask>
   );
 }
@@ -96,24 +97,20 @@ function RemoveDialog({ name }: { name: string }): ReactNode {
   const input = { name, volumes };
   const loaded = useQuery(api.PlanProjectRemoval, { input });
   const plan = loaded.data?.planProjectRemoval;
-  const remove = async (consent: Consent): Promise<undefined> => {
-    await client.run(api.RemoveProject, { input: { ...input, ...consent } });
+  const submit = async (form: FormData): Promise<undefined> => {
+    if (volumes && textOf(form, 'name') !== name) throw new Error(`type ${name} to delete its data`);
+    await client.run(api.RemoveProject, { input });
     say(`Remove ${name}: accepted.`);
     location.assign(href('projects'));
   };
-  const submit = (form: FormData): Promise<ReactNode> => {
-    if (volumes && textOf(form, 'name') !== name) throw new Error(`type ${name} to delete its data`);
-    return withConsent('Remove', remove, consentOf(form));
-  };
   return (
-    <Ask
+    <Confirm
       title={`Remove ${name}?`}
       submit={plan ? 'Remove' : undefined}
-      leave="Cancel"
-      danger
+      mutation={api.RemoveProject.text}
+      input={input}
       onSubmit={plan ? submit : undefined}
     >
-      <p>Its apps and versions are deleted, with a pasted file and its variables. Backups stay.</p>
       <Choice checked={volumes} onChange={setVolumes}>
         Also delete its volumes
       </Choice>
@@ -124,6 +121,6 @@ function RemoveDialog({ name }: { name: string }): ReactNode {
           <input name="name" autoComplete="off" autoCapitalize="off" />
         </Field>
       )}
-    </Ask>
+    </Confirm>
   );
 }

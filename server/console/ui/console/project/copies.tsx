@@ -6,10 +6,10 @@ import * as api from '../operations';
 import { Opens } from '../parts/action';
 import { Card } from '../parts/card';
 import { Code } from '../parts/copy';
+import { Confirm } from '../parts/confirm';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Facts } from '../parts/page';
 import { Advanced, Buttons, Check, Input, None, Note, Subject } from '../parts/resource';
-import { type Consent, withConsent } from '../parts/risks';
 import { Name, State } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago, Time } from '../parts/time';
@@ -86,15 +86,19 @@ export function Copies({
 export function RemoveCopy({ copy: { name, copyOf, purpose, status }, look }: Props & { look?: 'small' }): ReactNode {
   const { client, say } = useConsole();
   if (purpose !== 'REQUESTED' || status === 'REMOVING') return null;
-  const remove = async (consent: Consent): Promise<undefined> => {
-    await client.run(api.RemoveProject, { input: { name, ...consent } });
+  const remove = async (): Promise<undefined> => {
+    await client.run(api.RemoveProject, { input: { name } });
     say(`Remove ${name}: accepted.`);
     location.assign(href('projects', copyOf, { tab: 'copies' }));
   };
   const dialog = (): ReactNode => (
-    <Ask title={`Remove the copy ${name}?`} submit="Remove" danger onSubmit={() => withConsent('Remove', remove)}>
-      <p>Its apps and its data are deleted. {copyOf} and its backups stay as they are.</p>
-    </Ask>
+    <Confirm
+      title={`Remove the copy ${name}?`}
+      submit="Remove"
+      mutation={api.RemoveProject.text}
+      input={{ name }}
+      onSubmit={remove}
+    />
   );
   return <Opens label="Remove" about={name} icon={Trash2} look={look} whole dialog={dialog} />;
 }

@@ -4,7 +4,6 @@ import type { Client } from '../client';
 import { useConsole } from '../context';
 import { bytes } from '../format';
 import * as api from '../operations';
-import { type Consent, withConsent } from '../parts/risks';
 import { href } from '../route';
 
 export type Result = NonNullable<api.PlanComposeQuery['planCompose']>;
@@ -50,7 +49,7 @@ async function pullImage(client: Client, reference: string, report: (text: strin
 }
 
 export function useDraft(name: string, file: string, version: number): Draft {
-  const { client, say, show } = useConsole();
+  const { client, say } = useConsole();
   const blank: Edits = {
     input: { name, file, variables: '', removeVariables: [], hosts: [], prune: false, pull: false },
     version,
@@ -92,22 +91,9 @@ export function useDraft(name: string, file: string, version: number): Draft {
   const deploy = async (result: Result, page: string, options?: api.RehearsalOptions): Promise<void> => {
     report(options ? 'Starting the rehearsal…' : 'Deploying…');
     for (const image of result.missingImages) await pullImage(client, image, report);
-    const question = await withConsent(options ? 'Rehearse' : 'Deploy', (consent) =>
-      send(result, page, consent, options),
-    );
-    if (!question) return;
-    report('');
-    show(question);
-  };
-  const send = async (
-    result: Result,
-    page: string,
-    consent: Consent,
-    options?: api.RehearsalOptions,
-  ): Promise<undefined> => {
     const { baseVersion, takesOver, closes } = result.plan!;
     const consents = { baseVersion, takeOver: takesOver !== '', close: input.close ?? (closes ? true : undefined) };
-    const update = { ...input, ...consents, ...consent, encryptVariables: true };
+    const update = { ...input, ...consents, encryptVariables: true };
     if (options) {
       const rehearsal = (await client.run(api.RehearseCompose, { input: { update, options } })).rehearseCompose!
         .rehearsal!.id;

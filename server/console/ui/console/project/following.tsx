@@ -50,14 +50,7 @@ export function Following({ name }: { name: string }): ReactNode {
         dialog={() => <FollowDialog name={name} before={f?.schedule ? f : undefined} />}
       />
       {f?.schedule && (
-        <Action
-          label="Stop updates"
-          icon={Square}
-          whole
-          op={api.UnfollowProject}
-          variables={{ name }}
-          affects="the schedule is removed, and a rehearsal in progress is cancelled. The apps keep their images"
-        />
+        <Action label="Stop updates" icon={Square} whole op={api.UnfollowProject} variables={{ name }} asks />
       )}
     </>
   );
@@ -134,7 +127,7 @@ function TagUpdates({ name, of: { updates, tags, status } }: { name: string; of:
         op={api.CheckProjectTags}
         variables={{ name, apply: true }}
         command={`muster project follow ${name} --now --apply`}
-        affects="the newest images are rehearsed on the present data, and deployed if they pass"
+        asks
       />
     </Buttons>
   );

@@ -238,7 +238,7 @@ function Problems({ project }: { project: Project }): ReactNode {
             op={api.RecoverProject}
             variables={{ name }}
             command={recover}
-            affects="the lost apps start on another node, without what they wrote after their last backups. Keep the lost node off until it can reach the server"
+            asks
           />
         )}
       </div>

@@ -78,7 +78,7 @@ function wiresOf({ app, ports, mounts }: Row): Wire[] {
 // Picture shows the way of a request: from hosts through apps to volumes.
 export function Picture({ project, volumes }: { project: Project; volumes: Volume[] }): ReactNode {
   const { lines } = useCluster();
-  const reach = useTraffic(periods[0]).data?.apps;
+  const reach = useTraffic(periods[0], project.name).data?.apps;
   const [chosen, setChosen] = useState<string>();
   const choose = (event: SyntheticEvent): void =>
     setChosen((event.target as Element).closest<HTMLElement>('[data-box]')?.dataset.box);

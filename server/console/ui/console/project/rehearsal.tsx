@@ -139,15 +139,7 @@ export function RehearsalPage({ project, id }: { project: string; id: string }):
       }
       actions={
         r?.result === 'PENDING' ? (
-          <Action
-            label="Stop"
-            about="the rehearsal"
-            icon={X}
-            whole
-            op={api.CancelRehearsal}
-            variables={{ id }}
-            affects={`its copy is removed, and ${r.project} is not updated`}
-          />
+          <Action label="Stop" about="the rehearsal" icon={X} whole op={api.CancelRehearsal} variables={{ id }} asks />
         ) : (
           may &&
           r?.status === 'ENDED' &&

@@ -19,7 +19,7 @@ function doubtsOf({ plan, risks }: Result): string[] {
   return risks.filter((text) => !warnings.some((w) => w.risk && w.message === text));
 }
 
-// questionsOf returns the effects that need a confirmation before the request. withConsent asks about its risks.
+// questionsOf returns the effects that need a confirmation before the request. The client asks about its risks.
 function questionsOf({ result, version }: Draft): string[] {
   if (!result?.plan) return [];
   const { takesOver, closes, baseVersion, changed } = result.plan;

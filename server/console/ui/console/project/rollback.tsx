@@ -5,9 +5,9 @@ import { sentence, some } from '../format';
 import * as api from '../operations';
 import { Opens } from '../parts/action';
 import { Card } from '../parts/card';
-import { Ask, consentOf, Field } from '../parts/dialog';
+import { Effects } from '../parts/confirm';
+import { Ask, Field } from '../parts/dialog';
 import { Trouble } from '../parts/page';
-import { type Consent, withConsent } from '../parts/risks';
 import { State, type Verdict } from '../parts/state';
 import { Ago, Time } from '../parts/time';
 import { ofKinds, useQuery } from '../query';
@@ -53,9 +53,9 @@ export function RollbackDialog({
   const plan = loaded.data?.planProjectRollback;
   const undo = plan?.undo;
   const ready = plan && !undo?.volumes.some((volume) => volume.undecided);
-  const rollBack = async (consent: Consent): Promise<undefined> => {
+  const rollBack = async (): Promise<undefined> => {
     const data = input.withData && { ...input.withData, baseVersion: plan?.baseVersion };
-    await client.run(api.RollbackProject, { input: { ...input, ...consent, withData: data } });
+    await client.run(api.RollbackProject, { input: { ...input, withData: data } });
     say(`Rolling ${name} back to version ${version}.`);
   };
   const volumes = undo?.volumes.map((volume) => (
@@ -78,24 +78,24 @@ export function RollbackDialog({
       submit={ready ? label : undefined}
       leave="Cancel"
       danger
-      onSubmit={ready ? (form) => withConsent('Roll back', rollBack, consentOf(form)) : undefined}
+      onSubmit={ready ? rollBack : undefined}
     >
       {applied?.undoPoints.some((point) => point.version === version && point.status === 'SUCCEEDED') && (
         <Choice checked={withData} onChange={setWithData}>
           Also return to the data from before the update
         </Choice>
       )}
-      {!withData && <p>The data in its volumes stays as it is.</p>}
       {undo && (
         <p>
-          Whatever was written after{' '}
+          Data as of{' '}
           <b>
             <Time at={undo.dataAt} />
           </b>{' '}
-          (<Ago at={undo.dataAt} />) is set aside, and kept in separate volumes. The apps stop while the data is
-          switched.
+          (<Ago at={undo.dataAt} />
+          ).
         </p>
       )}
+      <Effects mutation={api.RollbackProject.text} input={input} />
       <Trouble of={loaded} />
       {plan && <Effect plan={plan} volumes={volumes} />}
       {undo && undo.changedSecrets.length > 0 && (

@@ -5,6 +5,7 @@ import { some } from '../format';
 import * as api from '../operations';
 import { Action, Opens } from '../parts/action';
 import { Card } from '../parts/card';
+import { Confirm } from '../parts/confirm';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Trouble } from '../parts/page';
 import { Note } from '../parts/resource';
@@ -45,7 +46,7 @@ export function Variables(props: Props): ReactNode {
               op={api.ApplyProjectVariables}
               variables={{ project: props.project }}
               command={`muster project env set ${props.project} --apply`}
-              affects="the apps that read a changed variable are replaced, as in an update with the same files"
+              asks
             />
           )}
           <Opens label="Set variables" icon={Plus} look="small" whole dialog={() => <SetDialog {...props} />} />
@@ -121,13 +122,18 @@ function SetDialog({ project }: Props): ReactNode {
 
 function RemoveDialog({ project, name }: Props & { name: string }): ReactNode {
   const { client, say } = useConsole();
+  const input = { project, remove: [name] };
   const submit = async (): Promise<undefined> => {
-    await client.run(api.SetProjectVariables, { input: { project, remove: [name] } });
+    await client.run(api.SetProjectVariables, { input });
     say(`Removed ${name}.`);
   };
   return (
-    <Ask title={`Remove ${name}?`} submit="Remove" leave="Cancel" danger onSubmit={submit}>
-      <p>Apps keep its value until you apply the variables or deploy.</p>
-    </Ask>
+    <Confirm
+      title={`Remove ${name}?`}
+      submit="Remove"
+      mutation={api.SetProjectVariables.text}
+      input={input}
+      onSubmit={submit}
+    />
   );
 }

@@ -55,17 +55,21 @@ function severityOf(downtime: number, length: number): Severity {
 
 function divideOutages({ since, outages }: PeriodsFragment, length: number, now: number): Period[] {
   const first = Date.parse(since);
-  const times = outages.map(({ beganAt, endedAt }) => {
+  const times = outages.map(({ beganAt, endedAt, duration }) => {
     const began = Date.parse(beganAt);
-    return { began, ended: Math.max(endedAt ? Date.parse(endedAt) : now, began + 1) };
+    const ended = Math.max(endedAt ? Date.parse(endedAt) : now, began + 1);
+    // The duration leaves out the time in which no server ran, which may lie anywhere in the outage.
+    return { began, ended, observed: Math.min(1, Math.max(millisecondsOf(duration), 1) / (ended - began)) };
   });
   const last = Math.max(now, first + 1, ...times.map(({ ended }) => ended));
   const periods: Period[] = [];
   for (let start = first - (first % length); start < last; start += length) {
     const [from, to] = [Math.max(start, first), Math.min(start + length, last)];
-    const overlaps = times.map(({ began, ended }) => Math.max(0, Math.min(ended, to) - Math.max(began, from)));
+    const overlaps = times.map(
+      ({ began, ended, observed }) => observed * Math.max(0, Math.min(ended, to) - Math.max(began, from)),
+    );
     const downtime = overlaps.reduce((sum, overlap) => sum + overlap, 0);
-    const outcome = downtime > 0 ? `down for ${span(Math.max(downtime, 1000))}` : 'no outage';
+    const outcome = downtime > 0 ? `down for ${span(Math.max(Math.round(downtime), 1000))}` : 'no outage';
     periods.push({
       severity: severityOf(downtime, to - from),
       hasDowntime: downtime > 0,

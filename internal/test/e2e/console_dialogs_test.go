@@ -1,0 +1,275 @@
+package e2e_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+const counterFile = `name: counter
+services:
+  store:
+    image: minimal
+    user: root
+    command: httpd -f -p 8080 -h /data
+    expose: [8080]
+    volumes: ["visits:/data"]
+    stop_grace_period: 1s
+    mem_limit: 64m
+  page:
+    image: minimal
+    command: sleep 1d
+    depends_on: [store]
+    stop_grace_period: 1s
+    mem_limit: 64m
+volumes: {visits: {}}`
+
+// A dialog says what the server would do, offers the consent that a refusal asks for, and does nothing twice. The steps
+// share one cluster, in which the project counter and two persistent instances begin on light2.
+func TestConsole_Dialogs(t *testing.T) {
+	c := resourcePages{withConsole(newAppSite(t, 2, "--acme-directory", "none")), newBrowser(t)}
+	c.mustCLI("node", "cordon", "light1")
+	c.ask(nil, `mutation ($file: String!) { applyCompose(input: {name: "counter", file: $file}) { revision } }`,
+		map[string]any{"file": counterFile})
+	for _, name := range []string{"dev", "pet"} {
+		c.sh(waits, "instance", "launch", "--name", name, "--persistent", "--type", "NANO", "--wait")
+	}
+	c.awaitReplica("counter/page")
+	c.mustCLI("deploy", "counter/store", "--host", "store.internal,port=8080", "--wait")
+	c.mustCLI("node", "uncordon", "light1")
+	c.b.do(chromedp.Navigate(c.link()))
+	c.b.await(`document.querySelector(".shell")`)
+
+	for _, step := range []struct {
+		name string
+		use  func()
+	}{
+		{"a lost answer", c.createKeyTwice},
+		{"keys that cannot sign in", c.signInWithUselessKeys},
+		{"file and random secrets", c.addSecrets},
+		{"a job whose name is taken", c.replaceJob},
+		{"the removal of an app", c.removeAppWithJobAndDomain},
+		{"the search of changes", c.searchChanges},
+		{"rescue and move", c.rescueAndMove},
+		{"the removal of a node", c.declineNodeRemoval},
+		{"recovery with empty volumes", c.recoverServingNode},
+		{"a new node of the same name", c.joinBlankNode},
+		{"restores", c.restoreVolume},
+	} {
+		c.step(step.name, c.b, func(*testing.T) {
+			c.b.visit("") // closes what a failed step has left open
+			step.use()
+		})
+	}
+}
+
+func (c resourcePages) awaitReplica(name string) {
+	c.t.Helper()
+	until(c.t, name+" is ready", func() bool {
+		var answer struct{ App struct{ ReadyReplicas int } }
+		c.ask(&answer, `query ($id: ID!) { app(id: $id) { readyReplicas } }`, map[string]any{"id": name})
+		return answer.App.ReadyReplicas == 1
+	})
+}
+
+func (c resourcePages) createKeyTwice() {
+	c.b.visit("access")
+	c.b.press("Create a key")
+	c.b.loseNextAnswer("createAccessKey")
+	c.submit("Create", "Name", "once", "Valid for days", "7")
+	c.b.shows(".modal [role=alert]", "does not answer")
+	c.b.press("Create")
+	c.b.shows(".modal", "its answer with the secret was lost")
+	c.b.shoot("lost-answer")
+	c.b.press("Rotate")
+	c.b.shows("[role=alertdialog]", "work for another 1h")
+	c.b.press("Rotate")
+	c.b.shows(".modal", "shown only once")
+	c.b.press("Close")
+
+	if keys := c.mustCLI("key", "list"); strings.Count(keys, "once") != 1 {
+		c.t.Errorf("want one key with the name once:\n%s", keys)
+	}
+}
+
+func (c resourcePages) signInWithUselessKeys() {
+	var created struct{ CreateAccessKey struct{ Text string } }
+	c.ask(&created, `mutation { createAccessKey(input: {name: "registrar", role: REGISTRAR}) { text } }`, nil)
+	address, _, _ := strings.Cut(c.link(), "#")
+	stranger := resourcePages{c.consoleSite, newBrowser(c.t)}
+	stranger.b.do(chromedp.Navigate(address))
+	for key, want := range map[string]string{
+		created.CreateAccessKey.Text:       "A REGISTRAR key may not read the cluster",
+		created.CreateAccessKey.Text + "…": "character that no key has",
+	} {
+		stranger.b.focus("Access key")
+		evaluate[bool](stranger.b, `document.execCommand("insertText", false, %q)`, key)
+		stranger.b.press("Sign in")
+		stranger.b.shows("[role=alert]", want)
+	}
+}
+
+func (c resourcePages) addSecrets() {
+	const binary = "two\nlines \xff\x01"
+	file := filepath.Join(c.t.TempDir(), "secret")
+	must(c.t, os.WriteFile(file, []byte(binary), 0o600))
+	c.b.visit("secrets")
+	c.b.press("Add secret")
+	c.b.choose("Source", "File")
+	c.b.do(chromedp.SetUploadFiles(".modal [type=file]", []string{file}))
+	c.submit("Save", "Name", "from-file")
+	c.b.lacks(".modal")
+	c.b.press("Add secret")
+	c.b.choose("Source", "Random, 64 digits")
+	c.submit("Save", "Name", "random")
+	c.b.lacks(".modal")
+
+	c.sh(waits, append([]string{"deploy", "reader", "--wait", "--node", "light1", "--secret", "from-file", "--secret", "random"}, small...)...)
+	says(c.t, c.in("reader", "base64 /run/secrets/from-file"), "dHdvCmxpbmVzIP8B")
+	says(c.t, c.in("reader", "wc -c </run/secrets/random"), "64")
+}
+
+func (c resourcePages) replaceJob() {
+	tree := c.t.TempDir()
+	command(c.t, "install", "-D", "/bin/true", tree+"/usr/bin/true")
+	c.mustCLI("image", "import", "tools", tree)
+	c.mustCLI("job", "create", "report", "--image", "tools", "--", "true", "first")
+	c.b.visit("images")
+	c.b.shows("tr[data-id=tools]", "Job report")
+
+	c.b.visit("jobs")
+	c.b.press("Create job")
+	c.submit("Create", "Name", "report", "Command", "true second", "Image", "tools")
+	c.b.shows(".app-warnings", "To avoid that")
+	c.b.inspect("replace-job")
+	c.b.acceptRisk("the job report exists, and its settings are replaced")
+	c.b.lacks(".modal")
+	says(c.t, c.mustCLI("job", "show", "report"), "second")
+}
+
+func (c resourcePages) removeAppWithJobAndDomain() {
+	c.mustCLI("deploy", "blog", "--replicas", "0", "--host", "blog.internal,port=80", "--", "serve")
+	c.mustCLI("job", "create", "tidy", "--app", "blog", "--", "true")
+	c.b.visit("hosts")
+	c.b.shows("[aria-label=certificates]", "blog.internal")
+	c.b.visit("apps/blog")
+	c.b.press("More actions", "Remove blog")
+	c.b.shows("[role=alertdialog]", "domains are removed: blog.internal", "deleted with their history: tidy")
+	c.b.inspect("remove-app")
+	c.b.press("Remove")
+	c.b.shows("main", "does not exist, or no longer")
+
+	c.b.visit("hosts")
+	c.b.shows("[aria-label=certificates]", "store.internal")
+	c.b.await(`!document.querySelector("main").innerText.includes("blog.internal")`)
+}
+
+func (c resourcePages) searchChanges() {
+	c.mustCLI("service", "register", "shop", "http://127.0.0.1:1/")
+	c.b.visit("changes?text=failing")
+	c.b.shows("tr", "service shop Failing")
+	c.b.visit("changes?text=shop")
+	c.b.shows("tr", "connection refused")
+	c.b.shoot("outage")
+	c.mustCLI("service", "remove", "shop", "--yes")
+}
+
+func (c resourcePages) rescueAndMove() {
+	c.mustCLI("exec", "dev", "--", "sh", "-c", "echo saved >/note")
+	c.b.visit("instances/" + c.idOf("dev"))
+	c.b.press("More actions", "Move")
+	c.b.shows(".modal", "copied while it runs")
+	c.b.inspect("move")
+	c.b.press("Move")
+	c.b.lacks(".modal")
+	c.b.shows(".facts", "light1")
+	c.b.shows(state("Running"))
+	until(c.t, "the move has ended", func() bool { return !strings.Contains(c.mustCLI("operations"), "dev") })
+	says(c.t, c.mustCLI("exec", "dev", "--", "cat", "/note"), "saved")
+
+	c.b.press("More actions")
+	c.b.confirm("Rescue dev", "started once without its init", "Rescue")
+	until(c.t, "dev runs without its command", func() bool {
+		processes, err := c.cli("exec", "dev", "--", "sh", "-c", "cat /note /proc/[0-9]*/cmdline")
+		return err == nil && strings.Contains(processes, "saved") && !strings.Contains(processes, "TERM")
+	})
+}
+
+func (c resourcePages) declineNodeRemoval() {
+	c.b.visit("nodes/light2")
+	c.b.press("Drain")
+	c.b.shows(".modal tr", "counter/store-1", "counter/page-1")
+	c.b.shoot("drain-with-projects")
+	c.b.press("Cancel", "Remove light2")
+	c.b.shows("[role=alertdialog]", "loses the data in these volumes: counter.visits", "instances are lost: pet")
+	c.b.inspect("remove-node")
+	c.b.press("Remove")
+	c.b.shows(".app-warnings", "counter.visits")
+	c.b.shoot("remove-node-risk")
+	c.b.press("Cancel")
+	c.b.shows(".modal [role=alert]", "Nothing has changed")
+	c.b.press("Cancel")
+	c.b.shows(state("Healthy"))
+}
+
+func (c resourcePages) recoverServingNode() {
+	c.in("counter/store", "echo lost >/data/index.html")
+	c.light[1].stop() // its instances keep running
+	c.b.visit("nodes/light2")
+	c.b.press("Recover")
+	c.b.shows(".modal tr", "counter.visits None")
+	c.b.toggle("Let volumes without a backup start empty")
+	c.b.focus("Recover")
+	c.b.inspect("recover")
+	c.b.press("Recover")
+	c.b.shows(".app-warnings", "To avoid that")
+	c.b.shoot("recover-risk")
+	c.b.acceptRisk("still serves without its agent")
+	c.b.lacks(".modal")
+
+	until(c.t, "the store runs on light1 with an empty volume", func() bool {
+		files, err := c.cli("exec", "counter/store", "--", "ls", "/data")
+		return err == nil && !strings.Contains(files, "index.html")
+	})
+}
+
+func (c resourcePages) joinBlankNode() {
+	lost := c.light[1]
+	signalAll(lost.processes(), syscall.SIGKILL)
+	c.mustCLI("node", "remove", "light2", "--force")
+	c.b.visit("nodes/light2")
+	c.b.confirm("Forget light2", "is deleted", "Forget light2")
+
+	lost.state, lost.join = filepath.Join(c.dir, "blank"), c.invite()
+	command(c.t, "muster", "image", "build-minimal", "--state-dir", lost.state)
+	lost.start(c.t, "muster")
+	c.b.shows(state("Healthy"))
+	c.b.shows("main", "Nothing runs here")
+	c.b.visit("instances")
+	c.b.shows("tr", "pet Lost")
+}
+
+func (c resourcePages) restoreVolume() {
+	c.awaitReplica("counter/store")
+	c.in("counter/store", "echo saved >/data/index.html")
+	c.mustCLI("backup", "setup", filepath.Join(c.dir, "backups"))
+	c.backUp("counter.visits")
+	c.mustCLI("volume", "create", "taken")
+	c.in("counter/store", "echo damaged >/data/index.html")
+
+	c.b.visit("data")
+	c.b.press("Restore counter.visits")
+	c.submit("Restore", "Name of the new volume", "taken")
+	c.b.shows(".modal [role=alert]", "The volume taken exists")
+	c.b.press("Replace the present data instead")
+	c.b.shows("[role=alertdialog]", "data is in place: counter/page, counter/store")
+	c.b.inspect("replace-data")
+	c.b.press("Replace")
+	c.b.shows(".toast", "is in place")
+	c.awaitReplica("counter/store")
+	says(c.t, c.in("counter/store", "cat /data/index.html"), "saved")
+}

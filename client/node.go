@@ -97,11 +97,11 @@ func (c *Client) removeNode(ctx context.Context, id string, acknowledge []string
 
 // ForgetNode deletes a node that is lost or was removed (uid or id), with its keys and instances, and returns its last
 // state, or nil if only keys were left. It returns NOT_FOUND if nothing is known of the node, and CONFLICT if it still
-// sends heartbeats.
-func (c *Client) ForgetNode(ctx context.Context, id string) (*Node, error) {
+// sends heartbeats. Unless the node was pruned or removed, acknowledge is that of [Client.RemoveNode].
+func (c *Client) ForgetNode(ctx context.Context, id string, acknowledge ...string) (*Node, error) {
 	type forgotten = operations.ForgetNodeForgetNodeForgetNodePayload
 	answer, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*forgotten, error) {
-		answer, err := operations.ForgetNode(ctx, api, id)
+		answer, err := operations.ForgetNode(ctx, api, id, acknowledge)
 		if err != nil {
 			return nil, err
 		}

@@ -96,7 +96,7 @@ func (r *mutationResolver) RemoveNode(ctx context.Context, input generated.Remov
 }
 
 func (r *mutationResolver) ForgetNode(ctx context.Context, input generated.ForgetNodeInput) (*generated.ForgetNodePayload, error) {
-	n, revision, err := r.registry.Fleet.ForgetNode(ctx, input.ID)
+	n, revision, err := r.registry.Fleet.ForgetNode(ctx, input.ID, input.Acknowledge...)
 	if err != nil {
 		return nil, err
 	}

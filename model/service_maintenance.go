@@ -39,7 +39,7 @@ type SetMaintenanceInput struct {
 
 // SelectsSeveral reports whether the input has a list of services or a selector.
 func (in *SetMaintenanceInput) SelectsSeveral() bool {
-	return in.ServiceIDs != nil || in.Selector != nil
+	return len(in.ServiceIDs) > 0 || in.Selector != nil
 }
 
 // Validate refuses invalid input.
@@ -47,7 +47,7 @@ func (in *SetMaintenanceInput) Validate() error {
 	hasSettings := in.Reason != "" || in.Duration != nil
 	setsEnd := in.End || in.Duration != nil
 	targets := 0
-	for _, isGiven := range []bool{in.ServiceID != "", in.ServiceIDs != nil, in.Selector != nil, in.NodeID != ""} {
+	for _, isGiven := range []bool{in.ServiceID != "", len(in.ServiceIDs) > 0, in.Selector != nil, in.NodeID != ""} {
 		if isGiven {
 			targets++
 		}

@@ -41,7 +41,7 @@ type RemoveServicesInput struct {
 
 // Validate refuses invalid input.
 func (in *RemoveServicesInput) Validate() error {
-	if (in.IDs == nil) == (in.Selector == nil) {
+	if (len(in.IDs) == 0) == (in.Selector == nil) {
 		return InvalidField("ids", "give either the names of services or a selector")
 	}
 	return first(checkSelection("ids", in.IDs, in.Selector), CheckAcknowledge(in.Acknowledge))
@@ -53,8 +53,6 @@ func checkSelection(field string, ids []ServiceID, selector Map) error {
 	switch {
 	case selector != nil && len(selector) == 0:
 		return InvalidField("selector", "it is empty, and would match every service; give at least one label")
-	case ids != nil && len(ids) == 0:
-		return InvalidField(field, "it is empty; name at least one service")
 	case len(ids) > MaxNamedServices:
 		return InvalidField(field, "there are %d, at most %d are allowed; use a selector", len(ids), MaxNamedServices)
 	}

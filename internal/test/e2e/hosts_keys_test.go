@@ -212,7 +212,7 @@ func (l *lightNode) reinstall(t *testing.T) {
 			t.Errorf("it ends with %v and says %q, want %q in it", err, now, want)
 		}
 	}
-	if out, err := l.cli("node", "forget", "light2"); err != nil && !strings.Contains(out, "muster node remove light2") {
+	if out, err := l.cli("node", "forget", "light2", "--acknowledge", "NODE_IN_USE"); err != nil && !strings.Contains(out, "muster node remove light2") {
 		t.Errorf("to forget it: %v, %s", err, out)
 	} else if err != nil {
 		l.mustCLI("node", "remove", "light2")

@@ -210,5 +210,5 @@ func (g *twoMachines) takenBack(agent *exec.Cmd, runs named) {
 
 	_ = agent.Process.Signal(syscall.SIGTERM)
 	_ = agent.Wait()
-	g.muster("node", "forget", fmt.Sprint("node", hostNodeA)) // at once
+	g.muster("node", "forget", fmt.Sprint("node", hostNodeA), "--acknowledge", "NODE_IN_USE") // at once
 }

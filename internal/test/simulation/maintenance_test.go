@@ -63,7 +63,8 @@ func (w *world) remove(h *host) {
 }
 
 func (w *world) forgetNode(p *project, variant string) {
-	w.send(request{mutation: "forgetNode", input: fields{"id": w.chooseHost(p, variant).name}, permits: mayAbandon})
+	input := fields{"id": w.chooseHost(p, variant).name, "acknowledge": []string{model.WarnNodeInUse}}
+	w.send(request{mutation: "forgetNode", input: input, permits: mayAbandon})
 }
 
 func (w *world) releaseBrake(*project, string) {

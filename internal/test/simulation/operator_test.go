@@ -93,7 +93,7 @@ func (o *operator) changeSomeNode(ctx context.Context) {
 		}
 	case 6:
 		o.node(ctx, "forget", func(ctx context.Context, l *serverRun) (*model.Node, int64, error) {
-			return l.Fleet.ForgetNode(ctx, id)
+			return l.Fleet.ForgetNode(ctx, id, model.WarnNodeInUse)
 		})
 	case 7:
 		if o.random.chance(0.3) {

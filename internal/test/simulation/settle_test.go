@@ -60,7 +60,7 @@ func (c *cluster) forgetRemovedNodes() {
 	for n := range v.Nodes() {
 		if !n.Live() {
 			o.node(c.ctx, "forget", func(ctx context.Context, l *serverRun) (*model.Node, int64, error) {
-				return l.Fleet.ForgetNode(ctx, string(n.UID))
+				return l.Fleet.ForgetNode(ctx, string(n.UID), model.WarnNodeInUse)
 			})
 		}
 	}

@@ -170,7 +170,7 @@ func (d *volumeCluster) removeAllVolumes() {
 func (d *volumeCluster) removeAndForget(s *storage) {
 	if n := d.server().View().LiveNode(s.name); n != nil {
 		d.did("remove "+s.name, errorOf(d.server().Fleet.RemoveNode(d.ctx, string(n.UID), model.WarnNodeInUse)))
-		d.did("forget "+s.name, errorOf(d.server().Fleet.ForgetNode(d.ctx, string(n.UID))))
+		d.did("forget "+s.name, errorOf(d.server().Fleet.ForgetNode(d.ctx, string(n.UID), model.WarnNodeInUse)))
 	}
 }
 

@@ -377,7 +377,7 @@ func TestForget_ASilentNodeWithInstances(t *testing.T) {
 		if s := w.Node("n1").Status; s != model.Unhealthy {
 			t.Fatal("it is", s)
 		}
-		if _, _, err := w.Fleet.ForgetNode(fixture.Ctx, "n1"); err != nil {
+		if _, _, err := w.Fleet.ForgetNode(fixture.Ctx, "n1", model.WarnNodeInUse); err != nil {
 			t.Fatal(err)
 		}
 		fixture.WantStatus(t, w, running.ID, model.Terminated)

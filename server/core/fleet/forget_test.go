@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/liveness"
+	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -41,5 +43,45 @@ func TestForgetNode_WaitsForHeartbeatsAfterAServerRestart(t *testing.T) {
 		_, _, err = server.Fleet.ForgetNode(fixture.Ctx, "living")
 		fixture.WantCode(t, err, model.Conflict)
 		fixture.WantText(t, err, "living still sends heartbeats")
+	})
+}
+
+// A node whose agent has just stopped still serves its sites and has its data. So to forget it needs the same consent
+// as to remove it. A pruned node needs none, and whoever tries to remove one is told to forget it.
+func TestForgetNode_NeedsConsentUntilTheNodeIsPruned(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const pruneAfter = 2 * time.Minute
+		server := fixture.Open(t, fixture.Setup{Opts: registry.Options{Liveness: liveness.Options{PruneAfter: pruneAfter}}})
+		for _, id := range []string{"silent", "pruned"} {
+			node := server.Join(t, id, 4, 4096)
+			launch := fixture.Launch(model.Nano)
+			launch.NodeID = &id
+			server.Report(t, node, 1, map[model.InstanceID]model.InstanceStatus{server.Launch(t, launch).ID: model.Running})
+		}
+		// Most nodes stay alive, because the server prunes nothing while it may be cut off itself.
+		living := []*model.Node{server.Join(t, "a", 1, 512), server.Join(t, "b", 1, 512), server.Join(t, "c", 1, 512)}
+		advance := func(span time.Duration) {
+			for range span / (5 * time.Second) {
+				time.Sleep(5 * time.Second)
+				for _, node := range living {
+					server.Beat(t, node)
+				}
+			}
+		}
+		advance(time.Minute)
+
+		_, _, err := server.Fleet.ForgetNode(fixture.Ctx, "silent")
+		if risks := model.RisksOf(err); len(risks) != 1 || risks[0].Code != model.WarnNodeInUse {
+			t.Errorf("without consent: %v, want the risk NODE_IN_USE", err)
+		}
+		_, _, err = server.Fleet.ForgetNode(fixture.Ctx, "silent", model.WarnNodeInUse)
+		fixture.NoError(t, err)
+
+		advance(pruneAfter)
+		_, _, err = server.Fleet.RemoveNode(fixture.Ctx, "pruned")
+		fixture.WantText(t, err, "run muster node forget pruned")
+		_, _, err = server.Fleet.ForgetNode(fixture.Ctx, "pruned")
+		fixture.NoError(t, err)
 	})
 }

@@ -110,8 +110,15 @@ func (r *Area) setSchedulable(
 // id is the node's uid, or its id if no other node that is not forgotten has the same. The returned node is nil if the
 // machine joined but has no record as a node, so that only its keys were revoked. CONFLICT: the node still sends
 // heartbeats, or the server has not run long enough to know, or the end of an instance would open a restricted path.
-func (r *Area) ForgetNode(ctx context.Context, id string) (*model.Node, int64, error) {
-	return r.forgetNode(ctx, id, func(v View, _ *Writes, terminated []*model.Instance) error {
+// A node that was neither pruned nor removed may only have lost its agent, so it needs the consent of RemoveNode.
+func (r *Area) ForgetNode(ctx context.Context, id string, acknowledge ...string) (*model.Node, int64, error) {
+	if err := model.CheckAcknowledge(acknowledge); err != nil {
+		return nil, 0, err
+	}
+	return r.forgetNode(ctx, id, func(v View, w *Writes, n *model.Node, terminated []*model.Instance) error {
+		if n.Live() {
+			RequireRemovalConsent(v, w, n, Removal{Acknowledge: acknowledge})
+		}
 		return hosts.CheckTermination(v, terminated...)
 	})
 }
@@ -119,7 +126,7 @@ func (r *Area) ForgetNode(ctx context.Context, id string) (*model.Node, int64, e
 // ForgetRecoveredNode is ForgetNode for a recovery, which no domain may hold up. It closes the restricted paths that
 // would become public.
 func (r *Area) ForgetRecoveredNode(ctx context.Context, id string) (*model.Node, int64, error) {
-	return r.forgetNode(ctx, id, func(v View, w *Writes, terminated []*model.Instance) error {
+	return r.forgetNode(ctx, id, func(v View, w *Writes, _ *model.Node, terminated []*model.Instance) error {
 		var owners []model.AppID
 		for _, instance := range terminated {
 			owners = append(owners, model.AppID(instance.ID))
@@ -129,7 +136,7 @@ func (r *Area) ForgetRecoveredNode(ctx context.Context, id string) (*model.Node,
 }
 
 func (r *Area) forgetNode(
-	ctx context.Context, id string, guardDomains func(View, *Writes, []*model.Instance) error,
+	ctx context.Context, id string, guard func(View, *Writes, *model.Node, []*model.Instance) error,
 ) (*model.Node, int64, error) {
 	if err := model.CheckID("id", id); err != nil {
 		return nil, 0, err
@@ -147,7 +154,7 @@ func (r *Area) forgetNode(
 			return err
 		}
 		terminated := slices.DeleteFunc(slices.Collect(v.InstancesOn(n.UID)), state.IsPersistent)
-		if err := guardDomains(v, w, terminated); err != nil {
+		if err := guard(v, w, n, terminated); err != nil {
 			return err
 		}
 		out = n.Clone()
@@ -240,6 +247,10 @@ func (r *Area) ChangeNode(
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
 		n := v.LiveNode(id)
+		if pruned := v.ListedNode(id); n == nil && pruned != nil {
+			return model.Errorf(model.NotFound, "node %s was pruned: if it is lost for good, run muster node forget %[1]s",
+				pruned.ID)
+		}
 		if n == nil {
 			return base.NodeNotFound(id)
 		}

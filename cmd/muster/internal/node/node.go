@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cmd/muster/internal/access"
 	"github.com/muster-cloud/muster/cmd/muster/internal/inspect"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -160,7 +161,8 @@ func nodeUncordonCommand(cli *kit.CLI) *cobra.Command {
 }
 
 func nodeForgetCommand(cli *kit.CLI) *cobra.Command {
-	return &cobra.Command{
+	var consent access.Consent
+	c := &cobra.Command{
 		Use:   "forget NODE",
 		Short: "Delete a removed or lost node, with its keys and instances",
 		Args:  kit.ExactArgs(1, "a node's uid, or its id"),
@@ -168,15 +170,24 @@ func nodeForgetCommand(cli *kit.CLI) *cobra.Command {
 can join under the same name. The node's access keys are revoked.
 
 Its persistent instances become LOST, so that you can still restore them from their
-backups with muster node recover. Its other instances are terminated.`,
+backups with muster node recover. Its other instances are terminated.
+
+A node that is only silent may still run its instances. If it has any, or has volumes, the
+server refuses until you accept the risk NODE_IN_USE.`,
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return withNode(c.Context(), cli, printNodeEnd,
-				func(ctx context.Context, api *client.Client) (*client.Node, error) {
-					return api.ForgetNode(ctx, args[0])
+				func(ctx context.Context, api *client.Client) (n *client.Node, err error) {
+					err = consent.Send(ctx, cli, func(acknowledge []string) error {
+						n, err = api.ForgetNode(ctx, args[0], acknowledge...)
+						return err
+					})
+					return n, err
 				})
 		},
 	}
+	consent.Declare(c.Flags())
+	return c
 }
 
 // withNode makes one call and prints the returned node.

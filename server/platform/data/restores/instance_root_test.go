@@ -253,7 +253,7 @@ func TestRoot_RecoveryAfterItsNodeWasForgotten(t *testing.T) {
 	withRoot(t, func(t *testing.T, f rootCluster) {
 		fixture.WantText(t, f.recover(model.RecoverInstanceInput{}), "nothing to recover")
 		f.Lose(0)
-		f.must(f.Fleet.ForgetNode(fixture.Ctx, "n1"))
+		f.must(f.Fleet.ForgetNode(fixture.Ctx, "n1", model.WarnNodeInUse))
 		f.want("LOST n1 newer newer")
 		f.Has(f.Explain("i-1"), "muster instance recover i-1")
 		fixture.WantCode(t, f.recover(model.RecoverInstanceInput{NodeID: new("n3")}), model.NoCapacity)

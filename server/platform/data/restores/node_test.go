@@ -194,7 +194,7 @@ func TestDrain_AnUncordonCancelsItsMove(t *testing.T) {
 func TestRecoverNode_PrefersTheLiveOneOfAName(t *testing.T) {
 	withNodeData(t, func(t *testing.T, f rootCluster) {
 		f.Lose(0)
-		f.must(f.Fleet.ForgetNode(fixture.Ctx, "n1"))
+		f.must(f.Fleet.ForgetNode(fixture.Ctx, "n1", model.WarnNodeInUse))
 		in := fixture.NodeInput("n1", 1, 1024)
 		_, err := f.NodeSync.RegisterNode(fixture.Ctx, in)
 		fixture.NoError(t, err)

@@ -193,7 +193,7 @@ func TestRecoverInstance_OnTheSuccessorOfAForgottenNode(t *testing.T) {
 		old := s.Machines[0]
 		s.Silent[old.UID] = true
 		s.Advance(2 * time.Minute)
-		s.must(s.Fleet.ForgetNode(fixture.Ctx, "n1"))
+		s.must(s.Fleet.ForgetNode(fixture.Ctx, "n1", model.WarnNodeInUse))
 		in := fixture.NodeInput("n1", 64, 16384)
 		in.Features = old.Features
 		joined, err := s.NodeSync.RegisterNode(fixture.Ctx, in)

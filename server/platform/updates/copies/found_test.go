@@ -20,7 +20,7 @@ func forgetNode(s *fixture.Shop) (bringBack func() *model.Node) {
 		ran[k].Name, ran[k].Volumes = i.Name, i.Volumes
 	}
 	s.Lose(0)
-	s.Must(s.Fleet.ForgetNode(fixture.Ctx, "n1"))
+	s.Must(s.Fleet.ForgetNode(fixture.Ctx, "n1", model.WarnNodeInUse))
 	return func() *model.Node {
 		in := fixture.SameNodeInput(n)
 		in.HostPaths = n.HostPaths

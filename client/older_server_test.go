@@ -118,7 +118,10 @@ func TestAgentOperations_AreAcceptedByTheLastRelease(t *testing.T) {
 // may send a new field only when the server asks for it, or one release after servers have learnt it.
 func TestAgentInputs_AreKnownToTheLastRelease(t *testing.T) {
 	// For each new field, such as "HeartbeatInput.load": why the agent never sends it to the last release.
-	neverSentToLastRelease := map[string]string{}
+	neverSentToLastRelease := map[string]string{
+		"AnswerAgentRequestInput.generation":      "only for a request with acrossStarts",
+		"AnswerAgentRequestInput.firstGeneration": "only for a request with acrossStarts",
+	}
 
 	released := schemaIn(t, lastRelease+"schema.graphqls")
 	schema, present := presentOperations(t)

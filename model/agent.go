@@ -314,6 +314,8 @@ type LogRequest struct {
 	Tail    int    `json:"tail"`    // negative: all retained output
 	Limit   int    `json:"limit"`   // bytes
 	Wait    bool   `json:"wait"`    // wait a few seconds for new output
+	// AcrossStarts asks for the generations in the answer, which may then come from another machine on the same disk.
+	AcrossStarts bool `json:"acrossStarts"`
 }
 
 // MaxLogData limits the log data in one response of an agent, in bytes before base64 encoding.

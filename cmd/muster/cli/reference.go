@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,13 +12,13 @@ import (
 	"github.com/muster-cloud/muster/internal/text/phrase"
 )
 
-// CommandReference returns a table of every command in Markdown: its path, what it does and its own flags.
+// CommandReference returns a table of every command in Markdown: its path and what it does.
 func CommandReference() string {
 	var b strings.Builder
 	row := func(c *cobra.Command) {
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", c.CommandPath(), cell(c.Short), flagNames(c))
+		fmt.Fprintf(&b, "| `%s` | %s |\n", c.CommandPath(), cell(c.Short))
 	}
-	header := func(title string) { fmt.Fprintf(&b, "\n## %s\n\n| command | effect | flags |\n|---|---|---|\n", title) }
+	header := func(title string) { fmt.Fprintf(&b, "\n## %s\n\n| command | effect |\n|---|---|\n", title) }
 	root := referenceRoot()
 	header("muster COMMAND")
 	for _, c := range root.Commands() {
@@ -75,21 +74,6 @@ func referenceRoot() *cobra.Command {
 	root := newRootCommand(cli)
 	prepareAll(cli, root)
 	return root
-}
-
-// flagNames lists the flags that a command does not share with the others. Settings of the server and the agent are
-// on a page of their own.
-func flagNames(c *cobra.Command) string {
-	if slices.Contains([]string{"server", "agent", "dev"}, c.Name()) {
-		return "[settings](settings.md)"
-	}
-	var names []string
-	c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden && f.Deprecated == "" && f.Name != "help" {
-			names = append(names, "--"+f.Name)
-		}
-	})
-	return cmp.Or(code(names...), "–")
 }
 
 // code formats values as code, separated by commas.

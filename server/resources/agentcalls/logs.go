@@ -277,6 +277,8 @@ func (l *logReader) ask(ctx context.Context, i *model.Instance) (*model.AgentAns
 		Offset:  l.place.Offset,
 		Tail:    -1,
 		Limit:   model.MaxLogData,
+
+		AcrossStarts: true,
 		// A follower needs to know at once whether a later start has begun a new log.
 		Wait: l.in.Follow && l.place.Generation == i.Generation,
 	}

@@ -107,7 +107,9 @@ func (p *Part) answerTo(ctx context.Context, logs driver.Logs, request model.Age
 func (p *Part) answerLog(ctx context.Context, logs driver.Logs, r model.LogRequest) model.AgentAnswerInput {
 	generation := int64(0) // the requested one
 	part, err := readLog(ctx, logs, r)
-	if errors.Is(err, driver.ErrNotFound) {
+	if !r.AcrossStarts {
+		part.FirstGeneration = 0
+	} else if errors.Is(err, driver.ErrNotFound) {
 		if other := p.newestOnDiskOf(ctx, r.Machine); other.Machine != "" && other.Machine != r.Machine {
 			r.Machine, generation = other.Machine, other.Generation
 			part, err = readLog(ctx, logs, r)

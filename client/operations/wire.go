@@ -9,37 +9,40 @@ import (
 	"strings"
 	"time"
 
+	jsonv2 "github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
+
 	"github.com/muster-cloud/muster/model"
 )
 
-// convert applies f to each value of a JSON document that is a time.Duration in the Go type t. On the wire, a duration
-// is text such as "10s".
-func convert(b []byte, t reflect.Type, f func(any) (any, error)) ([]byte, error) {
+// convert turns each value of a JSON document that is a time.Duration in the Go type t into text. On the wire, a
+// duration is text such as "10s".
+func convert(b []byte, t reflect.Type) ([]byte, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.UseNumber()
 	var tree any
 	if err := d.Decode(&tree); err != nil {
 		return nil, err
 	}
-	tree, err := convertValue(tree, t, f)
+	tree, err := convertValue(tree, t)
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(tree)
 }
 
-func convertValue(tree any, t reflect.Type, f func(any) (any, error)) (_ any, err error) {
+func convertValue(tree any, t reflect.Type) (_ any, err error) {
 	switch {
 	case tree == nil || t == nil:
 		return tree, nil
 	case t.Kind() == reflect.Pointer:
-		return convertValue(tree, t.Elem(), f)
+		return convertValue(tree, t.Elem())
 	case t == reflect.TypeFor[time.Duration]():
-		return f(tree)
+		return toText(tree)
 	}
 	if list, ok := tree.([]any); ok && t.Kind() == reflect.Slice {
 		for i := range list {
-			if list[i], err = convertValue(list[i], t.Elem(), f); err != nil {
+			if list[i], err = convertValue(list[i], t.Elem()); err != nil {
 				return nil, err
 			}
 		}
@@ -47,7 +50,7 @@ func convertValue(tree any, t reflect.Type, f func(any) (any, error)) (_ any, er
 	if object, ok := tree.(map[string]any); ok && t.Kind() == reflect.Struct {
 		fields := fieldTypes(t)
 		for name, value := range object {
-			if object[name], err = convertValue(value, fields[strings.ToLower(name)], f); err != nil {
+			if object[name], err = convertValue(value, fields[strings.ToLower(name)]); err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)
 			}
 		}
@@ -75,32 +78,30 @@ func toText(value any) (any, error) {
 	return time.Duration(nanoseconds).String(), err
 }
 
-// toNanoseconds reads a duration from text.
-func toNanoseconds(value any) (any, error) {
-	text, ok := value.(string)
-	if !ok {
-		return value, nil
-	}
-	d, err := time.ParseDuration(text)
-	return int64(d), err
-}
-
 // marshal writes a value with its durations as text.
 func marshal(in any) ([]byte, error) {
 	b, err := json.Marshal(in)
 	if err != nil {
 		return nil, err
 	}
-	return convert(b, reflect.TypeOf(in), toText)
+	return convert(b, reflect.TypeOf(in))
 }
+
+// wireOptions read as encoding/json does, but also accept a duration as text. They cache what they learn about types.
+var wireOptions = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv2.WithUnmarshalers(
+	jsonv2.UnmarshalFunc(func(b []byte, d *time.Duration) error {
+		if bytes.HasPrefix(b, []byte(`"`)) {
+			return UnmarshalDuration(b, d)
+		}
+		return json.Unmarshal(b, (*int64)(d))
+	})))
 
 // unmarshal reads a value whose durations are text.
 func unmarshal(b []byte, out any) error {
-	converted, err := convert(b, reflect.TypeOf(out), toNanoseconds)
-	if err != nil {
+	if err := jsonv2.Unmarshal(b, out, wireOptions); err != nil {
 		return fmt.Errorf("read an answer: %w", err)
 	}
-	return json.Unmarshal(converted, out)
+	return nil
 }
 
 // UnmarshalAssignments reads what the registry wants of a node.

@@ -139,7 +139,12 @@ func (f *fill) stageWhole(ctx context.Context, replaces bool) (j journal, err er
 }
 
 // decide judges the volume as it is now.
-func (f *fill) decide() (verdict, map[string]entry, error) {
+func (f *fill) decide() (_ verdict, live map[string]entry, err error) {
+	changes := f.last.changesOf(f.wanted)
+	live = f.readLive(changes)
+	if !f.last.needsSurvey(f.wanted, live) {
+		return judge(&state{Record: f.last}, f.wanted, live), live, nil
+	}
 	s, err := f.survey()
 	if f.shared {
 		s.Written.add(".")
@@ -148,7 +153,7 @@ func (f *fill) decide() (verdict, map[string]entry, error) {
 	for _, name := range f.added {
 		s.failed[name] = f.node.AfterFailure && f.last.Entries[name].Content != directory
 	}
-	live := f.readLive(f.last.changesOf(f.wanted))
+	live = f.readLive(changes) // a survey takes a while
 	return judge(s, f.wanted, live), live, err
 }
 

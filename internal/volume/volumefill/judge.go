@@ -62,6 +62,23 @@ func (r *record) changesOf(m *manifest) question {
 	return changes
 }
 
+// involvesBinary reports whether a change of a path writes, replaces or removes a binary file.
+func (m *manifest) involvesBinary(name string, live entry) bool {
+	// A manifest of version 0.3 does not say what is text, and its client would not learn of a refusal.
+	return live.isBinary() || m.Entries[name].isBinary() && (m.ID != "" || databaseOf(name) != "")
+}
+
+// needsSurvey reports whether it depends on state.Written what judge lets a manifest change. It does for binary files
+// and for a rollback. An edit of a text file is judged by that file alone, wherever services have written.
+func (r *record) needsSurvey(m *manifest, live map[string]entry) bool {
+	for name, now := range live {
+		if m.involvesBinary(name, now) {
+			return true
+		}
+	}
+	return r.isRollback(m)
+}
+
 // judge decides what a manifest may change in a volume. live has the live entry for each of changesOf.
 func judge(s *state, m *manifest, live map[string]entry) (v verdict) {
 	onlyText := s.isWritten() && s.Record.isRollback(m)
@@ -72,8 +89,7 @@ func judge(s *state, m *manifest, live map[string]entry) (v verdict) {
 		replaces := now.Content != "" && wanted.Content != ""
 		touched := now.Content != last.Content ||
 			replaces && (now.Content == directory) != (wanted.Content == directory)
-		// A manifest of version 0.3 does not say what is text, and its client would not learn of a refusal.
-		binary := now.isBinary() || wanted.isBinary() && (m.ID != "" || databaseOf(name) != "")
+		binary := m.involvesBinary(name, now)
 		switch {
 		case now.Content == wanted.Content:
 			v.present = append(v.present, name)

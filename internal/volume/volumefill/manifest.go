@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	jsonv2 "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/muster-cloud/muster/model"
@@ -123,7 +125,10 @@ func encode(value any) ([]byte, error) {
 func decode(packed io.Reader, into any) error {
 	r, err := gzip.NewReader(packed)
 	if err == nil {
-		err = json.NewDecoder(io.LimitReader(r, maxManifestBytes)).Decode(into)
+		// This decoder reads the text once, and encoding/json twice. The options make it accept the same lists.
+		text := jsontext.NewDecoder(io.LimitReader(r, maxManifestBytes),
+			jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+		err = jsonv2.UnmarshalDecode(text, into, jsonv2.MatchCaseInsensitiveNames(true))
 	}
 	if err != nil {
 		return fmt.Errorf("read the list of files: %w", err)

@@ -165,16 +165,22 @@ func TestAppAddress_CostOfAChangeDoesNotGrow(t *testing.T) {
 	}
 }
 
-func TestApplyDirectory_NamesOfTheFeedAloneSkipTheRules(t *testing.T) {
+func TestApplyDirectory_NamesAloneSkipTheRules(t *testing.T) {
 	s := newSite(t)
 	db, web := s.launch("shop", "10.213.0.2"), s.launch("shop", "10.213.0.3")
 	s.list(db, web)
 	names := map[string]directory.FeedRecord{"key": {Name: "api.prod", Address: netip.MustParseAddr("10.213.0.9")}}
+	withService := new(*web)
+	withService.Names = []directory.Name{{Name: "api", Port: 80, State: directory.Published}}
 	allocations := func(update *directory.Update) float64 { return testing.AllocsPerRun(3, func() { s.apply(update) }) }
-	ofMember := allocations(&directory.Update{Members: []*directory.Member{web}})
-	for _, update := range []*directory.Update{{Feed: names}, {GoneFeed: []string{"key"}}} {
-		if ofFeed := allocations(update); ofFeed > ofMember/4 {
-			t.Errorf("%.0f allocations for %+v, and %.0f for an instance", ofFeed, update, ofMember)
+	ofRules := allocations(&directory.Update{GoneMembers: []string{"i-99"}})
+	for _, update := range []*directory.Update{
+		{Feed: names},
+		{GoneFeed: []string{"key"}},
+		{Members: []*directory.Member{withService}},
+	} {
+		if ofNames := allocations(update); ofNames > ofRules/4 {
+			t.Errorf("%.0f allocations for %+v, and %.0f for an instance that is gone", ofNames, update, ofRules)
 		}
 	}
 	s.apply(&directory.Update{Feed: names, Members: []*directory.Member{replica(db, directory.Published)}})

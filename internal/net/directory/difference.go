@@ -23,6 +23,26 @@ func (d *Directory) Difference(u *Update) *Update {
 	return out
 }
 
+// ChangesOnlyNames reports whether an update changes nothing but the feed and the Names of known instances. Only the
+// answers of DNS depend on these.
+func (d *Directory) ChangesOnlyNames(u *Update) bool {
+	if u.Complete || u.Len() == 0 || u.Len() > len(u.Feed)+len(u.GoneFeed)+len(u.Members) {
+		return false
+	}
+	for _, next := range u.Members {
+		before := d.members[next.ID]
+		if before == nil {
+			return false
+		}
+		renamed := *before
+		renamed.Names = next.Names
+		if !reflect.DeepEqual(&renamed, next) {
+			return false
+		}
+	}
+	return true
+}
+
 func (a *App) key() string    { return a.ID }
 func (m *Member) key() string { return m.ID }
 

@@ -104,8 +104,10 @@ type IngressOptions struct {
 type Agent struct {
 	options Options
 
-	fetchDue, passDue, reportDue, registerDue, storeDue loop.Signal
-	fetchAwaited, reportAwaited                         loop.Signal // end the pauses of rateLimited
+	fetchDue, passDue, registerDue, storeDue loop.Signal
+	fetchAwaited, reportAwaited              loop.Signal // end the pauses of rateLimited
+	reportDue                                reportTrigger
+	recordsFile                              recordsFile
 
 	services *deploy.Manager
 	volumes  *volumes.Part
@@ -198,7 +200,7 @@ func New(options Options) (*Agent, error) {
 		partFailure: make(chan error),
 		fetchDue:    loop.NewSignal(),
 		passDue:     loop.NewSignal(),
-		reportDue:   loop.NewSignal(),
+		reportDue:   reportTrigger{signal: loop.NewSignal()},
 		registerDue: loop.NewSignal(),
 		storeDue:    loop.NewSignal(),
 

@@ -12,9 +12,9 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// A report lists all services of the node, so the agent copies the status of each service once. It must not encode or
-// clone the unchanged ones, or walk over all services for each instance. Allocations stand for that work.
-func TestGrowth_AReportCopiesEachUnchangedServiceOnce(t *testing.T) {
+// A report lists all services of the node, but the agent examines only those in the instance of the changed one. It must
+// not copy, encode or clone the others. Allocations stand for that work.
+func TestGrowth_AReportSkipsTheServicesOfOtherInstances(t *testing.T) {
 	const servicesPerInstance = 10
 	small := measureFirstReport(t, 10, servicesPerInstance)
 	large := measureFirstReport(t, 100, servicesPerInstance)
@@ -22,8 +22,8 @@ func TestGrowth_AReportCopiesEachUnchangedServiceOnce(t *testing.T) {
 	const addedServices = 90 * servicesPerInstance
 	allocations, bytes := (large.allocations-small.allocations)/addedServices, (large.bytes-small.bytes)/addedServices
 	t.Logf("each further service adds %.1f allocations and %.0f bytes to a report", allocations, bytes)
-	if allocations > 5 || bytes > 1500 {
-		t.Errorf("each further service adds %.1f allocations and %.0f bytes, want at most 5 and 1500", allocations, bytes)
+	if allocations > 1 || bytes > 400 {
+		t.Errorf("each further service adds %.1f allocations and %.0f bytes, want at most 1 and 400", allocations, bytes)
 	}
 }
 

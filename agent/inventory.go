@@ -237,7 +237,7 @@ func (a *Agent) buildReport(ctx context.Context) (*model.ReportInstancesInput, e
 	// restic may have been installed, or the server upgraded, since the node registered.
 	report.Features = a.features()
 	a.addServiceReports(report.Instances)
-	a.addServiceRecords(report.Instances)
+	a.addServiceRecords(report.Instances, "")
 	// Only the revision that the manager of services knows: if a service is missing in the report, it counts as
 	// removed.
 	if applied != nil {
@@ -280,6 +280,9 @@ func truncateOutputs(reports []model.InstanceReportInput) []model.InstanceReport
 
 // jsonLength returns the length of a text in JSON, in bytes.
 func jsonLength(text string) int {
+	if text == "" {
+		return len(`""`)
+	}
 	encoded, err := json.Marshal(text)
 	if err != nil {
 		return 0 // impossible for a string

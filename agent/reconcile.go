@@ -41,6 +41,9 @@ func (a *Agent) reconcile(ctx context.Context) error {
 	drainTimer := time.AfterFunc(longestWait, a.passDue.Raise)
 	drainTimer.Stop() // until a machine drains
 	defer drainTimer.Stop()
+	recordsTimer := time.AfterFunc(longestWait, a.passDue.Raise)
+	recordsTimer.Stop() // until records wait
+	defer recordsTimer.Stop()
 	retry := newPauses(a.options.Random)
 	for a.passDue.Wait(ctx) {
 		due, drain, deleteImages, err := a.planPass(ctx)
@@ -57,6 +60,9 @@ func (a *Agent) reconcile(ctx context.Context) error {
 		if drain > 0 {
 			drainTimer.Reset(drain)
 		}
+		if wait := a.storeRecordsIfDue(); wait > 0 {
+			recordsTimer.Reset(wait)
+		}
 		steps.Go(func() {
 			if err := deleteImages(); err != nil {
 				a.options.Logger.Warn("an unused image could not be deleted", "node", a.options.ID, "err", err)
@@ -70,6 +76,7 @@ func (a *Agent) reconcile(ctx context.Context) error {
 			steps.Go(func() { a.pollEarlierLaunch(ctx) })
 		}
 	}
+	a.storeRecords()
 	finished := make(chan struct{})
 	go func() {
 		steps.Wait()

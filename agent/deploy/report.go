@@ -23,6 +23,7 @@ func (u *unit) tell(w wanted, r model.ServiceReportInput) {
 			func(a, b model.CheckResult) bool { return a.Unconfirmed == b.Unconfirmed })
 		u.checking.told, u.checking.judged = found, r.Checks
 	}
+	hasMoved := u.known && u.machine != w.machine
 	r.Checks = nil // report adds them while the checks run
 	u.told, u.machine, u.known, u.gone = r, w.machine, true, false
 	isAwaited := u.isAwaited
@@ -31,7 +32,11 @@ func (u *unit) tell(w wanted, r model.ServiceReportInput) {
 	if !news {
 		return
 	}
-	u.m.o.Changed()
+	if w.service.Announced && !hasMoved {
+		u.m.o.RegisteredChanged(w.machine)
+	} else {
+		u.m.o.Changed()
+	}
 	if isAwaited {
 		u.m.o.Awaited()
 	}

@@ -13,6 +13,9 @@ func SameServices(a, b []model.ServiceReportInput, sameCheck func(a, b model.Che
 	if len(a) != len(b) {
 		return false
 	}
+	if len(a) > 0 && &a[0] == &b[0] {
+		return true
+	}
 	for k := range a {
 		if !sameService(&a[k], &b[k], sameCheck) {
 			return false

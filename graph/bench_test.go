@@ -99,6 +99,35 @@ func BenchmarkFilteredWatchers(b *testing.B) {
 	})
 }
 
+// BenchmarkOtherSelectors lets a service fail or recover, until the watcher of its team knows. Other teams watch their
+// own services meanwhile.
+func BenchmarkOtherSelectors(b *testing.B) {
+	for _, others := range []int{0, 1000} {
+		b.Run(fmt.Sprintf("others=%d", others), func(b *testing.B) {
+			server := newBenchServer(b)
+			server.mustExecute(b, `mutation { registerService(input: {
+				name: "db", address: "127.0.0.1", port: 5432, labels: {env: "prod", team: "shop"},
+				checks: [{name: "alive", kind: TTL, interval: "30m"}]
+			}) { revision } }`)
+			for team := range others {
+				stream := []string{"healthChanges", "serviceChanges"}[team%2]
+				query := fmt.Sprintf(`subscription { %s(filter: {labels: {env: "prod", team: "%d"}}) { type } }`, stream, team)
+				readUntil(b, server.subscribe(b, query), "SYNCED")
+			}
+			ofShop := server.subscribe(b, `subscription { healthChanges(filter: {labels: {team: "shop"}}) { type } }`)
+			readUntil(b, ofShop, "SYNCED")
+			const report = `mutation($status: CheckStatus!) {
+				reportCheck(input: {serviceId: "db", check: "alive", status: $status}) { revision }
+			}`
+
+			measureRounds(b, func(round int) {
+				server.mustExecuteWith(b, report, map[string]any{"status": []string{"OK", "CRITICAL"}[round%2]})
+				readUntil(b, ofShop, "CHANGE")
+			})
+		})
+	}
+}
+
 // BenchmarkHeartbeat sends an agent's heartbeat through its shortcut, over a socket on loopback.
 func BenchmarkHeartbeat(b *testing.B) {
 	for _, machines := range []int{0, 10} {

@@ -1,47 +1,37 @@
 package transport
 
-import "slices"
+import "github.com/muster-cloud/muster/server/base/watch"
 
-// One goroutine matches new changes against all groups, and wakes only the connections that have an event. It runs
-// while there are groups.
+// One goroutine dispatches new changes to the groups, and wakes only the connections that have an event. It runs while
+// there are groups.
 
-// watch adds a started group to the ones that are matched.
-func (g *groups) watch(shared *group) {
+// watch gives a starting group its scan, which the dispatcher serves from now on.
+func (g *groups) watch(shared *group, spec watch.Spec) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if len(g.watched) == 0 {
+	shared.scan = g.dispatcher.Scan(spec, shared.wake)
+	if g.watched++; g.watched == 1 {
 		stop := make(chan struct{})
 		g.stop = stop
 		g.h.running.Go(func() { g.dispatch(stop) })
 	}
-	g.watched = append(g.watched, shared)
 }
 
-// unwatchLocked removes a group, if it was added. The caller holds g.mu.
+// unwatchLocked removes the scan of a group, if it has one. The caller holds g.mu.
 func (g *groups) unwatchLocked(shared *group) {
-	k := slices.Index(g.watched, shared)
-	if k < 0 {
+	if shared.scan == nil {
 		return
 	}
-	if g.watched = slices.Delete(g.watched, k, k+1); len(g.watched) == 0 {
+	g.dispatcher.Remove(shared.scan)
+	if g.watched--; g.watched == 0 {
 		close(g.stop)
 	}
 }
 
 func (g *groups) dispatch(stop <-chan struct{}) {
-	var all []*group
 	for {
 		changed := g.h.hub.Changed() // before matching, so that no change is missed
-		g.mu.Lock()
-		all = append(all, g.watched...)
-		g.mu.Unlock()
-		for _, shared := range all {
-			if shared.scan.Advance() {
-				shared.wake()
-			}
-		}
-		clear(all)
-		all = all[:0]
+		g.dispatcher.Dispatch()
 		select {
 		case <-changed:
 		case <-stop:

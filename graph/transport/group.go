@@ -41,12 +41,13 @@ const payloadOverhead = 256
 
 // groups tracks the shared executions.
 type groups struct {
-	h *Handler
+	h          *Handler
+	dispatcher *watch.Dispatcher
 
 	mu      sync.Mutex
 	byKey   map[groupKey]*group
 	next    uint64
-	watched []*group      // see dispatch
+	watched int           // the groups that have a scan
 	stop    chan struct{} // ends dispatch
 }
 
@@ -84,7 +85,9 @@ type member struct {
 	isWaiting atomic.Bool // for the memory of an event: see deliverLater
 }
 
-func newGroups(h *Handler) *groups { return &groups{h: h, byKey: map[groupKey]*group{}} }
+func newGroups(h *Handler) *groups {
+	return &groups{h: h, dispatcher: h.hub.NewDispatcher(), byKey: map[groupKey]*group{}}
+}
 
 func (g *groups) count() int {
 	g.mu.Lock()
@@ -277,8 +280,8 @@ func (g *group) start(from context.Context, operation *graphql.OperationContext)
 		}
 		return
 	}
-	g.scan, g.stale = g.h.hub.Scan(spec), spec.Stale
-	g.h.groups.watch(g)
+	g.stale = spec.Stale
+	g.h.groups.watch(g, spec)
 	g.respond = func(d *draft) (*graphql.Response, error) {
 		timed, cancel := context.WithTimeout(ctx, g.h.options.OperationTime)
 		defer cancel()

@@ -64,3 +64,10 @@ func (s state) compacted(format string, args ...any) error {
 func (s state) replaced() error {
 	return s.compacted("the database was restored to another history")
 }
+
+// interrupted returns the error for a follower that can't pass the change at a position. No earlier cursor is of use
+// to its client, so the details have that position as the oldest one.
+func (s state) interrupted(at model.Position, reason string) error {
+	s.floor = at
+	return s.compacted("%s", reason)
+}

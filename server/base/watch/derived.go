@@ -64,6 +64,11 @@ func (s *Scan) derive(cause *model.Change, revision int64) derivation {
 // evaluate returns what a change means to followers; false: nothing.
 func (s *Scan) evaluate(c *model.Change) (hit, bool) {
 	h := hit{change: c}
+	if s.spec.Interrupts != nil {
+		if h.interruption = s.spec.Interrupts(c); h.interruption != "" {
+			return h, true
+		}
+	}
 	h.deliver, h.left = s.spec.Match(c)
 	h.derives = s.spec.Deriver != nil && s.spec.Deriver.HasConsequences(c)
 	return h, h.deliver || h.derives

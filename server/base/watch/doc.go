@@ -16,6 +16,7 @@
 //   - The head is the newest revision. The floor is the oldest position from which a watcher can still resume; it rises
 //     when the log is compacted.
 //   - A [Spec] is the filter of a subscription. A [Scan] evaluates one Spec for all subscriptions that have it.
+//   - A [Dispatcher] takes each new change to the scans that it may concern, and wakes their followers.
 //   - A [Follower] is the position of one subscription.
 //   - A derived event is not in the log. A [Deriver] computes it from a change of another object, such as a service
 //     whose node has fallen silent.

@@ -146,6 +146,9 @@ func (f *Follower) step(at state, now time.Time) (_ Item, isSkipped bool, _ erro
 		f.pos = f.target
 		return f.synced(at, now), false, nil
 	}
+	if found.interruption != "" {
+		return Item{}, false, at.interrupted(upTo, found.interruption)
+	}
 	f.pos = upTo
 	if found.derives {
 		f.derived = f.scan.sharedDerivation(found.change)

@@ -58,6 +58,7 @@ type Hub struct {
 	state   state
 	ring    ring
 	changed chan struct{}
+	labeler Labeler
 
 	published, logReads atomic.Int64
 }

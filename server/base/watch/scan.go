@@ -8,7 +8,7 @@ import (
 )
 
 // Scan evaluates a Spec for all followers that share it, so that a thousand equal subscriptions match each change of
-// the ring once. It works only when a follower asks for changes, or when Advance is called.
+// the ring once. It works only when a follower asks for changes, or when its Dispatcher visits it.
 //
 // It caches the matches of one range of revisions. The range grows forward with new changes, grows backward for a
 // follower that is further behind, and loses its oldest part as the ring does. Matches among older changes, which come
@@ -17,6 +17,9 @@ type Scan struct {
 	hub  *Hub
 	id   int64
 	spec Spec
+
+	label label  // under which its Dispatcher has filed it
+	wake  func() // see Dispatcher.Scan
 
 	deriving sync.Mutex // held while the consequences of a change are computed, so that followers wait and share them
 
@@ -27,8 +30,11 @@ type Scan struct {
 	hits     []hit // in ascending order
 	buffer   []*model.Change
 	complete int64 // hits has all matches after this revision, also if the ring has lost other changes
-	news     bool  // followers may have something to do that Advance has not reported
-	unstored int   // the number of such changes at the last Advance
+	news     bool  // followers may have something to do that advance has not reported
+	unstored int   // the number of such changes at the last advance
+
+	dispatcher *Dispatcher // may be nil
+	visited    mark        // the head when the scan began, or at the dispatcher's last visit
 }
 
 type hit struct {
@@ -36,6 +42,8 @@ type hit struct {
 	deliver bool
 	left    bool
 	derives bool // it may have consequences
+
+	interruption string // see Spec.Interrupts
 }
 
 // Scan returns a scan that followers of the same Spec can share.
@@ -49,16 +57,17 @@ func (h *Hub) Scan(spec Spec) *Scan {
 		from:     s.head.Revision,
 		to:       s.head,
 		complete: s.head.Revision,
+		visited:  s.headMark(),
 	}
 }
 
-// Advance evaluates the newest changes. It reports whether followers may have an item or an error that they did not
-// have at the last call. If it is called after each change of the hub, they need to call Next only then, and when
-// PROGRESS is due.
-func (s *Scan) Advance() bool {
-	at := s.hub.snapshot()
+// advance evaluates the newest changes. It reports whether followers may have an item or an error that they did not
+// have at the last call.
+func (s *Scan) advance(at state) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.passUnrelated()
+	s.visited = at.headMark()
 	if s.history != at.history || s.to.Revision+1 < at.oldest || !s.forward(at) {
 		s.restart(at.history, at.head)
 	}
@@ -82,6 +91,7 @@ func (s *Scan) restart(history uint64, after model.Position) {
 func (s *Scan) skip(history uint64, pos model.Position) model.Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.passUnrelated()
 	if s.history != history || pos.Revision < s.complete || pos.Revision >= s.to.Revision {
 		return pos
 	}
@@ -137,6 +147,7 @@ func (s *Scan) next(at state, pos model.Position) (hit, Source, model.Position, 
 func (s *Scan) window(at state, after int64) (hit, model.Position, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.passUnrelated()
 	if s.history != at.history || s.to.Revision+1 < at.oldest {
 		// The cache belongs to another history, or the ring has lost changes after it.
 		s.restart(at.history, model.Position{Revision: after})

@@ -24,6 +24,12 @@ type Spec struct {
 	CheckStart func() error
 	// Deriver adds events that are not in the log. Nil: none.
 	Deriver Deriver
+	// Labels promises that only the objects with all of these labels matter. A Dispatcher then passes over the changes
+	// that bear on no such object, according to the hub's Labeler. Nil: each change is evaluated.
+	Labels model.Map
+	// Interrupts returns why a subscriber's copy of the objects can't be kept right across a change, or "". A follower
+	// ends there with COMPACTED, so that its client lists the objects again. Nil: never.
+	Interrupts func(*model.Change) string
 }
 
 // Request determines the beginning of a subscription: after Since if it is set, with the present state if Initial is

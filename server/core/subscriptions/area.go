@@ -28,7 +28,11 @@ type Judge interface {
 }
 
 // New returns the area. It starts nothing.
-func New(shared *base.Core, judge Judge) *Area { return &Area{shared, judge} }
+func New(shared *base.Core, judge Judge) *Area {
+	area := &Area{shared, judge}
+	shared.Hub.SetLabeler(area.labelsOfAffected)
+	return area
+}
 
 // WatchNodes streams the changes of the nodes that match the filter.
 func (r *Area) WatchNodes(
@@ -64,6 +68,8 @@ func (r *Area) WatchHealth(
 	wantsKind := func(object *model.Change) bool { return watcher.wantsKind(object.Kind) }
 	return r.Hub.Serve(ctx, watch.Spec{
 		Deriver:    r.withScopeExits(scope, deriver, wantsKind),
+		Labels:     watcher.selector.forDispatcher(watcher.instance),
+		Interrupts: interruptionsOf(scope),
 		CheckStart: watcher.checkObjects,
 		Match: r.ScopedMatch(scope, func(change *model.Change) (bool, bool) {
 			watcher.node.advanceTo(change)

@@ -63,17 +63,17 @@ type watchTrial struct {
 	log    []string // the acts so far, for the message of a failure
 	// outside has the objects that were out of a caller's scope at some time.
 	outside map[context.Context]map[string]bool
-	// onPrunedNode has the objects whose node was pruned. A key for some nodes cannot tell where these were.
-	onPrunedNode map[string]bool
+	// dispatcher serves the shared scans, and passes over the changes that a selector doesn't need.
+	dispatcher *watch.Dispatcher
 }
 
 // watchGroup has the subscribers of one subscription.
 type watchGroup struct {
 	subscription
-	title  string
-	shared *watch.Scan
+	title   string
+	isWoken bool // by the dispatcher, since live has read
 
-	live     *subscriber // reads each event at once
+	live     *subscriber // reads whenever it is woken
 	lagging  *subscriber // reads seldom, from the scan of live, so it gets early matches with late derived events
 	late     *subscriber // reads seldom, from a scan of its own
 	resuming *subscriber // reads a few events, loses its connection, and resumes from its cursor
@@ -82,12 +82,11 @@ type watchGroup struct {
 // subscribeWithSampleFilters subscribes with each sample filter twice: with a key for everything, and with a key that
 // is limited to the node n1 or to the project shop.
 func subscribeWithSampleFilters(t *testing.T, acts *randomActs) *watchTrial {
-	trial := &watchTrial{randomActs: acts}
+	trial := &watchTrial{randomActs: acts, dispatcher: acts.ChangeHub.NewDispatcher()}
 	viewer := model.Principal{Name: "a key for n1", Role: model.Viewer, Scope: model.KeyScope{Nodes: []string{"n1"}}}
 	deployer := model.Principal{Name: "a key for shop", Role: model.Deployer, Scope: model.KeyScope{Project: "shop"}}
 	scoped := []context.Context{model.WithPrincipal(t.Context(), viewer), model.WithPrincipal(t.Context(), deployer)}
 	trial.outside = map[context.Context]map[string]bool{scoped[0]: {}, scoped[1]: {}}
-	trial.onPrunedNode = map[string]bool{}
 	for _, filterType := range filterTypes() {
 		for _, text := range filterType.sampleFilters(trial.random) {
 			filter := filterType.parse(t, strings.Replace(text, "UID", string(trial.Machines[0].UID), 1))
@@ -108,8 +107,10 @@ func subscribeWithSampleFilters(t *testing.T, acts *randomActs) *watchTrial {
 // addGroup adds a group, unless its filter names what the caller cannot find.
 func (w *watchTrial) addGroup(t *testing.T, title string, s subscription) {
 	group := &watchGroup{subscription: s, title: title}
-	shared, err := s.startScan()
+	var shared *watch.Scan
+	spec, err := s.spec()
 	if err == nil {
+		shared = w.dispatcher.Scan(spec, func() { group.isWoken = true })
 		group.live, err = newSubscriber(s, shared)
 	}
 	if namesNothingOrSeveral(err) {
@@ -117,7 +118,6 @@ func (w *watchTrial) addGroup(t *testing.T, title string, s subscription) {
 	}
 	fixture.NoError(t, err)
 	own, _ := s.startScan()
-	group.shared = shared
 	group.lagging, _ = newSubscriber(s, shared)
 	group.late, _ = newSubscriber(s, own)
 	group.resuming, _ = newSubscriber(s, shared)
@@ -158,8 +158,12 @@ func (w *watchTrial) playRandomActs(t *testing.T, count int) {
 // letSubscribersRead lets the live subscribers catch up, and the others read a little now and then.
 func (w *watchTrial) letSubscribersRead(t *testing.T) {
 	w.noteOutside()
+	w.dispatcher.Dispatch()
 	for _, group := range w.groups {
-		w.readAndCheckAccess(t, group, group.live, math.MaxInt)
+		if group.isWoken {
+			group.isWoken = false
+			w.readAndCheckAccess(t, group, group.live, math.MaxInt)
+		}
 		switch w.random.IntN(40) {
 		case 0:
 			w.readAndCheckAccess(t, group, group.lagging, w.random.IntN(10))
@@ -174,25 +178,21 @@ func (w *watchTrial) letSubscribersRead(t *testing.T) {
 	}
 }
 
-// noteOutside records the instances and services that exist outside of each scope, and those on a pruned node.
+// noteOutside records the instances and services that exist outside of each scope.
 func (w *watchTrial) noteOutside() {
 	all := w.View()
-	isPruned := func(uid model.NodeUID) bool {
-		node := all.NodeByUID(uid)
-		return node != nil && node.Status == model.Pruned
-	}
 	for caller, outside := range w.outside {
 		scoped := all
 		scoped.Scope = state.ScopeOf(caller)
-		note := func(id string, isSeen bool, node model.NodeUID) {
-			outside[id] = outside[id] || !isSeen
-			w.onPrunedNode[id] = w.onPrunedNode[id] || isPruned(node)
-		}
 		for instance := range all.Instances() {
-			note(string(instance.ID), scoped.Instance(instance.ID) != nil, instance.NodeUID)
+			if scoped.Instance(instance.ID) == nil {
+				outside[string(instance.ID)] = true
+			}
 		}
 		for service := range all.Services() {
-			note(string(service.ID), scoped.SeesService(service), state.NodeOfService(all, service))
+			if !scoped.SeesService(service) {
+				outside[string(service.ID)] = true
+			}
 		}
 	}
 }
@@ -335,9 +335,6 @@ func (w *watchTrial) mayKeep(group *watchGroup, id string) bool {
 	if scope.Project() != "" && w.outside[group.caller][id] {
 		return true
 	}
-	if isForNodes := !scope.All() && scope.Project() == ""; isForNodes && w.onPrunedNode[id] {
-		return true
-	}
 	filter, isOfHealth := group.filter.(*model.HealthFilter)
 	instance := w.Instance(model.InstanceID(id))
 	if !isOfHealth || instance == nil {
@@ -347,15 +344,11 @@ func (w *watchTrial) mayKeep(group *watchGroup, id string) bool {
 	return isPredecessor || filter.SkipEnded && instance.HasEnded()
 }
 
-// wantSameProblems requires that a subscriber has the open problems of a new subscriber, and no others. A key for some
-// nodes that catches up after a node was deleted cannot tell where that node's problems were.
+// wantSameProblems requires that a subscriber has the open problems of a new subscriber, and no others.
 func (w *watchTrial) wantSameProblems(t *testing.T, group *watchGroup, who string, fresh, client *subscriber) {
 	want := fresh.problems
-	isForNodes := !state.ScopeOf(group.caller).SeesApps()
 	for id, problem := range client.problems {
-		isOfDeletedNode := w.View().NodeByUID(problem.NodeUID) == nil
-		mayKeep := isForNodes && isOfDeletedNode && client != group.live
-		if want[id] == nil && !mayKeep {
+		if want[id] == nil {
 			t.Errorf("%s, %s: it keeps the problem %q; its events: %q", group.title, who, problem.Summary, client.history[id])
 		}
 	}

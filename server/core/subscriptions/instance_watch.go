@@ -47,8 +47,9 @@ func (r *Area) WatchInstances(
 	watcher.others.NodeID = nil
 	isInstance := func(object *model.Change) bool { return object.Kind == model.KindInstance }
 	return r.Hub.Serve(ctx, watch.Spec{
-		Deriver: r.withScopeExits(scope, watcher, isInstance),
-		Match:   r.ScopedMatch(scope, watcher.match),
+		Deriver:    r.withScopeExits(scope, watcher, isInstance),
+		Match:      r.ScopedMatch(scope, watcher.match),
+		Interrupts: interruptionsOf(scope),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
 			return []state.Walk{v.WalkInstances(watcher.matcherOn(v, watcher.node.uidIn(v)))}
 		}),

@@ -21,10 +21,30 @@ var _ watch.Deriver = scopeExits{}
 
 // withScopeExits adds the events of scopeExits to those of a deriver, which may be nil, if the scope needs them.
 func (r *Area) withScopeExits(scope state.Scope, inner watch.Deriver, wants func(*model.Change) bool) watch.Deriver {
-	if scope.All() || scope.Project() != "" {
+	if !isLimitedToNodes(scope) {
 		return inner
 	}
 	return scopeExits{area: r, scope: scope, wants: wants, inner: inner}
+}
+
+func isLimitedToNodes(scope state.Scope) bool { return !scope.All() && scope.Project() == "" }
+
+// interruptionsOf returns the watch.Spec.Interrupts of a scope: a key for some nodes must list again after one of those
+// nodes was deleted.
+//
+// Such a key names its nodes, but an instance, a service or a problem has only the uid of its node. Once the node's
+// record is gone, nothing shows that they were in the scope. Their changes are hidden from then on, even those that a
+// slow subscriber has yet to read, so the subscriber would keep them for ever.
+func interruptionsOf(scope state.Scope) func(*model.Change) string {
+	if !isLimitedToNodes(scope) {
+		return nil
+	}
+	return func(change *model.Change) string {
+		if change.Kind != model.KindNode || !change.Deleted || !scope.SeesNode(change.Node) {
+			return ""
+		}
+		return "node " + string(change.Node.ID) + " was deleted, so this key no longer sees what was on that node"
+	}
 }
 
 // HasConsequences reports whether a change moves an object out of the scope, or has other derived events.

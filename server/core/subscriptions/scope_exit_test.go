@@ -3,6 +3,7 @@ package subscriptions_test
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -37,6 +38,40 @@ func TestWatch_AServiceThatLeavesTheNodeOfAKeyShowsOnlyItsOldRecord(t *testing.T
 				fixture.Equal(t, "object", string(db.ID), events[0].ObjectID)
 				fixture.Equal(t, "left", true, events[0].Left)
 				fixture.Equal(t, "address", addressOnN1, events[0].Service.Address())
+			})
+		})
+	}
+}
+
+// After a node's record is deleted, a key for that node sees nothing that was there, and so gets no left for it. Its
+// subscriber is told to list again, and then no longer has the service. The key of another node reads on.
+func TestWatch_AKeyForADeletedNodeListsAgain(t *testing.T) {
+	for name, filter := range map[string]any{
+		"instances": &model.InstanceFilter{},
+		"services":  &model.ServiceFilter{},
+		"health":    &model.HealthFilter{All: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				cluster := newCluster(t, "n1", "n2", "n3")
+				box := cluster.launchRunningInstance(t, instanceSpec{Name: "box", Node: "n1"})
+				cluster.registerExternalService(t, externalService{Name: "db", Node: "n1"})
+				ofN1 := cluster.subscribeWithKeyForNode(t, "n1", filter)
+				ofN2 := cluster.subscribeWithKeyForNode(t, "n2", filter)
+
+				fixture.NoError(t, fixture.ErrOf3(cluster.Fleet.TerminateInstance(fixture.Ctx, box.ID)))
+				cluster.Advance(5 * time.Second)
+				cluster.stopHeartbeats("n1")
+				for range (pruneAfter + keepPrunedNodes + time.Minute) / time.Second {
+					cluster.advanceOneSecond()
+				}
+				ofN1.catchUp(t)
+				ofN2.catchUp(t)
+
+				fixture.Equal(t, "objects of the key for n1", map[string]string{}, ofN1.objects)
+				fixture.Equal(t, "new listings of the key for n1", 1, ofN1.listings)
+				fixture.Equal(t, "new listings of the key for n2", 0, ofN2.listings)
 			})
 		})
 	}

@@ -5,13 +5,13 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/health/explain"
 )
 
 // selector has the labels that a filter requires of services. An empty one selects all.
 //
 // A change that takes the labels from a service is always sent with left, whatever the other fields of the filter say.
-// All other rules can therefore ignore a service that lacks the labels, and they test the labels first: a subscriber
-// with another selector then costs a change no more than that test.
+// All other rules can therefore ignore a service that lacks the labels.
 type selector model.Map
 
 func (s selector) selects(service *model.Service) bool { return service.Labels.Matches(model.Map(s)) }
@@ -22,6 +22,57 @@ func (s selector) isCrossedBy(change *model.Change) bool {
 		return false
 	}
 	return change.Previous.ServiceLabels.Matches(model.Map(s)) != s.selects(change.Service)
+}
+
+// forDispatcher returns the watch.Spec.Labels of a filter. The name of an instance can pass to another instance, which
+// affects services that labelsOfAffected doesn't find, so a filter with such a name evaluates every change.
+func (s selector) forDispatcher(instance watchedName) model.Map {
+	if instance.name != "" {
+		return nil
+	}
+	return model.Map(s)
+}
+
+// labelsOfAffected is the watch.Labeler of the server. It returns the labels of the services for which a change can
+// cause an event in a subscription with a selector.
+//
+// Apart from a service's own change, it reads the present labels, as the derivers do. If a service has had other labels
+// in between, the change of those labels follows with its own events.
+func (r *Area) labelsOfAffected(change *model.Change) (labels []model.Map, isGeneral bool) {
+	v := r.View()
+	var services []*model.Service
+	switch change.Kind {
+	case model.KindNode, model.KindVolumeJob:
+		return nil, true
+	case model.KindService:
+		services = append(services, change.Service)
+		if change.Previous != nil && change.Previous.ServiceLabels != nil {
+			labels = append(labels, *change.Previous.ServiceLabels)
+		}
+	case model.KindInstance:
+		services = v.ServicesOf(change.Instance.ID)
+	case model.KindRegistration:
+		services = ownersOf(v, change)
+	case model.KindProblem:
+		problem := state.Problems.Changed(change)
+		if mayHaveHadOtherLabels(v, problem) {
+			return nil, true
+		}
+		services = servicesOfProblem(v, problem)
+	}
+	for _, service := range services {
+		labels = append(labels, service.Labels)
+	}
+	return labels, false
+}
+
+// servicesOfProblem returns the subject of a problem, if that is a service, or else the services that depend on it.
+func servicesOfProblem(v View, problem *state.Problem) []*model.Service {
+	if subject := v.Service(model.ServiceID(problem.SubjectID)); subject != nil {
+		return []*model.Service{subject}
+	}
+	_, services := explain.Affected(v, state.AffectedID(problem.Kind, problem.SubjectID, problem.InstanceID))
+	return services
 }
 
 // selectingDeriver is a healthDeriver that asks the selector first.
@@ -55,10 +106,7 @@ func (h *healthWatch) setSelector(labels model.Map) error {
 	return nil
 }
 
-// selectsSubject reports whether a problem is about a service with the labels of the filter.
-//
-// The end of a problem also matches if the service may have had the labels while the problem was open. A slow
-// subscriber reads the change of the labels when the problem is no longer stored, so only the end can close it.
+// selectsSubject reports whether a problem is about a service with the labels of the filter, or may have been.
 func (h *healthWatch) selectsSubject(problem *state.Problem) bool {
 	if len(h.selector) == 0 {
 		return true
@@ -66,17 +114,20 @@ func (h *healthWatch) selectsSubject(problem *state.Problem) bool {
 	if problem.Kind != model.KindService {
 		return false
 	}
-	service := h.area.View().Service(model.ServiceID(problem.SubjectID))
-	if service != nil && h.selector.selects(service) {
-		return true
-	}
-	if problem.EndedAt == nil {
+	v := h.area.View()
+	service := v.Service(model.ServiceID(problem.SubjectID))
+	return service != nil && h.selector.selects(service) || mayHaveHadOtherLabels(v, problem)
+}
+
+// mayHaveHadOtherLabels reports whether a problem has ended whose service may have had other labels meanwhile. Every
+// selector gets such an end: a slow subscriber reads the change of the labels when the problem is no longer stored, so
+// only the end can close the problem.
+func mayHaveHadOtherLabels(v View, problem *state.Problem) bool {
+	if problem.Kind != model.KindService || problem.EndedAt == nil {
 		return false
 	}
-	if service == nil {
-		return true
-	}
-	return service.RelabeledAt != nil && !service.RelabeledAt.Before(problem.Since)
+	service := v.Service(model.ServiceID(problem.SubjectID))
+	return service == nil || service.RelabeledAt != nil && !service.RelabeledAt.Before(problem.Since)
 }
 
 // followLabels adds the open problems of a service that the cause takes into the selection, or out of it.

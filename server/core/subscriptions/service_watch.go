@@ -55,6 +55,8 @@ func (r *Area) WatchServices(
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
 			return []state.Walk{v.WalkServices(watcher.listMatcher(v, watcher.node.uidIn(v)))}
 		}),
+		Labels:     selector(filter.Labels).forDispatcher(watcher.instance),
+		Interrupts: interruptionsOf(scope),
 		CheckStart: func() error { return watcher.instance.checkOneInstance(r.ViewOf(scope)) },
 		Stale:      func() bool { return watchInstance(r.ViewOf(scope), filter.InstanceID) != watcher.instance },
 	}

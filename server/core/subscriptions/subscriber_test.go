@@ -46,14 +46,20 @@ func (s subscription) open(ctx context.Context) (<-chan *model.Event, error) {
 	return nil, fmt.Errorf("%T is no filter", s.filter)
 }
 
-// startScan executes the subscription as the transport does for a group of subscribers.
-func (s subscription) startScan() (*watch.Scan, error) {
+// spec executes the subscription as the transport does for a group of subscribers.
+func (s subscription) spec() (watch.Spec, error) {
 	stream := watch.NewStream()
 	_, err := s.open(watch.WithStream(s.caller, stream))
+	spec, _ := stream.Spec()
+	return spec, err
+}
+
+// startScan returns a scan that evaluates every change.
+func (s subscription) startScan() (*watch.Scan, error) {
+	spec, err := s.spec()
 	if err != nil {
 		return nil, err
 	}
-	spec, _ := stream.Spec()
 	return s.server.ChangeHub.Scan(spec), nil
 }
 
@@ -106,7 +112,9 @@ func (s subscription) describeService(service *model.Service) string {
 // subscriber is a client that applies the events of a subscription to its copy of the objects and the open problems.
 type subscriber struct {
 	subscription
+	scan     *watch.Scan
 	follower *watch.Follower
+	listings int // how often it has had to list again
 	cursor   *model.Cursor
 	objects  map[string]string // a description of each object, by id
 	problems map[string]*state.Problem
@@ -118,6 +126,7 @@ func newSubscriber(s subscription, scan *watch.Scan) (*subscriber, error) {
 	follower, err := scan.Follow(s.caller, watch.Request{Initial: true})
 	return &subscriber{
 		subscription: s,
+		scan:         scan,
 		follower:     follower,
 		objects:      map[string]string{},
 		problems:     map[string]*state.Problem{},
@@ -175,7 +184,21 @@ func (s *subscriber) openProblemsOf(t *testing.T, subjectID string) (count int) 
 func (s *subscriber) resume(t *testing.T, scan *watch.Scan) {
 	follower, err := scan.Follow(s.caller, watch.Request{Since: s.cursor})
 	fixture.NoError(t, err)
-	s.follower = follower
+	s.scan, s.follower = scan, follower
+}
+
+// listAgain discards the copy and reads the present state, as a client does after COMPACTED. If the filter names an
+// object that is gone by now, the server refuses that, and the subscriber stays at the point where it has ended.
+func (s *subscriber) listAgain(t *testing.T) (isAccepted bool) {
+	fresh, err := newSubscriber(s.subscription, s.scan)
+	if namesNothingOrSeveral(err) {
+		return false
+	}
+	fixture.NoError(t, err)
+	fresh.listings = s.listings + 1
+	fresh.catchUp(t)
+	*s = *fresh
+	return true
 }
 
 // read applies up to limit events, and returns them.
@@ -185,6 +208,12 @@ func (s *subscriber) read(t *testing.T, limit int) (events []*model.Event) {
 		if errors.Is(err, watch.ErrBehind) {
 			fixture.NoError(t, s.follower.Load(t.Context()))
 			continue
+		}
+		if model.CodeOf(err) == model.Compacted {
+			if s.listAgain(t) {
+				continue
+			}
+			break
 		}
 		fixture.NoError(t, err)
 		if item.Type == "" {

@@ -49,6 +49,8 @@ func (b *board) chooseFilter(l *serverRun) {
 		b.filter.InstanceID = &pick(b.random, instances).ID
 	case choice == 2:
 		b.filter.Project = new("shop")
+	case choice == 3:
+		b.filter.Kinds, b.filter.Labels = nil, someTeam(b.random) // a selector refuses other kinds than services
 	}
 }
 
@@ -120,6 +122,9 @@ func (b *board) compare(l *serverRun) string {
 	if !maps.Equal(b.severities, fresh.severities) {
 		return fmt.Sprintf("a board for %s differs (-old +new):\n%s", encoded(b.filter), cmp.Diff(b.severities, fresh.severities))
 	}
+	if text := b.compareSelection(l); text != "" {
+		return text
+	}
 	for id, severity := range b.severities {
 		s := l.View().Service(model.ServiceID(id))
 		if s == nil || s.Status != model.ServiceRunning || severity == l.Insight.ServiceVerdict(l.ctx, s).Severity {
@@ -128,6 +133,25 @@ func (b *board) compare(l *serverRun) string {
 		if (severity == model.SeverityOK) != (l.Services.ServiceHealth(s) == model.HealthOK) {
 			return fmt.Sprintf("a board shows %s as %s, and a query as %s", id, severity, l.Services.ServiceHealth(s))
 		}
+	}
+	return ""
+}
+
+// compareSelection returns how the services of a board with a selector differ from those with its labels, or "".
+func (b *board) compareSelection(l *serverRun) string {
+	if b.filter.Labels == nil {
+		return ""
+	}
+	var labeled []string
+	for service := range l.View().Services() {
+		if state.IsListedService(service) && service.Labels.Matches(b.filter.Labels) {
+			labeled = append(labeled, string(service.ID))
+		}
+	}
+	slices.Sort(labeled)
+	shown := slices.Sorted(maps.Keys(b.severities))
+	if !slices.Equal(shown, labeled) {
+		return fmt.Sprintf("a board for %v shows %v, but %v have those labels", b.filter.Labels, shown, labeled)
 	}
 	return ""
 }
@@ -143,8 +167,8 @@ func (c *cluster) checkBoards() (all []finding) {
 }
 
 // checkOutagesAreShown checks that no board is green during an outage. If the cluster is CRITICAL because of a node, an
-// instance or a service, that object is CRITICAL in its query and on a board without all. Any other cause is a problem
-// in healthChanges with all.
+// instance or a service, that object is CRITICAL in its query and on a board without all. So is a service on a
+// board that selects its labels. Any other cause is a problem in healthChanges with all.
 //
 // It reads new boards. Those that have followed the whole run equal new ones, by compare.
 func (c *cluster) checkOutagesAreShown(l *serverRun) (all []finding) {
@@ -179,6 +203,9 @@ func describeHiddenOutage(l *serverRun, plain *board, cause *model.Why) string {
 	case problemcode.ServiceUnhealthy:
 		if service, _ := l.Seen(l.ctx).FindService(cause.ID); service != nil {
 			id, queried = cause.ID, l.Insight.ServiceVerdict(l.ctx, service).Severity
+			if text := describeHiddenSelection(l, plain.random, service); text != "" {
+				return text
+			}
 		}
 	default:
 		return describeHiddenProblem(l, cause.Code)
@@ -189,6 +216,21 @@ func describeHiddenOutage(l *serverRun, plain *board, cause *model.Why) string {
 	}
 	if queried != model.SeverityCritical || plain.severities[id] != model.SeverityCritical {
 		return fmt.Sprintf("its query says %q, and a board %q", queried, plain.severities[id])
+	}
+	return ""
+}
+
+// describeHiddenSelection returns "" if a service has no labels, or is CRITICAL on a board that selects them.
+func describeHiddenSelection(l *serverRun, r *random, service *model.Service) string {
+	if len(service.Labels) == 0 {
+		return ""
+	}
+	selecting := &board{random: r, filter: model.HealthFilter{Labels: service.Labels}}
+	if !selecting.read(l, 0) {
+		return "a board with a selector cannot subscribe"
+	}
+	if shown := selecting.severities[string(service.ID)]; shown != model.SeverityCritical {
+		return fmt.Sprintf("a board for %v says %q", service.Labels, shown)
 	}
 	return ""
 }

@@ -31,6 +31,7 @@ func (o *operator) registerExternal(ctx context.Context) {
 		Checks:      []model.Check{{Name: "up", Kind: pick(o.random, []model.CheckKind{model.TCPCheck, model.TCPCheck, model.TTLCheck})}},
 		RemoveAfter: pick(o.random, []time.Duration{0, 20 * time.Second}),
 		IfMissing:   true,
+		Labels:      model.Map{"team": "red"},
 	}
 	out, ok := retry(ctx, o, "register", nil, func(ctx context.Context, l *serverRun) (*model.Service, int64, error) {
 		return l.RegisterService(ctx, in)

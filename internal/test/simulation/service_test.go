@@ -16,7 +16,13 @@ import (
 
 // changeSomeService sends a random request about a service.
 func (o *operator) changeSomeService(ctx context.Context) {
-	switch o.random.below(18) {
+	switch o.random.below(24) {
+	case 18, 19, 20, 21:
+		o.labelService(ctx)
+	case 22:
+		o.maintainSeveral(ctx)
+	case 23:
+		o.removeSeveral(ctx)
 	case 12, 13, 14:
 		o.registerExternal(ctx)
 	case 15:

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/model"
@@ -34,6 +35,7 @@ func TestConsole_Services(t *testing.T) {
 	stopShop := s.serveShop()
 	s.register()
 	s.edit()
+	s.label()
 	s.searchFeed()
 	s.b.press("Services")
 	s.b.shows(".groups tr", "shop", "http://127.0.0.1:8081/health", "Healthy")
@@ -105,6 +107,22 @@ func (s servicePages) edit() {
 	b.toggle(byDefault)
 	b.press("Save")
 	b.shows("[aria-label=entries]", "shop.main.feed.internal")
+}
+
+// label sets two labels in the form, by which the command then selects the service.
+func (s servicePages) label() {
+	b := s.b
+	b.press("Edit shop")
+	b.shows(".modal summary", "More settings")
+	evaluate[bool](b, `document.querySelector(".modal details:has([name=labels])").open = true`)
+	b.fill("Labels", "team=shop"+kb.Enter+"rack=7")
+	b.shoot("labels-form")
+	b.press("Save")
+	b.shows("main", "rack=7, team=shop")
+	b.shoot("labels")
+	if listed := s.muster("service", "list", "--label", "team=shop"); !strings.Contains(listed, "shop") {
+		s.t.Errorf("the selector team=shop lists %q, want the service shop", listed)
+	}
 }
 
 func (s servicePages) searchFeed() {

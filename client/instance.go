@@ -64,11 +64,24 @@ func (c *Client) InstanceTypes(ctx context.Context) ([]InstanceTypeInfo, error) 
 // LaunchInstance creates an instance and returns while it is being provisioned. If input has no RequestID, the client
 // sets one, so that the call can be retried safely while the server is UNAVAILABLE.
 func (c *Client) LaunchInstance(ctx context.Context, input model.LaunchInstanceInput) (*Instance, error) {
+	instance, _, err := c.LaunchInstanceWithWarnings(ctx, input)
+	return instance, err
+}
+
+// LaunchInstanceWithWarnings does the same as LaunchInstance, and also returns the warnings of the launch, such as that
+// another instance has the same name.
+func (c *Client) LaunchInstanceWithWarnings(
+	ctx context.Context, input model.LaunchInstanceInput,
+) (instance *Instance, warnings []model.Warning, err error) {
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
-	pick := func(r *operations.LaunchInstanceResponse) *Instance { return orZero(r.LaunchInstance).Instance }
-	return repeat(ctx, c, newCall(operations.LaunchInstance, input, pick))
+	pick := func(r *operations.LaunchInstanceResponse) *Instance {
+		warnings = orZero(r.LaunchInstance).Warnings
+		return orZero(r.LaunchInstance).Instance
+	}
+	instance, err = repeat(ctx, c, newCall(operations.LaunchInstance, input, pick))
+	return instance, warnings, err
 }
 
 // StartInstance starts an instance that is STOPPED or FAILED.

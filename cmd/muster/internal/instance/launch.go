@@ -2,7 +2,6 @@ package instance
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/spec"
+	"github.com/muster-cloud/muster/cmd/muster/internal/volume"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -84,16 +84,17 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 					return err
 				}
 			}
-			instance, err := image.CallAfterPull(c.Context(), cli, api, input.Image, func() (*client.Instance, error) {
-				return api.LaunchInstance(c.Context(), input)
-			})
+			var warnings []model.Warning
+			launch := func() (instance *client.Instance, err error) {
+				instance, warnings, err = api.LaunchInstanceWithWarnings(c.Context(), input)
+				return instance, err
+			}
+			instance, err := image.CallAfterPull(c.Context(), cli, api, input.Image, launch)
 			if err != nil {
 				return l.origin.ExplainError(err)
 			}
 			noteKeptLogins(cli, input)
-			if !input.IfMissing {
-				warnOfDuplicateName(c.Context(), cli, api, instance.ID, input.Name)
-			}
+			volume.PrintWarnings(cli, warnings)
 			if len(instance.Volumes)+len(input.Hosts) > 0 {
 				printLaunchWarnings(c.Context(), cli, api, instance.ID, planned)
 			}
@@ -130,23 +131,6 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 	l.domains.declare(f)
 	l.wait.Declare(f)
 	return c
-}
-
-// warnOfDuplicateName says if the name of a new instance has become ambiguous.
-func warnOfDuplicateName(ctx context.Context, cli *kit.CLI, api *client.Client, id model.InstanceID, name string) {
-	if name == "" {
-		return
-	}
-	for other, err := range api.AllInstances(ctx, &model.InstanceFilter{Name: &name}) {
-		if err != nil {
-			return // the launch has succeeded all the same
-		}
-		if other.ID != id && other.Status != model.Terminating && other.Status != model.Terminated {
-			cli.Notify("warning: instance %s already has the name %s, so commands now need an id; "+
-				"to undo this launch, run muster instance terminate %s", other.ID, name, id)
-			return
-		}
-	}
 }
 
 // input merges the file and the flags into the input of the API. It always sets a request id, so that the client can

@@ -232,5 +232,8 @@ func switchRelease(v View, w *Writes, id model.AppID, choose releaseChooser) (*D
 	review.Warnings = append(review.Warnings, catalog.WarnOfUndoneSecrets(v, before, release)...)
 	review.AllowFormerRelease()
 	out.Volumes, out.Warnings = review.Volumes, review.Warnings
+	if a.Member != nil { // the next update of the project would drop what a flag has set
+		out.Warnings = volumes.WithComposeAdvice(out.Warnings)
+	}
 	return out, review.Refusal
 }

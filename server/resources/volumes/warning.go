@@ -13,7 +13,7 @@ import (
 
 // warn adds a warning. Without its own way, its code acknowledges it.
 func (c *Review) warn(w model.Warning) {
-	if w.Acknowledge == "" {
+	if w.Acknowledge == "" && slices.Contains(model.WarningCodes(), w.Code) {
 		w.Acknowledge = "give --acknowledge " + w.Code
 	}
 	// A volume at several paths has the same problem at each.

@@ -161,5 +161,6 @@ func (u *up) planProject(ctx context.Context) (*model.ProjectPlan, error) {
 	u.warnOfUnsetVariables(plan)
 	u.warnOfReplacedPaths(plan)
 	u.warnOfMissingCommit(ctx, plan)
+	u.omitOriginWarnings(plan)
 	return plan, nil
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +17,9 @@ import (
 	"github.com/muster-cloud/muster/internal/compose/composefile"
 	"github.com/muster-cloud/muster/model"
 )
+
+// temporaryName matches the random name of a file or directory from mktemp.
+var temporaryName = regexp.MustCompile(`\btmp\.[A-Za-z0-9]{10}\b`)
 
 // describeInputs adds the files from which the version is made to a checkout.
 func (u *up) describeInputs(ctx context.Context, c *model.Checkout) {
@@ -26,6 +30,7 @@ func (u *up) describeInputs(ctx context.Context, c *model.Checkout) {
 	}
 	addFile := func(kind model.InputKind, file composefile.File) *model.InputFile {
 		name, _ := filepath.Rel(dir, file.Name) // both are absolute
+		name = temporaryName.ReplaceAllString(name, "tmp.XXXXXXXXXX")
 		if file.Content != nil {
 			name = "(a pipe)"
 		}
@@ -124,6 +129,16 @@ func (u *up) warnOfMissingCommit(ctx context.Context, plan *model.ProjectPlan) {
 			lacks, live.Hash, live.Subject, u.liveVersion.Actor),
 		Avoid: "pull or merge it first",
 	})
+}
+
+// omitOriginWarnings drops the warnings that protect the live version from another commit or other files, if the plan
+// is only tried out: in a copy, or in a rehearsal that leaves the project as it is.
+func (u *up) omitOriginWarnings(plan *model.ProjectPlan) {
+	if !u.isCopy && !u.flags.rehearsal.only {
+		return
+	}
+	codes := []string{model.WarnCommitMissing, model.WarnOtherInputs, model.WarnMountChanged}
+	plan.Warnings = slices.DeleteFunc(plan.Warnings, func(w model.Warning) bool { return slices.Contains(codes, w.Code) })
 }
 
 // printOrigin says where a plan comes from and where it goes, once.

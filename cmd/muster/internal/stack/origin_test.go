@@ -3,6 +3,9 @@ package stack_test
 import (
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -144,7 +147,99 @@ func TestUp_WarnsOfOtherInputsOnlyIfTheyMayBeASlip(t *testing.T) {
 	c.muster(exit.Conflict, "up --yes", "needs --acknowledge "+model.WarnOtherInputs)
 	t.Chdir("../second/shop")
 	c.write("more.yaml", "services: {web: {labels: {a: c}}}")
+	c.muster(exit.OK, more+" --profile debug"+plan, quiet) // its service exists
+	c.write("more.yaml", "services: {admin: {image: stand-in, profiles: [debug]}}")
 	c.onTerminal(exit.Conflict, more+" --profile debug", "n\n", "adds profiles that the live version lacks: debug")
+}
+
+// enterNewClone starts a job of a pipeline: it changes to a new clone of a repository.
+func (c *cluster) enterNewClone(repository string) {
+	dir := filepath.Join(c.t.TempDir(), filepath.Base(repository))
+	c.sh("git clone -q " + repository + " " + dir)
+	c.t.Chdir(dir)
+}
+
+// enterRepository commits some files of the project shop, and returns their directory.
+func (c *cluster) enterRepository(files string) string {
+	c.enter("shop", files)
+	c.sh("git init -q; " + commit + "one")
+	dir, err := os.Getwd()
+	check(c.t, err)
+	return dir
+}
+
+func TestUp_AProfileThatStartsNothingIsNoSlip(t *testing.T) {
+	c := newCluster(t, 1)
+	repository := c.enterRepository(`services:
+  web: {image: stand-in}
+  task: {image: stand-in, profiles: [tools], scale: 0}`)
+	c.muster(exit.OK, "up")
+	c.enterNewClone(repository)
+	c.muster(exit.OK, "up --profile tools", "not warning: this update adds profiles")
+}
+
+func TestUp_JudgesTheEnvFileOfAPipelineByItsValues(t *testing.T) {
+	c := newCluster(t, 1)
+	repository := c.enterRepository(`services: {web: {image: stand-in, environment: {MODE: "${MODE}", TAG: "${TAG}"}}}
+-- staging.env --
+MODE=test`)
+	for _, job := range []string{"1", "2"} {
+		c.enterNewClone(repository)
+		c.env["TAG"] = job
+		c.write("../job"+job+".env", "MODE=live")
+		c.muster(exit.OK, "up --env-file ../job"+job+".env")
+	}
+
+	c.enterNewClone(repository)
+	c.write("../other.env", "MODE=test")
+	c.muster(exit.Conflict, "up --yes --env-file ../other.env", "needs --acknowledge VARIABLE_CHANGED")
+	c.muster(exit.Conflict, "up --yes --env-file staging.env", "needs --acknowledge OTHER_INPUTS")
+}
+
+func TestUp_TakesAllFilesOfMktempForOne(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", `services: {web: {image: stand-in, environment: {MODE: "${MODE}"}}}`)
+	for _, file := range []string{"../tmp.Ab3dEf6hIj", "../tmp.0lMn4pQr8t"} {
+		c.write(file, "MODE="+file)
+		c.muster(exit.OK, "up --env-file "+file)
+	}
+}
+
+func TestUp_LetsAProjectKeyReplaceOnlyItsOwnBuild(t *testing.T) {
+	c := newCluster(t, 1)
+	repository := c.enterRepository(`services: {web: {image: minimal, command: serve, volumes: ["./dist:/dist:ro"],
+  x-muster: {stable_for: 0s, drain_for: 0s}}}`)
+	c.enterNewClone(repository)
+	c.write("dist/index.html", "by the admin")
+	c.muster(exit.OK, "up")
+	created := c.muster(exit.OK, "key create ci --project shop --grant system-images")
+	c.env["MUSTER_KEY"] = regexp.MustCompile(`muster_\S+`).FindString(created)
+
+	c.enterNewClone(repository)
+	c.write("dist/index.html", "first build")
+	c.muster(exit.Conflict, "up", "needs --acknowledge MOUNT_CHANGED")
+	c.muster(exit.OK, "up --acknowledge MOUNT_CHANGED")
+
+	c.enterNewClone(repository)
+	c.write("dist/index.html", "second build")
+	c.muster(exit.OK, "up")
+}
+
+func TestUp_TriesAnyCommitInACopyOrARehearsal(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enterRepository(copiedFile)
+	c.muster(exit.OK, "up --wait")
+	c.muster(exit.OK, "project copy shop try")
+	c.write("compose.yaml", strings.Replace(copiedFile, "command:", "labels: {a: b}, command:", 1))
+	c.sh(commit + "two")
+	c.muster(exit.OK, "up -p try")
+	c.muster(exit.OK, "up --wait")
+
+	c.write("compose.yaml", strings.Replace(copiedFile, "command:", "labels: {a: c}, command:", 1))
+	c.sh(commit + "amended --amend")
+	c.muster(exit.OK, "up -p try", "not lacks the live commit")
+	c.muster(exit.OK, "up --rehearse-only --plan -o json", "not COMMIT_MISSING")
+	c.muster(exit.Conflict, "up --rehearse", "needs --acknowledge COMMIT_MISSING")
 }
 
 func TestUp_SaysWhereItComesFromAndGoes(t *testing.T) {

@@ -82,6 +82,14 @@ volumes: {rows: {}}`)
 	c.muster(exit.OK, "up --acknowledge VOLUME_SHARED:shop.rows")
 }
 
+func TestAppScale_AdvisesTheComposeFileForAComposeService(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", `services: {db: {image: stand-in, volumes: ["rows:/data"]}}
+volumes: {rows: {}}`)
+	c.muster(exit.OK, "up")
+	c.muster(exit.Conflict, "app scale shop/db 2", "x-muster: {shared: true}", "not --volume")
+}
+
 func TestUp_ASharedVolumeIsNoRisk(t *testing.T) {
 	for name, file := range map[string]string{
 		"a named volume": `services: {web: {image: stand-in, scale: 2, volumes: ["uploads:/uploads"]}}

@@ -105,6 +105,14 @@ func TestUp_NamesTheBackupsOfAVolumeThatStartsEmpty(t *testing.T) {
 		s.Has(warningsOf(), "!starts empty")
 		s.Down(true, "")
 		s.Advance(time.Minute)
+
+		single := fixture.WebApp(1)
+		single.Name, single.Volumes = "single", []model.VolumeMount{{Name: "media", Path: "/data"}}
+		plan, err := s.PlanApp(fixture.Ctx, single)
+		fixture.NoError(t, err)
+		fixture.Equal(t, "the warning of a single app", model.WarnVolumeNotRestored, plan.Warnings[0].Code)
+		fixture.Equal(t, "its advice, since acknowledge refuses the code", "", plan.Warnings[0].Acknowledge)
+
 		s.Has(warningsOf(), "media starts empty", "muster volume restore media --backup "+newest+" --stop-apps")
 		s.Has(warningsOf(), "!starts empty")
 	})

@@ -113,8 +113,9 @@ func isReplacedFromElsewhere(old, now model.InputFile) bool {
 }
 
 // CompareOrigin warns of the differences between the inputs of a change and those of the live version. Variables and
-// secrets differ by their values, which compareVariables judges.
-func (in *Request) CompareOrigin(live model.ProjectVersion, plan *model.ProjectPlan) {
+// secrets differ by their values, which compareVariables judges. own has the versions that count as the sender's own,
+// whichever checkout they came from.
+func (in *Request) CompareOrigin(live model.ProjectVersion, own []*model.ProjectVersion, plan *model.ProjectPlan) {
 	c := originReview{in, plan}
 	isFirst := live.Number == 0 && live.Origin == nil
 	if c.Origin == nil || isFirst {
@@ -126,12 +127,12 @@ func (in *Request) CompareOrigin(live model.ProjectVersion, plan *model.ProjectP
 	if live.Origin == nil {
 		return
 	}
-	c.warnOfMounts(live.Origin)
+	c.warnOfMounts(live.Origin, own)
 	if !c.IsRestart {
 		c.warnOfReplacedOverrides(live.Origin)
 	}
 	if !c.IsRestart && live.Number > 0 { // down is a usual step towards other files
-		c.warnOfOtherInputs(live.Origin)
+		c.warnOfOtherInputs(live)
 	}
 }
 
@@ -202,7 +203,14 @@ func (c originReview) changesDoors(app string) bool {
 	})
 }
 
-func (c originReview) warnOfMounts(live *model.Origin) {
+// warnOfMounts names the untracked mounts that replace the files of somebody else. A pipeline may replace its last build.
+func (c originReview) warnOfMounts(live *model.Origin, own []*model.ProjectVersion) {
+	isOwn := func(f model.InputFile) bool {
+		return slices.ContainsFunc(own, func(version *model.ProjectVersion) bool {
+			deployed, found := indexInputs(version.Origin)[keyOfInput(f)]
+			return found && deployed.Checksum == f.Checksum
+		})
+	}
 	former := indexInputs(live)
 	var names []string
 	for _, f := range c.Origin.Inputs {
@@ -210,7 +218,7 @@ func (c originReview) warnOfMounts(live *model.Origin) {
 		isInGit := old.Tracked && f.Tracked
 		isEmpty := f.Checksum == "" // an empty directory changes no file
 		isUntrackedMount := f.Kind == model.InputMount && !isInGit && !isEmpty
-		if isUntrackedMount && isLive && isReplacedFromElsewhere(old, f) {
+		if isUntrackedMount && isLive && isReplacedFromElsewhere(old, f) && !isOwn(old) {
 			names = append(names, f.Name)
 		}
 	}
@@ -225,9 +233,9 @@ func (c originReview) warnOfMounts(live *model.Origin) {
 	})
 }
 
-// warnOfOtherInputs ignores an env file that is no longer read. Its values may be on the server by now; if they are
-// not, compareVariables warns of them.
-func (c originReview) warnOfOtherInputs(live *model.Origin) {
+// warnOfOtherInputs warns of a selection of files or profiles that may be meant for another project.
+func (c originReview) warnOfOtherInputs(version model.ProjectVersion) {
+	live := version.Origin
 	var differences []string
 	compare := func(what string, former, now []string) {
 		differences = append(differences, fmt.Sprintf("the live version has the %s %s, and this update has %s",
@@ -237,16 +245,14 @@ func (c originReview) warnOfOtherInputs(live *model.Origin) {
 	if !slices.Equal(former, now) && !c.onlyAddsFiles(live) {
 		compare("Compose files", former, now)
 	}
-	former, now = namesOfKind(live, model.InputVariables), namesOfKind(c.Origin, model.InputVariables)
-	isFirstDotEnv := len(former) == 0 && slices.Equal(now, []string{".env"}) // nobody has selected it by mistake
-	if !isFirstDotEnv && slices.ContainsFunc(now, func(name string) bool { return !slices.Contains(former, name) }) {
-		compare("env files", former, now)
+	if c.selectsOtherEnvFile(version) {
+		compare("env files", namesOfKind(live, model.InputVariables), namesOfKind(c.Origin, model.InputVariables))
 	}
 	// The services of a profile that is left out stay as they are.
 	added := slices.DeleteFunc(slices.Clone(c.Origin.Profiles), func(name string) bool {
 		return slices.Contains(live.Profiles, name)
 	})
-	if len(added) > 0 && live.Checkout != c.Origin.Checkout {
+	if len(added) > 0 && live.Checkout != c.Origin.Checkout && c.startsNewApp() {
 		differences = append(differences, "this update adds profiles that the live version lacks: "+joinOrNone(added))
 	}
 	if len(differences) == 0 {
@@ -256,6 +262,31 @@ func (c originReview) warnOfOtherInputs(live *model.Origin) {
 		Code:    model.WarnOtherInputs,
 		Message: strings.Join(differences, "; "),
 		Avoid:   "select the same with -f, --env-file and --profile, or another project with -p",
+	})
+}
+
+// selectsOtherEnvFile reports whether a change reads an env file that the live version lacks. It leaves two cases to
+// compareVariables, which compares the values: a file that is no longer read, and an untracked file of a new checkout,
+// because a pipeline may give its file another name in each job.
+func (c originReview) selectsOtherEnvFile(live model.ProjectVersion) bool {
+	former, now := namesOfKind(live.Origin, model.InputVariables), namesOfKind(c.Origin, model.InputVariables)
+	if len(former) == 0 && slices.Equal(now, []string{".env"}) { // nobody has selected it by mistake
+		return false
+	}
+	isSetHere := func(o model.CheckoutVariable) bool { return o.SetBy == c.Origin.Checkout }
+	hasDeployed := live.Origin.Checkout == c.Origin.Checkout || slices.ContainsFunc(live.Variables, isSetHere)
+	return slices.ContainsFunc(c.Origin.Inputs, func(f model.InputFile) bool {
+		isNew := f.Kind == model.InputVariables && !slices.Contains(former, f.Name)
+		return isNew && (f.Tracked || hasDeployed)
+	})
+}
+
+// startsNewApp reports whether the plan creates an app with replicas. The app of a one-off command has none.
+func (c originReview) startsNewApp() bool {
+	return slices.ContainsFunc(c.Apps, func(app *model.DeployAppInput) bool {
+		creates := func(a model.PlannedApp) bool { return a.Name == app.Name && a.Plan != nil && a.Plan.Creates }
+		hasReplicas := app.Replicas == nil || *app.Replicas > 0
+		return hasReplicas && slices.ContainsFunc(c.plan.Apps, creates)
 	})
 }
 

@@ -2,9 +2,12 @@ package plans
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/updates/checkouts"
 )
 
@@ -34,8 +37,18 @@ func (r *Area) compareCheckout(ctx context.Context, t *Target) error {
 	}
 	t.Checkout, t.origin = request.Checkout, request.Origin
 	t.comparesOrigin = true
+	t.hasProjectKey = !state.ScopeOf(ctx).All()
 	t.warnings = append(t.warnings, warnings...)
 	return nil
+}
+
+// ownVersions returns the versions that the sender has deployed, if it has the key of a project. Such a key usually
+// belongs to a pipeline, which has a new checkout in each job. Other keys are often shared by a server and a laptop.
+func (t *Target) ownVersions(v View) []*model.ProjectVersion {
+	if !t.hasProjectKey {
+		return nil
+	}
+	return slices.DeleteFunc(base.VersionsOf(v, t.Name), func(o *model.ProjectVersion) bool { return o.Actor != t.actor })
 }
 
 // takeCommit moves the commit out of the checkout, so that a commit without a change of the project writes nothing.

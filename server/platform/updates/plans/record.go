@@ -42,7 +42,7 @@ func (c *change) recordVersion(v View, w *Writes) error {
 		w.Require(c.updateVariableUses)
 	}
 	if c.plan.Changed && c.comparesOrigin {
-		c.request().CompareOrigin(live, c.plan)
+		c.request().CompareOrigin(live, c.ownVersions(v), c.plan)
 	}
 	if c.plan.Changed {
 		applied.Migrations = cmp.Or(c.Migrations, applied.Migrations)

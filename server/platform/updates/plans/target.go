@@ -32,6 +32,7 @@ type Target struct {
 
 	origin         *model.Origin        // may be nil
 	comparesOrigin bool                 // origin comes from a client, and not from a version
+	hasProjectKey  bool                 // the key of that client is limited to projects
 	variableUses   history.VariableUses // of the version that it restores; nil for the live one
 	newerData      []string             // see warnOfNewerData
 

@@ -261,5 +261,9 @@ func beingRemoved(a *model.App) error {
 }
 
 func noRelease(a *model.App) error {
-	return model.Errorf(model.Conflict, "no release of %s has ever run: see its history, and deploy again", a.Name)
+	advice := "deploy again"
+	if a.Member != nil {
+		advice = "run muster up again"
+	}
+	return model.Errorf(model.Conflict, "no release of %s has ever run: see its history, and %s", a.Name, advice)
 }

@@ -74,16 +74,39 @@ func haveAllFrontsWorked(v View, a *model.App) bool {
 	return true
 }
 
+// requiredPages returns the front pages that the target of an app has to answer: its own, and those of the domains
+// that it is about to take from another app. The version of its project knows which of these have worked.
+func requiredPages(v View, a *model.App) model.FrontPages {
+	pages := a.FrontPages
+	for _, host := range hosts.MovingTo(v, a) {
+		before, hasWorked := pagesOfVersion(v, a.Project).Baseline[host]
+		if hasWorked && !slices.Contains(pages.Hosts, host) {
+			pages.FromNode = before.FromNode && (pages.FromNode || len(pages.Hosts) == 0)
+			pages.Hosts = append(slices.Clone(pages.Hosts), host)
+			pages.Statuses = withEntry(pages.Statuses, host, before.Status)
+		}
+	}
+	return pages
+}
+
+func pagesOfVersion(v View, project string) model.VersionPages {
+	key := base.VersionKey(project, projects.AppliedOf(v, project).Version)
+	return base.ValueOrZero(base.ProjectVersions.Get(v, key)).Pages
+}
+
 // owedFronts returns the hosts whose front pages a replica has yet to answer.
 func owedFronts(v View, a *model.App, s *model.Service) []model.Host {
-	pages, release := a.FrontPages, s.Replica.Release
-	if len(pages.Hosts) == 0 || s.Replica.Number == 0 || s.Replica.Front.Passed {
+	if s.Replica.Number == 0 || s.Replica.Front.Passed {
 		return nil
 	}
-	isUpdate := a.RollsOut() && a.CurrentRelease > 0
-	isNew := isUpdate && release == a.TargetRelease && !s.Replica.Serving
-	isSuspect := release == pages.Kept || s.Replica.Front.Failure != ""
+	release := s.Replica.Release
+	isNew := a.RollsOut() && release == a.TargetRelease && !s.Replica.Serving
+	isSuspect := release == a.FrontPages.Kept || s.Replica.Front.Failure != ""
 	if !isNew && !isSuspect {
+		return nil
+	}
+	pages := requiredPages(v, a)
+	if len(pages.Hosts) == 0 {
 		return nil
 	}
 	return slices.DeleteFunc(hosts.FrontsOf(v, s), func(h model.Host) bool {
@@ -127,11 +150,7 @@ func awaitsPagesOfProject(v View, a *model.App) bool {
 	if isUpdated && slices.ContainsFunc(projects.MembersOf(v, a.Project), isUnexamined) {
 		return true
 	}
-	applied := projects.AppliedOf(v, a.Project)
-	if !applied.Verdict.Is(model.VersionPending) {
-		return false
-	}
-	return base.ValueOrZero(base.ProjectVersions.Get(v, base.VersionKey(a.Project, applied.Version))).Pages.AwaitsBaseline
+	return projects.AppliedOf(v, a.Project).Verdict.Is(model.VersionPending) && pagesOfVersion(v, a.Project).AwaitsBaseline
 }
 
 // isWithheld reports whether a replica gets no visitors because a front page fails.
@@ -144,6 +163,9 @@ func (o *observedApp) isWithheld(s *model.Service) bool {
 func (o *observedApp) postponeFailure(v View) {
 	formerServes := func(r rollout.Replica) bool { return r.Ready && r.Release != o.app.TargetRelease }
 	if !o.state.Overdue || slices.ContainsFunc(o.state.Have, formerServes) {
+		return
+	}
+	if o.app.CurrentRelease == 0 && len(yieldingTo(v, o.app)) == 0 { // no former code would get its data
 		return
 	}
 	isWritable := func(m model.VolumeMount) bool { return !m.ReadOnly && m.Tmpfs == "" }

@@ -105,7 +105,7 @@ func (r *Area) examineFormer(ctx context.Context, a *model.App, s *model.Service
 
 // probeReplica commits whether a replica answers the front pages that used to work.
 func (r *Area) probeReplica(ctx context.Context, a *model.App, s *model.Service) {
-	pages := a.FrontPages
+	pages := requiredPages(r.View(), a)
 	answers := r.requestFronts(ctx, s, owedFronts(r.View(), a, s), pages.FromNode, hosts.FrontAnswerTime)
 	result, notes := judgeFronts(pages, answers)
 	r.commitProbe(ctx, s, func(w *Writes, a *model.App, s *model.Service) {

@@ -25,7 +25,7 @@ type observedMember struct {
 	heldForData bool // see holdForData
 	stopped     bool // see stopForMigrations
 
-	writer    *model.App // which has to stop before this one-shot starts; see findStoppingWriter
+	writer    *model.App // which has to stop before this one-shot starts; see awaitWriters
 	successor *model.App // for which it is stopped; see observeHandover
 
 	failureOutput string // the part of failure that a program has printed

@@ -56,7 +56,8 @@ func predecessorsOf(v View, a *model.App) (ids []model.AppID) {
 		if other.ID == a.ID || other.Desired == model.WantTerminated || other.HasCompleted() {
 			continue
 		}
-		runsBeside := len(activeReplicas(v, a)) > 0 && clash(v, a, a.CurrentRelease, other, other.CurrentRelease)
+		isInUse := a.Member.OneShot || len(activeReplicas(v, a)) > 0
+		runsBeside := isInUse && clash(v, a, a.CurrentRelease, other, other.CurrentRelease)
 		letsGo := other.IsPruned() || !clash(v, a, a.TargetRelease, other, other.TargetRelease)
 		if letsGo && !runsBeside && clash(v, a, a.TargetRelease, other, other.CurrentRelease) {
 			ids = append(ids, other.ID)
@@ -131,7 +132,8 @@ func checkNoHandover(v View, a *model.App) error {
 		return nil
 	}
 	for _, orphan := range yieldingTo(v, a) {
-		if !hasTakenOver(v, a, orphan) && orphan.Desired != model.WantTerminated && len(hosts.Of(v, orphan.ID)) > 0 {
+		isUnfinished := !hasTakenOver(v, a, orphan) || orphan.IsPruned()
+		if isUnfinished && orphan.Desired != model.WantTerminated && len(hosts.Of(v, orphan.ID)) > 0 {
 			return model.Errorf(model.Conflict, "%s would stop for %s, and keep its domains: correct the Compose file, "+
 				"and run muster up --prune", orphan.Name, a.Name)
 		}

@@ -36,9 +36,8 @@ func (o *observedApp) observeMigrations(v View, now time.Time) {
 	}
 	if m := o.findDisturbedMigration(v); m != nil {
 		o.freezeFor(*m)
-	} else if writer := o.findStoppingWriter(v); writer != nil {
-		o.member.awaits, o.member.frozen = "it waits for "+writer.Name+" to stop", true
-		o.member.writer = writer
+	} else {
+		o.awaitWriters(v)
 	}
 }
 

@@ -471,6 +471,84 @@ func replicaCommands(s *fixture.Shop) (commands []string) {
 	return commands
 }
 
+// A one-shot without replicas never runs, so nothing stops for it.
+func TestMigration_WithoutReplicasStopsNoWriter(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(_ *testing.T, s *fixture.Shop) {
+		in := fixture.ShopFile("web migrate:COMPLETED @rows", "migrate @rows")
+		in.Apps[1].App.Replicas = new(0)
+
+		s.Up(in)
+		s.Advance(time.Minute)
+
+		s.Started("web")
+		s.Running("web n1")
+	})
+}
+
+// withJob gives an app of a file the job tidy.
+func withJob(app, schedule string, in model.ApplyProjectInput) model.ApplyProjectInput {
+	in.Jobs = []model.JobInput{fixture.TidyJob(schedule)}
+	in.Jobs[0].App = app
+	return in
+}
+
+// The job of a writer writes too. Its runs wait, and those that are overtaken meanwhile cause no alert.
+func TestMigration_HoldsTheJobsOfItsWriters(t *testing.T) {
+	t.Parallel()
+	for _, replicas := range []int{1, 0} {
+		fixture.WithShop(t, []int{4096}, func(_ *testing.T, s *fixture.Shop) {
+			file := func(migration string) model.ApplyProjectInput {
+				in := fixture.ShopFile("web migrate:COMPLETED @rows", "migrate="+migration+" @rows")
+				in.Apps[0].App.Replicas = &replicas
+				return withJob("web", "* * * * *", in)
+			}
+			s.Up(file("migrate"))
+
+			s.Apply(file("slow"))
+			s.Advance(2 * time.Minute)
+			s.WantRuns("SKIPPED WAITING", "its app waits for a migration")
+
+			s.Acts["slow"] = "exit 0"
+			s.Advance(20 * time.Second)
+			s.WantRuns("SKIPPED RUNNING", "")
+		})
+	}
+}
+
+// A run in progress would lose its rows. The migration waits for it beyond any deadline, while the site stays up.
+func TestMigration_WaitsForARunningJobOfAWriter(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ owner, web, running string }{
+		"of an unchanged writer": {owner: "web", web: "web", running: "web n1"},
+		"of another writer":      {owner: "cron", web: "web2", running: "web2 n1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithShop(t, []int{4096}, func(_ *testing.T, s *fixture.Shop) {
+				file := func(web, migration string) model.ApplyProjectInput {
+					in := fixture.ShopFile("cron migrate:COMPLETED", "web="+web+" migrate:COMPLETED", "migrate="+migration)
+					in.Apps[0].App.Replicas, in.Apps[2].Migrations = new(0), model.MigrationsStop
+					return withJob(c.owner, "@daily", in)
+				}
+				s.Up(file("web", "migrate"))
+				s.RunJob()
+
+				s.Apply(file(c.web, "slow"))
+				s.Advance(2 * time.Minute)
+				s.Running("tidy n1, web n1")
+				s.Reach(model.ProjectDeploying, "run 1 of the job shop/tidy to finish")
+
+				s.Acts["tidy"] = "exit 0"
+				s.Advance(20 * time.Second)
+				s.Running("slow n1")
+				s.Acts["slow"] = "exit 0"
+				s.Reach(model.ProjectRunning, "")
+				s.Running(c.running)
+			})
+		})
+	}
+}
+
 // A pruned writer stays until the update has succeeded, but it runs neither during the migration nor on the new schema.
 func TestMigration_StopsAPrunedWriter(t *testing.T) {
 	t.Parallel()

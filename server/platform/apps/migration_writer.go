@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/platform/apps/rollout"
+	"github.com/muster-cloud/muster/server/resources/hosts"
 )
 
 // StopsFor reports whether a writer has to stop before a migration that it waits for. The modes are those of the two
@@ -20,8 +21,10 @@ func StopsFor(v View, writer, migration *model.App, modes ...model.MigrationMode
 	if mode := cmp.Or(modes...); mode != "" {
 		return mode == model.MigrationsStop
 	}
-	running := v.Release(writer.ID, cmp.Or(writer.CurrentRelease, writer.TargetRelease))
-	next := v.Release(migration.ID, migration.TargetRelease)
+	running, next := v.Release(writer.ID, writer.CurrentRelease), v.Release(migration.ID, migration.TargetRelease)
+	if writer.Replicas == 0 { // only its jobs run
+		running = v.Release(writer.ID, writer.TargetRelease)
+	}
 	if running == nil || next == nil {
 		return false
 	}
@@ -45,42 +48,59 @@ func awaitsCompletion(v View, a, oneShot *model.App) bool {
 	return containsApp(awaited[1:], oneShot)
 }
 
-// isUnmarkedWriter reports whether an app has to stop for a one-shot although no update has set its Member.Stops. So it
-// is with an app that the update leaves unchanged or prunes, and with a migration that somebody runs by hand.
-func isUnmarkedWriter(v View, a, oneShot *model.App) bool {
-	mayWrite := len(activeReplicas(v, a)) > 0 || len(jobsOf(v, a)) > 0
-	runs := a.Desired == model.WantRunning && !a.Member.OneShot && mayWrite
-	return runs && !a.Member.Stops && awaitsCompletion(v, a, oneShot) &&
+// isWriterOf reports whether the replicas and jobs of an app must not run beside a one-shot.
+func isWriterOf(v View, a, oneShot *model.App) bool {
+	if a.Member.Stops && dependsOn(v, a, oneShot) {
+		return true
+	}
+	return !a.Member.OneShot && awaitsCompletion(v, a, oneShot) &&
 		StopsFor(v, a, oneShot, a.Member.Migrations, oneShot.Member.Migrations)
 }
 
-func jobsOf(v View, a *model.App) []*state.Job {
-	return slices.DeleteFunc(state.JobsIn(v, a.Project), func(j *state.Job) bool { return j.AppID != a.ID })
-}
-
-// findRunningJob returns a job of some apps that has a run in progress, or nil. A run has the volumes of its app.
-func findRunningJob(v View, writers ...*model.App) *state.Job {
-	isRunning := func(run *state.Run) bool { return run.Status == model.RunRunning }
-	for _, a := range writers {
-		for _, j := range jobsOf(v, a) {
-			if slices.ContainsFunc(v.RunsOf(j), isRunning) {
-				return j
-			}
-		}
+// IsStoppedForMigration reports whether the jobs of an app, which may be nil, have to wait for a migration.
+func IsStoppedForMigration(v View, a *model.App) bool {
+	if a == nil || a.Member == nil {
+		return false
 	}
-	return nil
+	if a.Member.Stops && a.Desired == model.WantRunning {
+		return true
+	}
+	return slices.ContainsFunc(projects.MembersOf(v, a.Project), func(other *model.App) bool {
+		return isDueOneShot(other) && isWriterOf(v, a, other)
+	})
 }
 
-// awaitJob lets an app go on serving while its migration waits for the run of a job, which may take long.
-func (o *observedApp) awaitJob(j *state.Job) {
-	o.member.awaits = fmt.Sprintf("its migration waits until the job %s has finished; to end the job, run "+
-		"muster job cancel %s", j.Name, j.Path())
-	o.state.Paused, o.state.Overdue = true, false
+// isRollingOut reports whether an app is on its way to its target. The rollout of an app without replicas never ends.
+func isRollingOut(a *model.App) bool {
+	return a.Desired == model.WantRunning && a.Replicas > 0 && a.RollsOut()
 }
 
 // isDueOneShot reports whether an app is a one-shot that has yet to complete its target.
-func isDueOneShot(a *model.App) bool {
-	return a.Member.OneShot && a.Desired == model.WantRunning && a.RollsOut() && !a.HasCompleted()
+func isDueOneShot(a *model.App) bool { return a.Member.OneShot && isRollingOut(a) && !a.HasCompleted() }
+
+// describeRunningJob names a run in progress of a job of some apps. It returns "" if there is none.
+func describeRunningJob(v View, all ...*model.App) string {
+	for _, a := range all {
+		for _, j := range state.Jobs.Tagged(v, state.OfApp.Is(string(a.ID))) {
+			for _, run := range v.RunsOf(j) {
+				if run.Status == model.RunRunning {
+					return fmt.Sprintf("run %d of the job %s", run.Number, j.Path())
+				}
+			}
+		}
+	}
+	return ""
+}
+
+// awaitJob postpones the stop and the beforeDeploy of an app while a job of a writer runs, and reports whether one does.
+func (o *observedApp) awaitJob(v View, writers ...*model.App) bool {
+	run := describeRunningJob(v, writers...)
+	if run == "" || o.hasBegun() {
+		return false
+	}
+	o.member.awaits = "its migration waits for " + run + " to finish, or for muster job cancel"
+	o.state.Paused, o.state.Overdue = true, false
+	return true
 }
 
 // stopForBeforeDeploy ends the replicas of a single app before its beforeDeploy gets their files. An app with a surge
@@ -89,18 +109,13 @@ func (o *observedApp) stopForBeforeDeploy(v View) {
 	a := o.app
 	isDue := a.Desired == model.WantRunning && a.RollsOut() && !o.state.Prepared
 	isPostponed := !o.hasBegun() && (a.Paused || o.member.heldForData || claims.MigrationHolder(v, a) != nil)
-	if !isDue || isPostponed || a.Rollout.Surge > 0 || !StopsFor(v, a, a) {
-		return
+	if isDue && !isPostponed && a.Rollout.Surge == 0 && StopsFor(v, a, a) && !o.awaitJob(v, a) {
+		o.endReplicas()
 	}
-	if j := findRunningJob(v, a); j != nil && !o.hasBegun() {
-		o.awaitJob(j)
-		return
-	}
-	o.endReplicas()
 }
 
 // stopForMigrations ends the replicas of an app with Member.Stops, and starts none until its migrations have ended. The
-// app still serves while its project is backed up or waits for a silent node, which may take long.
+// app still serves while its project is backed up, or waits for a job or a silent node, which may take long.
 func (o *observedApp) stopForMigrations(v View) {
 	a := o.app
 	if !a.Member.Stops || a.Desired != model.WantRunning {
@@ -110,27 +125,25 @@ func (o *observedApp) stopForMigrations(v View) {
 	isAwaited := func(m Migration) bool { return m.IsOneShot() && dependsOn(v, a, m.App) }
 	isMigrating := slices.ContainsFunc(migrationsAmong(v, members...), isAwaited)
 	targetWaits := a.RollsOut() && (a.Member.Waits || !o.state.Prepared)
-	keepsStopped := func(other *model.App) bool {
-		// A pruned app would only meet the new schema. It returns if the update fails.
-		return isDueOneShot(other) && awaitsCompletion(v, a, other) || a.IsPruned() && other.RollsOut()
-	}
-	o.member.stopped = isMigrating || targetWaits || slices.ContainsFunc(members, keepsStopped)
+	awaitsOneShot := slices.ContainsFunc(members, func(other *model.App) bool {
+		return isDueOneShot(other) && awaitsCompletion(v, a, other)
+	})
+	o.member.stopped = isMigrating || targetWaits || awaitsOneShot || awaitsPruning(v, a)
 	if !o.member.stopped {
 		return
 	}
 	followsBackup := !isMigrating && claims.MigrationHolder(v, a) != nil
 	isPostponed := a.Paused || followsBackup || isHeldWithItsMigrations(v, a) ||
 		claims.IsHeld(v, claims.UseRelease, claims.Project(a.Project))
-	hasBegun := isMigrating || a.RollsOut() && o.hasBegun()
-	if isPostponed && !hasBegun {
-		return
-	}
-	stopping := slices.DeleteFunc(members, func(other *model.App) bool { return !other.Member.Stops })
-	if j := findRunningJob(v, stopping...); j != nil && !hasBegun {
-		o.awaitJob(j)
-		return
-	}
 	serves := slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return r.Number > 0 && !r.Ending })
+	hasOldData := awaitsOneShot && !isMigrating // so a replica may also start again, as after a reboot
+	if isPostponed && (serves || hasOldData) {
+		return
+	}
+	writers := slices.DeleteFunc(members, func(other *model.App) bool { return !IsStoppedForMigration(v, other) })
+	if !isMigrating && (targetWaits || awaitsOneShot) && o.awaitJob(v, writers...) {
+		return
+	}
 	if n := findSilentWriter(v, a.Project); n != nil && serves && !isMigrating {
 		o.member.awaits = fmt.Sprintf("its migration waits, because a replica may still run on the silent node %s; "+
 			"if that is off, run muster node remove %[1]s", n.ID)
@@ -141,6 +154,16 @@ func (o *observedApp) stopForMigrations(v View) {
 		o.member.awaits = "it waits for a migration to finish"
 	}
 	o.endReplicas()
+}
+
+// awaitsPruning reports whether an app is pruned by an update that has not failed. After the migration, its code would
+// only meet the new schema.
+func awaitsPruning(v View, a *model.App) bool {
+	if !a.IsPruned() {
+		return false
+	}
+	_, isDue := hosts.PruningTime(v, a.Project)
+	return isDue || hosts.AwaitsUpdate(v, a.Project) || slices.ContainsFunc(projects.MembersOf(v, a.Project), isRollingOut)
 }
 
 // endReplicas ends the numbered replicas of an app, and starts none.
@@ -163,21 +186,31 @@ func isHeldWithItsMigrations(v View, a *model.App) bool {
 	})
 }
 
-// findStoppingWriter returns an app that has to stop before this one-shot starts, or nil.
-func (o *observedApp) findStoppingWriter(v View) *model.App {
+// awaitWriters keeps a one-shot from starting until the jobs and then the replicas of its writers have ended. The jobs
+// come first, so that the site stays up while a long one runs.
+func (o *observedApp) awaitWriters(v View) {
 	a := o.app
 	if !isDueOneShot(a) || o.hasBegun() || o.member.heldForData || o.member.failure != "" {
-		return nil
+		return
 	}
 	isNext := o.member.awaits == "" && !a.Paused
-	for _, other := range projects.MembersOf(v, a.Project) {
-		isStopping := other.Member.Stops && dependsOn(v, other, a) &&
-			(len(nodesOfWriters(v, other)) > 0 || findRunningJob(v, other) != nil)
-		if isStopping || isNext && isUnmarkedWriter(v, other, a) {
-			return other
+	writers := slices.DeleteFunc(projects.MembersOf(v, a.Project), func(other *model.App) bool {
+		return !isWriterOf(v, other, a)
+	})
+	if run := describeRunningJob(v, writers...); run != "" && isNext {
+		o.member.awaits, o.member.frozen = "it waits for "+run+" to finish", true
+		return
+	}
+	for _, writer := range writers {
+		isStopping := writer.Member.Stops && len(nodesOfWriters(v, writer)) > 0
+		// No update marks an app that it leaves unchanged or prunes, and a migration can also be run by hand.
+		needsMark := isNext && writer.Desired == model.WantRunning && len(activeReplicas(v, writer)) > 0
+		if isStopping || needsMark {
+			o.member.awaits, o.member.frozen = "it waits for "+writer.Name+" to stop", true
+			o.member.writer = writer
+			return
 		}
 	}
-	return nil
 }
 
 // findSilentWriter returns a node that cannot confirm the end of a replica which stops for a migration, or nil.

@@ -21,8 +21,9 @@ func targetOf(h *model.Host, release int) model.HostTarget {
 	return cmp.Or(h.Targets[release], ownTarget(h))
 }
 
-// PortsOf returns the ports at which the replicas of a release get the requests of hosts, sorted. The copy of a
-// rehearsal has the ports of its original, so that its replicas get the same checks.
+// PortsOf returns the ports at which the replicas of a release get the requests of hosts or of their forward
+// authentication, sorted. The copy of a rehearsal has the ports of its original's hosts, so that its replicas get the
+// same checks.
 func PortsOf(v View, release *model.Release) (ports []int) {
 	for _, h := range state.RehearsedHosts(v, release) {
 		ports = append(ports, h.Port)
@@ -33,8 +34,39 @@ func PortsOf(v View, release *model.Release) (ports []int) {
 			ports = append(ports, port)
 		}
 	}
+	ports = append(ports, loginPortsOf(v, release)...)
 	slices.Sort(ports)
 	return slices.Compact(ports)
+}
+
+// loginPortsOf returns the ports at which the hosts of its own project ask a release for forward authentication. A
+// release that an update brings gets only the wanted ones, because the update may change the port.
+func loginPortsOf(v View, release *model.Release) (ports []int) {
+	a := v.App(release.AppID)
+	if a == nil || a.Member == nil {
+		return nil
+	}
+	guarded := map[string]*model.Host{}
+	for key, h := range storedHosts.Tagged(v, state.AdmittedBy.Is(strings.ToLower(a.Project))) {
+		guarded[key] = h
+	}
+	for _, u := range updatesIn(v, a.Project) {
+		for key, c := range u.Plan.Changes {
+			if wanted := u.Releases[a.ID]; !c.IsAbandoned && isSameCode(v, a, release.Number, wanted) {
+				guarded[key] = &c.Wanted.Host
+			}
+		}
+	}
+	for _, h := range guarded {
+		rules, err := ruleTextsOf(h).Parse()
+		if err != nil || rules.Auth == nil || len(h.Withheld) > 0 || !isOfProject(h, a.Project) {
+			continue
+		}
+		if login, _ := authApp(v, h); login != nil && login.ID == a.ID {
+			ports = append(ports, rules.Auth.Route.Port)
+		}
+	}
+	return ports
 }
 
 // maxFronts limits the front pages of an app that a rollout requests.

@@ -26,7 +26,8 @@ type Update struct {
 // formerApp is an app before an update.
 type formerApp struct {
 	*model.App
-	runs bool
+	runs      bool
+	dependsOn []model.Dependency // of the release that runs
 }
 
 // Request is what an update deploys and removes.
@@ -51,12 +52,12 @@ func BeginUpdate(v View, w *Writes, request Request) *Update {
 	}
 	for _, a := range u.apps(v) {
 		u.keys = append(u.keys, keysOfOwner(v, a.ID)...)
-		u.former[a.ID] = formerApp{a, hasReplica(v, a)}
+		u.former[a.ID] = formerApp{a, hasReplica(v, a), runningDependencies(v, a)}
 	}
 	u.before = routesOf(v, project, u.keys)
 	for _, r := range u.before {
 		if a := v.App(r.AppID); !r.IsForeign {
-			u.former[a.ID] = formerApp{a, hasReplica(v, a)}
+			u.former[a.ID] = formerApp{a, hasReplica(v, a), runningDependencies(v, a)}
 		}
 	}
 	storedHosts.BeginDraft(w)
@@ -216,8 +217,8 @@ func (u *Update) describeServices(
 		}
 		link, former := base.ValueOrZero(a.Member), u.former[a.ID]
 		s := order.Service{
-			Needs:     dependenciesOf(v, a),
-			Needed:    dependenciesOf(v, former.App),
+			Needs:     appsNamedIn(v, a.Project, link.DependsOn),
+			Needed:    appsNamedIn(v, a.Project, former.dependsOn),
 			IsAwaited: slices.Contains(ordered, a) && !link.Orphan && a.Replicas > 0,
 			HasRun:    a.CurrentRelease > 0,
 			Runs:      former.runs && !o.IsStopped,
@@ -236,10 +237,28 @@ func (u *Update) describeServices(
 	return services
 }
 
-// dependenciesOf returns the depends_on of an app, which may be nil.
-func dependenciesOf(v View, a *model.App) (ids []model.AppID) {
-	for _, d := range base.ValueOrZero(base.ValueOrZero(a).Member).DependsOn {
-		if other := v.AppAt(model.AppPath(a.Project, d.App)); other != nil {
+// runningDependencies returns the depends_on of the release that an app runs. After a failure, the app itself has that
+// of the failed release.
+func runningDependencies(v View, a *model.App) []model.Dependency {
+	if a == nil || a.Member == nil {
+		return nil
+	}
+	if a.CurrentRelease == 0 || v.UnresolvedFailure(a) == nil {
+		return a.Member.DependsOn
+	}
+	for _, version := range base.VersionsOf(v, a.Project) {
+		for _, entry := range version.Apps {
+			if version.Completed && entry.AppID == a.ID && isSameCode(v, a, entry.Release, a.CurrentRelease) {
+				return entry.DependsOn
+			}
+		}
+	}
+	return a.Member.DependsOn
+}
+
+func appsNamedIn(v View, project string, dependencies []model.Dependency) (ids []model.AppID) {
+	for _, d := range dependencies {
+		if other := v.AppAt(model.AppPath(project, d.App)); other != nil {
 			ids = append(ids, other.ID)
 		}
 	}

@@ -115,9 +115,11 @@ func wantedRelease(v View, a *model.App) int {
 }
 
 // hasProvenRelease reports whether an app has completed the rollout of a release, and passed its checks. The first
-// rollout of a Compose service completes even if a check never passes.
+// rollout of a Compose service completes even if a check never passes, and a release that may have migrated data
+// completes even if its front page fails.
 func hasProvenRelease(v View, a *model.App, release int) bool {
-	return a.CurrentRelease > 0 && isSameCode(v, a, a.CurrentRelease, release) && hasPassedChecks(a)
+	works := hasPassedChecks(a) && a.FrontPages.Kept != a.CurrentRelease
+	return a.CurrentRelease > 0 && isSameCode(v, a, a.CurrentRelease, release) && works
 }
 
 func hasPassedChecks(a *model.App) bool {
@@ -213,6 +215,37 @@ func HoldsOf(v View, a *model.App) (holds []Hold, waived []model.AppID) {
 		}
 	}
 	return holds, waived
+}
+
+// MovingTo returns the hosts that an update moves to an app, while another app still gets their visitors.
+func MovingTo(v View, a *model.App) (keys []string) {
+	for _, u := range updatesIn(v, a.Project) {
+		for _, key := range slices.Sorted(maps.Keys(u.Plan.Changes)) {
+			c, stored := u.Plan.Changes[key], storedHosts.Get(v, key)
+			isServedByOther := stored != nil && stored.AppID != a.ID && passesRequests(stored)
+			if c.Wanted.Target() == a.ID && !c.IsAbandoned && isServedByOther {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys
+}
+
+// HasBlockedUpdate reports whether the last update could not give a domain or a forward authentication to an app,
+// because a check of that app has never passed. The check may be that of a wrong port, which only a new release drops.
+func HasBlockedUpdate(v View, a *model.App) bool {
+	if hasPassedChecks(a) {
+		return false
+	}
+	for _, u := range updatesIn(v, a.Project) {
+		for _, c := range u.Plan.Changes {
+			awaitsSwitch := !c.HasSwitched && slices.Contains(c.Switch.Proven, a.ID) && c.Wanted.AppID == a.ID
+			if awaitsSwitch || c.AwaitsLogin && c.Wanted.Login == a.ID {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // WasHeld reports whether the last update has let the release of an app wait for a domain, a volume or a port.

@@ -416,7 +416,7 @@ func TestUpdate_TheRepairOfARenamingNeitherClosesTheSiteNorRevivesTheOldService(
 
 		repaired := composeFile("site @data | shop.localhost")
 		repaired.Prune = false
-		s.Up(repaired)
+		s.Has(fixture.WarningsOfProject(s.Up(repaired)), "!destroys a database")
 		fixture.Equal(t, "the answer after the repair", []string{"site"}, visit(s, "shop.localhost"))
 		s.Must(s.Apps.StopApp(fixture.Ctx, model.StopAppInput{ID: "shop/site"}))
 		s.Advance(time.Minute)
@@ -513,5 +513,59 @@ func TestUpdate_ADomainOpensWhenTheOldReplicaHasEnded(t *testing.T) {
 			isOld := replica.Command[0] == "open"
 			fixture.Equal(t, "whether the old replica runs", false, isOld && !replica.Gone())
 		}
+	})
+}
+
+// The check of the port in the URL keeps the login from taking effect. The corrected file changes no release.
+func TestUpdate_AForwardAuthenticationWaitsForItsPort(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		file := func(url string) model.ApplyProjectInput {
+			in := startingFirst("web=open | shop.localhost sso", "auth=host-port-9090")
+			in.Apps[0].App.Hosts[0].ForwardAuth = &url
+			return in
+		}
+		s.FailChecks()
+		s.Up(startingFirst("web | shop.localhost"))
+
+		s.Apply(file("http://auth:9090/"))
+		fixture.Equal(t, "the answers", []string{"web"}, watchVisitor(s, "shop.localhost"))
+		s.Reach(model.ProjectFailed, "")
+
+		s.Up(file("http://auth:9091/"))
+		fixture.Equal(t, "the answer after the correction", []string{"open sso"}, visit(s, "shop.localhost"))
+	})
+}
+
+// The migration has always shared the volume, so it takes nothing from the renamed service.
+func TestUpdate_RenamesAWriterTogetherWithAMigration(t *testing.T) {
+	for migration, answer := range map[string]string{"next": "site", "bad": "web"} {
+		t.Run(migration, func(t *testing.T) {
+			withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+				s.Acts["next"] = "exit 0"
+				s.Up(composeFile("web migrate:COMPLETED @data | shop.localhost", "migrate @data"))
+				s.Started("migrate web")
+
+				s.Apply(composeFile("site migrate:COMPLETED @data | shop.localhost", "migrate="+migration+" @data"))
+				s.Advance(time.Minute)
+
+				s.Started(migration + " " + answer)
+				fixture.Equal(t, "the answer", []string{answer}, visit(s, "shop.localhost"))
+			})
+		})
+	}
+}
+
+// After the failure, the running web needs db, and not the store of the failed file.
+func TestUpdate_ThePreviousFileRepairsAFailedRenamingOfADatabase(t *testing.T) {
+	withFailingShop(t, func(_ *testing.T, s *fixture.Shop) {
+		previous := composeFile("web db:STARTED | shop.localhost", "db @data")
+		s.Up(previous)
+		s.Apply(composeFile("web=bad store:STARTED | shop.localhost", "store @data"), model.WarnSiteClosed)
+		s.Reach(model.ProjectFailed, "")
+
+		s.Up(previous)
+		s.Advance(time.Minute)
+
+		s.Running("db n1, web n1")
 	})
 }

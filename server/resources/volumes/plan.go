@@ -160,10 +160,15 @@ func (c *Review) reviewMount(m replicaMount) {
 	c.warnOfOthers(m, writers)
 }
 
-// withoutPruned leaves out the pruned apps of the same Compose project, which stop before the app writes to their data.
+// withoutPruned leaves out the apps that stop before the app writes to their data: the pruned ones of the same Compose
+// project, and those that already yield to it.
 func (c *Review) withoutPruned(all []attachment) []attachment {
 	return slices.DeleteFunc(all, func(other attachment) bool {
-		return other.isOfApp() && other.user.App.IsPruned() && c.app.Member != nil && other.user.App.Project == c.app.Project
+		if !other.isOfApp() || c.app.Member == nil || other.user.App.Project != c.app.Project {
+			return false
+		}
+		link := other.user.App.Member
+		return link != nil && (link.Pruned || slices.Contains(link.YieldsTo, c.app.ID))
 	})
 }
 

@@ -131,12 +131,11 @@ func appRelease(v View, a *model.App, in model.JobInput) *model.Release {
 
 // checkRollout returns an error while it is too early for a run in the target of an app.
 func checkRollout(v View, a *model.App, target *model.Release, isScheduled bool) error {
-	advances := func(u projects.Unmet) bool { return u.Advances }
 	switch {
 	case a.Member != nil && apps.ActiveSuccessor(v, a) != nil:
 		return errors.New("its app has stopped for " + apps.ActiveSuccessor(v, a).Name)
-	case a.Member != nil && a.Member.Stops && !a.RollsOut():
-		return errors.New("its app has stopped for a migration")
+	case apps.IsStoppedForMigration(v, a):
+		return errors.New("its app waits for a migration")
 	case !a.RollsOut() || a.Desired != model.WantRunning:
 	case apps.CheckBackedUp(v, a, target.Number) != nil:
 		return fmt.Errorf("release %d of its app waits for a backup", target.Number)
@@ -162,6 +161,16 @@ func awaitsNewRelease(v View, a *model.App) bool {
 	}
 	return a.Replicas > 0 && a.UpdatedReplicas == 0 && v.Release(a.ID, a.TargetRelease).RestartOf == 0
 }
+
+// awaitsUpdate reports whether the scheduled runs of an app, which may be nil, wait for a usual part of an update.
+func awaitsUpdate(v View, a *model.App) bool {
+	if a != nil && isOnlyForJobs(a) && slices.ContainsFunc(projects.UnmetDependencies(v, a), advances) {
+		return true
+	}
+	return awaitsNewRelease(v, a) || apps.IsStoppedForMigration(v, a)
+}
+
+func advances(u projects.Unmet) bool { return u.Advances }
 
 func (r *Area) imageRelease(v View, a *model.App, in model.JobInput) (*model.Release, error) {
 	image := r.uses.Catalog.FindImage(v, in.Image)

@@ -60,7 +60,7 @@ func (r *Area) advanceSchedule(v View, w *Writes, j *state.Job) (err error) {
 	}
 	j = new(*j)
 	overtaken := model.RunMissed
-	if awaitsNewRelease(v, v.App(j.AppID)) { // a usual part of an update, which needs no alert
+	if awaitsUpdate(v, v.App(j.AppID)) { // that needs no alert
 		overtaken = model.RunSkipped
 	}
 	for _, run := range openRuns(v, j) {

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/platform/updates/history"
 	"github.com/muster-cloud/muster/server/platform/updates/undo"
+	"github.com/muster-cloud/muster/server/resources/hosts"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
@@ -192,6 +193,9 @@ func (c *change) restartMember(v View, w *Writes, m *member, out *model.PlannedA
 	}
 	if !a.RollsOut() && !c.isOneShot(a.Name) && apps.HasEndedServer(v, a) {
 		reason = "its server has exited"
+	}
+	if !a.RollsOut() && hosts.HasBlockedUpdate(v, a) {
+		reason = "its check has never passed"
 	}
 	for _, d := range m.DependsOn {
 		if d.Restart && c.rolled[d.App] {

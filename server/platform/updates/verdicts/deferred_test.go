@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/resources/hosts"
 )
 
 // The old app still answers the front page, which says nothing about the version.
@@ -39,5 +40,58 @@ func TestVerdict_AFailedVersionIsNotSaidToBeStarting(t *testing.T) {
 
 		f.Has(f.Applied().Verdict.Reason, "the front page of")
 		f.Has(f.Explain("shop"), "project shop is FAILED", "!may still be starting")
+	})
+}
+
+// A domain leaves a working service only for one that answers its front page. A login or a redirect is an answer.
+func TestFrontPage_OfANewServiceDecidesWhetherTheDomainMoves(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ web, site, wantApp string }{
+		"a server error":              {web: "web", site: "site=500", wantApp: "web"},
+		"an error with its own data":  {web: "web", site: "site=500 @certificates", wantApp: "web"},
+		"a rejected domain":           {web: "web", site: "site=400", wantApp: "web"},
+		"a login":                     {web: "web", site: "site=401", wantApp: "site"},
+		"a redirect to a login":       {web: "web", site: "site=away", wantApp: "site"},
+		"an API without a front page": {web: "web=404", site: "site=404", wantApp: "site"},
+		"a page that has not worked":  {web: "web=500", site: "site=500", wantApp: "site"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
+				f.Up(fixture.HostedAt(80, fixture.ShopFile(c.web)))
+				f.Advance(5 * time.Second)
+				update := fixture.HostedAt(80, fixture.ShopFile(c.site))
+				update.Prune = true
+
+				f.Apply(update)
+				f.Advance(time.Minute)
+
+				fixture.Equal(t, "the app of the domain", "shop/"+c.wantApp, hosts.RouteOf(f.View(), "shop.internal", "").AppName)
+				if c.wantApp == "web" {
+					f.Running("web n1")
+					f.Reach(model.ProjectFailed, "the front page of shop.internal used to work")
+				}
+			})
+		})
+	}
+}
+
+// The successor may have migrated the volume, so it stays. The update goes on when its front page works.
+func TestFrontPage_OfASuccessorWithDataDelaysThePruning(t *testing.T) {
+	t.Parallel()
+	inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
+		f.Up(fixture.HostedAt(80, fixture.ShopFile("web @data")))
+		f.Advance(5 * time.Second)
+		update := fixture.HostedAt(80, fixture.ShopFile("site=500 @data"))
+		update.Prune = true
+
+		f.Apply(update)
+		f.Advance(2 * time.Minute)
+		f.Running("500 n1")
+		f.Reach(model.ProjectDegraded, "web is removed when the update has succeeded")
+
+		f.repaired.Store(true)
+		f.Advance(time.Minute)
+		fixture.Equal(t, "the app of the domain", "shop/site", hosts.RouteOf(f.View(), "shop.internal", "").AppName)
+		f.Reach(model.ProjectRunning, "")
 	})
 }

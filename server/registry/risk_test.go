@@ -71,7 +71,7 @@ func riskCases() []riskCase {
 		casesOfChange("VOLUME_LEFT_BEHIND:data", database(1, "data:/data"), database(1, "other:/data")),
 		casesOfChange("VOLUME_HIDDEN:data", database(1, "data:/data"), database(1, "data:/data", "wal:/data/wal")),
 		casesOfChange("PATH_OPENED:shop.localhost", site(restricted("shop.localhost")), site(public("shop.localhost"))),
-		secondWriterCases(), removalCases(), projectCases(), orderCases())
+		secondWriterCases(), removalCases(), projectCases(), orderCases(), selectorCases())
 }
 
 // casesOfChange returns the three mutations that change an app from one set of settings to another.
@@ -136,6 +136,35 @@ func secondWriterCases() []riskCase {
 			return func(acknowledge []string) error {
 				return fixture.ErrOf3(s.Operations.Cancel(fixture.Ctx, rollouts[0].ID, acknowledge...))
 			}
+		}},
+	}
+}
+
+// selectorCases returns the requests whose selector covers more than its user may expect.
+func selectorCases() []riskCase {
+	team := model.Map{"team": "shop"}
+	removing := func(s *fixture.Shop) riskyRequest {
+		return func(acknowledge []string) error {
+			in := model.RemoveServicesInput{Selector: team, Acknowledge: acknowledge}
+			return fixture.ErrOf(s.Services.RemoveServices(fixture.Ctx, in))
+		}
+	}
+	return []riskCase{
+		{"FEED_NAME_EMPTIED:main/tcp/db", "removeServices", func(s *fixture.Shop) riskyRequest {
+			s.Must(s.Services.DeployService(fixture.Ctx, model.DeployServiceInput{
+				Name: "db", InstanceID: &s.Launch(s.T, fixture.Launch(model.Nano)).ID, Command: []string{"db"}, Port: 5432,
+				RegisterWhenStable: []model.RegistrationSpec{{Cluster: "main", Protocol: "tcp"}},
+			}))
+			s.Must(s.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: "db", Labels: team}))
+			s.Advance(time.Minute)
+			return removing(s)
+		}},
+		{"INSTANCE_TERMINATED:i-1", "removeServices", func(s *fixture.Shop) riskyRequest {
+			in := model.DeployServiceInput{Name: "worker", Type: new(model.Nano), Command: []string{"worker"}}
+			s.Must(s.Services.DeployService(fixture.Ctx, in))
+			s.Must(s.UpdateService(fixture.Ctx, model.UpdateServiceInput{ID: "worker", Labels: team}))
+			s.Advance(time.Minute)
+			return removing(s)
 		}},
 	}
 }

@@ -7,10 +7,14 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/platform/updates/versions"
 	"github.com/muster-cloud/muster/server/resources/catalog"
+	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
 // ProjectFile is the text from which a version of a project was made, with the values of its variables.
 type ProjectFile = versions.File
+
+// VariableChange is the change of encrypted variables that a ProjectFile brings.
+type VariableChange = catalog.VariableChange
 
 // MountedFileWriter is an optional ability of Deps.MountedFiles.
 type MountedFileWriter interface {
@@ -32,3 +36,6 @@ func (r *Registry) UploadMountedFile(ctx context.Context, from io.Reader, size i
 func (r *Registry) IsNodeImage(name string) bool {
 	return name == model.DefaultImage || catalog.IsLocalImage(r.View(), name)
 }
+
+// HasVolume reports whether the cluster has a volume of a name.
+func (r *Registry) HasVolume(name string) bool { return volumes.Exists(r.View(), name) }

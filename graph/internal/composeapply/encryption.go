@@ -2,7 +2,6 @@ package composeapply
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -12,44 +11,37 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// planEncryption sets p.toStore and p.exposed. It returns a source for the plan, in which the values to store have
-// stand-ins: encrypting a value changes its apps, even if they have it already.
+// planEncryption sets p.toStore and p.exposed, and returns the source with the variables that the server will have.
+// Without EncryptVariables, only the variables that are encrypted already get their pasted values encrypted.
 func (p *project) planEncryption(ctx context.Context, source composefile.Source) (composefile.Source, error) {
-	stored, err := p.registry.Versions.Variables(ctx, source.Name)
-	if err != nil {
-		return source, err
+	pasted, removed := source.EnvNames(), p.in.RemoveVariables
+	if !p.in.EncryptVariables {
+		removed = nil
+		pasted = slices.DeleteFunc(pasted, func(name string) bool {
+			return !slices.ContainsFunc(p.encrypted.Variables, func(o model.ProjectVariable) bool { return o.Name == name })
+		})
 	}
-	pasted := source.EnvNames()
-	kept := slices.DeleteFunc(slices.Clone(stored.Variables), func(o model.ProjectVariable) bool {
-		return slices.Contains(pasted, o.Name) || slices.Contains(p.in.RemoveVariables, o.Name)
+	kept := slices.DeleteFunc(slices.Clone(p.encrypted.Variables), func(o model.ProjectVariable) bool {
+		return slices.Contains(pasted, o.Name) || slices.Contains(removed, o.Name)
 	})
-	values := p.chooseEncrypted(ctx, source, kept, pasted)
-	checksums := model.Map{}
-	for name, value := range values {
-		checksums[name] = model.VariableChecksum(value)
-	}
-	differing, err := p.registry.Versions.DifferingVariables(ctx, source.Name, checksums)
-	if err != nil {
-		return source, err
-	}
-	p.toStore = model.SetProjectVariablesInput{Project: source.Name, Variables: values}
-	for _, o := range stored.Variables {
-		_, isPasted := values[o.Name]
-		if isPasted && o.Status != model.VariableLost && !slices.Contains(differing, o.Name) {
-			delete(values, o.Name)
-			kept = append(kept, o)
-		} else if !isPasted && !slices.Contains(kept, o) {
-			p.toStore.Remove = append(p.toStore.Remove, o.Name)
+	in := model.SetProjectVariablesInput{Project: source.Name, Variables: p.chooseEncrypted(ctx, source, kept, pasted)}
+	for _, o := range p.encrypted.Variables {
+		if _, isPasted := in.Variables[o.Name]; !isPasted && !slices.Contains(kept, o) {
+			in.Remove = append(in.Remove, o.Name)
 		}
 	}
-	standIns := composefile.File{Name: variablesName, Content: []byte{}}
-	for name, value := range values {
-		if value != "" {
-			standIns.Content = fmt.Appendf(standIns.Content, "%s=encrypted-%[1]s\n", name)
-		}
+	for name, value := range in.Variables {
+		kept = append(kept, model.ProjectVariable{Name: name, Empty: value == ""})
 	}
-	source.EnvFiles = append(source.EnvFiles, standIns)
-	return withVariables(source, kept), nil
+	source = withVariables(source, kept)
+	if len(in.Variables)+len(in.Remove) == 0 {
+		return source, nil
+	}
+	err := in.Validate()
+	if err == nil {
+		p.toStore, err = p.registry.Catalog.StageVariables(ctx, p.registry.View(), in)
+	}
+	return source, err
 }
 
 func withVariables(source composefile.Source, onServer []model.ProjectVariable) composefile.Source {
@@ -109,27 +101,4 @@ func (p *project) noteExposed() []composefile.Finding {
 		Message: "not encrypted: " + strings.Join(p.exposed, ", ") + "; to encrypt a variable, give it a value of " +
 			"its own, and use it only in environment, env_file and secrets",
 	}}
-}
-
-// storeVariables encrypts the pasted variables, unless the plan shows that the deployment would be refused. It returns
-// the input that deploys with them.
-func (p *project) storeVariables(ctx context.Context) (model.ComposeInput, error) {
-	in := p.in
-	in.EncryptVariables = false
-	isOutdated := in.BaseVersion != nil && *in.BaseVersion != p.base.Version // it is refused, or is a repetition
-	if isOutdated || len(p.toStore.Variables)+len(p.toStore.Remove) == 0 {
-		return in, nil
-	}
-	var out model.ComposePlan
-	if err := p.fillPlan(ctx, &out); err != nil {
-		return in, err
-	}
-	switch plan := out.Plan; {
-	case plan.TakesOver != "" && !in.TakeOver:
-		return in, model.Errorf(model.Conflict, "%s: confirm with takeOver, or choose another project", plan.TakesOver)
-	case plan.Closes != "" && in.Close == nil:
-		return in, model.Errorf(model.Conflict, "%s: set close to true or false", plan.Closes)
-	}
-	_, err := p.registry.SetProjectVariables(ctx, p.toStore)
-	return in, err
 }

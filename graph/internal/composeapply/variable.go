@@ -33,15 +33,11 @@ func ApplyVariables(
 	return r.Versions.ApplyVariables(ctx, in, composefile.Substitute)
 }
 
-// describeServerVariables names the variables from the server, and asks before it ignores a pasted value.
+// describeServerVariables names the variables from the server.
 func (p *project) describeServerVariables(out *model.ComposePlan) {
 	for _, o := range p.Files.VariableSources() {
 		if o.Source == composefile.FromServer {
 			out.ServerVariables = append(out.ServerVariables, o.Name)
-		}
-		if o.Overrides != "" && !p.in.EncryptVariables {
-			out.Risks = append(out.Risks, "the pasted value of "+o.Name+" is ignored, because the project has "+
-				"that variable on the server; change it there")
 		}
 	}
 }

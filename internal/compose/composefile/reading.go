@@ -26,11 +26,18 @@ type readings struct {
 	variables map[[2]string]Reading // by EnvFile and Name
 	origins   map[string]string     // the last env file of each variable for substitution
 	envFiles  map[string]bool
-	exposed   map[string]bool // see IsExposed
+	exposed   map[string]bool      // see IsExposed
+	empty     map[Finding][]string // the variables of each note that one counts as empty
 }
 
 func newReadings() readings {
-	return readings{map[[2]string]Reading{}, map[string]string{}, map[string]bool{}, map[string]bool{}}
+	return readings{
+		variables: map[[2]string]Reading{},
+		origins:   map[string]string{},
+		envFiles:  map[string]bool{},
+		exposed:   map[string]bool{},
+		empty:     map[Finding][]string{},
+	}
 }
 
 // noteVariable records a substitution, unless its value only says where or under which name the project is.
@@ -83,4 +90,14 @@ func (f *Files) UnsetVariables(at Path) (names []string) {
 		}
 	}
 	return names
+}
+
+// EmptyVariables returns the sorted variables that count as empty, because they are not set and have no default. It
+// leaves out those that only inactive services read.
+func (f *Files) EmptyVariables() (names []string) {
+	for _, note := range f.findings {
+		names = append(names, f.read.empty[note]...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -126,7 +126,9 @@ func (f *Files) checkText(p place) {
 		if match[1] != strings.ToUpper(match[1]) { // probably the rest of a password
 			message = "a $ begins a variable that is not set, and counts as empty; write $$ for a dollar sign"
 		}
-		f.findings = append(f.findings, p.finding(Noted, message))
+		note := p.finding(Noted, message)
+		f.findings = append(f.findings, note)
+		f.read.empty[note] = append(f.read.empty[note], name)
 	}
 }
 

@@ -46,25 +46,12 @@ func (r *Area) SetVariables(
 	}
 	var changed []string
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
-		changed = base.Sorted(in.Remove)
-		for _, name := range changed {
-			if !variables.Delete(v, w, variableKey(in.Project, name), "removed") {
-				return model.Errorf(model.NotFound, "a variable to remove is not set: see muster project env list %s; "+
-					"those of a pasted file are removed in its form", in.Project)
-			}
+		change, err := r.StageVariables(ctx, v, in)
+		if err != nil {
+			return err
 		}
-		for _, name := range slices.Sorted(maps.Keys(in.Variables)) {
-			before := base.ValueOrZero(variables.Get(v, variableKey(in.Project, name)))
-			if value, found := base.LoadSecret(v, before.ValueID); found && string(value) == in.Variables[name] {
-				continue
-			}
-			changed = append(changed, name)
-			if err := r.writeVariable(ctx, w, in, name); err != nil {
-				return err
-			}
-		}
-		w.Require(func(v View, _ *Writes) error { return checkVariableLimits(v, in.Project) })
-		return nil
+		changed = slices.AppendSeq(slices.Clone(change.Remove), maps.Keys(change.Set))
+		return change.Write(v, w, in.Project)
 	})
 	if err != nil {
 		return nil, err
@@ -72,19 +59,73 @@ func (r *Area) SetVariables(
 	return &model.SetProjectVariablesPayload{Changed: base.Sorted(changed), Revision: revision}, nil
 }
 
-func (r *Area) writeVariable(ctx context.Context, w *Writes, in model.SetProjectVariablesInput, name string) error {
-	key, value := variableKey(in.Project, name), in.Variables[name]
-	o := &Variable{ValueID: newValueID(), ProjectVariable: model.ProjectVariable{
-		Name:      name,
-		Empty:     value == "",
-		UpdatedAt: state.Stamp(r.Opts.Now()),
-		UpdatedBy: model.PrincipalOf(ctx).Actor().Name,
-	}}
-	if err := variables.Put(w, key, o, nil, "set"); err != nil {
-		return err
+// VariableChange is a change of a project's variables that is not stored yet. Its values have their ids already, so a
+// deployment can refer to them, and store them in its own commit.
+type VariableChange struct {
+	Set    map[string]stagedVariable `json:"set"` // by name
+	Remove []string                  `json:"remove"`
+}
+
+type stagedVariable struct {
+	Variable
+	Value    []byte `json:"value"`
+	Replaces string `json:"replaces"` // the id of the previous value; empty for a new variable
+}
+
+// StageVariables returns the change that a valid input asks for, without the values that are stored already. It writes
+// nothing. NOT_FOUND: a variable to remove is not set.
+func (r *Area) StageVariables(ctx context.Context, v View, in model.SetProjectVariablesInput) (*VariableChange, error) {
+	stored := VariablesOf(v, in.Project)
+	change := &VariableChange{Set: map[string]stagedVariable{}, Remove: base.Sorted(in.Remove)}
+	for _, name := range change.Remove {
+		if _, isSet := stored[name]; !isSet {
+			return nil, model.Errorf(model.NotFound, "a variable to remove is not set: see muster project env list %s; "+
+				"those of a pasted file are removed in its form", in.Project)
+		}
 	}
-	return base.SecretValues.Put(w, o.ValueID, &base.SecretValue{Variable: key}, []byte(value),
-		"stored for the variable "+key)
+	for name, value := range in.Variables {
+		if before, found := base.LoadSecret(v, stored[name].ValueID); found && string(before) == value {
+			continue
+		}
+		o := Variable{ValueID: newValueID(), ProjectVariable: model.ProjectVariable{
+			Name:      name,
+			Empty:     value == "",
+			UpdatedAt: state.Stamp(r.Opts.Now()),
+			UpdatedBy: model.PrincipalOf(ctx).Actor().Name,
+		}}
+		change.Set[name] = stagedVariable{Variable: o, Value: []byte(value), Replaces: stored[name].ValueID}
+	}
+	return change, nil
+}
+
+// CheckCurrent returns CONFLICT if another request has set one of the change's variables since it was staged.
+func (c *VariableChange) CheckCurrent(v View, project string) error {
+	stored := VariablesOf(v, project)
+	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
+		if stored[name].ValueID != c.Set[name].Replaces {
+			return model.Errorf(model.Conflict, "another request has changed the variable %s: repeat this one", name)
+		}
+	}
+	return nil
+}
+
+// Write adds the change to a commit. project is the one for which it was staged, or the copy that rehearses it.
+func (c *VariableChange) Write(v View, w *Writes, project string) error {
+	for _, name := range c.Remove {
+		variables.Delete(v, w, variableKey(project, name), "removed")
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
+		key, o := variableKey(project, name), c.Set[name]
+		if err := variables.Put(w, key, &o.Variable, nil, "set"); err != nil {
+			return err
+		}
+		err := base.SecretValues.Put(w, o.ValueID, &base.SecretValue{Variable: key}, o.Value, "stored for the variable "+key)
+		if err != nil {
+			return err
+		}
+	}
+	w.Require(func(v View, _ *Writes) error { return checkVariableLimits(v, project) })
+	return nil
 }
 
 func checkVariableLimits(v View, project string) error {

@@ -83,7 +83,7 @@ func TestPasted_WithVariablesOnTheServer(t *testing.T) {
 	c := newCluster(t, 1)
 	c.muster(exit.OK, "project env set shop TOKEN=t PASSWORD="+secret)
 	in := model.ComposeInput{File: shopWithVariables, Variables: "MODE=live\nTOKEN=pasted"}
-	c.send(planCompose, in, "pasted value of TOKEN is ignored", "env.PASSWORD")
+	c.send(planCompose, in, "risks:[]", "env.PASSWORD")
 	c.send(applyCompose, in, "version:1")
 	c.send(composeFile, in, "variableNames:[MODE]")
 	c.muster(exit.OK, "project env list shop", "PASSWORD DEPLOYED", "MODE PASTED")

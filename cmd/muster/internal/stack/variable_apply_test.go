@@ -48,6 +48,7 @@ func TestVariables_ApplyAsTheNextUpWould(t *testing.T) {
 
 	c.muster(exit.Conflict, "project env set shop LATER=1 --apply", "reads LATER together with LOCAL")
 	c.muster(exit.OK, "project env unset shop LATER KEY")
+	c.muster(exit.Conflict, "project env set shop --apply", "VARIABLE_UNSET:KEY")
 	c.muster(exit.OK, "up"+wait, "- env.KEY", "not warning: environment variables")
 	c.muster(exit.Conflict, "project env unset shop TOKEN --apply", "TOKEN is required")
 }

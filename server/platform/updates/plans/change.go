@@ -80,6 +80,17 @@ func (c *change) checkPreconditions(v View) error {
 }
 
 func (c *change) write(v View, w *Writes) error {
+	if c.encrypted == nil {
+		return c.writeProject(v, w)
+	}
+	if err := c.encrypted.Write(v, w, c.Name); err != nil {
+		return err
+	}
+	w.Require(c.writeProject)
+	return nil
+}
+
+func (c *change) writeProject(v View, w *Writes) error {
 	if err := c.adaptToCopy(v, w); err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ type Update struct {
 	Project string `json:"project"`
 	// Input is nil for the present settings with other images.
 	Input *model.ApplyProjectInput `json:"input"`
-	File  *history.File            `json:"file"`
+	File  *File                    `json:"file"`
 	// Images replace those that the apps name, by app. Hold completes them, and sets ValueIDs.
 	Images   map[string]*model.Image `json:"images"`
 	ValueIDs model.Map               `json:"valueIds"`

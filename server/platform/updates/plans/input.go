@@ -14,13 +14,12 @@ import (
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/platform/updates/checkouts"
-	"github.com/muster-cloud/muster/server/platform/updates/history"
 	"github.com/muster-cloud/muster/server/resources/catalog"
 )
 
 // PlanInput returns the plan of an input, which needs no consent. file may be nil.
 func (r *Area) PlanInput(
-	ctx context.Context, in model.ApplyProjectInput, file *history.File, source model.PlanImage,
+	ctx context.Context, in model.ApplyProjectInput, file *File, source model.PlanImage,
 ) (*model.ProjectPlan, error) {
 	t, err := r.prepareTarget(ctx, in, file)
 	if err != nil {
@@ -33,7 +32,7 @@ func (r *Area) PlanInput(
 }
 
 // InputTarget returns the target that applies an input, and pulls its missing images. file may be nil.
-func (r *Area) InputTarget(ctx context.Context, in model.ApplyProjectInput, file *history.File) (*Target, error) {
+func (r *Area) InputTarget(ctx context.Context, in model.ApplyProjectInput, file *File) (*Target, error) {
 	t, err := r.prepareTarget(ctx, in, file)
 	if err != nil {
 		return nil, err
@@ -42,7 +41,7 @@ func (r *Area) InputTarget(ctx context.Context, in model.ApplyProjectInput, file
 	return t, r.provideMembers(ctx, t)
 }
 
-func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, file *history.File) (*Target, error) {
+func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, file *File) (*Target, error) {
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, err
 	}
@@ -56,11 +55,10 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 	if err != nil {
 		return nil, err
 	}
-	t.file = file
 	if err := t.takeCommit(); err != nil {
 		return nil, err
 	}
-	if err := t.pinVariables(r.core.View()); err != nil {
+	if err := r.takeFile(t, file); err != nil {
 		return nil, err
 	}
 	t.actor = model.PrincipalOf(ctx).Actor().Name

@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/platform/updates/history"
+	"github.com/muster-cloud/muster/server/resources/catalog"
 )
 
 // Target is the state that a request asks for. Trials and commits share it, and do not change it.
@@ -27,8 +28,9 @@ type Target struct {
 	warnings      []model.Warning // that are found before the commit
 	inheritance   string          // what it would get from a removed project, if that needs consent
 
-	commit   *model.GitCommit // may be nil
-	valueIDs model.Map        // of the variables of the project that it uses, by name
+	commit    *model.GitCommit        // may be nil
+	valueIDs  model.Map               // of the variables of the project that it uses, by name
+	encrypted *catalog.VariableChange // see File; may be nil
 
 	origin         *model.Origin        // may be nil
 	comparesOrigin bool                 // origin comes from a client, and not from a version

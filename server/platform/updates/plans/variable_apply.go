@@ -3,6 +3,7 @@ package plans
 import (
 	"context"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -67,7 +68,18 @@ func (r *Area) VariablesTarget(
 		})
 	}
 	for k := range t.Jobs {
+		for _, id := range placeholder.Value.KeysIn(t.Jobs[k].Env) {
+			_, name := base.VariableOf(v, id)
+			values.noteIfRemoved(name)
+		}
 		t.Jobs[k].Env = values.unpin(t.Jobs[k].Env)
+	}
+	for _, name := range slices.Sorted(maps.Keys(values.emptied)) {
+		t.warnings = append(t.warnings, model.Warning{
+			Code:    model.WarnVariableUnset,
+			Message: "the environment variable " + name + " was removed, and the settings that read it would lose its value",
+			Avoid:   "set it again with muster project env set " + t.Name + " " + name,
+		}.AsRisk(name))
 	}
 	if err := t.pinVariables(v); err != nil {
 		return nil, err
@@ -82,10 +94,20 @@ type valueChange struct {
 	live       model.ProjectVersion
 	present    map[string]catalog.Variable
 	substitute Substitute
+	emptied    map[string]bool // the removed variables that a setting reads without a default
 }
 
 func newValueChange(v View, live model.ProjectVersion, substitute Substitute) valueChange {
-	return valueChange{v, live, catalog.VariablesOf(v, live.Project), substitute}
+	return valueChange{v, live, catalog.VariablesOf(v, live.Project), substitute, map[string]bool{}}
+}
+
+// referenceWithoutDefault matches $NAME and ${NAME}, and $$ so that it begins neither.
+var referenceWithoutDefault = regexp.MustCompile(`\$(?:\$|(\w+)|\{(\w+)\})`)
+
+func (c valueChange) noteIfRemoved(name string) {
+	if _, isSet := c.present[name]; !isSet && c.live.ValueIDs[name] != "" {
+		c.emptied[name] = true
+	}
 }
 
 func (c valueChange) hasChanged(name string) bool {
@@ -206,6 +228,9 @@ func (c valueChange) evaluate(
 			"server: store that too, or run muster up", changed, local)
 	case err != nil:
 		return "", false, model.Errorf(model.Conflict, "%v", err)
+	}
+	for _, match := range referenceWithoutDefault.FindAllStringSubmatch(text, -1) {
+		c.noteIfRemoved(match[1] + match[2])
 	}
 	return value, true, nil
 }

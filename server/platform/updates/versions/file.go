@@ -8,13 +8,14 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/platform/updates/history"
+	"github.com/muster-cloud/muster/server/platform/updates/plans"
 )
 
-// File is the text from which a version was made, with the values of its variables.
-type File = history.File
+// File is the text from which a version is made, with the values of its variables.
+type File = plans.File
 
 // FileOf returns the file of a version, or nil. The number 0 means the latest version.
-func (r *Area) FileOf(ctx context.Context, project string, number int) (*File, error) {
+func (r *Area) FileOf(ctx context.Context, project string, number int) (*history.File, error) {
 	if err := base.RequireProject(ctx, cmp.Or(project, state.ScopeOf(ctx).Project())); err != nil {
 		return nil, err
 	}

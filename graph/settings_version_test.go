@@ -39,7 +39,7 @@ func editables() []editable {
 		{
 			name:   "an instance",
 			object: `instance(id: "box")`,
-			create: `launchInstance(input: {name: "box"})`,
+			create: `launchInstance(input: {name: "box", type: NANO})`,
 			edits: []string{
 				`updateInstance(input: {id: "box", memLimitMb: 99, %s})`,
 				`updateInstance(input: {id: "box", restart: ALWAYS, %s})`,
@@ -63,7 +63,7 @@ func editables() []editable {
 		{
 			name:   "the domain of an instance",
 			object: `host(id: "a.internal")`,
-			create: `launchInstance(input: {name: "box", hosts: [{host: "a.internal", port: 80}]})`,
+			create: `launchInstance(input: {name: "box", type: NANO, hosts: [{host: "a.internal", port: 80}]})`,
 			edits:  []string{`updateInstance(input: {id: "box", hosts: [{host: "a.internal", port: 81, %s}]})`},
 			remove: `updateInstance(input: {id: "box", removeHosts: ["a.internal"]})`,
 		},
@@ -113,7 +113,7 @@ func TestIfVersion_RefusesAnUpdateOfOlderSettings(t *testing.T) {
 					got := c.execute(t, "mutation {"+withVersion(kind.edits[0], outdated)+"{ revision } }", nil)
 
 					refusal := wantErrorCode(t, got, model.Conflict)
-					wantEqual[any](t, "the field after "+edit, "ifVersion", refusal.Extensions["field"])
+					wantContains(t, fmt.Sprint(refusal.Extensions["field"]), "ifVersion")
 					wantEqual(t, "the revision", revision, c.revision())
 				}
 			})

@@ -106,13 +106,10 @@ func applyTo(
 			remove(h)
 		}
 	}
-	for _, given := range in.Hosts {
+	for k, given := range in.Hosts {
 		before := own[given.Host]
-		if err := checkVersion(v, "the domain "+given.Host, before, given.IfVersion); err != nil {
-			return nil, err
-		}
-		if err := checkKeptLogins(before, given); err != nil {
-			return nil, err
+		if err := checkAgainstPresent(v, before, given); err != nil {
+			return nil, model.ForItem("hosts", k, err)
 		}
 		h, secrets := mergeHost(v, unshielded(before), given, in.Replace)
 		h.AppID, h.AppName = o.id, o.name

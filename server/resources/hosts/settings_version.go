@@ -1,6 +1,8 @@
 package hosts
 
 import (
+	"errors"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 )
@@ -21,4 +23,14 @@ func checkVersion(v View, name string, present *model.Host, ifVersion string) er
 		return nil
 	}
 	return model.CheckVersion(name, ifVersion, settingsVersion(v, present))
+}
+
+// checkAgainstPresent refuses an element of `hosts` that builds on something which the present host, or nil, lacks.
+func checkAgainstPresent(v View, present *model.Host, given model.HostInput) error {
+	err := checkVersion(v, "the domain "+given.Host, present, given.IfVersion)
+	if refusal, isRefused := errors.AsType[*model.Error](err); isRefused {
+		refusal.Field = "hosts." + refusal.Field
+		return refusal
+	}
+	return checkKeptLogins(present, given)
 }

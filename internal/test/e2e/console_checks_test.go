@@ -205,7 +205,8 @@ func (s servicePages) registerAPI() {
 	b.inspect("response-times")
 }
 
-// editAnotherKey changes the interval of the only check of a service in its open page. All other keys must stay.
+// editAnotherKey changes the interval of the only check of a service in its open page. All other keys must stay,
+// except that a default timeout follows the interval.
 func (s servicePages) editAnotherKey(name model.ServiceID) {
 	before, err := s.api.Service(s.t.Context(), name)
 	must(s.t, err)
@@ -215,7 +216,9 @@ func (s servicePages) editAnotherKey(name model.ServiceID) {
 	s.b.shows("[data-title=Interval]", "7s")
 	after, err := s.api.Service(s.t.Context(), name)
 	must(s.t, err)
-	before.Checks[0].Interval = 7 * time.Second
+	want := before.Checks[0].WithoutDefaultTimeout()
+	want.Interval = 7 * time.Second
+	before.Checks[0] = want.WithDefaults()
 	if diff := cmp.Diff(before.Checks, after.Checks); diff != "" {
 		s.t.Errorf("Edit has changed other keys of %s (-before +after):\n%s", name, diff)
 	}

@@ -21,7 +21,8 @@ func TestConsole_Instance(t *testing.T) {
 	c.b.visit("hosts")
 	c.complete("Add domain", "Add", "Domain", "dev.internal")
 	c.b.visit("instances/i-1")
-	c.complete("Edit dev.internal", "Save", "Logins", "ann:a-long-password")
+	c.b.press("Edit dev.internal")
+	c.complete("Add a login", "Save", "User", "ann", "Password", "a-long-password")
 	c.b.shows("tr", "dev.internal", "Login")
 	c.b.inspect("instance-with-domain")
 

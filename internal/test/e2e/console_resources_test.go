@@ -107,9 +107,10 @@ func (c resourcePages) addHost(b *tab) {
 		})
 	}
 	answers("saved")
-	c.complete("Edit db.example", "Save", "Logins", "ann:a-long-password")
+	b.press("Edit db.example")
+	c.complete("Add a login", "Save", "User", "ann", "Password", "a-long-password")
 	answers("401")
-	c.complete("Edit db.example", "Save", "Allowed addresses", "192.0.2.0/24")
+	c.complete("Edit db.example", "Save", "Allowed networks", "192.0.2.0/24")
 	b.shows("td", "Login, 1 network")
 	c.complete("Domain of the console", "Save", "Domain", "console.internal")
 	b.shows("tr", "console.internal Valid")
@@ -272,8 +273,7 @@ func (c resourcePages) removeAll(b *tab) {
 	b.lacks("table[aria-label=silences]")
 	c.mustCLI("app", "stop", "db")
 	b.visit("hosts")
-	b.press("Remove db.example")
-	b.confirm("Remove", "This change starts it", "Deploy")
+	c.complete("Remove db.example", "Remove")
 	b.shows("main", "Ready 1 of 1")
 	for _, step := range []struct{ page, button, affects, left string }{
 		{"alerts", "Remove hook", "no more messages", "No targets yet"},

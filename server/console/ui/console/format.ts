@@ -79,12 +79,16 @@ export const commandLine = (words: string[]): string => words.map(quoted).join('
 export const shownCommand = (words: string[]): string =>
   commandLine(words).replace(/[\u202a-\u202e\u2066-\u2069]/g, (c) => `\\u${c.charCodeAt(0).toString(16)}`);
 
-// splitWords splits a command line as a shell does, by blanks, quotes and backslashes. It expands nothing.
-export function splitWords(line: string): string[] {
+// parseCommand splits a command line as a shell does, by blanks, quotes and backslashes. If the line needs more of a
+// shell, such as &&, a variable or a second line, the result runs it in a shell. Other commands also work in an image
+// that has no shell.
+export function parseCommand(line: string): string[] {
   const part = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)|(\s+)|(.)/gs;
   const words: string[] = [];
   let open = false;
   for (const [, single, double, escaped, bare, blank, stray] of line.matchAll(part)) {
+    const needsShell = /[;&|<>()$`*\n]/.test(bare ?? blank ?? '') || /(?<!\\)[$`]/.test(double ?? '');
+    if (needsShell || escaped === '\n') return ['/bin/sh', '-c', line];
     if (stray) throw new Error(`The command has a ${stray} without an end.`);
     const text = single ?? double?.replace(/\\(["\\$`])/g, '$1') ?? escaped ?? bare ?? '';
     if (!blank) words.push((open ? words.pop()! : '') + text);

@@ -161,6 +161,7 @@ export type RemoveNodeInput = {
 
 export type ForgetNodeInput = {
   id: Scalars['ID']['input'];
+  acknowledge?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type MoveAction = 'MOVE' | 'STOP_FIRST' | 'STAY';
@@ -2350,6 +2351,7 @@ export type InstancePageQuery = {
     restart: RestartWhen;
     stopGrace?: string | null;
     protected: boolean;
+    settingsVersion: string;
     userNamespace: boolean;
     capabilities: Array<string>;
     rescue: boolean;
@@ -3100,6 +3102,7 @@ export type AppSettingsQuery = {
     effective: Record<string, unknown>;
     envNames: Array<string>;
     hosts: Array<{
+      pinned: boolean;
       name: string;
       path: string;
       port: number;
@@ -3118,7 +3121,6 @@ export type AppSettingsQuery = {
       requestGrace: string;
       forwardAuth: string;
       authHeaders: Array<string>;
-      pinned: boolean;
     }>;
   } | null;
 };
@@ -3972,6 +3974,57 @@ export type InstanceWarningsQuery = {
   instance?: { warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }> } | null;
 };
 
+export type HostSettingsFragment = {
+  name: string;
+  path: string;
+  port: number;
+  protocol: HostProtocol;
+  stripPath: boolean;
+  redirectTo: string;
+  allowHttp: boolean;
+  users: Array<string>;
+  allowFrom: Array<string>;
+  headers: Array<string>;
+  redirects: Array<string>;
+  rateLimit: string;
+  rateBurst: number;
+  sticky: boolean;
+  noCompression: boolean;
+  requestGrace: string;
+  forwardAuth: string;
+  authHeaders: Array<string>;
+};
+
+export type HostFactsQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type HostFactsQuery = {
+  host?: {
+    withheld: Array<string>;
+    waived: Array<string>;
+    settingsVersion: string;
+    name: string;
+    path: string;
+    port: number;
+    protocol: HostProtocol;
+    stripPath: boolean;
+    redirectTo: string;
+    allowHttp: boolean;
+    users: Array<string>;
+    allowFrom: Array<string>;
+    headers: Array<string>;
+    redirects: Array<string>;
+    rateLimit: string;
+    rateBurst: number;
+    sticky: boolean;
+    noCompression: boolean;
+    requestGrace: string;
+    forwardAuth: string;
+    authHeaders: Array<string>;
+  } | null;
+};
+
 export type HostListQueryVariables = Exact<{
   after?: InputMaybe<Scalars['String']['input']>;
 }>;
@@ -3980,11 +4033,17 @@ export type HostListQuery = {
   hosts?: {
     edges: Array<{
       node: {
-        name: string;
-        path: string;
         appId: string;
         appName: string;
         instanceId?: string | null;
+        withheld: Array<string>;
+        waived: Array<string>;
+        url: string;
+        state: string;
+        stateReason: string;
+        severity: Severity;
+        name: string;
+        path: string;
         port: number;
         protocol: HostProtocol;
         stripPath: boolean;
@@ -4001,12 +4060,6 @@ export type HostListQuery = {
         requestGrace: string;
         forwardAuth: string;
         authHeaders: Array<string>;
-        withheld: Array<string>;
-        waived: Array<string>;
-        url: string;
-        state: string;
-        stateReason: string;
-        severity: Severity;
         certificate?: { name: string; notAfter?: string | null } | null;
       };
     }>;
@@ -4037,12 +4090,6 @@ export type SettingPlanQueryVariables = Exact<{
 export type SettingPlanQuery = {
   planApp?: { creates: boolean; release: number; changes: Array<{ field: string; from: string; to: string }> } | null;
 };
-
-export type SettingApplyMutationVariables = Exact<{
-  input: DeployAppInput;
-}>;
-
-export type SettingApplyMutation = { deployApp?: { revision: number } | null };
 
 export type CertificateListQueryVariables = Exact<{
   after?: InputMaybe<Scalars['String']['input']>;
@@ -4190,6 +4237,7 @@ export type JobFactsQuery = {
     secrets: Array<string>;
     secretEnv?: Record<string, string> | null;
     envNames: Array<string>;
+    settingsVersion: string;
     applied: boolean;
     nextTimes: Array<string>;
     volumes: Array<{
@@ -4197,6 +4245,7 @@ export type JobFactsQuery = {
       hostPath: string;
       path: string;
       readOnly: boolean;
+      shared: boolean;
       subpath: string;
       noCopy: boolean;
       createHostPath: boolean;
@@ -4318,12 +4367,6 @@ export type DataJobQueryVariables = Exact<{
 }>;
 
 export type DataJobQuery = { volumeJob?: { status: VolumeJobStatus; statusReason: string } | null };
-
-export type DataAppQueryVariables = Exact<{
-  id: Scalars['ID']['input'];
-}>;
-
-export type DataAppQuery = { app?: { desired: DesiredStatus; status: AppStatus } | null };
 
 export type DataSetTargetMutationVariables = Exact<{
   input: SetVolumeBackupTargetInput;
@@ -4618,6 +4661,7 @@ export type ServicePageQuery = {
     removeAfter: string;
     labels: Record<string, string>;
     requireReachable: boolean;
+    settingsVersion: string;
     hasDefaultEntries: boolean;
     noEntryBecause: string;
     registrationProblems: Array<string>;
@@ -4887,8 +4931,8 @@ export const CloneInstance: Operation<CloneInstanceMutation, CloneInstanceMutati
   role: 'OPERATOR',
 };
 export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    userNamespace\n    capabilities\n    rescue\n    nesting\n    hosts {\n      url\n    }\n    sshKeys\n    rootVolume\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      userNamespace\n      capabilities\n      rescue\n      nesting\n      hosts {\n        url\n      }\n      sshKeys\n      rootVolume\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    settingsVersion\n    userNamespace\n    capabilities\n    rescue\n    nesting\n    hosts {\n      url\n    }\n    sshKeys\n    rootVolume\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      settingsVersion\n      userNamespace\n      capabilities\n      rescue\n      nesting\n      hosts {\n        url\n      }\n      sshKeys\n      rootVolume\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const Volumes: Operation<VolumesQuery, VolumesQueryVariables> = {
@@ -5172,7 +5216,7 @@ export const AppTraffic: Operation<AppTrafficQuery, AppTrafficQueryVariables> = 
   role: 'VIEWER',
 };
 export const AppSettings: Operation<AppSettingsQuery, AppSettingsQueryVariables> = {
-  text: 'query AppSettings($id: ID!) {\n  appSettings(id: $id) {\n    version\n    given\n    effective\n    envNames\n    hosts {\n      name\n      path\n      port\n      protocol\n      stripPath\n      redirectTo\n      allowHttp\n      users\n      allowFrom\n      headers\n      redirects\n      rateLimit\n      rateBurst\n      sticky\n      noCompression\n      requestGrace\n      forwardAuth\n      authHeaders\n      pinned\n    }\n  }\n}',
+  text: 'query AppSettings($id: ID!) {\n  appSettings(id: $id) {\n    version\n    given\n    effective\n    envNames\n    hosts {\n      ...HostSettings\n      pinned\n    }\n  }\n}\n\nfragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5426,9 +5470,14 @@ export const InstanceWarnings: Operation<InstanceWarningsQuery, InstanceWarnings
   past: 'query InstanceWarnings($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
+export const HostFacts: Operation<HostFactsQuery, HostFactsQueryVariables> = {
+  text: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostFacts($id: ID!) {\n  host(id: $id) {\n    ...HostSettings\n    withheld\n    waived\n    settingsVersion\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
 export const HostList: Operation<HostListQuery, HostListQueryVariables> = {
-  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        instanceId\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        sticky\n        noCompression\n        requestGrace\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          name\n          notAfter\n        }\n        state\n        stateReason\n        severity\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          path\n          appId\n          appName\n          instanceId\n          port\n          protocol\n          stripPath\n          redirectTo\n          allowHttp\n          users\n          allowFrom\n          headers\n          redirects\n          rateLimit\n          rateBurst\n          sticky\n          noCompression\n          requestGrace\n          forwardAuth\n          authHeaders\n          withheld\n          waived\n          url\n          certificate {\n            name\n            notAfter\n          }\n          state\n          stateReason\n          severity\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        ...HostSettings\n        appId\n        appName\n        instanceId\n        withheld\n        waived\n        url\n        certificate {\n          name\n          notAfter\n        }\n        state\n        stateReason\n        severity\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          ...HostSettings\n          appId\n          appName\n          instanceId\n          withheld\n          waived\n          url\n          certificate {\n            name\n            notAfter\n          }\n          state\n          stateReason\n          severity\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const HostIngress: Operation<HostIngressQuery, HostIngressQueryVariables> = {
@@ -5443,11 +5492,6 @@ export const HostSetConsole: Operation<HostSetConsoleMutation, HostSetConsoleMut
 };
 export const SettingPlan: Operation<SettingPlanQuery, SettingPlanQueryVariables> = {
   text: 'query SettingPlan($input: DeployAppInput!) {\n  planApp(input: $input) {\n    creates\n    release\n    changes {\n      field\n      from\n      to\n    }\n  }\n}',
-  past: null,
-  role: 'OPERATOR',
-};
-export const SettingApply: Operation<SettingApplyMutation, SettingApplyMutationVariables> = {
-  text: 'mutation SettingApply($input: DeployAppInput!) {\n  deployApp(input: $input) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -5492,7 +5536,7 @@ export const JobList: Operation<JobListQuery, JobListQueryVariables> = {
   role: 'VIEWER',
 };
 export const JobFacts: Operation<JobFactsQuery, JobFactsQueryVariables> = {
-  text: 'fragment Run on JobRun {\n  number\n  status\n  statusReason\n  actor\n  dueAt\n  attempts\n  startedAt\n  endedAt\n  nodeId\n}\n\nquery JobFacts($name: String!) {\n  job(name: $name) {\n    name\n    project\n    app\n    image\n    command\n    user\n    schedule\n    timeZone\n    timeLimit\n    startWithin\n    retries\n    overlap\n    userNamespace\n    cpuLimit\n    memLimitMb\n    secrets\n    secretEnv\n    envNames\n    applied\n    nextTimes\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n      subpath\n      noCopy\n      createHostPath\n      tmpfs\n    }\n    runs {\n      ...Run\n    }\n  }\n}',
+  text: 'fragment Run on JobRun {\n  number\n  status\n  statusReason\n  actor\n  dueAt\n  attempts\n  startedAt\n  endedAt\n  nodeId\n}\n\nquery JobFacts($name: String!) {\n  job(name: $name) {\n    name\n    project\n    app\n    image\n    command\n    user\n    schedule\n    timeZone\n    timeLimit\n    startWithin\n    retries\n    overlap\n    userNamespace\n    cpuLimit\n    memLimitMb\n    secrets\n    secretEnv\n    envNames\n    settingsVersion\n    applied\n    nextTimes\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n      shared\n      subpath\n      noCopy\n      createHostPath\n      tmpfs\n    }\n    runs {\n      ...Run\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5556,11 +5600,6 @@ export const DataJob: Operation<DataJobQuery, DataJobQueryVariables> = {
   past: null,
   role: 'VIEWER',
 };
-export const DataApp: Operation<DataAppQuery, DataAppQueryVariables> = {
-  text: 'query DataApp($id: ID!) {\n  app(id: $id) {\n    desired\n    status\n  }\n}',
-  past: 'query DataApp($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      desired\n      status\n    }\n  }\n}',
-  role: 'VIEWER',
-};
 export const DataSetTarget: Operation<DataSetTargetMutation, DataSetTargetMutationVariables> = {
   text: 'mutation DataSetTarget($input: SetVolumeBackupTargetInput!) {\n  setVolumeBackupTarget(input: $input) {\n    target {\n      hasKey\n    }\n  }\n}',
   past: null,
@@ -5622,8 +5661,8 @@ export const GroupMembers: Operation<GroupMembersQuery, GroupMembersQueryVariabl
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    ...Probed\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    labels\n    requireReachable\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n      duration\n      certificateExpiresAt\n      warning\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      ...Probed\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      labels\n      requireReachable\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n        duration\n        certificateExpiresAt\n        warning\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    ...Probed\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    labels\n    requireReachable\n    settingsVersion\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n      duration\n      certificateExpiresAt\n      warning\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      ...Probed\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      labels\n      requireReachable\n      settingsVersion\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n        duration\n        certificateExpiresAt\n        warning\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const ResponseTimes: Operation<ResponseTimesQuery, ResponseTimesQueryVariables> = {

@@ -4,6 +4,8 @@ import * as api from '../operations';
 import { Code } from '../parts/copy';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { brief, Input } from '../parts/resource';
+import { Controls, useEdit } from '../settings/edit';
+import { text } from '../settings/setting';
 
 export type AlertTarget = NonNullable<api.AlertListQuery['alerting']>['targets'][number];
 
@@ -47,19 +49,42 @@ function urlFor(service: string, typed: string): string {
   return url;
 }
 
+const targetFields = {
+  name: text('Name', 'on-call', { required: true }),
+  after: text('Send after', '', { required: true, hint: 'How long a problem must last.' }),
+  heartbeatEvery: text('Interval', '', {
+    required: true,
+    hint: 'The URL gets a request this often, so that a monitor notices when the server is down.',
+  }),
+};
+
+const newTarget = { name: '', after: '30s', heartbeatEvery: '1m' };
+
+const valuesOfTarget = ({ name, after, heartbeatEvery }: typeof newTarget): typeof newTarget => ({
+  name,
+  after: brief(after),
+  heartbeatEvery: brief(heartbeatEvery),
+});
+
 export function AlertTargetDialog({ target }: { target?: AlertTarget }): ReactNode {
   const { client, say } = useConsole();
   const [service, setService] = useState(target ? serviceOf(target) : 'Webhook');
   const beats = service === 'Heartbeat';
   const services = Object.keys(forms).filter((name) => !target || (name === 'Heartbeat') === beats);
-  const submit = async (form: FormData): Promise<ReactNode> => {
-    const name = target?.name ?? textOf(form, 'name');
-    const input = {
-      name,
-      url: urlFor(service, textOf(form, 'url')),
-      replace: Boolean(target),
-      [beats ? 'heartbeatEvery' : 'after']: textOf(form, 'time'),
-    };
+  const time = beats ? 'heartbeatEvery' : 'after';
+  const fields = {
+    ...targetFields,
+    url: text('URL', target && 'It cannot be read back: enter it again', {
+      required: true,
+      hint: service === 'ntfy' ? `The web address of the topic, or ${forms.ntfy}` : forms[service],
+    }),
+  };
+  const read = async (): Promise<AlertTarget | undefined> =>
+    (await client.run(api.AlertList, {})).alerting?.targets.find(({ name }) => name === target?.name);
+  const subject = { of: target ?? newTarget, read: target && read, fields, valuesOf: valuesOfTarget };
+  const form = useEdit(subject, async (changes, present): Promise<ReactNode> => {
+    const { name, url, ...times } = { url: '', ...valuesOfTarget(present), ...changes };
+    const input = { name, url: urlFor(service, url), replace: Boolean(target), [time]: times[time] };
     const { signingKey } = (await client.run(api.AlertTargetSave, { input })).addAlertTarget!;
     say(`Saved ${name}.`);
     if (!signingKey) return null;
@@ -69,45 +94,19 @@ export function AlertTargetDialog({ target }: { target?: AlertTarget }): ReactNo
         <Code text={signingKey} what="the key" />
       </Ask>
     );
-  };
+  });
   return (
-    <Ask title={target ? `Edit ${target.name}` : 'Add a target'} submit="Save" onSubmit={submit}>
-      <div className="fields">
-        {!target && <Input label="Name" name="name" required autoFocus placeholder="on-call" />}
-        <Field label="Service">
-          <select value={service} onChange={(e) => setService(e.target.value)}>
-            {services.map((name) => (
-              <option key={name}>{name}</option>
-            ))}
-          </select>
-        </Field>
-      </div>
-      <Input
-        label="URL"
-        name="url"
-        required
-        hint={service === 'ntfy' ? `The web address of the topic, or ${forms.ntfy}` : forms[service]}
-        placeholder={target && 'It cannot be read back: enter it again'}
-      />
-      {beats ? (
-        <Input
-          key="every"
-          label="Interval"
-          name="time"
-          required
-          defaultValue={brief(target?.heartbeatEvery ?? '1m')}
-          hint="The URL gets a request this often, so that a monitor notices when the server is down."
-        />
-      ) : (
-        <Input
-          key="after"
-          label="Send after"
-          name="time"
-          required
-          defaultValue={brief(target?.after ?? '30s')}
-          hint="How long a problem must last."
-        />
-      )}
+    <Ask title={target ? `Edit ${target.name}` : 'Add a target'} submit="Save" onSubmit={form.submit}>
+      {!target && <Controls form={form} names={['name']} autoFocus />}
+      <Field label="Service">
+        <select value={service} onChange={(e) => setService(e.target.value)}>
+          {services.map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+      </Field>
+      <Controls form={form} names={['url']} />
+      <Controls form={form} names={[time]} />
     </Ask>
   );
 }

@@ -1,39 +1,27 @@
 import { type ReactNode, useState } from 'react';
 import { type Console, useConsole } from '../context';
-import { some } from '../format';
 import * as api from '../operations';
 import { Code } from '../parts/copy';
-import { Ask, Field, numberOf, textOf } from '../parts/dialog';
-import { Advanced, AppOptions, Check, download, Input, linesOf, pathOf, wordsOf } from '../parts/resource';
+import { Ask, Field, textOf } from '../parts/dialog';
+import { Advanced, download, pathOf, useAppOptions } from '../parts/resource';
 import { changeSetting } from '../parts/setting';
 import { warningsDialog } from '../parts/warnings';
+import { Control } from '../settings/controls';
+import { type Values, valuesOfHost } from '../settings/draft';
+import { Controls, useEdit } from '../settings/edit';
+import { hostInput } from '../settings/input';
+import * as rows from '../settings/rows';
+import { choice, flag, list, password, type Setting, text } from '../settings/setting';
 
 export type Host = NonNullable<api.HostListQuery['hosts']>['edges'][number]['node'];
 
-// readHost returns the settings of a form that differ from those it began with. The server keeps the others.
-function readHost(form: FormData, before?: Host): api.HostInput {
-  const changed = <T,>(now: T, was: T): T | undefined => (String(now) === String(was) ? undefined : now);
-  return {
-    host: before ? before.name + before.path : textOf(form, 'host'),
-    port: changed(numberOf(form, 'port') ?? 0, before?.port ?? 0),
-    protocol: changed(textOf(form, 'protocol') as api.HostProtocol, before?.protocol ?? 'HTTP'),
-    redirectTo: changed(textOf(form, 'redirect'), before?.redirectTo ?? ''),
-    allowFrom: changed(wordsOf(form, 'from'), before?.allowFrom ?? []),
-    stripPath: changed(form.has('strip'), before?.stripPath ?? false),
-    allowHttp: changed(form.has('http'), before?.allowHttp ?? false),
-    logins: form.has('open') ? [] : changed(linesOf(form, 'logins'), []),
-    forwardAuth: changed(textOf(form, 'auth'), before?.forwardAuth ?? ''),
-    authHeaders: changed(wordsOf(form, 'identity'), before?.authHeaders ?? []),
-    rateLimit: changed(textOf(form, 'rate'), before?.rateLimit ?? ''),
-    rateBurst: changed(numberOf(form, 'burst') ?? 0, before?.rateBurst ?? 0),
-    headers: changed(linesOf(form, 'headers'), before?.headers ?? []),
-    redirects: changed(linesOf(form, 'redirects'), before?.redirects ?? []),
-    sticky: changed(form.has('sticky'), before?.sticky ?? false),
-    noCompression: changed(form.has('uncompressed'), before?.noCompression ?? false),
-    requestGrace: changed(textOf(form, 'grace') || '0s', before?.requestGrace ?? '0s'),
-    waive: before && form.has('waive') ? [...before.withheld, ...before.waived] : undefined,
-    pinned: before ? undefined : true, // a Compose file that lacks the host would remove it
-  };
+// Edited is the domain of a dialog. A new one has no fields.
+type Edited = Partial<Host> & { settingsVersion: string };
+
+// subjectOf returns how a dialog gets a domain, which is undefined if it is new.
+function subjectOf({ client }: Console, host?: Host): { of: Edited; read?: () => Promise<Edited | null | undefined> } {
+  const read = host && (async () => (await client.run(api.HostFacts, { id: host.name + host.path })).host);
+  return { of: { ...host, settingsVersion: 'none' }, read };
 }
 
 // ownerName returns the name of the app or the instance that has a domain.
@@ -53,76 +41,40 @@ async function changeHosts(
   return warningsDialog('The change', instance?.warnings);
 }
 
-const Networks = ({ host }: { host?: Host }): ReactNode => (
-  <Input
-    label="Allowed addresses"
-    name="from"
-    defaultValue={host?.allowFrom.join(', ')}
-    placeholder="All"
-    hint="Addresses or networks, such as 192.0.2.0/24."
-  />
+const logins = list(
+  'Logins',
+  { user: text('User', '', { required: true, fixed: true }), password: password('Password') },
+  { identity: 'user', add: 'Add a login', hint: 'Without a login, visitors need no password.' },
 );
 
-const AppRules = ({ host }: { host?: Host }): ReactNode => (
-  <>
-    <Check label="Keep each client with one replica" name="sticky" defaultChecked={host?.sticky} />
-    <Input
-      label="Time for open requests"
-      name="grace"
-      defaultValue={host?.requestGrace === '0s' ? '' : host?.requestGrace}
-      placeholder="1m"
-      hint="An old replica waits this long for uploads."
-    />
-    <div className="fields">
-      <Input
-        label="Forward authentication"
-        name="auth"
-        defaultValue={host?.forwardAuth}
-        placeholder="None"
-        hint="Such as http://auth:9091/check."
-      />
-      <Input
-        label="Identity headers"
-        name="identity"
-        defaultValue={host?.authHeaders.join(', ')}
-        placeholder="None"
-        hint="Copied from its answer, such as Remote-User."
-      />
-    </div>
-  </>
-);
+const fieldsOf = (host: Host | undefined, isOfInstance: boolean): Record<string, Setting> => ({
+  ...rows.host,
+  host: { ...rows.host.host, hint: 'A name that ends in .localhost or .internal needs no public DNS.' },
+  ...(isOfInstance && {
+    port: { ...rows.host.port, placeholder: '80' },
+    protocol: { ...rows.host.protocol, label: 'The web server speaks' },
+  }),
+  logins,
+  waive: flag(`Serve it without ${host?.withheld.join(', ')}`),
+  isPublic: flag('Public, even if another domain restricts these pages'),
+});
 
-const Rules = ({ host }: { host?: Host }): ReactNode => (
-  <>
-    <div className="fields">
-      <Input
-        label="Rate limit"
-        name="rate"
-        defaultValue={host?.rateLimit}
-        placeholder="No limit"
-        hint="For each client, such as 100/1m."
-      />
-      <Input
-        label="Requests at once"
-        name="burst"
-        type="number"
-        min={1}
-        defaultValue={host?.rateBurst || ''}
-        placeholder="Those of one period"
-      />
-    </div>
-    <Field label="Response headers" hint="One NAME: VALUE a line.">
-      <textarea name="headers" rows={2} spellCheck={false} defaultValue={host?.headers.join('\n')} />
-    </Field>
-    <Field
-      label="Redirects by pattern"
-      hint="One PATTERN TARGET a line. The pattern is a regular expression for the URL."
-    >
-      <textarea name="redirects" rows={2} spellCheck={false} defaultValue={host?.redirects.join('\n')} />
-    </Field>
-    {host && host.withheld.length > 0 && <Check label={`Serve it without ${host.withheld.join(', ')}`} name="waive" />}
-  </>
-);
+const valuesOf = (host: Edited): Values =>
+  host.users ? { ...valuesOfHost(host as Host), logins: host.users.map((user) => ({ user })) } : {};
+
+function inputOf({ logins, waive, isPublic, ...changes }: Values, present: Edited): api.HostInput {
+  // The server keeps the password of a user that comes without one.
+  const lines = (logins as { user: string; password?: string }[] | undefined)?.map(({ user, password }) =>
+    password ? `${user}:${password}` : user,
+  );
+  return {
+    ...(isPublic ? { allowFrom: [] } : {}),
+    ...hostInput(present.name ? present.name + present.path : (changes.host as string), changes),
+    logins: lines ?? (isPublic ? [] : undefined),
+    waive: waive ? [...present.withheld!, ...present.waived!] : undefined,
+    ifVersion: present.settingsVersion,
+  };
+}
 
 interface HostDialogProps {
   host?: Host;
@@ -133,26 +85,22 @@ interface HostDialogProps {
 
 export function HostDialog({ host, project, app, instanceId: given }: HostDialogProps): ReactNode {
   const context = useConsole();
-  const hasApps = context.cluster.all('APP').length > 0;
   const instances = project ? [] : context.cluster.all('INSTANCE').filter((i) => !i.appId);
-  const [chosen, choose] = useState(hasApps ? undefined : instances[0]?.id);
-  const instanceId = host ? host.instanceId : (given ?? chosen);
-  const users = host?.users ?? [];
-  const submit = (form: FormData): Promise<ReactNode> => {
-    const input = readHost(form, host);
-    if (instanceId) input.pinned = undefined;
-    if (form.has('public')) {
-      input.logins ??= [];
-      input.allowFrom ??= [];
-    }
-    return changeHosts(
-      context,
-      host ?? { instanceId, appName: textOf(form, 'app') },
-      { hosts: [input] },
-      `Saved ${input.host}.`,
-    );
+  const owners = {
+    ...useAppOptions(project),
+    ...Object.fromEntries(instances.map((i) => [i.id, `Instance ${i.name}`])),
   };
-  if (!instanceId && !hasApps)
+  const [owner, setOwner] = useState(
+    given ?? (app ? pathOf({ project: project ?? 'main', name: app }) : Object.keys(owners)[0]),
+  );
+  const instanceId = host ? host.instanceId : (given ?? instances.find((i) => i.id === owner)?.id);
+  const fields = fieldsOf(host, Boolean(instanceId));
+  const form = useEdit({ ...subjectOf(context, host), fields, valuesOf }, (changes, present) => {
+    const ofNewHost = instanceId ? { port: 80 } : { pinned: true }; // or a Compose file that lacks it would remove it
+    const input = { ...(!host && ofNewHost), ...inputOf(changes, present) };
+    return changeHosts(context, host ?? { instanceId, appName: owner! }, { hosts: [input] }, `Saved ${input.host}.`);
+  });
+  if (!host && !owner)
     return (
       <Ask title="Add a domain">
         <p>A domain leads to an app or an instance. Create one first.</p>
@@ -162,70 +110,24 @@ export function HostDialog({ host, project, app, instanceId: given }: HostDialog
     <Ask
       title={host ? `Edit ${host.name}${host.path}` : 'Add a domain'}
       submit={host ? 'Save' : 'Add'}
-      onSubmit={submit}
+      onSubmit={form.submit}
     >
-      {!host && (
-        <Input
-          label="Domain"
-          name="host"
-          required
-          autoFocus
-          placeholder="shop.example.com"
-          hint="It may have a path. A name that ends in .localhost or .internal needs no public DNS."
+      {!host && <Controls form={form} names={['host']} autoFocus />}
+      {!host && !given && (
+        <Control
+          name="app"
+          setting={choice(instances.length > 0 ? 'App or instance' : 'App', owners)}
+          value={owner!}
+          onChange={setOwner}
         />
       )}
-      <div className="fields">
-        {!host && !given && (
-          <Field label={instances.length > 0 ? 'App or instance' : 'App'}>
-            <select
-              name="app"
-              onChange={(e) => choose(instances.find((i) => i.id === e.target.value)?.id)}
-              defaultValue={app && pathOf({ project: project ?? 'main', name: app })}
-            >
-              <AppOptions project={project} />
-              {instances.map((i) => (
-                <option key={i.id} value={i.id}>
-                  Instance {i.name}
-                </option>
-              ))}
-            </select>
-          </Field>
-        )}
-        <Input
-          label="Port"
-          name="port"
-          type="number"
-          min={1}
-          max={65535}
-          defaultValue={host?.port || (instanceId ? 80 : '')}
-          placeholder={instanceId ? undefined : 'That of the app'}
-        />
-      </div>
+      <Controls form={form} names={['port', 'allowFrom', 'logins']} />
       <Advanced open={Boolean(host)}>
-        <div className="fields">
-          <Field label={`Protocol of the ${instanceId ? 'web server' : 'app'}`}>
-            <select name="protocol" defaultValue={host?.protocol}>
-              <option>HTTP</option>
-              <option value="H2C">HTTP/2 without TLS</option>
-              <option>HTTPS</option>
-            </select>
-          </Field>
-          <Input label="Redirect to" name="redirect" defaultValue={host?.redirectTo} placeholder="No redirect" />
-        </div>
-        <Networks host={host} />
-        <Field
-          label="Logins"
-          hint={`One USER:PASSWORD a line.${users.length > 0 ? ` Leave it empty to keep ${some(users)}.` : ''}`}
-        >
-          <textarea name="logins" rows={2} spellCheck={false} />
-        </Field>
-        {users.length > 0 && <Check label="Remove all logins" name="open" />}
-        {instanceId && !host && <Check label="Public, even if another domain restricts these pages" name="public" />}
-        <Check label="Remove the path from requests" name="strip" defaultChecked={host?.stripPath} />
-        <Check label="Also serve plain HTTP" name="http" defaultChecked={host?.allowHttp} />
-        <Check label="Do not compress responses" name="uncompressed" defaultChecked={host?.noCompression} />
-        {!instanceId && <AppRules host={host} />}
-        <Rules host={host} />
+        <Controls form={form} names={['protocol', 'redirectTo', 'rateLimit', 'rateBurst', 'headers', 'redirects']} />
+        {!instanceId && <Controls form={form} names={['forwardAuth', 'authHeaders', 'requestGrace', 'sticky']} />}
+        <Controls form={form} names={['stripPath', 'allowHttp', 'noCompression']} />
+        {instanceId && !host && <Controls form={form} names={['isPublic']} />}
+        {host && host.withheld.length > 0 && <Controls form={form} names={['waive']} />}
       </Advanced>
     </Ask>
   );
@@ -248,25 +150,24 @@ export function RemoveHostDialog({ host }: { host: Host }): ReactNode {
   );
 }
 
+const consoleFields = {
+  name: text('Domain', 'None', { hint: 'The console and the API are served under this name. Both still need a key.' }),
+  allowFrom: rows.host.allowFrom,
+};
+
 export function ConsoleHostDialog({ host }: { host?: Host }): ReactNode {
-  const { client, say } = useConsole();
-  const submit = async (form: FormData): Promise<undefined> => {
-    const name = textOf(form, 'host');
-    await client.run(api.HostSetConsole, { input: { name, allowFrom: name ? wordsOf(form, 'from') : undefined } });
-    say(name ? `Saved ${name}.` : 'The console has no domain.');
-  };
+  const context = useConsole();
+  const subject = { ...subjectOf(context, host), fields: consoleFields };
+  const form = useEdit(subject, async (changes, present): Promise<undefined> => {
+    const input = { name: present.name ?? '', ...changes, ifVersion: present.settingsVersion };
+    await context.client.run(api.HostSetConsole, { input });
+    context.say(input.name ? `Saved ${input.name}.` : 'The console has no domain.');
+  });
   return (
-    <Ask title="Domain of the console" submit="Save" onSubmit={submit}>
+    <Ask title="Domain of the console" submit="Save" onSubmit={form.submit}>
       {host?.name === location.hostname && <p>You are using this name now. A change may lock this page out.</p>}
-      <Input
-        label="Domain"
-        name="host"
-        autoFocus
-        defaultValue={host?.name}
-        placeholder="None"
-        hint="The console and the API are served under this name. Both still need a key."
-      />
-      <Networks host={host} />
+      <Controls form={form} names={['name']} autoFocus />
+      <Controls form={form} names={['allowFrom']} />
     </Ask>
   );
 }

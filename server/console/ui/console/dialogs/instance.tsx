@@ -3,11 +3,13 @@ import { useCluster, useConsole } from '../context';
 import { moment } from '../format';
 import * as api from '../operations';
 import { Confirm, Effects } from '../parts/confirm';
-import { Ask, Field, numberOf, textOf } from '../parts/dialog';
+import { Ask, Field, textOf } from '../parts/dialog';
 import { Check, Input } from '../parts/resource';
 import { Warnings, warningsDialog } from '../parts/warnings';
 import { ofKinds, useQuery } from '../query';
 import { href } from '../route';
+import { Controls, useEdit } from '../settings/edit';
+import { choice, cores, flag, number, text } from '../settings/setting';
 
 type Instance = NonNullable<api.InstancePageQuery['instance']>;
 
@@ -22,62 +24,36 @@ function UnknownMounts({ of }: { of: Instance }): ReactNode {
   return <Warnings warnings={of.warnings.filter(({ code }) => code === 'MOUNTS_UNKNOWN')} brief />;
 }
 
+const instanceFields = {
+  cpuLimit: cores('CPU cores', '', { required: true }),
+  memLimitMb: number('Memory in MiB', '', { required: true }),
+  restart: choice('Restart policy', restartPolicies),
+  stopGrace: text('Stop grace', 'The default', { hint: 'The time until it is killed, such as 5m.' }),
+  protected: flag('Protect it from termination'),
+  nesting: flag('Let it run Docker, from its next start on'),
+};
+
 export function InstanceSettings({ of }: { of: Instance }): ReactNode {
   const { client, say } = useConsole();
-  const size = of.nextSize ?? of;
-  const submit = async (form: FormData): Promise<undefined> => {
-    const input = {
-      id: of.id,
-      cpuLimit: Math.round(100 * Number(textOf(form, 'cores'))),
-      memLimitMb: numberOf(form, 'memory'),
-      restart: textOf(form, 'restart') as api.RestartWhen,
-      stopGrace: textOf(form, 'grace') || undefined,
-      protected: form.has('protected'),
-      nesting: form.has('nesting'),
-    };
-    await client.run(api.UpdateInstance, { input });
-    say(`The settings of ${of.name} are saved.`);
-  };
+  const { id } = of;
+  const form = useEdit(
+    {
+      of,
+      read: async () => (await client.run(api.InstancePage, { id })).instance,
+      fields: { ...instanceFields, stopGrace: { ...instanceFields.stopGrace, required: Boolean(of.stopGrace) } },
+      valuesOf: (instance) => ({ ...instance, ...instance.nextSize }),
+    },
+    async (changes, present): Promise<undefined> => {
+      await client.run(api.UpdateInstance, { input: { ...changes, id, ifVersion: present.settingsVersion } });
+      say(`The settings of ${of.name} are saved.`);
+    },
+  );
+  const canNest = of.rootVolume && of.userNamespace && of.command.length === 0;
   return (
-    <Ask title={`Settings of ${of.name}`} submit="Save" onSubmit={submit}>
+    <Ask title={`Settings of ${of.name}`} submit="Save" onSubmit={form.submit}>
       <p>A new size applies at the next start.</p>
-      <div className="fields">
-        <Field label="CPU cores">
-          <input
-            name="cores"
-            type="number"
-            min={0.05}
-            step={0.01}
-            required
-            autoFocus
-            defaultValue={size.cpuLimit / 100}
-          />
-        </Field>
-        <Field label="Memory in MiB">
-          <input name="memory" type="number" min={32} required defaultValue={size.memLimitMb} />
-        </Field>
-        <Field label="Restart policy">
-          <select name="restart" defaultValue={of.restart}>
-            {Object.entries(restartPolicies).map(([value, label]) => (
-              <option key={value} value={value}>
-                {label}
-              </option>
-            ))}
-          </select>
-        </Field>
-        <Field label="Stop grace" hint="The time until it is killed, such as 5m.">
-          <input
-            name="grace"
-            required={Boolean(of.stopGrace)}
-            defaultValue={of.stopGrace ?? ''}
-            placeholder="the default"
-          />
-        </Field>
-      </div>
-      <Check label="Protect it from termination" name="protected" defaultChecked={of.protected} />
-      {of.rootVolume && of.userNamespace && of.command.length === 0 && (
-        <Check label="Let it run Docker, from its next start on" name="nesting" defaultChecked={of.nesting} />
-      )}
+      <Controls form={form} names={['cpuLimit', 'memLimitMb', 'restart', 'stopGrace', 'protected']} autoFocus />
+      {canNest && <Controls form={form} names={['nesting']} />}
     </Ask>
   );
 }

@@ -1,10 +1,25 @@
-import { type ReactNode, useState } from 'react';
+import type { ReactNode } from 'react';
 import { useConsole } from '../context';
-import { commandLine, splitWords } from '../format';
 import * as api from '../operations';
-import { Ask, Field, numberOf, textOf } from '../parts/dialog';
-import { Advanced, AppOptions, brief, Check, Input, linesOf, pathOf, splitPath, wordsOf } from '../parts/resource';
+import { Ask } from '../parts/dialog';
+import { Advanced, brief, pathOf, splitPath, useAppOptions } from '../parts/resource';
 import { href } from '../route';
+import type { Values } from '../settings/draft';
+import { Controls, useEdit } from '../settings/edit';
+import * as rows from '../settings/rows';
+import {
+  choice,
+  command,
+  cores,
+  flag,
+  lines,
+  list,
+  map,
+  number,
+  type Setting,
+  text,
+  verbatim,
+} from '../settings/setting';
 
 export type Job = NonNullable<api.JobFactsQuery['job']>;
 
@@ -13,149 +28,84 @@ export const appOf = (job: Job): string => job.app && pathOf({ project: job.proj
 export const mountText = (m: Job['volumes'][number]): string =>
   `${m.name || m.hostPath}:${m.path}${m.readOnly ? ':ro' : ''}`;
 
-function parseMount(text: string): api.VolumeMountInput {
-  const [, source, path, readOnly] = /^([^:]+):(\/[^:]*)(:ro)?$/.exec(text) ?? [];
-  if (!source || !path) throw new Error(`the volume ${text} is not NAME:/PATH or NAME:/PATH:ro`);
-  return { [source.startsWith('/') ? 'hostPath' : 'name']: source, path, readOnly: Boolean(readOnly) };
-}
+// The type makes the compiler refuse a setting of the schema that is missing, which each edit would reset.
+const jobFields: Record<Exclude<keyof api.JobInput, 'project'>, Setting> = {
+  name: text('Name', 'nightly-report', { required: true }),
+  app: choice('App', {}, { hint: 'A run gets its image, environment variables and volumes.' }),
+  image: text('Image', '', { hint: 'For a job without an app.' }),
+  command: command('Command', '', { hint: 'With pipes, variables or several lines, /bin/sh runs it.' }),
+  schedule: text('Schedule', 'On request', { hint: '30 2 * * * is every night at 2:30. Also @daily or @every 10m.' }),
+  timeZone: text('Time zone', 'UTC', { hint: 'Such as Europe/Berlin.' }),
+  env: verbatim('Environment variables', '', {
+    hint: 'One NAME=VALUE per line, as in an env file. A stored NAME alone keeps its value.',
+  }),
+  timeLimit: text('Time limit', '1h'),
+  startWithin: text('Start within', '1h'),
+  retries: number('Retries', '0'),
+  user: text('User'),
+  cpuLimit: cores('CPU limit in cores'),
+  memLimitMb: number('Memory limit in MiB'),
+  secrets: lines('Secrets in /run/secrets', 'None', { hint: 'One name per line.' }),
+  secretEnv: map('Secrets in variables', 'None', { hint: 'One VARIABLE=NAME per line.' }),
+  volumes: list('Volumes', rows.volume, { add: 'Add a volume' }),
+  overlap: flag('Runs may overlap'),
+  userNamespace: flag('Give each run a user namespace'),
+};
 
-function readJob(form: FormData, before?: Job): api.JobInput {
-  const app = splitPath(textOf(form, 'app'));
-  const { name, project = app.project } = before ?? splitPath(textOf(form, 'name'));
-  if (app.name && (project ?? 'main') !== (app.project ?? 'main'))
-    throw new Error('a job and its app must be in the same project');
-  const secrets = wordsOf(form, 'secrets');
-  return {
-    name,
-    project,
-    app: app.name,
-    image: textOf(form, 'image'),
-    command: splitWords(textOf(form, 'command')),
-    user: textOf(form, 'user'),
-    schedule: textOf(form, 'schedule'),
-    timeZone: textOf(form, 'zone'),
-    timeLimit: textOf(form, 'limit') || undefined,
-    startWithin: textOf(form, 'within') || undefined,
-    retries: numberOf(form, 'retries'),
-    overlap: form.has('overlap'),
-    userNamespace: form.has('userNamespace'),
-    cpuLimit: Math.round((numberOf(form, 'cpus') ?? 0) * 100) || Math.min(before?.cpuLimit ?? 0, 0),
-    memLimitMb: numberOf(form, 'memory') ?? Math.min(before?.memLimitMb ?? 0, 0),
-    // An unchanged line keeps the options that the form does not show.
-    volumes: linesOf(form, 'volumes').map(
-      (line) => before?.volumes.find((m) => mountText(m) === line) ?? parseMount(line),
-    ),
-    secrets: secrets.filter((s) => !s.includes('=')),
-    secretEnv: Object.fromEntries(
-      secrets.filter((s) => s.includes('=')).map((s) => s.split(/=(.*)/, 2) as [string, string]),
-    ),
-  };
+const valuesOf = (job: Partial<Job>): Values => ({
+  ...job,
+  app: job.app && appOf(job as Job),
+  env: job.envNames?.join('\n'),
+  timeLimit: brief(job.timeLimit ?? ''),
+  startWithin: brief(job.startWithin ?? ''),
+  cpuLimit: job.cpuLimit || undefined,
+  memLimitMb: job.memLimitMb || undefined,
+});
+
+// inputOf returns all settings of a job except its variables, because the server replaces them as a whole.
+function inputOf(values: Values, project?: string): api.JobInput {
+  const job = Object.fromEntries(Object.keys(jobFields).map((name) => [name, values[name] || undefined]));
+  const app = splitPath((job.app as string | undefined) ?? '');
+  const path = splitPath(job.name as string);
+  project ??= path.project ?? app.project;
+  if (!app.name) return { ...job, name: path.name, project };
+  if ((project ?? 'main') !== (app.project ?? 'main')) throw new Error('a job and its app must be in the same project');
+  return { ...job, name: path.name, project, app: app.name, image: '', volumes: [], secrets: [], secretEnv: {} };
 }
 
 export function JobDialog({ job }: { job?: Job }): ReactNode {
   const { client, say } = useConsole();
-  const [app, setApp] = useState(job ? appOf(job) : '');
-  const submit = async (form: FormData): Promise<undefined> => {
-    const lacking = linesOf(form, 'env').find((line) => job?.envNames.includes(line));
-    if (lacking) throw new Error(`enter the value of ${lacking} again, or delete its line`);
-    const { env, notes } = (await client.run(api.ParseVariables, { text: form.get('env') as string })).parseVariables!;
+  const fields = { ...jobFields, app: { ...jobFields.app, options: { '': 'None', ...useAppOptions() } } };
+  const of: Partial<Job> = job ?? { timeZone: Intl.DateTimeFormat().resolvedOptions().timeZone };
+  const read = job && (async () => (await client.run(api.JobFacts, { name: pathOf(job) })).job);
+  const form = useEdit({ of, read, fields, valuesOf }, async (changes, present): Promise<undefined> => {
+    const values = { ...valuesOf(present), ...changes };
+    const envLines = ((values.env as string | undefined) ?? '').split('\n');
+    const keepEnv = present.envNames?.filter((name) => envLines.includes(name));
+    const typed = envLines.map((line) => (keepEnv?.includes(line) ? '' : line)).join('\n');
+    const { env, notes } = (await client.run(api.ParseVariables, { text: typed })).parseVariables!;
+    const input = { ...inputOf(values, present.project), env };
     const { createJob } = await client.run(api.JobSave, {
-      input: { job: { ...readJob(form, job), env }, replace: Boolean(job) },
+      input: { job: input, replace: true, keepEnv, ifVersion: present.settingsVersion ?? 'none' },
     });
     const name = pathOf(createJob!.job!);
     say([`Saved ${name}.`, ...notes].join(' '));
     if (!job) location.assign(href('jobs', name));
-  };
+  });
+  const hasApp = form.draft.app !== '';
   return (
-    <Ask title={job ? `Edit ${pathOf(job)}` : 'Create a job'} submit={job ? 'Save' : 'Create'} onSubmit={submit}>
+    <Ask title={job ? `Edit ${pathOf(job)}` : 'Create a job'} submit={job ? 'Save' : 'Create'} onSubmit={form.submit}>
       {job?.applied && <p>This job is part of a Compose file. Change it there too.</p>}
-      {!job && <Input label="Name" name="name" required autoFocus placeholder="nightly-report" />}
-      <div className="fields">
-        <Field label="App" hint="A run gets its image, environment variables and volumes.">
-          <select name="app" value={app} onChange={(e) => setApp(e.target.value)}>
-            <option value="">None</option>
-            <AppOptions />
-          </select>
-        </Field>
-        {!app && (
-          <Input label="Image" name="image" required defaultValue={job?.image} hint="For a job without an app." />
-        )}
-      </div>
-      <Field label="Command" hint="For pipes and variables, use sh -c '…'.">
-        <textarea name="command" rows={2} spellCheck={false} defaultValue={commandLine(job?.command ?? [])} />
-      </Field>
-      <div className="fields">
-        <Input
-          label="Schedule"
-          name="schedule"
-          defaultValue={job?.schedule}
-          placeholder="On request"
-          hint="30 2 * * * is every night at 2:30. Also @daily or @every 10m."
-        />
-        <Input
-          label="Time zone"
-          name="zone"
-          defaultValue={job?.timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone}
-          hint="Such as Europe/Berlin."
-        />
-      </div>
-      <RareSettings job={job} alone={!app} />
+      {!job && <Controls form={form} names={['name']} autoFocus />}
+      <Controls form={form} names={hasApp ? ['app'] : ['app', 'image']} />
+      <Controls form={form} names={['command']} />
+      <Controls form={form} names={['schedule', 'timeZone']} />
+      <Advanced>
+        <Controls form={form} names={['env']} />
+        <Controls form={form} names={['timeLimit', 'startWithin', 'retries', 'user', 'cpuLimit', 'memLimitMb']} />
+        {!hasApp && <Controls form={form} names={['secrets', 'secretEnv', 'volumes']} />}
+        <Controls form={form} names={['overlap', 'userNamespace']} />
+      </Advanced>
     </Ask>
-  );
-}
-
-function RareSettings({ job, alone }: { job?: Job; alone: boolean }): ReactNode {
-  const hasEnv = Boolean(job?.envNames.length);
-  const secrets = [...(job?.secrets ?? []), ...Object.entries(job?.secretEnv ?? {}).map((pair) => pair.join('='))];
-  return (
-    <Advanced open={hasEnv}>
-      <Field
-        label="Environment variables"
-        hint={`One NAME=VALUE a line, as in an env file.${hasEnv ? ' Values cannot be read back, so enter them again.' : ''}`}
-      >
-        <textarea name="env" rows={2} spellCheck={false} defaultValue={job?.envNames.join('\n')} />
-      </Field>
-      <div className="fields">
-        <Input label="Time limit" name="limit" defaultValue={job && brief(job.timeLimit)} placeholder="1h" />
-        <Input label="Start within" name="within" defaultValue={job && brief(job.startWithin)} placeholder="1h" />
-        <Input label="Retries" name="retries" type="number" min={0} max={10} defaultValue={job?.retries ?? 0} />
-        <Input label="User" name="user" defaultValue={job?.user} />
-        <Input
-          label="CPU limit in cores"
-          name="cpus"
-          type="number"
-          min={0}
-          step={0.01}
-          defaultValue={job && job.cpuLimit > 0 ? job.cpuLimit / 100 : ''}
-        />
-        <Input
-          label="Memory limit in MiB"
-          name="memory"
-          type="number"
-          min={0}
-          defaultValue={job && job.memLimitMb > 0 ? job.memLimitMb : ''}
-        />
-      </div>
-      {alone && (
-        <>
-          <Field label="Volumes" hint="One NAME:/PATH a line.">
-            <textarea
-              name="volumes"
-              rows={2}
-              spellCheck={false}
-              defaultValue={job?.volumes.map(mountText).join('\n')}
-            />
-          </Field>
-          <Input
-            label="Secrets"
-            name="secrets"
-            defaultValue={secrets.join(', ')}
-            hint="NAME for a file in /run/secrets, or VARIABLE=NAME."
-          />
-        </>
-      )}
-      <Check label="Runs may overlap" name="overlap" defaultChecked={job?.overlap} />
-      <Check label="Give each run a user namespace" name="userNamespace" defaultChecked={job?.userNamespace} />
-    </Advanced>
   );
 }

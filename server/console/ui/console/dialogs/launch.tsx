@@ -1,7 +1,7 @@
 import { Plus } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { useConsole } from '../context';
-import { splitWords, word } from '../format';
+import { parseCommand, word } from '../format';
 import { type InstanceType, LaunchImages, LaunchInstance } from '../operations';
 import { Opens, whilePulling } from '../parts/action';
 import { Ask, Field, textOf } from '../parts/dialog';
@@ -37,7 +37,7 @@ export function LaunchDialog(): ReactNode {
       name: textOf(form, 'name'),
       image: textOf(form, 'image'),
       type: textOf(form, 'type') as InstanceType,
-      command: textOf(form, 'command') ? splitWords(textOf(form, 'command')) : undefined,
+      command: textOf(form, 'command') ? parseCommand(textOf(form, 'command')) : undefined,
       sshKeys: textOf(form, 'keys').split('\n').filter(Boolean),
       userData: textOf(form, 'userData'),
       userNamespace: chosen.userNamespace,

@@ -1,51 +1,60 @@
-import type { ReactNode } from 'react';
+import { type ReactNode, useState } from 'react';
 import { useCluster, useConsole } from '../context';
 import { counted, some } from '../format';
 import * as api from '../operations';
-import { Ask, textOf } from '../parts/dialog';
-import { Input } from '../parts/resource';
-import { Time } from '../parts/time';
+import { Ask } from '../parts/dialog';
 import type { Service } from '../service/draft';
+import type { Values } from '../settings/draft';
+import { Controls, useEdit } from '../settings/edit';
+import { text } from '../settings/setting';
 
-const termsOf = (form: FormData): api.SetMaintenanceInput => ({
-  reason: textOf(form, 'reason'),
-  duration: textOf(form, 'duration') || undefined,
-});
+const fields = {
+  reason: text('Reason'),
+  duration: text('Ends after', 'Never', { hint: 'Such as 30m. Empty: when you end it.' }),
+};
 
-function Terms({ reason, isOpenEnded }: { reason?: string; isOpenEnded?: boolean }): ReactNode {
-  return (
-    <div className="fields">
-      <Input label="Reason" name="reason" autoFocus defaultValue={reason} />
-      <Input
-        label="Ends after"
-        name="duration"
-        defaultValue={isOpenEnded ? '' : '1h'}
-        placeholder="Never"
-        hint="Such as 30m. Empty: when you end it."
-      />
-    </div>
-  );
+const newTerms = { reason: '', duration: '1h' };
+
+// termsOf returns the reason of a service's maintenance, and the time from `now` to its end.
+function termsOf({ maintenance }: Service, now: number): typeof newTerms {
+  if (!maintenance) return newTerms;
+  if (!maintenance.until) return { reason: maintenance.reason, duration: '' };
+  const minutes = Math.ceil((Date.parse(maintenance.until) - now) / 60_000);
+  return {
+    reason: maintenance.reason,
+    duration: `${Math.floor(minutes / 60)}h${minutes % 60}m`.replace(/^0h|(?<=h)0m$/, ''),
+  };
+}
+
+function inputOf(terms: typeof newTerms, changes: Values): api.SetMaintenanceInput {
+  const { reason, duration } = { ...terms, ...changes };
+  return { reason, duration: duration || undefined };
 }
 
 export function MaintenanceDialog({ of }: { of: Service }): ReactNode {
-  const { client, say } = useConsole();
-  const { maintenance } = of;
-  const submit = async (form: FormData): Promise<undefined> => {
-    await client.run(api.SetMaintenance, { input: { serviceId: of.id, ...termsOf(form) } });
-    say(`Service ${of.name} is in maintenance.`);
+  const { client, say, present: cluster } = useConsole();
+  const [openedAt] = useState(() => cluster.now());
+  const read = async (): Promise<Service | null | undefined> => {
+    const { service } = await client.run(api.ServicePage, { id: of.id });
+    const hasEnded = of.maintenance && !service?.maintenance;
+    return hasEnded ? null : service;
   };
+  const valuesOf = (service: Service): typeof newTerms => termsOf(service, openedAt);
+  const form = useEdit({ of, read, fields, valuesOf }, async (changes, present): Promise<undefined> => {
+    const terms = inputOf(valuesOf(present), changes);
+    const keepsEnd = present.maintenance && !('duration' in changes);
+    const input = keepsEnd ? { reason: terms.reason, keepEnd: true } : terms;
+    await client.run(api.SetMaintenance, { input: { ...input, serviceId: of.id, ifVersion: present.settingsVersion } });
+    say(`Service ${of.name} is in maintenance.`);
+  });
+  const submit = of.maintenance ? 'Save' : 'Start maintenance';
   return (
-    <Ask title={`Maintenance of ${of.name}`} submit={maintenance ? 'Save' : 'Start maintenance'} onSubmit={submit}>
+    <Ask title={`Maintenance of ${of.name}`} submit={submit} onSubmit={form.submit}>
       <p>
         It leaves the discovery feed and raises no alert. Its checks continue, and the time does not count as downtime.
         {!of.address && ' Its domains and forwarded ports keep serving.'}
       </p>
-      {maintenance?.until && (
-        <p>
-          This replaces the maintenance that ends at <Time at={maintenance.until} />.
-        </p>
-      )}
-      <Terms reason={maintenance?.reason} isOpenEnded={Boolean(maintenance && !maintenance.until)} />
+      <Controls form={form} names={Object.keys(fields)} autoFocus />
     </Ask>
   );
 }
@@ -60,10 +69,11 @@ export function NodeMaintenanceDialog({ id }: { id: string }): ReactNode {
   const replicas = names.length < here.length && (
     <p>Replicas of apps stay in service. To move them to other nodes, drain this one.</p>
   );
-  const submit = async (form: FormData): Promise<undefined> => {
-    const { setMaintenance } = await client.run(api.SetMaintenance, { input: { nodeId: id, ...termsOf(form) } });
+  const form = useEdit({ of: newTerms, fields }, async (changes): Promise<undefined> => {
+    const input = { ...inputOf(newTerms, changes), nodeId: id };
+    const { setMaintenance } = await client.run(api.SetMaintenance, { input });
     say(`The maintenance of ${id} applies to ${counted(setMaintenance?.services?.length ?? 0, 'service')}.`);
-  };
+  });
   if (names.length === 0) {
     return (
       <Ask title={title}>
@@ -73,13 +83,13 @@ export function NodeMaintenanceDialog({ id }: { id: string }): ReactNode {
     );
   }
   return (
-    <Ask title={title} submit="Start maintenance" onSubmit={submit}>
+    <Ask title={title} submit="Start maintenance" onSubmit={form.submit}>
       <p>
         Its services leave the discovery feed and raise no alerts: <bdi>{some(names)}</bdi>. They keep running, and so
         do their domains and forwarded ports.
       </p>
       {replicas}
-      <Terms />
+      <Controls form={form} names={Object.keys(fields)} autoFocus />
     </Ask>
   );
 }

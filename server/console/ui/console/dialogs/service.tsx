@@ -10,6 +10,7 @@ import { expandAddress } from '../service/address';
 import {
   type Draft,
   draftOf,
+  fieldsOf,
   kindsOf,
   listOf,
   type lists,
@@ -21,7 +22,8 @@ import {
   withKind,
 } from '../service/draft';
 import { textSettings } from '../service/settings';
-import { AddRow, Rows } from '../settings/controls';
+import { List } from '../settings/controls';
+import { useDraft } from '../settings/edit';
 
 export function RegisterButton({ look }: { look?: 'primary' }): ReactNode {
   return (
@@ -86,17 +88,18 @@ export function RegisterDialog({ instanceId, publishes }: { instanceId?: string;
 
 export function EditServiceDialog({ of }: { of: Service }): ReactNode {
   const { client, say } = useConsole();
-  const [draft, setDraft] = useState(() => draftOf(of));
-  const submit = async (): Promise<undefined> => {
-    await client.run(api.UpdateService, { input: updateOf(of, expandAddress(draft)) });
+  const read = async (): Promise<Service | null | undefined> =>
+    (await client.run(api.ServicePage, { id: of.id })).service;
+  const form = useDraft({ of, read, fields: fieldsOf(of) }, draftOf, async (draft, present): Promise<undefined> => {
+    await client.run(api.UpdateService, { input: updateOf(present, expandAddress(draft)) });
     say(`The settings of ${of.name} are saved.`);
-  };
+  });
   return (
-    <Ask title={`Edit ${of.name}`} submit="Save" large onSubmit={submit}>
+    <Ask title={`Edit ${of.name}`} submit="Save" large onSubmit={form.submit}>
       <div className="fields">
-        <Endpoint draft={draft} setDraft={setDraft} />
+        <Endpoint {...form} />
       </div>
-      <Settings draft={draft} setDraft={setDraft} />
+      <Settings {...form} />
     </Ask>
   );
 }
@@ -205,26 +208,9 @@ function Endpoint(form: Form): ReactNode {
   );
 }
 
-function List({ draft, setDraft, name, omit }: Form & { name: keyof typeof lists; omit?: string }): ReactNode {
-  const setting = listOf(name, draft);
-  const list = {
-    name,
-    setting,
-    rows: draft[name],
-    onChange: (rows: Draft[typeof name]) => setDraft({ ...draft, [name]: rows }),
-  };
-  return (
-    <section className="settings service-list">
-      <div className="card-head">
-        <div>
-          <h3>{setting.label}</h3>
-          {setting.hint && <small className="muted">{setting.hint}</small>}
-        </div>
-        <AddRow {...list} />
-      </div>
-      <Rows {...list} omit={omit} />
-    </section>
-  );
+function ServiceList({ draft, setDraft, name, omit }: Form & { name: keyof typeof lists; omit?: string }): ReactNode {
+  const onChange = (rows: Draft[typeof name]): void => setDraft({ ...draft, [name]: rows });
+  return <List name={name} setting={listOf(name, draft)} rows={draft[name]} onChange={onChange} omit={omit} />;
 }
 
 function Settings({ omit, ...form }: Form & { omit?: string }): ReactNode {
@@ -233,9 +219,9 @@ function Settings({ omit, ...form }: Form & { omit?: string }): ReactNode {
   const isExternal = !draft.instanceId;
   return (
     <>
-      {!isExternal && <List {...form} name="ports" />}
-      <List {...form} name="checks" omit={omit} />
-      <List {...form} name="entries" />
+      {!isExternal && <ServiceList {...form} name="ports" />}
+      <ServiceList {...form} name="checks" omit={omit} />
+      <ServiceList {...form} name="entries" />
       {isExternal && draft.entries.length === 0 && (
         <Check
           label="Publish it under its name, if it has an IP address and a port"

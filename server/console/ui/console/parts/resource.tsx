@@ -5,7 +5,7 @@ import type { Severity } from '../operations';
 import { href } from '../route';
 import '../styles/resources.css';
 import { Empty } from './card';
-import { Field, textOf } from './dialog';
+import { Field } from './dialog';
 import { Page } from './page';
 import { Name } from './state';
 
@@ -23,13 +23,6 @@ export function splitPath(path: string): { project?: string; name: string } {
 
 // brief drops the zeros at the end of a duration of the API: 1h0m0s becomes 1h.
 export const brief = (duration: string): string => duration.replace(/m0s$/, 'm').replace(/h0m$/, 'h');
-
-export const wordsOf = (form: FormData, name: string): string[] =>
-  textOf(form, name)
-    .split(/[\s,]+/)
-    .filter(Boolean);
-
-export const linesOf = (form: FormData, name: string): string[] => textOf(form, name).split(/\r?\n/).filter(Boolean);
 
 // PresentOnly replaces a page that the server cannot answer for the past.
 export function PresentOnly({ title, children }: { title: string; children: ReactNode }): ReactNode {
@@ -125,14 +118,13 @@ export function AppLinks({ names }: { names: string[] }): ReactNode {
   );
 }
 
-export function AppOptions({ project }: { project?: string }): ReactNode {
+// useAppOptions returns the apps of a project, or all apps, as the options of a choice.
+export function useAppOptions(project?: string): Record<string, string> {
   const names = useCluster()
     .all('APP')
-    .map((app) => app.name);
-  return names
-    .filter((name) => !project || project === (splitPath(name).project ?? 'main'))
-    .sort()
-    .map((name) => <option key={name}>{name}</option>);
+    .map((app) => app.name)
+    .filter((name) => !project || project === (splitPath(name).project ?? 'main'));
+  return Object.fromEntries(names.sort().map((name) => [name, name]));
 }
 
 const pageSize = 50;

@@ -2,7 +2,7 @@ import { SquareTerminal } from 'lucide-react';
 import { type ReactNode, useRef, useState } from 'react';
 import { messageOf } from '../../session';
 import { useConsole, useMay } from '../context';
-import { splitWords } from '../format';
+import { parseCommand } from '../format';
 import '../styles/log.css';
 import { WhoCan } from './action';
 import { Empty } from './card';
@@ -27,7 +27,7 @@ export function Terminal({ instance, services }: Props): ReactNode {
       const service = textOf(form, 'replica') || services?.[0]?.id;
       if (!instance && !service) throw new Error('The app has no replica in which to open a terminal.');
       const request = {
-        command: splitWords(textOf(form, 'command')),
+        command: parseCommand(textOf(form, 'command')),
         user: textOf(form, 'user'),
         tools: form.has('tools'),
       };

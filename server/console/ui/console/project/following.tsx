@@ -5,13 +5,15 @@ import { some } from '../format';
 import * as api from '../operations';
 import { Action, Opens } from '../parts/action';
 import { Card } from '../parts/card';
-import { Ask, textOf } from '../parts/dialog';
+import { Ask } from '../parts/dialog';
 import { Trouble } from '../parts/page';
-import { Buttons, Check, Input, None, Note } from '../parts/resource';
+import { Buttons, None, Note } from '../parts/resource';
 import { State, type Verdict } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago } from '../parts/time';
 import { ofKinds, useQuery } from '../query';
+import { Controls, useEdit } from '../settings/edit';
+import { flag, text } from '../settings/setting';
 import { RehearsalLink, results } from './rehearsal';
 
 type Followed = NonNullable<api.FollowedTagsQuery['projectFollowing']>;
@@ -159,40 +161,34 @@ function TagUpdates({ name, of: { updates, tags, status } }: { name: string; of:
   );
 }
 
+const followFields = {
+  schedule: text('Schedule', '', { required: true, hint: '0 4 * * * is every night at 4:00.' }),
+  timeZone: text('Time zone', 'UTC', { hint: 'Such as Europe/Berlin.' }),
+  apply: flag('Apply updates that pass'),
+};
+
 function FollowDialog({ name, before }: { name: string; before?: Followed }): ReactNode {
   const { client } = useConsole();
-  const submit = async (form: FormData): Promise<undefined> => {
-    const input = {
-      name,
-      schedule: textOf(form, 'schedule'),
-      timeZone: textOf(form, 'zone'),
-      apply: form.has('apply'),
-    };
-    await client.run(api.FollowProject, { input });
+  const of = before ?? {
+    schedule: '0 4 * * *',
+    timeZone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+    apply: false,
   };
+  const read = async (): Promise<Followed | undefined> => {
+    const { projectFollowing } = await client.run(api.FollowedTags, { name });
+    return projectFollowing?.schedule ? projectFollowing : undefined;
+  };
+  const subject = { of, read: before && read, fields: followFields };
+  const form = useEdit(subject, async (changes, { schedule, timeZone, apply }): Promise<undefined> => {
+    await client.run(api.FollowProject, { input: { name, schedule, timeZone, apply, ...changes } });
+  });
   return (
-    <Ask title={`Automatic updates of ${name}`} submit="Save" onSubmit={submit}>
+    <Ask title={`Automatic updates of ${name}`} submit="Save" onSubmit={form.submit}>
       <p>
         When a tag has moved, the server rehearses the update and sends the result to the alert targets. It does so with
         the rights of your key.
       </p>
-      <div className="fields">
-        <Input
-          label="Schedule"
-          name="schedule"
-          required
-          autoFocus
-          defaultValue={before?.schedule ?? '0 4 * * *'}
-          hint="0 4 * * * is every night at 4:00."
-        />
-        <Input
-          label="Time zone"
-          name="zone"
-          defaultValue={before?.timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone}
-          hint="Such as Europe/Berlin."
-        />
-      </div>
-      <Check label="Apply updates that pass" name="apply" defaultChecked={before?.apply} />
+      <Controls form={form} names={Object.keys(followFields)} autoFocus />
     </Ask>
   );
 }

@@ -1,9 +1,10 @@
 // The form of a registered service, and the inputs that it becomes.
+import { millisecondsOf } from '../format';
 import type * as api from '../operations';
 import { makeRow, type Row, same, type Values } from '../settings/draft';
 import { parseRow } from '../settings/input';
 import * as rows from '../settings/rows';
-import { choice, list, type Setting } from '../settings/setting';
+import { choice, list, type Setting, text } from '../settings/setting';
 import { describeMistake, type Target } from './address';
 import { mapSettings, type SettingName } from './settings';
 
@@ -22,7 +23,7 @@ const likeService = (field: Setting): Setting => ({ ...field, placeholder: 'Same
 const remoteKinds = { HTTP: 'HTTP request', TCP: 'TCP connection', GRPC: 'gRPC health check', TTL: 'Reported (TTL)' };
 
 const listOfChecks = (fields: Record<string, Setting>): Setting =>
-  list('Health checks', fields, { add: 'Add a check', initial: { name: 'http', kind: 'HTTP' } });
+  list('Health checks', fields, { identity: 'name', add: 'Add a check', initial: { name: 'http', kind: 'HTTP' } });
 
 const checkFields = {
   ...rows.check,
@@ -75,6 +76,14 @@ export const lists = {
   ),
 };
 
+// fieldsOf describes the fields of a service's form, as far as a merge of two edits needs that.
+export const fieldsOf = (service: Service): Record<string, Setting> => ({
+  ...mapSettings(({ label }) => text(label)),
+  ...lists,
+  checks: listOf('checks', service),
+  nodeId: text('Node'),
+});
+
 const firstCheck = (kind: string): Row => ({ key: 'first', cells: { name: 'health', kind } });
 
 export const newDraft = (instanceId = '', publishes = false): Draft => ({
@@ -111,7 +120,10 @@ export function withInstance(draft: Draft, instanceId: string): Draft {
   return { ...draft, instanceId, checks };
 }
 
-// checkRow leaves out a default timeout, so that it follows a shorter interval.
+const hasDefaultTimeout = ({ timeout, interval }: Service['checks'][number]): boolean =>
+  millisecondsOf(timeout) === Math.min(millisecondsOf(rows.check.timeout.placeholder!), millisecondsOf(interval));
+
+// checkRow leaves out a default timeout, so that it follows the interval.
 const checkRow = (check: Service['checks'][number], service: Service): Row =>
   makeRow(listOf('checks', service), {
     ...check,
@@ -119,7 +131,7 @@ const checkRow = (check: Service['checks'][number], service: Service): Row =>
     status: check.status || undefined,
     minBytes: check.minBytes || undefined,
     certDays: check.certDays || undefined,
-    timeout: check.timeout === rows.check.timeout.placeholder ? undefined : check.timeout,
+    timeout: hasDefaultTimeout(check) ? undefined : check.timeout,
   });
 
 // portRows leaves out assigned ports, which the server keeps, and a target that follows the port of the service.
@@ -174,11 +186,11 @@ export const registrationOf = (draft: Draft): api.RegisterServiceInput => ({
   port: Number(draft.port),
 });
 
-// updateOf returns only what the user has changed, so that it keeps what others have changed meanwhile.
+// updateOf returns only the settings in which a draft differs from a service.
 export function updateOf(service: Service, draft: Draft): api.UpdateServiceInput {
   const before = settingsOf(draftOf(service));
   const after = settingsOf(draft);
   const changed = Object.entries(after).filter(([name, value]) => !same(value, before[name]));
   const resetEntries = !after.registerWhenStable && !service.hasDefaultEntries;
-  return { ...Object.fromEntries(changed), id: service.id, resetEntries };
+  return { ...Object.fromEntries(changed), id: service.id, resetEntries, ifVersion: service.settingsVersion };
 }

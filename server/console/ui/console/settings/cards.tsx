@@ -3,6 +3,7 @@ import { Card } from '../parts/card';
 import { type Name, settings } from './catalog';
 import { AddRow, Control, ReadOnly, Rows } from './controls';
 import { type Draft, type Drafts, type Edit, type Edits, formatValue, rowsOf, type Values } from './draft';
+import { describeDraft } from './merge';
 import { flag } from './setting';
 
 export interface Form {
@@ -26,13 +27,10 @@ function bindDraft({ form, name }: Props): [Draft, (to: Draft) => void] {
 function Conflict({ form, name }: Props): ReactNode {
   const [edit, now] = [form.edits[name], form.stored[name]];
   if (!edit?.conflict) return null;
-  const theirs = Array.isArray(now)
-    ? now.map((row) => Object.values(row.cells).filter(Boolean).join(' ')).join('; ')
-    : now;
   return (
     <div className="row settings-conflict" role="alert">
       <span>
-        Somebody else has changed this to: <bdi>{now === null ? 'none' : theirs || 'the default'}</bdi>
+        Somebody else has changed this to: <bdi>{describeDraft(now)}</bdi>
       </span>
       <button type="button" className="small" onClick={() => form.setEdit(name)}>
         Use theirs

@@ -17,6 +17,8 @@ interface ControlProps {
   placeholder?: string;
   fixed?: boolean;
   invalid?: boolean;
+  required?: boolean;
+  autoFocus?: boolean;
 }
 
 const largestFile = 8 * 2 ** 20;
@@ -74,6 +76,8 @@ export function Control(props: ControlProps): ReactNode {
     value,
     'aria-describedby': hint && `${id}-hint`,
     'aria-invalid': props.invalid,
+    required: props.required,
+    autoFocus: props.autoFocus,
     onChange: (e: { target: { value: string } }) => onChange(e.target.value),
   };
   const typed = {
@@ -95,7 +99,9 @@ export function Control(props: ControlProps): ReactNode {
             </option>
           ))}
         </select>
-      ) : kind === 'text' || kind === 'number' || kind === 'limit' ? (
+      ) : kind === 'password' ? (
+        <input {...typed} type="password" autoComplete="new-password" />
+      ) : ['text', 'number', 'limit', 'cores'].includes(kind) ? (
         <input {...typed} inputMode={kind === 'number' ? 'numeric' : undefined} />
       ) : (
         <textarea {...typed} rows={Math.min(value.split('\n').length, 12)} />
@@ -119,7 +125,7 @@ interface RowProps {
 
 // namesRow reports whether the text of a cell can serve as the name of its row.
 const namesRow = (cell: string, { kind, rare }: Setting): boolean =>
-  cell !== 'kind' && kind !== 'content' && kind !== 'file' && !rare;
+  cell !== 'kind' && !['content', 'file', 'password'].includes(kind) && !rare;
 
 function RowEditor({ name, setting, row, onChange, omit }: RowProps): ReactNode {
   const readOnly = use(ReadOnly);
@@ -141,7 +147,7 @@ function RowEditor({ name, setting, row, onChange, omit }: RowProps): ReactNode 
       name={`${name}.${cell}`}
       setting={field}
       value={cells[cell] ?? ''}
-      placeholder={stored && field.kind === 'content' ? hidden : ''}
+      placeholder={stored && ['content', 'password'].includes(field.kind) ? hidden : ''}
       fixed={stored && field.fixed}
       onChange={(value) => onChange({ ...row, cells: { ...cells, [cell]: value } })}
     />
@@ -241,5 +247,21 @@ export function AddRow({ name, setting, rows, onChange }: ListProps): ReactNode 
       <Plus />
       {setting.add}
     </button>
+  );
+}
+
+// List edits a list in a dialog.
+export function List(list: ListProps): ReactNode {
+  return (
+    <section className="settings dialog-list">
+      <div className="card-head">
+        <div>
+          <h3>{list.setting.label}</h3>
+          {list.setting.hint && <small className="muted">{list.setting.hint}</small>}
+        </div>
+        <AddRow {...list} />
+      </div>
+      <Rows {...list} />
+    </section>
   );
 }

@@ -1,6 +1,6 @@
 // Settings as the form holds them, and the edits that the user has made to them.
-import { commandLine } from '../format';
-import type { AppSettingsQuery, CheckHeaderInput } from '../operations';
+import { commandLine, inCores } from '../format';
+import type { AppSettingsQuery, CheckHeaderInput, HostSettingsFragment } from '../operations';
 import { type Name, names, settings } from './catalog';
 import type { Setting } from './setting';
 
@@ -15,6 +15,7 @@ export interface Row {
 
 // Draft is the text of a field, or the rows of a list. Either is empty for the default; null is an empty list.
 export type Draft = string | Row[] | null;
+export type Fields = Record<string, Draft>;
 export type Drafts = Record<Name, Draft>;
 
 export interface Edit {
@@ -47,6 +48,8 @@ export function formatValue(setting: Setting, value: unknown): string {
   switch (setting.kind) {
     case 'command':
       return commandLine(value as string[]);
+    case 'cores':
+      return String(inCores(value as number));
     case 'lines':
       return (value as string[]).join('\n');
     case 'headers':
@@ -67,11 +70,20 @@ export function makeRow({ fields }: Setting, stored: Values): Row {
   return { cells: Object.fromEntries(cells), stored, key: JSON.stringify(stored) };
 }
 
-function makeDraft(setting: Setting, value: unknown): Draft {
+export function makeDraft(setting: Setting, value: unknown): Draft {
   if (setting.none && same(value, [])) return null;
   if (!setting.fields) return formatValue(setting, value);
   return ([value ?? []].flat() as Values[]).map((stored) => makeRow(setting, stored));
 }
+
+// valuesOfHost returns the settings of a domain under the names of its input, without the defaults of numbers.
+export const valuesOfHost = (host: HostSettingsFragment): Values => ({
+  ...host,
+  host: host.name + host.path,
+  port: host.port || undefined,
+  rateBurst: host.rateBurst || undefined,
+  requestGrace: host.requestGrace === '0s' ? undefined : host.requestGrace,
+});
 
 // makeDrafts returns the form of an app without edits. stored is undefined for a new app.
 export function makeDrafts(stored?: Stored): Drafts {
@@ -80,35 +92,9 @@ export function makeDrafts(stored?: Stored): Drafts {
     values.ports = [{ ...values.publish, target: stored?.effective.port }];
   }
   values.variables = stored?.envNames.map((name) => ({ name }));
-  values.hosts = stored?.hosts.map(({ name, path, users, port, rateBurst, requestGrace, ...others }) => ({
-    ...others,
-    host: name + path,
-    port: port || undefined,
-    rateBurst: rateBurst || undefined,
-    requestGrace: requestGrace === '0s' ? undefined : requestGrace,
-    logins: users.map((user) => `${user}:${hidden}`),
+  values.hosts = stored?.hosts.map((host) => ({
+    ...valuesOfHost(host),
+    logins: host.users.map((user) => `${user}:${hidden}`),
   }));
   return Object.fromEntries(names.map((name) => [name, makeDraft(settings[name], values[name])])) as Drafts;
-}
-
-// rebaseEdit applies an edit to what is stored now. Edits of different rows of a list do not conflict.
-function rebaseEdit(setting: Setting, { from, to }: Edit, now: Draft): Edit {
-  if (same(from, now)) return { from: now, to };
-  const conflict = { from, to, conflict: true };
-  if (setting.kind !== 'list' || [from, to, now].includes(null)) return conflict;
-  const find = (draft: Draft, row: Row): Row | undefined => rowsOf(draft).find((other) => other.key === row.key);
-  if (rowsOf(from).some((row) => !find(now, row) && !same(row, find(to, row)))) return conflict;
-  const kept = rowsOf(now).flatMap((row) => find(to, row) ?? (find(from, row) ? [] : row));
-  return { from: now, to: [...kept, ...rowsOf(to).filter((row) => !find(from, row) && !find(now, row))] };
-}
-
-// rebaseEdits applies edits to what is stored now, and omits those that change nothing.
-export function rebaseEdits(edits: Edits, now: Drafts): Edits {
-  const rebased: Edits = {};
-  for (const name of names) {
-    const edit = edits[name];
-    if (!edit || same(edit.from, edit.to) || same(edit.to, now[name])) continue;
-    rebased[name] = rebaseEdit(settings[name], edit, now[name]);
-  }
-  return rebased;
 }

@@ -11,9 +11,10 @@ import '../styles/settings.css';
 import { type Form, SettingsCard } from './cards';
 import { type Name, names, settings } from './catalog';
 import { focusControl, ReadOnly } from './controls';
-import { type Edits, flatten, makeDrafts, rebaseEdits, type Stored } from './draft';
+import { type Edits, flatten, makeDrafts, type Stored } from './draft';
 import { type Group, groups, groupsOfNewApp, namesIn } from './groups';
 import { buildRequest, Invalid } from './input';
+import { rebaseEdits } from './merge';
 
 // Edits outlast a visit to another page, but not the session. They can have secrets, so they are only in memory.
 const unsent = new WeakMap<Client, Record<string, Edits>>();

@@ -1,13 +1,14 @@
 // Turns edits into an input of deployApp that has nothing but them.
 import { messageOf } from '../../session';
 import type { Client } from '../client';
-import { splitWords } from '../format';
-import { type CheckHeaderInput, type DeployAppInput, ParseVariables } from '../operations';
+import { parseCommand } from '../format';
+import { type CheckHeaderInput, type DeployAppInput, type HostInput, ParseVariables } from '../operations';
 import { type Name, names, runtimeSettings, settings } from './catalog';
 import {
   type Draft,
   type Edit,
   type Edits,
+  type Fields,
   hidden,
   makeRow,
   type Row,
@@ -56,13 +57,17 @@ function parseValue({ kind, label, required }: Setting, typed: string): unknown 
       if (kind === 'limit' && /^(none|-1)$/i.test(text)) return -1;
       if (/^\d{1,9}$/.test(text)) return Number(text);
       throw new Error(`“${text}” is not a whole number${kind === 'limit' ? ' or none' : ''}`);
+    case 'cores':
+      if (Number(text) > 0) return Math.round(100 * Number(text));
+      throw new Error(`“${text}” is not a number of cores, such as 0.5`);
     case 'flag':
     case 'choice':
       return text === 'true' || text === 'false' ? text === 'true' : text;
     case 'verbatim':
+    case 'password':
       return typed;
     case 'command':
-      return splitWords(text);
+      return parseCommand(text);
     case 'lines':
       return linesOf(text).map((line) => line.trim());
     case 'headers':
@@ -114,24 +119,37 @@ function removedKeys({ from, to }: Edit, cell: string): string[] {
   return keysOf(from).filter((key) => !keysOf(to).includes(key));
 }
 
-// An absent field of a host keeps its value, so an emptied one is sent with its default.
-const hostDefaults: Values = { number: 0, text: '', lines: [], flag: false, choice: 'HTTP' };
+const emptyValues: Values = { number: 0, cores: 0, flag: false, command: [], lines: [], map: {} };
 
-function changedHosts({ from, to }: Edit): Values[] {
+// changesOf returns the values of the fields in which a form differs from what it began with. The server keeps a field
+// that is absent, so an emptied field gets an empty value.
+export function changesOf(fields: Record<string, Setting>, before: Fields | undefined, after: Fields): Values {
+  const changes: Values = {};
+  for (const [name, field] of Object.entries(fields)) {
+    const draft = after[name] ?? '';
+    if (same(draft, before?.[name] ?? '')) continue;
+    changes[name] = Array.isArray(draft)
+      ? draft.map((row) => parseRow(field, row))
+      : (parseValue(field, draft) ?? emptyValues[field.kind] ?? '');
+  }
+  return changes;
+}
+
+// hostInput completes the changes of a domain with the defaults that are not empty texts.
+export const hostInput = (host: string, changes: Values): HostInput => ({
+  ...changes,
+  ...(changes.protocol === '' && { protocol: 'HTTP' }),
+  ...(changes.requestGrace === '' && { requestGrace: '0s' }),
+  host,
+});
+
+function changedHosts({ from, to }: Edit): HostInput[] {
   return rowsOf(to).flatMap(({ cells }) => {
-    const host = cells.host?.trim();
+    const host = cells.host?.trim() ?? '';
     const before = rowsOf(from).find((row) => row.cells.host === host)?.cells;
     if (same(before, cells)) return [];
-    if (cells.logins !== before?.logins && cells.logins?.includes(hidden)) {
-      throw new Error(`type all passwords of ${host} again, because stored ones cannot be read`);
-    }
-    const values: Values = { host };
-    for (const [name, field] of Object.entries(settings.hosts.fields!)) {
-      const text = cells[name] ?? '';
-      if (text !== before?.[name]) values[name] = parseValue(field, text) ?? hostDefaults[field.kind];
-    }
-    if (values.requestGrace === '') values.requestGrace = '0s';
-    return [values];
+    const input = hostInput(host, changesOf(settings.hosts.fields!, before, cells));
+    return { ...input, logins: input.logins?.map((login) => login.replace(`:${hidden}`, '')) }; // keeps the password
   });
 }
 

@@ -28,7 +28,7 @@ export const variable = {
   value: content('Value'),
 };
 
-export const host: Fields<api.HostInput, 'untranslated' | 'waive'> = {
+export const host: Fields<api.HostInput, 'untranslated' | 'waive' | 'ifVersion'> = {
   host: text('Domain', 'shop.example, or shop.example/api', required),
   port: number('Leads to port', 'Same as the app'),
   protocol: choice('The app speaks', { '': 'HTTP', H2C: 'HTTP/2 without TLS', HTTPS: 'HTTPS' }, rare),

@@ -2,6 +2,8 @@ export type Kind =
   | 'text'
   | 'number'
   | 'limit' // a number, or "none" for -1
+  | 'cores' // stored in percent of one core
+  | 'password'
   | 'flag'
   | 'choice'
   | 'command'
@@ -26,6 +28,7 @@ export interface Setting {
   none?: string; // an empty list differs from the default, and is chosen under this label
 
   fields?: Record<string, Setting>; // of each row
+  identity?: string; // the field by which a stored row is recognised after somebody else has changed it
   add?: string; // the label of the button that adds a row
   initial?: Record<string, string>; // the cells of a new row
 
@@ -43,6 +46,8 @@ const maker =
 export const text = maker('text');
 export const number = maker('number');
 export const limit = maker('limit');
+export const cores = maker('cores');
+export const password = maker('password');
 export const command = maker('command');
 export const lines = maker('lines');
 export const map = maker('map');

@@ -30,7 +30,9 @@ type Judge interface {
 // New returns the area. It starts nothing.
 func New(shared *base.Core, judge Judge) *Area {
 	area := &Area{shared, judge}
-	shared.Hub.SetLabeler(area.labelsOfAffected)
+	if shared.Hub != nil { // a past state has none
+		shared.Hub.SetLabeler(area.labelsOfAffected)
+	}
 	return area
 }
 

@@ -64,14 +64,17 @@ func (s *Scan) derive(cause *model.Change, revision int64) derivation {
 // evaluate returns what a change means to followers; false: nothing.
 func (s *Scan) evaluate(c *model.Change) (hit, bool) {
 	h := hit{change: c}
-	if s.spec.Interrupts != nil {
-		if h.interruption = s.spec.Interrupts(c); h.interruption != "" {
-			return h, true
-		}
-	}
 	h.deliver, h.left = s.spec.Match(c)
 	h.derives = s.spec.Deriver != nil && s.spec.Deriver.HasConsequences(c)
-	return h, h.deliver || h.derives
+	return h, h.deliver || h.derives || s.interruption(c) != ""
+}
+
+// interruption asks Spec.Interrupts about a change, which may be nil.
+func (s *Scan) interruption(c *model.Change) string {
+	if c == nil || s.spec.Interrupts == nil {
+		return ""
+	}
+	return s.spec.Interrupts(c)
 }
 
 // deriveAgain queues the consequences of the change at which a follower resumes. Derived events have the cursor of

@@ -146,8 +146,8 @@ func (f *Follower) step(at state, now time.Time) (_ Item, isSkipped bool, _ erro
 		f.pos = f.target
 		return f.synced(at, now), false, nil
 	}
-	if found.interruption != "" {
-		return Item{}, false, at.interrupted(upTo, found.interruption)
+	if reason := f.scan.interruption(found.change); reason != "" {
+		return Item{}, false, at.interrupted(upTo, reason)
 	}
 	f.pos = upTo
 	if found.derives {

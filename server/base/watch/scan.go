@@ -42,8 +42,6 @@ type hit struct {
 	deliver bool
 	left    bool
 	derives bool // it may have consequences
-
-	interruption string // see Spec.Interrupts
 }
 
 // Scan returns a scan that followers of the same Spec can share.

@@ -28,7 +28,8 @@ type Spec struct {
 	// that bear on no such object, according to the hub's Labeler. Nil: each change is evaluated.
 	Labels model.Map
 	// Interrupts returns why a subscriber's copy of the objects can't be kept right across a change, or "". A follower
-	// ends there with COMPACTED, so that its client lists the objects again. Nil: never.
+	// ends there with COMPACTED, so that its client lists the objects again. Each follower asks again when it reaches a
+	// match, so the answer may depend on how late it is. Nil: never.
 	Interrupts func(*model.Change) string
 }
 

@@ -71,7 +71,7 @@ func (r *Area) WatchHealth(
 	return r.Hub.Serve(ctx, watch.Spec{
 		Deriver:    r.withScopeExits(scope, deriver, wantsKind),
 		Labels:     watcher.selector.forDispatcher(watcher.instance),
-		Interrupts: interruptionsOf(scope),
+		Interrupts: r.interruptionsOf(scope),
 		CheckStart: watcher.checkObjects,
 		Match: r.ScopedMatch(scope, func(change *model.Change) (bool, bool) {
 			watcher.node.advanceTo(change)

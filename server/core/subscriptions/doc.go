@@ -21,7 +21,7 @@
 //  2. If a change affects other objects, send those objects again after it, as derived events. They show the present
 //     state. That is safe even for an old change, because each later change follows with its own derived events.
 //  3. Never show a subscriber an object that its key may not see, not even with left. See scopeExits for an object that
-//     moves out of sight, and interruptionsOf for the objects of a deleted node.
+//     moves out of sight, and interruptionsOf for the cases in which no event can say so.
 //
 // The promise is therefore convergence: once changes stop, the subscriber's copy equals the query. On the way, an event
 // can repeat, and a left can name an object that the subscriber never had. A subscription to services makes this

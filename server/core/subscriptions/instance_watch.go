@@ -49,7 +49,7 @@ func (r *Area) WatchInstances(
 	return r.Hub.Serve(ctx, watch.Spec{
 		Deriver:    r.withScopeExits(scope, watcher, isInstance),
 		Match:      r.ScopedMatch(scope, watcher.match),
-		Interrupts: interruptionsOf(scope),
+		Interrupts: r.interruptionsOf(scope),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
 			return []state.Walk{v.WalkInstances(watcher.matcherOn(v, watcher.node.uidIn(v)))}
 		}),

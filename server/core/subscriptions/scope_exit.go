@@ -29,21 +29,27 @@ func (r *Area) withScopeExits(scope state.Scope, inner watch.Deriver, wants func
 
 func isLimitedToNodes(scope state.Scope) bool { return !scope.All() && scope.Project() == "" }
 
-// interruptionsOf returns the watch.Spec.Interrupts of a scope: a key for some nodes must list again after one of those
-// nodes was deleted.
+// interruptionsOf returns the watch.Spec.Interrupts of a scope. A key for some nodes must list again in two cases, in
+// which its subscriber would otherwise keep objects for ever:
 //
-// Such a key names its nodes, but an instance, a service or a problem has only the uid of its node. Once the node's
-// record is gone, nothing shows that they were in the scope. Their changes are hidden from then on, even those that a
-// slow subscriber has yet to read, so the subscriber would keep them for ever.
-func interruptionsOf(scope state.Scope) func(*model.Change) string {
+//   - One of its nodes was deleted. The key names its nodes, but an instance, a service or a problem has only the uid
+//     of its node. Once the node's record is gone, their changes are hidden, even those that are yet to be read.
+//   - An instance has moved out of the scope so long ago that some of its services may have been deleted since.
+//     servicesBeforeMove can't find those, and their removal on the new node is hidden.
+func (r *Area) interruptionsOf(scope state.Scope) func(*model.Change) string {
 	if !isLimitedToNodes(scope) {
 		return nil
 	}
+	exits := scopeExits{area: r, scope: scope}
 	return func(change *model.Change) string {
-		if change.Kind != model.KindNode || !change.Deleted || !scope.SeesNode(change.Node) {
-			return ""
+		if change.Kind == model.KindNode && change.Deleted && scope.SeesNode(change.Node) {
+			return "node " + string(change.Node.ID) + " was deleted, so this key no longer sees what was on that node"
 		}
-		return "node " + string(change.Node.ID) + " was deleted, so this key no longer sees what was on that node"
+		isExit := change.Kind == model.KindInstance && exits.recordBeforeExit(r.View(), change) != nil
+		if isExit && r.Opts.Now().Sub(change.At) >= r.Opts.TerminatedTTL {
+			return "instance " + change.ObjectID + " left the nodes of this key too long ago to tell its services"
+		}
+		return ""
 	}
 }
 

@@ -56,7 +56,7 @@ func (r *Area) WatchServices(
 			return []state.Walk{v.WalkServices(watcher.listMatcher(v, watcher.node.uidIn(v)))}
 		}),
 		Labels:     selector(filter.Labels).forDispatcher(watcher.instance),
-		Interrupts: interruptionsOf(scope),
+		Interrupts: r.interruptionsOf(scope),
 		CheckStart: func() error { return watcher.instance.checkOneInstance(r.ViewOf(scope)) },
 		Stale:      func() bool { return watchInstance(r.ViewOf(scope), filter.InstanceID) != watcher.instance },
 	}

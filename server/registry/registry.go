@@ -201,7 +201,7 @@ func (r *Registry) connectProjectAreas(c *base.Core) {
 	})
 	r.Backups.Connect(backups.Parts{Moves: r.Moves, Restores: r.Restores, Tests: tests})
 	r.Following = following.New(c, following.Areas{Catalog: r.Catalog, Backups: r.Backups, Rehearsals: r.Rehearsals})
-	r.Previews = previews.New(c, r.Restores)
+	r.Previews = previews.New(c, r.Apps, r.Restores)
 	r.Operations = operations.New(c, operations.Areas{
 		Fleet:      r.Fleet,
 		Apps:       r.Apps,

@@ -1,11 +1,14 @@
 package e2e_test
 
 import (
+	"math"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -50,6 +53,9 @@ func TestConsole_Dialogs(t *testing.T) {
 	}{
 		{"a lost answer", c.createKeyTwice},
 		{"keys that cannot sign in", c.signInWithUselessKeys},
+		{"the key of a project", c.useProjectKey},
+		{"a server on loopback", c.addNodeOnLoopback},
+		{"what pages poll", c.countPolls},
 		{"file and random secrets", c.addSecrets},
 		{"a job whose name is taken", c.replaceJob},
 		{"the removal of an app", c.removeAppWithJobAndDomain},
@@ -59,6 +65,7 @@ func TestConsole_Dialogs(t *testing.T) {
 		{"recovery with empty volumes", c.recoverServingNode},
 		{"a new node of the same name", c.joinBlankNode},
 		{"restores", c.restoreVolume},
+		{"a pause of the server", c.pauseServer},
 	} {
 		c.step(step.name, c.b, func(*testing.T) {
 			c.b.visit("") // closes what a failed step has left open
@@ -113,6 +120,57 @@ func (c resourcePages) signInWithUselessKeys() {
 	}
 }
 
+// useProjectKey creates the key as docs/guides/teams.md does.
+func (c resourcePages) useProjectKey() {
+	output := c.mustCLI("key", "create", "ci", "--project", "counter")
+	file := filepath.Join(c.t.TempDir(), "key")
+	must(c.t, os.WriteFile(file, regexp.MustCompile(`muster_\S+`).Find([]byte(output)), 0o600))
+	says(c.t, c.mustCLI("exec", "counter/page", "--key-file", file, "--", "echo", "inside"), "inside")
+
+	b := newBrowser(c.t)
+	b.do(chromedp.Navigate(c.link("--key-file", file)))
+	b.shows(".account", "only counter")
+	b.visit("apps/" + c.idOf("counter/page"))
+	b.confirm("Restart counter/page", "page-1", "Restart")
+	b.shows(".toast", "accepted")
+}
+
+func (c resourcePages) addNodeOnLoopback() {
+	const host = 1 // where nothing else listens on the server's port
+	dir := c.t.TempDir()
+	server := c.net.start(host, c.log, "server", "--data-dir", dir)
+	defer func() { _ = server.Process.Kill() }()
+	key, tunnel := firstKey(c.t, dir), openTunnel(c.t, c.net.transport(host))
+	b := newBrowser(c.t)
+	until(c.t, "the server answers", func() bool { return chromedp.Do(b.ctx, chromedp.Navigate(tunnel.url)) == nil })
+	b.fill("Access key", key)
+	b.press("Sign in", "Nodes", "Add a node")
+
+	b.shows(".modal", "Other machines cannot reach this server", "MUSTER_LISTEN")
+	b.lacks(".modal input")
+	b.shoot("join-on-loopback")
+}
+
+// countPolls watches two pages for a few seconds each. Neither may keep reading a list of the whole cluster.
+func (c resourcePages) countPolls() {
+	const record = `new Promise(done => {
+		const [real, sent] = [fetch, []];
+		window.fetch = (url, request) => (sent.push(request.body), real(url, request));
+		location.hash = %q;
+		setTimeout(() => { window.fetch = real; done(sent.filter(body => body.includes(%q))) }, 7000);
+	})`
+	if lists := evaluate[[]string](c.b, record, "#/hosts", "query HostList"); len(lists) == 0 || len(lists) > 2 {
+		c.t.Errorf("the page of domains has read them %d times, want 1 or 2", len(lists))
+	}
+	polls := evaluate[[]string](c.b, record, "#/projects/counter", "query HomeApps")
+	if len(polls) == 0 {
+		c.t.Error("the page of the project has read no traffic")
+	}
+	for _, poll := range polls {
+		says(c.t, poll, `"project":"counter"`)
+	}
+}
+
 func (c resourcePages) addSecrets() {
 	const binary = "two\nlines \xff\x01"
 	file := filepath.Join(c.t.TempDir(), "secret")
@@ -146,7 +204,7 @@ func (c resourcePages) replaceJob() {
 	c.submit("Create", "Name", "report", "Command", "true second", "Image", "tools")
 	c.b.shows(".app-warnings", "To avoid that")
 	c.b.inspect("replace-job")
-	c.b.acceptRisk("the job report exists, and its settings are replaced")
+	c.b.acceptRisk("The job report exists, and its settings are replaced")
 	c.b.lacks(".modal")
 	says(c.t, c.mustCLI("job", "show", "report"), "second")
 }
@@ -175,7 +233,6 @@ func (c resourcePages) searchChanges() {
 	c.b.visit("changes?text=shop")
 	c.b.shows("tr", "connection refused")
 	c.b.shoot("outage")
-	c.mustCLI("service", "remove", "shop", "--yes")
 }
 
 func (c resourcePages) rescueAndMove() {
@@ -205,9 +262,10 @@ func (c resourcePages) declineNodeRemoval() {
 	c.b.shows(".modal tr", "counter/store-1", "counter/page-1")
 	c.b.shoot("drain-with-projects")
 	c.b.press("Cancel", "Remove light2")
-	c.b.shows("[role=alertdialog]", "loses the data in these volumes: counter.visits", "instances are lost: pet")
+	c.b.shows("[role=alertdialog]", "loses the data in these volumes: counter.visits", "are lost: counter/store-1, pet")
 	c.b.inspect("remove-node")
 	c.b.press("Remove")
+	c.b.acceptRisk("counter/store-1: its volume is on this node")
 	c.b.shows(".app-warnings", "counter.visits")
 	c.b.shoot("remove-node-risk")
 	c.b.press("Cancel")
@@ -242,7 +300,7 @@ func (c resourcePages) joinBlankNode() {
 	signalAll(lost.processes(), syscall.SIGKILL)
 	c.mustCLI("node", "remove", "light2", "--force")
 	c.b.visit("nodes/light2")
-	c.b.confirm("Forget light2", "is deleted", "Forget light2")
+	c.b.confirm("Forget light2", "stay lost until you recover them: pet", "Forget")
 
 	lost.state, lost.join = filepath.Join(c.dir, "blank"), c.invite()
 	command(c.t, "muster", "image", "build-minimal", "--state-dir", lost.state)
@@ -272,4 +330,34 @@ func (c resourcePages) restoreVolume() {
 	c.b.shows(".toast", "is in place")
 	c.awaitReplica("counter/store")
 	says(c.t, c.in("counter/store", "cat /data/index.html"), "saved")
+}
+
+// pauseServer stops the server during the outage of shop. The bar must not count that time as downtime.
+func (c resourcePages) pauseServer() {
+	c.mustCLI("alert", "add", "hook", "http://127.0.0.1:1/", "--after", "1h")
+	c.killServer()
+	time.Sleep(15 * time.Second)
+	c.startServerAgain()
+	c.b.visit("services")
+	c.b.press("shop")
+	c.b.shows(".facts", "Not observed")
+
+	const bar = `(async () => {
+		const bar = document.querySelector("[role=slider].uptime-bar");
+		const seconds = { h: 3600, m: 60, s: 1 };
+		const downtime = [...document.querySelectorAll("dt")].find(e => e.innerText === "Downtime").nextSibling.innerText;
+		let difference = -[...downtime.matchAll(/([\d.]+)([hms])/g)].reduce((sum, m) => sum + m[1] * seconds[m[2]], 0);
+		for (let k = 0; k <= bar.ariaValueMax; k++) {
+			bar.dispatchEvent(new KeyboardEvent("keydown", { key: k ? "ArrowRight" : "Home", bubbles: true }));
+			await new Promise(requestAnimationFrame);
+			const [, amount = 0, unit = "s"] = /down for (\d+) ([ms])/.exec(bar.ariaValueText) ?? [];
+			difference += amount * seconds[unit];
+		}
+		return difference;
+	})()`
+	if difference := evaluate[float64](c.b, bar); math.Abs(difference) > 10 {
+		c.t.Errorf("the downtime in the bar differs from the figure by %.0f s", difference)
+	}
+	c.b.visit("alerts")
+	c.b.shows("td", "None since the server started")
 }

@@ -218,7 +218,7 @@ func (c *consoleSite) useNodes(b *tab) {
 
 	second := c.light[1]
 	second.stop()
-	c.mustCLI("node", "forget", "light2")
+	b.confirm("Forget light2", "with a new token", "Forget")
 	second.join = line[len(line)-1]
 	second.start(c.t, "muster")
 	b.shows(state("Healthy"))

@@ -273,7 +273,7 @@ func (c resourcePages) removeAll(b *tab) {
 	b.lacks("table[aria-label=silences]")
 	c.mustCLI("app", "stop", "db")
 	b.visit("hosts")
-	c.complete("Remove db.example", "Remove")
+	b.confirm("Remove db.example", "no longer reach their app or instance: db.example", "Remove")
 	b.shows("main", "Ready 1 of 1")
 	for _, step := range []struct{ page, button, affects, left string }{
 		{"alerts", "Remove hook", "no more messages", "No targets yet"},

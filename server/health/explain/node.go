@@ -40,8 +40,7 @@ func (e Explainer) Node(n *model.Node) *model.Why {
 			Title:   "Forget " + string(n.ID),
 			Text:    "start its agent again to bring the node back, or delete the node: %s",
 			Command: "muster node forget " + string(n.ID), Mutation: Mutation("forgetNode", "id", n.ID),
-			Affects: fmt.Sprintf("node %s is deleted%s",
-				n.ID, w.instancesOn(n, ", and these instances are terminated: ")),
+			Affects: effects.ForgetNode(w.View, n).String(),
 		})
 	}
 	w.nodeConditions(n)
@@ -169,7 +168,7 @@ func (w answer) removeNode(n *model.Node) {
 	w.advise(model.Remedy{
 		Title: "Remove " + string(n.ID), Text: "if the machine will not return: %s",
 		Command: "muster node remove --force " + string(n.ID), Mutation: Mutation("removeNode", "id", n.ID),
-		Affects: effects.RemoveNode(w.View, n, false).String(),
+		Affects: effects.RemoveNode(w.View, n, nil).String(),
 	})
 }
 

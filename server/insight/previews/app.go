@@ -20,7 +20,10 @@ func appDescribers() map[string]describer {
 		"rollbackProject": fromInput(describeProjectRollback),
 		"recoverProject":  fromInput(func(in input) sentences { return effects.RecoverProject(in.Name) }),
 		"unfollowProject": fromInput(func(input) sentences {
-			return sentences{"the schedule is removed, and a rehearsal in progress is cancelled", "the apps keep their images"}
+			return sentences{
+				"the schedule is removed, and a rehearsal in progress is cancelled",
+				"the apps keep their images",
+			}
 		}),
 		"checkProjectTags": fromInput(func(input) sentences {
 			return sentences{"the newest images are rehearsed on the present data, and deployed if they pass"}

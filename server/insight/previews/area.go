@@ -13,18 +13,20 @@ import (
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/effects"
+	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/platform/data/restores"
 )
 
 // Area describes mutations. Its methods are safe for concurrent use.
 type Area struct {
 	core     *base.Core
+	apps     *apps.Area
 	restores *restores.Area
 }
 
 // New returns the area. It starts nothing.
-func New(core *base.Core, restores *restores.Area) *Area {
-	return &Area{core: core, restores: restores}
+func New(core *base.Core, apps *apps.Area, restores *restores.Area) *Area {
+	return &Area{core: core, apps: apps, restores: restores}
 }
 
 type sentences = effects.Sentences
@@ -35,7 +37,7 @@ type input struct {
 	NodeID                  *string
 	Backup, As, Overlap     string
 	Release                 int
-	Remove                  []string
+	Remove, RemoveHosts     []string
 
 	Alone, MoveReplicas, Rescue, StopApps, Volumes bool
 	WithData                                       *struct{}
@@ -83,7 +85,7 @@ func parseInput(fields map[string]any) (given input, _ error) {
 		return given, model.InvalidField("input", "a field has another type than in the input of the mutation")
 	}
 	names := []string{given.ID, given.Name, given.Project, given.Host, given.Backup, given.As, given.Overlap}
-	for _, name := range slices.Concat(names, given.Remove) {
+	for _, name := range slices.Concat(names, given.Remove, given.RemoveHosts) {
 		if err := model.CheckText("input", name, model.MaxReasonBytes); err != nil {
 			return given, err
 		}

@@ -27,10 +27,11 @@ func TestDescribe_NamesWhatGoesWithAnApp(t *testing.T) {
 	})
 }
 
+// A replica cannot move away from its volume, so the node takes both with it.
 func TestDescribe_NamesTheVolumesOfANode(t *testing.T) {
 	t.Parallel()
 	fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
-		got, err := f.Previews.Describe(fixture.Ctx, "removeNode", map[string]any{"id": "n1"})
+		got, err := f.Previews.Describe(fixture.Ctx, "removeNode", map[string]any{"id": "n1", "moveReplicas": true})
 
 		fixture.NoError(t, err)
 		fixture.Equal(t, "the losses", []string{

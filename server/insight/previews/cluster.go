@@ -15,7 +15,10 @@ import (
 func clusterDescribers() map[string]describer {
 	return map[string]describer{
 		"drainNode":  fromObject(findNode, func(_ request, n *model.Node) sentences { return effects.DrainNode(n) }),
-		"removeNode": fromObject(findNode, describeNodeRemoval),
+		"removeNode": describeNodeRemoval,
+		"forgetNode": fromObject(findUnforgotten, func(r request, n *model.Node) sentences {
+			return effects.ForgetNode(r.v, n)
+		}),
 		"recoverNode": fromInput(func(in input) sentences {
 			return sentences{"the projects and persistent instances of " + in.ID + " start on other nodes, without what " +
 				"they wrote after their last backups"}
@@ -39,6 +42,8 @@ func clusterDescribers() map[string]describer {
 		"removeAlertTarget": fromInput(func(in input) sentences {
 			return sentences{"the target " + in.Name + " gets no more messages, and those that wait are deleted"}
 		}),
+		"deployApp":      describeDomainRemoval,
+		"updateInstance": describeDomainRemoval,
 		"removeHostCertificate": fromInput(func(in input) sentences {
 			return sentences{
 				"the certificate of " + in.Name + " and its key are deleted",
@@ -66,9 +71,38 @@ func findNode(r request) (*model.Node, error) {
 	return node, nil
 }
 
-func describeNodeRemoval(r request, node *model.Node) sentences {
-	return effects.RemoveNode(r.v, node, r.MoveReplicas).
-		Naming("the cluster loses the data in these volumes", volumes.HeldOn(r.v, node))
+// findUnforgotten also finds a node that was removed or pruned.
+func findUnforgotten(r request) (*model.Node, error) {
+	uid, err := base.ResolveNodeUID(r.v, &r.ID)
+	if err != nil {
+		return nil, err
+	}
+	node := r.v.NodeByUID(uid)
+	if node.Forgotten || r.v.Scope.Project() != "" {
+		return nil, model.Errorf(model.NotFound, "no node %q: there is nothing to forget", r.ID)
+	}
+	return node, nil
+}
+
+func describeNodeRemoval(ctx context.Context, r request) (sentences, error) {
+	node, err := findNode(r)
+	if err != nil {
+		return nil, err
+	}
+	var movable []model.InstanceID
+	if r.MoveReplicas && node.Status == model.Healthy {
+		moves, err := r.apps.PlanDrain(ctx, r.ID)
+		if err != nil {
+			return nil, err
+		}
+		for _, move := range moves {
+			if move.Action != model.MoveStay {
+				movable = append(movable, move.Instance)
+			}
+		}
+	}
+	return effects.RemoveNode(r.v, node, movable).
+		Naming("the cluster loses the data in these volumes", volumes.HeldOn(r.v, node)), nil
 }
 
 func findKey(r request) (*model.AccessKey, error) {
@@ -125,4 +159,12 @@ func describeImageRemoval(r request, image *model.Image) sentences {
 		}
 	}
 	return sentences{removal}.Naming("these instances keep the image", instances)
+}
+
+// describeDomainRemoval describes the field removeHosts. planApp describes the rest of a deployment.
+func describeDomainRemoval(_ context.Context, r request) (sentences, error) {
+	if len(r.RemoveHosts) == 0 {
+		return nil, model.InvalidField("input", "the server describes this mutation only with removeHosts")
+	}
+	return sentences{}.Naming("requests for these domains no longer reach their app or instance", r.RemoveHosts), nil
 }

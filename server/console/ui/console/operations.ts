@@ -2736,6 +2736,12 @@ export type RemoveNodeMutationVariables = Exact<{
 
 export type RemoveNodeMutation = { removeNode?: { revision: number } | null };
 
+export type ForgetNodeMutationVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type ForgetNodeMutation = { forgetNode?: { revision: number } | null };
+
 export type AcceptVolumeMutationVariables = Exact<{
   name: Scalars['String']['input'];
   nodeId?: InputMaybe<Scalars['ID']['input']>;
@@ -5047,6 +5053,11 @@ export const LaunchInstance: Operation<LaunchInstanceMutation, LaunchInstanceMut
 };
 export const RemoveNode: Operation<RemoveNodeMutation, RemoveNodeMutationVariables> = {
   text: 'mutation RemoveNode($id: ID!, $moveReplicas: Boolean!) {\n  removeNode(input: {id: $id, moveReplicas: $moveReplicas}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const ForgetNode: Operation<ForgetNodeMutation, ForgetNodeMutationVariables> = {
+  text: 'mutation ForgetNode($id: ID!) {\n  forgetNode(input: {id: $id}) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };

@@ -88,7 +88,7 @@ export function withoutRepetition(reason: string, earlier: string[]): string {
 
 // beginsWithWord reports whether a sentence may begin with a capital, which a name may not.
 export const beginsWithWord = (text: string): boolean =>
-  /^(the|its?|an?|all|no|node|exited|release|run|these) /.test(text);
+  /^(the|its?|an?|all|not?|node|exited|release|run|these) /.test(text);
 
 export const hasAge = (text: string): boolean => / ago\b| for \d/.test(text);
 

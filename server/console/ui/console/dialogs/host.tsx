@@ -1,6 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { type Console, useConsole } from '../context';
 import * as api from '../operations';
+import { Confirm } from '../parts/confirm';
 import { Code } from '../parts/copy';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Advanced, download, pathOf, useAppOptions } from '../parts/resource';
@@ -136,17 +137,15 @@ export function HostDialog({ host, project, app, instanceId: given }: HostDialog
 export function RemoveHostDialog({ host }: { host: Host }): ReactNode {
   const context = useConsole();
   const name = host.name + host.path;
+  const input = { removeHosts: [name] };
   return (
-    <Ask
+    <Confirm
       title={`Remove ${name}?`}
       submit="Remove"
-      danger
-      onSubmit={() => changeHosts(context, host, { removeHosts: [name] }, `Removed ${name}.`)}
-    >
-      <p>
-        Requests for this name no longer reach <bdi>{ownerName(host)}</bdi>.
-      </p>
-    </Ask>
+      mutation={(host.instanceId ? api.UpdateInstance : api.DeployApp).text}
+      input={input}
+      onSubmit={() => changeHosts(context, host, input, `Removed ${name}.`)}
+    />
   );
 }
 

@@ -30,7 +30,10 @@ export function NodePage({ id }: { id: string }): ReactNode {
   const loaded = useQuery(api.NodePage, { id }, about(id));
   const { node, why } = loaded.data ?? {};
   const above = <a href={href('nodes')}>Nodes</a>;
-  if (why?.kind !== 'NODE') return <Missing id={id} above={above} of={loaded} />;
+  if (why?.kind !== 'NODE') {
+    const forget = <Action label="Forget" about={id} op={api.ForgetNode} variables={{ id }} asks />;
+    return <Missing id={id} above={above} of={loaded} actions={forget} />;
+  }
   // An earlier node of this name may have left lost instances.
   const isHere = (l: Line): boolean => (node ? l.nodeUid === node.uid : l.nodeId === id);
   return (

@@ -4,11 +4,18 @@ import type { Loaded } from '../query';
 import { Page, Trouble } from './page';
 import { Timeline } from './timeline';
 
+interface Props {
+  id: string;
+  above: ReactNode;
+  of: Loaded<unknown>;
+  actions?: ReactNode; // for an object that no longer exists
+}
+
 // Missing is the page of an object that has not been loaded, or does not exist.
-export function Missing({ id, above, of }: { id: string; above: ReactNode; of: Loaded<unknown> }): ReactNode {
+export function Missing({ id, above, of, actions }: Props): ReactNode {
   const { at } = useConsole();
   return (
-    <Page title={id} above={above}>
+    <Page title={id} above={above} actions={of.data !== undefined && actions}>
       <Trouble of={of} />
       {of.data !== undefined && (
         <>

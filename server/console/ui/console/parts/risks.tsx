@@ -1,5 +1,7 @@
 import { type ReactNode, useCallback, useRef, useState } from 'react';
+import { sentence } from '../format';
 import type { Risk } from '../mutation';
+import { beginsWithWord } from '../prose';
 import { Ask } from './dialog';
 import { State } from './state';
 
@@ -52,7 +54,7 @@ function RisksDialog({ risks, answer }: Question): ReactNode {
         <div className="app-warnings" key={message}>
           {code && <State of={{ state: code, severity: 'WARNING' }} />}
           <p>
-            <bdi>{message}</bdi>.
+            <bdi>{beginsWithWord(message) ? sentence(message) : message}</bdi>.
           </p>
           <p>
             To avoid that, <bdi>{avoid}</bdi>.

@@ -210,7 +210,7 @@ func (r *Area) LaunchWarnings(ctx context.Context, launched *model.Instance) []*
 	return []*model.Warning{{
 		Code:    model.WarnInstanceNameShared,
 		Message: fmt.Sprintf("instance %s also has the name %s, so requests now need an id", other.ID, other.Name),
-		Avoid:   "give each instance its own name, or launch with ifMissing",
+		Avoid:   "give each instance its own name; in the API, ifMissing returns the existing one",
 	}}
 }
 

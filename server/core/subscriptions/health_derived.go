@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/health/explain"
@@ -301,86 +300,6 @@ func (d *derivation) hasProblemWithDomains(app *model.App) bool {
 		}
 	}
 	return state.HasProblem(d.v, string(app.ID))
-}
-
-// followProblem adds the objects whose severity includes a problem that begins, changes or ends: a condition of the
-// cluster, the app and its domains, the project, the instance and the service.
-//
-// An instance or a service is skipped if the problem is new and its severity is still that of the records. An ordinary
-// failure would otherwise be sent twice, once for the record and once for the problem.
-func (d *derivation) followProblem(problem *state.Problem) {
-	if !d.all || state.IsProblemMark(d.cause) {
-		d.followAffected(problem)
-		return
-	}
-	if problem.BeyondRecords && problem.Kind == model.KindApp {
-		d.followAffected(problem)
-	}
-	d.followCondition(problem)
-	owner := problem.SubjectID
-	if problem.Kind == model.KindHost {
-		owner = string(base.ValueOrZero(storedHosts.Get(d.v, problem.Subject)).AppID)
-	}
-	if app := d.v.App(model.AppID(owner)); app != nil {
-		d.addPresent(state.PresentApp(d.v, app))
-	}
-	d.addDomains(owner)
-	d.addPresent(d.presentObject(model.KindProject, state.Projects.ID(problem.Project)))
-	if service := d.v.Service(model.ServiceID(problem.SubjectID)); service != nil && service.External != nil {
-		d.followExternalProblem(service)
-	}
-	instance := d.v.AnyInstance(problem.InstanceID)
-	if instance == nil {
-		return
-	}
-	for _, object := range d.instanceAndServices(instance) {
-		if object.Service != nil && object.ObjectID != problem.SubjectID {
-			continue
-		}
-		ofRecords := explain.SeverityOn(d.v, object, d.v.NodeByUID(instance.NodeUID))
-		if d.cause.PreviousStatus != "" || d.presentSeverity(d.explainer, object) != ofRecords {
-			d.addPresent(object)
-		}
-	}
-}
-
-// followAffected adds the instances and services on which a problem with BeyondRecords bears.
-func (d *derivation) followAffected(problem *state.Problem) {
-	instances, services := explain.Affected(d.v, state.AffectedID(problem.Kind, problem.SubjectID, problem.InstanceID))
-	for _, instance := range instances {
-		d.addPresent(state.PresentInstance(d.v, instance))
-	}
-	for _, service := range services {
-		d.addPresent(state.PresentService(d.v, service))
-		if instance := d.v.AnyInstance(service.InstanceID); d.all && instance != nil {
-			d.addPresent(state.PresentInstance(d.v, instance))
-		}
-	}
-}
-
-// followCondition adds the condition of the cluster that a problem makes critical, or has made so.
-func (d *derivation) followCondition(problem *state.Problem) {
-	condition := d.v.Condition(model.ConditionName(problem.Code))
-	if condition == nil || condition.Status != model.Holds || condition.Revision > d.cause.Revision {
-		return
-	}
-	critical := string(model.SeverityCritical)
-	altersCritical := (d.cause.Status == critical) != (d.cause.PreviousStatus == critical)
-	object := state.PresentCondition(d.v, condition)
-	if altersCritical && explain.ChangeSeverity(object) != model.SeverityCritical {
-		d.addPresent(object)
-	}
-}
-
-// followExternalProblem adds an external service, unless its problem is new and says no more than its record.
-func (d *derivation) followExternalProblem(service *model.Service) {
-	if service.Gone() {
-		return
-	}
-	object := state.PresentService(d.v, service)
-	if d.cause.PreviousStatus != "" || d.presentSeverity(d.explainer, object) != explain.ChangeSeverity(object) {
-		d.addPresent(object)
-	}
 }
 
 // correctSeverity adds the object of the cause, if the subscriber would otherwise be left with a wrong severity. It

@@ -218,7 +218,8 @@ func (s servicePages) editAnotherKey(name model.ServiceID) {
 	must(s.t, err)
 	want := before.Checks[0].WithoutDefaultTimeout()
 	want.Interval = 7 * time.Second
-	before.Checks[0] = want.WithDefaults()
+	want.Timeout = want.WithDefaults().Timeout
+	before.Checks[0] = want
 	if diff := cmp.Diff(before.Checks, after.Checks); diff != "" {
 		s.t.Errorf("Edit has changed other keys of %s (-before +after):\n%s", name, diff)
 	}

@@ -63,9 +63,9 @@ func TestConsole_Dialogs(t *testing.T) {
 		{"rescue and move", c.rescueAndMove},
 		{"the removal of a node", c.declineNodeRemoval},
 		{"recovery with empty volumes", c.recoverServingNode},
-		{"a new node of the same name", c.joinBlankNode},
 		{"restores", c.restoreVolume},
 		{"a pause of the server", c.pauseServer},
+		{"a new node of the same name", c.joinBlankNode},
 	} {
 		c.step(step.name, c.b, func(*testing.T) {
 			c.b.visit("") // closes what a failed step has left open
@@ -302,6 +302,7 @@ func (c resourcePages) joinBlankNode() {
 	c.b.visit("nodes/light2")
 	c.b.confirm("Forget light2", "stay lost until you recover them: pet", "Forget")
 
+	original := lost.state
 	lost.state, lost.join = filepath.Join(c.dir, "blank"), c.invite()
 	command(c.t, "muster", "image", "build-minimal", "--state-dir", lost.state)
 	lost.start(c.t, "muster")
@@ -309,6 +310,16 @@ func (c resourcePages) joinBlankNode() {
 	c.b.shows("main", "Nothing runs here")
 	c.b.visit("instances")
 	c.b.shows("tr", "pet Lost")
+
+	// Only an agent with the original state can remove what the killed instances have left on this machine.
+	lost.stop()
+	c.mustCLI("node", "remove", "light2", "--force")
+	c.mustCLI("node", "forget", "light2")
+	lost.state, lost.join = original, c.invite()
+	lost.start(c.t, "muster")
+	c.b.visit("nodes/light2")
+	c.b.shows(state("Healthy"))
+	c.b.shows("tr", "pet")
 }
 
 func (c resourcePages) restoreVolume() {
@@ -341,6 +352,7 @@ func (c resourcePages) pauseServer() {
 	c.b.visit("services")
 	c.b.press("shop")
 	c.b.shows(".facts", "Not observed")
+	c.b.shoot("uptime")
 
 	const bar = `(async () => {
 		const bar = document.querySelector("[role=slider].uptime-bar");
@@ -356,7 +368,7 @@ func (c resourcePages) pauseServer() {
 		return difference;
 	})()`
 	if difference := evaluate[float64](c.b, bar); math.Abs(difference) > 10 {
-		c.t.Errorf("the downtime in the bar differs from the figure by %.0f s", difference)
+		c.t.Errorf("the downtime in the bar differs from the figure by %.0f s:\n%s", difference, c.b.text("main"))
 	}
 	c.b.visit("alerts")
 	c.b.shows("td", "None since the server started")

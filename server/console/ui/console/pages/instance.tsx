@@ -11,7 +11,7 @@ import {
   RestoreInstanceDialog,
 } from '../dialogs/instance';
 import { RegisterDialog } from '../dialogs/service';
-import { shownCommand, cores, mebibytes, some, word } from '../format';
+import { shownCommand, cores, mebibytes, word } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';

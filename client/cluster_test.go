@@ -60,7 +60,7 @@ func TestClient_ForgetsANode(t *testing.T) {
 		if err != nil || got.UID != "n-1" || got.Status != model.Pruned {
 			t.Errorf("%+v, %v", got, err)
 		}
-		if diff := cmp.Diff(map[string]any{"id": "a"}, server.asked[0].Variables); diff != "" {
+		if diff := cmp.Diff(map[string]any{"id": "a", "acknowledge": nil}, server.asked[0].Variables); diff != "" {
 			t.Error(diff)
 		}
 	})

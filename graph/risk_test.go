@@ -29,6 +29,7 @@ func riskyMutations() map[string]string {
 		"rollbackProject": `{name: "shop", CONSENT}`,
 		"removeProject":   `{name: "shop", CONSENT}`,
 		"removeNode":      `{id: "n1", CONSENT}`,
+		"forgetNode":      `{id: "n1", CONSENT}`,
 		"setMaintenance":  `{selector: {team: "shop"}, CONSENT}`,
 		"removeServices":  `{selector: {team: "shop"}, CONSENT}`,
 		"cancelOperation": `{id: "rollout/web", CONSENT}`,
@@ -54,7 +55,7 @@ func harmlessMutations() map[string]string {
 			cancelProjectMove cancelRehearsal unfollowProject removeImage pruneImages logoutRegistry importVolume
 			acceptVolume removeVolume cancelVolumeJob scheduleVolumeBackups pruneBackups setVolumeBackupTarget
 			setVolumeBackupKey revealVolumeBackupKey removeSecret removeHostCertificate setConsoleHost grantAccessKey
-			revokeAccessKey rotateAccessKey revokeJoinToken rotateCertificateAuthority forgetNode`,
+			revokeAccessKey rotateAccessKey revokeJoinToken rotateCertificateAuthority`,
 		"instances, jobs and one-offs mount the volume of an app to work on its data, and get a warning": `launchInstance
 			updateInstance deployService adoptInstance launchOneOff createJob runJob`,
 		"it moves or copies workloads together with their data": `drainNode moveInstance moveProject cloneInstance

@@ -151,6 +151,7 @@ func TestIfVersion_NeverCreatesARemovedObjectAgain(t *testing.T) {
 				c.mustMutate(t, kind.create)
 				version := kind.version(t, c)
 				c.mustMutate(t, kind.remove)
+				synctest.Wait() // for the commits that follow in the background
 				revision := c.revision()
 
 				got := c.execute(t, "mutation {"+withVersion(kind.edits[0], version)+"{ revision } }", nil)

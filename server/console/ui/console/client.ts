@@ -1,14 +1,7 @@
 import { type Client as Socket, createClient } from 'graphql-ws';
 import { ask, headersOf, Refusal, type Session, socketOf } from '../session';
 import { Mutations, type Risk } from './mutation';
-
-// Operation is a GraphQL operation with the type of its result and of its variables.
-export interface Operation<Result, Variables> {
-  text: string;
-  past: string | null; // the same below stateAt, with the further variable `at`
-  role: string;
-  types?: [Result, Variables]; // never set
-}
+import type { Operation } from './operation';
 
 export interface Follower<Result, Variables> {
   variables: () => Variables; // asked for at each attempt, so that it can name where to resume

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'react';
 import { messageOf } from '../session';
-import type { Operation } from './client';
+import type { Operation } from './operation';
 import type { Update } from './cluster';
 import { isOpenTo, useConsole } from './context';
 

@@ -1,7 +1,7 @@
 import type { LucideIcon } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { messageOf, Refusal } from '../../session';
-import type { Operation } from '../client';
+import type { Operation } from '../operation';
 import { useConsole, useMay } from '../context';
 import { Confirm, Sentences } from './confirm';
 import { Code } from './copy';

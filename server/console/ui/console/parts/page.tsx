@@ -1,6 +1,6 @@
 import { CodeXml } from 'lucide-react';
 import { type ReactNode, useEffect } from 'react';
-import type { Operation } from '../client';
+import type { Operation } from '../operation';
 import { useConsole } from '../context';
 import { sentence } from '../format';
 import { handOver } from '../handover';

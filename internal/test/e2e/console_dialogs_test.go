@@ -60,11 +60,11 @@ func TestConsole_Dialogs(t *testing.T) {
 		{"a job whose name is taken", c.replaceJob},
 		{"the removal of an app", c.removeAppWithJobAndDomain},
 		{"the search of changes", c.searchChanges},
+		{"a pause of the server", c.pauseServer},
 		{"rescue and move", c.rescueAndMove},
 		{"the removal of a node", c.declineNodeRemoval},
 		{"recovery with empty volumes", c.recoverServingNode},
 		{"restores", c.restoreVolume},
-		{"a pause of the server", c.pauseServer},
 		{"a new node of the same name", c.joinBlankNode},
 	} {
 		c.step(step.name, c.b, func(*testing.T) {
@@ -343,7 +343,8 @@ func (c resourcePages) restoreVolume() {
 	says(c.t, c.in("counter/store", "cat /data/index.html"), "saved")
 }
 
-// pauseServer stops the server during the outage of shop. The bar must not count that time as downtime.
+// pauseServer stops the server during the outage of shop. The bar must not count that time as downtime. The
+// outage must be young, because the bar rounds a longer one down to whole minutes.
 func (c resourcePages) pauseServer() {
 	c.mustCLI("alert", "add", "hook", "http://127.0.0.1:1/", "--after", "1h")
 	c.killServer()

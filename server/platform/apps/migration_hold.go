@@ -23,11 +23,9 @@ func (o *observedApp) observeMigrations(v View, now time.Time) {
 	if len(own) > 0 {
 		o.observeOwnMigration(own[0], now)
 	}
-	if o.app.Member == nil {
-		o.stopForBeforeDeploy(v)
-		return
-	}
-	if o.member.frozen {
+	o.stopForBeforeDeploy(v)
+	o.awaitOvertakenBeforeDeploy(v)
+	if o.app.Member == nil || o.member.frozen {
 		return
 	}
 	o.stopForMigrations(v)

@@ -549,6 +549,89 @@ func TestMigration_WaitsForARunningJobOfAWriter(t *testing.T) {
 	}
 }
 
+// A rollback lets a beforeDeploy finish. The previous release must not write to its files meanwhile.
+func TestMigration_ARollbackStartsNoWriterBesideTheBeforeDeploy(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		in := fixture.ShopFile("web @rows").Apps[0].App
+		first, err := s.Apps.DeployApp(fixture.Ctx, in)
+		fixture.NoError(t, err)
+		s.Advance(30 * time.Second)
+		in.Command, in.BeforeDeploy = []string{"web2"}, []string{"slow"}
+		fixture.NoError(t, fixture.ErrOf(s.Apps.DeployApp(fixture.Ctx, in)))
+		s.Advance(20 * time.Second)
+
+		fixture.NoError(t, fixture.ErrOf(s.Apps.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: first.App.ID})))
+
+		expectAlone(t, s, "slow", "web")
+		s.Running("slow n1")
+		s.Acts["slow"] = "exit 0"
+		s.Advance(time.Minute)
+		s.Running("web n1")
+	})
+}
+
+// A restart skips the one-shot that has failed, so depends_on no longer leads from web to the migration.
+func TestMigration_RunsAloneAfterARestartOfABrokenChain(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		s.Acts["seed"], s.Acts["broken"] = "exit 0", "fail"
+		s.Up(fixture.ShopFile("web seed:COMPLETED @rows", "seed migrate:COMPLETED", "migrate @rows"))
+		s.Apply(fixture.ShopFile("web=web2 seed:COMPLETED @rows", "seed=broken migrate:COMPLETED", "migrate @rows"))
+		s.Reach(model.ProjectFailed, "")
+		s.Advance(30 * time.Second)
+		delete(s.Acts, "migrate")
+
+		s.Must(s.Versions.RestartApps(fixture.Ctx, model.ProjectAppsInput{Name: "shop"}))
+
+		expectAlone(t, s, "migrate", "web")
+		s.Running("migrate n1")
+		s.Acts["migrate"] = "exit 0"
+		s.Advance(time.Minute)
+		s.Running("web n1")
+	})
+}
+
+// A one-shot that prepares the files of a database would take the database down at each update of another service.
+func TestMigration_IsNotRepeatedAtTheCostOfAnUnchangedWriter(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		s.Up(fixture.ShopFile("web migrate:COMPLETED db", "db migrate:COMPLETED @rows", "migrate @rows"))
+		s.Started("migrate web db")
+		update := fixture.ShopFile("web=web2 migrate:COMPLETED db", "db migrate:COMPLETED @rows", "migrate @rows")
+		update.Apps[2].Recreate = true // as compose up does
+
+		plan := s.Up(update)
+
+		fixture.Equal(t, "the plan", "it has completed, and to run it again would stop db", plan.Apps[0].Reason)
+		s.Started("web2")
+	})
+}
+
+func TestMigration_WritersServeWhileItIsPaused(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		file := func(web, migrate string) model.ApplyProjectInput {
+			in := fixture.ShopFile("web="+web+" migrate:COMPLETED @rows", "migrate="+migrate+" @rows")
+			in.Jobs = []model.JobInput{fixture.TidyJob("@daily")}
+			in.Jobs[0].App = "web"
+			return in
+		}
+		s.Up(file("web", "migrate"))
+		s.RunJob() // which postpones the migration
+		s.Apply(file("web2", "slow"))
+		s.Must(s.Apps.PauseRollout(fixture.Ctx, s.View().AppAt("shop/migrate").ID))
+
+		s.Must(s.Jobs.Cancel(fixture.Ctx, "tidy"))
+		s.Advance(time.Minute)
+		s.Running("web n1")
+
+		s.Must(s.Apps.ResumeRollout(fixture.Ctx, s.View().AppAt("shop/migrate").ID))
+		expectAlone(t, s, "slow", "web")
+		s.Running("slow n1")
+	})
+}
+
 // A pruned writer stays until the update has succeeded, but it runs neither during the migration nor on the new schema.
 func TestMigration_StopsAPrunedWriter(t *testing.T) {
 	t.Parallel()
@@ -689,7 +772,7 @@ func TestMigration_ThatWasRepeatedIsNotCalledUnfinished(t *testing.T) {
 // liveCommands returns the commands of the services whose end no node has confirmed.
 func liveCommands(s *fixture.Shop) (all string) {
 	for service := range s.View().Services() {
-		if !service.Gone() {
+		if !service.Gone() && service.Status != model.ServiceStopped {
 			all += service.Command[0] + " "
 		}
 	}

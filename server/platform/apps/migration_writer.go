@@ -21,10 +21,15 @@ func StopsFor(v View, writer, migration *model.App, modes ...model.MigrationMode
 	if mode := cmp.Or(modes...); mode != "" {
 		return mode == model.MigrationsStop
 	}
-	running, next := v.Release(writer.ID, writer.CurrentRelease), v.Release(migration.ID, migration.TargetRelease)
+	running := v.Release(writer.ID, writer.CurrentRelease)
 	if writer.Replicas == 0 { // only its jobs run
 		running = v.Release(writer.ID, writer.TargetRelease)
 	}
+	return writesFilesOf(running, v.Release(migration.ID, migration.TargetRelease))
+}
+
+// writesFilesOf reports whether a release may write to what the release of a migration mounts. Each may be nil.
+func writesFilesOf(running, next *model.Release) bool {
 	if running == nil || next == nil {
 		return false
 	}
@@ -34,8 +39,8 @@ func StopsFor(v View, writer, migration *model.App, modes ...model.MigrationMode
 	})
 }
 
-// awaitsCompletion reports whether an app waits for a one-shot to complete, directly or through other one-shots.
-func awaitsCompletion(v View, a, oneShot *model.App) bool {
+// AwaitsCompletion reports whether an app waits for a one-shot to complete, directly or through other one-shots.
+func AwaitsCompletion(v View, a, oneShot *model.App) bool {
 	awaited := []*model.App{a}
 	for k := 0; k < len(awaited); k++ {
 		for _, d := range base.ValueOrZero(awaited[k].Member).DependsOn {
@@ -53,7 +58,7 @@ func isWriterOf(v View, a, oneShot *model.App) bool {
 	if a.Member.Stops && dependsOn(v, a, oneShot) {
 		return true
 	}
-	return !a.Member.OneShot && awaitsCompletion(v, a, oneShot) &&
+	return !a.Member.OneShot && AwaitsCompletion(v, a, oneShot) &&
 		StopsFor(v, a, oneShot, a.Member.Migrations, oneShot.Member.Migrations)
 }
 
@@ -103,14 +108,52 @@ func (o *observedApp) awaitJob(v View, writers ...*model.App) bool {
 	return true
 }
 
-// stopForBeforeDeploy ends the replicas of a single app before its beforeDeploy gets their files. An app with a surge
-// has declared that two of its processes may run together.
+// modeOf returns how an app treats its beforeDeploy. A single app with a surge has declared that two of its processes
+// may run together.
+func modeOf(a *model.App) model.MigrationMode {
+	if a.Member == nil && a.Rollout.Surge > 0 {
+		return model.MigrationsBeside
+	}
+	return base.ValueOrZero(a.Member).Migrations
+}
+
+// stopForBeforeDeploy ends the replicas of an app before its beforeDeploy gets their files, unless Member.Stops does that.
 func (o *observedApp) stopForBeforeDeploy(v View) {
 	a := o.app
-	isDue := a.Desired == model.WantRunning && a.RollsOut() && !o.state.Prepared
+	isDue := a.Desired == model.WantRunning && a.RollsOut() && !o.state.Prepared && !base.ValueOrZero(a.Member).Stops
 	isPostponed := !o.hasBegun() && (a.Paused || o.member.heldForData || claims.MigrationHolder(v, a) != nil)
-	if isDue && !isPostponed && a.Rollout.Surge == 0 && StopsFor(v, a, a) && !o.awaitJob(v, a) {
+	if isDue && !isPostponed && StopsFor(v, a, a, modeOf(a)) && !o.awaitJob(v, a) {
 		o.endReplicas()
+	}
+}
+
+// awaitOvertakenBeforeDeploy starts no replica beside the beforeDeploy of a release that is no longer the target. A
+// rollback or a later deployment lets that command finish.
+func (o *observedApp) awaitOvertakenBeforeDeploy(v View) {
+	a, mode := o.app, modeOf(o.app)
+	for _, r := range o.state.Have {
+		mayRun := r.Number == 0 && r.Release != a.TargetRelease && !r.Done && !r.Failed && !r.Unreachable
+		sharesFiles := writesFilesOf(v.Release(a.ID, a.CurrentRelease), v.Release(a.ID, r.Release))
+		if mayRun && (mode == model.MigrationsStop || mode == "" && sharesFiles) {
+			o.member.awaits = fmt.Sprintf("it waits for the beforeDeploy of release %d to finish", r.Release)
+			o.state.Overdue = false
+			o.startNoReplica()
+		}
+	}
+}
+
+// awaitMigrationBeforeStart keeps a writer without a live replica from starting beside its migration. Its depends_on
+// doesn't do that if a one-shot between the two has failed.
+func (o *observedApp) awaitMigrationBeforeStart(v View) {
+	a := o.app
+	if a.Desired != model.WantRunning || a.Replicas == 0 || len(activeReplicas(v, a)) > 0 {
+		return
+	}
+	for _, other := range projects.MembersOf(v, a.Project) {
+		if isDueOneShot(other) && !other.Paused && isWriterOf(v, a, other) {
+			o.member.awaits = cmp.Or(o.member.awaits, "it waits for a migration to finish")
+			o.startNoReplica()
+		}
 	}
 }
 
@@ -119,6 +162,7 @@ func (o *observedApp) stopForBeforeDeploy(v View) {
 func (o *observedApp) stopForMigrations(v View) {
 	a := o.app
 	if !a.Member.Stops || a.Desired != model.WantRunning {
+		o.awaitMigrationBeforeStart(v)
 		return
 	}
 	members := projects.MembersOf(v, a.Project)
@@ -126,14 +170,18 @@ func (o *observedApp) stopForMigrations(v View) {
 	isMigrating := slices.ContainsFunc(migrationsAmong(v, members...), isAwaited)
 	targetWaits := a.RollsOut() && (a.Member.Waits || !o.state.Prepared)
 	awaitsOneShot := slices.ContainsFunc(members, func(other *model.App) bool {
-		return isDueOneShot(other) && awaitsCompletion(v, a, other)
+		return isDueOneShot(other) && AwaitsCompletion(v, a, other)
 	})
 	o.member.stopped = isMigrating || targetWaits || awaitsOneShot || awaitsPruning(v, a)
 	if !o.member.stopped {
 		return
 	}
 	followsBackup := !isMigrating && claims.MigrationHolder(v, a) != nil
-	isPostponed := a.Paused || followsBackup || isHeldWithItsMigrations(v, a) ||
+	isSuspended := !isMigrating && slices.ContainsFunc(members, func(other *model.App) bool {
+		isHalted := other.Paused || other.Desired == model.WantStopped
+		return isHalted && other.RollsOut() && !other.HasCompleted() && AwaitsCompletion(v, a, other)
+	})
+	isPostponed := a.Paused || isSuspended || followsBackup || isHeldWithItsMigrations(v, a) ||
 		claims.IsHeld(v, claims.UseRelease, claims.Project(a.Project))
 	serves := slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return r.Number > 0 && !r.Ending })
 	hasOldData := awaitsOneShot && !isMigrating // so a replica may also start again, as after a reboot
@@ -173,6 +221,10 @@ func (o *observedApp) endReplicas() {
 		r := &o.state.Have[k]
 		r.Dead = r.Dead || r.Number > 0
 	}
+	o.startNoReplica()
+}
+
+func (o *observedApp) startNoReplica() {
 	for number := 1; number <= o.app.Replicas; number++ {
 		o.state.NoRoom[number] = true
 	}
@@ -202,14 +254,16 @@ func (o *observedApp) awaitWriters(v View) {
 		return
 	}
 	for _, writer := range writers {
-		isStopping := writer.Member.Stops && len(nodesOfWriters(v, writer)) > 0
+		serves := len(activeReplicas(v, writer)) > 0
+		isStopping := (writer.Member.Stops || !serves) && len(nodesOfWriters(v, writer)) > 0
 		// No update marks an app that it leaves unchanged or prunes, and a migration can also be run by hand.
-		needsMark := isNext && writer.Desired == model.WantRunning && len(activeReplicas(v, writer)) > 0
-		if isStopping || needsMark {
-			o.member.awaits, o.member.frozen = "it waits for "+writer.Name+" to stop", true
+		if isNext && writer.Desired == model.WantRunning && serves {
 			o.member.writer = writer
-			return
+		} else if !isStopping {
+			continue
 		}
+		o.member.awaits, o.member.frozen = "it waits for "+writer.Name+" to stop", true
+		return
 	}
 }
 

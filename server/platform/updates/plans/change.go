@@ -218,7 +218,7 @@ func (c *change) restartMember(v View, w *Writes, m *member, out *model.PlannedA
 		c.uses.Apps.RemoveParked(v, w, a, reason)
 	}
 	mayRun := c.runsOneShots || !m.ended
-	if reason != "" && mayRun {
+	if reason != "" && mayRun && !c.sparesWriter(v, m, out) {
 		c.repeatRelease(v, w, a, out, reason)
 	}
 	return nil
@@ -234,7 +234,7 @@ func (c *change) repeatOneShot(v View, w *Writes, m *member, out *model.PlannedA
 		return nil
 	}
 	for _, other := range c.members {
-		if other.needs(a.Name) && c.rolled[other.App.Name] {
+		if other.needs(a.Name) && c.rolled[other.App.Name] && !c.sparesWriter(v, m, out) {
 			c.repeatRelease(v, w, a, out, "it runs before "+other.App.Name)
 		}
 	}

@@ -50,6 +50,24 @@ func (c *change) linkMigrations(v View, a *model.App, m *member, out *model.Plan
 	}
 }
 
+// sparesWriter reports whether an unchanged one-shot that has completed stays so, and says why in the plan. To run it
+// again, an unchanged service would have to stop, such as a database whose files the one-shot has prepared.
+func (c *change) sparesWriter(v View, oneShot *member, out *model.PlannedApp) bool {
+	migration := c.app(v, oneShot)
+	if !migration.HasCompleted() || oneShot.Migrations != "" || oneShot.RenewVolumes {
+		return false
+	}
+	for _, m := range c.members {
+		writer := c.app(v, m)
+		stays := !c.rolled[writer.Name] && !m.Recreate && !c.isOneShot(writer.Name) && writer.ReadyReplicas > 0
+		if stays && m.Migrations == "" && apps.AwaitsCompletion(v, writer, migration) && apps.StopsFor(v, writer, migration) {
+			out.Reason = "it has completed, and to run it again would stop " + writer.Name
+			return true
+		}
+	}
+	return false
+}
+
 // migrationsToStopFor returns the one-shots for which a writer has to stop, among those that waiter awaits directly or
 // indirectly.
 func (c *change) migrationsToStopFor(v View, writer, waiter *member) (names []string) {

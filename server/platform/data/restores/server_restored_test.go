@@ -299,7 +299,7 @@ func TestRestoredServer_ContinuesWithTheDataOfATwin(t *testing.T) {
 		twin := s.forgetRecovery()
 		s.must(s.Fleet.AdoptInstance(fixture.Ctx, twin))
 
-		s.must(s.Fleet.ForgetNode(fixture.Ctx, "n1"))
+		s.must(s.Fleet.ForgetNode(fixture.Ctx, "n1", model.WarnNodeInUse))
 		s.must(s.Registry.Volumes.AcceptVolume(fixture.Ctx, model.AcceptVolumeInput{Name: "dev.root", NodeID: new("n2")}))
 		s.must(s.Registry.Volumes.AcceptVolume(fixture.Ctx, model.AcceptVolumeInput{Name: "home", NodeID: new("n2")}))
 		s.must(s.Fleet.TerminateInstance(fixture.Ctx, "i-1"))

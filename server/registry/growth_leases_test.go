@@ -130,7 +130,7 @@ func (c *leaseCrowd) play(step leaseStep, meter func() int64) int64 {
 
 func TestGrowth_TheWorkForEachLeaseStaysTheSame(t *testing.T) {
 	t.Parallel()
-	const small, large = 120, 480 // fewer leases return between two surveys, which makes them look cheaper
+	const small, large = 240, 720 // fewer leases change between two surveys, which makes them look cheaper
 	rowsOfEach := func(t *testing.T, size int, hasOneName bool) (rows []int64) {
 		synctest.Test(t, func(t *testing.T) {
 			crowd := openLeaseCrowd(t, size, hasOneName)

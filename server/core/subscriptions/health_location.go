@@ -24,13 +24,15 @@ const nameHasLeft = "nothing in it has the watched name any longer"
 // the watched name was terminated. That node was in the subscription only because of the instance.
 //
 // It reads the instance from the cause, because the instance may have been deleted since. For a filter by the name of a
-// service, it assumes that any moved instance may have had such a service. dropNode keeps a node that is still needed.
+// service, it assumes that any moved instance may have had such a service. It assumes the same for a key that no longer
+// sees the services after the move. dropNode keeps a node that is still needed.
 func (d *derivation) dropPreviousNode() {
 	instance := d.cause.Instance
 	if !d.namesObject() || !d.instance.matchesInstance(instance) {
 		return
 	}
-	mayHaveService := !d.service.isSet() || d.service.name != "" || d.namesInstance(instance.ID, d.cause.Revision)
+	mayHaveService := !d.service.isSet() || d.service.name != "" || isLimitedToNodes(d.scope) ||
+		d.namesInstance(instance.ID, d.cause.Revision)
 	if hasMoved(d.cause) && mayHaveService {
 		d.dropNode(d.cause.Previous.NodeUID, "instance "+string(instance.ID)+" has moved to another node")
 	}

@@ -36,8 +36,8 @@ type Directory struct {
 	linked  map[[2]uint64]string // first path of each file with hard links, by device and inode
 }
 
-// Scan lists a directory without reading its files, and leaves out the data of version control. It refuses a directory
-// that is empty, has more than MaxEntries, or has a link to the outside.
+// Scan lists a directory, without the data of version control. It reads only files with suspicious names. It refuses a
+// directory that is empty, has more than MaxEntries, or has a link to the outside.
 func Scan(dir string) (*Directory, error) {
 	root, err := filepath.EvalSymlinks(dir)
 	if err != nil {
@@ -101,7 +101,7 @@ func (d *Directory) add(name string, info fs.FileInfo) (err error) {
 	if len(d.entries) == MaxEntries {
 		return fmt.Errorf("it has more than %d files; leave some out, or put them into an image", MaxEntries)
 	}
-	if sensitive(info.Name()) && !isInPackage(name) {
+	if sensitive(info.Name()) && !isInPackage(name) && !isHarmless(filepath.Join(d.root, name)) {
 		d.Sensitive = append(d.Sensitive, name)
 	}
 	size, err := entrySize(h)
@@ -130,27 +130,6 @@ func (d *Directory) describeFile(h *tar.Header, info fs.FileInfo) {
 		d.linked[inode] = h.Name
 	}
 	h.Typeflag, h.Size = tar.TypeReg, info.Size()
-}
-
-// isInPackage reports whether a path belongs to an installed package, whose keys are public examples or test data.
-func isInPackage(name string) bool {
-	grandparents := strings.Split(path.Dir(path.Dir(name)), "/")
-	installed := []string{"node_modules", "bower_components", "site-packages", "dist-packages", "vendor"}
-	return slices.ContainsFunc(grandparents, func(dir string) bool { return slices.Contains(installed, dir) })
-}
-
-// sensitive reports whether files of this name usually hold secrets.
-func sensitive(name string) bool {
-	extension := path.Ext(name)
-	if slices.Contains([]string{".example", ".sample", ".template", ".dist"}, extension) {
-		return false
-	}
-	return strings.HasPrefix(name, ".env.") ||
-		slices.Contains([]string{".env", ".key", ".p12", ".pfx", ".tfstate"}, extension) ||
-		slices.Contains([]string{
-			".ssh", ".aws", ".envrc", ".netrc", ".npmrc", ".pypirc", ".git-credentials",
-			"id_rsa", "id_ecdsa", "id_ed25519", "key.pem", "privkey.pem",
-		}, name)
 }
 
 // Pack writes the tar file, which has Size bytes. It fails if the size of a file has changed since Scan.

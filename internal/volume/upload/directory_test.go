@@ -77,6 +77,32 @@ func TestDirectory_ReportsSensitiveAndSkippedFiles(t *testing.T) {
 	}
 }
 
+func TestDirectory_JudgesAmbiguousNamesByTheirContent(t *testing.T) {
+	for _, c := range []struct {
+		name, content string
+		isSensitive   bool
+	}{
+		{"pgp.key", "-----BEGIN PGP PUBLIC KEY BLOCK-----", false},
+		{"talk.key", "PK\x03\x04slides", false},
+		{"pair.key", "BEGIN PUBLIC KEY, BEGIN PRIVATE KEY", true},
+		{"master.key", "0123456789abcdef", true},
+		{".npmrc", "engine-strict=true\n@shop:registry=https://npm.example/", false},
+		{".npmrc", "//npm.example/:_authToken=${NPM_TOKEN}", false},
+		{".npmrc", `//npm.example/:_authToken="abc"`, true},
+		{".npmrc", "registry=https://me:abc@npm.example/", true},
+		{".envrc", "use flake", false},
+		{".envrc", "export TOKEN=abc", true},
+	} {
+		dir := t.TempDir()
+		must(t, os.WriteFile(filepath.Join(dir, c.name), []byte(c.content), 0o644))
+		d, err := upload.Scan(dir)
+		must(t, err)
+		if isSensitive := len(d.Sensitive) > 0; isSensitive != c.isSensitive {
+			t.Errorf("%s with %q: sensitive is %t", c.name, c.content, isSensitive)
+		}
+	}
+}
+
 func TestDirectory_LeavesOutVersionControl(t *testing.T) {
 	site := []string{".gitignore", ".well-known/security.txt", "index.html", "theme/style.css"}
 	// In a submodule, .git is a file.

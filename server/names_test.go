@@ -147,8 +147,11 @@ func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
 		name := fmt.Sprint("name-", w.next())
 		unknown := ask(scopedOperator, name)
 		first, second := w.create(call.kind, name, "b1"), w.create(call.kind, name, "b1")
-		if got := ask(admin, name); !mentions(got, "CONFLICT") || !mentions(got, first) || !mentions(got, second) {
-			t.Errorf("%s with the name of %s and %s: %s", path, first, second, got)
+		shared := ask(admin, name)
+		isRefused := mentions(shared, "CONFLICT") && mentions(shared, second)
+		takesFleet := path == "why.id" || path == "healthChanges.filter.serviceId" // the name stands for all of them
+		if !mentions(shared, first) || isRefused == takesFleet {
+			t.Errorf("%s with the name of %s and %s: %s", path, first, second, shared)
 		}
 		if got := ask(scopedOperator, name); got != unknown {
 			t.Errorf("%s reveals objects outside of the scope: %s, but without them %s", path, got, unknown)

@@ -233,6 +233,25 @@ func TestLiveness_WhatIsNotSilence(t *testing.T) {
 	}
 }
 
+// A pause of the server restarts the count of silence, but only a heartbeat makes a silent node HEALTHY again.
+func TestLiveness_APauseOfTheServerHealsNoNode(t *testing.T) {
+	t.Parallel()
+	fixture.WithHeartbeats(t, 3, func(w *fixture.HeartbeatCluster) {
+		w.Advance(20 * time.Second)
+		w.StopHeartbeats("n2")
+		w.Advance(41 * time.Second)
+		wantNodes(w, "before the pause", healthy, healthy, unhealthy)
+
+		w.Wall.Store(int64(24 * time.Hour))
+		w.Advance(10 * time.Second)
+		wantNodes(w, "after the pause", healthy, healthy, unhealthy)
+
+		w.ResumeHeartbeats("n2")
+		w.Advance(15 * time.Second)
+		wantNodes(w, "after a heartbeat", healthy, healthy, healthy)
+	})
+}
+
 // Even if heartbeats and sweeps have the same interval, the server does not postpone the expiry of nodes, and a silent
 // node becomes UNHEALTHY.
 func TestLiveness_BeatsAsOftenAsSweeps(t *testing.T) {

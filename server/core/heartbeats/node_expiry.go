@@ -144,6 +144,9 @@ func (r *Area) observation(n *model.Node, now, believed time.Time) liveness.Obse
 		Silence: now.Sub(last), PruneSilence: now.Sub(base.Later(last, beat.freshFrom)),
 	}
 	if !beat.at.IsZero() {
+		if n.Status == model.Unhealthy { // a pause of the server is no heartbeat
+			o.Silence = max(o.Silence, min(now.Sub(beat.at), r.Opts.Liveness.UnhealthyAfter))
+		}
 		return o
 	}
 	// Silence that only previous servers observed does not prune a node: it must have time to send a heartbeat to this

@@ -131,6 +131,47 @@ func TestSelector_EmptyingANameIsARisk(t *testing.T) {
 	})
 }
 
+// The window of a selector ends no maintenance that lasts longer, and extends one that is shorter.
+func TestSelector_KeepsALongerMaintenance(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		shop := model.Map{"team": "shop"}
+		corrupt := register(t, server, labelledDB(hostA, shop))
+		brief := register(t, server, labelledDB(hostB, shop))
+		register(t, server, labelledDB(hostC, nil))
+		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: corrupt.ID, Reason: "corrupt"})
+		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: brief.ID, Duration: new(time.Second)})
+
+		setMaintenance(t, server, model.SetMaintenanceInput{Selector: shop, Reason: "deploy", Duration: new(time.Minute)})
+
+		endDueAfter := func(d time.Duration) {
+			time.Sleep(d)
+			server.Services.EndDueMaintenance(fixture.Ctx)
+		}
+		endDueAfter(30 * time.Second)
+		wantDBEntriesAt(t, server, hostC)
+		endDueAfter(time.Minute)
+		wantDBEntriesAt(t, server, hostB, hostC)
+		fixture.Equal(t, "the reason", "corrupt", server.View().Service(corrupt.ID).Maintenance.Reason)
+	})
+}
+
+func TestMaintenance_KeepEndBeginsNone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		shop := model.Map{"team": "shop"}
+		db := register(t, server, labelledDB(hostA, shop))
+
+		for _, in := range []model.SetMaintenanceInput{{ServiceID: db.ID}, {Selector: shop}} {
+			in.KeepEnd, in.Reason = true, "ticket 5"
+			setMaintenance(t, server, in)
+			wantDBEntriesAt(t, server, hostA)
+		}
+	})
+}
+
 // One unknown name stops the whole request, and so does an empty selector.
 func TestSelection_ChangesAllServicesOrNone(t *testing.T) {
 	t.Parallel()

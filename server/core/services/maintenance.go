@@ -90,7 +90,16 @@ func hasOperatorMaintenance(s *model.Service) bool {
 	return s.Maintenance != nil && !s.Maintenance.ByRegistrar
 }
 
+// selectForMaintenance returns the services to which an input applies. KeepEnd applies only to a present maintenance.
 func selectForMaintenance(ctx context.Context, v View, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
+	selected, err := selectTargets(ctx, v, in)
+	if err == nil && in.KeepEnd {
+		selected.Services = slices.DeleteFunc(selected.Services, func(s *model.Service) bool { return s.Maintenance == nil })
+	}
+	return selected, err
+}
+
+func selectTargets(ctx context.Context, v View, in model.SetMaintenanceInput) (*model.SetMaintenancePayload, error) {
 	selected := &model.SetMaintenancePayload{Skipped: []*model.Service{}}
 	ids := in.ServiceIDs
 	switch {
@@ -163,7 +172,8 @@ func selectOnNode(ctx context.Context, v View, in model.SetMaintenanceInput) (*m
 	return selected, nil
 }
 
-// writeMaintenance writes nothing if the service already is as the input asks.
+// writeMaintenance writes nothing if the service already is as the input asks. A selector shortens no maintenance of an
+// operator, because its sender may not know why one of the services is out.
 func (r *Area) writeMaintenance(w *Writes, s *model.Service, in model.SetMaintenanceInput, role model.Role) *model.Service {
 	if in.End {
 		return endMaintenance(w, s, "its maintenance was ended")
@@ -177,9 +187,12 @@ func (r *Area) writeMaintenance(w *Writes, s *model.Service, in model.SetMainten
 	if s.Maintenance != nil {
 		wanted.Since = s.Maintenance.Since
 	}
-	if s.Maintenance != nil && in.KeepEnd {
+	switch {
+	case in.KeepEnd:
 		wanted = *s.Maintenance
 		wanted.Reason = in.Reason
+	case in.Selector != nil && hasOperatorMaintenance(s) && !endsBefore(*s.Maintenance, wanted):
+		return s
 	}
 	if base.EqualPointees(s.Maintenance, &wanted) {
 		return s
@@ -188,6 +201,10 @@ func (r *Area) writeMaintenance(w *Writes, s *model.Service, in model.SetMainten
 	next.Maintenance = &wanted
 	w.Service(next, strings.TrimSuffix("in maintenance: "+in.Reason, ": "))
 	return next
+}
+
+func endsBefore(a, b model.Maintenance) bool {
+	return a.Until != nil && (b.Until == nil || a.Until.Before(*b.Until))
 }
 
 func endMaintenance(w *Writes, s *model.Service, reason string) *model.Service {

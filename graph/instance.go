@@ -100,8 +100,8 @@ func (r *mutationResolver) LabelInstance(
 	return &generated.LabelInstancePayload{Instance: instance, Revision: revision}, nil
 }
 
-func (r *instanceResolver) SettingsVersion(_ context.Context, instance *model.Instance) (string, error) {
-	return fleet.SettingsVersion(instance), nil
+func (r *instanceResolver) SettingsVersion(ctx context.Context, instance *model.Instance) (string, error) {
+	return fleet.SettingsVersion(r.at(ctx).View(), instance), nil
 }
 
 func (r *mutationResolver) UpdateInstance(

@@ -182,7 +182,7 @@ func (i *plainInstance) protect() {
 func (i *plainInstance) settingsVersion() string {
 	for _, container := range i.containers() {
 		if listed := i.w.view().Instance(model.InstanceID(container.Spec.Instance)); listed != nil {
-			return fleet.SettingsVersion(listed)
+			return fleet.SettingsVersion(i.w.view(), listed)
 		}
 	}
 	return ""

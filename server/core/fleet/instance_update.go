@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/claims"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/resources/hosts"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
@@ -26,7 +27,7 @@ func (r *Area) UpdateInstance(ctx context.Context, in model.UpdateInstanceInput)
 		if err := checkUpdatable(v, i, in); err != nil {
 			return nil, err
 		}
-		if err := model.CheckVersion("the instance "+i.Name, in.IfVersion, SettingsVersion(i)); err != nil {
+		if err := model.CheckVersion("the instance "+i.Name, in.IfVersion, SettingsVersion(v, i)); err != nil {
 			return nil, err
 		}
 		next, err := withSettings(i, in)
@@ -64,12 +65,13 @@ func (r *Area) UpdateInstance(ctx context.Context, in model.UpdateInstanceInput)
 	})
 }
 
-// SettingsVersion identifies an instance with the settings that UpdateInstance changes, except its domains. It has the
+// SettingsVersion identifies an instance with the settings that UpdateInstance changes, including its domains. It has the
 // size of the next start, so that a restart does not change it.
-func SettingsVersion(i *model.Instance) string {
+func SettingsVersion(v View, i *model.Instance) string {
+	v.Scope = state.Everything // every key gets the same version
 	size := cmp.Or(i.NextSize, &model.InstanceTypeInfo{CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB})
 	return base.SettingsVersion(i.ID, size.CPULimit, size.MemLimitMB, i.Labels, i.Volumes, i.Restart(), i.StopGrace,
-		i.Protected, i.Nesting)
+		i.Protected, i.Nesting, hosts.InputsOf(v, model.AppID(i.ID)))
 }
 
 func checkUpdatable(v View, i *model.Instance, in model.UpdateInstanceInput) error {

@@ -20,7 +20,7 @@ func (r *Area) StartInstance(ctx context.Context, id model.InstanceID) (*model.I
 		case model.Running, model.Provisioning, model.Pending:
 			return instance, nil
 		case model.Stopped, model.Failed:
-			return r.StartGeneration(v, w, instance, "a start was requested")
+			return r.startWithPresentSecrets(v, w, instance, "a start was requested")
 		}
 		return nil, wrongStatusError(instance, "started")
 	})
@@ -31,7 +31,7 @@ func (r *Area) RestartInstance(ctx context.Context, id model.InstanceID) (*model
 	return r.changeInstance(ctx, id, func(v View, w *Writes, instance *model.Instance) (*model.Instance, error) {
 		switch instance.Status {
 		case model.Running, model.Provisioning, model.Stopped, model.Failed:
-			return r.StartGeneration(v, w, instance, "a restart was requested")
+			return r.startWithPresentSecrets(v, w, instance, "a restart was requested")
 		}
 		return nil, wrongStatusError(instance, "restarted")
 	})

@@ -1,9 +1,11 @@
 package services
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/fleet"
 	"github.com/muster-cloud/muster/server/resources/hosts"
@@ -66,7 +68,15 @@ func (r *Area) startServiceGeneration(
 	if instance.Rescue {
 		return nil, fleet.RescueError(instance)
 	}
-	next := service.Clone()
+	renewed := fleet.WithPresentSecrets(v, service)
+	if renewed != nil && instance.Status != model.Pending { // a container gets its secrets when it starts
+		restarted, err := r.fleet.StartGeneration(v, w, instance, "its service needs the new value of a secret")
+		if err != nil {
+			return nil, err
+		}
+		instance = restarted
+	}
+	next := cmp.Or(renewed, service).Clone()
 	if err := r.fleet.AssignNodePorts(v, next, instance); err != nil {
 		return nil, err
 	}
@@ -125,7 +135,7 @@ func MarkStopping(service *model.Service, reason string) {
 
 // RemoveService deletes a service, and the instance that was launched for it. The service is REMOVING until its node
 // confirms that nothing of it is left. If clients may have looked it up, its instance is terminated only after the
-// drain. Removing an expired lease ends the outage that it has left.
+// drain. Removing an expired lease ends the outage that it has left. CONFLICT: that instance has other services.
 func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
 	lease, err := findLostLease(ctx, r.View(), id)
 	if err != nil {
@@ -135,11 +145,31 @@ func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Se
 		return r.dismissOutage(ctx, lease.ID)
 	}
 	return r.changeService(ctx, id, func(v View, w *Writes, service *model.Service) (*model.Service, error) {
-		if err := admitRemoval(ctx, v, service); err != nil {
+		if err := cmp.Or(admitRemoval(ctx, v, service), checkAloneInInstance(v, service)); err != nil {
 			return nil, err
 		}
 		return r.BeginRemoval(v, w, service, "removal was requested"), nil
 	})
+}
+
+// checkAloneInInstance refuses to remove other services as a side effect. Their instance cannot stay, because it runs with
+// the settings of the service that it was launched for.
+func checkAloneInInstance(v View, service *model.Service) error {
+	if !fleet.HasOwnInstance(v, service) {
+		return nil
+	}
+	var others []string
+	for _, other := range state.LiveServicesOf(v, service.InstanceID) {
+		if other.ID != service.ID && other.Desired != model.WantTerminated {
+			others = append(others, other.Name)
+		}
+	}
+	if len(others) == 0 {
+		return nil
+	}
+	return model.Errorf(model.Conflict, "the instance %s would be terminated with its service %s, but it also has %s: "+
+		"stop %[2]s instead, or remove them all with muster instance terminate %[1]s",
+		service.InstanceID, service.Name, base.JoinFirst(others, ", "))
 }
 
 // admitRemoval refuses a removal that is beyond the caller's key, or that would terminate an instance which must stay.

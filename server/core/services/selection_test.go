@@ -60,3 +60,26 @@ func TestRemoveServices_TerminatingAnInstanceIsARisk(t *testing.T) {
 	fixture.Equal(t, "removed services", 2, len(result.Services))
 	fixture.Equal(t, "instance after the consent", model.WantTerminated, server.View().Instance(web.InstanceID).Desired)
 }
+
+// The removal of one service takes no other service with it, and its plan names what else the instance has.
+func TestRemoveService_RefusesToTakeOtherServicesWithIt(t *testing.T) {
+	t.Parallel()
+	server := openServerForSettings(t)
+	web, _, err := server.Services.DeployService(fixture.Ctx,
+		model.DeployServiceInput{Type: new(model.Nano), Name: "web", Command: []string{"serve"}})
+	fixture.NoError(t, err)
+	sidecar := model.RegisterServiceInput{InstanceID: web.InstanceID, Name: "sidecar"}
+	fixture.NoError(t, fixture.ErrOf3(server.RegisterService(fixture.Ctx, sidecar)))
+	site := model.UpdateInstanceInput{ID: web.InstanceID, Hosts: []model.HostInput{{Host: "a.internal", Port: new(81)}}}
+	fixture.NoError(t, fixture.ErrOf3(server.Fleet.UpdateInstance(fixture.Ctx, site)))
+
+	plan, err := server.Previews.Describe(fixture.Ctx, "removeService", map[string]any{"id": "web"})
+	fixture.NoError(t, err)
+	fixture.Equal(t, "the plan",
+		[]string{"the instance also has these services: sidecar", "these domains are removed: a.internal"}, plan[2:])
+	fixture.WantCode(t, fixture.ErrOf3(server.RemoveService(fixture.Ctx, "web")), model.Conflict)
+	fixture.Equal(t, "instance after the refusal", model.WantRunning, server.View().Instance(web.InstanceID).Desired)
+
+	fixture.NoError(t, fixture.ErrOf3(server.RemoveService(fixture.Ctx, "sidecar")))
+	fixture.NoError(t, fixture.ErrOf3(server.RemoveService(fixture.Ctx, "web")))
+}

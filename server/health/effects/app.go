@@ -67,6 +67,14 @@ func replicasOf(v View, app *model.App) (names []string) {
 	return names
 }
 
+// DomainsOfProject returns the domains of all apps of a project.
+func DomainsOfProject(v View, project string) (names []string) {
+	for app := range state.AppsIn(v, project) {
+		names = append(names, domainsOf(v, string(app.ID))...)
+	}
+	return names
+}
+
 // domainsOf returns the domains of an app or an instance.
 func domainsOf(v View, ownerID string) (names []string) {
 	for _, domain := range domains.Tagged(v, state.OfApp.Is(ownerID)) {

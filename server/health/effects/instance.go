@@ -64,7 +64,7 @@ func RestartService(service *model.Service) Sentences {
 }
 
 // RemoveService describes removeService.
-func RemoveService(service *model.Service) Sentences {
+func RemoveService(v View, service *model.Service) Sentences {
 	if service.Announced {
 		return Sentences{
 			"service " + service.Name + " is deleted with its checks, entries and forwarded ports",
@@ -73,7 +73,9 @@ func RemoveService(service *model.Service) Sentences {
 	}
 	sentences := Sentences{"service " + service.Name + " is stopped and deleted"}
 	if service.OwnsInstance {
-		sentences = append(sentences, "its instance "+string(service.InstanceID)+" is deleted with its disk")
+		sentences = append(sentences, "its instance "+string(service.InstanceID)+" is deleted with its disk").
+			Naming("the instance also has these services", neighboursOf(v, service)).
+			Naming("these domains are removed", domainsOf(v, string(service.InstanceID)))
 	}
 	if service.Replica != nil {
 		sentences = append(sentences, "its app starts another replica")
@@ -92,6 +94,16 @@ func servicesOf(v View, instance *model.Instance) (names []string) {
 	for _, service := range v.ServicesOf(instance.ID) {
 		if !service.Gone() {
 			names = append(names, service.Name)
+		}
+	}
+	return names
+}
+
+// neighboursOf returns the names of the other services in the instance of a service.
+func neighboursOf(v View, service *model.Service) (names []string) {
+	for _, other := range v.ServicesOf(service.InstanceID) {
+		if !other.Gone() && other.ID != service.ID {
+			names = append(names, other.Name)
 		}
 	}
 	return names

@@ -129,7 +129,7 @@ func (w answer) service(s *model.Service) {
 		w.because("its process and its node port stay unchanged until you decide; until then it is not in the " +
 			"discovery feed")
 		w.adopt(s.InstanceID, "manage it again, with its instance: %s")
-		w.change(s, "remove", "or remove it: %s", effects.RemoveService(s))
+		w.change(s, "remove", "or remove it: %s", effects.RemoveService(w.View, s))
 	case model.ServiceLost:
 		w.because("%s", orNothing(s.StatusReason))
 		w.adviseNodeReturn(w.View.AnyInstance(s.InstanceID), "deploy it again")
@@ -211,7 +211,7 @@ func (w answer) runs(s *model.Service) {
 	if reason == s.HealthReason && s.ReasonCode() == model.BecauseNoNodePort {
 		w.because("%s", reason)
 		w.advise(model.Remedy{Title: "Repair the node", Text: "correct the cause on its node, which keeps retrying"})
-		w.change(s, "remove", "or remove it, and deploy it with another --publish: %s", effects.RemoveService(s))
+		w.change(s, "remove", "or remove it, and deploy it with another --publish: %s", effects.RemoveService(w.View, s))
 	}
 	found := map[string]model.CheckResult{}
 	for _, r := range w.Facts.CheckResults(s) {

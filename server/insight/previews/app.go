@@ -1,6 +1,8 @@
 package previews
 
 import (
+	"context"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/effects"
@@ -10,12 +12,10 @@ import (
 // appDescribers has the mutations of apps, projects and jobs.
 func appDescribers() map[string]describer {
 	return map[string]describer{
-		"restartApp": fromObject(findApp, func(r request, a *model.App) sentences { return effects.RestartApp(r.v, a) }),
-		"stopApp":    fromObject(findApp, func(r request, a *model.App) sentences { return effects.StopApp(r.v, a) }),
-		"removeApp":  fromObject(findApp, func(r request, a *model.App) sentences { return effects.RemoveApp(r.v, a) }),
-		"rollbackApp": fromObject(findApp, func(r request, a *model.App) sentences {
-			return effects.RollbackApp(a, r.Release)
-		}),
+		"restartApp":      fromObject(findApp, func(r request, a *model.App) sentences { return effects.RestartApp(r.v, a) }),
+		"stopApp":         fromObject(findApp, func(r request, a *model.App) sentences { return effects.StopApp(r.v, a) }),
+		"removeApp":       fromObject(findApp, func(r request, a *model.App) sentences { return effects.RemoveApp(r.v, a) }),
+		"rollbackApp":     describeAppRollback,
 		"removeProject":   fromObject(findProject, describeProjectRemoval),
 		"rollbackProject": fromInput(describeProjectRollback),
 		"recoverProject":  fromInput(func(in input) sentences { return effects.RecoverProject(in.Name) }),
@@ -52,6 +52,18 @@ func appDescribers() map[string]describer {
 
 func findApp(r request) (*model.App, error) { return apps.ChangeableApp(r.v, model.AppID(r.ID)) }
 
+func describeAppRollback(_ context.Context, r request) (sentences, error) {
+	a, err := findApp(r)
+	if err != nil {
+		return nil, err
+	}
+	release := apps.RollbackTarget(a, r.Release)
+	if release == 0 {
+		return nil, model.Errorf(model.Conflict, "%s has no earlier release that ran: see its history", a.Name)
+	}
+	return effects.RollbackApp(a, release), nil
+}
+
 // findProject returns the record of a copy. For a project that is no copy, that is empty.
 func findProject(r request) (*model.ProjectCopy, error) {
 	if copied := state.Copies.Get(r.v, r.Name); copied != nil {
@@ -74,14 +86,17 @@ func describeProjectRemoval(r request, copied *model.ProjectCopy) sentences {
 	if r.Volumes {
 		data = "its volumes are deleted; backups stay"
 	}
-	return sentences{"the apps and versions of " + r.Name + " are deleted, with a pasted file and its variables", data}
+	return sentences{"the apps and versions of " + r.Name + " are deleted, with a pasted file and its variables", data}.
+		Naming("these domains are removed", effects.DomainsOfProject(r.v, r.Name))
 }
 
 func describeProjectRollback(in input) sentences {
+	const replacement = "the apps that differ from that version are replaced, and get its settings and variables"
 	if in.WithData == nil {
-		return sentences{"the data in its volumes stays as it is"}
+		return sentences{replacement, "the data in its volumes stays as it is"}
 	}
 	return sentences{
+		replacement,
 		"whatever was written after the backup is set aside, and kept in separate volumes",
 		"the apps stop while the data is switched",
 	}

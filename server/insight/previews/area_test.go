@@ -27,6 +27,35 @@ func TestDescribe_NamesWhatGoesWithAnApp(t *testing.T) {
 	})
 }
 
+func TestDescribe_NamesTheDomainsOfAProject(t *testing.T) {
+	t.Parallel()
+	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+		s.Up(fixture.HostedAt(80, fixture.ShopFile("web")))
+
+		got, err := s.Previews.Describe(fixture.Ctx, "removeProject", map[string]any{"name": "shop"})
+
+		fixture.NoError(t, err)
+		fixture.Equal(t, "the domains", []string{"these domains are removed: shop.internal"}, got[2:])
+	})
+}
+
+func TestDescribe_FindsTheReleaseOfARollback(t *testing.T) {
+	t.Parallel()
+	fixture.WithCluster(t, []int{4096}, func(t *testing.T, f *fixture.Cluster) {
+		app, web := fixture.WebApp(1), map[string]any{"id": "web"}
+		f.Runs(app)
+		_, err := f.Previews.Describe(fixture.Ctx, "rollbackApp", web)
+		fixture.WantCode(t, err, model.Conflict)
+		app.Env = model.Map{"CHANGED": "yes"}
+		f.Runs(app)
+
+		got, err := f.Previews.Describe(fixture.Ctx, "rollbackApp", web)
+
+		fixture.NoError(t, err)
+		fixture.Equal(t, "the effect", "the replicas of web are replaced by those of release 1", got[0])
+	})
+}
+
 // A replica cannot move away from its volume, so the node takes both with it.
 func TestDescribe_NamesTheVolumesOfANode(t *testing.T) {
 	t.Parallel()
@@ -74,6 +103,7 @@ func TestDescribe_RefusesWhatItCannotDescribe(t *testing.T) {
 			{"removeApp", map[string]any{"id": "none"}, model.NotFound},
 			{"terminateInstance", map[string]any{"id": "none"}, model.NotFound},
 			{"removeService", map[string]any{"id": "none"}, model.NotFound},
+			{"removeVolume", map[string]any{"name": "none"}, model.NotFound},
 			{"revokeAccessKey", map[string]any{"id": "none"}, model.NotFound},
 		} {
 			_, err := f.Previews.Describe(fixture.Ctx, c.mutation, c.input)

@@ -2,6 +2,7 @@ package previews
 
 import (
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/core/fleet"
 	"github.com/muster-cloud/muster/server/health/effects"
 )
 
@@ -22,11 +23,9 @@ func instanceDescribers() map[string]describer {
 		"stopService": fromObject(findService, func(_ request, s *model.Service) sentences {
 			return effects.StopService(s)
 		}),
-		"restartService": fromObject(findService, func(_ request, s *model.Service) sentences {
-			return effects.RestartService(s)
-		}),
-		"removeService": fromObject(findService, func(_ request, s *model.Service) sentences {
-			return effects.RemoveService(s)
+		"restartService": fromObject(findService, describeServiceRestart),
+		"removeService": fromObject(findService, func(r request, s *model.Service) sentences {
+			return effects.RemoveService(r.v, s)
 		}),
 	}
 }
@@ -45,6 +44,13 @@ func findService(r request) (*model.Service, error) {
 		return nil, model.Errorf(model.NotFound, "there is no service %.120q: see the list of services", r.ID)
 	}
 	return service, err
+}
+
+func describeServiceRestart(r request, s *model.Service) sentences {
+	if fleet.WithPresentSecrets(r.v, s) == nil {
+		return effects.RestartService(s)
+	}
+	return append(effects.RestartInstance(r.v, r.v.Instance(s.InstanceID), false), s.Name+" gets the new value of a secret")
 }
 
 func describeMove(_ request, instance *model.Instance) sentences {

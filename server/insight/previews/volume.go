@@ -32,6 +32,9 @@ func describeVolumeRemoval(_ context.Context, r request) (sentences, error) {
 	if err := checkOwnVolume(r); err != nil {
 		return nil, err
 	}
+	if !volumes.ExistsInScope(r.v, r.Name) {
+		return nil, volumes.NotFound(r.Name)
+	}
 	name := r.Name
 	if uid, err := base.ResolveNodeUID(r.v, r.NodeID); err == nil && uid != "" {
 		name += " on " + string(r.v.NodeByUID(uid).ID)

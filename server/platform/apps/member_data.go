@@ -48,7 +48,7 @@ func (r *Area) warnOfFills(ctx context.Context, in model.RollbackAppInput) []mod
 		return nil
 	}
 	v := r.View()
-	from, to := v.Release(a.ID, a.TargetRelease), v.Release(a.ID, rollbackTarget(a, in.Release))
+	from, to := v.Release(a.ID, a.TargetRelease), v.Release(a.ID, RollbackTarget(a, in.Release))
 	if from == nil || to == nil {
 		return nil
 	}

@@ -79,12 +79,12 @@ func (r *Area) prepareRollback(
 ) releaseChooser {
 	var noUpload error
 	if a := r.App(state.ScopeOf(ctx), in.ID); a != nil {
-		if release := r.View().Release(a.ID, rollbackTarget(a, in.Release)); release != nil {
+		if release := r.View().Release(a.ID, RollbackTarget(a, in.Release)); release != nil {
 			noUpload = r.retainFiles(release)
 		}
 	}
 	return func(v View, w *Writes, a *model.App) (*model.Release, error) {
-		number := rollbackTarget(a, in.Release)
+		number := RollbackTarget(a, in.Release)
 		release := v.Release(a.ID, number)
 		latest := cmp.Or(v.UnresolvedFailure(a), v.Release(a.ID, a.LatestRelease))
 		switch {
@@ -143,7 +143,8 @@ func hasCompletedRollout(release *model.Release) bool {
 	return release.Status == model.ReleaseCurrent || release.Status == model.ReleaseReplaced
 }
 
-func rollbackTarget(a *model.App, requested int) int {
+// RollbackTarget returns the number of the release to which a rollback returns, or 0 if there is none.
+func RollbackTarget(a *model.App, requested int) int {
 	if a.RollsOut() {
 		return cmp.Or(requested, a.CurrentRelease)
 	}

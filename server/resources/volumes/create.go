@@ -50,6 +50,11 @@ func Exists(v View, name string) bool {
 	return len(HomeNodes(v, &model.Instance{Volumes: []model.VolumeMount{{Name: name}}})) > 0
 }
 
+// ExistsInScope is Exists for an answer to a caller. A key for some nodes sees only the volumes on those.
+func ExistsInScope(v View, name string) bool {
+	return firstNodeOf(v, name) != nil || v.Scope.SeesApps() && Exists(v, name)
+}
+
 func firstNodeOf(v View, name string) *model.Node {
 	for n := range NodesWithVolumes(v) {
 		if slices.Contains(knownVolumes(n), name) {

@@ -215,7 +215,7 @@ func (w answer) releases(a *model.App, sick bool) {
 	case a.Desired != model.WantRunning:
 	case failed != nil:
 		told := strings.Contains(a.StatusReason, failed.StatusReason)
-		if !told && (a.Status == model.AppFailed || a.ReasonCode() == model.BecauseReleaseFailed) {
+		if !told && (a.Status == model.AppFailed || a.ReasonCode() == model.BecauseReleaseFailed && !isKept(a)) {
 			w.because("%s", failed.StatusReason)
 		} else if !told {
 			w.because("release %d has failed: %s", failed.Number, failed.StatusReason)

@@ -15,6 +15,13 @@ import (
 	"github.com/muster-cloud/muster/server/resources/hosts"
 )
 
+// keptNote ends the reason of a release that has stayed although its front page failed, until that page works.
+const keptNote = "it has failed its front page"
+
+func hasFailedFront(release *model.Release) bool {
+	return release != nil && strings.HasSuffix(release.StatusReason, keptNote)
+}
+
 // observedFront lists what an app has yet to learn about its front pages. The probes in front_probe.go
 // find the answers and commit them.
 type observedFront struct {
@@ -49,10 +56,10 @@ func findUnexamined(v View, a *model.App) *model.Service {
 }
 
 // waiveFronts lets a rollback complete without working front pages, with two exceptions: the restored release is known
-// to have served them all, or the current release was kept although it broke them. a must be a copy that has its new
-// target.
+// to have served them all, or it or the current release was kept although it broke them. a must be a copy that has its
+// new target.
 func waiveFronts(v View, a *model.App, restored int) {
-	if !a.RollsOut() {
+	if !a.RollsOut() || hasFailedFront(v.Release(a.ID, restored)) {
 		return
 	}
 	pages := a.FrontPages
@@ -156,6 +163,12 @@ func awaitsPagesOfProject(v View, a *model.App) bool {
 // isWithheld reports whether a replica gets no visitors because a front page fails.
 func (o *observedApp) isWithheld(s *model.Service) bool {
 	return s.Replica.Front.Failure != "" && s.Replica.Release != o.app.FrontPages.Kept
+}
+
+// staysBroken reports whether the app waits for the front page of a kept release, which no step will repair.
+func (o *observedApp) staysBroken() bool {
+	s := o.pending()
+	return s != nil && s.Replica.Front.Failure != "" && s.Replica.Release == o.app.FrontPages.Kept
 }
 
 // postponeFailure keeps an overdue release from failing until it is known whether the release has written to its

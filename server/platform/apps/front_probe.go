@@ -94,7 +94,7 @@ func (r *Area) examineFormer(ctx context.Context, a *model.App, s *model.Service
 				" was not checked, because the previous release has not answered in "+hosts.FormerAnswerTime.String())
 		}
 	}
-	r.commitProbe(ctx, s, func(w *Writes, a *model.App, _ *model.Service) {
+	r.commitProbe(ctx, s, func(_ View, w *Writes, a *model.App, _ *model.Service) {
 		if a.TargetRelease != pages.Target { // a rollback may have waived them meanwhile
 			return
 		}
@@ -108,9 +108,9 @@ func (r *Area) probeReplica(ctx context.Context, a *model.App, s *model.Service)
 	pages := requiredPages(r.View(), a)
 	answers := r.requestFronts(ctx, s, owedFronts(r.View(), a, s), pages.FromNode, hosts.FrontAnswerTime)
 	result, notes := judgeFronts(pages, answers)
-	r.commitProbe(ctx, s, func(w *Writes, a *model.App, s *model.Service) {
+	r.commitProbe(ctx, s, func(v View, w *Writes, a *model.App, s *model.Service) {
 		if result.Passed {
-			recordFrontPass(w, a, s, notes)
+			recordFrontPass(v, w, a, s, notes)
 		} else if s.Replica.Front.Failure != result.Failure {
 			s.Replica.Front = result
 			w.Service(s, result.Failure)
@@ -148,13 +148,18 @@ func withEntry[V any](former map[string]V, key string, value V) map[string]V {
 	return next
 }
 
-func recordFrontPass(w *Writes, a *model.App, s *model.Service, notes map[string]string) {
+func recordFrontPass(v View, w *Writes, a *model.App, s *model.Service, notes map[string]string) {
 	s.Replica.Front = model.FrontResult{Passed: true}
 	w.Service(s, "its front page works")
 	pages, reason := &a.FrontPages, ""
 	if pages.Kept == s.Replica.Release {
 		pages.Kept = 0
 		reason = "its front page works again"
+		if release := v.Release(a.ID, s.Replica.Release); hasFailedFront(release) {
+			release = release.Clone()
+			release.StatusReason = ""
+			w.Release(release, reason)
+		}
 	}
 	if s.Replica.Release == a.TargetRelease {
 		reason = cmp.Or(addNotes(pages, notes), reason)
@@ -178,7 +183,7 @@ func addNotes(pages *model.FrontPages, notes map[string]string) (added string) {
 // examineWrites commits that the release of a replica stays, unless its node is sure that no volume has changed.
 func (r *Area) examineWrites(ctx context.Context, s *model.Service) {
 	isUnwritten := r.isUnwritten(ctx, s)
-	r.commitProbe(ctx, s, func(w *Writes, a *model.App, s *model.Service) {
+	r.commitProbe(ctx, s, func(v View, w *Writes, a *model.App, s *model.Service) {
 		switch {
 		case s.Replica.Front.Passed, a.TargetRelease != s.Replica.Release:
 		case isUnwritten:
@@ -194,7 +199,9 @@ func (r *Area) examineWrites(ctx context.Context, s *model.Service) {
 
 // commitProbe calls write with copies of a replica and its app, as they are now. If the commit fails, a later pass
 // repeats the probe.
-func (r *Area) commitProbe(ctx context.Context, s *model.Service, write func(*Writes, *model.App, *model.Service)) {
+func (r *Area) commitProbe(
+	ctx context.Context, s *model.Service, write func(View, *Writes, *model.App, *model.Service),
+) {
 	r.CommitStep(ctx, "record the front page of "+s.Name, func(v View, w *Writes) error {
 		a, next := v.App(s.Replica.AppID), v.Service(s.ID)
 		isGone := a == nil || next == nil || next.Gone()
@@ -203,7 +210,7 @@ func (r *Area) commitProbe(ctx context.Context, s *model.Service, write func(*Wr
 		}
 		next = next.Clone()
 		next.Replica = new(*next.Replica)
-		write(w, a.Clone(), next)
+		write(v, w, a.Clone(), next)
 		return nil
 	})
 }

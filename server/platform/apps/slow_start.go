@@ -61,7 +61,7 @@ func (r *Area) examineStart(ctx context.Context, a *model.App, s *model.Service)
 	} else if s.Replica.Start == "" && !dependsOnData(r.View(), a) && r.isUnwritten(ctx, s) {
 		phase = model.StartOver
 	}
-	r.commitProbe(ctx, s, func(w *Writes, a *model.App, s *model.Service) {
+	r.commitProbe(ctx, s, func(_ View, w *Writes, a *model.App, s *model.Service) {
 		if s.Replica.Start == phase {
 			return
 		}

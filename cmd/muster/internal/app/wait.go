@@ -245,7 +245,7 @@ func (w *Wait) judge(ctx context.Context, requested *client.App) (done bool, err
 		return w.judgeRelease(ctx)
 	case o.Status == model.AppDegraded && time.Since(w.began) < patienceFor(o):
 		return false, nil
-	case o.Status == model.AppDegraded && o.WaitingReplicas > 0 && !waitsForRoom(o):
+	case o.Status == model.AppDegraded && o.WaitingReplicas > 0 && !waitsForRoom(o), keepsFailedRelease(o):
 		return true, &exit.WaitError{Text: name + " is DEGRADED: " + o.StatusReason}
 	case o.Status == model.AppDegraded && o.WaitingReplicas > 0:
 		return true, &exit.WaitError{
@@ -260,6 +260,11 @@ func (w *Wait) judge(ctx context.Context, requested *client.App) (done bool, err
 	}
 	paused := o.Status == model.AppPaused && w.pauses
 	return settled || o.Status == model.AppStopped || paused, nil
+}
+
+// keepsFailedRelease reports whether an app stays on a release whose front page fails.
+func keepsFailedRelease(o *client.App) bool {
+	return o.Status == model.AppDegraded && o.ReasonCode == model.BecauseReleaseFailed
 }
 
 // judgeRelease decides a wait for a release that runs, or that is no longer the target.

@@ -157,6 +157,7 @@ func TestFrontPage_ASingleAppThatMayHaveMigratedStaysUntilItsRollback(t *testing
 		app := f.deployAlone("500 @data")
 		f.Running("500 n1")
 		fixture.Equal(t, "the status", model.AppDegraded, app.Status)
+		fixture.Equal(t, "the code that ends a wait", model.BecauseReleaseFailed, app.ReasonCode())
 		why, _ := f.Insight.Why(fixture.Ctx, "shop/web", false)
 		fixture.Equal(t, "the severity", model.SeverityCritical, why.Severity)
 		fixture.Equal(t, "the advice", "muster app rollback shop/web", why.Remedies[len(why.Remedies)-1].Command)
@@ -165,6 +166,44 @@ func TestFrontPage_ASingleAppThatMayHaveMigratedStaysUntilItsRollback(t *testing
 		f.Advance(time.Minute)
 		f.Running("good n1")
 		fixture.Equal(t, "the status after the rollback", model.AppRunning, f.View().AppAt("shop/web").Status)
+	})
+}
+
+// rollBackAlone rolls the app of deployAlone back, and lets its deadline pass.
+func (f *frontPageShop) rollBackAlone(release int) *model.App {
+	in := model.RollbackAppInput{ID: "shop/web", Release: release}
+	fixture.NoError(f.T, fixture.ErrOf(f.Apps.RollbackApp(fixture.Ctx, in)))
+	f.Advance(time.Minute)
+	return f.View().AppAt("shop/web")
+}
+
+func TestFrontPage_ARollbackSkipsKeptReleases(t *testing.T) {
+	t.Parallel()
+	inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
+		for _, line := range []string{"good @data", "500 @data", "400 @data", "better @data"} {
+			f.deployAlone(line)
+		}
+
+		app := f.rollBackAlone(0)
+
+		f.Running("good n1")
+		f.Has(f.View().Release(app.ID, 2).StatusReason, "replaced by release 3; it has failed its front page")
+		fixture.Equal(t, "the status after a rollback to a kept release", model.AppDegraded, f.rollBackAlone(2).Status)
+		fixture.Equal(t, "the previous release after the way back", 0, f.rollBackAlone(0).PreviousRelease)
+		f.Running("good n1")
+	})
+}
+
+func TestFrontPage_ARollbackReturnsToAKeptReleaseThatHasRecovered(t *testing.T) {
+	t.Parallel()
+	inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
+		f.deployAlone("good @data")
+		f.deployAlone("500 @data")
+		f.repaired.Store(true)
+		f.Advance(time.Minute)
+		f.deployAlone("better @data")
+
+		fixture.Equal(t, "the release after a rollback", 2, f.rollBackAlone(0).CurrentRelease)
 	})
 }
 

@@ -135,6 +135,8 @@ func TestServiceUpdate_KeepsOrNamesTheKeysOfACheck(t *testing.T) {
 	m.muster(exit.Conflict, "service update api --check kind=http", "replaces the check kind=http,interval=3s", "--yes")
 	m.muster(exit.OK, "service update api --check kind=http --yes")
 	m.answering("n", exit.OK, "service update api --check kind=tcp --check kind=http", "not replaces", "not Continue?")
+	m.muster(exit.OK, "service update api --check kind=tcp --yes")
+	m.muster(exit.OK, "service update api --check kind=http", "replaces the check kind=tcp")
 
 	job := m.asRegistrar()
 	job.muster(exit.OK, "service register backup --address 127.0.0.1 --check kind=ttl,name=ran")

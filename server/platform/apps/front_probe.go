@@ -190,6 +190,7 @@ func (r *Area) examineWrites(ctx context.Context, s *model.Service) {
 			s.Replica.Front.Unwritten = true
 			w.Service(s, "it has written to no volume")
 		default:
+			a.FrontPages = requiredPages(v, a) // it still owes those of the domains that now move to it
 			a.FrontPages.Kept = a.TargetRelease
 			a.ProgressAt = state.Stamp(r.Opts.Now())
 			w.App(a, fmt.Sprintf("release %d stays, because it may have migrated its data", a.TargetRelease))

@@ -74,8 +74,9 @@ func (u *pendingUpdate) progress(v View) order.Progress {
 			return order.Status{}
 		}
 		release, hasReplicas := u.Releases[id]
+		hasYielded := a.Member != nil && len(a.Member.YieldsTo) > 0 && a.Status == model.AppStopped
 		if !hasReplicas {
-			return order.Status{IsClean: true, IsProven: true}
+			return order.Status{IsClean: true, IsProven: true, HasYielded: hasYielded}
 		}
 		isOther := func(present int) bool { return !isSameCode(v, a, present, release) }
 		isClean := !slices.ContainsFunc(presentReleases(v, a), isOther)
@@ -84,6 +85,8 @@ func (u *pendingUpdate) progress(v View) order.Progress {
 			IsClean:    isClean,
 			IsProven:   isClean && works && hasProvenRelease(v, a, release),
 			IsDraining: isDraining(v, a, release),
+			IsKept:     isClean && a.Desired == model.WantRunning && isKept(a) && hasPassedChecks(a),
+			HasYielded: hasYielded,
 		}
 	}
 }
@@ -118,9 +121,11 @@ func wantedRelease(v View, a *model.App) int {
 // rollout of a Compose service completes even if a check never passes, and a release that may have migrated data
 // completes even if its front page fails.
 func hasProvenRelease(v View, a *model.App, release int) bool {
-	works := hasPassedChecks(a) && a.FrontPages.Kept != a.CurrentRelease
+	works := hasPassedChecks(a) && !isKept(a)
 	return a.CurrentRelease > 0 && isSameCode(v, a, a.CurrentRelease, release) && works
 }
+
+func isKept(a *model.App) bool { return a.CurrentRelease > 0 && a.FrontPages.Kept == a.CurrentRelease }
 
 func hasPassedChecks(a *model.App) bool {
 	return a.Member == nil || !slices.Contains(slices.Collect(maps.Values(a.Member.Checks)), false)

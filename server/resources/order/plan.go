@@ -63,10 +63,23 @@ type Status struct {
 	// IsDraining reports that a replica of another release has yet to end. An ingress may still send it requests, because
 	// routes and replicas reach the nodes in separate streams.
 	IsDraining bool
+	// IsKept reports that the service would be proven if its front page worked, and that its release stays.
+	IsKept bool
+	// HasYielded reports that the service has stopped for a successor.
+	HasYielded bool
 }
 
 // Progress returns the present status of a service.
 type Progress func(model.AppID) Status
+
+// acceptingKept returns a progress in which kept services count as proven.
+func (progress Progress) acceptingKept() Progress {
+	return func(id model.AppID) Status {
+		status := progress(id)
+		status.IsProven = status.IsProven || status.IsKept
+		return status
+	}
+}
 
 // Unmet returns the services that keep the condition from being met.
 func (c Condition) Unmet(progress Progress) (services []model.AppID) {
@@ -127,6 +140,9 @@ func (p Plan) switchAddress(routes Routes, address string, progress Progress) bo
 	old := routes[address]
 	if c.IsLoginPage && routes.usesLogin(old.AppID) {
 		return false
+	}
+	if old.Target() != "" && progress(old.Target()).HasYielded { // it serves no page at all
+		progress = progress.acceptingKept()
 	}
 	if slices.ContainsFunc(c.Heirs, p.awaitsSwitch) || !c.Switch.isMet(progress) {
 		return false

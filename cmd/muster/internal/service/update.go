@@ -22,7 +22,8 @@ For the keys of --check and --register, see muster service register --help.
 --check without a kind changes only the keys that you give. If the service has several
 checks, select one with the key name. --check with a kind replaces all checks. The
 command then prints the checks that you would change or lose, and asks for a confirmation
-on a terminal. --check none removes all checks.
+on a terminal, unless an HTTP check replaces a single TCP check. --check none removes all
+checks.
 
 --file applies the file with which you registered the service. Settings that the file
 omits return to their defaults. If you leave out SERVICE, the command changes the

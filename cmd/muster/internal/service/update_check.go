@@ -54,8 +54,16 @@ func (u *serviceUpdate) confirmReplacedChecks(ctx context.Context, cli *kit.CLI,
 	for _, check := range replaced {
 		cli.Notify("warning: this update replaces the check %s", spec.FormatCheck(check))
 	}
+	if isUpgradeOfPortCheck(before.Checks, u.input.Checks) {
+		return nil
+	}
 	cli.Notify("a --check with a kind replaces all checks; without a kind, it changes only the keys that you give")
 	return access.RequireYes(ctx, cli, u.yes, "Continue?")
+}
+
+// isUpgradeOfPortCheck reports whether one HTTP check takes the place of the only check, which is of the kind TCP.
+func isUpgradeOfPortCheck(stored, wanted []model.Check) bool {
+	return len(stored) == 1 && len(wanted) == 1 && stored[0].Kind == model.TCPCheck && wanted[0].Kind == model.HTTPCheck
 }
 
 // noteRenamedCheck says that an edit has renamed a check, because reports to a TTL check use its name.

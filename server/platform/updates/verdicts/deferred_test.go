@@ -75,7 +75,8 @@ func TestFrontPage_OfANewServiceDecidesWhetherTheDomainMoves(t *testing.T) {
 	}
 }
 
-// The successor may have migrated the volume, so it stays. The update goes on when its front page works.
+// The successor may have migrated the volume, so it stays, and gets the domain of the stopped service. The update goes
+// on when its front page works.
 func TestFrontPage_OfASuccessorWithDataDelaysThePruning(t *testing.T) {
 	t.Parallel()
 	inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
@@ -88,10 +89,28 @@ func TestFrontPage_OfASuccessorWithDataDelaysThePruning(t *testing.T) {
 		f.Advance(2 * time.Minute)
 		f.Running("500 n1")
 		f.Reach(model.ProjectDegraded, "web is removed when the update has succeeded")
+		fixture.Equal(t, "the app of the domain", "shop/site", hosts.RouteOf(f.View(), "shop.internal", "").AppName)
 
 		f.repaired.Store(true)
 		f.Advance(time.Minute)
-		fixture.Equal(t, "the app of the domain", "shop/site", hosts.RouteOf(f.View(), "shop.internal", "").AppName)
 		f.Reach(model.ProjectRunning, "")
+	})
+}
+
+func TestFrontPage_ARollbackTakesTheDomainFromAKeptSuccessor(t *testing.T) {
+	t.Parallel()
+	inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
+		f.Up(fixture.HostedAt(80, fixture.ShopFile("web @data")))
+		f.Advance(5 * time.Second)
+		update := fixture.HostedAt(80, fixture.ShopFile("site=500 @data"))
+		update.Prune = true
+		f.Apply(update)
+		f.Advance(2 * time.Minute)
+
+		f.Must(f.Versions.Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"}))
+		f.Advance(2 * time.Minute)
+
+		f.Running("web n1")
+		fixture.Equal(t, "the app of the domain", "shop/web", hosts.RouteOf(f.View(), "shop.internal", "").AppName)
 	})
 }

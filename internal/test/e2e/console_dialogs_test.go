@@ -57,7 +57,7 @@ func TestConsole_Dialogs(t *testing.T) {
 		{"a server on loopback", c.addNodeOnLoopback},
 		{"what pages poll", c.countPolls},
 		{"file and random secrets", c.addSecrets},
-		{"a job whose name is taken", c.replaceJob},
+		{"a job whose name is taken", c.createTakenJob},
 		{"the removal of an app", c.removeAppWithJobAndDomain},
 		{"the search of changes", c.searchChanges},
 		{"a pause of the server", c.pauseServer},
@@ -191,7 +191,7 @@ func (c resourcePages) addSecrets() {
 	says(c.t, c.in("reader", "wc -c </run/secrets/random"), "64")
 }
 
-func (c resourcePages) replaceJob() {
+func (c resourcePages) createTakenJob() {
 	tree := c.t.TempDir()
 	command(c.t, "install", "-D", "/bin/true", tree+"/usr/bin/true")
 	c.mustCLI("image", "import", "tools", tree)
@@ -202,11 +202,10 @@ func (c resourcePages) replaceJob() {
 	c.b.visit("jobs")
 	c.b.press("Create job")
 	c.submit("Create", "Name", "report", "Command", "true second", "Image", "tools")
-	c.b.shows(".app-warnings", "To avoid that")
-	c.b.inspect("replace-job")
-	c.b.acceptRisk("The job report exists, and its settings are replaced")
-	c.b.lacks(".modal")
-	says(c.t, c.mustCLI("job", "show", "report"), "second")
+	c.b.shows(".modal", "The job report exists: choose another name, or change its settings")
+	c.b.inspect("taken-job")
+	c.b.press("Cancel")
+	says(c.t, c.mustCLI("job", "show", "report"), "first")
 }
 
 func (c resourcePages) removeAppWithJobAndDomain() {
@@ -324,11 +323,11 @@ func (c resourcePages) joinBlankNode() {
 
 func (c resourcePages) restoreVolume() {
 	c.awaitReplica("counter/store")
-	c.in("counter/store", "echo saved >/data/index.html")
+	c.mustCLI("exec", "counter/store", "--", "sh", "-c", "echo saved >/data/index.html")
 	c.mustCLI("backup", "setup", filepath.Join(c.dir, "backups"))
 	c.backUp("counter.visits")
 	c.mustCLI("volume", "create", "taken")
-	c.in("counter/store", "echo damaged >/data/index.html")
+	c.mustCLI("exec", "counter/store", "--", "sh", "-c", "echo damaged >/data/index.html")
 
 	c.b.visit("data")
 	c.b.press("Restore counter.visits")
@@ -340,7 +339,7 @@ func (c resourcePages) restoreVolume() {
 	c.b.press("Replace")
 	c.b.shows(".toast", "is in place")
 	c.awaitReplica("counter/store")
-	says(c.t, c.in("counter/store", "cat /data/index.html"), "saved")
+	says(c.t, c.mustCLI("exec", "counter/store", "--", "sh", "-c", "cat /data/index.html"), "saved")
 }
 
 // pauseServer stops the server during the outage of shop. The bar must not count that time as downtime. The

@@ -15,13 +15,6 @@ import (
 	"github.com/muster-cloud/muster/server/resources/hosts"
 )
 
-// keptNote ends the reason of a release that has stayed although its front page failed, until that page works.
-const keptNote = "it has failed its front page"
-
-func hasFailedFront(release *model.Release) bool {
-	return release != nil && strings.HasSuffix(release.StatusReason, keptNote)
-}
-
 // observedFront lists what an app has yet to learn about its front pages. The probes in front_probe.go
 // find the answers and commit them.
 type observedFront struct {
@@ -59,7 +52,7 @@ func findUnexamined(v View, a *model.App) *model.Service {
 // to have served them all, or it or the current release was kept although it broke them. a must be a copy that has its
 // new target.
 func waiveFronts(v View, a *model.App, restored int) {
-	if !a.RollsOut() || hasFailedFront(v.Release(a.ID, restored)) {
+	if !a.RollsOut() || a.FrontPages.Kept == restored {
 		return
 	}
 	pages := a.FrontPages

@@ -217,24 +217,19 @@ func retiredBecause(v View, o *observedApp, s *model.Service) string {
 // completeRollout makes the target the current release of a, and returns the reason of that change.
 func completeRollout(v View, w *Writes, a *model.App, target *model.Release) string {
 	if old := v.Release(a.ID, a.CurrentRelease); old != nil {
-		reason := fmt.Sprintf("replaced by release %d", target.Number)
-		if hasFailedFront(old) { // a rollback skips it
-			reason += "; " + keptNote
-		} else if target.RestartOf != old.Number { // a rollback after a restart should undo the last deployment
+		old = old.Clone()
+		old.Status, old.StatusReason = model.ReleaseReplaced, fmt.Sprintf("replaced by release %d", target.Number)
+		w.Release(old, old.StatusReason)
+		// A rollback after a restart should undo the last deployment, and none should return to a broken front page.
+		if target.RestartOf != old.Number && a.FrontPages.Kept != old.Number {
 			a.PreviousRelease = old.Number
 		}
-		old = old.Clone()
-		old.Status, old.StatusReason = model.ReleaseReplaced, reason
-		w.Release(old, reason)
 	}
 	if a.PreviousRelease == target.Number {
 		a.PreviousRelease = 0
 	}
 	next := target.Clone()
 	next.Status = model.ReleaseCurrent
-	if a.FrontPages.Kept == target.Number {
-		next.StatusReason = keptNote
-	}
 	w.Release(next, "its rollout has completed")
 	a.CurrentRelease, a.Paused, a.Former = target.Number, false, nil
 	return fmt.Sprintf("the rollout of release %d has completed", target.Number)

@@ -140,10 +140,10 @@ func records(list reflect.Value) []any {
 	all := make([]any, list.Len())
 	for i := range all {
 		record, columns := list.Index(i).Elem(), map[string]any{}
-		for k := range record.NumField() {
-			for part := range strings.SplitSeq(record.Type().Field(k).Tag.Get("gorm"), ";") {
+		for _, field := range reflect.VisibleFields(record.Type()) { // also those of embedded structs
+			for part := range strings.SplitSeq(field.Tag.Get("gorm"), ";") {
 				if column, named := strings.CutPrefix(part, "column:"); named {
-					columns[column] = record.Field(k).Interface()
+					columns[column] = record.FieldByIndex(field.Index).Interface()
 				}
 			}
 		}

@@ -7,7 +7,9 @@ func TestServer_ExternalServices(t *testing.T) {
 	since(t, withExternal, func(t *testing.T, r release) {
 		o := openServer(t, r)
 		const fields = "name address removeAfter hasDefaultEntries entries { key } maintenance { reason since until ofNode }"
-		r.compare(t, o.dir, "external", o.ask([]byte(`{"query": "{ services(first: 100) { nodes { `+fields+` } } }"}`)))
+		// The recorded lists lack an expired lease, which TestServer_ExpiredLease finds.
+		const services = "services(first: 100, filter: {status: [PENDING, DEPLOYING, RUNNING, RESTARTING, STOPPING, STOPPED, FAILED, LOST, REMOVING, UNKNOWN]})"
+		r.compare(t, o.dir, "external", o.ask([]byte(`{"query": "{ `+services+` { nodes { `+fields+` } } }"}`)))
 	})
 }
 

@@ -18,7 +18,8 @@ func (p *project) findLostVariables(ctx context.Context) []string {
 	readings, _ := p.Files.Readings()
 	for _, r := range readings {
 		value, isSet := p.Files.Env[r.Name]
-		isEmpty := isSet && value == "" || slices.Contains(empty, r.Name)
+		isSetEmpty := isSet && value == ""
+		isEmpty := isSetEmpty || slices.Contains(empty, r.Name)
 		if isEmpty && p.hadValue(r.Name) {
 			lost = append(lost, r.Name)
 		}
@@ -36,7 +37,8 @@ func (p *project) hadValue(name string) bool {
 			return !o.Empty
 		}
 	}
-	return slices.Contains(p.encrypted.Removed, name) || p.live != nil && p.live.Variables[name] != ""
+	hasLiveValue := p.live != nil && p.live.Variables[name] != ""
+	return hasLiveValue || slices.Contains(p.encrypted.Removed, name)
 }
 
 // replacingValues returns those of some empty variables that newly stand in a setting which has a value in the live file.

@@ -127,7 +127,10 @@ func mayHaveHadOtherLabels(v View, problem *state.Problem) bool {
 		return false
 	}
 	service := v.Service(model.ServiceID(problem.SubjectID))
-	return service == nil || service.RelabeledAt != nil && !service.RelabeledAt.Before(problem.Since)
+	if service == nil {
+		return true
+	}
+	return service.RelabeledAt != nil && !service.RelabeledAt.Before(problem.Since)
 }
 
 // followLabels adds the open problems of a service that the cause takes into the selection, or out of it.

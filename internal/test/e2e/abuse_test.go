@@ -152,6 +152,8 @@ func TestServer_OutlivesAbandonedConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	base, files := s.metrics(), s.files()
+	// The server answers while its controllers are still starting. A leak would leave each/2 goroutines or more.
+	base["go_goroutines"] += each / 25
 	address := strings.TrimPrefix(s.url, "http://")
 	for _, first := range []string{
 		"",                                      // silent

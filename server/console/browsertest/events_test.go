@@ -84,13 +84,15 @@ func TestPlayground_SurvivesABurst(t *testing.T) {
 	}
 	ctx, _ := open(t)
 	const storeQuery = `localStorage["graphiql:query"] = "subscription Burst { registrationChanges { type cursor } }"`
-	const countUpdates = `(window.updates = 0, new MutationObserver(changes => {
-		if (changes.some(change => change.target.matches(".muster-events ol"))) updates++
+	const countUpdates = `(window.updates = [], new MutationObserver(changes => {
+		if (changes.some(change => change.target.matches(".muster-events ol"))) updates.push(performance.now())
 	}).observe(document.body, {subtree: true, childList: true}), true)`
+	// The list is drawn once in 100 ms, so the limit depends on how long the events take to arrive.
+	const isBatched = `updates.length <= 3 + (updates.at(-1) - updates[0]) / 100`
 	do(t, ctx, chromedp.Navigate("http://"+site.addr+"/healthz"), holds(storeQuery),
 		chromedp.Navigate("http://"+site.addr+"/playground/"), shows(".graphiql-query-editor", "Burst"), holds(countUpdates))
 	do(t, ctx, chromedp.Click(execute), shows(events+" header", fmt.Sprintf("The newest 1000 of %d events · listening", burst+1)),
-		shows(events+" li:nth-child(1000)", "SYNCED"), holds(fmt.Sprint("updates < ", burst/10)))
+		shows(events+" li:nth-child(1000)", "SYNCED"), holds(isBatched))
 	screenshot(t, ctx, "burst")
 }
 

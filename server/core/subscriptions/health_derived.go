@@ -144,6 +144,7 @@ func (d *derivation) addEverything() {
 //
 // If the node has fallen silent or returned, it also adds the instances and services whose severity depends on that. It
 // judges them by the node as it was at the change, so that a subscriber that catches up learns of a past outage.
+// Their domains follow, also when the node is pruned.
 func (d *derivation) followNode(node *model.Node) {
 	if d.node.isReassignedBy(d.cause) {
 		d.followNodeName()
@@ -176,6 +177,19 @@ func (d *derivation) followNode(node *model.Node) {
 			}
 			object.Reason = reason
 			d.add(watch.Consequence{Change: object, Severity: severity})
+		}
+	}
+	d.addDomainsOn(node.UID)
+}
+
+// addDomainsOn adds the domains of a node's instances, and of the apps that have replicas there.
+func (d *derivation) addDomainsOn(uid model.NodeUID) {
+	isAdded := map[*model.App]bool{}
+	for instance := range d.v.InstancesOn(uid) {
+		d.addDomains(string(instance.ID))
+		if app := d.v.AppAt(instance.AppPath); app != nil && !isAdded[app] {
+			isAdded[app] = true
+			d.addDomains(string(app.ID))
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -78,4 +79,42 @@ func severityInLastChange(cluster *testCluster, events []*model.Event) (last mod
 		}
 	}
 	return last
+}
+
+// The record of a domain stays the same while the node of its app or instance is silent or lost, but its severity does
+// not.
+func TestHealth_ADomainFollowsItsNode(t *testing.T) {
+	t.Parallel()
+	withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+		deployBehindIngress(t, cluster, appSpec{Name: "web", Domain: "shop.localhost", BackedUpVolume: "data"}) // on n1
+		cluster.Launch(t, model.LaunchInstanceInput{
+			Type: model.Small, Image: "minimal", NodeID: new("n1"),
+			Hosts: []model.HostInput{{Host: "box.localhost", Port: new(80)}},
+		})
+		cluster.RunFor(time.Minute)
+		subscriber := subscribeToSeverities(t, cluster.Server, model.HealthFilter{Kinds: []model.ChangeKind{model.KindHost}})
+		wantDomains := func(when string, want model.Severity) {
+			t.Helper()
+			subscriber.board.Read()
+			for _, name := range []string{"shop.localhost", "box.localhost"} {
+				event := subscriber.lastEventOf(state.Kind[model.Host](model.KindHost).ID(name))
+				fixture.Equal(t, name+" "+when, want, *cluster.Insight.EventSeverity(fixture.Ctx, event))
+			}
+		}
+		wantDomains("at first", model.SeverityOK)
+
+		cluster.silenceAgents("n1")
+		cluster.RunFor(45 * time.Second)
+		wantDomains("on a silent node", model.SeverityWarning)
+
+		cluster.resumeAgents(t, "n1")
+		cluster.RunFor(time.Minute)
+		wantDomains("after the node's return", model.SeverityOK)
+
+		cluster.silenceAgents("n1")
+		cluster.RunFor(45 * time.Second)
+		wantDomains("on a node that is silent again", model.SeverityWarning)
+		cluster.RunFor(10 * time.Minute)
+		wantDomains("on a lost node", model.SeverityCritical)
+	})
 }

@@ -25,7 +25,8 @@ func NewBoard(t *testing.T, server *fixture.Server, filter model.HealthFilter) *
 	return &Board{t, server, events, map[string]*model.Event{}}
 }
 
-func (b *Board) read() {
+// Read applies the new events to Lines.
+func (b *Board) Read() {
 	for _, e := range b.Events() {
 		switch {
 		case e.Problem() != nil, e.Kind == model.KindCluster:
@@ -39,7 +40,7 @@ func (b *Board) read() {
 
 func (b *Board) WantLines(want ...string) {
 	b.t.Helper()
-	b.read()
+	b.Read()
 	var got []string
 	for id, e := range b.Lines {
 		if e.Node != nil {
@@ -55,8 +56,8 @@ func (b *Board) WantLines(want ...string) {
 func (b *Board) WantAgreement() int {
 	b.t.Helper()
 	fresh := NewBoard(b.t, b.server, model.HealthFilter{})
-	b.read()
-	fresh.read()
+	b.Read()
+	fresh.Read()
 	for id, present := range fresh.Lines {
 		if b.Lines[id] == nil {
 			b.t.Errorf("the watcher lacks %s", id)

@@ -27,8 +27,8 @@ func (p PlainBoard) WantAgreement() {
 	t, server := p.board.t, p.board.server
 	t.Helper()
 	fresh := NewPlainBoard(t, server).board
-	p.board.read()
-	fresh.read()
+	p.board.Read()
+	fresh.Read()
 	rows := overviewRows(server)
 	for id, present := range fresh.Lines {
 		severity, name := p.board.query(present)

@@ -53,6 +53,28 @@ func TestLabels_SurviveARegistrationWithoutLabels(t *testing.T) {
 	})
 }
 
+// A lease that returns after its expiry is a new service. It has the labels of the old one, so that a board which
+// selects by those labels shows its next outage too.
+func TestLabels_SurviveTheExpiryOfALease(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		registrar := newRegistrarOfDB(t, server, "db")
+		expire := func() { time.Sleep(2 * (leaseTTL + leaseRemoveAfter)) }
+		first := registerAs(t, server, registrar, leasedDB(hostA))
+		update(t, server, model.UpdateServiceInput{ID: first.ID, SetLabels: model.Map{"team": "shop"}})
+		expire()
+
+		second := registerAs(t, server, registrar, leasedDB(hostA))
+		fixture.Equal(t, "labels at the same address", model.Map{"team": "shop"}, second.Labels)
+		fixture.Equal(t, "labels at another address", 0, len(registerAs(t, server, registrar, leasedDB(hostB)).Labels))
+
+		update(t, server, model.UpdateServiceInput{ID: second.ID, RemoveLabels: []string{"team"}})
+		expire()
+		fixture.Equal(t, "labels after their removal", 0, len(registerAs(t, server, registrar, leasedDB(hostA)).Labels))
+	})
+}
+
 // Any other update gives the checks the rights of its key, which starts them again. A change of labels does not.
 func TestLabels_LeaveTheChecksAlone(t *testing.T) {
 	t.Parallel()

@@ -40,6 +40,17 @@ func (r *Area) relabel(
 	return next, nil
 }
 
+// inheritLabels gives a lease that is registered without labels those that it had before it expired or its program
+// restarted. The labels of an operator would otherwise be lost, and with them the lease's place on a team's board.
+func inheritLabels(v View, lease *model.Service, input *model.RegisterServiceInput) {
+	if lease.RemoveAfter == 0 || input.Labels != nil {
+		return
+	}
+	if previous := state.PreviousLease(v, lease); previous != nil {
+		lease.Labels = previous.Labels
+	}
+}
+
 // storedLabels returns a copy of labels, or nil if there are none.
 func storedLabels(labels model.Map) model.Map {
 	if len(labels) == 0 {

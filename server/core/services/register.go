@@ -49,6 +49,8 @@ func (r *Area) RegisterService(
 		if err := admitCheckSecrets(ctx, v, instance.ID, service.Checks); err != nil {
 			return nil, err
 		}
+		service.InstanceID = instance.ID
+		inheritLabels(v, service, &input)
 		if model.PrincipalOf(ctx).Role != model.NodeAgent {
 			return service, r.storeNewService(v, w, service, instance)
 		}

@@ -183,6 +183,8 @@ type acknowledgeFlag struct {
 
 func (f acknowledgeFlag) Type() string { return "strings" }
 
+func (f acknowledgeFlag) IsList() bool { return true }
+
 func (f acknowledgeFlag) String() string { return strings.Join(*f.accepted, ",") }
 
 // Set takes a list with commas. A code may have lower case and hyphens. Set refuses a misspelt code before the command

@@ -153,6 +153,9 @@ func envUnsetCommand(cli *kit.CLI) *cobra.Command {
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			in := model.SetProjectVariablesInput{Project: args[0], Remove: args[1:]}
+			for _, name := range in.Remove {
+				apply.consent.Accept(model.WarnVariableUnset + ":" + name)
+			}
 			return changeVariables(c.Context(), cli, in, "removed", &apply)
 		},
 	}

@@ -53,6 +53,16 @@ func TestVariables_ApplyAsTheNextUpWould(t *testing.T) {
 	c.muster(exit.Conflict, "project env unset shop TOKEN --apply", "TOKEN is required")
 }
 
+// Whoever removes a variable with --apply has said that its readers are to lose the value.
+func TestVariables_UnsetWithApplyNeedsNoFurtherConsent(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", readsVariables)
+	c.muster(exit.OK, "project env set shop KEY=one TOKEN=one")
+	c.muster(exit.OK, "up"+wait)
+
+	c.muster(exit.OK, "project env unset shop KEY --apply", "removed KEY", ": web to replace", "not warning")
+}
+
 func TestVariables_ReachAnAppThatWasStopped(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", readsVariables)

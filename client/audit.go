@@ -4,8 +4,6 @@ import (
 	"context"
 	"iter"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
@@ -19,13 +17,8 @@ type (
 
 // AuditLog returns a page of audit entries, newest first. A nil filter matches all.
 func (c *Client) AuditLog(ctx context.Context, filter *model.AuditFilter, page model.PageInput) (*AuditConnection, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*AuditConnection, error) {
-		answer, err := operations.ListAudit(ctx, api, filter, page.First, page.After)
-		if err != nil {
-			return nil, err
-		}
-		return answer.AuditLog, nil
-	})
+	answer, err := operations.ListAudit(ctx, c.repeating, filter, page.First, page.After)
+	return required(c, answer.AuditLog, err)
 }
 
 // AllAudit iterates over the matching audit entries, newest first. It ends after the first error.

@@ -16,11 +16,8 @@ import (
 
 // LastBackup returns the last completed backup, or nil if there is none.
 func (c *Client) LastBackup(ctx context.Context) (*model.Backup, error) {
-	answer, err := repeat(ctx, c, operations.ReadLastBackup)
-	if err != nil || answer.ClusterHealth == nil {
-		return nil, err
-	}
-	return answer.ClusterHealth.LastBackup, nil
+	answer, err := operations.ReadLastBackup(ctx, c.repeating)
+	return orZero(answer.ClusterHealth).LastBackup, err
 }
 
 // OpenBackup starts a backup and returns it as a stream, which the caller has to close. With images, it includes image

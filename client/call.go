@@ -2,7 +2,7 @@ package client
 
 import (
 	"context"
-	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/Khan/genqlient/graphql"
@@ -11,50 +11,73 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// call runs a generated operation and returns the requested object.
-type call[T any] func(context.Context, graphql.Client) (*T, error)
-
-// with binds the only variable of an operation.
-func with[A, V any](
-	send func(context.Context, graphql.Client, V) (*A, error), variable V,
-) call[A] {
-	return func(ctx context.Context, api graphql.Client) (*A, error) { return send(ctx, api, variable) }
+// caller sends the generated operations. Each attempt ends within Options.Timeout, and each error is a *model.Error.
+// After an error the answer is empty, so a method can return a field of the answer beside the error.
+type caller struct {
+	client       *Client
+	api          graphql.Client
+	repeats      bool // the operation is idempotent, and is retried while the server is UNAVAILABLE
+	keepsPartial bool // after an error, the answer keeps the fields that the server has resolved
 }
 
-// accepting gives an operation on one object the risks that it accepts.
-func accepting[A any](
-	send func(context.Context, graphql.Client, string, []string) (*A, error), acknowledge []string,
-) func(context.Context, graphql.Client, string) (*A, error) {
-	return func(ctx context.Context, api graphql.Client, id string) (*A, error) {
-		return send(ctx, api, id, acknowledge)
+var _ graphql.Client = caller{}
+
+// MakeRequest implements graphql.Client.
+func (c caller) MakeRequest(ctx context.Context, request *graphql.Request, response *graphql.Response) error {
+	if !c.repeats {
+		return c.attempt(ctx, request, response.Data)
 	}
-}
-
-// newCall returns the call of a generated operation with one variable. pick takes the result from the response. If that
-// is nil, once and repeat return INTERNAL.
-func newCall[A, R, T any](
-	operation func(context.Context, graphql.Client, A) (*R, error), argument A, pick func(*R) *T,
-) call[T] {
-	return func(ctx context.Context, api graphql.Client) (*T, error) {
-		response, err := operation(ctx, api, argument)
-		if err != nil {
-			return nil, err
+	options := &c.client.options
+	if options.Within > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, options.Within)
+		defer cancel()
+	}
+	pauses := delay.Backoff{First: 100 * time.Millisecond, Max: 2 * time.Second, Jitter: 0.5}
+	var last error
+	for try := uint(1); ; try++ {
+		err := c.attempt(ctx, request, response.Data)
+		if err == nil {
+			return nil
 		}
-		return pick(response), nil
+		if last == nil || ctx.Err() == nil { // an attempt that was cut short says less than the one before
+			last = err
+		}
+		mayRetry := model.CodeOf(err) == model.Unavailable && !isOfPull(err) && try < options.Tries
+		if !mayRetry || !delay.Sleep(ctx, pauses.Next()) {
+			return last
+		}
 	}
 }
 
-// unwrap sends an operation by try, which is once or repeat, and returns the part of its response that pick selects.
-// Unlike with newCall, that part may be nil, or no pointer at all.
-func unwrap[A, T any](
-	ctx context.Context, c *Client,
-	try func(context.Context, *Client, call[A]) (*A, error), send call[A], pick func(*A) T,
-) (out T, err error) {
-	answer, err := try(ctx, c, send)
-	if err != nil {
-		return out, err
+// attempt sends a request once, and reads its data into the struct to which answer points.
+func (c caller) attempt(ctx context.Context, request *graphql.Request, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, c.client.options.Timeout)
+	defer cancel()
+	err := c.api.MakeRequest(ctx, request, &graphql.Response{Data: answer})
+	if err == nil {
+		return nil
 	}
-	return pick(answer), nil
+	if !c.keepsPartial {
+		reflect.ValueOf(answer).Elem().SetZero()
+	}
+	return c.client.fromCall(err)
+}
+
+// required returns the object of an answer, or INTERNAL if the call has succeeded without it.
+func required[T any](c *Client, object *T, err error) (*T, error) {
+	if err == nil && object == nil {
+		return nil, model.Errorf(model.Internal, "%s answered without the requested data: see its log", c.address())
+	}
+	return object, err
+}
+
+// found returns the object of an answer, or NOT_FOUND with a message if the call has succeeded without it.
+func found[T any](object *T, err error, format string, args ...any) (*T, error) {
+	if err == nil && object == nil {
+		return nil, model.Errorf(model.NotFound, format, args...)
+	}
+	return object, err
 }
 
 // orZero returns the payload of a response, or an empty one for null.
@@ -63,45 +86,4 @@ func orZero[P any](payload *P) *P {
 		return new(P)
 	}
 	return payload
-}
-
-// once makes one attempt within Options.Timeout. Without an error, the result is not nil.
-func once[T any](ctx context.Context, c *Client, do call[T]) (*T, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)
-	defer cancel()
-	answer, err := do(ctx, c.api)
-	if err != nil {
-		return nil, c.fromCall(err)
-	}
-	if answer == nil {
-		return nil, &model.Error{
-			Code:    model.Internal,
-			Message: fmt.Sprintf("%s answered without the requested data: see its log", c.address()),
-		}
-	}
-	return answer, nil
-}
-
-// repeat makes an idempotent call and retries it while the server is UNAVAILABLE.
-func repeat[T any](ctx context.Context, c *Client, do call[T]) (*T, error) {
-	if c.options.Within > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.options.Within)
-		defer cancel()
-	}
-	pauses := delay.Backoff{First: 100 * time.Millisecond, Max: 2 * time.Second, Jitter: 0.5}
-	var last error
-	for try := uint(1); ; try++ {
-		answer, err := once(ctx, c, do)
-		if err == nil {
-			return answer, nil
-		}
-		if last == nil || ctx.Err() == nil { // an attempt that was cut short says less than the one before
-			last = err
-		}
-		mayRetry := model.CodeOf(err) == model.Unavailable && !isOfPull(err) && try < c.options.Tries
-		if !mayRetry || !delay.Sleep(ctx, pauses.Next()) {
-			return nil, last
-		}
-	}
 }

@@ -2,7 +2,7 @@ package client
 
 import (
 	"crypto/tls"
-	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -58,10 +58,10 @@ type Trust = auth.Trust
 
 // Client talks to one cluster. Its methods are safe for concurrent use.
 type Client struct {
-	endpoint atomic.Pointer[url.URL]
-	located  atomic.Pointer[url.URL] // the endpoint, once locate has found the API there
-	options  Options
-	api      graphql.Client
+	endpoint        atomic.Pointer[url.URL]
+	located         atomic.Pointer[url.URL] // the endpoint, once locate has found the API there
+	options         Options
+	once, repeating caller // for the operations that are sent once, and those that are safe to repeat
 
 	documents documents
 	servers   servers
@@ -104,10 +104,12 @@ func New(o Options) (*Client, error) {
 	c.servers.known = slices.Clone(o.Servers)
 	c.replaced.load(o.Replaced)
 	c.endpoint.Store(endpoint)
-	c.api = readahead.Client{
+	api := readahead.Client{
 		Client:  adapting{graphql.NewClient(endpoint.String(), doer{c}), &c.documents},
 		Timeout: o.Timeout,
 	}
+	c.once = caller{client: c, api: api}
+	c.repeating = caller{client: c, api: api, repeats: true}
 	return c, nil
 }
 
@@ -176,9 +178,7 @@ func (c *Client) authorization() string { return "Bearer " + c.options.Key }
 type doer struct{ c *Client }
 
 func (d doer) Do(req *http.Request) (*http.Response, error) {
-	for name, values := range d.c.header() {
-		req.Header[name] = values
-	}
+	maps.Copy(req.Header, d.c.header())
 	req.Header.Set("Accept", "application/json")
 	api, err := d.c.locate(req.Context())
 	if err != nil {
@@ -193,9 +193,4 @@ func (d doer) Do(req *http.Request) (*http.Response, error) {
 		d.c.learn(strings.Split(resp.Header.Get(model.ServersHeader), ","))
 	}
 	return resp, nil
-}
-
-// missing returns NOT_FOUND for a response without the requested object.
-func missing(format string, args ...any) error {
-	return &model.Error{Code: model.NotFound, Message: fmt.Sprintf(format, args...)}
 }

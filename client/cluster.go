@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 )
 
@@ -22,31 +20,21 @@ type (
 
 // ClusterHealth returns the number of nodes and instances in each status, active conditions, and the brake.
 func (c *Client) ClusterHealth(ctx context.Context) (*ClusterHealth, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*ClusterHealth, error) {
-		answer, err := operations.ReadClusterHealth(ctx, api)
-		if err != nil {
-			return nil, err
-		}
-		return answer.ClusterHealth, nil
-	})
+	answer, err := operations.ReadClusterHealth(ctx, c.repeating)
+	return required(c, answer.ClusterHealth, err)
 }
 
 // ReleaseBrake releases the brake, so that silent nodes are pruned. reason is recorded in the change log. It returns
 // CONFLICT if the brake does not hold.
 func (c *Client) ReleaseBrake(ctx context.Context, reason string) (*Brake, error) {
-	pick := func(r *operations.ReleaseBrakeResponse) *Brake { return orZero(r.ReleaseBrake).Brake }
-	return once(ctx, c, newCall(operations.ReleaseBrake, reason, pick))
+	answer, err := operations.ReleaseBrake(ctx, c.once, reason)
+	return required(c, orZero(answer.ReleaseBrake).Brake, err)
 }
 
 // ServerInfo returns the server's version and current cursor.
 func (c *Client) ServerInfo(ctx context.Context) (*ServerInfo, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*ServerInfo, error) {
-		answer, err := operations.ReadServerInfo(ctx, api)
-		if err != nil {
-			return nil, err
-		}
-		return answer.ServerInfo, nil
-	})
+	answer, err := operations.ReadServerInfo(ctx, c.repeating)
+	return required(c, answer.ServerInfo, err)
 }
 
 // ChangesInput selects changes of the log. The zero value selects the oldest page.
@@ -59,13 +47,8 @@ type ChangesInput struct {
 // Changes returns a page of the change log, oldest first. It returns COMPACTED if Since is older than the log or
 // belongs to another history.
 func (c *Client) Changes(ctx context.Context, in ChangesInput) (*ChangeConnection, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*ChangeConnection, error) {
-		answer, err := operations.ListChanges(ctx, api, optional(in.Since), optional(in.ObjectID), optional(in.First))
-		if err != nil {
-			return nil, err
-		}
-		return answer.Changes, nil
-	})
+	answer, err := operations.ListChanges(ctx, c.repeating, optional(in.Since), optional(in.ObjectID), optional(in.First))
+	return required(c, answer.Changes, err)
 }
 
 // optional returns nil for the zero value.

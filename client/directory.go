@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
@@ -21,9 +19,7 @@ func (c *Client) FollowDirectory(
 
 // ReportDirectory confirms the update of the directory that has a mark, for a node's agent.
 func (c *Client) ReportDirectory(ctx context.Context, uid model.NodeUID, incarnation int64, mark string) error {
-	_, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.ReportDirectoryResponse, error) {
-		return operations.ReportDirectory(ctx, api, string(uid), incarnation, mark)
-	})
+	_, err := operations.ReportDirectory(ctx, c.once, string(uid), incarnation, mark)
 	return err
 }
 
@@ -39,11 +35,16 @@ func (c *Client) followUpdates(ctx context.Context, what operation, each func([]
 		update = nil
 		return each(whole)
 	})
+	return c.endOfStream(err, "updates")
+}
+
+// endOfStream returns the error for the end of an agent's subscription, which the server never completes.
+func (c *Client) endOfStream(err error, content string) error {
 	if loss, ok := errors.AsType[*lostError](err); ok {
 		return loss.err
 	}
 	if err == nil {
-		return model.Errorf(model.Unavailable, "%s ended the stream of updates", c.address())
+		return model.Errorf(model.Unavailable, "%s ended the stream of %s", c.address(), content)
 	}
 	return err
 }

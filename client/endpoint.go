@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -104,9 +105,7 @@ func (c *Client) exchange(request *http.Request) (*http.Response, error) {
 
 // send is route with the access key. It returns a *graphql.HTTPError for a status of failure.
 func (c *Client) send(request *http.Request) (*http.Response, error) {
-	for name, values := range c.header() {
-		request.Header[name] = values
-	}
+	maps.Copy(request.Header, c.header())
 	response, err := c.route(request)
 	if err != nil || response.StatusCode < http.StatusMultipleChoices {
 		return response, err

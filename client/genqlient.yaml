@@ -86,14 +86,14 @@ bindings:
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalLaunchInstanceInput
   UpdateInstanceInput:
     type: github.com/muster-cloud/muster/model.UpdateInstanceInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalUpdateInstanceInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   RestartWhen:
     type: github.com/muster-cloud/muster/model.RestartWhen
   UserDataStatus:
     type: github.com/muster-cloud/muster/model.UserDataStatus
   DrainNodeInput:
     type: github.com/muster-cloud/muster/model.DrainNodeInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalDrainNodeInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   LabelNodeInput:
     type: github.com/muster-cloud/muster/model.LabelInput
   LabelInstanceInput:
@@ -103,7 +103,7 @@ bindings:
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalBeat
   Assignments:
     type: github.com/muster-cloud/muster/model.Assignments
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalAssignments
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   FeedFinding:
     type: github.com/muster-cloud/muster/model.FeedFinding
   EntryStatus:
@@ -112,7 +112,7 @@ bindings:
     type: github.com/muster-cloud/muster/model.RegistrationFilter
   RegisterInput:
     type: github.com/muster-cloud/muster/model.RegisterInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalRegisterInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   DeregisterInput:
     type: github.com/muster-cloud/muster/model.DeregisterInput
   ServiceStatus:
@@ -127,35 +127,35 @@ bindings:
     type: github.com/muster-cloud/muster/model.PortMapping
   Check:
     type: github.com/muster-cloud/muster/model.Check
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalCheck
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalCheck
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   CheckResult:
     type: github.com/muster-cloud/muster/model.CheckResult
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalCheckResult
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalCheckResult
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   RestartPolicy:
     type: github.com/muster-cloud/muster/model.RestartPolicy
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalRestartPolicy
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalRestartPolicy
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   Runtime:
     type: github.com/muster-cloud/muster/model.Runtime
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalRuntime
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalRuntime
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   RegistrationSpec:
     type: github.com/muster-cloud/muster/model.RegistrationSpec
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalRegistrationSpec
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalRegistrationSpec
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   DeployServiceInput:
     type: github.com/muster-cloud/muster/model.DeployServiceInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalDeployServiceInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   RegisterServiceInput:
     type: github.com/muster-cloud/muster/model.RegisterServiceInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalRegisterServiceInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   RemoveServicesInput:
     type: github.com/muster-cloud/muster/model.RemoveServicesInput
   UpdateServiceInput:
     type: github.com/muster-cloud/muster/model.UpdateServiceInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalUpdateServiceInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   Maintenance:
     type: github.com/muster-cloud/muster/model.Maintenance
   SetMaintenanceInput:
@@ -181,7 +181,7 @@ bindings:
     type: github.com/muster-cloud/muster/model.CreateAccessKeyInput
   CreateJoinTokenInput:
     type: github.com/muster-cloud/muster/model.CreateJoinTokenInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalCreateJoinTokenInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   AuditFilter:
     type: github.com/muster-cloud/muster/model.AuditFilter
   ImagePort:
@@ -212,7 +212,7 @@ bindings:
     type: github.com/muster-cloud/muster/model.RestartAppInput
   DeployAppInput:
     type: github.com/muster-cloud/muster/model.DeployAppInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalDeployAppInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   AppliedProject:
     type: github.com/muster-cloud/muster/model.AppliedProject
   Member:
@@ -227,7 +227,7 @@ bindings:
     type: github.com/muster-cloud/muster/model.RemoveProjectInput
   ApplyProjectInput:
     type: github.com/muster-cloud/muster/model.ApplyProjectInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalApplyProjectInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   AllowProjectInput:
     type: github.com/muster-cloud/muster/model.AllowProjectInput
   ProjectNetwork:
@@ -236,16 +236,10 @@ bindings:
     type: github.com/muster-cloud/muster/model.Reach
   Host:
     type: github.com/muster-cloud/muster/model.Host
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalHost
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalHost
-  HostConnection:
-    type: github.com/muster-cloud/muster/model.HostConnection
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalHostConnection
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalHostConnection
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   HostCertificate:
     type: github.com/muster-cloud/muster/model.HostCertificate
-  HostCertificateConnection:
-    type: github.com/muster-cloud/muster/model.HostCertificateConnection
   Forwarding:
     type: github.com/muster-cloud/muster/model.Forwarding
   SetForwardingInput:
@@ -284,16 +278,16 @@ bindings:
     type: github.com/muster-cloud/muster/model.VolumeJobStatus
   VolumeJob:
     type: github.com/muster-cloud/muster/model.VolumeJob
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalVolumeJob
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalVolumeJob
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   VolumeRecord:
     type: github.com/muster-cloud/muster/model.VolumeRecord
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalVolumeRecord
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalVolumeRecord
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   BackupPolicy:
     type: github.com/muster-cloud/muster/model.BackupPolicy
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalBackupPolicy
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalBackupPolicy
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   Warning:
     type: github.com/muster-cloud/muster/model.Warning
   PlannedVolume:
@@ -342,8 +336,6 @@ bindings:
     type: github.com/muster-cloud/muster/model.RecoverProjectInput
   Secret:
     type: github.com/muster-cloud/muster/model.Secret
-  SecretConnection:
-    type: github.com/muster-cloud/muster/model.SecretConnection
   SetSecretInput:
     type: github.com/muster-cloud/muster/model.SetSecretInput
   SetSecretPayload:
@@ -356,30 +348,30 @@ bindings:
     type: github.com/muster-cloud/muster/model.VolumeBackupTarget
   Alerting:
     type: github.com/muster-cloud/muster/model.Alerting
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalAlerting
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalAlerting
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   AlertSettings:
     type: github.com/muster-cloud/muster/model.AlertSettings
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalAlertSettings
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalAlertSettings
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   AddAlertTargetPayload:
     type: github.com/muster-cloud/muster/model.AddAlertTargetPayload
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalAddAlertTargetPayload
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalAddAlertTargetPayload
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   AddAlertTargetInput:
     type: github.com/muster-cloud/muster/model.AddAlertTargetInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalAddAlertTargetInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   SilenceAlertsInput:
     type: github.com/muster-cloud/muster/model.SilenceAlertsInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalSilenceAlertsInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   AlertSilence:
     type: github.com/muster-cloud/muster/model.AlertSilence
   Job:
     type: github.com/muster-cloud/muster/model.Job
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalJob
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   JobInput:
     type: github.com/muster-cloud/muster/model.JobInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalJobInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   JobRun:
     type: github.com/muster-cloud/muster/model.JobRun
   VolumeBackupPlace:
@@ -388,13 +380,13 @@ bindings:
     type: github.com/muster-cloud/muster/model.ClusterRecovery
   StopProjectInput:
     type: github.com/muster-cloud/muster/model.ProjectAppsInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalProjectAppsInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   StartProjectInput:
     type: github.com/muster-cloud/muster/model.ProjectAppsInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalProjectAppsInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   RestartProjectInput:
     type: github.com/muster-cloud/muster/model.ProjectAppsInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalProjectAppsInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   ProjectVariables:
     type: github.com/muster-cloud/muster/model.ProjectVariables
   ApplyProjectVariablesInput:
@@ -413,14 +405,14 @@ bindings:
     type: github.com/muster-cloud/muster/model.CopyPlan
   CopyProjectInput:
     type: github.com/muster-cloud/muster/model.CopyProjectInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalCopyProjectInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   Rehearsal:
     type: github.com/muster-cloud/muster/model.Rehearsal
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalRehearsal
-    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalRehearsal
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
   RehearseProjectInput:
     type: github.com/muster-cloud/muster/model.RehearseProjectInput
-    marshaler: github.com/muster-cloud/muster/client/operations.MarshalRehearseProjectInput
+    marshaler: github.com/muster-cloud/muster/client/operations.Marshal
   ProjectFollowing:
     type: github.com/muster-cloud/muster/model.ProjectFollowing
   FollowProjectInput:
@@ -431,3 +423,15 @@ bindings:
     type: github.com/muster-cloud/muster/model.CheckProjectTagsInput
   ServiceGroupFilter:
     type: github.com/muster-cloud/muster/model.ServiceGroupFilter
+  BackupStatus:
+    type: github.com/muster-cloud/muster/model.BackupStatus
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal
+  LeftoverBackups:
+    type: github.com/muster-cloud/muster/model.LeftoverBackups
+  JoinNodePayload:
+    type: github.com/muster-cloud/muster/model.Joined
+  RenewCertificatePayload:
+    type: github.com/muster-cloud/muster/model.Certificates
+  AssignmentChanges:
+    type: github.com/muster-cloud/muster/model.AssignmentChanges
+    unmarshaler: github.com/muster-cloud/muster/client/operations.Unmarshal

@@ -3,17 +3,14 @@ package client
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"iter"
 	"net/http"
 	"net/url"
 	"strconv"
-	"sync"
 
 	"github.com/Khan/genqlient/graphql"
 
@@ -31,41 +28,25 @@ type (
 
 // Image returns an image of the server. It returns NOT_FOUND if there is none with this name.
 func (c *Client) Image(ctx context.Context, name string) (*Image, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Image, error) {
-		answer, err := operations.ImageByName(ctx, api, name)
-		if err != nil {
-			return nil, err
-		}
-		if answer.Image == nil {
-			return nil, missing("there is no image %q on the server: see the list of images", name)
-		}
-		return answer.Image, nil
-	})
+	answer, err := operations.ImageByName(ctx, c.repeating, name)
+	return found(answer.Image, err, "there is no image %q on the server: see the list of images", name)
 }
 
 // CompleteImageDigest returns the digest of an image of which the server has all files now. It returns "" for any
 // other name.
 func (c *Client) CompleteImageDigest(ctx context.Context, name string) (string, error) {
-	answer, err := repeat(ctx, c, with(operations.ImageFiles, name))
-	if err != nil {
-		return "", err
-	}
+	answer, err := operations.ImageFiles(ctx, c.repeating, name)
 	image := orZero(answer.Image)
 	if image.Complete == nil || !*image.Complete {
-		return "", nil
+		return "", err
 	}
 	return *orZero(image.Digest), nil
 }
 
 // Images returns a page of the server's images, sorted by name.
 func (c *Client) Images(ctx context.Context, page model.PageInput) (*ImageConnection, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*ImageConnection, error) {
-		answer, err := operations.ListImages(ctx, api, page.First, page.After)
-		if err != nil {
-			return nil, err
-		}
-		return answer.Images, nil
-	})
+	answer, err := operations.ListImages(ctx, c.repeating, page.First, page.After)
+	return required(c, answer.Images, err)
 }
 
 // AllImages iterates over the server's images. It ends after the first error.
@@ -77,8 +58,8 @@ func (c *Client) AllImages(ctx context.Context) iter.Seq2[*Image, error] {
 
 // RemoveImage removes an image. Existing instances continue to run.
 func (c *Client) RemoveImage(ctx context.Context, name string) (*RemovedImage, error) {
-	pick := func(r *operations.RemoveImageResponse) *RemovedImage { return r.RemoveImage }
-	return once(ctx, c, newCall(operations.RemoveImage, name, pick))
+	answer, err := operations.RemoveImage(ctx, c.once, name)
+	return required(c, answer.RemoveImage, err)
 }
 
 // ImportImage uploads an archive, plain or compressed with gzip or zstd, and returns the new image. It ends with ctx,
@@ -103,17 +84,17 @@ func (c *Client) ImportImageOfSize(
 func (c *Client) putImage(ctx context.Context, name string, query url.Values, body io.Reader) (*Image, error) {
 	at := c.beside("images", name)
 	at.RawQuery = query.Encode()
-	noted := &noting{from: body, sum: sha256.New(), trailer: http.Header{contentDigest: nil}}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPut, at.String(), noted)
+	sent := &uploadBody{from: body, sum: sha256.New(), trailer: http.Header{contentDigest: nil}}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPut, at.String(), sent)
 	if err != nil {
 		return nil, model.InvalidField("name", "%q cannot be one: %v", name, err)
 	}
 	request.Header.Set("Content-Type", "application/octet-stream")
-	request.Trailer = noted.trailer
+	request.Trailer = sent.trailer
 	response, err := c.send(request)
 	if err != nil {
 		_, refused := errors.AsType[*graphql.HTTPError](err)
-		if own := noted.failure(); own != nil && !refused {
+		if _, own := sent.result(); own != nil && !refused {
 			return nil, own // the original error, without the transport's wrapping
 		}
 		return nil, c.fromTransfer(err)
@@ -128,36 +109,6 @@ func (c *Client) putImage(ctx context.Context, name string, query url.Values, bo
 
 // contentDigest is the header with the digest of the uploaded data (RFC 9530), which the server verifies.
 const contentDigest = "Content-Digest"
-
-// noting remembers the read error of a body and sets the digest in the trailer.
-type noting struct {
-	from    io.Reader
-	sum     hash.Hash
-	trailer http.Header
-
-	mu  sync.Mutex // the response can arrive while the body is still read
-	err error
-}
-
-func (n *noting) Read(p []byte) (int, error) {
-	read, err := n.from.Read(p)
-	n.sum.Write(p[:read])
-	switch {
-	case err == io.EOF:
-		n.trailer.Set(contentDigest, "sha-256=:"+base64.StdEncoding.EncodeToString(n.sum.Sum(nil))+":")
-	case err != nil:
-		n.mu.Lock()
-		n.err = err
-		n.mu.Unlock()
-	}
-	return read, err
-}
-
-func (n *noting) failure() error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.err
-}
 
 // OpenImage returns the archive with this digest from an offset on, and its total size. The caller has to close it. It
 // returns NOT_FOUND if the server no longer has it, and INVALID if the offset is beyond its end.
@@ -192,11 +143,6 @@ func (c *Client) notPart(response *http.Response) error {
 
 // PruneImages removes the selected images that nothing uses, and returns them. It makes one attempt.
 func (c *Client) PruneImages(ctx context.Context, in model.PruneImagesInput) ([]*Image, error) {
-	answer, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.PruneImagesResponse, error) {
-		return operations.PruneImages(ctx, api, in.Imported, in.OlderThan, in.Plan)
-	})
-	if err != nil {
-		return nil, err
-	}
-	return orZero(answer.PruneImages).Images, nil
+	answer, err := operations.PruneImages(ctx, c.once, in.Imported, in.OlderThan, in.Plan)
+	return orZero(answer.PruneImages).Images, err
 }

@@ -1,15 +1,16 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"iter"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
+
+const noInstance = "there is no instance %q: see the list of instances"
 
 // Response types for instances.
 type (
@@ -22,27 +23,14 @@ type (
 
 // Instance returns an instance by id or name. NOT_FOUND: there is none; CONFLICT: several have the name.
 func (c *Client) Instance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
-		answer, err := operations.InstanceByID(ctx, api, string(id))
-		if err != nil {
-			return nil, err
-		}
-		if answer.Instance == nil {
-			return nil, missing("there is no instance %q: see the list of instances", id)
-		}
-		return answer.Instance, nil
-	})
+	answer, err := operations.InstanceByID(ctx, c.repeating, string(id))
+	return found(answer.Instance, err, noInstance, id)
 }
 
 // Instances returns a page of instances, sorted by number. A nil filter matches all.
 func (c *Client) Instances(ctx context.Context, filter *model.InstanceFilter, page model.PageInput) (*InstanceConnection, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*InstanceConnection, error) {
-		answer, err := operations.ListInstances(ctx, api, filter, page.First, page.After, page.OrderBy)
-		if err != nil {
-			return nil, err
-		}
-		return answer.Instances, nil
-	})
+	answer, err := operations.ListInstances(ctx, c.repeating, filter, page.First, page.After, page.OrderBy)
+	return required(c, answer.Instances, err)
 }
 
 // AllInstances iterates over the matching instances. It ends after the first error.
@@ -54,11 +42,8 @@ func (c *Client) AllInstances(ctx context.Context, filter *model.InstanceFilter)
 
 // InstanceTypes returns the available instance types, smallest first.
 func (c *Client) InstanceTypes(ctx context.Context) ([]InstanceTypeInfo, error) {
-	answer, err := repeat(ctx, c, operations.ListInstanceTypes)
-	if err != nil {
-		return nil, err
-	}
-	return answer.InstanceTypes, nil
+	answer, err := operations.ListInstanceTypes(ctx, c.repeating)
+	return answer.InstanceTypes, err
 }
 
 // LaunchInstance creates an instance and returns while it is being provisioned. If input has no RequestID, the client
@@ -73,62 +58,58 @@ func (c *Client) LaunchInstance(ctx context.Context, input model.LaunchInstanceI
 func (c *Client) LaunchInstanceWithWarnings(
 	ctx context.Context, input model.LaunchInstanceInput,
 ) (instance *Instance, warnings []model.Warning, err error) {
-	if input.RequestID == "" {
-		input.RequestID = rand.Text()
-	}
-	pick := func(r *operations.LaunchInstanceResponse) *Instance {
-		warnings = orZero(r.LaunchInstance).Warnings
-		return orZero(r.LaunchInstance).Instance
-	}
-	instance, err = repeat(ctx, c, newCall(operations.LaunchInstance, input, pick))
-	return instance, warnings, err
+	input.RequestID = cmp.Or(input.RequestID, rand.Text())
+	answer, err := operations.LaunchInstance(ctx, c.repeating, input)
+	launched := orZero(answer.LaunchInstance)
+	instance, err = required(c, launched.Instance, err)
+	return instance, launched.Warnings, err
 }
 
 // StartInstance starts an instance that is STOPPED or FAILED.
 func (c *Client) StartInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	pick := func(r *operations.StartInstanceResponse) *Instance { return orZero(r.StartInstance).Instance }
-	return once(ctx, c, newCall(operations.StartInstance, string(id), pick))
+	answer, err := operations.StartInstance(ctx, c.once, string(id))
+	return required(c, orZero(answer.StartInstance).Instance, err)
 }
 
 // StopInstance stops an instance. It keeps its id and its disk.
 func (c *Client) StopInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	pick := func(r *operations.StopInstanceResponse) *Instance { return orZero(r.StopInstance).Instance }
-	return once(ctx, c, newCall(operations.StopInstance, string(id), pick))
+	answer, err := operations.StopInstance(ctx, c.once, string(id))
+	return required(c, orZero(answer.StopInstance).Instance, err)
 }
 
 // RestartInstance restarts an instance with a new generation.
 func (c *Client) RestartInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	pick := func(r *operations.RestartInstanceResponse) *Instance { return orZero(r.RestartInstance).Instance }
-	return once(ctx, c, newCall(operations.RestartInstance, string(id), pick))
+	answer, err := operations.RestartInstance(ctx, c.once, string(id))
+	return required(c, orZero(answer.RestartInstance).Instance, err)
 }
 
 // TerminateInstance terminates an instance and deletes its disk.
 func (c *Client) TerminateInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	pick := func(r *operations.TerminateInstanceResponse) *Instance { return orZero(r.TerminateInstance).Instance }
-	return once(ctx, c, newCall(operations.TerminateInstance, string(id), pick))
+	answer, err := operations.TerminateInstance(ctx, c.once, string(id))
+	return required(c, orZero(answer.TerminateInstance).Instance, err)
 }
 
 // AdoptInstance manages an UNKNOWN instance in its current state.
 func (c *Client) AdoptInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	pick := func(r *operations.AdoptInstanceResponse) *Instance { return orZero(r.AdoptInstance).Instance }
-	return once(ctx, c, newCall(operations.AdoptInstance, string(id), pick))
+	answer, err := operations.AdoptInstance(ctx, c.once, string(id))
+	return required(c, orZero(answer.AdoptInstance).Instance, err)
 }
 
 // LabelInstance changes labels of an instance.
 func (c *Client) LabelInstance(ctx context.Context, input model.LabelInput) (*Instance, error) {
-	pick := func(r *operations.LabelInstanceResponse) *Instance { return orZero(r.LabelInstance).Instance }
-	return once(ctx, c, newCall(operations.LabelInstance, input, pick))
+	answer, err := operations.LabelInstance(ctx, c.once, input)
+	return required(c, orZero(answer.LabelInstance).Instance, err)
 }
 
 // UpdateInstance changes settings of an instance. A new size applies at its next start. NO_CAPACITY: that size does not
 // fit on its node; CONFLICT: the instance belongs to an app or a job.
 func (c *Client) UpdateInstance(ctx context.Context, input model.UpdateInstanceInput) (*Instance, error) {
-	pick := func(r *operations.UpdateInstanceResponse) *Instance { return orZero(r.UpdateInstance).Instance }
-	return once(ctx, c, newCall(operations.UpdateInstance, input, pick))
+	answer, err := operations.UpdateInstance(ctx, c.once, input)
+	return required(c, orZero(answer.UpdateInstance).Instance, err)
 }
 
 // RescueInstance restarts an instance once without its init, command and services, so that its disk can be repaired.
 func (c *Client) RescueInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	pick := func(r *operations.RescueInstanceResponse) *Instance { return orZero(r.RestartInstance).Instance }
-	return once(ctx, c, newCall(operations.RescueInstance, string(id), pick))
+	answer, err := operations.RescueInstance(ctx, c.once, string(id))
+	return required(c, orZero(answer.RestartInstance).Instance, err)
 }

@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
@@ -35,23 +33,12 @@ func (c *Client) ServerTime(ctx context.Context) (time.Time, error) {
 // same private key returns the same node. It returns FORBIDDEN if the token was used, and ALREADY_EXISTS if another
 // machine has the name.
 func (c *Client) JoinNode(ctx context.Context, input model.JoinNodeInput) (*model.Joined, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.Joined, error) {
-		answer, err := operations.JoinNode(ctx, api, input)
-		if err != nil || answer.JoinNode == nil {
-			return nil, err
-		}
-		j := answer.JoinNode
-		return &model.Joined{NodeUID: model.NodeUID(j.NodeUid), Key: j.Key, Certificate: j.Certificate, CA: j.Ca, Revision: j.Revision}, nil
-	})
+	answer, err := operations.JoinNode(ctx, c.once, input)
+	return required(c, answer.JoinNode, err)
 }
 
 // RenewCertificate returns a new certificate for the node whose key the client uses.
 func (c *Client) RenewCertificate(ctx context.Context, csr string) (*model.Certificates, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.Certificates, error) {
-		answer, err := operations.RenewCertificate(ctx, api, csr)
-		if err != nil || answer.RenewCertificate == nil {
-			return nil, err
-		}
-		return &model.Certificates{Certificate: answer.RenewCertificate.Certificate, CA: answer.RenewCertificate.Ca}, nil
-	})
+	answer, err := operations.RenewCertificate(ctx, c.once, csr)
+	return required(c, answer.RenewCertificate, err)
 }

@@ -5,8 +5,6 @@ import (
 	"iter"
 	"time"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
@@ -23,22 +21,14 @@ type (
 
 // Whoami returns the access key of this client, or nil if the server requires none.
 func (c *Client) Whoami(ctx context.Context) (*AccessKey, error) {
-	answer, err := repeat(ctx, c, operations.Whoami)
-	if err != nil {
-		return nil, err
-	}
-	return answer.Whoami, nil
+	answer, err := operations.Whoami(ctx, c.repeating)
+	return answer.Whoami, err
 }
 
 // AccessKeys returns a page of access keys, sorted by number.
 func (c *Client) AccessKeys(ctx context.Context, page model.PageInput) (*AccessKeyConnection, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*AccessKeyConnection, error) {
-		answer, err := operations.ListAccessKeys(ctx, api, page.First, page.After)
-		if err != nil {
-			return nil, err
-		}
-		return answer.AccessKeys, nil
-	})
+	answer, err := operations.ListAccessKeys(ctx, c.repeating, page.First, page.After)
+	return required(c, answer.AccessKeys, err)
 }
 
 // AllAccessKeys iterates over the access keys. It ends after the first error.
@@ -51,36 +41,26 @@ func (c *Client) AllAccessKeys(ctx context.Context) iter.Seq2[*AccessKey, error]
 // CreateAccessKey creates a key. It is not retried, because a repeated request with the same requestId returns the key
 // without its text. After UNAVAILABLE, look for the key in the list.
 func (c *Client) CreateAccessKey(ctx context.Context, input model.CreateAccessKeyInput) (*CreatedKey, error) {
-	pick := func(r *operations.CreateAccessKeyResponse) *CreatedKey { return r.CreateAccessKey }
-	return once(ctx, c, newCall(operations.CreateAccessKey, input, pick))
+	answer, err := operations.CreateAccessKey(ctx, c.once, input)
+	return required(c, answer.CreateAccessKey, err)
 }
 
 // RevokeAccessKey revokes a key permanently and closes its connections.
 func (c *Client) RevokeAccessKey(ctx context.Context, id model.KeyID) (*AccessKey, error) {
-	pick := func(r *operations.RevokeAccessKeyResponse) *AccessKey { return orZero(r.RevokeAccessKey).AccessKey }
-	return once(ctx, c, newCall(operations.RevokeAccessKey, string(id), pick))
+	answer, err := operations.RevokeAccessKey(ctx, c.once, string(id))
+	return required(c, orZero(answer.RevokeAccessKey).AccessKey, err)
 }
 
 // GrantAccessKey changes the grants of a DEPLOYER key.
 func (c *Client) GrantAccessKey(ctx context.Context, in model.GrantAccessKeyInput) (*AccessKey, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*AccessKey, error) {
-		answer, err := operations.GrantAccessKey(ctx, api, in.ID, in.Add, in.Remove)
-		if err != nil {
-			return nil, err
-		}
-		return orZero(answer.GrantAccessKey).AccessKey, nil
-	})
+	answer, err := operations.GrantAccessKey(ctx, c.once, in.ID, in.Add, in.Remove)
+	return required(c, orZero(answer.GrantAccessKey).AccessKey, err)
 }
 
 // RotateAccessKey gives a key a new secret. The old one stays valid for overlap.
 func (c *Client) RotateAccessKey(ctx context.Context, id model.KeyID, overlap time.Duration) (*RotatedKey, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*RotatedKey, error) {
-		answer, err := operations.RotateAccessKey(ctx, api, string(id), &overlap)
-		if err != nil {
-			return nil, err
-		}
-		return answer.RotateAccessKey, nil
-	})
+	answer, err := operations.RotateAccessKey(ctx, c.once, string(id), &overlap)
+	return required(c, answer.RotateAccessKey, err)
 }
 
 // CreateSignIn creates a link that signs a browser in once, and returns its path on the server. It expires after ttl.
@@ -94,8 +74,6 @@ func (c *Client) CreateLongSignIn(ctx context.Context, ttl time.Duration) (*Sign
 }
 
 func (c *Client) createSignIn(ctx context.Context, ttl time.Duration, stay bool) (*SignIn, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*SignIn, error) {
-		answer, err := operations.CreateSignIn(ctx, api, ttl, stay)
-		return orZero(answer).CreateSignIn, err
-	})
+	answer, err := operations.CreateSignIn(ctx, c.once, ttl, stay)
+	return required(c, answer.CreateSignIn, err)
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
@@ -26,17 +24,38 @@ type LogOptions struct {
 // each runs. After a lost connection or while the node is away, it resumes without missing or repeating output that the
 // node still has: with Follow until it succeeds, otherwise for a few attempts.
 func (c *Client) InstanceLogs(ctx context.Context, id model.InstanceID, o LogOptions, each func(model.LogPiece) error) error {
-	return c.readLog(ctx, &logReader{name: "InstanceLogs", document: operations.InstanceLogs_Operation, id: string(id), options: o, each: each})
+	variables := map[string]any{"id": id}
+	return c.readLog(ctx, operation{"InstanceLogs", operations.InstanceLogs_Operation, variables, ""}, o, each)
 }
 
 // ServiceLogs is like InstanceLogs for the standard output and error of a service.
 func (c *Client) ServiceLogs(ctx context.Context, id model.ServiceID, o LogOptions, each func(model.LogPiece) error) error {
-	return c.readLog(ctx, &logReader{name: "ServiceLogs", document: operations.ServiceLogs_Operation, id: string(id), options: o, each: each})
+	variables := map[string]any{"id": id}
+	return c.readLog(ctx, operation{"ServiceLogs", operations.ServiceLogs_Operation, variables, ""}, o, each)
 }
 
-func (c *Client) readLog(ctx context.Context, l *logReader) error {
-	l.client = c
-	return c.resumeLog(ctx, &l.options, l.connection)
+// readLog reads a log across connections.
+func (c *Client) readLog(ctx context.Context, what operation, o LogOptions, each func(model.LogPiece) error) error {
+	deliver := func(piece *model.LogPiece) error {
+		hasOnlyPlace := piece.Text == "" && !piece.End
+		if !hasOnlyPlace {
+			if err := each(*piece); err != nil {
+				return &callbackError{err}
+			}
+		}
+		o.After = piece.Place
+		return nil
+	}
+	return c.resumeLog(ctx, &o, func(ctx context.Context) error {
+		what.variables["follow"] = o.Follow
+		if o.After != "" {
+			what.variables["after"] = o.After
+			delete(what.variables, "tail")
+		} else if o.Tail != nil {
+			what.variables["tail"] = *o.Tail
+		}
+		return pull(ctx, c, what, deliver)
+	})
 }
 
 // resumeLog repeats read after each lost connection. read advances o.After.
@@ -67,37 +86,6 @@ func (c *Client) resumeLog(ctx context.Context, o *LogOptions, read func(context
 			return ctx.Err()
 		}
 	}
-}
-
-// logReader reads a log across connections.
-type logReader struct {
-	client   *Client
-	name     string // name of the operation
-	document string
-	id       string
-	options  LogOptions
-	each     func(model.LogPiece) error
-}
-
-// connection reads from one connection. It returns nil at the end of the log, and a *lostError if a new connection can
-// succeed.
-func (l *logReader) connection(ctx context.Context) error {
-	variables := map[string]any{"id": l.id, "follow": l.options.Follow}
-	if l.options.After != "" {
-		variables["after"] = l.options.After
-	} else if l.options.Tail != nil {
-		variables["tail"] = *l.options.Tail
-	}
-	return pull(ctx, l.client, operation{l.name, l.document, variables, ""}, func(piece *model.LogPiece) error {
-		hasOnlyPlace := piece.Text == "" && !piece.End
-		if !hasOnlyPlace {
-			if err := l.each(*piece); err != nil {
-				return &callbackError{err}
-			}
-		}
-		l.options.After = piece.Place
-		return nil
-	})
 }
 
 // operation is a subscription with its variables.
@@ -145,26 +133,12 @@ func (c *Client) AgentRequests(ctx context.Context, uid model.NodeUID, incarnati
 		each(*request)
 		return nil
 	})
-	if loss, ok := errors.AsType[*lostError](err); ok {
-		return loss.err
-	}
-	if err == nil {
-		return model.Errorf(model.Unavailable, "%s ended the stream of requests", c.address())
-	}
-	return err
+	return c.endOfStream(err, "requests")
 }
 
 // AnswerAgentRequest sends the response to such a request. wanted reports whether the requester still waited for it.
 func (c *Client) AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (wanted bool, err error) {
-	answer, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.AnswerAgentRequestAnswerAgentRequestAnswerAgentRequestPayload, error) {
-		answer, err := operations.AnswerAgentRequest(ctx, api, input)
-		if err != nil {
-			return nil, err
-		}
-		return answer.AnswerAgentRequest, nil
-	})
-	if err != nil {
-		return false, err
-	}
-	return answer.Wanted, nil
+	answer, err := operations.AnswerAgentRequest(ctx, c.once, input)
+	result, err := required(c, answer.AnswerAgentRequest, err)
+	return orZero(result).Wanted, err
 }

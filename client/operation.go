@@ -9,15 +9,16 @@ import (
 
 // Operations returns the operations that are under way, oldest first. An empty project means the whole cluster.
 func (c *Client) Operations(ctx context.Context, project string) ([]model.Operation, error) {
-	pick := func(r *operations.ListOperationsResponse) []model.Operation { return r.Operations }
-	return unwrap(ctx, c, repeat, with(operations.ListOperations, &project), pick)
+	answer, err := operations.ListOperations(ctx, c.repeating, &project)
+	return answer.Operations, err
 }
 
 // CancelOperation cancels an operation, and returns it as it was. NOT_FOUND: it is not under way. CONFLICT: it cannot be
 // cancelled now. It is not retried, because a later operation can have the same id.
 func (c *Client) CancelOperation(ctx context.Context, id string, acknowledge ...string) (*model.Operation, error) {
-	pick := func(r *operations.CancelOperationResponse) *model.Operation {
-		return &orZero(r.CancelOperation).Operation
+	answer, err := operations.CancelOperation(ctx, c.once, id, acknowledge)
+	if err != nil {
+		return nil, err
 	}
-	return once(ctx, c, newCall(accepting(operations.CancelOperation, acknowledge), id, pick))
+	return &orZero(answer.CancelOperation).Operation, nil
 }

@@ -7,14 +7,15 @@ import (
 )
 
 // all iterates over the pages of read.
-func all[T any](read func(model.PageInput) ([]*T, PageInfo, error)) iter.Seq2[*T, error] {
-	return func(yield func(*T, error) bool) {
+func all[T any](read func(model.PageInput) ([]T, PageInfo, error)) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
 		first := model.MaxPage
 		page := model.PageInput{First: &first}
 		for {
 			objects, info, err := read(page)
 			if err != nil {
-				yield(nil, err)
+				var none T
+				yield(none, err)
 				return
 			}
 			for _, object := range objects {
@@ -28,6 +29,18 @@ func all[T any](read func(model.PageInput) ([]*T, PageInfo, error)) iter.Seq2[*T
 			page.After = info.EndCursor
 		}
 	}
+}
+
+// collect returns all objects of a list, or its first error.
+func collect[T any](objects iter.Seq2[T, error]) ([]T, error) {
+	list := []T{}
+	for object, err := range objects {
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, object)
+	}
+	return list, nil
 }
 
 // namedPage is the size of the first page of a search by name. The server judges a request by its full pages, and would

@@ -9,19 +9,14 @@ import (
 
 // NodePaths returns the paths from a node (id or uid) to the others.
 func (c *Client) NodePaths(ctx context.Context, id string) ([]model.NodePath, error) {
-	answer, err := repeat(ctx, c, with(operations.NodePaths, id))
-	if err != nil {
-		return nil, err
-	}
-	if answer.Node == nil {
-		return nil, missing("there is no node %q: see the list of nodes", id)
-	}
-	return answer.Node.Paths, nil
+	answer, err := operations.NodePaths(ctx, c.repeating, id)
+	node, err := found(answer.Node, err, noNode, id)
+	return orZero(node).Paths, err
 }
 
 // ReportPaths sends the results of a node's probes, for its agent.
 func (c *Client) ReportPaths(ctx context.Context, input model.ReportPathsInput) error {
-	_, err := once(ctx, c, with(operations.ReportPaths, input))
+	_, err := operations.ReportPaths(ctx, c.once, input)
 	return err
 }
 

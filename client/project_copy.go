@@ -12,16 +12,16 @@ import (
 
 // PlanProjectCopy returns what CopyProject would do.
 func (c *Client) PlanProjectCopy(ctx context.Context, input model.CopyProjectInput) (*model.CopyPlan, error) {
-	pick := func(r *operations.PlanProjectCopyResponse) *model.CopyPlan { return r.PlanProjectCopy }
-	return repeat(ctx, c, newCall(operations.PlanProjectCopy, input, pick))
+	answer, err := operations.PlanProjectCopy(ctx, c.repeating, input)
+	return required(c, answer.PlanProjectCopy, err)
 }
 
 // CopyProject creates an isolated copy of a project, and returns while its volumes are restored. ApplyProject updates a
 // copy, and RemoveProject removes it with its data. For retries, see ApplyProject.
 func (c *Client) CopyProject(ctx context.Context, input model.CopyProjectInput) (*model.CopyPlan, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
-	pick := func(r *operations.CopyProjectResponse) *model.CopyPlan { return orZero(r.CopyProject).Plan }
-	return repeat(ctx, c, newCall(operations.CopyProject, input, pick))
+	answer, err := operations.CopyProject(ctx, c.repeating, input)
+	return required(c, orZero(answer.CopyProject).Plan, err)
 }
 
 // WaitForCopy returns a copy once it has started or failed, or nil once the key sees none. WaitForProject then

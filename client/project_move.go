@@ -20,42 +20,38 @@ type (
 
 // BackUpProject starts the backups of all volumes of a project.
 func (c *Client) BackUpProject(ctx context.Context, name string) (*ProjectBackup, error) {
-	return unwrap(ctx, c, once, with(operations.BackUpProject, name),
-		func(a *operations.BackUpProjectResponse) *ProjectBackup { return a.BackUpProject })
+	answer, err := operations.BackUpProject(ctx, c.once, name)
+	return answer.BackUpProject, err
 }
 
 // RecoverProject starts a project's replicas of lost nodes elsewhere, from the backups of their volumes.
 func (c *Client) RecoverProject(ctx context.Context, input model.RecoverProjectInput) (*ProjectRecovery, error) {
-	return unwrap(ctx, c, once, with(operations.RecoverProject, input),
-		func(a *operations.RecoverProjectResponse) *ProjectRecovery { return a.RecoverProject })
+	answer, err := operations.RecoverProject(ctx, c.once, input)
+	return answer.RecoverProject, err
 }
 
 // PlanProjectMove returns what MoveProject would move, or its error.
 func (c *Client) PlanProjectMove(ctx context.Context, input model.MoveProjectInput) (*model.ProjectMove, error) {
-	return unwrap(ctx, c, repeat, with(operations.PlanProjectMove, input),
-		func(a *operations.PlanProjectMoveResponse) *model.ProjectMove { return a.PlanProjectMove })
+	answer, err := operations.PlanProjectMove(ctx, c.repeating, input)
+	return answer.PlanProjectMove, err
 }
 
 // MoveProject starts to move a project to a node, or returns the same move if that is in progress.
 func (c *Client) MoveProject(ctx context.Context, input model.MoveProjectInput) (*model.ProjectMove, error) {
-	return unwrap(ctx, c, repeat, with(operations.MoveProject, input),
-		func(a *operations.MoveProjectResponse) *model.ProjectMove { return a.MoveProject.Move })
+	answer, err := operations.MoveProject(ctx, c.repeating, input)
+	return orZero(answer.MoveProject).Move, err
 }
 
 // CancelProjectMove ends a move. CONFLICT: the copies have become the volumes.
 func (c *Client) CancelProjectMove(ctx context.Context, name string) (*model.ProjectMove, error) {
-	return unwrap(ctx, c, repeat, with(operations.CancelProjectMove, name),
-		func(a *operations.CancelProjectMoveResponse) *model.ProjectMove { return a.CancelProjectMove.Move })
+	answer, err := operations.CancelProjectMove(ctx, c.repeating, name)
+	return orZero(answer.CancelProjectMove).Move, err
 }
 
 // ProjectMove returns the newest move of a project. NOT_FOUND: there is none, or it has ended a while ago.
 func (c *Client) ProjectMove(ctx context.Context, name string) (*model.ProjectMove, error) {
-	m, err := unwrap(ctx, c, repeat, with(operations.ReadProjectMove, name),
-		func(a *operations.ReadProjectMoveResponse) *model.ProjectMove { return a.ProjectMove })
-	if m == nil && err == nil {
-		err = missing("no project %q is being moved", name)
-	}
-	return m, err
+	answer, err := operations.ReadProjectMove(ctx, c.repeating, name)
+	return found(answer.ProjectMove, err, "no project %q is being moved", name)
 }
 
 // RelayVolumeCopy sends a message of the calling node's job to the other node of its move, and returns the reply. It is

@@ -5,16 +5,14 @@ import (
 	"context"
 	"crypto/rand"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
 
 // ProjectVariables returns the variables that the server stores for a project, without their values.
 func (c *Client) ProjectVariables(ctx context.Context, project string) (*model.ProjectVariables, error) {
-	pick := func(r *operations.ListProjectVariablesResponse) *model.ProjectVariables { return r.ProjectVariables }
-	return repeat(ctx, c, newCall(operations.ListProjectVariables, project, pick))
+	answer, err := operations.ListProjectVariables(ctx, c.repeating, project)
+	return required(c, answer.ProjectVariables, err)
 }
 
 // DifferingProjectVariables returns the sorted names of those variables that the server stores with another value. It
@@ -24,14 +22,8 @@ func (c *Client) DifferingProjectVariables(ctx context.Context, project string, 
 	for name, value := range values {
 		checksums[name] = model.VariableChecksum(value)
 	}
-	answer, err := repeat(ctx, c,
-		func(ctx context.Context, api graphql.Client) (*operations.ListDifferingProjectVariablesResponse, error) {
-			return operations.ListDifferingProjectVariables(ctx, api, project, checksums)
-		})
-	if err != nil {
-		return nil, err
-	}
-	return answer.DifferingProjectVariables, nil
+	answer, err := operations.ListDifferingProjectVariables(ctx, c.repeating, project, checksums)
+	return answer.DifferingProjectVariables, err
 }
 
 // SetProjectVariables sets and removes variables for the next deployment of a project, which need not exist yet.
@@ -39,13 +31,12 @@ func (c *Client) DifferingProjectVariables(ctx context.Context, project string, 
 func (c *Client) SetProjectVariables(
 	ctx context.Context, input model.SetProjectVariablesInput,
 ) (*model.SetProjectVariablesPayload, error) {
-	pick := func(r *operations.SetProjectVariablesResponse) *model.SetProjectVariablesPayload {
-		return r.SetProjectVariables
-	}
+	api := c.repeating
 	if len(input.Remove) > 0 { // a repetition would not find them
-		return once(ctx, c, newCall(operations.SetProjectVariables, input, pick))
+		api = c.once
 	}
-	return repeat(ctx, c, newCall(operations.SetProjectVariables, input, pick))
+	answer, err := operations.SetProjectVariables(ctx, api, input)
+	return required(c, answer.SetProjectVariables, err)
 }
 
 // ApplyProjectVariables makes a version with the live files of a project and the present values of its variables. For
@@ -54,8 +45,6 @@ func (c *Client) ApplyProjectVariables(
 	ctx context.Context, input model.ApplyProjectVariablesInput,
 ) (*model.ProjectPlan, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
-	pick := func(r *operations.ApplyProjectVariablesResponse) *model.ProjectPlan {
-		return orZero(r.ApplyProjectVariables).Plan
-	}
-	return repeat(ctx, c, newCall(operations.ApplyProjectVariables, input, pick))
+	answer, err := operations.ApplyProjectVariables(ctx, c.repeating, input)
+	return required(c, orZero(answer.ApplyProjectVariables).Plan, err)
 }

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
@@ -17,60 +15,52 @@ import (
 func (c *Client) PlanProject(
 	ctx context.Context, input model.ApplyProjectInput, image model.PlanImage,
 ) (*model.ProjectPlan, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*model.ProjectPlan, error) {
-		answer, err := operations.PlanProject(ctx, api, input, image)
-		return orZero(answer).PlanProject, err
-	})
+	answer, err := operations.PlanProject(ctx, c.repeating, input, image)
+	return required(c, answer.PlanProject, err)
 }
 
 // ApplyProject deploys all apps of a project in one commit, and returns while they are rolled out. For retries, see
 // DeployApp. The result of a repeated request lists no apps.
 func (c *Client) ApplyProject(ctx context.Context, input model.ApplyProjectInput) (*model.ProjectPlan, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
-	pick := func(r *operations.ApplyProjectResponse) *model.ProjectPlan { return orZero(r.ApplyProject).Plan }
-	return repeat(ctx, c, newCall(operations.ApplyProject, input, pick))
+	answer, err := operations.ApplyProject(ctx, c.repeating, input)
+	return required(c, orZero(answer.ApplyProject).Plan, err)
 }
 
 // PlanProjectRollback returns what RollbackProject would do.
 func (c *Client) PlanProjectRollback(
 	ctx context.Context, input model.RollbackProjectInput,
 ) (*model.ProjectPlan, error) {
-	pick := func(r *operations.PlanProjectRollbackResponse) *model.ProjectPlan { return r.PlanProjectRollback }
-	return repeat(ctx, c, newCall(operations.PlanProjectRollback, input, pick))
+	answer, err := operations.PlanProjectRollback(ctx, c.repeating, input)
+	return required(c, answer.PlanProjectRollback, err)
 }
 
 // RollbackProject restores an earlier version of a project as a new version. For retries, see ApplyProject.
 func (c *Client) RollbackProject(ctx context.Context, input model.RollbackProjectInput) (*model.ProjectPlan, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
-	pick := func(r *operations.RollbackProjectResponse) *model.ProjectPlan { return orZero(r.RollbackProject).Plan }
-	return repeat(ctx, c, newCall(operations.RollbackProject, input, pick))
+	answer, err := operations.RollbackProject(ctx, c.repeating, input)
+	return required(c, orZero(answer.RollbackProject).Plan, err)
 }
 
 // PlanProjectRemoval returns what RemoveProject would do.
 func (c *Client) PlanProjectRemoval(ctx context.Context, input model.RemoveProjectInput) (*model.ProjectPlan, error) {
-	pick := func(r *operations.PlanProjectRemovalResponse) *model.ProjectPlan { return r.PlanProjectRemoval }
-	return repeat(ctx, c, newCall(operations.PlanProjectRemoval, input, pick))
+	answer, err := operations.PlanProjectRemoval(ctx, c.repeating, input)
+	return required(c, answer.PlanProjectRemoval, err)
 }
 
 // RemoveProject begins to remove the apps that were applied with a project. For retries, see ApplyProject. NOT_FOUND:
 // the project was never applied, or nothing is left of it.
 func (c *Client) RemoveProject(ctx context.Context, input model.RemoveProjectInput) (*model.ProjectPlan, error) {
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
-	pick := func(r *operations.RemoveProjectResponse) *model.ProjectPlan { return orZero(r.RemoveProject).Plan }
-	return repeat(ctx, c, newCall(operations.RemoveProject, input, pick))
+	answer, err := operations.RemoveProject(ctx, c.repeating, input)
+	return required(c, orZero(answer.RemoveProject).Plan, err)
 }
 
 // ProjectVersions returns the retained versions of a project, newest first.
 func (c *Client) ProjectVersions(ctx context.Context, name string) ([]model.ProjectVersion, error) {
-	whole := func(r *operations.ProjectVersionsResponse) *operations.ProjectVersionsResponse { return r }
-	answer, err := repeat(ctx, c, newCall(operations.ProjectVersions, name, whole))
-	switch {
-	case err != nil:
-		return nil, err
-	case answer.Project == nil:
-		return nil, missing("there is no project %q: see muster project list", name)
-	}
-	return answer.Project.Versions, nil
+	answer, err := operations.ProjectVersions(ctx, c.repeating, name)
+	project, err := found(answer.Project, err, noProject, name)
+	return orZero(project).Versions, err
 }
 
 // WatchProjects watches the settings and the status of projects; see WatchHealth.

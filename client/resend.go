@@ -44,7 +44,7 @@ func (c *Client) hasSeveralServers(ctx context.Context) bool {
 	_, known := c.servers.present()
 	config := c.options.Transport.TLSClientConfig
 	if len(known) == 0 && !c.servers.heard.Load() && config != nil && config.ServerName == auth.ServerName {
-		_, _ = once(ctx, c, operations.ReadServerInfo) // the transfer reports any error
+		_, _ = operations.ReadServerInfo(ctx, c.once) // the transfer reports any error
 		_, known = c.servers.present()
 	}
 	return len(known) > 0

@@ -9,15 +9,12 @@ import (
 
 // Servers returns the servers of the cluster, sorted by name.
 func (c *Client) Servers(ctx context.Context) ([]*model.Server, error) {
-	answer, err := repeat(ctx, c, operations.ListServers)
-	if err != nil {
-		return nil, err
-	}
-	return answer.Servers, nil
+	answer, err := operations.ListServers(ctx, c.repeating)
+	return answer.Servers, err
 }
 
 // RemoveServer removes one of several servers. It returns CONFLICT if the others could not go on without it.
 func (c *Client) RemoveServer(ctx context.Context, name string) error {
-	_, err := once(ctx, c, with(operations.RemoveServer, name))
+	_, err := operations.RemoveServer(ctx, c.once, name)
 	return err
 }

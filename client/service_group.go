@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
@@ -29,11 +27,6 @@ func (c *Client) ServiceGroups(
 	if uptime.Days == 0 {
 		uptime.Days = model.MaxUptimeDays
 	}
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*ServiceGroupConnection, error) {
-		answer, err := operations.ListServiceGroups(ctx, api, filter, uptime.Days, uptime.Details, page.First, page.After)
-		if err != nil {
-			return nil, err
-		}
-		return answer.ServiceGroups, nil
-	})
+	answer, err := operations.ListServiceGroups(ctx, c.repeating, filter, uptime.Days, uptime.Details, page.First, page.After)
+	return required(c, answer.ServiceGroups, err)
 }

@@ -16,21 +16,18 @@ type (
 
 // JoinTokens returns the join tokens that have not expired, sorted by number.
 func (c *Client) JoinTokens(ctx context.Context) ([]JoinToken, error) {
-	answer, err := repeat(ctx, c, operations.ListJoinTokens)
-	if err != nil {
-		return nil, err
-	}
-	return answer.JoinTokens, nil
+	answer, err := operations.ListJoinTokens(ctx, c.repeating)
+	return answer.JoinTokens, err
 }
 
 // CreateJoinToken creates a token with which machines can join as nodes.
 func (c *Client) CreateJoinToken(ctx context.Context, input model.CreateJoinTokenInput) (*CreatedToken, error) {
-	pick := func(r *operations.CreateJoinTokenResponse) *CreatedToken { return r.CreateJoinToken }
-	return once(ctx, c, newCall(operations.CreateJoinToken, input, pick))
+	answer, err := operations.CreateJoinToken(ctx, c.once, input)
+	return required(c, answer.CreateJoinToken, err)
 }
 
 // RevokeJoinToken revokes a token and returns its last state. Nodes that joined with it stay.
 func (c *Client) RevokeJoinToken(ctx context.Context, id model.TokenID) (*JoinToken, error) {
-	pick := func(r *operations.RevokeJoinTokenResponse) *JoinToken { return orZero(r.RevokeJoinToken).JoinToken }
-	return once(ctx, c, newCall(operations.RevokeJoinToken, string(id), pick))
+	answer, err := operations.RevokeJoinToken(ctx, c.once, string(id))
+	return required(c, orZero(answer.RevokeJoinToken).JoinToken, err)
 }

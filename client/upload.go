@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -82,7 +83,8 @@ func (c *Client) putFileOnce(ctx context.Context, body io.Reader, size int64, ro
 
 // uploadBody records the checksum and the read error of a body.
 type uploadBody struct {
-	from io.Reader
+	from    io.Reader
+	trailer http.Header // gets the checksum at the end of the body; nil: none
 
 	mu  sync.Mutex // the response can arrive while the body is still read
 	sum hash.Hash
@@ -96,6 +98,8 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 	b.sum.Write(p[:n])
 	if !errors.Is(err, io.EOF) {
 		b.err = err
+	} else if b.trailer != nil {
+		b.trailer.Set(contentDigest, "sha-256=:"+base64.StdEncoding.EncodeToString(b.sum.Sum(nil))+":")
 	}
 	return n, err
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"iter"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
@@ -21,27 +19,14 @@ type (
 // Volumes returns a page of volumes, sorted by name. If node (id or uid) is not nil, it returns only volumes on that
 // node.
 func (c *Client) Volumes(ctx context.Context, node *string, page model.PageInput) (*VolumeConnection, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*VolumeConnection, error) {
-		answer, err := operations.ListVolumes(ctx, api, node, page.First, page.After)
-		if err != nil {
-			return nil, err
-		}
-		return answer.Volumes, nil
-	})
+	answer, err := operations.ListVolumes(ctx, c.repeating, node, page.First, page.After)
+	return required(c, answer.Volumes, err)
 }
 
 // AllVolumes iterates over the volumes of one node, or of all nodes if node is nil. It ends after the first error.
 func (c *Client) AllVolumes(ctx context.Context, node *string) iter.Seq2[*Volume, error] {
 	return all(func(page model.PageInput) ([]*Volume, PageInfo, error) {
-		answer, err := c.Volumes(ctx, node, page)
-		if err != nil {
-			return nil, PageInfo{}, err
-		}
-		volumes := make([]*Volume, len(answer.Edges))
-		for i, edge := range answer.Edges {
-			volumes[i] = edge.Node
-		}
-		return volumes, answer.PageInfo, nil
+		return unpackPage[Volume](c.Volumes(ctx, node, page))
 	})
 }
 
@@ -57,31 +42,18 @@ func (c *Client) ForceRemoveVolume(ctx context.Context, name string, node *strin
 }
 
 func (c *Client) removeVolume(ctx context.Context, name string, node *string, force bool) (*Volume, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Volume, error) {
-		answer, err := operations.RemoveVolume(ctx, api, name, node, force)
-		if err != nil || answer.RemoveVolume == nil {
-			return nil, err
-		}
-		return answer.RemoveVolume.Volume, nil
-	})
+	answer, err := operations.RemoveVolume(ctx, c.once, name, node, force)
+	return required(c, orZero(answer.RemoveVolume).Volume, err)
 }
 
 // AcceptVolume makes the directory that is in the place of a volume the volume. CONFLICT: the volume is not REPLACED.
 func (c *Client) AcceptVolume(ctx context.Context, input model.AcceptVolumeInput) (*Volume, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Volume, error) {
-		answer, err := operations.AcceptVolume(ctx, api, input)
-		if err != nil || answer.AcceptVolume == nil {
-			return nil, err
-		}
-		return answer.AcceptVolume.Volume, nil
-	})
+	answer, err := operations.AcceptVolume(ctx, c.once, input)
+	return required(c, orZero(answer.AcceptVolume).Volume, err)
 }
 
 // InstanceWarnings returns a warning for each volume of an app to which an instance outside of apps can write.
 func (c *Client) InstanceWarnings(ctx context.Context, id model.InstanceID) ([]model.Warning, error) {
-	answer, err := repeat(ctx, c, with(operations.InstanceWarnings, string(id)))
-	if err != nil || answer.Instance == nil {
-		return nil, err
-	}
-	return answer.Instance.Warnings, nil
+	answer, err := operations.InstanceWarnings(ctx, c.repeating, string(id))
+	return orZero(answer.Instance).Warnings, err
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/Khan/genqlient/graphql"
-
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
@@ -23,14 +21,14 @@ type (
 
 // BackUpVolume starts a backup, and returns its job.
 func (c *Client) BackUpVolume(ctx context.Context, name string) (*model.VolumeJob, error) {
-	return unwrap(ctx, c, once, with(operations.BackUpVolume, name),
-		func(a *operations.BackUpVolumeResponse) *model.VolumeJob { return a.BackUpVolume.Job })
+	answer, err := operations.BackUpVolume(ctx, c.once, name)
+	return orZero(answer.BackUpVolume).Job, err
 }
 
 // RestoreVolume starts a restore, and returns its job.
 func (c *Client) RestoreVolume(ctx context.Context, input model.RestoreVolumeInput) (*model.VolumeJob, error) {
-	return unwrap(ctx, c, once, with(operations.RestoreVolume, input),
-		func(a *operations.RestoreVolumeResponse) *model.VolumeJob { return a.RestoreVolume.Job })
+	answer, err := operations.RestoreVolume(ctx, c.once, input)
+	return orZero(answer.RestoreVolume).Job, err
 }
 
 // VolumeRestore has the job of a restore, and what the apps may do on the earlier data.
@@ -38,14 +36,14 @@ type VolumeRestore = operations.VolumeRestore
 
 // RestoreVolumeWithWarnings is RestoreVolume that also returns its warnings.
 func (c *Client) RestoreVolumeWithWarnings(ctx context.Context, input model.RestoreVolumeInput) (*VolumeRestore, error) {
-	return unwrap(ctx, c, once, with(operations.RestoreVolume, input),
-		func(a *operations.RestoreVolumeResponse) *VolumeRestore { return a.RestoreVolume })
+	answer, err := operations.RestoreVolume(ctx, c.once, input)
+	return answer.RestoreVolume, err
 }
 
 // VerifyVolumeBackup starts a test restore of the newest backup of a volume, and returns its job.
 func (c *Client) VerifyVolumeBackup(ctx context.Context, name string) (*model.VolumeJob, error) {
-	return unwrap(ctx, c, once, with(operations.VerifyVolumeBackup, name),
-		func(a *operations.VerifyVolumeBackupResponse) *model.VolumeJob { return a.VerifyVolumeBackup.Job })
+	answer, err := operations.VerifyVolumeBackup(ctx, c.once, name)
+	return orZero(answer.VerifyVolumeBackup).Job, err
 }
 
 // ScanVolumeBackups starts to read the list of a volume's backups from its repository, and returns the job.
@@ -55,14 +53,14 @@ func (c *Client) ScanVolumeBackups(ctx context.Context, name string) (*model.Vol
 
 // CancelVolumeJob fails a job.
 func (c *Client) CancelVolumeJob(ctx context.Context, id string) (*model.VolumeJob, error) {
-	return unwrap(ctx, c, once, with(operations.CancelVolumeJob, id),
-		func(a *operations.CancelVolumeJobResponse) *model.VolumeJob { return a.CancelVolumeJob.Job })
+	answer, err := operations.CancelVolumeJob(ctx, c.once, id)
+	return orZero(answer.CancelVolumeJob).Job, err
 }
 
 // RecoverApp starts the replicas of lost nodes elsewhere, from the backups of their volumes.
 func (c *Client) RecoverApp(ctx context.Context, input model.RecoverAppInput) (*Recovery, error) {
-	return unwrap(ctx, c, once, with(operations.RecoverApp, input),
-		func(a *operations.RecoverAppResponse) *Recovery { return a.RecoverApp })
+	answer, err := operations.RecoverApp(ctx, c.once, input)
+	return answer.RecoverApp, err
 }
 
 // ScheduleVolumeBackups sets the interval between the backups of a volume that belongs to no app; 0: none. It returns
@@ -70,88 +68,58 @@ func (c *Client) RecoverApp(ctx context.Context, input model.RecoverAppInput) (*
 func (c *Client) ScheduleVolumeBackups(
 	ctx context.Context, name string, every time.Duration,
 ) (*model.VolumeRecord, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.VolumeRecord, error) {
-		answer, err := operations.ScheduleVolumeBackups(ctx, api, name, every)
-		if err != nil {
-			return nil, err
-		}
-		return answer.ScheduleVolumeBackups.Record, nil
-	})
+	answer, err := operations.ScheduleVolumeBackups(ctx, c.once, name, every)
+	return orZero(answer.ScheduleVolumeBackups).Record, err
 }
 
 // SetVolumeBackupKey stores the key of volume backups, and returns it. If key is empty, the server creates one.
 // CONFLICT: the server has another key, and replace is not set.
 func (c *Client) SetVolumeBackupKey(ctx context.Context, key string, replace bool) (string, error) {
-	send := func(ctx context.Context, api graphql.Client) (*operations.SetVolumeBackupKeyResponse, error) {
-		return operations.SetVolumeBackupKey(ctx, api, key, replace)
-	}
-	return unwrap(ctx, c, once, send,
-		func(a *operations.SetVolumeBackupKeyResponse) string { return *a.SetVolumeBackupKey.Key })
+	answer, err := operations.SetVolumeBackupKey(ctx, c.once, key, replace)
+	stored, err := required(c, orZero(answer.SetVolumeBackupKey).Key, err)
+	return *orZero(stored), err
 }
 
 // RevealVolumeBackupKey returns the key of volume backups. reason is recorded in the audit.
 func (c *Client) RevealVolumeBackupKey(ctx context.Context, reason string) (string, error) {
-	return unwrap(ctx, c, once, with(operations.RevealVolumeBackupKey, reason),
-		func(a *operations.RevealVolumeBackupKeyResponse) string { return *a.RevealVolumeBackupKey.Key })
+	answer, err := operations.RevealVolumeBackupKey(ctx, c.once, reason)
+	stored, err := required(c, orZero(answer.RevealVolumeBackupKey).Key, err)
+	return *orZero(stored), err
 }
 
 // AppBackups returns how the volumes of an app are backed up, and their backups.
 func (c *Client) AppBackups(ctx context.Context, id model.AppID) (*AppBackups, error) {
-	found, err := unwrap(ctx, c, repeat, with(operations.ReadAppBackups, string(id)),
-		func(a *operations.ReadAppBackupsResponse) *AppBackups { return a.App })
-	if found == nil && err == nil {
-		err = noApp(id)
-	}
-	return found, err
+	answer, err := operations.ReadAppBackups(ctx, c.repeating, string(id))
+	return found(answer.App, err, noApp, id)
 }
 
 // VolumeRecord returns the record of a volume, or nil if it belongs to no app and has no backups.
 func (c *Client) VolumeRecord(ctx context.Context, name string) (*model.VolumeRecord, error) {
-	return unwrap(ctx, c, repeat, with(operations.VolumeRecordByName, name),
-		func(a *operations.VolumeRecordByNameResponse) *model.VolumeRecord { return a.VolumeRecord })
+	answer, err := operations.VolumeRecordByName(ctx, c.repeating, name)
+	return answer.VolumeRecord, err
 }
 
 // VolumeJob returns a job. NOT_FOUND: there is none.
 func (c *Client) VolumeJob(ctx context.Context, id string) (*model.VolumeJob, error) {
-	j, err := unwrap(ctx, c, repeat, with(operations.VolumeJobByID, id),
-		func(a *operations.VolumeJobByIDResponse) *model.VolumeJob { return a.VolumeJob })
-	if j == nil && err == nil {
-		err = missing("there is no job %q: see muster volume jobs", id)
-	}
-	return j, err
+	answer, err := operations.VolumeJobByID(ctx, c.repeating, id)
+	return found(answer.VolumeJob, err, "there is no job %q: see muster volume jobs", id)
 }
 
 // AllVolumeRecords iterates over the records of volumes, sorted by name. It ends after the first error.
 func (c *Client) AllVolumeRecords(ctx context.Context) iter.Seq2[*model.VolumeRecord, error] {
-	return all(func(page model.PageInput) (records []*model.VolumeRecord, info PageInfo, err error) {
-		answer, err := repeat(ctx, c,
-			func(ctx context.Context, api graphql.Client) (*operations.ListVolumeRecordsResponse, error) {
-				return operations.ListVolumeRecords(ctx, api, page.First, page.After)
-			})
-		if err != nil || answer.VolumeRecords == nil {
-			return nil, info, err
-		}
-		for _, edge := range answer.VolumeRecords.Edges {
-			records = append(records, &edge.Node)
-		}
-		return records, answer.VolumeRecords.PageInfo, nil
+	return all(func(page model.PageInput) ([]*model.VolumeRecord, PageInfo, error) {
+		answer, err := operations.ListVolumeRecords(ctx, c.repeating, page.First, page.After)
+		list := orZero(answer.VolumeRecords)
+		return list.Nodes, list.PageInfo, err
 	})
 }
 
 // AllVolumeJobs iterates over the jobs, oldest first. It ends after the first error.
 func (c *Client) AllVolumeJobs(ctx context.Context) iter.Seq2[*model.VolumeJob, error] {
-	return all(func(page model.PageInput) (jobs []*model.VolumeJob, info PageInfo, err error) {
-		answer, err := repeat(ctx, c,
-			func(ctx context.Context, api graphql.Client) (*operations.ListVolumeJobsResponse, error) {
-				return operations.ListVolumeJobs(ctx, api, page.First, page.After)
-			})
-		if err != nil || answer.VolumeJobs == nil {
-			return nil, info, err
-		}
-		for _, edge := range answer.VolumeJobs.Edges {
-			jobs = append(jobs, &edge.Node)
-		}
-		return jobs, answer.VolumeJobs.PageInfo, nil
+	return all(func(page model.PageInput) ([]*model.VolumeJob, PageInfo, error) {
+		answer, err := operations.ListVolumeJobs(ctx, c.repeating, page.First, page.After)
+		list := orZero(answer.VolumeJobs)
+		return list.Nodes, list.PageInfo, err
 	})
 }
 

@@ -14,8 +14,8 @@ var ErrVolumeChanged = errors.New("a database in the copy may be damaged")
 // ImportVolume starts an import, and returns its job. Send the files with TransferVolume, and then wait for the job.
 // CONFLICT: an instance uses the volume.
 func (c *Client) ImportVolume(ctx context.Context, input model.ImportVolumeInput) (*model.VolumeJob, error) {
-	return unwrap(ctx, c, once, with(operations.ImportVolume, input),
-		func(a *operations.ImportVolumeResponse) *model.VolumeJob { return a.ImportVolume.Job })
+	answer, err := operations.ImportVolume(ctx, c.once, input)
+	return orZero(answer.ImportVolume).Job, err
 }
 
 // TransferVolume sends the tar file of an import from Stdin, or writes that of an export to Stdout. Stderr gets a line

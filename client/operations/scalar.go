@@ -25,71 +25,12 @@ func UnmarshalDuration(b []byte, d *time.Duration) error {
 	return nil
 }
 
-// MarshalLaunchInstanceInput leaves out what is empty, so that the schema's
-// defaults hold, and writes the timeout as text.
+// MarshalLaunchInstanceInput is Marshal that leaves out an empty image, so that the schema's default holds.
 func MarshalLaunchInstanceInput(in *model.LaunchInstanceInput) ([]byte, error) {
-	type plain model.LaunchInstanceInput
-	out := struct {
-		*plain
-		Image        string     `json:"image,omitempty"`
-		QueueTimeout string     `json:"queueTimeout,omitempty"`
-		StopGrace    string     `json:"stopGrace,omitempty"`
-		Hosts        hostInputs `json:"hosts,omitempty"`
-	}{plain: (*plain)(in), Image: in.Image, Hosts: in.Hosts}
-	if in.StopGrace != nil {
-		out.StopGrace = in.StopGrace.String()
-	}
-	if in.QueueTimeout != nil {
-		out.QueueTimeout = in.QueueTimeout.String()
-	}
-	return json.Marshal(out)
-}
-
-// MarshalUpdateInstanceInput writes the stop grace as text.
-func MarshalUpdateInstanceInput(in *model.UpdateInstanceInput) ([]byte, error) {
-	type plain model.UpdateInstanceInput
-	out := struct {
-		*plain
-		StopGrace string     `json:"stopGrace,omitempty"`
-		Hosts     hostInputs `json:"hosts,omitempty"`
-	}{plain: (*plain)(in), Hosts: in.Hosts}
-	if in.StopGrace != nil {
-		out.StopGrace = in.StopGrace.String()
-	}
-	return json.Marshal(out)
-}
-
-// hostInputs writes its durations as text.
-type hostInputs []model.HostInput
-
-func (h hostInputs) MarshalJSON() ([]byte, error) { return marshal([]model.HostInput(h)) }
-
-// MarshalDrainNodeInput writes the deadline as text.
-func MarshalDrainNodeInput(in *model.DrainNodeInput) ([]byte, error) {
-	type plain model.DrainNodeInput
-	out := struct {
-		*plain
-		Deadline *string `json:"deadline,omitempty"`
-	}{plain: (*plain)(in)}
-	if in.Deadline != nil {
-		text := in.Deadline.String()
-		out.Deadline = &text
-	}
-	return json.Marshal(out)
-}
-
-// MarshalCreateJoinTokenInput leaves out what is empty and writes the time to live as text.
-func MarshalCreateJoinTokenInput(in *model.CreateJoinTokenInput) ([]byte, error) {
-	type plain model.CreateJoinTokenInput
-	out := struct {
-		*plain
-		TTL *string `json:"ttl,omitempty"`
-	}{plain: (*plain)(in)}
-	if in.TTL != nil {
-		text := in.TTL.String()
-		out.TTL = &text
-	}
-	return json.Marshal(out)
+	return Marshal(struct {
+		*model.LaunchInstanceInput
+		Image string `json:"image,omitempty"`
+	}{in, in.Image})
 }
 
 // UnmarshalBeat reads the answer to a heartbeat.

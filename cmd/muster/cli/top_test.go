@@ -9,7 +9,7 @@ import (
 
 func TestInstanceTop_AddsProjectsToEqualNames(t *testing.T) {
 	page := func(field string, nodes ...string) string {
-		return `{"` + field + `": {"edges": [{"node": ` + strings.Join(nodes, `}, {"node": `) + `}], "pageInfo": {}}}`
+		return `{"` + field + `": {"nodes": [` + strings.Join(nodes, ", ") + `], "pageInfo": {}}}`
 	}
 	const first = `{"id": "i-1", "name": "db-1"}`
 	for name, c := range map[string]struct {

@@ -32,3 +32,22 @@ func TestDev_RefusesARestoredDirectory(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }
+
+func TestBackupSetup_SaysThatFilesAreIncomplete(t *testing.T) {
+	data := map[string]string{
+		"GetBackupStatus": `{"backupStatus": {"place": "/backups", "server": {"size": 1}, "lacksFiles": true}}`,
+		"SetUpBackups":    `{"setUpBackups": {"key": "KEY"}}`,
+	}
+	code, out, said := answers(t, data, "backup", "setup")
+	if code != exit.OK || !strings.Contains(out, "incomplete") {
+		t.Errorf("exit code %d, want 0 and incomplete images and files: %s%s", code, out, said)
+	}
+}
+
+func TestVolumeBackup_RemovesTheScheduleOfAVolumeWithoutBackups(t *testing.T) {
+	data := map[string]string{"ScheduleVolumeBackups": `{"scheduleVolumeBackups": {"record": null}}`}
+	code, out, said := answers(t, data, "volume", "backup", "data", "--every", "0s")
+	if code != exit.OK || !strings.Contains(out, "data has no schedule") {
+		t.Errorf("exit code %d, want 0 and no schedule: %s%s", code, out, said)
+	}
+}

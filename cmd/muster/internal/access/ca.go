@@ -24,15 +24,7 @@ func caShowCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			all, err := api.CertificateAuthorities(c.Context())
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(all, func(w io.Writer) { printAuthorities(w, all) })
+			return kit.PrintQuery(c.Context(), cli, (*client.Client).CertificateAuthorities, printAuthorities)
 		},
 	}
 }
@@ -50,39 +42,30 @@ func caRotateCommand(cli *kit.CLI) *cobra.Command {
 		Use: "rotate", Short: "Replace the certificate authority", Long: caRotateLong,
 		Args:        kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
-		RunE:        func(c *cobra.Command, _ []string) error { return rotateCA(c.Context(), cli) },
+		RunE: func(c *cobra.Command, _ []string) error {
+			return kit.PrintQuery(c.Context(), cli, rotateCA, printAuthorities)
+		},
 	}
 }
 
-func rotateCA(ctx context.Context, cli *kit.CLI) error {
-	api, err := cli.Connect()
-	if err != nil {
-		return err
-	}
+func rotateCA(api *client.Client, ctx context.Context) ([]client.CertificateAuthority, error) {
 	before, err := api.CertificateAuthorities(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	pin := "" // the server reports the error
 	if len(before) > 0 {
 		pin = before[0].Pin
 	}
-	all, err := api.RotateCertificateAuthority(ctx, pin)
-	if err != nil {
-		return err
-	}
-	return cli.PrintResult(all, func(w io.Writer) { printAuthorities(w, all) })
+	return api.RotateCertificateAuthority(ctx, pin)
 }
 
 func printAuthorities(w io.Writer, all []client.CertificateAuthority) {
 	t := &output.Table{Whole: []int{0}}
 	t.AddRow("PIN", "ISSUES", "SINCE", "UNTIL")
 	for _, ca := range all {
-		issues := "no"
-		if ca.Issues {
-			issues = "yes"
-		}
-		t.AddRow(ca.Pin, issues, output.FormatOptionalTime(&ca.NotBefore), output.FormatOptionalTime(&ca.NotAfter))
+		t.AddRow(ca.Pin, output.FormatBool(ca.Issues),
+			output.FormatOptionalTime(&ca.NotBefore), output.FormatOptionalTime(&ca.NotAfter))
 	}
 	t.Print(w)
 }

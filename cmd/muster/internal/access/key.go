@@ -173,15 +173,8 @@ func keyRevokeCommand(cli *kit.CLI) *cobra.Command {
 		Use: "revoke KEY", Short: "Revoke an access key", Args: kit.ExactArgs(1, "a key's id or name"),
 		Long: "Revoke an access key permanently. Its open connections are closed at once.",
 		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			k, err := api.RevokeAccessKey(c.Context(), model.KeyID(args[0]))
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(k, func(w io.Writer) { printKeys(cli, w, k) })
+			return kit.PrintCall(c.Context(), cli, (*client.Client).RevokeAccessKey, model.KeyID(args[0]),
+				func(w io.Writer, k *client.AccessKey) { printKeys(cli, w, k) })
 		},
 	}
 }
@@ -249,15 +242,8 @@ func WhoamiCommand(cli *kit.CLI) *cobra.Command {
 		Short: "Show which access key muster uses, and where it comes from",
 		Args:  kit.ExactArgs(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			k, err := api.Whoami(c.Context())
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(k, func(w io.Writer) { printWhoami(cli, w, k) })
+			return kit.PrintQuery(c.Context(), cli, (*client.Client).Whoami,
+				func(w io.Writer, k *client.AccessKey) { printWhoami(cli, w, k) })
 		},
 	}
 }

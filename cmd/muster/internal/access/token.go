@@ -208,15 +208,8 @@ func tokenListCommand(cli *kit.CLI) *cobra.Command {
 		Use: "list", Short: "List join tokens that have not expired", Args: kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			tokens, err := api.JoinTokens(c.Context())
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(tokens, func(w io.Writer) { printTokens(w, tokens...) })
+			return kit.PrintQuery(c.Context(), cli, (*client.Client).JoinTokens,
+				func(w io.Writer, tokens []client.JoinToken) { printTokens(w, tokens...) })
 		},
 	}
 }
@@ -252,15 +245,8 @@ func tokenRevokeCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(1, "a token's id, such as t-1"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			revoked, err := api.RevokeJoinToken(c.Context(), model.TokenID(args[0]))
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(revoked, func(w io.Writer) { printTokens(w, *revoked) })
+			return kit.PrintCall(c.Context(), cli, (*client.Client).RevokeJoinToken, model.TokenID(args[0]),
+				func(w io.Writer, revoked *client.JoinToken) { printTokens(w, *revoked) })
 		},
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/text/phrase"
@@ -22,19 +23,12 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 		Short: "List targets, open alerts and silences",
 		Args:  kit.ExactArgs(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			all, err := api.Alerting(c.Context())
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(all, func(w io.Writer) {
-				printTargets(cli, w, all.Targets)
-				printAlerts(cli, w, all)
-				printSilences(cli, w, all.Silences)
-			})
+			return kit.PrintQuery(c.Context(), cli, (*client.Client).Alerting,
+				func(w io.Writer, all *model.Alerting) {
+					printTargets(cli, w, all.Targets)
+					printAlerts(cli, w, all)
+					printSilences(cli, w, all.Silences)
+				})
 		},
 	}
 }

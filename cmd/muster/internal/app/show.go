@@ -91,7 +91,7 @@ type appDetails struct {
 	Requests model.RequestStats  `json:"requests,omitzero"`
 }
 
-func readApp(ctx context.Context, api *client.Client, id model.AppID) (d appDetails, err error) {
+func readApp(api *client.Client, ctx context.Context, id model.AppID) (d appDetails, err error) {
 	if d.App, err = api.App(ctx, id); err != nil {
 		return d, err
 	}
@@ -124,15 +124,8 @@ func appShowCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "show APP", Short: "Show an app with its settings and replicas", Args: kit.ExactArgs(1, kit.AppArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			d, err := readApp(c.Context(), api, model.AppID(args[0]))
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(d, func(w io.Writer) { printApp(cli, w, d) })
+			return kit.PrintCall(c.Context(), cli, readApp, model.AppID(args[0]),
+				func(w io.Writer, d appDetails) { printApp(cli, w, d) })
 		},
 	}
 }
@@ -266,15 +259,8 @@ func appHistoryCommand(cli *kit.CLI) *cobra.Command {
 		Long: "List the last 10 releases of an app, newest first. With -o yaml, it shows all their settings, " +
 			"without the\nvalues of environment variables.",
 		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			releases, err := api.AppReleases(c.Context(), model.AppID(args[0]))
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(releases, func(w io.Writer) { printHistory(cli, w, releases) })
+			return kit.PrintCall(c.Context(), cli, (*client.Client).AppReleases, model.AppID(args[0]),
+				func(w io.Writer, releases []*client.Release) { printHistory(cli, w, releases) })
 		},
 	}
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -29,22 +28,13 @@ func brakeReleaseCommand(cli *kit.CLI) *cobra.Command {
 		Short: "Release the brake (partition protection), so that silent nodes are pruned",
 		Long:  brakeReleaseLong,
 		Args:  kit.ExactArgs(0, "no arguments"),
-		RunE:  func(c *cobra.Command, _ []string) error { return releaseBrake(c.Context(), cli, reason) },
+		RunE: func(c *cobra.Command, _ []string) error {
+			return kit.PrintCall(c.Context(), cli, (*client.Client).ReleaseBrake, reason,
+				func(w io.Writer, b *client.Brake) { printBrake(cli, w, b) })
+		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason to record in the change log")
 	return c
-}
-
-func releaseBrake(ctx context.Context, cli *kit.CLI, reason string) error {
-	c, err := cli.Connect()
-	if err != nil {
-		return err
-	}
-	b, err := c.ReleaseBrake(ctx, reason)
-	if err != nil {
-		return err
-	}
-	return cli.PrintResult(b, func(w io.Writer) { printBrake(cli, w, b) })
 }
 
 func printBrake(cli *kit.CLI, w io.Writer, b *client.Brake) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -24,15 +25,7 @@ func serverListCommand(cli *kit.CLI) *cobra.Command {
 		Use: "list", Short: "List the servers of the cluster", Args: kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			all, err := api.Servers(c.Context())
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(all, func(w io.Writer) { printServers(w, all) })
+			return kit.PrintQuery(c.Context(), cli, (*client.Client).Servers, printServers)
 		},
 	}
 }
@@ -42,8 +35,7 @@ func printServers(w io.Writer, all []*model.Server) {
 	t.AddRow("NAME", "ADDRESS", "ROLE", "VOTES", "STATUS", "VERSION")
 	var notes []string
 	for _, s := range all {
-		votes := map[bool]string{true: "yes", false: "no"}[s.Votes]
-		t.AddRow(s.Name, s.Address, string(s.Role), votes, string(s.Status), s.Version)
+		t.AddRow(s.Name, s.Address, string(s.Role), output.FormatBool(s.Votes), string(s.Status), s.Version)
 		for _, problem := range s.Problems {
 			notes = append(notes, s.Name+": "+model.Printable(problem, model.MaxReasonBytes))
 		}

@@ -208,14 +208,16 @@ func registrationAddCommand(cli *kit.CLI) *cobra.Command {
 			if in.Annotations, err = readAnnotations(annotations); err != nil {
 				return err
 			}
-			return onEntry(c.Context(), cli, func(ctx context.Context, api *client.Client) (*client.Entry, error) {
+			register := func(api *client.Client, ctx context.Context) (*client.Entry, error) {
 				added, err := api.Register(ctx, in)
 				if err == nil && len(added.Owners) > 1 {
 					cli.Notify("warning: a service publishes this entry too; it now stays in the feed when that fails. " +
 						"To undo this, run muster registration remove")
 				}
 				return added, err
-			})
+			}
+			return kit.PrintQuery(c.Context(), cli, register,
+				func(w io.Writer, e *client.Entry) { printEntries(cli, w, e) })
 		},
 	}
 	f := c.Flags()
@@ -250,24 +252,10 @@ func registrationRemoveCommand(cli *kit.CLI) *cobra.Command {
 		Args:    kit.ExactArgs(4, entryArguments),
 		RunE: func(c *cobra.Command, args []string) error {
 			entry.read(c.Flags(), args)
-			return onEntry(c.Context(), cli, func(ctx context.Context, api *client.Client) (*client.Entry, error) {
-				return api.Deregister(ctx, entry.DeregisterInput)
-			})
+			return kit.PrintCall(c.Context(), cli, (*client.Client).Deregister, entry.DeregisterInput,
+				func(w io.Writer, e *client.Entry) { printEntries(cli, w, e) })
 		},
 	}
 	entry.declare(c.Flags())
 	return c
-}
-
-// onEntry makes one call and prints the returned entry.
-func onEntry(ctx context.Context, cli *kit.CLI, do func(context.Context, *client.Client) (*client.Entry, error)) error {
-	api, err := cli.Connect()
-	if err != nil {
-		return err
-	}
-	e, err := do(ctx, api)
-	if err != nil {
-		return err
-	}
-	return cli.PrintResult(e, func(w io.Writer) { printEntries(cli, w, e) })
 }

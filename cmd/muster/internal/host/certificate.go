@@ -34,7 +34,8 @@ func CertCommand(cli *kit.CLI) *cobra.Command {
 			Short: "List the certificates of domains",
 			Args:  kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return printQuery(cli, listCertificates, printCertificates)(c, args)
+				return kit.PrintQuery(c.Context(), cli, listCertificates,
+					func(w io.Writer, all []certificateUse) { printCertificates(cli, w, all) })
 			},
 		},
 		addCommand(cli),
@@ -48,7 +49,7 @@ func CertCommand(cli *kit.CLI) *cobra.Command {
 			Example:     "  muster cert root > muster.crt",
 			Args:        kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return printQuery(cli, readRoot, printRoot)(c, args)
+				return kit.PrintQuery(c.Context(), cli, readRoot, func(w io.Writer, root string) { _, _ = fmt.Fprint(w, root) })
 			},
 		})
 }
@@ -64,8 +65,6 @@ func readRoot(api *client.Client, ctx context.Context) (string, error) {
 	}
 	return ingress.InternalRoot, nil
 }
-
-func printRoot(_ *kit.CLI, w io.Writer, root string) { _, _ = fmt.Fprint(w, root) }
 
 // certificateUse is a certificate with the names of the hosts that use it.
 type certificateUse struct {
@@ -132,12 +131,11 @@ func addCommand(cli *kit.CLI) *cobra.Command {
 				}
 				return findUses(hosts, added), nil
 			}
-			return printQuery(cli, add, printCertificates)(c, args)
+			return kit.PrintQuery(c.Context(), cli, add,
+				func(w io.Writer, all []certificateUse) { printCertificates(cli, w, all) })
 		},
 	}
 }
-
-type certificateCall func(api *client.Client, ctx context.Context, name string) (*model.HostCertificate, error)
 
 func renewCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
@@ -147,19 +145,14 @@ func renewCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(1, "the first name of a certificate"),
 		RunE: func(c *cobra.Command, args []string) error {
 			renew := (*client.Client).RenewHostCertificate
-			return changeCertificate(cli, args[0], renew, "is being ordered; see muster cert list")(c, args)
+			return kit.PrintCall(c.Context(), cli, renew, args[0], printOutcome("is being ordered; see muster cert list"))
 		},
 	}
 }
 
-// changeCertificate returns a run function that makes a call for one certificate, and prints its name and the outcome.
-func changeCertificate(
-	cli *kit.CLI, name string, call certificateCall, outcome string,
-) func(*cobra.Command, []string) error {
-	named := func(api *client.Client, ctx context.Context) (*model.HostCertificate, error) {
-		return call(api, ctx, name)
-	}
-	return printQuery(cli, named, func(_ *kit.CLI, w io.Writer, changed *model.HostCertificate) {
+// printOutcome returns a function that prints the name of a certificate, and what has become of the certificate.
+func printOutcome(outcome string) func(io.Writer, *model.HostCertificate) {
+	return func(w io.Writer, changed *model.HostCertificate) {
 		_, _ = fmt.Fprintln(w, "the certificate", output.OneLine(changed.Name), outcome)
-	})
+	}
 }

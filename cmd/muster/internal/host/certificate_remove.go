@@ -30,7 +30,7 @@ func removeCommand(cli *kit.CLI) *cobra.Command {
 				}
 				return api.RemoveHostCertificate(ctx, name)
 			}
-			return changeCertificate(cli, args[0], remove, "was removed")(c, args)
+			return kit.PrintCall(c.Context(), cli, remove, args[0], printOutcome("was removed"))
 		},
 	}
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if a domain would lose HTTPS")

@@ -31,7 +31,8 @@ func Command(cli *kit.CLI) *cobra.Command {
 			Short: "List the domains of all apps and instances",
 			Args:  kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return printQuery(cli, listHosts, PrintHosts)(c, args)
+				return kit.PrintQuery(c.Context(), cli, listHosts,
+					func(w io.Writer, hosts List) { PrintHosts(cli, w, hosts) })
 			},
 		},
 		&cobra.Command{
@@ -40,27 +41,11 @@ func Command(cli *kit.CLI) *cobra.Command {
 			Long:  nodesLong,
 			Args:  kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return printQuery(cli, (*client.Client).Ingress, printNodes)(c, args)
+				return kit.PrintQuery(c.Context(), cli, (*client.Client).Ingress,
+					func(w io.Writer, ingress *model.Ingress) { printNodes(cli, w, ingress) })
 			},
 		},
 		consoleCommand(cli))
-}
-
-// printQuery returns the body of a command that makes one call and prints its result.
-func printQuery[T any](
-	cli *kit.CLI, call func(*client.Client, context.Context) (T, error), show func(*kit.CLI, io.Writer, T),
-) func(*cobra.Command, []string) error {
-	return func(c *cobra.Command, _ []string) error {
-		api, err := cli.Connect()
-		if err != nil {
-			return err
-		}
-		result, err := call(api, c.Context())
-		if err != nil {
-			return err
-		}
-		return cli.PrintResult(result, func(w io.Writer) { show(cli, w, result) })
-	}
 }
 
 // PrintHosts prints a table of hosts.
@@ -81,7 +66,7 @@ func printNodes(cli *kit.CLI, w io.Writer, ingress *model.Ingress) {
 	t.AddRow("NODE", "ADDRESS", "HTTP", "HTTPS", "SERVING", "REASON")
 	for _, n := range ingress.Nodes {
 		t.AddRow(string(n.Node), n.Addr, output.FormatPositive(n.HTTPPort), output.FormatPositive(n.HTTPSPort),
-			map[bool]string{true: "yes", false: "no"}[n.Serving], n.Reason)
+			output.FormatBool(n.Serving), n.Reason)
 	}
 	t.Print(w)
 }
@@ -105,7 +90,8 @@ func consoleCommand(cli *kit.CLI) *cobra.Command {
 			set := func(api *client.Client, ctx context.Context) (*model.Host, error) {
 				return api.SetConsoleHost(ctx, name, listOrNone(allowFrom))
 			}
-			return printQuery(cli, set, printConsole)(c, args)
+			return kit.PrintQuery(c.Context(), cli, set,
+				func(w io.Writer, h *model.Host) { printConsole(cli, w, h) })
 		},
 	}
 	command.Flags().StringSliceVar(&allowFrom, "allow-from", nil,

@@ -78,6 +78,8 @@ func imageListCommand(cli *kit.CLI) *cobra.Command {
 	return c
 }
 
+func printImageRow(w io.Writer, image *client.Image) { printImages(w, []*client.Image{image}) }
+
 func printImages(w io.Writer, images []*client.Image) {
 	t := &output.Table{}
 	t.AddRow("NAME", "DIGEST", "SIZE", "SHARED", "OWN", "UNPACKED", "BOOTS", "IMPORTED", "SOURCE")
@@ -123,7 +125,7 @@ func imageRemoveCommand(cli *kit.CLI) *cobra.Command {
 					"used by %s; its archive is kept until the last one is terminated",
 					output.FormatCount(removed.UsedBy, "instance"))
 			}
-			return cli.PrintResult(removed, func(w io.Writer) { printImages(w, []*client.Image{removed.Image}) })
+			return cli.PrintResult(removed, func(w io.Writer) { printImageRow(w, removed.Image) })
 		},
 	}
 }

@@ -68,15 +68,10 @@ func imageImportCommand(cli *kit.CLI) *cobra.Command {
 type imageImport struct{ name, from, source, digest string }
 
 func importImage(ctx context.Context, cli *kit.CLI, in imageImport) error {
-	api, err := cli.Connect()
-	if err != nil {
-		return err
+	upload := func(api *client.Client, ctx context.Context) (*client.Image, error) {
+		return uploadImage(ctx, cli, api, in)
 	}
-	image, err := uploadImage(ctx, cli, api, in)
-	if err != nil {
-		return err
-	}
-	return cli.PrintResult(image, func(w io.Writer) { printImages(w, []*client.Image{image}) })
+	return kit.PrintQuery(ctx, cli, upload, printImageRow)
 }
 
 func uploadImage(ctx context.Context, cli *kit.CLI, api *client.Client, in imageImport) (*client.Image, error) {

@@ -224,15 +224,8 @@ func imageLogoutCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(1, "the host of a registry"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			login, err := api.LogoutRegistry(c.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(login, func(w io.Writer) { printLogins(w, []client.RegistryLogin{*login}) })
+			return kit.PrintCall(c.Context(), cli, (*client.Client).LogoutRegistry, args[0],
+				func(w io.Writer, login *client.RegistryLogin) { printLogins(w, []client.RegistryLogin{*login}) })
 		},
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -42,15 +41,8 @@ func imagePullCommand(cli *kit.CLI) *cobra.Command {
 			if err := in.Validate(); err != nil {
 				return err
 			}
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			image, err := Pull(c.Context(), cli, api, in)
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(image, func(w io.Writer) { printImages(w, []*client.Image{image}) })
+			pull := func(api *client.Client, ctx context.Context) (*client.Image, error) { return Pull(ctx, cli, api, in) }
+			return kit.PrintQuery(c.Context(), cli, pull, printImageRow)
 		},
 	}
 	c.Flags().StringVar(&name, "as", "", "`NAME` of the image on the server; if unset, the reference")

@@ -21,15 +21,8 @@ func imageShowCommand(cli *kit.CLI) *cobra.Command {
 		Short: "Show an image of the server and its configuration",
 		Args:  kit.ExactArgs(1, "the name of an image"),
 		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			image, err := api.Image(c.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(image, func(w io.Writer) { printImage(cli, w, image) })
+			return kit.PrintCall(c.Context(), cli, (*client.Client).Image, args[0],
+				func(w io.Writer, image *client.Image) { printImage(cli, w, image) })
 		},
 	}
 }

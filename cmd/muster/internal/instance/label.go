@@ -24,11 +24,8 @@ func instanceLabelCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return withInstance(c.Context(), cli, func(w io.Writer, i *client.Instance) {
-				kit.PrintLabels(w, string(i.ID), i.Labels)
-			}, func(ctx context.Context, api *client.Client) (*client.Instance, error) {
-				return api.LabelInstance(ctx, in)
-			})
+			return kit.PrintCall(c.Context(), cli, (*client.Client).LabelInstance, in,
+				func(w io.Writer, i *client.Instance) { kit.PrintLabels(w, string(i.ID), i.Labels) })
 		},
 	}
 }
@@ -43,15 +40,14 @@ instance to keep it: the server then manages the instance and its services as it
 them. To delete it instead, use muster instance terminate.`,
 		Args: kit.ExactArgs(1, kit.InstanceArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			return withInstance(c.Context(), cli, func(w io.Writer, i *client.Instance) {
-				printInstances(cli, w, []*client.Instance{i})
-			}, func(ctx context.Context, api *client.Client) (*client.Instance, error) {
-				id := model.InstanceID(args[0])
+			adopt := func(api *client.Client, ctx context.Context, id model.InstanceID) (*client.Instance, error) {
 				if err := confirmAdoption(ctx, cli, api, id, yes); err != nil {
 					return nil, err
 				}
 				return api.AdoptInstance(ctx, id)
-			})
+			}
+			return kit.PrintCall(c.Context(), cli, adopt, model.InstanceID(args[0]),
+				func(w io.Writer, i *client.Instance) { printInstances(cli, w, []*client.Instance{i}) })
 		},
 	}
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before taking a replica out of its app")
@@ -67,20 +63,4 @@ func confirmAdoption(ctx context.Context, cli *kit.CLI, api *client.Client, id m
 	cli.Notify("warning: once adopted, the replica %s gets no traffic of its app, "+
 		"and the app cannot use its volumes. To let the app take over, run muster instance terminate %[1]s", i.ID)
 	return access.RequireYes(ctx, cli, yes, "Take it out of its app?")
-}
-
-// withInstance makes one call and prints the returned instance.
-func withInstance(
-	ctx context.Context, cli *kit.CLI, print func(io.Writer, *client.Instance),
-	call func(context.Context, *client.Client) (*client.Instance, error),
-) error {
-	c, err := cli.Connect()
-	if err != nil {
-		return err
-	}
-	i, err := call(ctx, c)
-	if err != nil {
-		return err
-	}
-	return cli.PrintResult(i, func(w io.Writer) { print(w, i) })
 }

@@ -55,7 +55,7 @@ func createCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			create := func(api *client.Client, ctx context.Context, _ string) (*model.Job, error) {
+			create := func(api *client.Client, ctx context.Context) (*model.Job, error) {
 				j, err := image.CallAfterPull(ctx, cli, api, in.Image, func() (*model.Job, error) {
 					return api.CreateJob(ctx, in, flags.replace)
 				})
@@ -65,7 +65,7 @@ func createCommand(cli *kit.CLI) *cobra.Command {
 				}
 				return j, err
 			}
-			return nameFlag(printCall(c.Context(), cli, args[0], create, func(w io.Writer, j *model.Job) {
+			return nameFlag(kit.PrintQuery(c.Context(), cli, create, func(w io.Writer, j *model.Job) {
 				printSchedule(w, j)
 				noteApplied(cli, j)
 			}))

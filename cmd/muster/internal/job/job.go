@@ -46,30 +46,13 @@ func completeJobs(
 	return kit.CompleteObjects(ctx, cli, prefix, all, (*model.Job).Path)
 }
 
-// printCall makes one call about a job, and prints the result.
-func printCall[T any](
-	ctx context.Context, cli *kit.CLI, name string,
-	call func(*client.Client, context.Context, string) (T, error), show func(io.Writer, T),
-) error {
-	api, err := cli.Connect()
-	if err != nil {
-		return err
-	}
-	result, err := call(api, ctx, name)
-	if err != nil {
-		return err
-	}
-	return cli.PrintResult(result, func(w io.Writer) { show(w, result) })
-}
-
 func listCommand(cli *kit.CLI) *cobra.Command {
-	list := func(api *client.Client, ctx context.Context, _ string) ([]*model.Job, error) { return api.Jobs(ctx) }
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the jobs, with their next and their last run",
 		Args:  kit.ExactArgs(0, "no arguments"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return printCall(c.Context(), cli, "", list, func(w io.Writer, jobs []*model.Job) {
+			return kit.PrintQuery(c.Context(), cli, (*client.Client).Jobs, func(w io.Writer, jobs []*model.Job) {
 				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 2, 3, 4}}
 				t.AddRow("NAME", "APP OR IMAGE", "SCHEDULE", "NEXT", "LAST RUN", "COMMAND")
 				for _, j := range jobs {
@@ -105,7 +88,7 @@ func showCommand(cli *kit.CLI) *cobra.Command {
 		Short: "Show the settings of a job",
 		Args:  kit.ExactArgs(1, jobArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			return printCall(c.Context(), cli, args[0], (*client.Client).Job, func(w io.Writer, j *model.Job) {
+			return kit.PrintCall(c.Context(), cli, (*client.Client).Job, args[0], func(w io.Writer, j *model.Job) {
 				var mounts []string
 				for _, m := range j.Volumes {
 					mounts = append(mounts, cmp.Or(m.Name, m.HostPath)+":"+m.Path)
@@ -144,7 +127,7 @@ func removeCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(1, jobArgument),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return printCall(c.Context(), cli, args[0], (*client.Client).RemoveJob, func(w io.Writer, j *model.Job) {
+			return kit.PrintCall(c.Context(), cli, (*client.Client).RemoveJob, args[0], func(w io.Writer, j *model.Job) {
 				_, _ = fmt.Fprintf(w, "the job %s was removed\n", j.Path())
 				noteApplied(cli, j)
 			})

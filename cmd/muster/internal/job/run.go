@@ -130,7 +130,7 @@ func historyCommand(cli *kit.CLI) *cobra.Command {
 		Short: "List the last 50 runs of a job, newest first",
 		Args:  kit.ExactArgs(1, jobArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			return printCall(c.Context(), cli, args[0], read, func(w io.Writer, runs []model.JobRun) {
+			return kit.PrintCall(c.Context(), cli, read, args[0], func(w io.Writer, runs []model.JobRun) {
 				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2, 3, 4}}
 				t.AddRow("RUN", "DUE", "STATUS", "TOOK", "ATTEMPTS", "NODE", "BY", "REASON")
 				for _, run := range runs {
@@ -156,7 +156,7 @@ func cancelCommand(cli *kit.CLI) *cobra.Command {
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			cancel := (*client.Client).CancelJob
-			return printCall(c.Context(), cli, args[0], cancel, func(w io.Writer, runs []model.JobRun) {
+			return kit.PrintCall(c.Context(), cli, cancel, args[0], func(w io.Writer, runs []model.JobRun) {
 				for _, run := range runs {
 					_, _ = fmt.Fprintf(w, "run %d of %s was cancelled\n", run.Number, run.Job)
 				}

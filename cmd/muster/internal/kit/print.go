@@ -1,10 +1,12 @@
 package kit
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 )
 
@@ -31,6 +33,30 @@ func (cli *CLI) PrintResult(value any, table func(w io.Writer)) error {
 	}
 	table(cli.Std.Out)
 	return nil
+}
+
+// PrintQuery connects, makes a call, and prints its result as PrintResult does.
+func PrintQuery[T any](
+	ctx context.Context, cli *CLI, call func(*client.Client, context.Context) (T, error), table func(io.Writer, T),
+) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	result, err := call(api, ctx)
+	if err != nil {
+		return err
+	}
+	return cli.PrintResult(result, func(w io.Writer) { table(w, result) })
+}
+
+// PrintCall is PrintQuery for a call with an argument.
+func PrintCall[A, T any](
+	ctx context.Context, cli *CLI,
+	call func(*client.Client, context.Context, A) (T, error), argument A, table func(io.Writer, T),
+) error {
+	query := func(api *client.Client, ctx context.Context) (T, error) { return call(api, ctx, argument) }
+	return PrintQuery(ctx, cli, query, table)
 }
 
 // Painter returns output.PaintStatus if the output is a terminal and colour is not disabled.

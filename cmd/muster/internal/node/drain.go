@@ -172,7 +172,7 @@ func nodeRemoveCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(1, "a node's id or uid"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			remove := func(ctx context.Context, api *client.Client) (n *client.Node, err error) {
+			remove := func(api *client.Client, ctx context.Context) (n *client.Node, err error) {
 				send := api.RetireNode
 				if force {
 					send = api.RemoveNode
@@ -187,7 +187,7 @@ func nodeRemoveCommand(cli *kit.CLI) *cobra.Command {
 				}
 				return awaitRemoval(ctx, cli, api, n)
 			}
-			return withNode(c.Context(), cli, printNodeEnd, remove)
+			return kit.PrintQuery(c.Context(), cli, remove, printNodeEnd)
 		},
 	}
 	c.Flags().BoolVar(&force, "force", false,

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -23,12 +22,8 @@ func nodeLabelCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return withNode(c.Context(), cli, printLabels,
-				func(ctx context.Context, api *client.Client) (*client.Node, error) {
-					return api.LabelNode(ctx, in)
-				})
+			return kit.PrintCall(c.Context(), cli, (*client.Client).LabelNode, in,
+				func(w io.Writer, n *client.Node) { kit.PrintLabels(w, string(n.ID), n.Labels) })
 		},
 	}
 }
-
-func printLabels(_ *kit.CLI, w io.Writer, n *client.Node) { kit.PrintLabels(w, string(n.ID), n.Labels) }

@@ -136,10 +136,11 @@ func nodeCordonCommand(cli *kit.CLI) *cobra.Command {
 move the replicas of apps away, use muster node drain. To allow new instances again, run
 muster node uncordon.`,
 		RunE: func(c *cobra.Command, args []string) error {
-			return withNode(c.Context(), cli, printNodeRow,
-				func(ctx context.Context, api *client.Client) (*client.Node, error) {
-					return api.CordonNode(ctx, args[0], reason)
-				})
+			cordon := func(api *client.Client, ctx context.Context) (*client.Node, error) {
+				return api.CordonNode(ctx, args[0], reason)
+			}
+			return kit.PrintQuery(c.Context(), cli, cordon,
+				func(w io.Writer, n *client.Node) { printNodes(cli, w, []*client.Node{n}) })
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason to record in the change log")
@@ -152,10 +153,11 @@ func nodeUncordonCommand(cli *kit.CLI) *cobra.Command {
 		Short: "Allow new instances on a node again, and cancel its drain",
 		Args:  kit.ExactArgs(1, "a node's id or uid"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return withNode(c.Context(), cli, printNodeRow,
-				func(ctx context.Context, api *client.Client) (*client.Node, error) {
-					return uncordonNode(ctx, cli, api, args[0])
-				})
+			uncordon := func(api *client.Client, ctx context.Context) (*client.Node, error) {
+				return uncordonNode(ctx, cli, api, args[0])
+			}
+			return kit.PrintQuery(c.Context(), cli, uncordon,
+				func(w io.Writer, n *client.Node) { printNodes(cli, w, []*client.Node{n}) })
 		},
 	}
 }
@@ -176,47 +178,26 @@ A node that is only silent may still run its instances. If it has any, or has vo
 server refuses until you accept the risk NODE_IN_USE.`,
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return withNode(c.Context(), cli, printNodeEnd,
-				func(ctx context.Context, api *client.Client) (n *client.Node, err error) {
-					err = consent.Send(ctx, cli, func(acknowledge []string) error {
-						n, err = api.ForgetNode(ctx, args[0], acknowledge...)
-						return err
-					})
-					return n, err
+			forget := func(api *client.Client, ctx context.Context) (n *client.Node, err error) {
+				err = consent.Send(ctx, cli, func(acknowledge []string) error {
+					n, err = api.ForgetNode(ctx, args[0], acknowledge...)
+					return err
 				})
+				return n, err
+			}
+			return kit.PrintQuery(c.Context(), cli, forget, printNodeEnd)
 		},
 	}
 	consent.Declare(c.Flags())
 	return c
 }
 
-// withNode makes one call and prints the returned node.
-func withNode(
-	ctx context.Context, cli *kit.CLI, print func(*kit.CLI, io.Writer, *client.Node),
-	call func(context.Context, *client.Client) (*client.Node, error),
-) error {
-	c, err := cli.Connect()
-	if err != nil {
-		return err
+// printNodeEnd prints a node that is in no list any more. n is nil if only keys were left of the node.
+func printNodeEnd(w io.Writer, n *client.Node) {
+	if n == nil {
+		_, _ = fmt.Fprintln(w, "only access keys of this node were left; they are revoked now")
+		return
 	}
-	n, err := call(ctx, c)
-	if err != nil {
-		return err
-	}
-	return cli.PrintResult(n, func(w io.Writer) {
-		if n == nil {
-			_, _ = fmt.Fprintln(w, "only access keys of this node were left; they are revoked now")
-			return
-		}
-		print(cli, w, n)
-	})
-}
-
-// printNodeRow prints the node as a table with one row.
-func printNodeRow(cli *kit.CLI, w io.Writer, n *client.Node) { printNodes(cli, w, []*client.Node{n}) }
-
-// printNodeEnd prints a node that is in no list any more.
-func printNodeEnd(_ *kit.CLI, w io.Writer, n *client.Node) {
 	_, _ = fmt.Fprintf(w, "%s: %s\n", n.ID, output.OneLine(n.StatusReason))
 }
 

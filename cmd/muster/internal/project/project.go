@@ -60,15 +60,10 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 		Short: "List projects",
 		Args:  kit.ExactArgs(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
+			list := func(api *client.Client, ctx context.Context) ([]*client.Project, error) {
+				return kit.Collect(api.AllProjects(ctx))
 			}
-			all, err := kit.Collect(api.AllProjects(c.Context()))
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(all, func(w io.Writer) {
+			return kit.PrintQuery(c.Context(), cli, list, func(w io.Writer, all []*client.Project) {
 				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
 				t.AddRow("NAME", "ACCESS", "APPS", "STATUS", "ALLOWED")
 				for _, p := range all {

@@ -229,15 +229,8 @@ func envListCommand(cli *kit.CLI) *cobra.Command {
 		Short: "List the environment variables of a project, without their values",
 		Args:  kit.ExactArgs(1, "the name of a project"),
 		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			all, err := api.ProjectVariables(c.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(all, func(w io.Writer) { printVariables(cli, w, all) })
+			return kit.PrintCall(c.Context(), cli, (*client.Client).ProjectVariables, args[0],
+				func(w io.Writer, all *model.ProjectVariables) { printVariables(cli, w, all) })
 		},
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -32,15 +33,7 @@ func statusCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			e, err := api.Encryption(c.Context())
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(e, func(w io.Writer) { printEncryption(w, e) })
+			return kit.PrintQuery(c.Context(), cli, (*client.Client).Encryption, printEncryption)
 		},
 	}
 }

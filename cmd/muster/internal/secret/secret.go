@@ -74,17 +74,10 @@ func removeCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(1, "a secret, as [PROJECT/]NAME"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			s, err := api.RemoveSecret(c.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(s, func(w io.Writer) {
-				_, _ = fmt.Fprintln(w, "the secret", s.Path(), "was removed")
-			})
+			return kit.PrintCall(c.Context(), cli, (*client.Client).RemoveSecret, args[0],
+				func(w io.Writer, s *model.Secret) {
+					_, _ = fmt.Fprintln(w, "the secret", s.Path(), "was removed")
+				})
 		},
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/model"
 )
@@ -23,19 +24,13 @@ func serviceLabelCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			service, err := api.UpdateService(c.Context(), model.UpdateServiceInput{
+			in := model.UpdateServiceInput{
 				ID:           model.ServiceID(changes.ID),
 				SetLabels:    changes.Set,
 				RemoveLabels: changes.Remove,
-			})
-			if err != nil {
-				return err
 			}
-			return cli.PrintResult(service, func(w io.Writer) { kit.PrintLabels(w, string(service.ID), service.Labels) })
+			return kit.PrintCall(c.Context(), cli, (*client.Client).UpdateService, in,
+				func(w io.Writer, s *client.Service) { kit.PrintLabels(w, string(s.ID), s.Labels) })
 		},
 	}
 }

@@ -246,15 +246,8 @@ func serviceShowCommand(cli *kit.CLI) *cobra.Command {
 		Use: "show SERVICE", Short: "Show a service and the results of its checks",
 		Args: kit.ExactArgs(1, kit.ServiceArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			service, err := api.Service(c.Context(), model.ServiceID(args[0]))
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(service, func(w io.Writer) { printService(cli, w, service) })
+			return kit.PrintCall(c.Context(), cli, (*client.Client).Service, model.ServiceID(args[0]),
+				func(w io.Writer, service *client.Service) { printService(cli, w, service) })
 		},
 	}
 }

@@ -44,15 +44,10 @@ func volumeBackupCommand(cli *kit.CLI) *cobra.Command {
 }
 
 func scheduleBackups(ctx context.Context, cli *kit.CLI, name string, every time.Duration) error {
-	api, err := cli.Connect()
-	if err != nil {
-		return err
+	schedule := func(api *client.Client, ctx context.Context) (*model.VolumeRecord, error) {
+		return api.ScheduleVolumeBackups(ctx, name, every)
 	}
-	o, err := api.ScheduleVolumeBackups(ctx, name, every)
-	if err != nil {
-		return err
-	}
-	return cli.PrintResult(o, func(w io.Writer) {
+	return kit.PrintQuery(ctx, cli, schedule, func(w io.Writer, _ *model.VolumeRecord) {
 		if every == 0 {
 			_, _ = fmt.Fprintf(w, "%s has no schedule; its backups stay\n", name)
 			return

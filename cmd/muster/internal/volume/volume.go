@@ -38,15 +38,11 @@ func volumeListCommand(cli *kit.CLI) *cobra.Command {
 		Long: "List volumes sorted by name, with their users, size and last backup. The first use creates a\n" +
 			"volume, and the first app that uses it owns it.",
 		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
+			list := func(api *client.Client, ctx context.Context) ([]*client.Volume, error) {
+				return kit.Collect(api.AllVolumes(ctx, flagvalue.NilIfEmpty(node)))
 			}
-			volumes, err := kit.Collect(api.AllVolumes(c.Context(), flagvalue.NilIfEmpty(node)))
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(volumes, func(w io.Writer) { printVolumes(cli, w, volumes) })
+			return kit.PrintQuery(c.Context(), cli, list,
+				func(w io.Writer, volumes []*client.Volume) { printVolumes(cli, w, volumes) })
 		},
 	}
 	c.Flags().StringVar(&node, "node", "", "only volumes on this `NODE`, by id or uid")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -265,10 +264,8 @@ func completeKeys(
 	ctx context.Context, cli *kit.CLI, c *cobra.Command, prefix string,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
 	var names kit.SuggestedNames
-	ids, directive := kit.CompleteObjects(ctx, cli, prefix,
-		func(ctx context.Context, api *client.Client) iter.Seq2[*client.AccessKey, error] {
-			return api.AllAccessKeys(ctx)
-		}, func(k *client.AccessKey) cobra.Completion {
+	ids, directive := kit.CompleteObjects(ctx, cli, prefix, (*client.Client).AllAccessKeys,
+		func(k *client.AccessKey) cobra.Completion {
 			if k.Status != model.KeyActive && c.Name() != "audit" {
 				return ""
 			}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"iter"
 	"net"
 	"net/netip"
 	"net/url"
@@ -254,21 +253,7 @@ func tokenRevokeCommand(cli *kit.CLI) *cobra.Command {
 func completeTokens(
 	ctx context.Context, cli *kit.CLI, _ *cobra.Command, prefix string,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
-	return kit.CompleteObjects(ctx, cli, prefix,
-		func(ctx context.Context, api *client.Client) iter.Seq2[*client.JoinToken, error] {
-			return func(yield func(*client.JoinToken, error) bool) {
-				tokens, err := api.JoinTokens(ctx)
-				if err != nil {
-					yield(nil, err)
-					return
-				}
-				for i := range tokens {
-					if !yield(&tokens[i], nil) {
-						return
-					}
-				}
-			}
-		}, func(t *client.JoinToken) cobra.Completion {
-			return cobra.CompletionWithDesc(string(t.ID), fmt.Sprintf("used %d of %d", len(t.Used), t.Uses))
-		})
+	return kit.CompleteList(ctx, cli, prefix, (*client.Client).JoinTokens, func(t client.JoinToken) cobra.Completion {
+		return cobra.CompletionWithDesc(string(t.ID), fmt.Sprintf("used %d of %d", len(t.Used), t.Uses))
+	})
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"strings"
 	"time"
 
@@ -167,19 +166,12 @@ func removeCommand(cli *kit.CLI) *cobra.Command {
 func completeTargets(
 	ctx context.Context, cli *kit.CLI, _ *cobra.Command, prefix string,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
-	all := func(ctx context.Context, api *client.Client) iter.Seq2[*model.AlertTarget, error] {
-		return func(yield func(*model.AlertTarget, error) bool) {
-			alerting, err := api.Alerting(ctx)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			for _, t := range alerting.Targets {
-				if !yield(t, nil) {
-					return
-				}
-			}
+	list := func(api *client.Client, ctx context.Context) ([]*model.AlertTarget, error) {
+		alerting, err := api.Alerting(ctx)
+		if err != nil {
+			return nil, err
 		}
+		return alerting.Targets, nil
 	}
-	return kit.CompleteObjects(ctx, cli, prefix, all, func(t *model.AlertTarget) cobra.Completion { return t.Name })
+	return kit.CompleteList(ctx, cli, prefix, list, func(t *model.AlertTarget) cobra.Completion { return t.Name })
 }

@@ -205,7 +205,7 @@ func completeApps(
 	ctx context.Context, cli *kit.CLI, _ *cobra.Command, prefix string,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
 	return kit.CompleteObjects(ctx, cli, prefix,
-		func(ctx context.Context, api *client.Client) iter.Seq2[*client.App, error] {
+		func(api *client.Client, ctx context.Context) iter.Seq2[*client.App, error] {
 			return api.AllApps(ctx, nil)
 		}, func(o *client.App) cobra.Completion {
 			return cobra.CompletionWithDesc(output.AppPath(o), string(o.Status))

@@ -17,15 +17,13 @@ import (
 func completeImages(
 	ctx context.Context, cli *kit.CLI, c *cobra.Command, prefix string,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
-	names, directive := kit.CompleteObjects(ctx, cli, prefix,
-		func(ctx context.Context, api *client.Client) iter.Seq2[*client.Image, error] {
-			return api.AllImages(ctx)
-		}, func(i *client.Image) cobra.Completion { return i.Name })
+	names, directive := kit.CompleteObjects(ctx, cli, prefix, (*client.Client).AllImages,
+		func(i *client.Image) cobra.Completion { return i.Name })
 	if c.Name() != "launch" && c.Name() != "deploy" {
 		return names, directive
 	}
 	_, _ = kit.CompleteObjects(ctx, cli, "",
-		func(ctx context.Context, api *client.Client) iter.Seq2[*client.Node, error] {
+		func(api *client.Client, ctx context.Context) iter.Seq2[*client.Node, error] {
 			return api.AllNodes(ctx, &model.NodeFilter{Status: []model.NodeStatus{model.Healthy, model.Unhealthy}})
 		}, func(n *client.Node) cobra.Completion {
 			for _, ref := range n.Images {

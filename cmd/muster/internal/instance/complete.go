@@ -34,7 +34,7 @@ func completeInstances(
 	}
 	var names kit.SuggestedNames
 	ids, directive := kit.CompleteObjects(ctx, cli, prefix,
-		func(ctx context.Context, api *client.Client) iter.Seq2[*client.Instance, error] {
+		func(api *client.Client, ctx context.Context) iter.Seq2[*client.Instance, error] {
 			return api.AllInstances(ctx, filter)
 		}, func(i *client.Instance) cobra.Completion {
 			what := string(i.Status)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"iter"
 	"strconv"
 	"strings"
 	"time"
@@ -33,17 +32,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 func completeJobs(
 	ctx context.Context, cli *kit.CLI, _ *cobra.Command, prefix string,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
-	all := func(ctx context.Context, api *client.Client) iter.Seq2[*model.Job, error] {
-		jobs, _ := api.Jobs(ctx) // a failure suggests nothing
-		return func(yield func(*model.Job, error) bool) {
-			for _, j := range jobs {
-				if !yield(j, nil) {
-					return
-				}
-			}
-		}
-	}
-	return kit.CompleteObjects(ctx, cli, prefix, all, (*model.Job).Path)
+	return kit.CompleteList(ctx, cli, prefix, (*client.Client).Jobs, (*model.Job).Path)
 }
 
 func listCommand(cli *kit.CLI) *cobra.Command {

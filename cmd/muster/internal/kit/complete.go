@@ -131,8 +131,8 @@ func CompleteFiles(context.Context, *CLI, *cobra.Command, string) ([]cobra.Compl
 // CompleteObjects suggests the objects that the server lists within completePatience. Only those that begin with
 // the prefix count against completeMost.
 func CompleteObjects[T any](
-	ctx context.Context, cli *CLI, prefix string, all func(context.Context, *client.Client) iter.Seq2[*T, error],
-	entry func(*T) cobra.Completion,
+	ctx context.Context, cli *CLI, prefix string, all func(*client.Client, context.Context) iter.Seq2[T, error],
+	entry func(T) cobra.Completion,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
 	t, err := cli.ResolveEndpoint()
 	if err != nil {
@@ -148,7 +148,7 @@ func CompleteObjects[T any](
 	ctx, cancel := context.WithTimeout(ctx, completePatience)
 	defer cancel()
 	var out []cobra.Completion
-	for object, err := range all(ctx, c) {
+	for object, err := range all(c, ctx) {
 		if err != nil || len(out) == completeMost {
 			break
 		}
@@ -157,6 +157,24 @@ func CompleteObjects[T any](
 		}
 	}
 	return out, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder
+}
+
+// CompleteList is CompleteObjects for a call that returns all objects at once.
+func CompleteList[T any](
+	ctx context.Context, cli *CLI, prefix string, list func(*client.Client, context.Context) ([]T, error),
+	entry func(T) cobra.Completion,
+) ([]cobra.Completion, cobra.ShellCompDirective) {
+	all := func(api *client.Client, ctx context.Context) iter.Seq2[T, error] {
+		return func(yield func(T, error) bool) {
+			objects, _ := list(api, ctx) // after an error, nothing is suggested
+			for _, object := range objects {
+				if !yield(object, nil) {
+					return
+				}
+			}
+		}
+	}
+	return CompleteObjects(ctx, cli, prefix, all, entry)
 }
 
 // SuggestedNames collects the names of the objects whose ids completion suggests.

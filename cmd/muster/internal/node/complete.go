@@ -26,7 +26,7 @@ func completeNodes(
 		filter.Schedulable = new(c.Name() == "cordon")
 	}
 	return kit.CompleteObjects(ctx, cli, prefix,
-		func(ctx context.Context, api *client.Client) iter.Seq2[*client.Node, error] {
+		func(api *client.Client, ctx context.Context) iter.Seq2[*client.Node, error] {
 			return api.AllNodes(ctx, filter)
 		}, func(n *client.Node) cobra.Completion {
 			return cobra.CompletionWithDesc(string(n.ID), output.OneLine(nodeStatus(n)+", "+n.Addr))

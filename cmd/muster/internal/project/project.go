@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,10 +47,8 @@ func Command(cli *kit.CLI) *cobra.Command {
 func completeProjects(
 	ctx context.Context, cli *kit.CLI, _ *cobra.Command, prefix string,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
-	all := func(ctx context.Context, api *client.Client) iter.Seq2[*client.Project, error] {
-		return api.AllProjects(ctx)
-	}
-	return kit.CompleteObjects(ctx, cli, prefix, all, func(p *client.Project) cobra.Completion { return p.Name })
+	return kit.CompleteObjects(ctx, cli, prefix, (*client.Client).AllProjects,
+		func(p *client.Project) cobra.Completion { return p.Name })
 }
 
 func listCommand(cli *kit.CLI) *cobra.Command {

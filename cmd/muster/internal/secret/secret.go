@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -85,15 +84,5 @@ func removeCommand(cli *kit.CLI) *cobra.Command {
 func completeSecrets(
 	ctx context.Context, cli *kit.CLI, _ *cobra.Command, prefix string,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
-	list := func(ctx context.Context, api *client.Client) iter.Seq2[*model.Secret, error] {
-		return func(yield func(*model.Secret, error) bool) {
-			all, _ := api.Secrets(ctx) // after an error, nothing is suggested
-			for _, s := range all {
-				if !yield(s, nil) {
-					return
-				}
-			}
-		}
-	}
-	return kit.CompleteObjects(ctx, cli, prefix, list, (*model.Secret).Path)
+	return kit.CompleteList(ctx, cli, prefix, (*client.Client).Secrets, (*model.Secret).Path)
 }

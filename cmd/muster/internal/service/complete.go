@@ -33,7 +33,7 @@ func completeServices(
 	}
 	var names kit.SuggestedNames
 	ids, directive := kit.CompleteObjects(ctx, cli, prefix,
-		func(ctx context.Context, api *client.Client) iter.Seq2[*client.Service, error] {
+		func(api *client.Client, ctx context.Context) iter.Seq2[*client.Service, error] {
 			return api.AllServiceSummaries(ctx, filter)
 		}, func(s *client.Service) cobra.Completion {
 			if s.Status != model.ServiceRemoving {

@@ -204,7 +204,7 @@ func completeVolumes(
 	ctx context.Context, cli *kit.CLI, _ *cobra.Command, prefix string,
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
 	return kit.CompleteObjects(ctx, cli, prefix,
-		func(ctx context.Context, api *client.Client) iter.Seq2[*client.Volume, error] {
+		func(api *client.Client, ctx context.Context) iter.Seq2[*client.Volume, error] {
 			return api.AllVolumes(ctx, nil)
 		}, func(v *client.Volume) cobra.Completion { return v.Name })
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -61,11 +62,10 @@ func (f auditFlags) filter() (*model.AuditFilter, error) {
 	if f.most < 0 || f.since < 0 {
 		return nil, exit.UsageError("--limit and --since cannot be negative")
 	}
-	out := &model.AuditFilter{}
-	for value, field := range map[*string]**string{&f.key: &out.Key, &f.action: &out.Action, &f.target: &out.Target} {
-		if *value != "" {
-			*field = value
-		}
+	out := &model.AuditFilter{
+		Key:    flagvalue.NilIfEmpty(f.key),
+		Action: flagvalue.NilIfEmpty(f.action),
+		Target: flagvalue.NilIfEmpty(f.target),
 	}
 	if f.refused || f.done {
 		out.Refused = &f.refused

@@ -19,11 +19,15 @@ func RequireYes(ctx context.Context, cli *kit.CLI, yes bool, question string) er
 	if !output.IsTerminal(cli.Std.In) {
 		return model.Errorf(model.Conflict, "nothing has changed; to continue anyway, add --yes")
 	}
-	agreed, err := Confirm(ctx, cli, question)
-	if err != nil || agreed {
+	return Require(ctx, cli, question, model.Errorf(model.Conflict, "nothing has changed"))
+}
+
+// Require asks a question on the terminal, and returns refusal unless the user agrees.
+func Require(ctx context.Context, cli *kit.CLI, question string, refusal error) error {
+	if agreed, err := Confirm(ctx, cli, question); err != nil || agreed {
 		return err
 	}
-	return model.Errorf(model.Conflict, "nothing has changed")
+	return refusal
 }
 
 // Confirm asks a question on the terminal. Without a terminal, it asks nothing and returns false.

@@ -253,8 +253,7 @@ func pinOf(
 			server)
 	}
 	pin := auth.PinOf(root)
-	file, ok := cli.Std.In.(*os.File)
-	if !ok || !output.IsTerminal(file) {
+	if !output.IsTerminal(cli.Std.In) {
 		return auth.Pin{}, model.Errorf(model.Unauthenticated,
 			"this machine does not trust the certificate authority of %s yet; give its certificates with --ca, or its "+
 				"pin from muster ca show with --ca-pin", server)
@@ -263,11 +262,11 @@ func pinOf(
 		"This machine has not connected to %s before. The pin of its certificate authority is\n\n    %s\n\nCompare it "+
 			"with the output of muster ca show on the server.\n",
 		server, pin)
-	answer, err := ReadLine(ctx, file, cli.Std.Err, "Is it the same? [y/N] ")
+	isSame, err := Confirm(ctx, cli, "Is it the same?")
 	if err != nil {
 		return auth.Pin{}, err
 	}
-	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
+	if !isSame {
 		return auth.Pin{}, model.Errorf(model.Unauthenticated,
 			"the server is not trusted; no access key was sent to it")
 	}

@@ -109,30 +109,16 @@ func createToken(ctx context.Context, cli *kit.CLI, flags tokenFlags) error {
 	if now, err := url.Parse(api.URL()); err == nil && flags.host == "" && now.Host != asked.Host {
 		host = now.Host // the first server did not answer
 	}
+	kind, how, command := "machine", "as root", "muster agent --join"
 	if flags.server {
-		return printServerToken(cli, made, host)
+		kind, how = "server", "with the other settings of this server"
+		command = fmt.Sprintf("muster server --listen 0.0.0.0:%d --join-server", auth.DefaultPort)
 	}
-	if cli.Format == output.AsTable {
-		cli.Notify(
-			"%s is valid until %s for %s; run this there, as root:",
-			made.JoinToken.ID, made.JoinToken.ExpiresAt.Format(time.RFC3339),
-			output.FormatCount(made.JoinToken.Uses, "machine"))
+	if token := made.JoinToken; cli.Format == output.AsTable {
+		cli.Notify("%s is valid until %s for %s; run this there, %s:",
+			token.ID, token.ExpiresAt.Format(time.RFC3339), output.FormatCount(token.Uses, kind), how)
 	}
-	return cli.PrintResult(made, func(w io.Writer) {
-		_, _ = fmt.Fprintf(w, "muster agent --join %s@%s\n", made.Text, host)
-	})
-}
-
-func printServerToken(cli *kit.CLI, made *client.CreatedToken, host string) error {
-	if cli.Format == output.AsTable {
-		cli.Notify("%s is valid until %s for %s; run this there, with the other settings of this server:",
-			made.JoinToken.ID,
-			made.JoinToken.ExpiresAt.Format(time.RFC3339), output.FormatCount(made.JoinToken.Uses, "server"))
-	}
-	return cli.PrintResult(made, func(w io.Writer) {
-		_, _ = fmt.Fprintf(w, "muster server --listen 0.0.0.0:%d --join-server %s@%s\n",
-			auth.DefaultPort, made.Text, host)
-	})
+	return cli.PrintResult(made, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s %s@%s\n", command, made.Text, host) })
 }
 
 // FindJoinHost returns the server's address for --join.

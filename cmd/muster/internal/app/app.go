@@ -168,7 +168,7 @@ func appRollbackCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return finishDeployment(c.Context(), cli, api, d, w)
+			return finishOutcome(c.Context(), cli, api, outcome{Deployment: d}, w)
 		},
 	}
 	declareAppWait(c.Flags(), &w)
@@ -193,7 +193,7 @@ func appRestartCommand(cli *kit.CLI) *cobra.Command {
 			if d.Release != nil && len(d.Release.Spec.Runtime.StoredMounts()) > 0 {
 				cli.Notify("a restart does not read local files again; muster up or muster deploy sends their changes")
 			}
-			return finishDeployment(c.Context(), cli, api, d, w)
+			return finishOutcome(c.Context(), cli, api, outcome{Deployment: d}, w)
 		},
 	}
 	declareAppWait(c.Flags(), &w)

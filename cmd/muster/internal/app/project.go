@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -49,9 +48,6 @@ func projectOfDirectory(ctx context.Context, cli *kit.CLI) string {
 	}
 	return ""
 }
-
-// PrintTable prints apps as `muster app list` does.
-func PrintTable(cli *kit.CLI, w io.Writer, apps []*client.App) { printApps(cli, w, apps) }
 
 // Addresses returns the published addresses of an app's current release, alone and with who reaches them.
 func Addresses(ctx context.Context, cli *kit.CLI, api *client.Client, o *client.App) (addresses, described []string) {

@@ -56,7 +56,8 @@ func appTable(cli *kit.CLI) *output.Table {
 	return t
 }
 
-func printApps(cli *kit.CLI, w io.Writer, apps []*client.App) {
+// PrintTable prints apps as `muster app list` does.
+func PrintTable(cli *kit.CLI, w io.Writer, apps []*client.App) {
 	t := appTable(cli)
 	for _, o := range apps {
 		addApp(t, o, "")
@@ -202,11 +203,11 @@ func releaseFields(r *client.Release) []string {
 	s := &r.Spec
 	checks, volumes := make([]string, len(s.Checks)), make([]string, len(s.Volumes))
 	for i, c := range s.Checks {
-		checks[i] = service.FormatCheck(c, s.Port) + " every " + output.FormatDuration(c.Interval)
+		checks[i] = phrase.Check(c, s.Port) + " every " + output.FormatDuration(c.Interval)
 	}
 	for i, m := range s.Volumes {
 		m.Shared = slices.Contains(r.SharedVolumes, m.Name)
-		volumes[i] = volume.FormatMount(m)
+		volumes[i] = m.FlagValue()
 	}
 	return append([]string{
 		"image", s.Image, "image digest", r.ImageDigest, "files from", s.DeployURL,

@@ -49,13 +49,6 @@ type outcome struct {
 	described []string // Addresses, each with who reaches it
 }
 
-// finishDeployment is finishOutcome for a rollback or a restart.
-func finishDeployment(
-	ctx context.Context, cli *kit.CLI, api *client.Client, d *client.Deployment, w kit.WaitFlags,
-) error {
-	return finishOutcome(ctx, cli, api, outcome{Deployment: d}, w)
-}
-
 // finishOutcome prints what a deployment changes, waits if --wait is set, and prints the app with its address.
 func finishOutcome(ctx context.Context, cli *kit.CLI, api *client.Client, o outcome, w kit.WaitFlags) error {
 	d, name := o.Deployment, output.AppPath(o.App)
@@ -95,7 +88,7 @@ func finishOutcome(ctx context.Context, cli *kit.CLI, api *client.Client, o outc
 	if failure == nil && cli.Format == output.AsTable {
 		printAddresses(cli.Std.Err, o)
 	}
-	return errors.Join(failure, cli.PrintResult(o, func(out io.Writer) { printApps(cli, out, []*client.App{d.App}) }))
+	return errors.Join(failure, cli.PrintResult(o, func(out io.Writer) { PrintTable(cli, out, []*client.App{d.App}) }))
 }
 
 // awaitOtherRollouts waits for the project of an app, if a change of its domains has outlasted its own rollout.
@@ -144,7 +137,7 @@ func finishApp(ctx context.Context, cli *kit.CLI, wait Wait, w kit.WaitFlags) er
 		return errors.Join(failure, err)
 	}
 	return errors.Join(failure, cli.PrintResult(wait.App, func(out io.Writer) {
-		printApps(cli, out, []*client.App{wait.App})
+		PrintTable(cli, out, []*client.App{wait.App})
 	}))
 }
 

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -149,10 +150,7 @@ func openBackup(ctx context.Context, cli *kit.CLI, from string) (io.ReadCloser, 
 }
 
 func printManifest(w io.Writer, m *backup.Manifest) {
-	images := strings.Join(m.Images, ", ")
-	if images == "" {
-		images = "none"
-	}
+	images := cmp.Or(strings.Join(m.Images, ", "), "none")
 	if len(m.ImagesBeside) > 0 {
 		images += " (in a folder beside the backup: " + strings.Join(m.ImagesBeside, ", ") + ")"
 	}

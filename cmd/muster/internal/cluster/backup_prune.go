@@ -87,11 +87,8 @@ func (p *backupPruning) confirm(ctx context.Context, free []model.LeftoverBackup
 	if p.yes {
 		return nil
 	}
-	agreed, err := access.Confirm(ctx, p.cli, "Delete "+sizeOfLeftovers(free)+" of backups for good?")
-	if err != nil || agreed {
-		return err
-	}
-	return model.Errorf(model.Conflict, "nothing was deleted: add --yes to delete these backups for good")
+	return access.Require(ctx, p.cli, "Delete "+sizeOfLeftovers(free)+" of backups for good?",
+		model.Errorf(model.Conflict, "nothing was deleted: add --yes to delete these backups for good"))
 }
 
 func (p *backupPruning) deleteBackups(ctx context.Context, api *client.Client, free []model.LeftoverBackups) error {

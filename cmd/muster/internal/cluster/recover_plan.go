@@ -179,9 +179,6 @@ func (r *recovery) confirmPlan(ctx context.Context, p *recoveryPlan) error {
 }
 
 func (r *recovery) ask(ctx context.Context, doubt, question, advice string) error {
-	agreed, err := access.Confirm(ctx, r.cli, strings.ToUpper(doubt[:1])+doubt[1:]+".\n"+question)
-	if err != nil || agreed {
-		return err
-	}
-	return model.Errorf(model.Conflict, "nothing was changed, because %s: %s", doubt, advice)
+	return access.Require(ctx, r.cli, strings.ToUpper(doubt[:1])+doubt[1:]+".\n"+question,
+		model.Errorf(model.Conflict, "nothing was changed, because %s: %s", doubt, advice))
 }

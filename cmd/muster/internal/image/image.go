@@ -84,22 +84,19 @@ func printImages(w io.Writer, images []*client.Image) {
 	t := &output.Table{}
 	t.AddRow("NAME", "DIGEST", "SIZE", "SHARED", "OWN", "UNPACKED", "BOOTS", "IMPORTED", "SOURCE")
 	for _, i := range images {
-		t.AddRow(i.Name, shortDigest(i.Digest), phrase.Size(i.Size), phrase.Size(i.SharedSize),
+		t.AddRow(i.Name, phrase.ShortDigest(i.Digest), phrase.Size(i.Size), phrase.Size(i.SharedSize),
 			phrase.Size(i.Size-i.SharedSize),
 			phrase.Size(i.UnpackedSize), output.FormatBool(i.Boot), i.ImportedAt.Format(time.RFC3339), i.Source)
 	}
 	t.Print(w)
 }
 
-// shortDigest shortens a digest to the length that nodes report.
-func shortDigest(digest string) string { return phrase.ShortDigest(digest) }
-
 // FormatName returns an image's name, with the digest if it came from the server.
 func FormatName(name, digest string) string {
 	if digest == "" {
 		return name
 	}
-	return name + " (" + shortDigest(digest) + ")"
+	return name + " (" + phrase.ShortDigest(digest) + ")"
 }
 
 const imageRemoveLong = `Remove an image from the server. No new instance can be launched from it. Existing

@@ -3,7 +3,6 @@ package image
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"strings"
@@ -136,24 +135,17 @@ func readPassword(in io.Reader, whole bool) (string, error) {
 	return strings.TrimRight(password, "\r\n"), nil
 }
 
-// prompt reads a line of standard input. On a terminal it asks for it, and shows what is typed only with echo.
+// prompt asks for a line on a terminal, and shows what is typed only with echo.
 func prompt(ctx context.Context, cli *kit.CLI, question string, echo bool) (string, error) {
-	if terminal, ok := cli.Std.In.(*os.File); ok && output.IsTerminal(terminal) {
-		read := access.ReadHidden
-		if echo {
-			read = access.ReadLine
-		}
-		line, err := read(ctx, terminal, cli.Std.Err, question)
-		if ctx.Err() != nil {
-			return "", exit.Status(exit.Interrupted)
-		}
-		return line, err
+	read := access.ReadHidden
+	if echo {
+		read = access.ReadLine
 	}
-	line, err := textfile.FirstLine(cli.Std.In, maxLoginFile)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return "", exit.UsageError("standard input: %w", err)
+	line, err := read(ctx, cli.Std.In.(*os.File), cli.Std.Err, question)
+	if ctx.Err() != nil {
+		return "", exit.Status(exit.Interrupted)
 	}
-	return strings.TrimRight(line, "\r\n"), nil
+	return line, err
 }
 
 // loginAll stores logins. If a registry refuses its login, the others are still stored.

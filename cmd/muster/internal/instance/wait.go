@@ -1,6 +1,7 @@
 package instance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,20 +128,13 @@ func Await(
 		return i, nil
 	case outcome == kit.Missed:
 		return i, &exit.WaitError{Text: fmt.Sprintf("%s is %s instead of %s: %s; see muster instance show %s",
-			i.ID, i.Status, w.Goal, reasonOr(i), i.ID)}
+			i.ID, i.Status, w.Goal, cmp.Or(i.StatusReason, "no reason given"), i.ID)}
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return i, &exit.WaitError{Text: fmt.Sprintf(
 			"%s is still %s after %s instead of %s; the operation continues, see muster "+
 				"instance show %s", i.ID, i.Status, output.FormatDuration(w.Timeout), w.Goal, i.ID)}
 	}
 	return i, err
-}
-
-func reasonOr(i *client.Instance) string {
-	if i.StatusReason == "" {
-		return "no reason given"
-	}
-	return i.StatusReason
 }
 
 // instanceProgress describes the state of an instance.

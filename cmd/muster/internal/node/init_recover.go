@@ -142,12 +142,9 @@ func (m *firstMachine) confirmRecovery(ctx context.Context, call remote.Recovery
 	if outcome.Failed {
 		return model.Errorf(model.Conflict, recoveryRefused)
 	}
-	agreed, err := access.Confirm(ctx, m.CLI,
-		"If the cluster still runs, both would run its jobs and call other services.\nAre all its machines gone?")
-	if err != nil || agreed {
-		return err
-	}
-	return model.Errorf(model.Conflict, "nothing was recovered: add --yes if all machines of the cluster are gone")
+	return access.Require(ctx, m.CLI,
+		"If the cluster still runs, both would run its jobs and call other services.\nAre all its machines gone?",
+		model.Errorf(model.Conflict, "nothing was recovered: add --yes if all machines of the cluster are gone"))
 }
 
 func (m *firstMachine) runRecovery(ctx context.Context, call remote.Recovery) (remote.RecoveryOutcome, error) {

@@ -100,11 +100,8 @@ func confirmRecovery(ctx context.Context, cli *kit.CLI, plan *model.NodeRecovery
 	if yes {
 		return nil
 	}
-	agreed, err := access.Confirm(ctx, cli, "Continue without what was written after these backups?")
-	if err != nil || agreed {
-		return err
-	}
-	return model.Errorf(model.Conflict, "nothing has changed; to accept this plan without being asked, add --yes")
+	return access.Require(ctx, cli, "Continue without what was written after these backups?",
+		model.Errorf(model.Conflict, "nothing has changed; to accept this plan without being asked, add --yes"))
 }
 
 func printRecoveryPlan(w io.Writer, plan *model.NodeRecovery) {

@@ -98,10 +98,8 @@ func (r *rollback) confirmUndo(ctx context.Context, api *client.Client) error {
 	r.shown = true
 	question := fmt.Sprintf("Stop %s, and set aside what it has written since %s?", r.input.Name,
 		output.FormatTime(plan.Undo.DataAt))
-	if agreed, err := access.Confirm(ctx, r.CLI, question); agreed || err != nil {
-		return err
-	}
-	return exit.UsageError("nothing has changed: to set these writes aside, add --yes")
+	return access.Require(ctx, r.CLI, question,
+		exit.UsageError("nothing has changed: to set these writes aside, add --yes"))
 }
 
 // printUndo prints the effect of a rollback on volumes and secrets.

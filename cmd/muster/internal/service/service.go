@@ -361,7 +361,7 @@ func printChecks(cli *kit.CLI, w io.Writer, s *client.Service) {
 		if r.Since != nil {
 			since = phrase.Ago(time.Now(), *r.Since)
 		}
-		t.AddRow(c.Name, string(r.Status), since, FormatCheck(c, s.Port), output.FormatDuration(c.Interval),
+		t.AddRow(c.Name, string(r.Status), since, phrase.Check(c, s.Port), output.FormatDuration(c.Interval),
 			firstLine(r.Output))
 	}
 	t.Print(w)
@@ -374,9 +374,6 @@ func printChecks(cli *kit.CLI, w io.Writer, s *client.Service) {
 		}
 	}
 }
-
-// FormatCheck describes what a check probes.
-func FormatCheck(c model.Check, servicePort int) string { return phrase.Check(c, servicePort) }
 
 // firstLine returns the first non-empty line. Nagios plugins print their summary there.
 func firstLine(text string) string {

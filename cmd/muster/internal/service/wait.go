@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -202,13 +203,7 @@ func (w *serviceWatch) result(err error) (*client.Service, error) {
 }
 
 func (w *serviceWatch) reason() string {
-	if w.because != "" {
-		return w.because
-	}
-	if reason := ReasonOf(w.service); reason != "" {
-		return reason
-	}
-	return "no reason given"
+	return cmp.Or(w.because, ReasonOf(w.service), "no reason given")
 }
 
 // onService handles an event of the service. Other services with the same name are ignored.

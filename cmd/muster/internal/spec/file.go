@@ -76,7 +76,7 @@ type deployFile struct {
 
 // readDeployFile reads the file of `service deploy`.
 func readDeployFile(stdin io.Reader, name string) (in deployFile, file *yamlfile.File, err error) {
-	if file, err = decodeInputFile(stdin, name, &in); err != nil {
+	if file, err = DecodeFile(stdin, name, &in, InputFileRules()); err != nil {
 		return in, nil, err
 	}
 	CompleteExposure(in.Publish, in.Checks)
@@ -94,11 +94,6 @@ func CompleteExposure(publish *model.Published, checks []model.Check) {
 	for i := range checks {
 		completeCheck(&checks[i])
 	}
-}
-
-// decodeInputFile parses one YAML document with the field names of the schema. The name - is standard input.
-func decodeInputFile(stdin io.Reader, name string, to any) (*yamlfile.File, error) {
-	return DecodeFile(stdin, name, to, InputFileRules())
 }
 
 // DecodeFile decodes the YAML file name, or stdin for -, into to. The result locates keys for later errors.

@@ -209,14 +209,11 @@ func completeVolumes(
 		}, func(v *client.Volume) cobra.Completion { return v.Name })
 }
 
-// FormatMount formats a mount in the syntax of --volume.
-func FormatMount(m model.VolumeMount) string { return m.FlagValue() }
-
 // FormatMounts formats mounts in the syntax of --volume, separated by commas.
 func FormatMounts(mounts []model.VolumeMount) string {
 	texts := make([]string, len(mounts))
 	for i, m := range mounts {
-		texts[i] = FormatMount(m)
+		texts[i] = m.FlagValue()
 	}
 	return strings.Join(texts, ", ")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for the cluster and the server.
@@ -58,4 +59,28 @@ func optional[T comparable](v T) *T {
 		return nil
 	}
 	return &v
+}
+
+// Servers returns the servers of the cluster, sorted by name.
+func (c *Client) Servers(ctx context.Context) ([]*model.Server, error) {
+	answer, err := operations.ListServers(ctx, c.repeating)
+	return answer.Servers, err
+}
+
+// RemoveServer removes one of several servers. It returns CONFLICT if the others could not go on without it.
+func (c *Client) RemoveServer(ctx context.Context, name string) error {
+	_, err := operations.RemoveServer(ctx, c.once, name)
+	return err
+}
+
+// Forwarding returns what nodes forward for machines outside the cluster.
+func (c *Client) Forwarding(ctx context.Context) (*model.Forwarding, error) {
+	answer, err := operations.GetForwarding(ctx, c.repeating)
+	return required(c, answer.Forwarding, err)
+}
+
+// SetForwarding changes that setting. It returns CONFLICT if the agent of a node is too old for the mode.
+func (c *Client) SetForwarding(ctx context.Context, input model.SetForwardingInput) (*model.Forwarding, error) {
+	answer, err := operations.SetForwarding(ctx, c.repeating, input)
+	return required(c, orZero(answer.SetForwarding).Forwarding, err)
 }

@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"iter"
 
 	"github.com/muster-cloud/muster/client/operations"
@@ -56,4 +58,33 @@ func (c *Client) AllowProject(ctx context.Context, input model.AllowProjectInput
 func (c *Client) Reach(ctx context.Context, from, to string) (*model.Reach, error) {
 	answer, err := operations.Reach(ctx, c.repeating, from, to)
 	return required(c, answer.Reach, err)
+}
+
+// LookUpName returns what Docker Compose would call by a name, and the apps of any project that the name may mean.
+func (c *Client) LookUpName(ctx context.Context, name string) (*model.NameMeaning, error) {
+	answer, err := operations.LookUpName(ctx, c.repeating, name)
+	return found(answer.LookUpName, err, "the server cannot look up names: upgrade it")
+}
+
+// StopProject stops apps of a project, and keeps their instances. It returns the names of the selected apps.
+func (c *Client) StopProject(ctx context.Context, input model.ProjectAppsInput) ([]string, error) {
+	input.RequestID = cmp.Or(input.RequestID, rand.Text())
+	input.NoDeps = false
+	answer, err := operations.StopProject(ctx, c.repeating, input)
+	return orZero(answer.StopProject).Apps, err
+}
+
+// StartProject starts the apps of a project that are stopped or have ended. It returns the names of the selected apps.
+func (c *Client) StartProject(ctx context.Context, input model.ProjectAppsInput) ([]string, error) {
+	input.RequestID = cmp.Or(input.RequestID, rand.Text())
+	input.Grace = nil
+	answer, err := operations.StartProject(ctx, c.repeating, input)
+	return orZero(answer.StartProject).Apps, err
+}
+
+// RestartProject restarts apps of a project in their instances. It returns the names of the selected apps.
+func (c *Client) RestartProject(ctx context.Context, input model.ProjectAppsInput) ([]string, error) {
+	input.RequestID = cmp.Or(input.RequestID, rand.Text())
+	answer, err := operations.RestartProject(ctx, c.repeating, input)
+	return orZero(answer.RestartProject).Apps, err
 }

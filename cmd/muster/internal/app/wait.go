@@ -293,3 +293,20 @@ func (w *Wait) judgeRelease(ctx context.Context) (done bool, err error) {
 			name, r.StatusReason, w.App.Status, w.App.CurrentRelease)}
 	}
 }
+
+// AwaitLatestRelease shows the rollout of an app's newest release until it is decided. It does not wait for an app that
+// is stopped or paused.
+func AwaitLatestRelease(ctx context.Context, cli *kit.CLI, api *client.Client, name string, w kit.WaitFlags) error {
+	a, err := api.App(ctx, model.AppID(name))
+	if err != nil {
+		return err
+	}
+	if a.Paused || a.Desired != model.WantRunning {
+		cli.Notify("%s is %s, and gets release %d when it continues", name, a.Status, a.LatestRelease)
+		return nil
+	}
+	wait := Wait{API: api, App: a, release: &client.Release{}}
+	wait.release.Number = a.LatestRelease
+	cli.Notify("%s:", name)
+	return awaitApp(ctx, cli, &wait, w)
+}

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -106,3 +107,26 @@ func printConsole(cli *kit.CLI, w io.Writer, h *model.Host) {
 	}
 	PrintHosts(cli, w, []model.Host{*h})
 }
+
+// List is a list of hosts in the result of a command.
+type List []model.Host
+
+// MarshalJSON writes durations as text, as the API does.
+func (l List) MarshalJSON() ([]byte, error) {
+	type shown struct {
+		model.Host
+		RequestGrace string `json:"requestGrace,omitempty"`
+	}
+	all := make([]shown, len(l))
+	for k, h := range l {
+		all[k].Host = h
+		if h.RequestGrace != 0 {
+			all[k].RequestGrace = h.RequestGrace.String()
+		}
+	}
+	var text bytes.Buffer
+	err := output.WriteJSON(&text, all)
+	return text.Bytes(), err
+}
+
+func listHosts(api *client.Client, ctx context.Context) (List, error) { return api.Hosts(ctx) }

@@ -203,3 +203,14 @@ func printInstance(cli *kit.CLI, w io.Writer, i *client.Instance) {
 		_, _ = fmt.Fprintf(w, "output:\n%s\n", strings.TrimRight(output.ReplaceControls(i.Output, "\n\t"), "\n"))
 	}
 }
+
+// describeRoot says what root in an instance is on its node.
+func describeRoot(i *client.Instance) string {
+	switch {
+	case i.UserNamespace:
+		return "unprivileged on the node (user namespace)"
+	case slices.Contains(i.Capabilities, "SYS_ADMIN"):
+		return "user 0 of the node, and can leave the instance"
+	}
+	return "user 0 of the node, limited to its capabilities"
+}

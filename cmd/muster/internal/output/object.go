@@ -1,6 +1,8 @@
 package output
 
 import (
+	"cmp"
+
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
@@ -15,3 +17,9 @@ func NodeOf(i *client.Instance) string {
 	}
 	return string(i.Node.ID)
 }
+
+// AppState returns the word that `muster why` has for an app, or else its status.
+func AppState(o *client.App) string { return cmp.Or(o.State, string(o.Status)) }
+
+// AppReason returns why an app is in that state, or "".
+func AppReason(o *client.App) string { return cmp.Or(o.StateReason, o.StatusReason) }

@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -99,4 +100,18 @@ func runsExceptStopped(ctx context.Context, api *client.Client, project string) 
 		}
 	}
 	return true
+}
+
+// DescribeOutage returns the reason and the remedy with which `muster why` begins if a project fails while an external
+// service that it uses is down or does not answer. Otherwise it returns "". It ignores errors, because the failure of
+// the project matters more.
+func DescribeOutage(ctx context.Context, api *client.Client, name string) string {
+	why, err := api.Why(ctx, name, 1)
+	if err != nil || why.Kind != model.KindProject || len(why.Because) == 0 || len(why.Remedies) == 0 {
+		return ""
+	}
+	if why.Remedies[0].Title != phrase.OutageRemedyTitle {
+		return ""
+	}
+	return why.Because[0] + "; " + why.Remedies[0].Text
 }

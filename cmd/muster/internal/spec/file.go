@@ -9,7 +9,9 @@ import (
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
+	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/yamlfile"
+	"github.com/muster-cloud/muster/internal/text/lazy"
 	"github.com/muster-cloud/muster/internal/text/textfile"
 	"github.com/muster-cloud/muster/internal/text/units"
 	"github.com/muster-cloud/muster/model"
@@ -216,4 +218,13 @@ func readFileTTL(text string) (time.Duration, error) {
 		return model.RegistrationTTLForever, nil
 	}
 	return units.Duration(text)
+}
+
+// composeKey matches the top-level keys that only a Compose file has.
+var composeKey = lazy.Regexp(`(?m)^(\{\s*)?["']?(services|include)["']?\s*:`)
+
+// refuseComposeFile returns the error for a Compose file in the place of another input.
+func refuseComposeFile(name string) error {
+	return exit.UsageError("this is a Compose file; deploy it with muster up -f %s",
+		output.QuoteCommand([]string{name}))
 }

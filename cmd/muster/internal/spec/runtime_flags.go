@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/muster-cloud/muster/cmd/muster/internal/flagvalue"
 	"github.com/muster-cloud/muster/cmd/muster/internal/yamlfile"
 	"github.com/muster-cloud/muster/model"
 )
@@ -118,3 +119,6 @@ func withRuntimeRules(rules map[string]yamlfile.Field) map[string]yamlfile.Field
 	addPortRules(rules)
 	return rules
 }
+
+// Without this ability, a repeated flag would be refused.
+var _ flagvalue.List = runtimeValue{}

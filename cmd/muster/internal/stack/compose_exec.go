@@ -1,13 +1,16 @@
 package stack
 
 import (
+	"path/filepath"
 	"strings"
 
+	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
+	"github.com/muster-cloud/muster/cmd/muster/internal/localpath"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/cmd/muster/internal/session"
 	"github.com/muster-cloud/muster/internal/compose/composefile"
@@ -146,4 +149,31 @@ func cpCommand(cc *composeCLI) *cobra.Command {
 	cc.SetCompletionIn(c, "SOURCE", kit.CompleteFiles)
 	cc.SetCompletionIn(c, "DESTINATION", kit.CompleteFiles)
 	return c
+}
+
+// describeLocalPaths returns what the files say of the local paths of a service.
+func (p *liveProject) describeLocalPaths(service string) (o localpath.Options) {
+	if p.files == nil {
+		return o
+	}
+	o.Dir = p.files.Dir()
+	o.Mounted = []string{}
+	add := func(source string) {
+		if local, err := p.files.LocalPath(source); err == nil && source != "" {
+			o.Mounted = append(o.Mounted, local)
+		}
+	}
+	s := p.files.Project.AllServices()[service]
+	for _, m := range s.Volumes {
+		if m.Type == types.VolumeTypeBind && !filepath.IsAbs(m.Source) {
+			add(m.Source)
+		}
+	}
+	for _, ref := range s.Configs {
+		add(p.files.Project.Configs[ref.Source].File)
+	}
+	for _, ref := range s.Secrets {
+		add(p.files.Project.Secrets[ref.Source].File)
+	}
+	return o
 }

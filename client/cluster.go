@@ -48,7 +48,8 @@ type ChangesInput struct {
 // Changes returns a page of the change log, oldest first. It returns COMPACTED if Since is older than the log or
 // belongs to another history.
 func (c *Client) Changes(ctx context.Context, in ChangesInput) (*ChangeConnection, error) {
-	answer, err := operations.ListChanges(ctx, c.repeating, optional(in.Since), optional(in.ObjectID), optional(in.First))
+	answer, err := operations.ListChanges(ctx, c.repeating,
+		optional(in.Since), optional(in.ObjectID), optional(in.First))
 	return required(c, answer.Changes, err)
 }
 

@@ -27,6 +27,7 @@ func (c *Client) ServiceGroups(
 	if uptime.Days == 0 {
 		uptime.Days = model.MaxUptimeDays
 	}
-	answer, err := operations.ListServiceGroups(ctx, c.repeating, filter, uptime.Days, uptime.Details, page.First, page.After)
+	answer, err := operations.ListServiceGroups(ctx, c.repeating,
+		filter, uptime.Days, uptime.Details, page.First, page.After)
 	return required(c, answer.ServiceGroups, err)
 }

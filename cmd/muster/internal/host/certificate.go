@@ -49,7 +49,9 @@ func CertCommand(cli *kit.CLI) *cobra.Command {
 			Example:     "  muster cert root > muster.crt",
 			Args:        kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return kit.PrintQuery(c.Context(), cli, readRoot, func(w io.Writer, root string) { _, _ = fmt.Fprint(w, root) })
+				return kit.PrintQuery(c.Context(), cli, readRoot, func(w io.Writer, root string) {
+					_, _ = fmt.Fprint(w, root)
+				})
 			},
 		})
 }
@@ -144,8 +146,8 @@ func renewCommand(cli *kit.CLI) *cobra.Command {
 		Short:       "Order a certificate now, with a new key",
 		Args:        kit.ExactArgs(1, "the first name of a certificate"),
 		RunE: func(c *cobra.Command, args []string) error {
-			renew := (*client.Client).RenewHostCertificate
-			return kit.PrintCall(c.Context(), cli, renew, args[0], printOutcome("is being ordered; see muster cert list"))
+			return kit.PrintCall(c.Context(), cli, (*client.Client).RenewHostCertificate, args[0],
+				printOutcome("is being ordered; see muster cert list"))
 		},
 	}
 }

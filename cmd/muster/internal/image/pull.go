@@ -41,7 +41,9 @@ func imagePullCommand(cli *kit.CLI) *cobra.Command {
 			if err := in.Validate(); err != nil {
 				return err
 			}
-			pull := func(api *client.Client, ctx context.Context) (*client.Image, error) { return Pull(ctx, cli, api, in) }
+			pull := func(api *client.Client, ctx context.Context) (*client.Image, error) {
+				return Pull(ctx, cli, api, in)
+			}
 			return kit.PrintQuery(c.Context(), cli, pull, printImageRow)
 		},
 	}

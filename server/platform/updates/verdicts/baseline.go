@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster/internal/net/pagecheck"
 	"github.com/muster-cloud/muster/model"
@@ -55,6 +56,28 @@ func Reopen(version *model.ProjectVersion) {
 	if len(version.Pages.Baseline) > 0 && !isOpen(*version) && !failsVisitors(*version) {
 		version.Verdict = &model.VersionVerdict{Result: model.VersionPending}
 	}
+}
+
+// followPorts returns a baseline in which the page of a forwarded port has passed to the app that has taken the port,
+// as after a renaming. Visitors know only the port.
+func followPorts(baseline map[string]model.WorkingPage, pages []*page) map[string]model.WorkingPage {
+	baseline = maps.Clone(baseline)
+	for _, p := range pages {
+		if _, isOwed := baseline[p.name]; isOwed || p.nodePort == 0 || p.app.Member.Orphan {
+			continue
+		}
+		for _, name := range slices.Sorted(maps.Keys(baseline)) {
+			isStillServed := slices.ContainsFunc(pages, func(other *page) bool { // on another node or address
+				return other.name == name && !other.app.Member.Orphan
+			})
+			if strings.HasSuffix(name, atPort(p.nodePort)) && !isStillServed {
+				baseline[p.name] = baseline[name]
+				delete(baseline, name)
+				break
+			}
+		}
+	}
+	return baseline
 }
 
 // withoutWaived returns a baseline without the pages that did not work in the version which a rollback restores.

@@ -32,6 +32,8 @@ func (r *Area) judgeVersion(ctx context.Context, project string, number int) {
 		if j.version.Number != number || !isOpen(j.version) || !isDue(j.view, j.version) {
 			return
 		}
+		seen := j.version
+		j.version.Pages.Baseline = followPorts(seen.Pages.Baseline, pagesOf(j.view, project))
 		next := j.judgePages(r.requestPages(ctx, j.view, project, j.version.Pages.Baseline))
 		hasEnded := hasRolloutEnded(j.view, project)
 		if !hasEnded && !next.Verdict.Is(model.VersionBroken) { // old replicas prove nothing in its favour
@@ -41,8 +43,8 @@ func (r *Area) judgeVersion(ctx context.Context, project string, number int) {
 		if hasEnded && !next.Verdict.Is(model.VersionPending) {
 			beginWatch(j.view, &next, r.core.Opts.Now())
 		}
-		if !base.SameJSON(j.version, next) {
-			r.commitVerdict(ctx, j.version, next)
+		if !base.SameJSON(seen, next) {
+			r.commitVerdict(ctx, seen, next)
 		}
 		pause := pendingPause
 		if hasEnded && next.Verdict.Is(model.VersionBroken) {
@@ -207,7 +209,7 @@ func (j *judge) patienceFor(p *page) time.Duration {
 // findStopped returns an app that a person has stopped since the pages worked, or "".
 func findStopped(v View, version model.ProjectVersion) string {
 	for _, a := range projects.MembersOf(v, version.Project) {
-		if isIdle(a) && slices.Contains(version.Pages.Running, a.Name) {
+		if isIdle(a) && !a.IsPruned() && slices.Contains(version.Pages.Running, a.Name) {
 			return a.Name
 		}
 	}

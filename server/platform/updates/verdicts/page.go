@@ -15,11 +15,12 @@ import (
 
 // page is a front page of a project.
 type page struct {
-	name    string // NAME[/PATH], or such as "web at port 80"
-	app     *model.App
-	host    model.Host
-	replica *model.Service // nil: none can be asked
-	isPort  bool           // a forwarded port in place of a domain
+	name     string // NAME[/PATH], or such as "web at port 80"
+	app      *model.App
+	host     model.Host
+	replica  *model.Service // nil: none can be asked
+	isPort   bool           // a forwarded port in place of a domain
+	nodePort int            // of a forwarded port; 0 if the node chooses it
 
 	fromNode  bool
 	hasResult bool // false if its agent could not be asked
@@ -64,17 +65,21 @@ func portPages(v View, project string) (all []*page) {
 				continue
 			}
 			all = append(all, &page{
-				name:    fmt.Sprintf("%s at port %d", a.Name, cmp.Or(m.Port, m.Target)),
-				app:     a,
-				host:    model.Host{Name: "localhost", Port: m.Target, Protocol: protocol},
-				replica: s,
-				isPort:  true,
+				name:     a.Name + atPort(cmp.Or(m.Port, m.Target)),
+				app:      a,
+				host:     model.Host{Name: "localhost", Port: m.Target, Protocol: protocol},
+				replica:  s,
+				isPort:   true,
+				nodePort: m.Port,
 			})
 			break
 		}
 	}
 	return all
 }
+
+// atPort returns the end of the name of a forwarded port's page.
+func atPort(port int) string { return fmt.Sprintf(" at port %d", port) }
 
 func domainPages(v View, project string) (all []*page) {
 	for _, a := range projects.MembersOf(v, project) {

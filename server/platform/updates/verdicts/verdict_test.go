@@ -74,6 +74,24 @@ func TestVerdict_WithoutADomainAPublishedPortCounts(t *testing.T) {
 	})
 }
 
+// Visitors know only the port, so its page has to work under the new name of its service too.
+func TestVerdict_APublishedPortCountsAfterARenaming(t *testing.T) {
+	t.Parallel()
+	inFrontPageShop(t, func(_ *testing.T, f *frontPageShop) {
+		f.Up(fixture.ShopFile("web=good 8200"))
+		renamed := fixture.ShopFile("site=500 8200")
+		renamed.Prune = true
+
+		f.Apply(renamed)
+
+		f.Reach(model.ProjectDegraded, "the front page of site at port 8200 used to work")
+		f.wantVerdicts("WORKED BROKEN", true)
+		f.Must(f.Versions.Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"}))
+		f.Reach(model.ProjectRunning, "")
+		f.wantVerdicts("WORKED BROKEN WORKED", false)
+	})
+}
+
 func TestVerdict_ABrokenVersionRecovers(t *testing.T) {
 	behindProxy(t, func(_ *testing.T, f *frontPageShop) {
 		f.Apply(fixture.ProxiedFile("500"))

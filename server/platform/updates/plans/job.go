@@ -32,6 +32,13 @@ func (c *change) applyJobs(v View, w *Writes) error {
 		awaited[a.Name] = jobs.AwaitedRelease(v, a, wanted)
 		delete(pending, a.ID)
 	}
+	for _, a := range c.removed {
+		delete(pending, a.ID)
+	}
+	for id, next := range pending { // an orphan must not take a job that the target gives to a member
+		next.Jobs = slices.DeleteFunc(next.Jobs, func(in model.JobInput) bool { return c.jobIndex(in.Name) >= 0 })
+		pending[id] = next
+	}
 	isDropped := func(j *state.Job) bool {
 		isOfAppliedApp := j.Applied && c.member(j.App) != nil
 		return c.jobIndex(j.Name) < 0 && (isOfAppliedApp || isJobOf(j, c.removed))

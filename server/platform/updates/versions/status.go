@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/base/controller"
+	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/platform/apps/jobs"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/platform/updates/copies"
@@ -149,6 +150,9 @@ func updateStatus(v View, w *Writes, p *model.Project) error {
 	if a := findDuePruned(v, p.Name); a != nil {
 		status, reason = model.ProjectDeploying, a.Name+" is about to be removed"
 	}
+	if a := findReturning(v, members); a != nil && status == model.ProjectFailed {
+		status, reason = model.ProjectDeploying, a.Name+" is about to start again"
+	}
 	status, reason = undo.StatusWithBackup(p.Applied, status, reason)
 	version, err := updateVersion(v, w, p)
 	if err != nil {
@@ -200,6 +204,21 @@ func withoutIdleOrphans(members []*model.App) []*model.App {
 		return members
 	}
 	return kept
+}
+
+// findReturning returns an app that has stopped for a successor which has failed, and has yet to start again, or nil.
+func findReturning(v View, members []*model.App) *model.App {
+	for _, a := range members {
+		hasYielded := len(a.Member.YieldsTo) > 0 && a.Status == model.AppStopped
+		if !hasYielded || a.Desired != model.WantRunning || a.Replicas == 0 {
+			continue
+		}
+		// A successor without a target release only waits for its last replica to end.
+		if successor := apps.ActiveSuccessor(v, a); successor == nil || successor.TargetRelease == 0 {
+			return a
+		}
+	}
+	return nil
 }
 
 // statusOf judges the apps of a project. They are in the order of their dependencies, so that a cause comes first.

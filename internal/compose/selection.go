@@ -81,11 +81,20 @@ func (s *Selection) Input() model.ApplyProjectInput {
 	}
 	for k, a := range in.Apps {
 		if a.Skip {
-			in.Apps[k].App = model.DeployAppInput{Name: a.App.Name}
+			in.Apps[k].App = model.DeployAppInput{Name: a.App.Name, Hosts: withoutSettings(a.App.Hosts)}
 			in.Apps[k].App.Volumes = a.App.Volumes
 			in.Apps[k].VariableUses = nil
 			in.Jobs = slices.DeleteFunc(slices.Clone(in.Jobs), func(j model.JobInput) bool { return j.App == a.App.Name })
 		}
 	}
 	return in
+}
+
+// withoutSettings returns the hosts of a skipped service as far as the server needs them, to keep each one at its present
+// service meanwhile.
+func withoutSettings(hosts []model.HostInput) (names []model.HostInput) {
+	for _, h := range hosts {
+		names = append(names, model.HostInput{Host: h.Host, Untranslated: h.Untranslated, Waive: h.Waive})
+	}
+	return names
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
@@ -191,18 +192,26 @@ func checkFree(v View, h *model.Host, takeFrom model.AppID) error {
 		case isConsole(other):
 			return model.Errorf(model.Conflict, "%s is the domain of the console: choose another name", h.Name)
 		case isConsole(h), other.Path == h.Path && other.AppID != takeFrom:
-			return takenBy(other, h)
+			return takenBy(v, other, h)
 		}
 	}
 	return nil
 }
 
 // takenBy refuses a wanted host. It names no instance to a project, whose key must not see one.
-func takenBy(other, wanted *model.Host) error {
+func takenBy(v View, other, wanted *model.Host) error {
 	key := quoteHost(keyOf(other))
 	if isOfInstance(other) && !inSameProject(other, wanted) {
 		return model.Errorf(model.Conflict,
 			"the domain %s is in use outside of this project: choose another domain, or see muster host list", key)
+	}
+	if isMember := base.ValueOrZero(v.App(other.AppID)).Member != nil; isMember && inSameProject(other, wanted) {
+		move := "move it in the Compose file"
+		if other.Pinned {
+			move = "move it with muster up --host " + flagValueOf(wanted) + " --remove-host " + flagValueOf(other)
+		}
+		return model.Errorf(model.Conflict, "%s has the domain %s: choose another domain, or %s",
+			describeOwner(other), key, move)
 	}
 	return model.Errorf(model.Conflict, "%s has the domain %s: choose another domain, or free it with "+
 		"%s --remove-host %[2]s", describeOwner(other), key, changeCommand(other))

@@ -10,6 +10,7 @@ func RowTypes() []state.RowType {
 		issuers.RowType(""),
 		formerHosts.RowType(formerKey("")),
 		pendingUpdates.RowType(updateKey("")),
+		awaitedSafeguards.RowType(safeguardsKey("")),
 		deferredHosts.RowType(deferredKey("")),
 	}
 }

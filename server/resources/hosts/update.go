@@ -21,6 +21,9 @@ type Update struct {
 	keys    []string // of the hosts that may change
 	before  order.Routes
 	former  map[model.AppID]formerApp
+	inputs  []*model.DeployAppInput
+	// followsRunning reports that a rollout of the project's earlier update had yet to end.
+	followsRunning bool
 }
 
 // formerApp is an app before an update.
@@ -42,14 +45,19 @@ type Request struct {
 // apps out of the wanted ones.
 func BeginUpdate(v View, w *Writes, request Request) *Update {
 	project := request.Project
-	u := &Update{project: project, former: map[model.AppID]formerApp{}}
+	u := &Update{project: project, former: map[model.AppID]formerApp{}, inputs: request.Inputs}
 	for _, in := range request.Inputs {
 		u.names = append(u.names, in.Name)
 		u.keys = slices.Concat(u.keys, KeysOf(in.Hosts), in.RemoveHosts)
 	}
 	if !request.IsWhole && base.ValueOrZero(v.AppAt(model.AppPath(project, u.names[0]))).Member == nil {
 		u.single = u.names[0]
+	} else {
+		u.keys = slices.AppendSeq(u.keys, maps.Keys(safeguardsIn(v, project)))
 	}
+	u.followsRunning = slices.ContainsFunc(updatesIn(v, project), func(earlier pendingUpdate) bool {
+		return u.replaces(v, earlier) && earlier.isRunning(v)
+	})
 	for _, a := range u.apps(v) {
 		u.keys = append(u.keys, keysOfOwner(v, a.ID)...)
 		u.former[a.ID] = formerApp{a, hasReplica(v, a), runningDependencies(v, a)}
@@ -106,7 +114,9 @@ type Ordering struct {
 	IsPartial bool
 	// IsStopped reports that no app runs when the request takes effect, as in an undo.
 	IsStopped bool
-	Now       time.Time
+	// IsRollback reports that the request restores the hosts of a version together with its releases.
+	IsRollback bool
+	Now        time.Time
 }
 
 // Outcome says what an update requires of its apps.
@@ -126,26 +136,30 @@ type Outcome struct {
 func (u *Update) Finish(v View, w *Writes, o Ordering) (Outcome, error) {
 	wanted, all := routesOf(v, u.project, u.keys), loadUpdates(v, u.project)
 	isReplaced := func(earlier pendingUpdate) bool { return u.replaces(v, earlier) }
-	if k := slices.IndexFunc(all, isReplaced); k >= 0 && o.IsPartial && u.single == "" {
+	k := slices.IndexFunc(all, isReplaced)
+	if k >= 0 && o.IsPartial && u.single == "" {
 		if u.addsNothingTo(v, all[k], wanted, o) {
 			u.commitHosts(w, wanted, u.before)
 			return Outcome{}, nil
 		}
 		if all[k].isRunning(v) {
-			return Outcome{}, model.Errorf(model.Conflict, "an update of %s still has steps that wait for its rollouts, "+
-				"and a change of only some services would upset their order: wait until muster project show %[1]s no "+
-				"longer says DEPLOYING, or run muster up for all services", u.project)
+			return Outcome{}, u.refusePartial()
 		}
+	}
+	var warnings []model.Warning
+	if k >= 0 && u.single == "" && !o.IsRollback {
+		warnings = u.warnOfDroppedChanges(v, all[k].Plan, wanted)
 	}
 	next := pendingUpdate{Releases: map[model.AppID]int{}}
 	if u.single != "" {
 		next.App = u.apps(v)[0].ID
 	}
-	result := order.New(order.Request{
+	request := order.Request{
 		Services: u.describeServices(v, o, wanted, next.Releases),
 		Before:   u.beforeWithNewPorts(wanted),
 		Wanted:   wanted,
-	})
+	}
+	result := order.New(request)
 	next.Plan = result.Plan
 	stored := next.advance(v, u.before, result.Routes, o.Now)
 	if err := u.checkAwaitsNoOutsider(v, next); err != nil {
@@ -154,8 +168,14 @@ func (u *Update) Finish(v View, w *Writes, o Ordering) (Outcome, error) {
 	u.commitHosts(w, wanted, stored)
 	all = append(slices.DeleteFunc(all, isReplaced), next)
 	w.Require(func(v View, w *Writes) error { return storeUpdates(v, w, u.project, all) })
+	if u.single == "" {
+		safeguards, ofSafeguards := u.reviewSafeguards(v, o, request, next.Plan)
+		warnings = append(warnings, ofSafeguards...)
+		w.Require(func(v View, w *Writes) error { return storeSafeguards(v, w, u.project, safeguards, stored) })
+	}
 
-	out := Outcome{Yields: result.Yields, IsOfProject: u.single == "", Warnings: next.warnings(v, stored)}
+	warnings = append(warnings, next.warnings(v, stored)...)
+	out := Outcome{Yields: result.Yields, IsOfProject: u.single == "", Warnings: warnings}
 	for id, wait := range next.Plan.Waits {
 		if !wait.IsEmpty() {
 			out.Held = append(out.Held, id)
@@ -165,6 +185,18 @@ func (u *Update) Finish(v View, w *Writes, o Ordering) (Outcome, error) {
 		out.Warnings = append(out.Warnings, warnOfConflict(v, u.project, result.Conflict))
 	}
 	return out, nil
+}
+
+// refusePartial refuses a change of some services while a release of the earlier update rolls out. If that update had
+// ended, the request itself repeats one of its releases.
+func (u *Update) refusePartial() error {
+	if !u.followsRunning {
+		return model.Errorf(model.Conflict, "this request repeats a release of an unfinished update of %s, without the "+
+			"other steps of that update: run muster up for all services", u.project)
+	}
+	return model.Errorf(model.Conflict, "an update of %s still has steps that wait for its rollouts, "+
+		"and a change of only some services would upset their order: wait until muster project show %[1]s no "+
+		"longer says DEPLOYING, or run muster up for all services", u.project)
 }
 
 // replaces reports whether an earlier update belongs to the same Compose project, or to an app of the request.
@@ -329,6 +361,13 @@ func ChangeAtOnce(v View, w *Writes, project string, in *model.DeployAppInput) (
 			all[k].Plan = all[k].Plan.Abandon(key)
 		}
 	}
+	safeguards := safeguardsIn(v, project)
+	for key, g := range safeguards {
+		safeguards[key] = g.withoutDecided(in)
+	}
+	w.Require(func(v View, w *Writes) error {
+		return storeSafeguards(v, w, project, safeguards, routesOf(v, project, KeysOf(in.Hosts)))
+	})
 	return risks, storeUpdates(v, w, project, all)
 }
 

@@ -35,7 +35,14 @@ func advanceUpdates(v View, w *Writes, project string, now time.Time) error {
 				u.Plan = u.Plan.Abandon(key)
 			}
 		}
-		if err := storeRoutes(v, w, keys, u.advance(v, before, before, now)); err != nil {
+		next := u.advance(v, before, before, now)
+		if err := storeRoutes(v, w, keys, next); err != nil {
+			return err
+		}
+		if u.App != "" {
+			continue
+		}
+		if err := storeSafeguards(v, w, project, safeguardsIn(v, project), next); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@ package hosts_test
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -399,6 +400,28 @@ func TestUpdate_ARenamedServiceReturnsIfItsSuccessorFailsOnlyItsCheck(t *testing
 	})
 }
 
+// muster up --wait returns at the first FAILED, so the old service has to be back by then.
+func TestUpdate_AFailedRenamingEndsWhenTheOldServiceIsBack(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web @data | shop.localhost"))
+		before := s.View().Head().Revision
+
+		s.Apply(composeFile("site=bad @data | shop.localhost"))
+		s.Advance(2 * time.Minute)
+
+		changes, err := s.Database.ChangesOfAfter(fixture.Ctx, "project:shop", before, 100)
+		fixture.NoError(t, err)
+		var statuses []model.ProjectStatus
+		for _, change := range changes {
+			var project model.Project
+			fixture.NoError(t, json.Unmarshal([]byte(change.Object), &project))
+			statuses = append(statuses, project.Applied.Status)
+		}
+		want := []model.ProjectStatus{model.ProjectDeploying, model.ProjectFailed}
+		fixture.Equal(t, "the statuses in turn", want, slices.Compact(statuses))
+	})
+}
+
 // After a failed renaming, the old service serves again. Only an update of the project can move its domain. When that
 // has succeeded, the old code never meets the successor's data, although the update has pruned nothing.
 func TestUpdate_TheRepairOfARenamingNeitherClosesTheSiteNorRevivesTheOldService(t *testing.T) {
@@ -567,5 +590,63 @@ func TestUpdate_ThePreviousFileRepairsAFailedRenamingOfADatabase(t *testing.T) {
 		s.Advance(time.Minute)
 
 		s.Running("db n1, web n1")
+	})
+}
+
+// The file gives the visitors to a proxy, which the request leaves out. So they stay with web.
+func TestUpdate_OfSomeServicesKeepsADomainUntilItHasASuccessor(t *testing.T) {
+	t.Parallel()
+	for name, update := range map[string]model.ApplyProjectInput{
+		"a move":     onlyService("web", composeFile("web", "proxy | shop.localhost")),
+		"a new name": onlyService("web", composeFile("web", "proxy | new.localhost")),
+		"a redirect": onlyService("web", composeFile("web | shop.localhost redirect", "proxy | new.localhost")),
+		"a pruning":  onlyService("worker", composeFile("worker", "proxy | new.localhost")),
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+				s.Up(composeFile("web | shop.localhost"))
+
+				s.Apply(update)
+
+				fixture.Equal(t, "the answers", []string{"web"}, watchVisitor(s, "shop.localhost"))
+			})
+		})
+	}
+}
+
+// No rollout runs after the failure, so waiting would not help.
+func TestUpdate_TheRefusalOfAHeldServiceAfterAFailureAdvisesAWholeUpdate(t *testing.T) {
+	withFailingShop(t, func(_ *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web | shop.localhost"))
+		s.Apply(composeFile("web=open", "proxy=bad | shop.localhost"))
+		s.Reach(model.ProjectFailed, "")
+
+		refusal := s.Refuses(onlyService("web", composeFile("web=open", "proxy=bad | shop.localhost")), model.Conflict,
+			"run muster up for all services")
+
+		s.Has(refusal.Error(), "!DEPLOYING")
+	})
+}
+
+// Every file has the job. The version of the first rollback has to record it, although it was about to pass to site.
+func TestUpdate_TheRollbackOfAnUnfinishedRenamingRecordsTheJob(t *testing.T) {
+	withFailingShop(t, func(t *testing.T, s *fixture.Shop) {
+		file := func(service, command string) model.ApplyProjectInput {
+			in := composeFile(service + "=" + command + " | shop.localhost")
+			in.Jobs = []model.JobInput{fixture.TidyJob("@daily")}
+			in.Jobs[0].Name, in.Jobs[0].App = "tidy", service
+			return in
+		}
+		s.Up(file("web", "web"))
+		s.Apply(file("site", "site"))
+		rollBack(s)
+		s.Reach(model.ProjectRunning, "")
+		s.Up(file("web", "web2"))
+
+		rollBack(s)
+		s.Reach(model.ProjectRunning, "")
+
+		job, _ := s.Jobs.Get(fixture.Ctx, "shop/tidy")
+		fixture.Equal(t, "whether the job exists", true, job != nil)
 	})
 }

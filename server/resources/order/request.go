@@ -436,6 +436,11 @@ func (p *planner) needsOrNeeded(id model.AppID) []model.AppID {
 	return slices.Concat(p.needs(id), p.needed(id))
 }
 
+// Behind returns a service, and those to which the depends_on of the wanted releases leads from it.
+func Behind(services map[model.AppID]Service, id model.AppID) []model.AppID {
+	return reachable(id, func(id model.AppID) []model.AppID { return services[id].Needs }, nil)
+}
+
 // reachable returns start and all that its edges lead to, in that order, without passing through stop.
 func reachable[T comparable](start T, edges func(T) []T, stop []T) (found []T) {
 	seen := map[T]bool{}

@@ -54,6 +54,13 @@ func TestUp_KeepsRestrictions(t *testing.T) {
 			{"", "deploy other --image stand-in --host SITE", exit.OK, ""},
 			{"", "up", exit.OK, "SITE is not served"},
 		},
+		"up-without-the-new-service-of-a-domain": {
+			{hosted("web", "SITE, "+admin), "up", exit.OK, ""},
+			{hosted("web", "") + hosted("proxy", "SITE, "+admin), "up web", exit.OK, ""},
+			{"", show, exit.OK, "SITE/admin|logins=ann"},
+			{hosted("site", "") + hosted("proxy", "SITE, "+admin), "up site --prune", exit.OK, ""},
+			{"", show, exit.OK, "SITE/admin|logins=ann"},
+		},
 		"withheld-path": {
 			{labelled("web", root, strings.Replace(hook, "/hook", "/hook/", 1), onHook+"geo@file"), "up", exit.OK, ""},
 			{labelled("web", root), "up", exit.Conflict, "SITE/hook is no longer withheld"},

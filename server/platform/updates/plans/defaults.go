@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/apps"
+	"github.com/muster-cloud/muster/server/resources/hosts"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
@@ -23,6 +24,7 @@ func (c *change) withDefaults(v View, m *member, before *model.App) *model.Deplo
 	} else {
 		backup = before.Backup
 	}
+	hosts.ContinueLogins(v, in, func(name string) bool { return !c.lacks(name) })
 	applyWebPort(v, in, before, m.WebPort)
 	single := in.Replicas == nil || *in.Replicas <= 1
 	isUnset := in.Surge == nil && in.Unavailable == nil

@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/resources/hosts"
@@ -55,7 +56,12 @@ func (c *change) beginOrder(v View, w *Writes) state.Mutation {
 	}
 	update := hosts.BeginUpdate(v, w, hosts.Request{Project: c.Name, Inputs: inputs, Pruned: c.removed, IsWhole: true})
 	return func(v View, w *Writes) error {
-		ordering := hosts.Ordering{Pruned: c.removed, IsPartial: c.isPartial(), IsStopped: c.undoes != nil}
+		ordering := hosts.Ordering{
+			Pruned:     c.removed,
+			IsPartial:  c.isPartial(),
+			IsStopped:  c.undoes != nil,
+			IsRollback: c.rollbackOf > 0,
+		}
 		warnings, err := c.uses.Apps.FinishUpdate(v, w, c.Name, update, ordering)
 		closesSite := func(w model.Warning) bool { return w.Code == model.WarnSiteClosed }
 		if k := slices.IndexFunc(warnings, closesSite); k >= 0 && c.failedPoint != nil {
@@ -66,24 +72,35 @@ func (c *change) beginOrder(v View, w *Writes) state.Mutation {
 	}
 }
 
-// keepHostsForSkipped lets a member keep the hosts that the file takes from it, if a skipped app is to get them or a new
-// name for them.
+// keepHostsForSkipped lets a member keep the hosts that the file takes from it or turns into redirects, if a skipped app
+// is to get them or a new name for them.
 func (t *Target) keepHostsForSkipped(v View) {
-	elsewhere := t.hostsOfSkipped()
-	addsName := slices.ContainsFunc(elsewhere, func(key string) bool { return !hosts.RoutesOf(v, []string{key}).Serves(key) })
 	for _, m := range t.members {
 		a := presentApp(v, m)
 		if a == nil {
 			continue
 		}
 		for _, h := range hosts.InputsOf(v, a.ID) {
-			isLost := !*h.Pinned && !t.namesHost(h.Host) && !t.removesHost(h.Host)
 			isServed := !hosts.IsShielded(v, h.Host) && !hosts.IsWithheld(h)
-			if isLost && isServed && (addsName || slices.Contains(elsewhere, h.Host)) {
+			if *h.Pinned || !isServed || t.removesHost(h.Host) || !t.awaitsSkipped(v, h.Host) {
+				continue
+			}
+			k := indexOfHost(m.App.Hosts, h.Host)
+			if k >= 0 && *h.RedirectTo == "" && base.ValueOrZero(m.App.Hosts[k].RedirectTo) != "" {
+				m.App.Hosts = slices.Delete(m.App.Hosts, k, k+1)
+			}
+			if !t.namesHost(h.Host) {
 				m.App.Hosts, m.keptHost = append(m.App.Hosts, h), h.Host
 			}
 		}
 	}
+}
+
+// awaitsSkipped reports whether the file gives a skipped app a host, or a new one, which may be its new name.
+func (t *Target) awaitsSkipped(v View, host string) bool {
+	return slices.ContainsFunc(t.hostsOfSkipped(), func(key string) bool {
+		return key == host || !hosts.RoutesOf(v, []string{key}).Serves(key)
+	})
 }
 
 // hostsOfSkipped returns the hosts that the file gives to the skipped apps, as NAME[/PATH].
@@ -116,6 +133,7 @@ func (t *Target) prepareHosts(v View) error {
 		inputs = append(inputs, &m.App)
 	}
 	if t.rollbackOf == 0 {
+		t.continueMoves(v)
 		t.followRenamedApps(v)
 	}
 	t.keepHostsForSkipped(v)
@@ -132,11 +150,44 @@ func (t *Target) prepareHosts(v View) error {
 	return nil
 }
 
+// continueMoves repeats the moves of pinned hosts that an earlier update has asked for and not completed. A move between
+// two services that have run and that stay needs its flags again, because the file may be the previous one.
+func (t *Target) continueMoves(v View) {
+	for _, move := range hosts.UnfinishedMoves(v, t.Name) {
+		to, h := t.member(move.To), move.Input
+		if to == nil {
+			continue
+		}
+		if a := presentApp(v, to); a != nil && *h.Port == base.ValueOrZero(a.Member).WebPort {
+			h.Port = nil // the corrected file may have another
+		}
+		k := indexOfHost(to.App.Hosts, h.Host)
+		isDecided := t.namesHost(h.Host) || t.removesHost(h.Host)
+		switch {
+		case k >= 0:
+			completeHost(&to.App.Hosts[k], h)
+		case !isDecided && (move.IsToNew || t.lacks(move.From)):
+			to.App.Hosts = append(slices.Clip(to.App.Hosts), h)
+		default:
+			continue
+		}
+		t.movedHosts = append(t.movedHosts, h.Host)
+		from := t.member(move.From)
+		if from == nil || indexOfHost(from.App.Hosts, h.Host) >= 0 {
+			continue
+		}
+		if a := presentApp(v, from); a != nil && indexOfHost(hosts.InputsOf(v, a.ID), h.Host) >= 0 {
+			from.App.RemoveHosts = append(slices.Clip(from.App.RemoveHosts), h.Host)
+		}
+	}
+}
+
 // givesUp reports whether a member may take a host from an app outside of the request, because the file no longer gives
 // it to that app.
 func (t *Target) givesUp(a *model.App, h model.HostInput) bool {
 	isSkipped := slices.ContainsFunc(t.skipped, func(m *member) bool { return m.App.Name == a.Name })
-	return t.lacks(a.Name) || isSkipped && !*h.Pinned && !slices.Contains(t.hostsOfSkipped(), h.Host)
+	isLeft := !*h.Pinned || slices.Contains(t.movedHosts, h.Host)
+	return t.lacks(a.Name) || isSkipped && isLeft && !slices.Contains(t.hostsOfSkipped(), h.Host)
 }
 
 // takeHost lets the input that names the host of an app take it over, with its protections.

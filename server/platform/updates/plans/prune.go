@@ -48,10 +48,10 @@ func (c *change) pruneApps(v View, w *Writes) error {
 }
 
 // prunes reports whether the target removes an app that it lacks. The server's own rollback stops nothing. An app also
-// stays if the file gives one of its hosts to a skipped app, which cannot take the host in this request.
+// stays if the file gives one of its hosts, or a new name for it, to a skipped app, which cannot take the host in this
+// request.
 func (t *Target) prunes(v View, a *model.App) bool {
-	ofSkipped := t.hostsOfSkipped()
-	if slices.ContainsFunc(hosts.Of(v, a.ID), func(h *model.Host) bool { return slices.Contains(ofSkipped, h.Name+h.Path) }) {
+	if slices.ContainsFunc(hosts.Of(v, a.ID), func(h *model.Host) bool { return t.awaitsSkipped(v, h.Name+h.Path) }) {
 		return false
 	}
 	return t.Prune && (t.failedPoint == nil || a.CurrentRelease == 0)

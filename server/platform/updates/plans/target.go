@@ -26,6 +26,7 @@ type Target struct {
 	builds        []*model.Image  // those of Builds, under the names that they get
 	assumedImages []*model.Image  // of a plan
 	warnings      []model.Warning // that are found before the commit
+	movedHosts    []string        // see continueMoves
 	inheritance   string          // what it would get from a removed project, if that needs consent
 
 	commit    *model.GitCommit        // may be nil

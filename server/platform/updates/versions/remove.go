@@ -118,6 +118,9 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 		if err := remembered.RecordRestrictions(v, w, in.Name); err != nil {
 			return err
 		}
+		if err := hosts.ForgetSafeguards(v, w, in.Name); err != nil {
+			return err
+		}
 		plan.Warnings = append(plan.Warnings, remembered.ForgetAll()...)
 		warnOfKeptVariables(v, in.Name, plan)
 		applied.RemovedBaseline = nil // without its data, the site begins anew

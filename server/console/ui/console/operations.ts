@@ -2179,16 +2179,14 @@ export type AppListQueryVariables = Exact<{ [key: string]: never }>;
 
 export type AppListQuery = {
   apps?: {
-    edges: Array<{
-      node: {
-        id: string;
-        project: string;
-        name: string;
-        readyReplicas: number;
-        replicas: number;
-        targetRelease: number;
-        why: { state: string; severity: Severity; summary: string };
-      };
+    nodes: Array<{
+      id: string;
+      project: string;
+      name: string;
+      readyReplicas: number;
+      replicas: number;
+      targetRelease: number;
+      why: { state: string; severity: Severity; summary: string };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -2198,14 +2196,12 @@ export type NodeListQueryVariables = Exact<{ [key: string]: never }>;
 
 export type NodeListQuery = {
   nodes?: {
-    edges: Array<{
-      node: {
-        id: string;
-        addr: string;
-        allocated: { cpuPercent: number; memoryMb: number; instances: number };
-        free: { cpuPercent: number; memoryMb: number };
-        why: { state: string; severity: Severity; summary: string };
-      };
+    nodes: Array<{
+      id: string;
+      addr: string;
+      allocated: { cpuPercent: number; memoryMb: number; instances: number };
+      free: { cpuPercent: number; memoryMb: number };
+      why: { state: string; severity: Severity; summary: string };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -2215,15 +2211,13 @@ export type InstanceListQueryVariables = Exact<{ [key: string]: never }>;
 
 export type InstanceListQuery = {
   instances?: {
-    edges: Array<{
-      node: {
-        id: string;
-        name: string;
-        baseImage: string;
-        addr: string;
-        node?: { id: string } | null;
-        why: { state: string; severity: Severity; summary: string };
-      };
+    nodes: Array<{
+      id: string;
+      name: string;
+      baseImage: string;
+      addr: string;
+      node?: { id: string } | null;
+      why: { state: string; severity: Severity; summary: string };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -2233,15 +2227,13 @@ export type ServiceListQueryVariables = Exact<{ [key: string]: never }>;
 
 export type ServiceListQuery = {
   services?: {
-    edges: Array<{
-      node: {
-        id: string;
-        name: string;
-        instanceId: string;
-        restarts: number;
-        node?: { id: string } | null;
-        why: { state: string; severity: Severity; summary: string };
-      };
+    nodes: Array<{
+      id: string;
+      name: string;
+      instanceId: string;
+      restarts: number;
+      node?: { id: string } | null;
+      why: { state: string; severity: Severity; summary: string };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -2410,17 +2402,15 @@ export type VolumesQueryVariables = Exact<{
 
 export type VolumesQuery = {
   volumes?: {
-    edges: Array<{
-      node: {
-        name: string;
-        removing: boolean;
-        status: VolumeStatus;
-        owner: string;
-        apps: Array<string>;
-        size?: number | null;
-        node?: { id: string } | null;
-        instances: Array<{ id: string; name: string; rootVolume: string }>;
-      };
+    nodes: Array<{
+      name: string;
+      removing: boolean;
+      status: VolumeStatus;
+      owner: string;
+      apps: Array<string>;
+      size?: number | null;
+      node?: { id: string } | null;
+      instances: Array<{ id: string; name: string; rootVolume: string }>;
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -2432,22 +2422,20 @@ export type VolumeRecordsQueryVariables = Exact<{
 
 export type VolumeRecordsQuery = {
   volumeRecords?: {
-    edges: Array<{
-      node: {
-        name: string;
-        app: string;
-        every: string;
-        failure: string;
-        backups: Array<{ id: string; at: string; size: number; foreign: boolean; former: boolean }>;
-        verification?: {
-          restorable: boolean;
-          checked: boolean;
-          dataAt?: string | null;
-          at: string;
-          took: string;
-          reason: string;
-        } | null;
-      };
+    nodes: Array<{
+      name: string;
+      app: string;
+      every: string;
+      failure: string;
+      backups: Array<{ id: string; at: string; size: number; foreign: boolean; former: boolean }>;
+      verification?: {
+        restorable: boolean;
+        checked: boolean;
+        dataAt?: string | null;
+        at: string;
+        took: string;
+        reason: string;
+      } | null;
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -2459,16 +2447,14 @@ export type VolumeJobsQueryVariables = Exact<{
 
 export type VolumeJobsQuery = {
   volumeJobs?: {
-    edges: Array<{
-      node: {
-        id: string;
-        kind: VolumeJobKind;
-        status: VolumeJobStatus;
-        statusReason: string;
-        node: string;
-        createdAt: string;
-        volumes: Array<{ name: string }>;
-      };
+    nodes: Array<{
+      id: string;
+      kind: VolumeJobKind;
+      status: VolumeJobStatus;
+      statusReason: string;
+      node: string;
+      createdAt: string;
+      volumes: Array<{ name: string }>;
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -2482,7 +2468,7 @@ export type TimelineQueryVariables = Exact<{
 
 export type TimelineQuery = {
   timeline?: {
-    edges: Array<{
+    nodes: Array<{
       cursor: string;
       node: {
         at: string;
@@ -2509,7 +2495,7 @@ export type TimelineQuery = {
 
 export type OldestChangeQueryVariables = Exact<{ [key: string]: never }>;
 
-export type OldestChangeQuery = { changes?: { edges: Array<{ node: { at: string } }> } | null };
+export type OldestChangeQuery = { changes?: { nodes: Array<{ at: string }> } | null };
 
 export type DifferencesQueryVariables = Exact<{
   from: Scalars['Time']['input'];
@@ -2518,7 +2504,7 @@ export type DifferencesQueryVariables = Exact<{
 
 export type DifferencesQuery = {
   difference?: {
-    edges: Array<{
+    nodes: Array<{
       cursor: string;
       node: {
         kind: DifferenceKind;
@@ -2559,19 +2545,17 @@ export type KeysQueryVariables = Exact<{
 
 export type KeysQuery = {
   accessKeys?: {
-    edges: Array<{
-      node: {
-        id: string;
-        name: string;
-        role: Role;
-        status: KeyStatus;
-        parent: string;
-        createdBy: string;
-        createdAt: string;
-        expiresAt?: string | null;
-        lastUsedAt?: string | null;
-        scope: { nodes: Array<string>; project: string; grants: Array<string> };
-      };
+    nodes: Array<{
+      id: string;
+      name: string;
+      role: Role;
+      status: KeyStatus;
+      parent: string;
+      createdBy: string;
+      createdAt: string;
+      expiresAt?: string | null;
+      lastUsedAt?: string | null;
+      scope: { nodes: Array<string>; project: string; grants: Array<string> };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -2718,7 +2702,7 @@ export type LaunchImagesQueryVariables = Exact<{
 
 export type LaunchImagesQuery = {
   images?: {
-    edges: Array<{ node: { name: string; boot: boolean; oci?: { __typename: 'OCIImage' } | null } }>;
+    nodes: Array<{ name: string; boot: boolean; oci?: { __typename: 'OCIImage' } | null }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
 };
@@ -2910,7 +2894,6 @@ export type ServerListQuery = {
     address: string;
     role: ServerRole;
     status: ServerStatus;
-    votes: boolean;
     version: string;
     problems: Array<string>;
     upgradeNext: boolean;
@@ -2931,14 +2914,12 @@ export type HomeAppsQueryVariables = Exact<{
 
 export type HomeAppsQuery = {
   apps?: {
-    edges: Array<{
-      node: {
-        id: string;
-        domainName: string;
-        hosts: Array<{ url: string; redirectTo: string }>;
-        requests: { count: number; serverErrors: number };
-        requestHistory: { points: Array<{ at: string; count: number; serverErrors: number }> };
-      };
+    nodes: Array<{
+      id: string;
+      domainName: string;
+      hosts: Array<{ url: string; redirectTo: string }>;
+      requests: { count: number; serverErrors: number };
+      requestHistory: { points: Array<{ at: string; count: number; serverErrors: number }> };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -2966,19 +2947,17 @@ export type HomeDeploymentsQueryVariables = Exact<{
 export type HomeDeploymentsQuery = {
   timeline?: {
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
-    edges: Array<{
-      node: {
-        change?: {
-          revision: number;
-          at: string;
-          objectId: string;
-          previousStatus: string;
-          status: string;
-          deleted: boolean;
-          actor: string;
-          release?: { appId: string; number: number; restartOf: number; actor: string } | null;
-        } | null;
-      };
+    nodes: Array<{
+      change?: {
+        revision: number;
+        at: string;
+        objectId: string;
+        previousStatus: string;
+        status: string;
+        deleted: boolean;
+        actor: string;
+        release?: { appId: string; number: number; restartOf: number; actor: string } | null;
+      } | null;
     }>;
   } | null;
 };
@@ -3139,8 +3118,6 @@ export type ParseVariablesQuery = {
   parseVariables?: { env?: Record<string, string> | null; notes: Array<string> } | null;
 };
 
-export type SettingChangeFragment = { field: string; from: string; to: string };
-
 export type AppReleaseChangesQueryVariables = Exact<{
   id: Scalars['ID']['input'];
   from: Scalars['Int']['input'];
@@ -3210,14 +3187,6 @@ export type AppImageQueryVariables = Exact<{
 
 export type AppImageQuery = { image?: { name: string; oci?: { reference: string } | null } | null };
 
-export type AppImagePullMutationVariables = Exact<{
-  input: PullImageInput;
-}>;
-
-export type AppImagePullMutation = {
-  pullImage?: { pull?: { id: string; bytes: number; problem: string; image?: { name: string } | null } | null } | null;
-};
-
 export type AppLogSubscriptionVariables = Exact<{
   id: Scalars['ID']['input'];
   filter?: InputMaybe<LogFilterInput>;
@@ -3261,11 +3230,11 @@ export type CancelOperationMutation = { cancelOperation?: { revision: number } |
 export type SearchNamesQueryVariables = Exact<{ [key: string]: never }>;
 
 export type SearchNamesQuery = {
-  hosts?: { edges: Array<{ node: { name: string } }> } | null;
-  volumes?: { edges: Array<{ node: { name: string } }> } | null;
-  images?: { edges: Array<{ node: { name: string } }> } | null;
-  jobs?: { edges: Array<{ node: { name: string } }> } | null;
-  secrets?: { edges: Array<{ node: { name: string } }> } | null;
+  hosts?: { nodes: Array<{ name: string }> } | null;
+  volumes?: { nodes: Array<{ name: string }> } | null;
+  images?: { nodes: Array<{ name: string }> } | null;
+  jobs?: { nodes: Array<{ name: string }> } | null;
+  secrets?: { nodes: Array<{ name: string }> } | null;
 };
 
 export type ProjectSummaryFragment = {
@@ -3300,39 +3269,37 @@ export type ProjectListQueryVariables = Exact<{
 
 export type ProjectListQuery = {
   projects?: {
-    edges: Array<{
-      node: {
+    nodes: Array<{
+      name: string;
+      state: string;
+      stateReason: string;
+      severity: Severity;
+      copy?: {
+        name: string;
+        copyOf: string;
+        version: number;
+        dataAt?: string | null;
+        expiresAt: string;
+        purpose: CopyPurpose;
+        owner: string;
+        status: CopyStatus;
+        severity: Severity;
+        statusReason: string;
+      } | null;
+      applied?: {
+        status: ProjectStatus;
+        version: number;
+        verdict?: { result: VersionResult; reason: string } | null;
+      } | null;
+      versions: Array<{ createdAt: string }>;
+      apps: Array<{
+        id: string;
         name: string;
         state: string;
-        stateReason: string;
         severity: Severity;
-        copy?: {
-          name: string;
-          copyOf: string;
-          version: number;
-          dataAt?: string | null;
-          expiresAt: string;
-          purpose: CopyPurpose;
-          owner: string;
-          status: CopyStatus;
-          severity: Severity;
-          statusReason: string;
-        } | null;
-        applied?: {
-          status: ProjectStatus;
-          version: number;
-          verdict?: { result: VersionResult; reason: string } | null;
-        } | null;
-        versions: Array<{ createdAt: string }>;
-        apps: Array<{
-          id: string;
-          name: string;
-          state: string;
-          severity: Severity;
-          replicas: number;
-          readyReplicas: number;
-        }>;
-      };
+        replicas: number;
+        readyReplicas: number;
+      }>;
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -3446,15 +3413,13 @@ export type ProjectVolumesQueryVariables = Exact<{
 
 export type ProjectVolumesQuery = {
   volumes?: {
-    edges: Array<{
-      node: {
-        name: string;
-        status: VolumeStatus;
-        apps: Array<string>;
-        size?: number | null;
-        node?: { id: string } | null;
-        lastBackup?: { at: string } | null;
-      };
+    nodes: Array<{
+      name: string;
+      status: VolumeStatus;
+      apps: Array<string>;
+      size?: number | null;
+      node?: { id: string } | null;
+      lastBackup?: { at: string } | null;
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -3607,17 +3572,6 @@ export type PlanProjectRemovalQuery = {
   } | null;
 };
 
-export type PullComposeImageMutationVariables = Exact<{
-  reference: Scalars['String']['input'];
-  id?: InputMaybe<Scalars['String']['input']>;
-}>;
-
-export type PullComposeImageMutation = {
-  pullImage?: {
-    pull?: { id: string; bytes: number; total: number; problem: string; image?: { name: string } | null } | null;
-  } | null;
-};
-
 export type ApplyComposeMutationVariables = Exact<{
   input: ApplyComposeInput;
 }>;
@@ -3722,7 +3676,7 @@ export type CopyNamesQueryVariables = Exact<{
 
 export type CopyNamesQuery = {
   projects?: {
-    edges: Array<{ node: { name: string; copy?: { copyOf: string } | null } }>;
+    nodes: Array<{ name: string; copy?: { copyOf: string } | null }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
 };
@@ -3883,16 +3837,14 @@ export type ImageListQueryVariables = Exact<{
 
 export type ImageListQuery = {
   images?: {
-    edges: Array<{
-      node: {
-        name: string;
-        digest: string;
-        size: number;
-        source: string;
-        importedAt: string;
-        oci?: { reference: string } | null;
-        usedByJobs: { edges: Array<{ node: { name: string; project: string } }> };
-      };
+    nodes: Array<{
+      name: string;
+      digest: string;
+      size: number;
+      source: string;
+      importedAt: string;
+      oci?: { reference: string } | null;
+      usedByJobs: { nodes: Array<{ name: string; project: string }> };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -4037,37 +3989,35 @@ export type HostListQueryVariables = Exact<{
 
 export type HostListQuery = {
   hosts?: {
-    edges: Array<{
-      node: {
-        appId: string;
-        appName: string;
-        instanceId?: string | null;
-        withheld: Array<string>;
-        waived: Array<string>;
-        url: string;
-        state: string;
-        stateReason: string;
-        severity: Severity;
-        name: string;
-        path: string;
-        port: number;
-        protocol: HostProtocol;
-        stripPath: boolean;
-        redirectTo: string;
-        allowHttp: boolean;
-        users: Array<string>;
-        allowFrom: Array<string>;
-        headers: Array<string>;
-        redirects: Array<string>;
-        rateLimit: string;
-        rateBurst: number;
-        sticky: boolean;
-        noCompression: boolean;
-        requestGrace: string;
-        forwardAuth: string;
-        authHeaders: Array<string>;
-        certificate?: { name: string; notAfter?: string | null } | null;
-      };
+    nodes: Array<{
+      appId: string;
+      appName: string;
+      instanceId?: string | null;
+      withheld: Array<string>;
+      waived: Array<string>;
+      url: string;
+      state: string;
+      stateReason: string;
+      severity: Severity;
+      name: string;
+      path: string;
+      port: number;
+      protocol: HostProtocol;
+      stripPath: boolean;
+      redirectTo: string;
+      allowHttp: boolean;
+      users: Array<string>;
+      allowFrom: Array<string>;
+      headers: Array<string>;
+      redirects: Array<string>;
+      rateLimit: string;
+      rateBurst: number;
+      sticky: boolean;
+      noCompression: boolean;
+      requestGrace: string;
+      forwardAuth: string;
+      authHeaders: Array<string>;
+      certificate?: { name: string; notAfter?: string | null } | null;
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -4103,20 +4053,17 @@ export type CertificateListQueryVariables = Exact<{
 
 export type CertificateListQuery = {
   hostCertificates?: {
-    edges: Array<{
-      node: {
-        name: string;
-        names: Array<string>;
-        source: CertificateSource;
-        issuer: string;
-        serial: string;
-        notAfter?: string | null;
-        renewAt?: string | null;
-        problem: string;
-        retryAt?: string | null;
-        state: string;
-        severity: Severity;
-      };
+    nodes: Array<{
+      name: string;
+      names: Array<string>;
+      source: CertificateSource;
+      issuer: string;
+      notAfter?: string | null;
+      renewAt?: string | null;
+      problem: string;
+      retryAt?: string | null;
+      state: string;
+      severity: Severity;
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -4146,16 +4093,14 @@ export type SecretListQueryVariables = Exact<{
 
 export type SecretListQuery = {
   secrets?: {
-    edges: Array<{
-      node: {
-        project: string;
-        name: string;
-        version: number;
-        updatedAt: string;
-        updatedBy: string;
-        users: Array<string>;
-        outdated: Array<string>;
-      };
+    nodes: Array<{
+      project: string;
+      name: string;
+      version: number;
+      updatedAt: string;
+      updatedBy: string;
+      users: Array<string>;
+      outdated: Array<string>;
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -4191,29 +4136,27 @@ export type JobListQueryVariables = Exact<{
 
 export type JobListQuery = {
   jobs?: {
-    edges: Array<{
-      node: {
-        name: string;
-        project: string;
-        app: string;
-        image: string;
-        command: Array<string>;
-        schedule: string;
-        timeZone: string;
-        nextAt?: string | null;
-        overlap: boolean;
-        lastRun?: {
-          number: number;
-          status: JobRunStatus;
-          statusReason: string;
-          actor: string;
-          dueAt: string;
-          attempts: number;
-          startedAt?: string | null;
-          endedAt?: string | null;
-          nodeId: string;
-        } | null;
-      };
+    nodes: Array<{
+      name: string;
+      project: string;
+      app: string;
+      image: string;
+      command: Array<string>;
+      schedule: string;
+      timeZone: string;
+      nextAt?: string | null;
+      overlap: boolean;
+      lastRun?: {
+        number: number;
+        status: JobRunStatus;
+        statusReason: string;
+        actor: string;
+        dueAt: string;
+        attempts: number;
+        startedAt?: string | null;
+        endedAt?: string | null;
+        nodeId: string;
+      } | null;
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
   } | null;
@@ -4374,12 +4317,6 @@ export type DataJobQueryVariables = Exact<{
 
 export type DataJobQuery = { volumeJob?: { status: VolumeJobStatus; statusReason: string } | null };
 
-export type DataSetTargetMutationVariables = Exact<{
-  input: SetVolumeBackupTargetInput;
-}>;
-
-export type DataSetTargetMutation = { setVolumeBackupTarget?: { target?: { hasKey: boolean } | null } | null };
-
 export type DataSetKeyMutationVariables = Exact<{
   key?: InputMaybe<Scalars['String']['input']>;
 }>;
@@ -4500,7 +4437,7 @@ export type HistoryFragment = {
   unobserved: string;
   unregistered: string;
   outageCount: number;
-  outages: Array<{ beganAt: string; endedAt?: string | null; duration: string; reason: string }>;
+  outages: Array<{ reason: string; beganAt: string; endedAt?: string | null; duration: string }>;
   days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
 };
 
@@ -4611,7 +4548,7 @@ export type GroupPageQuery = {
         unobserved: string;
         unregistered: string;
         outageCount: number;
-        outages: Array<{ beganAt: string; endedAt?: string | null; duration: string; reason: string }>;
+        outages: Array<{ reason: string; beganAt: string; endedAt?: string | null; duration: string }>;
         days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
       } | null;
       counts: {
@@ -4636,10 +4573,7 @@ export type GroupMembersQueryVariables = Exact<{
 export type GroupMembersQuery = {
   serviceGroups?: {
     nodes: Array<{
-      services: {
-        edges: Array<{ node: { id: string } }>;
-        pageInfo: { hasNextPage: boolean; endCursor?: string | null };
-      };
+      services: { nodes: Array<{ id: string }>; pageInfo: { hasNextPage: boolean; endCursor?: string | null } };
     }>;
   } | null;
 };
@@ -4650,16 +4584,12 @@ export type ServicePageQueryVariables = Exact<{
 
 export type ServicePageQuery = {
   service?: {
-    id: string;
     name: string;
     status: ServiceStatus;
     desired: DesiredStatus;
     instanceId: string;
     announced: boolean;
-    address: string;
-    ownsInstance: boolean;
     command: Array<string>;
-    port: number;
     restarts: number;
     envNames: Array<string>;
     createdAt: string;
@@ -4671,6 +4601,9 @@ export type ServicePageQuery = {
     hasDefaultEntries: boolean;
     noEntryBecause: string;
     registrationProblems: Array<string>;
+    id: string;
+    address: string;
+    port: number;
     ports: Array<{
       port: number;
       target: number;
@@ -4683,12 +4616,7 @@ export type ServicePageQuery = {
     replica?: { number: number } | null;
     maintenance?: { reason: string; until?: string | null } | null;
     checks: Array<{
-      name: string;
-      kind: CheckKind;
       command: Array<string>;
-      port: number;
-      path: string;
-      tls: boolean;
       skipVerify: boolean;
       status: number;
       body: string;
@@ -4700,7 +4628,6 @@ export type ServicePageQuery = {
       failAfter: number;
       passAfter: number;
       startPeriod: string;
-      host: string;
       grpcService: string;
       certDays: number;
       statuses: Array<string>;
@@ -4710,18 +4637,24 @@ export type ServicePageQuery = {
       minBytes: number;
       query: string;
       record: string;
+      name: string;
+      kind: CheckKind;
+      port: number;
+      path: string;
+      tls: boolean;
+      host: string;
       headers: Array<{ name: string; value: string; secret: string }>;
     }>;
     checkResults: Array<{
+      since?: string | null;
+      output: string;
       name: string;
       status: CheckStatus;
-      since?: string | null;
       at?: string | null;
-      output: string;
+      reportedAt?: string | null;
       duration?: string | null;
       certificateExpiresAt?: string | null;
       warning: string;
-      reportedAt?: string | null;
     }>;
     warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
     registerWhenStable: Array<{
@@ -4764,7 +4697,7 @@ export type ServicePageQuery = {
         unobserved: string;
         unregistered: string;
         outageCount: number;
-        outages: Array<{ beganAt: string; endedAt?: string | null; duration: string; reason: string }>;
+        outages: Array<{ reason: string; beganAt: string; endedAt?: string | null; duration: string }>;
         days: Array<{ date: string; severity: Severity; percent?: number | null; down: string; unobserved: string }>;
       } | null;
       counts: {
@@ -4866,6 +4799,12 @@ export type SetMaintenanceMutationVariables = Exact<{
 
 export type SetMaintenanceMutation = { setMaintenance?: { services?: Array<{ id: string }> | null } | null };
 
+export type PagingFragment = { hasNextPage: boolean; endCursor?: string | null };
+
+export type AdviceFragment = { code: string; message: string; avoid: string; acknowledge: string };
+
+export type SettingChangeFragment = { field: string; from: string; to: string };
+
 export const BackupReport: Operation<BackupReportQuery, BackupReportQueryVariables> = {
   text: 'query BackupReport {\n  backupStatus {\n    place\n    activity\n    failure\n    filesSize\n    room\n    warnings\n    server {\n      at\n      size\n    }\n    volumes {\n      name\n      scheduled\n      at\n      size\n      paused\n      failure\n    }\n  }\n}',
   past: null,
@@ -4892,23 +4831,23 @@ export const ClusterProblems: Operation<ClusterProblemsQuery, ClusterProblemsQue
   role: 'VIEWER',
 };
 export const AppList: Operation<AppListQuery, AppListQueryVariables> = {
-  text: 'query AppList {\n  apps(first: 100) {\n    edges {\n      node {\n        id\n        project\n        name\n        readyReplicas\n        replicas\n        targetRelease\n        why {\n          state\n          severity\n          summary\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query AppList($at: Time!) {\n  stateAt(time: $at) {\n    apps(first: 100) {\n      edges {\n        node {\n          id\n          project\n          name\n          readyReplicas\n          replicas\n          targetRelease\n          why {\n            state\n            severity\n            summary\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query AppList {\n  apps(first: 100) {\n    nodes {\n      id\n      project\n      name\n      readyReplicas\n      replicas\n      targetRelease\n      why {\n        state\n        severity\n        summary\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query AppList($at: Time!) {\n  stateAt(time: $at) {\n    apps(first: 100) {\n      nodes {\n        id\n        project\n        name\n        readyReplicas\n        replicas\n        targetRelease\n        why {\n          state\n          severity\n          summary\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const NodeList: Operation<NodeListQuery, NodeListQueryVariables> = {
-  text: 'query NodeList {\n  nodes(first: 100) {\n    edges {\n      node {\n        id\n        addr\n        allocated {\n          cpuPercent\n          memoryMb\n          instances\n        }\n        free {\n          cpuPercent\n          memoryMb\n        }\n        why {\n          state\n          severity\n          summary\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query NodeList($at: Time!) {\n  stateAt(time: $at) {\n    nodes(first: 100) {\n      edges {\n        node {\n          id\n          addr\n          allocated {\n            cpuPercent\n            memoryMb\n            instances\n          }\n          free {\n            cpuPercent\n            memoryMb\n          }\n          why {\n            state\n            severity\n            summary\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query NodeList {\n  nodes(first: 100) {\n    nodes {\n      id\n      addr\n      allocated {\n        cpuPercent\n        memoryMb\n        instances\n      }\n      free {\n        cpuPercent\n        memoryMb\n      }\n      why {\n        state\n        severity\n        summary\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query NodeList($at: Time!) {\n  stateAt(time: $at) {\n    nodes(first: 100) {\n      nodes {\n        id\n        addr\n        allocated {\n          cpuPercent\n          memoryMb\n          instances\n        }\n        free {\n          cpuPercent\n          memoryMb\n        }\n        why {\n          state\n          severity\n          summary\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const InstanceList: Operation<InstanceListQuery, InstanceListQueryVariables> = {
-  text: 'query InstanceList {\n  instances(first: 100) {\n    edges {\n      node {\n        id\n        name\n        baseImage\n        addr\n        node {\n          id\n        }\n        why {\n          state\n          severity\n          summary\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query InstanceList($at: Time!) {\n  stateAt(time: $at) {\n    instances(first: 100) {\n      edges {\n        node {\n          id\n          name\n          baseImage\n          addr\n          node {\n            id\n          }\n          why {\n            state\n            severity\n            summary\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query InstanceList {\n  instances(first: 100) {\n    nodes {\n      id\n      name\n      baseImage\n      addr\n      node {\n        id\n      }\n      why {\n        state\n        severity\n        summary\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query InstanceList($at: Time!) {\n  stateAt(time: $at) {\n    instances(first: 100) {\n      nodes {\n        id\n        name\n        baseImage\n        addr\n        node {\n          id\n        }\n        why {\n          state\n          severity\n          summary\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const ServiceList: Operation<ServiceListQuery, ServiceListQueryVariables> = {
-  text: 'query ServiceList {\n  services(first: 100) {\n    edges {\n      node {\n        id\n        name\n        instanceId\n        restarts\n        node {\n          id\n        }\n        why {\n          state\n          severity\n          summary\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query ServiceList($at: Time!) {\n  stateAt(time: $at) {\n    services(first: 100) {\n      edges {\n        node {\n          id\n          name\n          instanceId\n          restarts\n          node {\n            id\n          }\n          why {\n            state\n            severity\n            summary\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query ServiceList {\n  services(first: 100) {\n    nodes {\n      id\n      name\n      instanceId\n      restarts\n      node {\n        id\n      }\n      why {\n        state\n        severity\n        summary\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query ServiceList($at: Time!) {\n  stateAt(time: $at) {\n    services(first: 100) {\n      nodes {\n        id\n        name\n        instanceId\n        restarts\n        node {\n          id\n        }\n        why {\n          state\n          severity\n          summary\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const NodePage: Operation<NodePageQuery, NodePageQueryVariables> = {
@@ -4917,7 +4856,7 @@ export const NodePage: Operation<NodePageQuery, NodePageQueryVariables> = {
   role: 'VIEWER',
 };
 export const MoveInstance: Operation<MoveInstanceMutation, MoveInstanceMutationVariables> = {
-  text: 'mutation MoveInstance($input: MoveInstanceInput!) {\n  moveInstance(input: $input) {\n    move {\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}',
+  text: 'mutation MoveInstance($input: MoveInstanceInput!) {\n  moveInstance(input: $input) {\n    move {\n      warnings {\n        ...Advice\n      }\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -4927,7 +4866,7 @@ export const BackUpInstance: Operation<BackUpInstanceMutation, BackUpInstanceMut
   role: 'OPERATOR',
 };
 export const RestoreInstance: Operation<RestoreInstanceMutation, RestoreInstanceMutationVariables> = {
-  text: 'mutation RestoreInstance($input: RestoreInstanceInput!) {\n  restoreInstance(input: $input) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  text: 'mutation RestoreInstance($input: RestoreInstanceInput!) {\n  restoreInstance(input: $input) {\n    warnings {\n      ...Advice\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -4937,42 +4876,42 @@ export const CloneInstance: Operation<CloneInstanceMutation, CloneInstanceMutati
   role: 'OPERATOR',
 };
 export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    settingsVersion\n    userNamespace\n    capabilities\n    rescue\n    nesting\n    hosts {\n      url\n    }\n    sshKeys\n    rootVolume\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      settingsVersion\n      userNamespace\n      capabilities\n      rescue\n      nesting\n      hosts {\n        url\n      }\n      sshKeys\n      rootVolume\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    settingsVersion\n    userNamespace\n    capabilities\n    rescue\n    nesting\n    hosts {\n      url\n    }\n    sshKeys\n    rootVolume\n    warnings {\n      ...Advice\n    }\n    move {\n      to\n      status\n      statusReason\n    }\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      settingsVersion\n      userNamespace\n      capabilities\n      rescue\n      nesting\n      hosts {\n        url\n      }\n      sshKeys\n      rootVolume\n      warnings {\n        ...Advice\n      }\n      move {\n        to\n        status\n        statusReason\n      }\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   role: 'VIEWER',
 };
 export const Volumes: Operation<VolumesQuery, VolumesQueryVariables> = {
-  text: 'query Volumes($after: String) {\n  volumes(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        removing\n        status\n        owner\n        apps\n        size\n        node {\n          id\n        }\n        instances {\n          id\n          name\n          rootVolume\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query Volumes($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumes(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          removing\n          status\n          owner\n          apps\n          size\n          node {\n            id\n          }\n          instances {\n            id\n            name\n            rootVolume\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query Volumes($after: String) {\n  volumes(first: 100, after: $after) {\n    nodes {\n      name\n      removing\n      status\n      owner\n      apps\n      size\n      node {\n        id\n      }\n      instances {\n        id\n        name\n        rootVolume\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query Volumes($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumes(first: 100, after: $after) {\n      nodes {\n        name\n        removing\n        status\n        owner\n        apps\n        size\n        node {\n          id\n        }\n        instances {\n          id\n          name\n          rootVolume\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const VolumeRecords: Operation<VolumeRecordsQuery, VolumeRecordsQueryVariables> = {
-  text: 'query VolumeRecords($after: String) {\n  volumeRecords(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        app\n        every\n        failure\n        backups {\n          id\n          at\n          size\n          foreign\n          former\n        }\n        verification {\n          restorable\n          checked\n          dataAt\n          at\n          took\n          reason\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query VolumeRecords($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumeRecords(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          app\n          every\n          failure\n          backups {\n            id\n            at\n            size\n            foreign\n            former\n          }\n          verification {\n            restorable\n            checked\n            dataAt\n            at\n            took\n            reason\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query VolumeRecords($after: String) {\n  volumeRecords(first: 100, after: $after) {\n    nodes {\n      name\n      app\n      every\n      failure\n      backups {\n        id\n        at\n        size\n        foreign\n        former\n      }\n      verification {\n        restorable\n        checked\n        dataAt\n        at\n        took\n        reason\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query VolumeRecords($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumeRecords(first: 100, after: $after) {\n      nodes {\n        name\n        app\n        every\n        failure\n        backups {\n          id\n          at\n          size\n          foreign\n          former\n        }\n        verification {\n          restorable\n          checked\n          dataAt\n          at\n          took\n          reason\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const VolumeJobs: Operation<VolumeJobsQuery, VolumeJobsQueryVariables> = {
-  text: 'query VolumeJobs($after: String) {\n  volumeJobs(first: 20, after: $after) {\n    edges {\n      node {\n        id\n        kind\n        status\n        statusReason\n        node\n        createdAt\n        volumes {\n          name\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query VolumeJobs($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumeJobs(first: 20, after: $after) {\n      edges {\n        node {\n          id\n          kind\n          status\n          statusReason\n          node\n          createdAt\n          volumes {\n            name\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query VolumeJobs($after: String) {\n  volumeJobs(first: 20, after: $after) {\n    nodes {\n      id\n      kind\n      status\n      statusReason\n      node\n      createdAt\n      volumes {\n        name\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query VolumeJobs($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumeJobs(first: 20, after: $after) {\n      nodes {\n        id\n        kind\n        status\n        statusReason\n        node\n        createdAt\n        volumes {\n          name\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const Timeline: Operation<TimelineQuery, TimelineQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nquery Timeline($filter: TimelineFilter, $first: Int!, $after: String) {\n  timeline(filter: $filter, first: $first, after: $after) {\n    edges {\n      cursor\n      node {\n        at\n        change {\n          ...Entry\n          service {\n            reportedHealth\n          }\n          problem {\n            because\n          }\n        }\n        audit {\n          name\n          action\n          target\n          outcome\n          reason\n          count\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nquery Timeline($filter: TimelineFilter, $first: Int!, $after: String) {\n  timeline(filter: $filter, first: $first, after: $after) {\n    nodes: edges {\n      cursor\n      node {\n        at\n        change {\n          ...Entry\n          service {\n            reportedHealth\n          }\n          problem {\n            because\n          }\n        }\n        audit {\n          name\n          action\n          target\n          outcome\n          reason\n          count\n        }\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   past: null,
   role: 'VIEWER',
 };
 export const OldestChange: Operation<OldestChangeQuery, OldestChangeQueryVariables> = {
-  text: 'query OldestChange {\n  changes(first: 1) {\n    edges {\n      node {\n        at\n      }\n    }\n  }\n}',
+  text: 'query OldestChange {\n  changes(first: 1) {\n    nodes {\n      at\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const Differences: Operation<DifferencesQuery, DifferencesQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nquery Differences($from: Time!, $after: String) {\n  difference(from: {time: $from}, first: 50, after: $after) {\n    edges {\n      cursor\n      node {\n        kind\n        before {\n          ...Entry\n        }\n        after {\n          ...Entry\n        }\n        fields {\n          field\n          from\n          to\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nquery Differences($from: Time!, $after: String) {\n  difference(from: {time: $from}, first: 50, after: $after) {\n    nodes: edges {\n      cursor\n      node {\n        kind\n        before {\n          ...Entry\n        }\n        after {\n          ...Entry\n        }\n        fields {\n          ...SettingChange\n        }\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'VIEWER',
 };
 export const Keys: Operation<KeysQuery, KeysQueryVariables> = {
-  text: 'query Keys($after: String) {\n  accessKeys(first: 100, after: $after) {\n    edges {\n      node {\n        id\n        name\n        role\n        status\n        parent\n        createdBy\n        createdAt\n        expiresAt\n        lastUsedAt\n        scope {\n          nodes\n          project\n          grants\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'query Keys($after: String) {\n  accessKeys(first: 100, after: $after) {\n    nodes {\n      id\n      name\n      role\n      status\n      parent\n      createdBy\n      createdAt\n      expiresAt\n      lastUsedAt\n      scope {\n        nodes\n        project\n        grants\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   past: null,
   role: 'ADMIN',
 };
@@ -5032,17 +4971,17 @@ export const RecoverNode: Operation<RecoverNodeMutation, RecoverNodeMutationVari
   role: 'OPERATOR',
 };
 export const ScaleApp: Operation<ScaleAppMutation, ScaleAppMutationVariables> = {
-  text: 'mutation ScaleApp($id: ID!, $replicas: Int!) {\n  scaleApp(input: {id: $id, replicas: $replicas}) {\n    warnings {\n      risk\n      code\n      message\n      avoid\n      acknowledge\n    }\n    revision\n  }\n}',
+  text: 'mutation ScaleApp($id: ID!, $replicas: Int!) {\n  scaleApp(input: {id: $id, replicas: $replicas}) {\n    warnings {\n      risk\n      ...Advice\n    }\n    revision\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const RollbackApp: Operation<RollbackAppMutation, RollbackAppMutationVariables> = {
-  text: 'mutation RollbackApp($id: ID!, $release: Int!) {\n  rollbackApp(input: {id: $id, release: $release}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    revision\n  }\n}',
+  text: 'mutation RollbackApp($id: ID!, $release: Int!) {\n  rollbackApp(input: {id: $id, release: $release}) {\n    warnings {\n      ...Advice\n    }\n    revision\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const LaunchImages: Operation<LaunchImagesQuery, LaunchImagesQueryVariables> = {
-  text: 'query LaunchImages($after: String) {\n  images(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        boot\n        oci {\n          __typename\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'query LaunchImages($after: String) {\n  images(first: 100, after: $after) {\n    nodes {\n      name\n      boot\n      oci {\n        __typename\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5187,7 +5126,7 @@ export const CancelVolumeJob: Operation<CancelVolumeJobMutation, CancelVolumeJob
   role: 'OPERATOR',
 };
 export const ServerList: Operation<ServerListQuery, ServerListQueryVariables> = {
-  text: 'query ServerList {\n  servers {\n    name\n    address\n    role\n    status\n    votes\n    version\n    problems\n    upgradeNext\n  }\n}',
+  text: 'query ServerList {\n  servers {\n    name\n    address\n    role\n    status\n    version\n    problems\n    upgradeNext\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5197,8 +5136,8 @@ export const RemoveServer: Operation<RemoveServerMutation, RemoveServerMutationV
   role: 'ADMIN',
 };
 export const HomeApps: Operation<HomeAppsQuery, HomeAppsQueryVariables> = {
-  text: 'query HomeApps($span: Duration!, $project: String, $after: String) {\n  apps(filter: {project: $project}, first: 50, after: $after) {\n    edges {\n      node {\n        id\n        domainName\n        hosts {\n          url\n          redirectTo\n        }\n        requests {\n          count\n          serverErrors\n        }\n        requestHistory(span: $span) {\n          points {\n            at\n            count\n            serverErrors\n          }\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query HomeApps($at: Time!, $span: Duration!, $project: String, $after: String) {\n  stateAt(time: $at) {\n    apps(filter: {project: $project}, first: 50, after: $after) {\n      edges {\n        node {\n          id\n          domainName\n          hosts {\n            url\n            redirectTo\n          }\n          requests {\n            count\n            serverErrors\n          }\n          requestHistory(span: $span) {\n            points {\n              at\n              count\n              serverErrors\n            }\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query HomeApps($span: Duration!, $project: String, $after: String) {\n  apps(filter: {project: $project}, first: 50, after: $after) {\n    nodes {\n      id\n      domainName\n      hosts {\n        url\n        redirectTo\n      }\n      requests {\n        count\n        serverErrors\n      }\n      requestHistory(span: $span) {\n        points {\n          at\n          count\n          serverErrors\n        }\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query HomeApps($at: Time!, $span: Duration!, $project: String, $after: String) {\n  stateAt(time: $at) {\n    apps(filter: {project: $project}, first: 50, after: $after) {\n      nodes {\n        id\n        domainName\n        hosts {\n          url\n          redirectTo\n        }\n        requests {\n          count\n          serverErrors\n        }\n        requestHistory(span: $span) {\n          points {\n            at\n            count\n            serverErrors\n          }\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const HomeNode: Operation<HomeNodeQuery, HomeNodeQueryVariables> = {
@@ -5207,7 +5146,7 @@ export const HomeNode: Operation<HomeNodeQuery, HomeNodeQueryVariables> = {
   role: 'VIEWER',
 };
 export const HomeDeployments: Operation<HomeDeploymentsQuery, HomeDeploymentsQueryVariables> = {
-  text: 'query HomeDeployments($until: Time, $after: String) {\n  timeline(filter: {kinds: [RELEASE], until: $until}, first: 100, after: $after) {\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n    edges {\n      node {\n        change {\n          revision\n          at\n          objectId\n          previousStatus\n          status\n          deleted\n          actor\n          release {\n            appId\n            number\n            restartOf\n            actor\n          }\n        }\n      }\n    }\n  }\n}',
+  text: 'query HomeDeployments($until: Time, $after: String) {\n  timeline(filter: {kinds: [RELEASE], until: $until}, first: 100, after: $after) {\n    pageInfo {\n      ...Paging\n    }\n    nodes {\n      change {\n        revision\n        at\n        objectId\n        previousStatus\n        status\n        deleted\n        actor\n        release {\n          appId\n          number\n          restartOf\n          actor\n        }\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5237,22 +5176,22 @@ export const ParseVariables: Operation<ParseVariablesQuery, ParseVariablesQueryV
   role: 'OPERATOR',
 };
 export const AppReleaseChanges: Operation<AppReleaseChangesQuery, AppReleaseChangesQueryVariables> = {
-  text: 'fragment SettingChange on FieldChange {\n  field\n  from\n  to\n}\n\nquery AppReleaseChanges($id: ID!, $from: Int!) {\n  app(id: $id) {\n    releases {\n      number\n      changes(from: $from) {\n        ...SettingChange\n      }\n    }\n  }\n}',
-  past: 'fragment SettingChange on FieldChange {\n  field\n  from\n  to\n}\n\nquery AppReleaseChanges($at: Time!, $id: ID!, $from: Int!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      releases {\n        number\n        changes(from: $from) {\n          ...SettingChange\n        }\n      }\n    }\n  }\n}',
+  text: 'query AppReleaseChanges($id: ID!, $from: Int!) {\n  app(id: $id) {\n    releases {\n      number\n      changes(from: $from) {\n        ...SettingChange\n      }\n    }\n  }\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
+  past: 'query AppReleaseChanges($at: Time!, $id: ID!, $from: Int!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      releases {\n        number\n        changes(from: $from) {\n          ...SettingChange\n        }\n      }\n    }\n  }\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   role: 'VIEWER',
 };
 export const PlanApp: Operation<PlanAppQuery, PlanAppQueryVariables> = {
-  text: 'fragment SettingChange on FieldChange {\n  field\n  from\n  to\n}\n\nfragment AppPlanParts on AppPlan {\n  creates\n  release\n  changes {\n    ...SettingChange\n  }\n  volumes {\n    replica\n    path\n    volume\n    use\n    sharedWith\n  }\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  placements {\n    replica\n    action\n    node\n    reason\n  }\n}\n\nquery PlanApp($input: DeployAppInput!, $image: PlanImage! = PULL_MISSING) {\n  planApp(input: $input, image: $image) {\n    ...AppPlanParts\n  }\n}',
+  text: 'fragment AppPlanParts on AppPlan {\n  creates\n  release\n  changes {\n    ...SettingChange\n  }\n  volumes {\n    replica\n    path\n    volume\n    use\n    sharedWith\n  }\n  warnings {\n    ...Advice\n  }\n  placements {\n    replica\n    action\n    node\n    reason\n  }\n}\n\nquery PlanApp($input: DeployAppInput!, $image: PlanImage! = PULL_MISSING) {\n  planApp(input: $input, image: $image) {\n    ...AppPlanParts\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const PlanAppRollback: Operation<PlanAppRollbackQuery, PlanAppRollbackQueryVariables> = {
-  text: 'fragment SettingChange on FieldChange {\n  field\n  from\n  to\n}\n\nfragment AppPlanParts on AppPlan {\n  creates\n  release\n  changes {\n    ...SettingChange\n  }\n  volumes {\n    replica\n    path\n    volume\n    use\n    sharedWith\n  }\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  placements {\n    replica\n    action\n    node\n    reason\n  }\n}\n\nquery PlanAppRollback($id: ID!, $release: Int!) {\n  planRollback(input: {id: $id, release: $release}) {\n    ...AppPlanParts\n  }\n}',
+  text: 'fragment AppPlanParts on AppPlan {\n  creates\n  release\n  changes {\n    ...SettingChange\n  }\n  volumes {\n    replica\n    path\n    volume\n    use\n    sharedWith\n  }\n  warnings {\n    ...Advice\n  }\n  placements {\n    replica\n    action\n    node\n    reason\n  }\n}\n\nquery PlanAppRollback($id: ID!, $release: Int!) {\n  planRollback(input: {id: $id, release: $release}) {\n    ...AppPlanParts\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const DeployApp: Operation<DeployAppMutation, DeployAppMutationVariables> = {
-  text: 'mutation DeployApp($input: DeployAppInput!) {\n  deployApp(input: $input) {\n    app {\n      id\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  text: 'mutation DeployApp($input: DeployAppInput!) {\n  deployApp(input: $input) {\n    app {\n      id\n    }\n    warnings {\n      ...Advice\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -5260,11 +5199,6 @@ export const AppImage: Operation<AppImageQuery, AppImageQueryVariables> = {
   text: 'query AppImage($name: String!) {\n  image(name: $name) {\n    name\n    oci {\n      reference\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
-};
-export const AppImagePull: Operation<AppImagePullMutation, AppImagePullMutationVariables> = {
-  text: 'mutation AppImagePull($input: PullImageInput!) {\n  pullImage(input: $input) {\n    pull {\n      id\n      bytes\n      problem\n      image {\n        name\n      }\n    }\n  }\n}',
-  past: null,
-  role: 'OPERATOR',
 };
 export const AppLog: Operation<AppLogSubscription, AppLogSubscriptionVariables> = {
   text: 'subscription AppLog($id: ID!, $filter: LogFilterInput, $after: String, $tail: Int) {\n  piece: appLogs(\n    id: $id\n    filter: $filter\n    after: $after\n    tail: $tail\n    follow: true\n  ) {\n    place\n    notes\n    unrecorded\n    lines {\n      time\n      replica\n      service\n      release\n      stream\n      text\n    }\n  }\n}',
@@ -5282,13 +5216,13 @@ export const CancelOperation: Operation<CancelOperationMutation, CancelOperation
   role: 'OPERATOR',
 };
 export const SearchNames: Operation<SearchNamesQuery, SearchNamesQueryVariables> = {
-  text: 'query SearchNames {\n  hosts(first: 100) {\n    edges {\n      node {\n        name\n      }\n    }\n  }\n  volumes(first: 100) {\n    edges {\n      node {\n        name\n      }\n    }\n  }\n  images(first: 100) {\n    edges {\n      node {\n        name\n      }\n    }\n  }\n  jobs(first: 100) {\n    edges {\n      node {\n        name\n      }\n    }\n  }\n  secrets(first: 100) {\n    edges {\n      node {\n        name\n      }\n    }\n  }\n}',
+  text: 'query SearchNames {\n  hosts(first: 100) {\n    nodes {\n      name\n    }\n  }\n  volumes(first: 100) {\n    nodes {\n      name\n    }\n  }\n  images(first: 100) {\n    nodes {\n      name\n    }\n  }\n  jobs(first: 100) {\n    nodes {\n      name\n    }\n  }\n  secrets(first: 100) {\n    nodes {\n      name\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const ProjectList: Operation<ProjectListQuery, ProjectListQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}',
-  past: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      edges {\n        node {\n          ...ProjectSummary\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    nodes {\n      ...ProjectSummary\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'fragment ProjectSummary on Project {\n  name\n  state\n  stateReason\n  severity\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n    verdict {\n      result\n      reason\n    }\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      nodes {\n        ...ProjectSummary\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const ProjectPage: Operation<ProjectPageQuery, ProjectPageQueryVariables> = {
@@ -5297,12 +5231,12 @@ export const ProjectPage: Operation<ProjectPageQuery, ProjectPageQueryVariables>
   role: 'VIEWER',
 };
 export const ProjectVolumes: Operation<ProjectVolumesQuery, ProjectVolumesQueryVariables> = {
-  text: 'query ProjectVolumes($name: String!, $after: String) {\n  volumes(filter: {project: $name}, first: 100, after: $after) {\n    edges {\n      node {\n        name\n        status\n        apps\n        size\n        node {\n          id\n        }\n        lastBackup {\n          at\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query ProjectVolumes($at: Time!, $name: String!, $after: String) {\n  stateAt(time: $at) {\n    volumes(filter: {project: $name}, first: 100, after: $after) {\n      edges {\n        node {\n          name\n          status\n          apps\n          size\n          node {\n            id\n          }\n          lastBackup {\n            at\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query ProjectVolumes($name: String!, $after: String) {\n  volumes(filter: {project: $name}, first: 100, after: $after) {\n    nodes {\n      name\n      status\n      apps\n      size\n      node {\n        id\n      }\n      lastBackup {\n        at\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query ProjectVolumes($at: Time!, $name: String!, $after: String) {\n  stateAt(time: $at) {\n    volumes(filter: {project: $name}, first: 100, after: $after) {\n      nodes {\n        name\n        status\n        apps\n        size\n        node {\n          id\n        }\n        lastBackup {\n          at\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const PlanCompose: Operation<PlanComposeQuery, PlanComposeQueryVariables> = {
-  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  backsUp\n  warnings {\n    risk\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      newHosts {\n        host\n        port\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        risk\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanCompose($input: ApplyComposeInput!) {\n  planCompose(input: $input) {\n    name\n    risks\n    missingImages\n    staleImages\n    serverVariables\n    findings {\n      file\n      line\n      key\n      refused\n      message\n    }\n    services {\n      app\n      image\n      ports\n      hosts\n      dependsOn\n    }\n    plan {\n      ...ProjectEffect\n    }\n  }\n}',
+  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  backsUp\n  warnings {\n    risk\n    ...Advice\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        ...SettingChange\n      }\n      newHosts {\n        host\n        port\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        risk\n        ...Advice\n      }\n    }\n  }\n}\n\nquery PlanCompose($input: ApplyComposeInput!) {\n  planCompose(input: $input) {\n    name\n    risks\n    missingImages\n    staleImages\n    serverVariables\n    findings {\n      file\n      line\n      key\n      refused\n      message\n    }\n    services {\n      app\n      image\n      ports\n      hosts\n      dependsOn\n    }\n    plan {\n      ...ProjectEffect\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -5312,17 +5246,12 @@ export const ComposeSource: Operation<ComposeSourceQuery, ComposeSourceQueryVari
   role: 'OPERATOR',
 };
 export const PlanProjectRollback: Operation<PlanProjectRollbackQuery, PlanProjectRollbackQueryVariables> = {
-  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  backsUp\n  warnings {\n    risk\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      newHosts {\n        host\n        port\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        risk\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanProjectRollback($input: RollbackProjectInput!) {\n  planProjectRollback(input: $input) {\n    undo {\n      ...UndoFacts\n    }\n    ...ProjectEffect\n  }\n}\n\nfragment UndoFacts on ProjectUndo {\n  version\n  dataAt\n  status\n  statusReason\n  changedSecrets\n  volumes {\n    name\n    restored\n    keptAs\n    reason\n    undecided\n  }\n}',
+  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  backsUp\n  warnings {\n    risk\n    ...Advice\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        ...SettingChange\n      }\n      newHosts {\n        host\n        port\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        risk\n        ...Advice\n      }\n    }\n  }\n}\n\nquery PlanProjectRollback($input: RollbackProjectInput!) {\n  planProjectRollback(input: $input) {\n    undo {\n      ...UndoFacts\n    }\n    ...ProjectEffect\n  }\n}\n\nfragment UndoFacts on ProjectUndo {\n  version\n  dataAt\n  status\n  statusReason\n  changedSecrets\n  volumes {\n    name\n    restored\n    keptAs\n    reason\n    undecided\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const PlanProjectRemoval: Operation<PlanProjectRemovalQuery, PlanProjectRemovalQueryVariables> = {
-  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  backsUp\n  warnings {\n    risk\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      newHosts {\n        host\n        port\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        risk\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanProjectRemoval($input: RemoveProjectInput!) {\n  planProjectRemoval(input: $input) {\n    ...ProjectEffect\n  }\n}',
-  past: null,
-  role: 'OPERATOR',
-};
-export const PullComposeImage: Operation<PullComposeImageMutation, PullComposeImageMutationVariables> = {
-  text: 'mutation PullComposeImage($reference: String!, $id: String) {\n  pullImage(input: {reference: $reference, id: $id, wait: "500ms"}) {\n    pull {\n      id\n      bytes\n      total\n      problem\n      image {\n        name\n      }\n    }\n  }\n}',
+  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  backsUp\n  warnings {\n    risk\n    ...Advice\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        ...SettingChange\n      }\n      newHosts {\n        host\n        port\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        risk\n        ...Advice\n      }\n    }\n  }\n}\n\nquery PlanProjectRemoval($input: RemoveProjectInput!) {\n  planProjectRemoval(input: $input) {\n    ...ProjectEffect\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -5342,12 +5271,12 @@ export const RemoveProject: Operation<RemoveProjectMutation, RemoveProjectMutati
   role: 'OPERATOR',
 };
 export const BackUpProject: Operation<BackUpProjectMutation, BackUpProjectMutationVariables> = {
-  text: 'mutation BackUpProject($name: String!) {\n  backUpProject(input: {name: $name}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  text: 'mutation BackUpProject($name: String!) {\n  backUpProject(input: {name: $name}) {\n    warnings {\n      ...Advice\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const RecoverProject: Operation<RecoverProjectMutation, RecoverProjectMutationVariables> = {
-  text: 'mutation RecoverProject($name: String!) {\n  recoverProject(input: {name: $name}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  text: 'mutation RecoverProject($name: String!) {\n  recoverProject(input: {name: $name}) {\n    warnings {\n      ...Advice\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -5372,12 +5301,12 @@ export const ProjectState: Operation<ProjectStateQuery, ProjectStateQueryVariabl
   role: 'VIEWER',
 };
 export const CopyNames: Operation<CopyNamesQuery, CopyNamesQueryVariables> = {
-  text: 'query CopyNames($after: String) {\n  projects(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        copy {\n          copyOf\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query CopyNames($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          copy {\n            copyOf\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query CopyNames($after: String) {\n  projects(first: 100, after: $after) {\n    nodes {\n      name\n      copy {\n        copyOf\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query CopyNames($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 100, after: $after) {\n      nodes {\n        name\n        copy {\n          copyOf\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const PlanProjectCopy: Operation<PlanProjectCopyQuery, PlanProjectCopyQueryVariables> = {
-  text: 'fragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}\n\nquery PlanProjectCopy($input: CopyProjectInput!) {\n  planProjectCopy(input: $input) {\n    apps\n    dropped\n    copy {\n      ...CopyFacts\n      volumes {\n        from\n        backup\n        size\n      }\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  text: 'fragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  severity\n  statusReason\n}\n\nquery PlanProjectCopy($input: CopyProjectInput!) {\n  planProjectCopy(input: $input) {\n    apps\n    dropped\n    copy {\n      ...CopyFacts\n      volumes {\n        from\n        backup\n        size\n      }\n    }\n    warnings {\n      ...Advice\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -5432,7 +5361,7 @@ export const CheckProjectTags: Operation<CheckProjectTagsMutation, CheckProjectT
   role: 'OPERATOR',
 };
 export const ImageList: Operation<ImageListQuery, ImageListQueryVariables> = {
-  text: 'query ImageList($after: String) {\n  images(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        digest\n        size\n        source\n        importedAt\n        oci {\n          reference\n        }\n        usedByJobs(first: 5) {\n          edges {\n            node {\n              name\n              project\n            }\n          }\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'query ImageList($after: String) {\n  images(first: 100, after: $after) {\n    nodes {\n      name\n      digest\n      size\n      source\n      importedAt\n      oci {\n        reference\n      }\n      usedByJobs(first: 5) {\n        nodes {\n          name\n          project\n        }\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5477,8 +5406,8 @@ export const RegistryRemove: Operation<RegistryRemoveMutation, RegistryRemoveMut
   role: 'OPERATOR',
 };
 export const InstanceWarnings: Operation<InstanceWarningsQuery, InstanceWarningsQueryVariables> = {
-  text: 'query InstanceWarnings($id: ID!) {\n  instance(id: $id) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
-  past: 'query InstanceWarnings($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}',
+  text: 'query InstanceWarnings($id: ID!) {\n  instance(id: $id) {\n    warnings {\n      ...Advice\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
+  past: 'query InstanceWarnings($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      warnings {\n        ...Advice\n      }\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   role: 'VIEWER',
 };
 export const HostFacts: Operation<HostFactsQuery, HostFactsQueryVariables> = {
@@ -5487,8 +5416,8 @@ export const HostFacts: Operation<HostFactsQuery, HostFactsQueryVariables> = {
   role: 'VIEWER',
 };
 export const HostList: Operation<HostListQuery, HostListQueryVariables> = {
-  text: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        ...HostSettings\n        appId\n        appName\n        instanceId\n        withheld\n        waived\n        url\n        certificate {\n          name\n          notAfter\n        }\n        state\n        stateReason\n        severity\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          ...HostSettings\n          appId\n          appName\n          instanceId\n          withheld\n          waived\n          url\n          certificate {\n            name\n            notAfter\n          }\n          state\n          stateReason\n          severity\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    nodes {\n      ...HostSettings\n      appId\n      appName\n      instanceId\n      withheld\n      waived\n      url\n      certificate {\n        name\n        notAfter\n      }\n      state\n      stateReason\n      severity\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'fragment HostSettings on Host {\n  name\n  path\n  port\n  protocol\n  stripPath\n  redirectTo\n  allowHttp\n  users\n  allowFrom\n  headers\n  redirects\n  rateLimit\n  rateBurst\n  sticky\n  noCompression\n  requestGrace\n  forwardAuth\n  authHeaders\n}\n\nquery HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      nodes {\n        ...HostSettings\n        appId\n        appName\n        instanceId\n        withheld\n        waived\n        url\n        certificate {\n          name\n          notAfter\n        }\n        state\n        stateReason\n        severity\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const HostIngress: Operation<HostIngressQuery, HostIngressQueryVariables> = {
@@ -5502,12 +5431,12 @@ export const HostSetConsole: Operation<HostSetConsoleMutation, HostSetConsoleMut
   role: 'ADMIN',
 };
 export const SettingPlan: Operation<SettingPlanQuery, SettingPlanQueryVariables> = {
-  text: 'query SettingPlan($input: DeployAppInput!) {\n  planApp(input: $input) {\n    creates\n    release\n    changes {\n      field\n      from\n      to\n    }\n  }\n}',
+  text: 'query SettingPlan($input: DeployAppInput!) {\n  planApp(input: $input) {\n    creates\n    release\n    changes {\n      ...SettingChange\n    }\n  }\n}\n\nfragment SettingChange on FieldChange {\n  field\n  from\n  to\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const CertificateList: Operation<CertificateListQuery, CertificateListQueryVariables> = {
-  text: 'query CertificateList($after: String) {\n  hostCertificates(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        names\n        source\n        issuer\n        serial\n        notAfter\n        renewAt\n        problem\n        retryAt\n        state\n        severity\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'query CertificateList($after: String) {\n  hostCertificates(first: 100, after: $after) {\n    nodes {\n      name\n      names\n      source\n      issuer\n      notAfter\n      renewAt\n      problem\n      retryAt\n      state\n      severity\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -5527,8 +5456,8 @@ export const CertificateRemove: Operation<CertificateRemoveMutation, Certificate
   role: 'OPERATOR',
 };
 export const SecretList: Operation<SecretListQuery, SecretListQueryVariables> = {
-  text: 'query SecretList($after: String) {\n  secrets(first: 100, after: $after) {\n    edges {\n      node {\n        project\n        name\n        version\n        updatedAt\n        updatedBy\n        users\n        outdated\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query SecretList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    secrets(first: 100, after: $after) {\n      edges {\n        node {\n          project\n          name\n          version\n          updatedAt\n          updatedBy\n          users\n          outdated\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query SecretList($after: String) {\n  secrets(first: 100, after: $after) {\n    nodes {\n      project\n      name\n      version\n      updatedAt\n      updatedBy\n      users\n      outdated\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'query SecretList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    secrets(first: 100, after: $after) {\n      nodes {\n        project\n        name\n        version\n        updatedAt\n        updatedBy\n        users\n        outdated\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const SecretSet: Operation<SecretSetMutation, SecretSetMutationVariables> = {
@@ -5542,8 +5471,8 @@ export const SecretRemove: Operation<SecretRemoveMutation, SecretRemoveMutationV
   role: 'OPERATOR',
 };
 export const JobList: Operation<JobListQuery, JobListQueryVariables> = {
-  text: 'fragment Run on JobRun {\n  number\n  status\n  statusReason\n  actor\n  dueAt\n  attempts\n  startedAt\n  endedAt\n  nodeId\n}\n\nquery JobList($after: String) {\n  jobs(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        project\n        app\n        image\n        command\n        schedule\n        timeZone\n        nextAt\n        overlap\n        lastRun {\n          ...Run\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'fragment Run on JobRun {\n  number\n  status\n  statusReason\n  actor\n  dueAt\n  attempts\n  startedAt\n  endedAt\n  nodeId\n}\n\nquery JobList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    jobs(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          project\n          app\n          image\n          command\n          schedule\n          timeZone\n          nextAt\n          overlap\n          lastRun {\n            ...Run\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'fragment Run on JobRun {\n  number\n  status\n  statusReason\n  actor\n  dueAt\n  attempts\n  startedAt\n  endedAt\n  nodeId\n}\n\nquery JobList($after: String) {\n  jobs(first: 100, after: $after) {\n    nodes {\n      name\n      project\n      app\n      image\n      command\n      schedule\n      timeZone\n      nextAt\n      overlap\n      lastRun {\n        ...Run\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
+  past: 'fragment Run on JobRun {\n  number\n  status\n  statusReason\n  actor\n  dueAt\n  attempts\n  startedAt\n  endedAt\n  nodeId\n}\n\nquery JobList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    jobs(first: 100, after: $after) {\n      nodes {\n        name\n        project\n        app\n        image\n        command\n        schedule\n        timeZone\n        nextAt\n        overlap\n        lastRun {\n          ...Run\n        }\n      }\n      pageInfo {\n        ...Paging\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   role: 'VIEWER',
 };
 export const JobFacts: Operation<JobFactsQuery, JobFactsQueryVariables> = {
@@ -5611,11 +5540,6 @@ export const DataJob: Operation<DataJobQuery, DataJobQueryVariables> = {
   past: null,
   role: 'VIEWER',
 };
-export const DataSetTarget: Operation<DataSetTargetMutation, DataSetTargetMutationVariables> = {
-  text: 'mutation DataSetTarget($input: SetVolumeBackupTargetInput!) {\n  setVolumeBackupTarget(input: $input) {\n    target {\n      hasKey\n    }\n  }\n}',
-  past: null,
-  role: 'ADMIN',
-};
 export const DataSetKey: Operation<DataSetKeyMutation, DataSetKeyMutationVariables> = {
   text: 'mutation DataSetKey($key: String) {\n  setVolumeBackupKey(input: {key: $key}) {\n    key\n  }\n}',
   past: null,
@@ -5657,23 +5581,23 @@ export const ChartReleases: Operation<ChartReleasesQuery, ChartReleasesQueryVari
   role: 'VIEWER',
 };
 export const ServiceGroups: Operation<ServiceGroupsQuery, ServiceGroupsQueryVariables> = {
-  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      services(first: 5) {\n        nodes {\n          ...Probed\n        }\n      }\n      uptime(days: $days) {\n        ...Periods\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}',
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nquery ServiceGroups($filter: ServiceGroupFilter, $first: Int = 25, $after: String, $days: Int! = 90) {\n  serviceGroups(filter: $filter, first: $first, after: $after, worstFirst: true) {\n    totalCount\n    nodes {\n      ...Group\n      services(first: 5) {\n        nodes {\n          ...Probed\n        }\n      }\n      uptime(days: $days) {\n        ...Periods\n      }\n    }\n    pageInfo {\n      ...Paging\n    }\n  }\n  all: serviceGroups(first: 1) {\n    counts {\n      ...Counts\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   past: null,
   role: 'VIEWER',
 };
 export const GroupPage: Operation<GroupPageQuery, GroupPageQueryVariables> = {
-  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nquery GroupPage($id: ID!) {\n  serviceGroups(filter: {id: $id, withRemoved: true}, first: 1) {\n    nodes {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n  }\n}',
+  text: 'fragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    reason\n  }\n}\n\nquery GroupPage($id: ID!) {\n  serviceGroups(filter: {id: $id, withRemoved: true}, first: 1) {\n    nodes {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const GroupMembers: Operation<GroupMembersQuery, GroupMembersQueryVariables> = {
-  text: 'query GroupMembers($id: ID!, $after: String) {\n  serviceGroups(filter: {id: $id}, first: 1) {\n    nodes {\n      services(first: 100, after: $after) {\n        edges {\n          node {\n            id\n          }\n        }\n        pageInfo {\n          hasNextPage\n          endCursor\n        }\n      }\n    }\n  }\n}',
+  text: 'query GroupMembers($id: ID!, $after: String) {\n  serviceGroups(filter: {id: $id}, first: 1) {\n    nodes {\n      services(first: 100, after: $after) {\n        nodes {\n          id\n        }\n        pageInfo {\n          ...Paging\n        }\n      }\n    }\n  }\n}\n\nfragment Paging on PageInfo {\n  hasNextPage\n  endCursor\n}',
   past: null,
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    ...Probed\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    address\n    ownsInstance\n    command\n    port\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    labels\n    requireReachable\n    settingsVersion\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      name\n      kind\n      command\n      port\n      path\n      tls\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      host\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      name\n      status\n      since\n      at\n      output\n      duration\n      certificateExpiresAt\n      warning\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    beganAt\n    endedAt\n    duration\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      ...Probed\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      address\n      ownsInstance\n      command\n      port\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      labels\n      requireReachable\n      settingsVersion\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        name\n        kind\n        command\n        port\n        path\n        tls\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        host\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        name\n        status\n        since\n        at\n        output\n        duration\n        certificateExpiresAt\n        warning\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    ...Probed\n    name\n    status\n    desired\n    instanceId\n    announced\n    command\n    ports {\n      port\n      target\n      count\n      protocol\n      address\n      assigned\n    }\n    node {\n      id\n      publishAddress\n    }\n    replica {\n      number\n    }\n    restarts\n    envNames\n    createdAt\n    stableFor\n    removeAfter\n    labels\n    requireReachable\n    settingsVersion\n    maintenance {\n      reason\n      until\n    }\n    checks {\n      command\n      skipVerify\n      status\n      body\n      interval\n      timeout\n      tries\n      pause\n      initialDelay\n      failAfter\n      passAfter\n      startPeriod\n      headers {\n        name\n        value\n        secret\n      }\n      grpcService\n      certDays\n      statuses\n      method\n      requestBody\n      json\n      minBytes\n      query\n      record\n    }\n    checkResults {\n      since\n      output\n    }\n    warnings {\n      ...Advice\n    }\n    hasDefaultEntries\n    registerWhenStable {\n      cluster\n      protocol\n      service\n      address\n      port\n      priority\n      annotations\n      ttl\n    }\n    entries {\n      ...FeedEntry\n    }\n    noEntryBecause\n    registrationProblems\n    group {\n      ...Group\n      uptime {\n        ...History\n      }\n    }\n    why {\n      ...Account\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nfragment Counts on SeverityCounts {\n  total\n  ok\n  idle\n  busy\n  warning\n  critical\n  unchecked\n}\n\nfragment Day on UptimeDay {\n  date\n  severity\n  percent\n  down\n  unobserved\n}\n\nfragment Group on ServiceGroup {\n  id\n  kind\n  project\n  name\n  severity\n  reason\n  removed\n  counts {\n    ...Counts\n  }\n  services(first: 5) {\n    nodes {\n      id\n    }\n  }\n}\n\nfragment Probed on Service {\n  id\n  address\n  port\n  checks {\n    name\n    kind\n    port\n    path\n    tls\n    host\n  }\n  checkResults {\n    name\n    status\n    at\n    reportedAt\n    duration\n    certificateExpiresAt\n    warning\n  }\n}\n\nfragment Periods on Uptime {\n  since\n  percent\n  idle\n  unobserved\n  unregistered\n  outageCount\n  days {\n    ...Day\n  }\n  outages {\n    beganAt\n    endedAt\n    duration\n  }\n}\n\nfragment History on Uptime {\n  ...Periods\n  down\n  outages {\n    reason\n  }\n}\n\nfragment FeedEntry on Registration {\n  key\n  dnsName\n  cluster\n  protocol\n  service\n  address\n  port\n  priority\n  annotations\n  own\n  owners\n  stale\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      ...Probed\n      name\n      status\n      desired\n      instanceId\n      announced\n      command\n      ports {\n        port\n        target\n        count\n        protocol\n        address\n        assigned\n      }\n      node {\n        id\n        publishAddress\n      }\n      replica {\n        number\n      }\n      restarts\n      envNames\n      createdAt\n      stableFor\n      removeAfter\n      labels\n      requireReachable\n      settingsVersion\n      maintenance {\n        reason\n        until\n      }\n      checks {\n        command\n        skipVerify\n        status\n        body\n        interval\n        timeout\n        tries\n        pause\n        initialDelay\n        failAfter\n        passAfter\n        startPeriod\n        headers {\n          name\n          value\n          secret\n        }\n        grpcService\n        certDays\n        statuses\n        method\n        requestBody\n        json\n        minBytes\n        query\n        record\n      }\n      checkResults {\n        since\n        output\n      }\n      warnings {\n        ...Advice\n      }\n      hasDefaultEntries\n      registerWhenStable {\n        cluster\n        protocol\n        service\n        address\n        port\n        priority\n        annotations\n        ttl\n      }\n      entries {\n        ...FeedEntry\n      }\n      noEntryBecause\n      registrationProblems\n      group {\n        ...Group\n        uptime {\n          ...History\n        }\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}\n\nfragment Advice on Warning {\n  code\n  message\n  avoid\n  acknowledge\n}',
   role: 'VIEWER',
 };
 export const ResponseTimes: Operation<ResponseTimesQuery, ResponseTimesQueryVariables> = {

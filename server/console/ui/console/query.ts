@@ -88,47 +88,60 @@ export function useCostlyQuery<R, V>(op: Operation<R, V>, variables: V, concerns
   return useOperation(op, variables, { concerns, every, costly: true });
 }
 
-interface Connection<Edge> {
-  edges: Edge[];
+interface Connection<Item> {
+  nodes: Item[];
   pageInfo: { hasNextPage: boolean; endCursor?: string | null };
 }
 
-export interface Pages<Edge> extends Loaded<Edge[]> {
+export interface Pages<Item> extends Loaded<Item[]> {
   more?: () => void; // loads another page; undefined after the last
 }
 
-// usePages is useQuery for a connection. It loads `pages` pages at first.
-export function usePages<R, V extends { after?: string | null }, Edge>(
+interface Paging<Item> {
+  concerns?: Concerns;
+  pages?: number; // that are loaded at first; default: 1
+  suffices?: (items: Item[]) => boolean; // ends the loading before `pages`
+  every?: number;
+}
+
+// usePages is useQuery for the connection that `pick` finds in a result.
+export function usePages<R, V extends { after?: string | null }, Item>(
   op: Operation<R, V>,
   variables: V,
-  options: {
-    pick: (result: R) => Connection<Edge> | null | undefined;
-    concerns?: Concerns;
-    pages?: number;
-    suffices?: (edges: Edge[]) => boolean; // ends the loading before `pages`
-    every?: number;
-  },
-): Pages<Edge> {
+  options: Paging<Item> & { pick: (result: R) => Connection<Item> | null | undefined },
+): Pages<Item> {
   const { client, at } = useConsole();
   const key = op.text + JSON.stringify(variables);
   const [extra, setExtra] = useState({ key, pages: 0 });
   const pages = (options.pages ?? 1) + (extra.key === key ? extra.pages : 0);
-  const load = async (): Promise<{ edges: Edge[]; more: boolean }> => {
-    const edges: Edge[] = [];
+  const load = async (): Promise<{ items: Item[]; more: boolean }> => {
+    const items: Item[] = [];
     let after: string | null | undefined;
-    if (!isOpenTo(client.session, op.text)) return { edges, more: false };
+    if (!isOpenTo(client.session, op.text)) return { items, more: false };
     for (let page = 0; page < pages; page++) {
       const connection = options.pick(await client.run(op, { ...variables, after }, at));
-      edges.push(...(connection?.edges ?? []));
-      if (!connection?.pageInfo.hasNextPage) return { edges, more: false };
-      if (options.suffices?.(edges)) break;
+      items.push(...(connection?.nodes ?? []));
+      if (!connection?.pageInfo.hasNextPage) return { items, more: false };
+      if (options.suffices?.(items)) break;
       after = connection.pageInfo.endCursor;
     }
-    return { edges, more: true };
+    return { items, more: true };
   };
   const { data, error } = useLoaded(key, load, { concerns: options.concerns, every: options.every, extent: pages });
   const more = (): void => setExtra({ key, pages: pages - (options.pages ?? 1) + 1 });
-  return { data: data?.edges, error, more: data?.more ? more : undefined };
+  return { data: data?.items, error, more: data?.more ? more : undefined };
+}
+
+// NodeOf is the type of the objects that a query lists in its only field.
+export type NodeOf<R> = NonNullable<R[keyof R]> extends Connection<infer Item> ? Item : never;
+
+// useList is usePages for a query whose only field is a connection.
+export function useList<R extends object, V extends { after?: string | null }>(
+  op: Operation<R, V>,
+  variables: V,
+  options?: Paging<NodeOf<R>>,
+): Pages<NodeOf<R>> {
+  return usePages(op, variables, { ...options, pick: (result) => Object.values(result)[0] as Connection<NodeOf<R>> });
 }
 
 // about matches the updates that touch one of the objects, the replicas of an app among them, or what runs in an

@@ -1,6 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { type Console, useConsole } from '../context';
 import * as api from '../operations';
+import type { NodeOf } from '../query';
 import { Confirm } from '../parts/confirm';
 import { Code } from '../parts/copy';
 import { Ask, Field, textOf } from '../parts/dialog';
@@ -14,7 +15,7 @@ import { hostInput } from '../settings/input';
 import * as rows from '../settings/rows';
 import { choice, flag, list, password, type Setting, text } from '../settings/setting';
 
-export type Host = NonNullable<api.HostListQuery['hosts']>['edges'][number]['node'];
+export type Host = NodeOf<api.HostListQuery>;
 
 // Edited is the domain of a dialog. A new one has no fields.
 type Edited = Partial<Host> & { settingsVersion: string };

@@ -3,6 +3,7 @@ import { base, headersOf, reasonOf } from '../../session';
 import { useConsole } from '../context';
 import { bytes, counted, shownCommand } from '../format';
 import * as api from '../operations';
+import { pullImage } from '../parts/action';
 import { Code } from '../parts/copy';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Facts, Trouble } from '../parts/page';
@@ -12,13 +13,11 @@ import { useQuery } from '../query';
 export function PullDialog({ reference, name }: { reference?: string; name?: string }): ReactNode {
   const { client, say } = useConsole();
   const submit = async (form: FormData, progress: (text: string) => void): Promise<undefined> => {
-    const input = { reference: textOf(form, 'reference'), name: textOf(form, 'name'), wait: '1s', id: '' };
-    for (;;) {
-      const pull = (await client.run(api.ImagePullStep, { input })).pullImage!.pull!;
-      if (pull.image) return void say(`Pulled ${pull.image.name}.`);
-      input.id = pull.id;
-      progress(pull.problem || (pull.total ? `${bytes(pull.bytes)} of ${bytes(pull.total)}` : 'Connecting…'));
-    }
+    const input = { reference: textOf(form, 'reference'), name: textOf(form, 'name'), wait: '1s' };
+    const pulled = await pullImage(client, input, (pull) =>
+      progress(pull.problem || (pull.total ? `${bytes(pull.bytes)} of ${bytes(pull.total)}` : 'Connecting…')),
+    );
+    say(`Pulled ${pulled}.`);
   };
   return (
     <Ask title="Pull an image" submit="Pull" onSubmit={submit}>

@@ -6,7 +6,7 @@ import { type InstanceType, LaunchImages, LaunchInstance } from '../operations';
 import { Opens, whilePulling } from '../parts/action';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Advanced, Check } from '../parts/resource';
-import { usePages } from '../query';
+import { useList } from '../query';
 import { hrefOf } from '../route';
 
 export function LaunchButton({ look }: { look?: 'primary' }): ReactNode {
@@ -25,12 +25,11 @@ const types: InstanceType[] = ['NANO', 'MICRO', 'SMALL', 'MEDIUM', 'LARGE'];
 
 export function LaunchDialog(): ReactNode {
   const { client } = useConsole();
-  const images = usePages(LaunchImages, {}, { pick: (result) => result.images, pages: 100 }).data ?? [];
+  const images = useList(LaunchImages, {}, { pages: 100 }).data ?? [];
   const [image, setImage] = useState('minimal');
   const [chosen, setChosen] = useState<{ persistent?: boolean; userNamespace?: boolean }>({});
-  const boots = images.some(({ node }) => node.name === image.trim() && node.boot && !node.oci);
-  const isContainerImage =
-    /[:/]/.test(image) || images.some(({ node }) => node.name === image.trim() && node.oci && !node.boot);
+  const boots = images.some((i) => i.name === image.trim() && i.boot && !i.oci);
+  const isContainerImage = /[:/]/.test(image) || images.some((i) => i.name === image.trim() && i.oci && !i.boot);
   const persistent = chosen.persistent ?? boots;
   const submit = async (form: FormData, progress: (text: string) => void): Promise<undefined> => {
     const input = {
@@ -69,8 +68,8 @@ export function LaunchDialog(): ReactNode {
             spellCheck={false}
           />
           <datalist id="images">
-            {images.map(({ node }) => (
-              <option key={node.name} value={node.name} />
+            {images.map(({ name }) => (
+              <option key={name} value={name} />
             ))}
           </datalist>
         </Field>

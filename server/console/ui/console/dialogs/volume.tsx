@@ -4,6 +4,7 @@ import { messageOf } from '../../session';
 import { useConsole } from '../context';
 import { bytes, moment } from '../format';
 import * as api from '../operations';
+import type { NodeOf } from '../query';
 import { Confirm } from '../parts/confirm';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Facts } from '../parts/page';
@@ -11,8 +12,8 @@ import { brief, Input } from '../parts/resource';
 import { changeSetting } from '../parts/setting';
 import { awaitRestore } from '../restore';
 
-export type Volume = NonNullable<api.VolumesQuery['volumes']>['edges'][number]['node'];
-export type Backups = NonNullable<api.VolumeRecordsQuery['volumeRecords']>['edges'][number]['node'];
+export type Volume = NodeOf<api.VolumesQuery>;
+export type Backups = NodeOf<api.VolumeRecordsQuery>;
 
 // VolumeRow is a volume on a node, or one of which only backups are left.
 export interface VolumeRow {

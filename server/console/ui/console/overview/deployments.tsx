@@ -8,14 +8,14 @@ import { Trouble } from '../parts/page';
 import { State, type Verdict } from '../parts/state';
 import { Ago } from '../parts/time';
 import { useOriginals } from '../project/originals';
-import { ofKinds, usePages, useQuery } from '../query';
+import { ofKinds, useList, useQuery } from '../query';
 import { hrefOf } from '../route';
 
 const mostDeployments = 5;
 // Rehearsals and test restores fill the timeline with the releases of their copies.
 const mostPages = 10;
 
-type Edge = NonNullable<HomeDeploymentsQuery['timeline']>['edges'][number];
+type Logged = NonNullable<HomeDeploymentsQuery['timeline']>['nodes'][number];
 
 const outcomes: Record<string, Verdict> = {
   ROLLING_OUT: { state: 'DEPLOYING', severity: 'BUSY' },
@@ -35,12 +35,10 @@ interface Deployment {
 }
 
 // listDeployments folds the changes of releases, newest first, into one entry for each rollout.
-function listDeployments(edges: Edge[]): Deployment[] {
+function listDeployments(entries: Logged[]): Deployment[] {
   const found: Deployment[] = [];
   const latest = new Map<string, string>(); // the last status of a release after the rollout that is looked for
-  for (const {
-    node: { change },
-  } of edges) {
+  for (const { change } of entries) {
     if (!change?.release || change.deleted || change.status === change.previousStatus) continue;
     const { revision, at, objectId, release, previousStatus: again } = change;
     const status = latest.get(objectId) ?? change.status;
@@ -95,18 +93,17 @@ function Entry({ of: d, path, project }: { of: Deployment; path: string; project
 export function Deployments(): ReactNode {
   const { at, lines } = useCluster();
   const originals = useOriginals();
-  const choose = (edges: Edge[]): Deployment[] =>
-    listDeployments(edges)
+  const choose = (entries: Logged[]): Deployment[] =>
+    listDeployments(entries)
       .filter((d) => lines.APP.get(d.appId) && !originals.has(projectOf(lines.APP.get(d.appId)!)))
       .slice(0, mostDeployments);
-  const loaded = usePages(
+  const loaded = useList(
     HomeDeployments,
     { until: at },
     {
-      pick: (result) => result.timeline,
       concerns: ofKinds('RELEASE'),
       pages: mostPages,
-      suffices: (edges) => choose(edges).length === mostDeployments,
+      suffices: (entries) => choose(entries).length === mostDeployments,
     },
   );
   const shown = choose(loaded.data ?? []);

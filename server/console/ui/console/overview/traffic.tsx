@@ -2,7 +2,7 @@ import { memo, type ReactNode, useMemo } from 'react';
 import { useConsole } from '../context';
 import { HomeApps, type HomeAppsQuery } from '../operations';
 import type { RecentRequests } from '../parts/failing';
-import { type Loaded, ofKinds, usePages } from '../query';
+import { type NodeOf, type Loaded, ofKinds, useList } from '../query';
 
 // A period is drawn in steps, whose length in milliseconds is a multiple of the server's.
 export const periods = [
@@ -25,7 +25,7 @@ export interface Reach extends Traffic {
   recent: RecentRequests;
 }
 
-type App = NonNullable<HomeAppsQuery['apps']>['edges'][number]['node'];
+type App = NodeOf<HomeAppsQuery>;
 
 function countRequests(apps: App[], { step, steps }: Period, now: number): Traffic {
   const traffic = { requests: Array<number>(steps).fill(0), errors: Array<number>(steps).fill(0) };
@@ -41,22 +41,21 @@ function countRequests(apps: App[], { step, steps }: Period, now: number): Traff
 // useTraffic returns the addresses and requests of each app of a project or of the cluster, and the sum of the requests.
 export function useTraffic(period: Period, project?: string): Loaded<{ apps: Map<string, Reach>; total: Traffic }> {
   const { present } = useConsole();
-  const { data, error } = usePages(
+  const { data, error } = useList(
     HomeApps,
     { span: period.span, project },
-    { pick: (result) => result.apps, concerns: ofKinds('HOST', 'RELEASE'), pages: Infinity, every: 10_000 },
+    { concerns: ofKinds('HOST', 'RELEASE'), pages: Infinity, every: 10_000 },
   );
   return useMemo(() => {
     if (!data) return { error };
-    const all = data.map((edge) => edge.node);
     const reachOf = (app: App): Reach => ({
       ...countRequests([app], period, present.now()),
       urls: app.hosts.filter((host) => !host.redirectTo).map((host) => host.url),
       domainName: app.domainName,
       recent: app.requests,
     });
-    const apps = new Map(all.map((app) => [app.id, reachOf(app)]));
-    return { error, data: { apps, total: countRequests(all, period, present.now()) } };
+    const apps = new Map(data.map((app) => [app.id, reachOf(app)]));
+    return { error, data: { apps, total: countRequests(data, period, present.now()) } };
   }, [data, error, period, present]);
 }
 

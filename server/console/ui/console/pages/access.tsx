@@ -11,10 +11,10 @@ import { Sections } from '../parts/sections';
 import { State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
-import { type Concerns, usePages, useQuery } from '../query';
+import { type NodeOf, type Concerns, useList, useQuery } from '../query';
 import { AddNode } from './nodes';
 
-type Key = NonNullable<api.KeysQuery['accessKeys']>['edges'][number]['node'];
+type Key = NodeOf<api.KeysQuery>;
 
 const concerns: Concerns = (update) => update.accessChanged;
 
@@ -40,8 +40,8 @@ export function AccessPage(): ReactNode {
 }
 
 function Lists(): ReactNode {
-  const pages = usePages(api.Keys, {}, { pick: (r) => r.accessKeys, concerns, pages: 20 });
-  const keys = pages.data?.map(({ node }) => node);
+  const pages = useList(api.Keys, {}, { concerns, pages: 20 });
+  const keys = pages.data;
   if (!keys) return <Trouble of={pages} />;
   const table = (label: string, columns: Column<Key>[], keep: (key: Key) => boolean): ReactNode => (
     <Table

@@ -7,7 +7,7 @@ import { Page, Trouble } from '../parts/page';
 import { Sections } from '../parts/sections';
 import { Table } from '../parts/table';
 import { Changed, Timeline } from '../parts/timeline';
-import { usePages } from '../query';
+import { useList } from '../query';
 import { setParam, useRoute, useTypedParam } from '../route';
 
 const choices: Record<string, [string, TimelineFilter]> = {
@@ -77,7 +77,7 @@ export function ChangesPage(): ReactNode {
 
 // Difference lists what is different now.
 function Difference({ from }: { from: string }): ReactNode {
-  const pages = usePages(Differences, { from }, { pick: (r) => r.difference });
+  const pages = useList(Differences, { from });
   return (
     <>
       <p className="muted">What is different now, compared with that time.</p>

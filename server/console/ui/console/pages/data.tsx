@@ -13,10 +13,10 @@ import { AppLinks, brief, Buttons, None, Note, pollEvery, Subject, Totals, useFi
 import { Name, State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago, Time } from '../parts/time';
-import { ofKinds, usePages } from '../query';
+import { type NodeOf, ofKinds, useList } from '../query';
 import { href } from '../route';
 
-type Activity = NonNullable<api.VolumeJobsQuery['volumeJobs']>['edges'][number]['node'];
+type Activity = NodeOf<api.VolumeJobsQuery>;
 
 // isAmong also matches the copies that restores make of a volume.
 const isAmong = (name: string, only?: string[]): boolean =>
@@ -44,24 +44,19 @@ export function DataPage(): ReactNode {
 export function Volumes({ only }: { only?: string[] }): ReactNode {
   const { at } = useConsole();
   const seesTarget = useMay(api.DataTarget.role, true, api.DataTarget.text) && !at;
-  const volumes = usePages(
+  const volumes = useList(
     api.Volumes,
     {},
     {
-      pick: (r) => r.volumes,
       concerns: ofKinds('NODE', 'INSTANCE', 'APP', 'VOLUME'),
       every: at ? undefined : 5 * pollEvery,
       pages: 10,
     },
   );
-  const records = usePages(
-    api.VolumeRecords,
-    {},
-    { pick: (r) => r.volumeRecords, concerns: ofKinds('VOLUME'), pages: 100 },
-  );
-  const byName = new Map(records.data?.map(({ node }) => [node.name, node]));
+  const records = useList(api.VolumeRecords, {}, { concerns: ofKinds('VOLUME'), pages: 100 });
+  const byName = new Map(records.data?.map((record) => [record.name, record]));
   const rows: VolumeRow[] =
-    volumes.data?.map(({ node }) => ({ name: node.name, volume: node, record: byName.get(node.name) })) ?? [];
+    volumes.data?.map((volume) => ({ name: volume.name, volume, record: byName.get(volume.name) })) ?? [];
   for (const { name } of rows) byName.delete(name);
   if (!volumes.more) rows.push(...[...byName.values()].map((record) => ({ name: record.name, record })));
   const shown = rows.filter((r) => isAmong(r.name, only)).sort((a, b) => a.name.localeCompare(b.name));
@@ -257,10 +252,9 @@ const columns: Column<VolumeRow>[] = [
 ];
 
 function RecentActivity({ only }: { only?: string[] }): ReactNode {
-  const jobs = usePages(api.VolumeJobs, {}, { pick: (r) => r.volumeJobs, concerns: ofKinds('VOLUME_JOB'), pages: 50 });
+  const jobs = useList(api.VolumeJobs, {}, { concerns: ofKinds('VOLUME_JOB'), pages: 50 });
   const newest = jobs.data
-    ?.map(({ node }) => node)
-    .filter((j) => j.volumes.some((v) => isAmong(v.name, only)))
+    ?.filter((j) => j.volumes.some((v) => isAmong(v.name, only)))
     .sort((a, b) => Date.parse(b.createdAt) - Date.parse(a.createdAt));
   const rows = newest?.filter((j, k) => k < 10 || severities[j.status] === 'BUSY') ?? [];
   return (

@@ -33,7 +33,7 @@ export function GroupPage({ id }: { id: string }): ReactNode {
     );
   }
   const name = nameOfGroup(group);
-  const ids = new Set(members.data?.map(({ node }) => node.id));
+  const ids = new Set(members.data?.map((service) => service.id));
   // An expired lease is no member, but its outage lasts until a service replaces it or it is removed.
   const lostLeases = (cluster.why?.problems ?? []).filter(
     (problem) =>

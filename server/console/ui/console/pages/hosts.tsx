@@ -20,9 +20,9 @@ import { Buttons, Note, pollEvery, Subject, Totals, useFilter } from '../parts/r
 import { Name, State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
-import { ofKinds, usePages, useQuery } from '../query';
+import { type NodeOf, ofKinds, useList, useQuery } from '../query';
 
-type Certificate = NonNullable<api.CertificateListQuery['hostCertificates']>['edges'][number]['node'];
+type Certificate = NodeOf<api.CertificateListQuery>;
 type Entrance = NonNullable<api.HostIngressQuery['ingress']>['nodes'][number];
 
 const concerns = ofKinds('HOST', 'CERTIFICATE');
@@ -34,18 +34,14 @@ const sources: Record<api.CertificateSource, string> = {
 
 export function HostsPage(): ReactNode {
   const seesCertificates = useMay('VIEWER', false, api.CertificateList.text);
-  const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: 60_000, pages: 100 });
-  const issued = usePages(
-    api.CertificateList,
-    {},
-    { pick: (r) => r.hostCertificates, concerns, every: 60_000, pages: 100 },
-  );
+  const loaded = useList(api.HostList, {}, { concerns, every: 60_000, pages: 100 });
+  const issued = useList(api.CertificateList, {}, { concerns, every: 60_000, pages: 100 });
   const ingress = useQuery(api.HostIngress, {}, concerns, 2 * pollEvery).data?.ingress;
-  const hosts = loaded.data?.map(({ node }) => node) ?? [];
+  const hosts = loaded.data ?? [];
   const names = useFilter('hosts', hosts, (h) => `${h.url} ${h.appName} ${h.state}`);
   // The server keeps the certificate of a removed domain for a while, in case the domain returns.
   const used = new Set(hosts.flatMap((h) => [h.name, h.certificate?.name]));
-  const listed = issued.data?.flatMap(({ node }) => (node.source === 'OWN' || used.has(node.name) ? node : []));
+  const listed = issued.data?.filter((c) => c.source === 'OWN' || used.has(c.name));
   const certificates = useFilter('certificates', listed ?? [], (c) => c.names.join(' '));
   const nodes = useFilter('nodes', ingress?.nodes ?? [], (n) => `${n.node} ${n.addr} ${n.reason}`);
   const failing = hosts.filter((h) => h.severity === 'CRITICAL').length;
@@ -154,8 +150,8 @@ function Access({ users, allowFrom, allowHttp, forwardAuth, withheld, waived }: 
 
 // InstanceHosts lists the domains of an instance, and the ways around their restrictions.
 export function InstanceHosts({ id }: { id: string }): ReactNode {
-  const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: 60_000, pages: 100 });
-  const hosts = loaded.data?.map(({ node }) => node).filter((h) => h.instanceId === id);
+  const loaded = useList(api.HostList, {}, { concerns, every: 60_000, pages: 100 });
+  const hosts = loaded.data?.filter((h) => h.instanceId === id);
   return (
     <>
       <Trouble of={loaded} />

@@ -11,17 +11,17 @@ import { AppLinks, Buttons, None, Note, pathOf, pollEvery, Subject, Totals, useF
 import { Meter } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
-import { ofKinds, usePages, useQuery } from '../query';
+import { type NodeOf, ofKinds, useList, useQuery } from '../query';
 
-type Image = NonNullable<api.ImageListQuery['images']>['edges'][number]['node'];
+type Image = NodeOf<api.ImageListQuery>;
 type Row = Image & { users: string[]; largest: number };
 type Login = NonNullable<api.RegistryListQuery['registryLogins']>[number];
 
 export function ImagesPage(): ReactNode {
   const cluster = useCluster();
   const seesLogins = useMay(api.RegistryList.role, true, api.RegistryList.text);
-  const loaded = usePages(api.ImageList, {}, { pick: (r) => r.images, concerns: ofKinds('IMAGE', 'JOB'), pages: 100 });
-  const images = loaded.data?.map(({ node }) => node) ?? [];
+  const loaded = useList(api.ImageList, {}, { concerns: ofKinds('IMAGE', 'JOB'), pages: 100 });
+  const images = loaded.data ?? [];
   const users = [...cluster.all('APP'), ...cluster.all('INSTANCE').filter((i) => !i.appId)];
   const largest = Math.max(...images.map((i) => i.size));
   const rows = images.map((i) => ({
@@ -29,7 +29,7 @@ export function ImagesPage(): ReactNode {
     largest,
     users: [
       ...users.filter((u) => [u.image, `${u.image}:latest`].includes(i.name)).map((u) => u.name),
-      ...i.usedByJobs.edges.map(({ node }) => `job:${pathOf(node)}`),
+      ...i.usedByJobs.nodes.map((job) => `job:${pathOf(job)}`),
     ],
   }));
   const { box, table } = useFilter('images', rows, (i) => `${i.name} ${i.users.join(' ')}`);

@@ -9,16 +9,16 @@ import { Buttons, None, Note, pathOf, Subject, Totals, useFilter } from '../part
 import { RunButtons, RunState } from '../parts/run';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
-import { ofKinds, usePages } from '../query';
+import { type NodeOf, ofKinds, useList } from '../query';
 import { href } from '../route';
 
-type Row = NonNullable<api.JobListQuery['jobs']>['edges'][number]['node'];
+type Row = NodeOf<api.JobListQuery>;
 
 const isBusy = (j: Row): boolean => Boolean(j.lastRun && !j.lastRun.endedAt);
 
 export function JobsPage(): ReactNode {
-  const loaded = usePages(api.JobList, {}, { pick: (r) => r.jobs, concerns: ofKinds('JOB', 'JOB_RUN'), pages: 100 });
-  const jobs = loaded.data?.map(({ node }) => node) ?? [];
+  const loaded = useList(api.JobList, {}, { concerns: ofKinds('JOB', 'JOB_RUN'), pages: 100 });
+  const jobs = loaded.data ?? [];
   const { box, table } = useFilter('jobs', jobs, (j) => `${pathOf(j)} ${j.app} ${j.image} ${j.lastRun?.status ?? ''}`);
   const failed = jobs.filter((j) => j.lastRun?.status === 'FAILED' || j.lastRun?.status === 'MISSED').length;
   const next = jobs.flatMap((j) => j.nextAt ?? []).sort()[0];

@@ -10,19 +10,15 @@ import { Page, Trouble } from '../parts/page';
 import { AppLinks, Buttons, Input, Note, pathOf, Subject, Totals, useFilter } from '../parts/resource';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
-import { ofKinds, usePages } from '../query';
+import { type NodeOf, ofKinds, useList } from '../query';
 
-type Secret = NonNullable<api.SecretListQuery['secrets']>['edges'][number]['node'];
+type Secret = NodeOf<api.SecretListQuery>;
 
 const maxBytes = 2 ** 20;
 
 export function SecretsPage(): ReactNode {
-  const loaded = usePages(
-    api.SecretList,
-    {},
-    { pick: (r) => r.secrets, concerns: ofKinds('SECRET', 'APP', 'SERVICE', 'JOB'), pages: 100 },
-  );
-  const secrets = loaded.data?.map(({ node }) => node) ?? [];
+  const loaded = useList(api.SecretList, {}, { concerns: ofKinds('SECRET', 'APP', 'SERVICE', 'JOB'), pages: 100 });
+  const secrets = loaded.data ?? [];
   const { box, table } = useFilter('secrets', secrets, (s) => `${pathOf(s)} ${s.users.join(' ')}`);
   const outdated = secrets.filter((s) => s.outdated.length > 0).length;
   return (

@@ -1,7 +1,9 @@
 import type { LucideIcon } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { messageOf, Refusal } from '../../session';
+import type { Client } from '../client';
 import type { Operation } from '../operation';
+import { ImagePullStep, type ImagePullStepMutation, type PullImageInput } from '../operations';
 import { useConsole, useMay } from '../context';
 import { Confirm, Sentences } from './confirm';
 import { Code } from './copy';
@@ -116,5 +118,18 @@ export async function whilePulling<T>(request: () => Promise<T>, progress: (text
       if (!(cause instanceof Refusal && cause.details.pulling)) throw cause;
       progress(`${cause.message.split(': ')[0]}…`); // without the next step
     }
+  }
+}
+
+type Pull = NonNullable<NonNullable<ImagePullStepMutation['pullImage']>['pull']>;
+
+// pullImage pulls an image, reports each step that leaves it incomplete, and returns its name.
+export async function pullImage(client: Client, source: PullImageInput, report: (pull: Pull) => void): Promise<string> {
+  const input = { ...source };
+  for (;;) {
+    const pull = (await client.run(ImagePullStep, { input })).pullImage!.pull!;
+    if (pull.image) return pull.image.name;
+    input.id = pull.id;
+    report(pull);
   }
 }

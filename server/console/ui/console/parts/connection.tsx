@@ -55,7 +55,7 @@ export function Banners(): ReactNode {
 
 function TimeSlider(): ReactNode {
   const { present, at } = useConsole();
-  const oldest = useQuery(OldestChange, {}).data?.changes?.edges[0]?.node.at;
+  const oldest = useQuery(OldestChange, {}).data?.changes?.nodes[0]?.at;
   const [dragged, setDragged] = useState<number | null>(null);
   const [typed, setTyped] = useState<string | null>(null); // an exact time, until Enter or the end of the focus
   useSeconds();

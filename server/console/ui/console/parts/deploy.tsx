@@ -4,7 +4,7 @@ import { useConsole } from '../context';
 import { bytes } from '../format';
 import * as api from '../operations';
 import { hrefOf } from '../route';
-import { whilePulling } from './action';
+import { pullImage, whilePulling } from './action';
 import { AppPlan } from './app-plan';
 import { Ask, Field, textOf } from './dialog';
 import { pathOf } from './resource';
@@ -18,16 +18,6 @@ interface Deployment {
   notes?: string[]; // on pasted variables
   note?: ReactNode;
   onDeployed?: () => void;
-}
-
-async function pullAgain(client: Client, source: api.PullImageInput, progress: Progress): Promise<void> {
-  const input = { ...source };
-  for (;;) {
-    const pull = (await client.run(api.AppImagePull, { input })).pullImage?.pull;
-    if (!pull || pull.image) return;
-    input.id = pull.id;
-    progress(`Pulling ${input.reference}: ${pull.problem || bytes(pull.bytes)}…`);
-  }
 }
 
 function PlanDialog({
@@ -49,7 +39,8 @@ function PlanDialog({
     location.assign(hrefOf('APP', deployApp?.app?.id ?? ''));
   };
   const deploy = async (_: FormData, progress: Progress): Promise<ReactNode> => {
-    if (pull) await pullAgain(client, pull, progress);
+    if (pull)
+      await pullImage(client, pull, (p) => progress(`Pulling ${pull.reference}: ${p.problem || bytes(p.bytes)}…`));
     return whilePulling(send, progress);
   };
   return (

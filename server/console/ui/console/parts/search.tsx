@@ -66,8 +66,8 @@ function listTargets(cluster: Cluster, originals: Map<string, string>, names?: S
   };
   const ofLines = (kind: Kind, noun: string, page: string): Target[] =>
     cluster.all(kind).map((line) => ({ noun, page, name: nameOf(line), id: line.id, text: line.text, line }));
-  const ofList = (noun: string, page: string, list?: { edges: { node: { name: string } }[] } | null): Target[] =>
-    list?.edges.map(({ node }) => ({ noun, page, name: node.name })) ?? [];
+  const ofList = (noun: string, page: string, list?: { nodes: { name: string }[] } | null): Target[] =>
+    list?.nodes.map(({ name }) => ({ noun, page, name })) ?? [];
   const projects = [...new Set(cluster.all('APP').map(projectOf))];
   return [
     ...sections

@@ -3,13 +3,13 @@ import { useConsole } from '../context';
 import { word } from '../format';
 import { type EntryFragment, Timeline as TimelineOp, type TimelineFilter, type TimelineQuery } from '../operations';
 import { inPastTense, prose } from '../prose';
-import { about, usePages } from '../query';
+import { about, useList } from '../query';
 import { Trouble } from './page';
 import { Name } from './state';
 import { type Column, Table } from './table';
 import { Time } from './time';
 
-type Edge = NonNullable<TimelineQuery['timeline']>['edges'][number];
+type Edge = NonNullable<TimelineQuery['timeline']>['nodes'][number];
 type Change = NonNullable<Edge['node']['change']>;
 
 const nouns: Record<string, string> = { CLUSTER: 'condition', REGISTRATION: 'entry' };
@@ -101,11 +101,10 @@ interface Props {
 // Timeline lists changes and audit entries up to the time that the pages show, newest first.
 export function Timeline({ filter, first = 25, empty = 'The log has no such changes.', logId }: Props): ReactNode {
   const { at } = useConsole();
-  const entries = usePages(
+  const entries = useList(
     TimelineOp,
     { filter: { ...filter, until: at }, first },
     {
-      pick: (result) => result.timeline,
       concerns: logId ? about(logId) : (update) => update.changes.length > 0 || update.accessChanged,
     },
   );

@@ -4,6 +4,7 @@ import type { Client } from '../client';
 import { useConsole } from '../context';
 import { bytes } from '../format';
 import * as api from '../operations';
+import { pullImage } from '../parts/action';
 import { href } from '../route';
 
 export type Result = NonNullable<api.PlanComposeQuery['planCompose']>;
@@ -38,15 +39,6 @@ type Edits = Pick<Draft, 'input' | 'version'> & { rehearsed?: boolean };
 
 // Edits outlive a visit to another page, but not the session: they may have passwords.
 const unsent = new WeakMap<Client, Map<string, Edits>>();
-
-async function pullImage(client: Client, reference: string, report: (text: string) => void): Promise<void> {
-  for (let id = ''; ;) {
-    const pull = (await client.run(api.PullComposeImage, { reference, id })).pullImage?.pull;
-    if (!pull || pull.image) return;
-    id = pull.id;
-    report(`Pulling ${reference}: ${pull.problem || `${bytes(pull.bytes)} of ${bytes(pull.total)}`}`);
-  }
-}
 
 export function useDraft(name: string, file: string, version: number): Draft {
   const { client, say } = useConsole();
@@ -90,7 +82,11 @@ export function useDraft(name: string, file: string, version: number): Draft {
   };
   const deploy = async (result: Result, page: string, options?: api.RehearsalOptions): Promise<void> => {
     report(options ? 'Starting the rehearsal…' : 'Deploying…');
-    for (const image of result.missingImages) await pullImage(client, image, report);
+    for (const reference of result.missingImages) {
+      await pullImage(client, { reference, wait: '500ms' }, (pull) =>
+        report(`Pulling ${reference}: ${pull.problem || `${bytes(pull.bytes)} of ${bytes(pull.total)}`}`),
+      );
+    }
     const { baseVersion, takesOver, closes } = result.plan!;
     const consents = { baseVersion, takeOver: takesOver !== '', close: input.close ?? (closes ? true : undefined) };
     const update = { ...input, ...consents, encryptVariables: true };

@@ -10,7 +10,7 @@ import { ExternalLink } from '../parts/link';
 import { Page, Trouble } from '../parts/page';
 import { Name, State } from '../parts/state';
 import { Ago } from '../parts/time';
-import { type Concerns, ofKinds, usePages } from '../query';
+import { type Concerns, ofKinds, useList } from '../query';
 import { href } from '../route';
 import { PastApps } from './past';
 import { isProblem } from './project';
@@ -26,14 +26,10 @@ export function ProjectsPage(): ReactNode {
   const { at } = useConsole();
   const may = useMay('OPERATOR', true);
   const [filter, setFilter] = useState('');
-  const loaded = usePages(
-    ProjectList,
-    {},
-    { pick: (result) => result.projects, concerns, pages: filter ? Infinity : 3 },
-  );
+  const loaded = useList(ProjectList, {}, { concerns, pages: filter ? Infinity : 3 });
   const reach = useTraffic(periods[0]).data?.apps;
   if (at) return <PastApps />;
-  const all = loaded.data?.map((edge) => edge.node).filter((p) => p.name !== 'main' || p.apps.length > 0) ?? [];
+  const all = loaded.data?.filter((p) => p.name !== 'main' || p.apps.length > 0) ?? [];
   const shown = all.filter((p) =>
     [p, ...p.apps].some(({ name }) => name.toLowerCase().includes(filter.trim().toLowerCase())),
   );

@@ -1,6 +1,6 @@
 import { createContext, type ReactNode, use } from 'react';
 import { CopyNames } from '../operations';
-import { ofKinds, usePages } from '../query';
+import { ofKinds, useList } from '../query';
 
 const Context = createContext(new Map<string, string>());
 
@@ -9,12 +9,8 @@ export const useOriginals = (): Map<string, string> => use(Context);
 
 // Originals loads them once for all pages.
 export function Originals({ children }: { children: ReactNode }): ReactNode {
-  const { data = [] } = usePages(
-    CopyNames,
-    {},
-    { pick: (result) => result.projects, concerns: ofKinds('PROJECT_COPY'), pages: Infinity },
-  );
-  const originals = new Map(data.flatMap(({ node }) => (node.copy ? [[node.name, node.copy.copyOf]] : [])));
+  const { data = [] } = useList(CopyNames, {}, { concerns: ofKinds('PROJECT_COPY'), pages: Infinity });
+  const originals = new Map(data.flatMap(({ name, copy }) => (copy ? [[name, copy.copyOf]] : [])));
   return <Context value={originals}>{children}</Context>;
 }
 

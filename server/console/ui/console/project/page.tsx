@@ -13,7 +13,7 @@ import { Page, Trouble } from '../parts/page';
 import { Sections } from '../parts/sections';
 import { Name, State } from '../parts/state';
 import { Ago } from '../parts/time';
-import { type Concerns, ofKinds, usePages, useQuery } from '../query';
+import { type Concerns, ofKinds, useList, useQuery } from '../query';
 import { prose, withoutRepetition } from '../prose';
 import { href } from '../route';
 import { Actions } from './actions';
@@ -42,10 +42,10 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
     update.updated.some((line) => isOwn(line.appId || line.id)) ||
     update.removed.some((line) => line.kind === 'APP');
   const loaded = useQuery(api.ProjectPage, { name }, concerns, pollEvery);
-  const stored = usePages(
+  const stored = useList(
     api.ProjectVolumes,
     { name },
-    { pick: (result) => result.volumes, concerns: ofKinds('VOLUME', 'PROJECT'), pages: Infinity, every: pollEvery },
+    { concerns: ofKinds('VOLUME', 'PROJECT'), pages: Infinity, every: pollEvery },
   );
   const rehearsals = useQuery(api.RehearsalList, { project: name }, ofKinds('REHEARSAL'));
   const project = loaded.data?.project;
@@ -63,7 +63,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
       </Page>
     );
   }
-  const volumes = stored.data?.map((edge) => edge.node) ?? [];
+  const volumes = stored.data ?? [];
   const volumeNames = volumeNamesOf(project, volumes);
   const hasApps = project.apps.length > 0;
   const isOriginal = project.versions.length > 0 && !project.copy;

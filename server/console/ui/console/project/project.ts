@@ -1,9 +1,10 @@
 import type { ProjectPageQuery, ProjectVolumesQuery } from '../operations';
+import type { NodeOf } from '../query';
 import type { Verdict } from '../parts/state';
 
 export type Project = NonNullable<ProjectPageQuery['project']>;
 export type App = Project['apps'][number];
-export type Volume = NonNullable<ProjectVolumesQuery['volumes']>['edges'][number]['node'];
+export type Volume = NodeOf<ProjectVolumesQuery>;
 
 export const isProblem = ({ severity }: Verdict): boolean => severity === 'CRITICAL' || severity === 'WARNING';
 

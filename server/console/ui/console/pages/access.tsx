@@ -141,39 +141,37 @@ function Tokens(): ReactNode {
         <AddNode look="primary" />
       </div>
       <Trouble of={tokens} />
-      {tokens.data && (
-        <Table
-          label="join tokens"
-          rows={tokens.data.joinTokens ?? []}
-          id={(t) => t.id}
-          empty="There are no join tokens."
-          columns={[
-            { title: 'Token', cell: (t) => t.id },
-            { title: 'Created by', cell: (t) => <bdi className="name">{t.createdBy}</bdi> },
-            {
-              title: 'Used',
-              cell: (t) =>
-                `${t.used.length} of ${t.uses}${t.used.length > 0 ? `: ${t.used.map((u) => u.nodeId).join(', ')}` : ''}`,
-            },
-            { title: 'Expires', cell: (t) => <Ago at={t.expiresAt} /> },
-            {
-              title: 'Actions',
-              cell: (t) =>
-                t.used.length < t.uses &&
-                Date.parse(t.expiresAt) > present.now() && (
-                  <Action
-                    label="Revoke"
-                    about={t.id}
-                    look="small"
-                    op={api.RevokeJoinToken}
-                    variables={{ id: t.id }}
-                    asks
-                  />
-                ),
-            },
-          ]}
-        />
-      )}
+      <Table
+        label="join tokens"
+        rows={tokens.data && (tokens.data.joinTokens ?? [])}
+        id={(t) => t.id}
+        empty="There are no join tokens."
+        columns={[
+          { title: 'Token', cell: (t) => t.id },
+          { title: 'Created by', cell: (t) => <bdi className="name">{t.createdBy}</bdi> },
+          {
+            title: 'Used',
+            cell: (t) =>
+              `${t.used.length} of ${t.uses}${t.used.length > 0 ? `: ${t.used.map((u) => u.nodeId).join(', ')}` : ''}`,
+          },
+          { title: 'Expires', cell: (t) => <Ago at={t.expiresAt} /> },
+          {
+            title: 'Actions',
+            cell: (t) =>
+              t.used.length < t.uses &&
+              Date.parse(t.expiresAt) > present.now() && (
+                <Action
+                  label="Revoke"
+                  about={t.id}
+                  look="small"
+                  op={api.RevokeJoinToken}
+                  variables={{ id: t.id }}
+                  asks
+                />
+              ),
+          },
+        ]}
+      />
     </>
   );
 }

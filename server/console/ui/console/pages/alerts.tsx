@@ -79,7 +79,7 @@ function Lists({ alerts, alertCount, targets, silences }: Alerting): ReactNode {
       )}
       {alerts.length > 0 && (
         <Card title="Open alerts" hint={alertCount > alerts.length && `The oldest ${alerts.length} of ${alertCount}.`}>
-          <Table label="alerts" columns={alertColumns} rows={alerts} id={(a) => a.id} empty="" />
+          <Table label="alerts" columns={alertColumns} rows={alerts} id={(a) => a.id} />
         </Card>
       )}
       <Card title="Targets">
@@ -101,7 +101,7 @@ function Lists({ alerts, alertCount, targets, silences }: Alerting): ReactNode {
       </Card>
       {silences.length > 0 && (
         <Card title="Silences">
-          <Table label="silences" columns={silenceColumns} rows={silences} id={(s) => s.subject} empty="" />
+          <Table label="silences" columns={silenceColumns} rows={silences} id={(s) => s.subject} />
         </Card>
       )}
     </>
@@ -219,12 +219,8 @@ const targetColumns: Column<AlertTarget>[] = [
   },
   {
     title: 'Last delivery',
-    cell: (t) => (
-      <>
-        {t.deliveredAt ? <Ago at={t.deliveredAt} /> : <None text="None since the server started" />}
-        <Note>{t.waiting > 0 && `${t.waiting} waiting`}</Note>
-      </>
-    ),
+    cell: (t) => (t.deliveredAt ? <Ago at={t.deliveredAt} /> : <None text="None since the server started" />),
+    note: (t) => t.waiting > 0 && `${t.waiting} waiting`,
   },
   {
     title: 'Actions',

@@ -82,30 +82,28 @@ function Difference({ from }: { from: string }): ReactNode {
     <>
       <p className="muted">What is different now, compared with that time.</p>
       <Trouble of={pages} />
-      {pages.data && (
-        <Table
-          label="differences"
-          rows={pages.data}
-          id={(e) => e.cursor}
-          more={pages.more}
-          empty="Nothing is different."
-          columns={[
-            { title: 'Object', cell: ({ node }) => <Changed of={(node.after ?? node.before)!} /> },
-            { title: 'Difference', cell: ({ node }) => word(node.kind) },
-            {
-              title: 'Fields',
-              long: true,
-              cell: ({ node }) =>
-                node.fields.map((f) => (
-                  <div key={f.field} className="clamp">
-                    <span className="muted">{f.field}: </span>
-                    <bdi>{f.from || 'none'}</bdi> → <bdi>{f.to || 'none'}</bdi>
-                  </div>
-                )),
-            },
-          ]}
-        />
-      )}
+      <Table
+        label="differences"
+        rows={pages.data}
+        id={(e) => e.cursor}
+        more={pages.more}
+        empty="Nothing is different."
+        columns={[
+          { title: 'Object', cell: ({ node }) => <Changed of={(node.after ?? node.before)!} /> },
+          { title: 'Difference', cell: ({ node }) => word(node.kind) },
+          {
+            title: 'Fields',
+            long: true,
+            cell: ({ node }) =>
+              node.fields.map((f) => (
+                <div key={f.field} className="clamp">
+                  <span className="muted">{f.field}: </span>
+                  <bdi>{f.from || 'none'}</bdi> → <bdi>{f.to || 'none'}</bdi>
+                </div>
+              )),
+          },
+        ]}
+      />
     </>
   );
 }

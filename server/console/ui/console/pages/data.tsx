@@ -260,7 +260,7 @@ function RecentActivity({ only }: { only?: string[] }): ReactNode {
   return (
     rows.length > 0 && (
       <Card title="Recent activity">
-        <Table label="activity" columns={activityColumns} rows={rows} id={(j) => j.id} empty="" />
+        <Table label="activity" columns={activityColumns} rows={rows} id={(j) => j.id} />
       </Card>
     )
   );
@@ -289,12 +289,8 @@ const activityColumns: Column<Activity>[] = [
   { title: 'Volumes', cell: (j) => some(j.volumes.map((v) => v.name)) },
   {
     title: 'State',
-    cell: (j) => (
-      <>
-        <State of={{ state: j.status, severity: severities[j.status] }} />
-        <Note>{j.statusReason}</Note>
-      </>
-    ),
+    cell: (j) => <State of={{ state: j.status, severity: severities[j.status] }} />,
+    note: (j) => j.statusReason,
   },
   { title: 'Node', wide: true, cell: (j) => j.node },
   { title: 'Began', cell: (j) => <Ago at={j.createdAt} /> },

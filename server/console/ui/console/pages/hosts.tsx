@@ -18,7 +18,7 @@ import { ExternalLink } from '../parts/link';
 import { Page, Trouble } from '../parts/page';
 import { Buttons, Note, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
 import { Name, State } from '../parts/state';
-import { type Column, Table } from '../parts/table';
+import { type Column, ListCard, Table } from '../parts/table';
 import { Ago } from '../parts/time';
 import { type NodeOf, ofKinds, useList, useQuery } from '../query';
 
@@ -86,18 +86,11 @@ export function HostsPage(): ReactNode {
         />
       )}
       {loaded.data && (
-        <Card title="Names" actions={names.box}>
-          <Table
-            columns={columns}
-            id={(h) => h.name + h.path}
-            empty={
-              <Empty icon={Globe} title="No domains yet">
-                Give an app a name, and muster gets and renews its certificate.
-              </Empty>
-            }
-            {...names.table}
-          />
-        </Card>
+        <ListCard title="Names" of={names} columns={columns} id={(h) => h.name + h.path}>
+          <Empty icon={Globe} title="No domains yet">
+            Give an app a name, and muster gets and renews its certificate.
+          </Empty>
+        </ListCard>
       )}
       {seesCertificates && (
         <Card
@@ -155,9 +148,7 @@ export function InstanceHosts({ id }: { id: string }): ReactNode {
   return (
     <>
       <Trouble of={loaded} />
-      {hosts && (
-        <Table label="Domains" empty="It has no domains." rows={hosts} columns={columns} id={(h) => h.name + h.path} />
-      )}
+      <Table label="Domains" empty="It has no domains." rows={hosts} columns={columns} id={(h) => h.name + h.path} />
     </>
   );
 }
@@ -171,21 +162,13 @@ const columns: Column<Host>[] = [
   },
   {
     title: 'State',
-    cell: (h) => (
-      <>
-        <State of={h} />
-        <Note>{h.stateReason}</Note>
-      </>
-    ),
+    cell: (h) => <State of={h} />,
+    note: (h) => h.stateReason,
   },
   {
     title: 'Leads to',
-    cell: (h) => (
-      <>
-        <Name kind={h.instanceId ? 'INSTANCE' : 'APP'} id={h.appId} name={ownerName(h) || 'This console'} />
-        <Note>{h.port > 0 && `Port ${h.port}`}</Note>
-      </>
-    ),
+    cell: (h) => <Name kind={h.instanceId ? 'INSTANCE' : 'APP'} id={h.appId} name={ownerName(h) || 'This console'} />,
+    note: (h) => h.port > 0 && `Port ${h.port}`,
   },
   { title: 'Access', cell: (h) => <Access {...h} /> },
   {
@@ -231,12 +214,8 @@ const certificateColumns: Column<Certificate>[] = [
   {
     title: 'Source',
     wide: true,
-    cell: (c) => (
-      <>
-        {sources[c.source]}
-        <Note>{c.source !== 'INTERNAL' && c.issuer}</Note>
-      </>
-    ),
+    cell: (c) => sources[c.source],
+    note: (c) => c.source !== 'INTERNAL' && c.issuer,
   },
   {
     title: 'Expires',
@@ -279,11 +258,9 @@ const entranceColumns: Column<Entrance>[] = [
   {
     title: 'State',
     cell: (n) => (
-      <>
-        <State of={n.serving ? { state: 'SERVING', severity: 'OK' } : { state: 'NOT_SERVING', severity: 'IDLE' }} />
-        <Note>{n.reason}</Note>
-      </>
+      <State of={n.serving ? { state: 'SERVING', severity: 'OK' } : { state: 'NOT_SERVING', severity: 'IDLE' }} />
     ),
+    note: (n) => n.reason,
   },
   { title: 'Address', cell: (n) => <code>{n.addr}</code> },
   { title: 'Ports', cell: (n) => [n.httpPort, n.httpsPort].filter(Boolean).join(', ') },

@@ -7,9 +7,9 @@ import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Card, Empty } from '../parts/card';
 import { Page, Trouble } from '../parts/page';
-import { AppLinks, Buttons, None, Note, pathOf, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
+import { AppLinks, Buttons, None, pathOf, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
 import { Meter } from '../parts/state';
-import { type Column, Table } from '../parts/table';
+import { type Column, ListCard, Table } from '../parts/table';
 import { Ago } from '../parts/time';
 import { type NodeOf, ofKinds, useList, useQuery } from '../query';
 
@@ -32,7 +32,7 @@ export function ImagesPage(): ReactNode {
       ...i.usedByJobs.nodes.map((job) => `job:${pathOf(job)}`),
     ],
   }));
-  const { box, table } = useFilter('images', rows, (i) => `${i.name} ${i.users.join(' ')}`);
+  const filtered = useFilter('images', rows, (i) => `${i.name} ${i.users.join(' ')}`);
   return (
     <Page
       title="Images"
@@ -59,18 +59,11 @@ export function ImagesPage(): ReactNode {
         />
       )}
       {loaded.data && (
-        <Card title="Stored images" actions={box}>
-          <Table
-            columns={columns}
-            id={(i) => i.name}
-            empty={
-              <Empty icon={Package} title="No images yet">
-                A deployment pulls its image. You can also pull or import one here.
-              </Empty>
-            }
-            {...table}
-          />
-        </Card>
+        <ListCard title="Stored images" of={filtered} columns={columns} id={(i) => i.name}>
+          <Empty icon={Package} title="No images yet">
+            A deployment pulls its image. You can also pull or import one here.
+          </Empty>
+        </ListCard>
       )}
       {seesLogins && <Logins />}
     </Page>
@@ -87,12 +80,8 @@ const columns: Column<Row>[] = [
   {
     title: 'Added',
     wide: true,
-    cell: (i) => (
-      <>
-        <Ago at={i.importedAt} />
-        <Note>{i.oci?.reference ? 'Pulled' : 'Imported'}</Note>
-      </>
-    ),
+    cell: (i) => <Ago at={i.importedAt} />,
+    note: (i) => (i.oci?.reference ? 'Pulled' : 'Imported'),
   },
   {
     title: 'Actions',
@@ -138,15 +127,13 @@ function Logins(): ReactNode {
       actions={<Opens label="Add login" icon={Plus} whole dialog={() => <LoginDialog />} />}
     >
       <Trouble of={logins} />
-      {logins.data && (
-        <Table
-          label="registry logins"
-          columns={loginColumns}
-          rows={logins.data.registryLogins ?? []}
-          id={(l) => l.host}
-          empty="No logins. Public images need none."
-        />
-      )}
+      <Table
+        label="registry logins"
+        columns={loginColumns}
+        rows={logins.data && (logins.data.registryLogins ?? [])}
+        id={(l) => l.host}
+        empty="No logins. Public images need none."
+      />
     </Card>
   );
 }

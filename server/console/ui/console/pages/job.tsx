@@ -7,7 +7,7 @@ import { Action, Opens, WhoCan } from '../parts/action';
 import { Card, Empty } from '../parts/card';
 import { Facts, Page, Trouble } from '../parts/page';
 import { Sections } from '../parts/sections';
-import { AppLinks, brief, Note, pathOf, Totals } from '../parts/resource';
+import { AppLinks, brief, pathOf, Totals } from '../parts/resource';
 import { RunButtons, RunLog, RunState, Took } from '../parts/run';
 import { Name } from '../parts/state';
 import { type Column, Table } from '../parts/table';
@@ -110,22 +110,14 @@ function Runs({ job }: { job: Job }): ReactNode {
 const columns: Column<api.RunFragment>[] = [
   {
     title: 'State',
-    cell: (r) => (
-      <>
-        <RunState run={r} />
-        <Note>{r.status !== 'SUCCEEDED' && r.statusReason}</Note>
-      </>
-    ),
+    cell: (r) => <RunState run={r} />,
+    note: (r) => r.status !== 'SUCCEEDED' && r.statusReason,
   },
   { title: 'Time', cell: (r) => <Ago at={r.startedAt ?? r.dueAt} /> },
   {
     title: 'Duration',
-    cell: (r) => (
-      <>
-        <Took run={r} />
-        <Note>{r.attempts > 1 && counted(r.attempts, 'attempt')}</Note>
-      </>
-    ),
+    cell: (r) => <Took run={r} />,
+    note: (r) => r.attempts > 1 && counted(r.attempts, 'attempt'),
   },
   { title: 'Started by', wide: true, cell: (r) => <bdi>{r.actor || 'Schedule'}</bdi> },
   { title: 'Node', wide: true, cell: (r) => <Name kind="NODE" id={r.nodeId} /> },

@@ -3,11 +3,11 @@ import type { ReactNode } from 'react';
 import { JobDialog } from '../dialogs/job';
 import * as api from '../operations';
 import { Opens, WhoCan } from '../parts/action';
-import { Card, Empty } from '../parts/card';
+import { Empty } from '../parts/card';
 import { Page, Trouble } from '../parts/page';
 import { Buttons, None, Note, pathOf, Subject, Totals, useFilter } from '../parts/resource';
 import { RunButtons, RunState } from '../parts/run';
-import { type Column, Table } from '../parts/table';
+import { type Column, ListCard } from '../parts/table';
 import { Ago } from '../parts/time';
 import { type NodeOf, ofKinds, useList } from '../query';
 import { href } from '../route';
@@ -19,7 +19,7 @@ const isBusy = (j: Row): boolean => Boolean(j.lastRun && !j.lastRun.endedAt);
 export function JobsPage(): ReactNode {
   const loaded = useList(api.JobList, {}, { concerns: ofKinds('JOB', 'JOB_RUN'), pages: 100 });
   const jobs = loaded.data ?? [];
-  const { box, table } = useFilter('jobs', jobs, (j) => `${pathOf(j)} ${j.app} ${j.image} ${j.lastRun?.status ?? ''}`);
+  const filtered = useFilter('jobs', jobs, (j) => `${pathOf(j)} ${j.app} ${j.image} ${j.lastRun?.status ?? ''}`);
   const failed = jobs.filter((j) => j.lastRun?.status === 'FAILED' || j.lastRun?.status === 'MISSED').length;
   const next = jobs.flatMap((j) => j.nextAt ?? []).sort()[0];
   return (
@@ -46,18 +46,11 @@ export function JobsPage(): ReactNode {
         />
       )}
       {loaded.data && (
-        <Card title="All jobs" actions={box}>
-          <Table
-            columns={columns}
-            id={pathOf}
-            empty={
-              <Empty icon={CalendarClock} title="No jobs yet">
-                Run a report or a clean-up with the image, environment variables and volumes of an app.
-              </Empty>
-            }
-            {...table}
-          />
-        </Card>
+        <ListCard title="All jobs" of={filtered} columns={columns} id={pathOf}>
+          <Empty icon={CalendarClock} title="No jobs yet">
+            Run a report or a clean-up with the image, environment variables and volumes of an app.
+          </Empty>
+        </ListCard>
       )}
     </Page>
   );

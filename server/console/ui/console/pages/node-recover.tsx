@@ -34,20 +34,18 @@ export function RecoverDialog({ id }: { id: string }): ReactNode {
       onSubmit={submit}
     >
       <Trouble of={loaded} />
-      {plan && (
-        <Table
-          label="plan"
-          rows={volumes}
-          id={(v) => v.name}
-          empty="No volume is lost."
-          columns={[
-            { title: 'Name', cell: (v) => <bdi className="name">{v.owner}</bdi> },
-            { title: 'Volume', cell: (v) => <bdi>{v.name}</bdi> },
-            { title: 'Backup', cell: (v) => (v.backupAt ? <Ago at={v.backupAt} /> : 'None') },
-            { title: 'To', cell: (v) => v.to },
-          ]}
-        />
-      )}
+      <Table
+        label="plan"
+        rows={plan ? volumes : undefined}
+        id={(v) => v.name}
+        empty="No volume is lost."
+        columns={[
+          { title: 'Name', cell: (v) => <bdi className="name">{v.owner}</bdi> },
+          { title: 'Volume', cell: (v) => <bdi>{v.name}</bdi> },
+          { title: 'Backup', cell: (v) => (v.backupAt ? <Ago at={v.backupAt} /> : 'None') },
+          { title: 'To', cell: (v) => v.to },
+        ]}
+      />
       {notes.map((note) => (
         <p key={note}>
           <bdi>{note}</bdi>

@@ -4,11 +4,11 @@ import { useConsole } from '../context';
 import { bytes, quoted, some } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
-import { Card, Empty } from '../parts/card';
+import { Empty } from '../parts/card';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Page, Trouble } from '../parts/page';
-import { AppLinks, Buttons, Input, Note, pathOf, Subject, Totals, useFilter } from '../parts/resource';
-import { type Column, Table } from '../parts/table';
+import { AppLinks, Buttons, Input, pathOf, Subject, Totals, useFilter } from '../parts/resource';
+import { type Column, ListCard } from '../parts/table';
 import { Ago } from '../parts/time';
 import { type NodeOf, ofKinds, useList } from '../query';
 
@@ -19,7 +19,7 @@ const maxBytes = 2 ** 20;
 export function SecretsPage(): ReactNode {
   const loaded = useList(api.SecretList, {}, { concerns: ofKinds('SECRET', 'APP', 'SERVICE', 'JOB'), pages: 100 });
   const secrets = loaded.data ?? [];
-  const { box, table } = useFilter('secrets', secrets, (s) => `${pathOf(s)} ${s.users.join(' ')}`);
+  const filtered = useFilter('secrets', secrets, (s) => `${pathOf(s)} ${s.users.join(' ')}`);
   const outdated = secrets.filter((s) => s.outdated.length > 0).length;
   return (
     <Page
@@ -56,18 +56,11 @@ export function SecretsPage(): ReactNode {
         />
       )}
       {loaded.data && (
-        <Card title="Stored secrets" actions={box}>
-          <Table
-            columns={columns}
-            id={pathOf}
-            empty={
-              <Empty icon={KeyRound} title="No secrets yet">
-                An app gets a secret as an environment variable, or as a file in /run/secrets.
-              </Empty>
-            }
-            {...table}
-          />
-        </Card>
+        <ListCard title="Stored secrets" of={filtered} columns={columns} id={pathOf}>
+          <Empty icon={KeyRound} title="No secrets yet">
+            An app gets a secret as an environment variable, or as a file in /run/secrets.
+          </Empty>
+        </ListCard>
       )}
     </Page>
   );
@@ -77,21 +70,13 @@ const columns: Column<Secret>[] = [
   { title: 'Secret', cell: (s) => <Subject icon={KeyRound} name={pathOf(s)} note={`Version ${s.version}`} /> },
   {
     title: 'Used by',
-    cell: (s) => (
-      <>
-        <AppLinks names={s.users} />
-        <Note>{s.outdated.length > 0 && `With an earlier value: ${some(s.outdated)}`}</Note>
-      </>
-    ),
+    cell: (s) => <AppLinks names={s.users} />,
+    note: (s) => s.outdated.length > 0 && `With an earlier value: ${some(s.outdated)}`,
   },
   {
     title: 'Changed',
-    cell: (s) => (
-      <>
-        <Ago at={s.updatedAt} />
-        <Note>{s.updatedBy}</Note>
-      </>
-    ),
+    cell: (s) => <Ago at={s.updatedAt} />,
+    note: (s) => s.updatedBy,
   },
   {
     title: 'Actions',

@@ -11,7 +11,6 @@ function PlannedVolumes({ volumes }: Pick<Plan, 'volumes'>): ReactNode {
       label="volumes"
       rows={volumes}
       id={(v) => `${v.volume}:${v.path}`}
-      empty=""
       columns={[
         { title: 'Path', cell: (v) => <bdi>{v.path}</bdi> },
         { title: 'Volume', cell: (v) => <bdi>{v.volume}</bdi> },

@@ -129,7 +129,7 @@ export function useAppOptions(project?: string): Record<string, string> {
 
 const pageSize = 50;
 
-interface Filtered<Row> {
+export interface Filtered<Row> {
   box: ReactNode; // only for a long list, or with a placeholder
   table: { label: string; rows: Row[]; more?: () => void; empty?: string };
 }

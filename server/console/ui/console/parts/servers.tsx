@@ -55,13 +55,7 @@ export function Servers(): ReactNode {
   if (!all) return <Trouble of={loaded} />;
   return (
     <>
-      <Table
-        label="servers"
-        columns={all.length > 1 ? [...columns, remove] : columns}
-        rows={all}
-        id={(s) => s.name}
-        empty=""
-      />
+      <Table label="servers" columns={all.length > 1 ? [...columns, remove] : columns} rows={all} id={(s) => s.name} />
       {all.length < 3 && (
         <>
           <p>With three servers, one takes over when another is lost. This prints the line that adds one:</p>

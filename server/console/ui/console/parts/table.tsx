@@ -1,9 +1,11 @@
 import { isValidElement, memo, type ReactNode } from 'react';
-import { Empty } from './card';
+import { Card, Empty } from './card';
+import { type Filtered, Note } from './resource';
 
 export interface Column<Row> {
   title: string;
   cell: (row: Row) => ReactNode;
+  note?: (row: Row) => ReactNode; // in small type below the cell
   wide?: boolean; // left out on narrow screens
   long?: boolean; // has sentences
 }
@@ -12,9 +14,9 @@ interface Props<Row> {
   label: string;
   look?: string; // its class
   columns: Column<Row>[];
-  rows: Row[];
+  rows?: Row[]; // undefined while they load
   id: (row: Row) => string;
-  empty: ReactNode;
+  empty?: ReactNode;
   more?: () => void;
 }
 
@@ -26,6 +28,7 @@ function TableRow<Row>({ id, row, columns }: { id: string; row: Row; columns: Co
       {columns.map((c) => (
         <td key={c.title} className={classOf(c)} data-title={c.title}>
           {c.cell(row)}
+          <Note>{c.note?.(row)}</Note>
         </td>
       ))}
     </tr>
@@ -36,6 +39,7 @@ function TableRow<Row>({ id, row, columns }: { id: string; row: Row; columns: Co
 const SameRow = memo(TableRow) as typeof TableRow;
 
 export function Table<Row>({ label, look, columns, rows, id, empty, more }: Props<Row>): ReactNode {
+  if (!rows) return null;
   if (rows.length === 0)
     return isValidElement(empty) && empty.type === Empty ? empty : <p className="empty">{empty}</p>;
   return (
@@ -64,5 +68,16 @@ export function Table<Row>({ label, look, columns, rows, id, empty, more }: Prop
         </p>
       )}
     </>
+  );
+}
+
+type ListProps<Row> = Pick<Props<Row>, 'columns' | 'id'> & { title: string; of: Filtered<Row>; children: ReactNode };
+
+// ListCard is a table with its search box. Its children stand for a list without entries.
+export function ListCard<Row>({ title, of, children, ...table }: ListProps<Row>): ReactNode {
+  return (
+    <Card title={title} actions={of.box}>
+      <Table empty={children} {...table} {...of.table} />
+    </Card>
   );
 }

@@ -112,9 +112,7 @@ export function Timeline({ filter, first = 25, empty = 'The log has no such chan
   return (
     <>
       <Trouble of={entries} />
-      {entries.data && (
-        <Table label="changes" columns={columns} rows={entries.data} id={id} empty={empty} more={entries.more} />
-      )}
+      <Table label="changes" columns={columns} rows={entries.data} id={id} empty={empty} more={entries.more} />
     </>
   );
 }

@@ -9,7 +9,7 @@ import { Code } from '../parts/copy';
 import { Confirm } from '../parts/confirm';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Facts } from '../parts/page';
-import { Advanced, Buttons, Check, Input, None, Note, Subject } from '../parts/resource';
+import { Advanced, Buttons, Check, Input, None, Subject } from '../parts/resource';
 import { Name, State } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago, Time } from '../parts/time';
@@ -59,12 +59,8 @@ export function Copies({
           {
             title: 'State',
             long: true,
-            cell: (c) => (
-              <>
-                <State of={{ state: c.status, severity: c.severity }} />
-                <Note>{sentence(c.statusReason)}</Note>
-              </>
-            ),
+            cell: (c) => <State of={{ state: c.status, severity: c.severity }} />,
+            note: (c) => sentence(c.statusReason),
           },
           { title: 'Of version', wide: true, cell: (c) => c.version },
           { title: 'Data from', cell: (c) => (c.dataAt ? <Time at={c.dataAt} /> : <None />) },

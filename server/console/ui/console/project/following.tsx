@@ -7,7 +7,7 @@ import { Action, Opens } from '../parts/action';
 import { Card } from '../parts/card';
 import { Ask } from '../parts/dialog';
 import { Trouble } from '../parts/page';
-import { Buttons, None, Note } from '../parts/resource';
+import { Buttons, None } from '../parts/resource';
 import { State, type Verdict } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago } from '../parts/time';
@@ -87,29 +87,23 @@ export function Following({ name }: { name: string }): ReactNode {
             The last check was incomplete: <bdi>{f.problem}</bdi>
           </p>
         )}
-        {f && (
-          <Table
-            label="tags"
-            rows={f.tags}
-            id={(t) => `${t.reference}@${t.running}`}
-            empty="No app runs an image that was pulled by a tag."
-            columns={[
-              {
-                title: 'Tag',
-                long: true,
-                cell: (t) => (
-                  <>
-                    <bdi className="name">{t.reference}</bdi>
-                    <Note>{some(t.apps)}</Note>
-                  </>
-                ),
-              },
-              { title: 'State', cell: (t) => <State of={verdictOfTag(t)} /> },
-              { title: 'Running', cell: (t) => <Digest of={t.running} /> },
-              { title: 'In the registry', cell: (t) => <Digest of={t.latest} /> },
-            ]}
-          />
-        )}
+        <Table
+          label="tags"
+          rows={f?.tags}
+          id={(t) => `${t.reference}@${t.running}`}
+          empty="No app runs an image that was pulled by a tag."
+          columns={[
+            {
+              title: 'Tag',
+              long: true,
+              cell: (t) => <bdi className="name">{t.reference}</bdi>,
+              note: (t) => some(t.apps),
+            },
+            { title: 'State', cell: (t) => <State of={verdictOfTag(t)} /> },
+            { title: 'Running', cell: (t) => <Digest of={t.running} /> },
+            { title: 'In the registry', cell: (t) => <Digest of={t.latest} /> },
+          ]}
+        />
       </Card>
       {f && f.updates.length > 0 && <TagUpdates name={name} of={f} />}
     </>
@@ -139,19 +133,14 @@ function TagUpdates({ name, of: { updates, tags, status } }: { name: string; of:
         label="updates"
         rows={updates}
         id={(u) => u.at}
-        empty=""
         columns={[
           { title: 'Apps', cell: (u) => <b>{some(u.tags.flatMap((t) => t.apps))}</b> },
           { title: 'Result', cell: (u) => <State of={outcomes[u.outcome]} /> },
           {
             title: 'Details',
             long: true,
-            cell: (u) => (
-              <>
-                {u.rehearsalId && <RehearsalLink id={u.rehearsalId} />}
-                <Note>{[u.version > 0 && `Version ${u.version}`, u.reason].filter(Boolean).join(' · ')}</Note>
-              </>
-            ),
+            cell: (u) => u.rehearsalId && <RehearsalLink id={u.rehearsalId} />,
+            note: (u) => [u.version > 0 && `Version ${u.version}`, u.reason].filter(Boolean).join(' · '),
           },
           { title: 'Found', cell: (u) => <Ago at={u.at} /> },
           { title: 'Actions', cell: (u) => waits && u === updates[0] && u.outcome === 'PASSED' && apply },

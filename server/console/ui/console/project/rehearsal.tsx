@@ -7,7 +7,7 @@ import { Action } from '../parts/action';
 import { Card, Empty } from '../parts/card';
 import { Copy } from '../parts/copy';
 import { Page, Trouble } from '../parts/page';
-import { None, Note } from '../parts/resource';
+import { None } from '../parts/resource';
 import { Name, State, type Verdict } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago, Time } from '../parts/time';
@@ -82,29 +82,27 @@ export function Rehearsals({
       }
     >
       <Trouble of={loaded} />
-      {loaded.data && (
-        <Table
-          label="rehearsals"
-          rows={loaded.data.rehearsals}
-          id={(r) => r.id}
-          empty="No update was rehearsed yet."
-          columns={[
-            { title: 'Rehearsal', cell: (r) => <RehearsalLink id={r.id} /> },
-            { title: 'Result', cell: (r) => <State of={results[r.result]} /> },
-            {
-              title: 'Details',
-              long: true,
-              cell: (r) => (
-                <bdi className="clamp">
-                  {r.version > 0 ? `Applied as version ${r.version}` : r.notApplied || r.statusReason}
-                </bdi>
-              ),
-            },
-            { title: 'Began', cell: (r) => <Ago at={r.createdAt} /> },
-            { title: 'By', wide: true, cell: (r) => <bdi>{r.actor}</bdi> },
-          ]}
-        />
-      )}
+      <Table
+        label="rehearsals"
+        rows={loaded.data?.rehearsals}
+        id={(r) => r.id}
+        empty="No update was rehearsed yet."
+        columns={[
+          { title: 'Rehearsal', cell: (r) => <RehearsalLink id={r.id} /> },
+          { title: 'Result', cell: (r) => <State of={results[r.result]} /> },
+          {
+            title: 'Details',
+            long: true,
+            cell: (r) => (
+              <bdi className="clamp">
+                {r.version > 0 ? `Applied as version ${r.version}` : r.notApplied || r.statusReason}
+              </bdi>
+            ),
+          },
+          { title: 'Began', cell: (r) => <Ago at={r.createdAt} /> },
+          { title: 'By', wide: true, cell: (r) => <bdi>{r.actor}</bdi> },
+        ]}
+      />
     </Card>
   );
 }
@@ -272,12 +270,8 @@ function Checks({ of }: { of: Rehearsal }): ReactNode {
           { title: 'App', cell: (c) => <b>{c.app}</b> },
           {
             title: 'Check',
-            cell: (c) => (
-              <>
-                {checkNames[c.kind]}
-                <Note>{c.host}</Note>
-              </>
-            ),
+            cell: (c) => checkNames[c.kind],
+            note: (c) => c.host,
           },
           { title: `Version ${of.baseVersion}`, long: true, cell: (c) => finding(c.before) },
           { title: 'The update', long: true, cell: (c) => finding(c.after) },

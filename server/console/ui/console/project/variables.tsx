@@ -8,7 +8,6 @@ import { Card } from '../parts/card';
 import { Confirm } from '../parts/confirm';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Trouble } from '../parts/page';
-import { Note } from '../parts/resource';
 import { State } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago } from '../parts/time';
@@ -54,39 +53,33 @@ export function Variables(props: Props): ReactNode {
       }
     >
       <Trouble of={loaded} />
-      {all && (
-        <Table
-          label="variables"
-          rows={all.variables}
-          id={(v) => v.name}
-          empty="None yet. They are encrypted, and serve every deployment, also from a clone without .env."
-          columns={[
-            { title: 'Name', cell: (v) => <code>{v.name}</code> },
-            { title: 'State', cell: (v) => <State of={{ state: v.status, severity: severities[v.status] }} /> },
-            {
-              title: 'Changed',
-              cell: (v) => (
-                <>
-                  <Ago at={v.updatedAt} />
-                  <Note>{v.updatedBy}</Note>
-                </>
-              ),
-            },
-            {
-              title: 'Actions',
-              cell: (v) => (
-                <Opens
-                  label="Remove"
-                  about={v.name}
-                  look="small"
-                  whole
-                  dialog={() => <RemoveDialog {...props} name={v.name} />}
-                />
-              ),
-            },
-          ]}
-        />
-      )}
+      <Table
+        label="variables"
+        rows={all?.variables}
+        id={(v) => v.name}
+        empty="None yet. They are encrypted, and serve every deployment, also from a clone without .env."
+        columns={[
+          { title: 'Name', cell: (v) => <code>{v.name}</code> },
+          { title: 'State', cell: (v) => <State of={{ state: v.status, severity: severities[v.status] }} /> },
+          {
+            title: 'Changed',
+            cell: (v) => <Ago at={v.updatedAt} />,
+            note: (v) => v.updatedBy,
+          },
+          {
+            title: 'Actions',
+            cell: (v) => (
+              <Opens
+                label="Remove"
+                about={v.name}
+                look="small"
+                whole
+                dialog={() => <RemoveDialog {...props} name={v.name} />}
+              />
+            ),
+          },
+        ]}
+      />
       {hasRemoved && <p className="muted">Removed, but still in the apps: {some(all.removed)}</p>}
       {all && all.pasted.length > 0 && (
         <p className="muted">Not encrypted, and only for the pasted file: {some(all.pasted)}</p>

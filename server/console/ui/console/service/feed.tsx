@@ -4,7 +4,7 @@ import * as api from '../operations';
 import { Empty } from '../parts/card';
 import { Copy } from '../parts/copy';
 import { Labels, Trouble } from '../parts/page';
-import { Buttons, None, Note, useFilter } from '../parts/resource';
+import { Buttons, None, useFilter } from '../parts/resource';
 import { Name } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Time } from '../parts/time';
@@ -33,12 +33,8 @@ const source: Column<Entry> = { title: 'Source', cell: (entry) => <Owners own={e
 const columns: Column<Entry>[] = [
   {
     title: 'DNS name',
-    cell: (entry) => (
-      <>
-        <code>{entry.dnsName}</code>
-        <Note>{entry.stale && 'Stale: the server cannot tell whether it works'}</Note>
-      </>
-    ),
+    cell: (entry) => <code>{entry.dnsName}</code>,
+    note: (entry) => entry.stale && 'Stale: the server cannot tell whether it works',
   },
   { title: 'Endpoint', cell: endpointOf },
   { title: 'Protocol', cell: (entry) => entry.protocol },

@@ -133,12 +133,8 @@ function Checks({ of }: { of: Service }): ReactNode {
         { title: 'Interval', cell: ({ check }) => brief(check.interval) },
         {
           title: 'Last run',
-          cell: ({ result }) => (
-            <>
-              {result?.at && <Ago at={result.at} />}
-              <Note>{result?.duration && `Took ${responseTime(millisecondsOf(result.duration))}`}</Note>
-            </>
-          ),
+          cell: ({ result }) => result?.at && <Ago at={result.at} />,
+          note: ({ result }) => result?.duration && `Took ${responseTime(millisecondsOf(result.duration))}`,
         },
         {
           title: 'Last output',

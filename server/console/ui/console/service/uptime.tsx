@@ -137,7 +137,6 @@ export function UptimeCard({ of, hint }: { of: HistoryFragment; hint?: ReactNode
           columns={outageColumns}
           rows={outages}
           id={(outage) => String(outages.indexOf(outage))}
-          empty=""
           more={outages.length < of.outages.length ? () => setShowsAll(true) : undefined}
         />
       )}

@@ -97,6 +97,9 @@ export function parseCommand(line: string): string[] {
   return words;
 }
 
+export const portRange = (first: number, count: number): string =>
+  count > 1 ? `${first}–${first + count - 1}` : `${first}`;
+
 // audience says who reaches a port that is published at an address, or at all addresses if there is none.
 export function audience(address: string | undefined): string {
   if (!address || address === '0.0.0.0') return 'public: all addresses';

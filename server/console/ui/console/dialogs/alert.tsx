@@ -2,8 +2,8 @@ import { type ReactNode, useState } from 'react';
 import { useConsole } from '../context';
 import * as api from '../operations';
 import { Code } from '../parts/copy';
-import { Ask, Field, textOf } from '../parts/dialog';
-import { brief, Input } from '../parts/resource';
+import { Ask, textOf } from '../parts/dialog';
+import { brief, Input, Options, Select } from '../parts/resource';
 import { Controls, useEdit } from '../settings/edit';
 import { text } from '../settings/setting';
 
@@ -98,13 +98,9 @@ export function AlertTargetDialog({ target }: { target?: AlertTarget }): ReactNo
   return (
     <Ask title={target ? `Edit ${target.name}` : 'Add a target'} submit="Save" onSubmit={form.submit}>
       {!target && <Controls form={form} names={['name']} autoFocus />}
-      <Field label="Service">
-        <select value={service} onChange={(e) => setService(e.target.value)}>
-          {services.map((name) => (
-            <option key={name}>{name}</option>
-          ))}
-        </select>
-      </Field>
+      <Select label="Service" value={service} onChange={(e) => setService(e.target.value)}>
+        <Options of={services} />
+      </Select>
       <Controls form={form} names={['url']} />
       <Controls form={form} names={[time]} />
     </Ask>

@@ -7,7 +7,7 @@ import { pullImage } from '../parts/action';
 import { Code } from '../parts/copy';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Facts, Trouble } from '../parts/page';
-import { Advanced, Check, Input, None } from '../parts/resource';
+import { Advanced, Check, Input, None, Select } from '../parts/resource';
 import { useQuery } from '../query';
 
 export function PullDialog({ reference, name }: { reference?: string; name?: string }): ReactNode {
@@ -103,14 +103,12 @@ export function PruneDialog(): ReactNode {
   return (
     <Ask title="Clean up images" submit="Find unused images" onSubmit={plan}>
       <p>Images stay while an instance or a retained release uses them.</p>
-      <Field label="Age">
-        <select name="age" autoFocus>
-          <option value="0s">Any</option>
-          <option value="24h">Older than a day</option>
-          <option value="168h">Older than a week</option>
-          <option value="720h">Older than 30 days</option>
-        </select>
-      </Field>
+      <Select label="Age" name="age" autoFocus>
+        <option value="0s">Any</option>
+        <option value="24h">Older than a day</option>
+        <option value="168h">Older than a week</option>
+        <option value="720h">Older than 30 days</option>
+      </Select>
       <Check label="Include imported and built images" name="imported" />
     </Ask>
   );

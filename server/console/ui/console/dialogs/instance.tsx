@@ -3,8 +3,8 @@ import { useCluster, useConsole } from '../context';
 import { moment } from '../format';
 import * as api from '../operations';
 import { Confirm, Effects } from '../parts/confirm';
-import { Ask, Field, textOf } from '../parts/dialog';
-import { Check, Input } from '../parts/resource';
+import { Ask, textOf } from '../parts/dialog';
+import { Check, Input, Options, Select } from '../parts/resource';
 import { Warnings, warningsDialog } from '../parts/warnings';
 import { ofKinds, useQuery } from '../query';
 import { href } from '../route';
@@ -71,15 +71,15 @@ export function MoveDialog({ of }: { of: Instance }): ReactNode {
     <Ask title={`Move ${of.name}`} submit="Move" onSubmit={submit}>
       <Effects mutation={api.MoveInstance.text} input={{ id: of.id }} />
       <UnknownMounts of={of} />
-      <Field label="New node" hint={others.length === 0 ? 'Add a node first.' : undefined}>
-        <select name="to" required autoFocus>
-          {others.map((n) => (
-            <option key={n.id} value={n.id}>
-              {n.name}
-            </option>
-          ))}
-        </select>
-      </Field>
+      <Select
+        label="New node"
+        hint={others.length === 0 ? 'Add a node first.' : undefined}
+        name="to"
+        required
+        autoFocus
+      >
+        <Options of={others.map((n) => [n.id, n.name])} />
+      </Select>
     </Ask>
   );
 }
@@ -131,15 +131,15 @@ export function RestoreInstanceDialog({ of }: { of: Instance }): ReactNode {
       onSubmit={submit}
     >
       <UnknownMounts of={of} />
-      <Field label="Backup" hint={backups.length === 0 ? 'It has no backup yet.' : undefined}>
-        <select name="backup" required autoFocus>
-          {backups.map((b) => (
-            <option key={b.id} value={b.id}>
-              {moment(b.at)}
-            </option>
-          ))}
-        </select>
-      </Field>
+      <Select
+        label="Backup"
+        hint={backups.length === 0 ? 'It has no backup yet.' : undefined}
+        name="backup"
+        required
+        autoFocus
+      >
+        <Options of={backups.map((b) => [b.id, moment(b.at)])} />
+      </Select>
     </Confirm>
   );
 }

@@ -5,7 +5,7 @@ import { parseCommand, word } from '../format';
 import { type InstanceType, LaunchImages, LaunchInstance } from '../operations';
 import { Opens, whilePulling } from '../parts/action';
 import { Ask, Field, textOf } from '../parts/dialog';
-import { Advanced, Check } from '../parts/resource';
+import { Advanced, Check, Input, Options, Select } from '../parts/resource';
 import { useList } from '../query';
 import { hrefOf } from '../route';
 
@@ -48,15 +48,7 @@ export function LaunchDialog(): ReactNode {
   return (
     <Ask title="Launch an instance" submit="Launch" onSubmit={submit}>
       <div className="fields">
-        <Field label="Name">
-          <input
-            name="name"
-            autoFocus
-            required={persistent}
-            placeholder={persistent ? '' : 'its id'}
-            autoComplete="off"
-          />
-        </Field>
+        <Input label="Name" name="name" autoFocus required={persistent} placeholder={persistent ? '' : 'its id'} />
         <Field label="Image">
           <input
             name="image"
@@ -73,15 +65,9 @@ export function LaunchDialog(): ReactNode {
             ))}
           </datalist>
         </Field>
-        <Field label="Size">
-          <select name="type" defaultValue="MICRO">
-            {types.map((type) => (
-              <option key={type} value={type}>
-                {word(type)}
-              </option>
-            ))}
-          </select>
-        </Field>
+        <Select label="Size" name="type" defaultValue="MICRO">
+          <Options of={types.map((type) => [type, word(type)])} />
+        </Select>
         <Field label="Command">
           <input name="command" placeholder="that of the image" spellCheck={false} />
         </Field>

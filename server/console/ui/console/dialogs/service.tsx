@@ -4,7 +4,7 @@ import { useConsole } from '../context';
 import * as api from '../operations';
 import { Opens } from '../parts/action';
 import { Ask, Field } from '../parts/dialog';
-import { Advanced, Check, Input } from '../parts/resource';
+import { Advanced, Check, Input, Options, Select } from '../parts/resource';
 import { href } from '../route';
 import { expandAddress } from '../service/address';
 import {
@@ -65,19 +65,14 @@ export function RegisterDialog({ instanceId, publishes }: { instanceId?: string;
           {...bindText(form, 'name')}
         />
         {!instanceId && instances.length > 0 && (
-          <Field label="It runs">
-            <select
-              {...bindText(form, 'instanceId')}
-              onChange={(event) => setDraft(withInstance(draft, event.target.value))}
-            >
-              <option value="">Outside muster</option>
-              {instances.map(({ id, name }) => (
-                <option key={id} value={id}>
-                  In {name} ({id})
-                </option>
-              ))}
-            </select>
-          </Field>
+          <Select
+            label="It runs"
+            {...bindText(form, 'instanceId')}
+            onChange={(event) => setDraft(withInstance(draft, event.target.value))}
+          >
+            <option value="">Outside muster</option>
+            <Options of={instances.map(({ id, name }) => [id, `In ${name} (${id})`])} />
+          </Select>
         )}
         <Endpoint {...form} />
       </div>
@@ -155,20 +150,16 @@ const kindOf = ({ checks }: Draft): string => checks[0]?.cells.kind ?? '';
 // Kind chooses the kind of the first check, on which the other fields depend.
 function Kind({ draft, setDraft }: Form): ReactNode {
   return (
-    <Field label="Kind of check" hint={kindHints[kindOf(draft)]}>
-      <select
-        name={firstKind}
-        autoFocus
-        value={kindOf(draft)}
-        onChange={(event) => setDraft(withKind(draft, event.target.value))}
-      >
-        {Object.entries({ ...kindsOf(draft), '': 'No check' }).map(([kind, label]) => (
-          <option key={kind} value={kind}>
-            {label}
-          </option>
-        ))}
-      </select>
-    </Field>
+    <Select
+      label="Kind of check"
+      hint={kindHints[kindOf(draft)]}
+      name={firstKind}
+      autoFocus
+      value={kindOf(draft)}
+      onChange={(event) => setDraft(withKind(draft, event.target.value))}
+    >
+      <Options of={Object.entries({ ...kindsOf(draft), '': 'No check' })} />
+    </Select>
   );
 }
 
@@ -241,14 +232,10 @@ function Settings({ omit, ...form }: Form & { omit?: string }): ReactNode {
             ),
           )}
           {isExternal && nodes.length > 0 && (
-            <Field label="Node" hint="It is listed there, and shares its maintenance.">
-              <select {...bindText(form, 'nodeId')}>
-                <option value="">None</option>
-                {nodes.map(({ id }) => (
-                  <option key={id}>{id}</option>
-                ))}
-              </select>
-            </Field>
+            <Select label="Node" hint="It is listed there, and shares its maintenance." {...bindText(form, 'nodeId')}>
+              <option value="">None</option>
+              <Options of={nodes.map(({ id }) => id)} />
+            </Select>
           )}
         </div>
         {!isExternal && (

@@ -6,9 +6,9 @@ import { bytes, moment } from '../format';
 import * as api from '../operations';
 import type { NodeOf } from '../query';
 import { Confirm } from '../parts/confirm';
-import { Ask, Field, textOf } from '../parts/dialog';
+import { Ask, textOf } from '../parts/dialog';
 import { Facts } from '../parts/page';
-import { brief, Input } from '../parts/resource';
+import { brief, Input, Select } from '../parts/resource';
 import { changeSetting } from '../parts/setting';
 import { awaitRestore } from '../restore';
 
@@ -32,16 +32,14 @@ export function RestoreDialog({ record: { name, backups }, exists }: { record: B
   };
   return (
     <Ask title={`Restore ${name}`} submit="Restore" onSubmit={submit}>
-      <Field label="Backup">
-        <select autoFocus value={id} onChange={(e) => setID(e.target.value)}>
-          {backups.map((b) => (
-            <option key={b.id} value={b.id}>
-              {moment(b.at)}, {bytes(b.size)}
-              {b.foreign ? ', by another server' : b.former && ', of a previous volume'}
-            </option>
-          ))}
-        </select>
-      </Field>
+      <Select label="Backup" autoFocus value={id} onChange={(e) => setID(e.target.value)}>
+        {backups.map((b) => (
+          <option key={b.id} value={b.id}>
+            {moment(b.at)}, {bytes(b.size)}
+            {b.foreign ? ', by another server' : b.former && ', of a previous volume'}
+          </option>
+        ))}
+      </Select>
       <Input
         label="Name of the new volume"
         name="as"

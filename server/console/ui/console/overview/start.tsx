@@ -6,7 +6,7 @@ import { RegisterButton } from '../dialogs/service';
 import { counted } from '../format';
 import { AddNode } from '../pages/nodes';
 import { WhoCan } from '../parts/action';
-import { Card } from '../parts/card';
+import { Card, Emblem } from '../parts/card';
 import { href } from '../route';
 
 // DeployLinks offers the two ways to deploy. `project` is the label of the link to a new project.
@@ -28,7 +28,7 @@ export function DeployLinks({ project }: { project: string }): ReactNode {
 }
 
 function Step({
-  icon: Icon,
+  icon,
   title,
   text,
   children,
@@ -40,9 +40,7 @@ function Step({
 }): ReactNode {
   return (
     <li>
-      <span className="emblem">
-        <Icon />
-      </span>
+      <Emblem icon={icon} />
       <div>
         <b>{title}</b>
         <p>{text}</p>

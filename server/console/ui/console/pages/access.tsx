@@ -7,6 +7,7 @@ import { Confirm } from '../parts/confirm';
 import { Code } from '../parts/copy';
 import { Ask, Field, numberOf, textOf } from '../parts/dialog';
 import { Page, Trouble } from '../parts/page';
+import { Input, Select } from '../parts/resource';
 import { Sections } from '../parts/sections';
 import { State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
@@ -275,23 +276,17 @@ function CreateDialog(): ReactNode {
   };
   return (
     <Ask title="Create a key" submit="Create" onSubmit={submit}>
-      <Field label="Name">
-        <input name="name" required autoFocus autoComplete="off" />
-      </Field>
-      <Field label="Role">
-        <select name="role" onChange={(e) => setForProject(e.target.value === 'DEPLOYER')}>
-          <option value="VIEWER">VIEWER: reads everything but keys and the audit log</option>
-          <option value="OPERATOR">OPERATOR: also deploys, launches and drains</option>
-          <option value="ADMIN">ADMIN: also manages keys and adds nodes</option>
-          <option value="DEPLOYER">DEPLOYER: deploys one project, and sees no other</option>
-          <option value="REGISTRAR">REGISTRAR: only registers and looks up entries</option>
-        </select>
-      </Field>
+      <Input label="Name" name="name" required autoFocus />
+      <Select label="Role" name="role" onChange={(e) => setForProject(e.target.value === 'DEPLOYER')}>
+        <option value="VIEWER">VIEWER: reads everything but keys and the audit log</option>
+        <option value="OPERATOR">OPERATOR: also deploys, launches and drains</option>
+        <option value="ADMIN">ADMIN: also manages keys and adds nodes</option>
+        <option value="DEPLOYER">DEPLOYER: deploys one project, and sees no other</option>
+        <option value="REGISTRAR">REGISTRAR: only registers and looks up entries</option>
+      </Select>
       {forProject && (
         <>
-          <Field label="Project">
-            <input name="project" required autoComplete="off" />
-          </Field>
+          <Input label="Project" name="project" required />
           <GrantsField />
         </>
       )}

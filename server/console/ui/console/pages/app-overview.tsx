@@ -1,7 +1,7 @@
 import { Activity, Box, Boxes, Cpu, Globe, type LucideIcon, Rocket } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useConsole, useMay } from '../context';
-import { audience, cores, counted, mebibytes, sentence, shownCommand, some } from '../format';
+import { audience, cores, counted, mebibytes, portRange, sentence, shownCommand, some } from '../format';
 import type { AppTrafficQuery } from '../operations';
 import { Card } from '../parts/card';
 import { Charts } from '../parts/charts';
@@ -66,7 +66,6 @@ function EditLink({ app, group, children }: { app: App; group: string; children:
 }
 
 function Addresses({ app, release: { spec }, traffic }: Props): ReactNode {
-  const range = (first: number, count: number): string => (count > 1 ? `${first}–${first + count - 1}` : `${first}`);
   const hosts = traffic?.hosts.map((h) => (
     <div key={h.name + h.path}>
       <ExternalLink url={h.url} /> {h.state !== 'READY' && <State of={h} />}
@@ -74,7 +73,7 @@ function Addresses({ app, release: { spec }, traffic }: Props): ReactNode {
     </div>
   ));
   const ports = spec.ports.map((p) => {
-    const mapping = `${p.port ? range(p.port, p.count) : 'any'} → ${range(p.target, p.count)} ${p.protocol}`;
+    const mapping = `${p.port ? portRange(p.port, p.count) : 'any'} → ${portRange(p.target, p.count)} ${p.protocol}`;
     const callers = new Set(app.services.map((s) => audience(p.address || s.node?.publishAddress)));
     return callers.size > 0 ? `${mapping} (${[...callers].join('; ')})` : mapping;
   });

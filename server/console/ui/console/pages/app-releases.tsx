@@ -8,6 +8,7 @@ import { AppPlan } from '../parts/app-plan';
 import { Confirm } from '../parts/confirm';
 import { FieldChanges } from '../parts/diff';
 import { Trouble } from '../parts/page';
+import { Options } from '../parts/resource';
 import { State } from '../parts/state';
 import { Ago } from '../parts/time';
 import { prose } from '../prose';
@@ -102,11 +103,7 @@ export function Releases({ app }: { app: App }): ReactNode {
           <span>Compare with</span>
           <select value={from} onChange={(e) => setFrom(Number(e.target.value))}>
             <option value={0}>The release before</option>
-            {app.releases.map((r) => (
-              <option key={r.id} value={r.number}>
-                Release {r.number}
-              </option>
-            ))}
+            <Options of={app.releases.map((r) => [r.number, `Release ${r.number}`])} />
           </select>
         </label>
       )}

@@ -4,6 +4,7 @@ import { word } from '../format';
 import { type ChangeKind, Differences, Timeline as TimelineOp, type TimelineFilter } from '../operations';
 import { WhoCan } from '../parts/action';
 import { Page, Trouble } from '../parts/page';
+import { Options, SearchBox } from '../parts/resource';
 import { Sections } from '../parts/sections';
 import { Table } from '../parts/table';
 import { Changed, Timeline } from '../parts/timeline';
@@ -43,19 +44,9 @@ export function ChangesPage(): ReactNode {
     <>
       <div className="row tools">
         <select aria-label="Show" value={show} onChange={(e) => setParam('show', e.target.value)}>
-          {Object.entries(choices).map(([value, [title]]) => (
-            <option key={value} value={value}>
-              {title}
-            </option>
-          ))}
+          <Options of={Object.entries(choices).map(([value, [title]]) => [value, title])} />
         </select>
-        <input
-          type="search"
-          aria-label="Search"
-          placeholder="Search names, states and reasons"
-          value={typed}
-          onChange={(e) => setTyped(e.target.value)}
-        />
+        <SearchBox label="Search" placeholder="Search names, states and reasons" value={typed} onChange={setTyped} />
         <WhoCan role="ADMIN" what="see the audit log" />
       </div>
       <Timeline filter={filter} />

@@ -35,14 +35,8 @@ export function DrainDialog({ id }: { id: string }): ReactNode {
     >
       {dataMoves.length > 0 && (
         <label className="row">
-          <input
-            type="checkbox"
-            checked={moveData}
-            onChange={(e) => {
-              setMoveData(e.target.checked);
-            }}
-          />{' '}
-          Move projects and persistent instances with their volumes
+          <input type="checkbox" checked={moveData} onChange={(e) => setMoveData(e.target.checked)} /> Move projects and
+          persistent instances with their volumes
         </label>
       )}
       {moveData && (

@@ -53,14 +53,8 @@ export function RecoverDialog({ id }: { id: string }): ReactNode {
       ))}
       {(allowEmpty || volumes.some((v) => !v.backupAt)) && (
         <label className="row">
-          <input
-            type="checkbox"
-            checked={allowEmpty}
-            onChange={(e) => {
-              setAllowEmpty(e.target.checked);
-            }}
-          />{' '}
-          Let volumes without a backup start empty
+          <input type="checkbox" checked={allowEmpty} onChange={(e) => setAllowEmpty(e.target.checked)} /> Let volumes
+          without a backup start empty
         </label>
       )}
     </Confirm>

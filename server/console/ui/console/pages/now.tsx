@@ -14,6 +14,7 @@ import { ClusterProblems, type ExplanationFragment } from '../operations';
 import { FailingRequests, mostlyFail } from '../parts/failing';
 import { Operations } from '../parts/operations';
 import { Page, Trouble } from '../parts/page';
+import { Options } from '../parts/resource';
 import { Notice, Problem } from '../parts/why';
 import { isConditionOf } from '../prose';
 import { href, setParam, useRoute } from '../route';
@@ -58,11 +59,7 @@ export function NowPage(): ReactNode {
         !at && (
           <>
             <select aria-label="Period" value={period.span} onChange={(event) => setParam('span', event.target.value)}>
-              {periods.map((p) => (
-                <option key={p.span} value={p.span}>
-                  {p.title}
-                </option>
-              ))}
+              <Options of={periods.map((p) => [p.span, p.title])} />
             </select>
             <DeployLinks project="New project" />
           </>

@@ -7,10 +7,11 @@ import { Action, Opens, WhoCan } from '../parts/action';
 import { Empty } from '../parts/card';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Page, Trouble } from '../parts/page';
-import { AppLinks, Buttons, Input, pathOf, Subject, Totals, useFilter } from '../parts/resource';
+import { AppLinks, Buttons, Input, pathOf, Select, Subject, Totals, useFilter } from '../parts/resource';
 import { type Column, ListCard } from '../parts/table';
 import { Ago } from '../parts/time';
 import { type NodeOf, ofKinds, useList } from '../query';
+import { toBase64 } from '../settings/upload';
 
 type Secret = NodeOf<api.SecretListQuery>;
 
@@ -100,10 +101,10 @@ const columns: Column<Secret>[] = [
   },
 ];
 
-async function toBase64(value: FormDataEntryValue): Promise<string> {
+async function encodeValue(value: FormDataEntryValue): Promise<string> {
   const blob = new Blob([value]);
   if (blob.size > maxBytes) throw new Error(`a secret has at most ${bytes(maxBytes)}`);
-  return btoa(Array.from(new Uint8Array(await blob.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(''));
+  return toBase64(new Uint8Array(await blob.arrayBuffer()));
 }
 
 function SecretDialog({ secret }: { secret?: Secret }): ReactNode {
@@ -111,7 +112,7 @@ function SecretDialog({ secret }: { secret?: Secret }): ReactNode {
   const [source, setSource] = useState('text');
   const submit = async (form: FormData): Promise<undefined> => {
     const name = secret ? pathOf(secret) : textOf(form, 'name');
-    const value = source === 'random' ? { generate: true } : { value: await toBase64(form.get('value')!) };
+    const value = source === 'random' ? { generate: true } : { value: await encodeValue(form.get('value')!) };
     const { changed, apps } = (await client.run(api.SecretSet, { input: { name, ifMissing: !secret, ...value } }))
       .setSecret!;
     if (!secret && !changed) throw new Error(`the secret ${name} exists already: change it in the list`);
@@ -136,13 +137,11 @@ function SecretDialog({ secret }: { secret?: Secret }): ReactNode {
           hint="NAME, or PROJECT/NAME for the apps of a project."
         />
       )}
-      <Field label="Source">
-        <select value={source} onChange={(e) => setSource(e.target.value)}>
-          <option value="text">Text</option>
-          <option value="file">File</option>
-          <option value="random">Random, 64 digits</option>
-        </select>
-      </Field>
+      <Select label="Source" value={source} onChange={(e) => setSource(e.target.value)}>
+        <option value="text">Text</option>
+        <option value="file">File</option>
+        <option value="random">Random, 64 digits</option>
+      </Select>
       {source === 'text' && (
         <Field label="Value" hint="Spaces and line breaks are part of the value.">
           <textarea name="value" rows={3} required spellCheck={false} autoComplete="off" />

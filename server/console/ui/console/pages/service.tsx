@@ -2,7 +2,7 @@ import type { ReactNode } from 'react';
 import { useCluster } from '../context';
 import { MaintenanceDialog } from '../dialogs/maintenance';
 import { EditServiceDialog } from '../dialogs/service';
-import { audience, sentence, shownCommand } from '../format';
+import { audience, portRange, sentence, shownCommand } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
@@ -95,8 +95,7 @@ function describePort(
   { port, target, count, protocol, address }: Service['ports'][number],
   nodeAddress?: string,
 ): string {
-  const range = (first: number): string => (count > 1 ? `${first}–${first + count - 1}` : String(first));
-  return `${protocol} ${port ? range(port) : 'any port'} to ${range(target)} (${audience(address || nodeAddress)})`;
+  return `${protocol} ${port ? portRange(port, count) : 'any port'} to ${portRange(target, count)} (${audience(address || nodeAddress)})`;
 }
 
 function Actions({ of, replica }: { of: Service; replica: boolean }): ReactNode {

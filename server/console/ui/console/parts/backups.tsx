@@ -8,9 +8,9 @@ import { useQuery } from '../query';
 import { Opens, WhoCan } from './action';
 import { BackupReport, useBackupStatus } from './backup-report';
 import { Code } from './copy';
-import { Ask, Field, textOf } from './dialog';
+import { Ask, textOf } from './dialog';
 import { Trouble } from './page';
-import { Input, pollEvery, Subject } from './resource';
+import { Input, pollEvery, Select, Subject } from './resource';
 
 type Target = NonNullable<api.DataTargetQuery['volumeBackupTarget']>;
 
@@ -91,12 +91,10 @@ function PlaceFields({ place, hasCredentials }: Target): ReactNode {
   const [kind, setKind] = useState(bucket ? 's3' : 'directory');
   return (
     <>
-      <Field label="Destination">
-        <select autoFocus value={kind} onChange={(e) => setKind(e.target.value)}>
-          <option value="directory">Directory of the server</option>
-          <option value="s3">S3 bucket</option>
-        </select>
-      </Field>
+      <Select label="Destination" autoFocus value={kind} onChange={(e) => setKind(e.target.value)}>
+        <option value="directory">Directory of the server</option>
+        <option value="s3">S3 bucket</option>
+      </Select>
       {kind === 'directory' ? (
         <Input
           label="Directory"

@@ -28,6 +28,12 @@ export function Card({ title, icon: Icon, hint, actions, children }: CardProps):
   );
 }
 
+export const Emblem = ({ icon: Icon }: { icon: LucideIcon }): ReactNode => (
+  <span className="emblem">
+    <Icon />
+  </span>
+);
+
 interface EmptyProps {
   icon: LucideIcon;
   title: string;
@@ -36,12 +42,10 @@ interface EmptyProps {
 }
 
 // Empty stands for a list without entries: it says what they are for, and offers the first step.
-export function Empty({ icon: Icon, title, actions, children }: EmptyProps): ReactNode {
+export function Empty({ icon, title, actions, children }: EmptyProps): ReactNode {
   return (
     <div className="empty">
-      <span className="emblem">
-        <Icon />
-      </span>
+      <Emblem icon={icon} />
       <b>{title}</b>
       {children && <p>{children}</p>}
       {actions && <div className="row">{actions}</div>}

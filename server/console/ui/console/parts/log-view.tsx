@@ -5,6 +5,7 @@ import type { LogLine } from '../log';
 import '../styles/log.css';
 import { Copy } from './copy';
 import { useRestOfWindow } from './fill';
+import { download } from './resource';
 
 export const firstLines = 1000;
 
@@ -55,12 +56,6 @@ const Line = memo(function Line({ line, search }: { line: LogLine; search: strin
     </div>
   );
 });
-
-function saveText(text: string): void {
-  const href = URL.createObjectURL(new Blob([text], { type: 'text/plain' }));
-  Object.assign(document.createElement('a'), { href, download: 'muster.log' }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
-}
 
 interface Props {
   lines: LogLine[];
@@ -121,7 +116,7 @@ export function LogView({ lines, selection, drawn = firstLines, tools, notes, on
             className="icon quiet"
             title="Download"
             aria-label="Download the output"
-            onClick={() => saveText(text())}
+            onClick={() => download('muster.log', text())}
           >
             <Download />
           </button>

@@ -5,6 +5,7 @@ import { LogBuffer, type LogLine, type LogSource, type Recorded } from '../log';
 import { AppLog, InstanceLogs, type LogFilterInput, ServiceLogs } from '../operations';
 import { setParam, useRoute } from '../route';
 import { firstLines, LogView } from './log-view';
+import { Options } from './resource';
 
 // Sink receives a log. A note replaces the earlier one about the same subject, and an empty one removes it.
 interface Sink {
@@ -100,16 +101,12 @@ function useGrep(search: string): string {
 }
 
 // Choice selects a parameter of the address. The first option is the default.
-function Choice({ name, label, options }: { name: string; label: string; options: string[][] }): ReactNode {
+function Choice({ name, label, options }: { name: string; label: string; options: [string, string][] }): ReactNode {
   const value = useRoute().params.get(name) ?? '';
-  const all = options.some(([option]) => option === value) ? options : [...options, [value, value]];
+  const all = options.some(([option]) => option === value) ? options : [...options, value];
   return (
     <select aria-label={label} value={value} onChange={(e) => setParam(name, e.target.value)}>
-      {all.map(([option, text]) => (
-        <option key={option} value={option}>
-          {text}
-        </option>
-      ))}
+      <Options of={all} />
     </select>
   );
 }
@@ -125,9 +122,12 @@ interface Props {
 
 function Choices({ apps, releases, replicas = [] }: Props): ReactNode {
   const { params } = useRoute();
-  const named = (all: LogSource[]): string[][] => all.map((s) => [s.id, s.name]);
+  const named = (all: LogSource[]): [string, string][] => all.map((s) => [s.id, s.name]);
   const allApps = apps.length > together ? `The first ${together} apps` : 'All apps';
-  const numbered = releases?.map((r) => [`${r.number}`, `Release ${r.number}, ${word(r.status).toLowerCase()}`]);
+  const numbered = releases?.map((r): [string, string] => [
+    `${r.number}`,
+    `Release ${r.number}, ${word(r.status).toLowerCase()}`,
+  ]);
   return (
     <>
       {apps.length > 1 && <Choice name="app" label="App" options={[['', allApps], ...named(apps)]} />}

@@ -1,10 +1,10 @@
 import { History, type LucideIcon } from 'lucide-react';
-import { type InputHTMLAttributes, type ReactNode, useState } from 'react';
+import { type ComponentProps, type ReactNode, useState } from 'react';
 import { useCluster, useConsole } from '../context';
 import type { Severity } from '../operations';
 import { href } from '../route';
 import '../styles/resources.css';
-import { Empty } from './card';
+import { Emblem, Empty } from './card';
 import { Field } from './dialog';
 import { Page } from './page';
 import { Name } from './state';
@@ -61,20 +61,10 @@ export function Totals({ of, look = '' }: { of: Total[]; look?: string }): React
 }
 
 // Subject is the first cell of a row: an icon, a name, and a note below it.
-export function Subject({
-  icon: Icon,
-  name,
-  note,
-}: {
-  icon: LucideIcon;
-  name: ReactNode;
-  note?: ReactNode;
-}): ReactNode {
+export function Subject({ icon, name, note }: { icon: LucideIcon; name: ReactNode; note?: ReactNode }): ReactNode {
   return (
     <div className="res-subject">
-      <span className="emblem">
-        <Icon />
-      </span>
+      <Emblem icon={icon} />
       <div>
         <bdi className="name">{name}</bdi>
         <Note>{note}</Note>
@@ -147,13 +137,7 @@ export function useFilter<Row>(
   const found = all.filter((row) => words.every((word) => text(row).toLowerCase().includes(word)));
   return {
     box: (all.length > 10 || typed || placeholder) && (
-      <input
-        type="search"
-        aria-label={`Filter ${label}`}
-        placeholder={placeholder ?? 'Filter'}
-        value={typed}
-        onChange={(e) => setTyped(e.target.value)}
-      />
+      <SearchBox label={`Filter ${label}`} placeholder={placeholder ?? 'Filter'} value={typed} onChange={setTyped} />
     ),
     table: {
       label,
@@ -164,9 +148,22 @@ export function useFilter<Row>(
   };
 }
 
-type InputProps = InputHTMLAttributes<HTMLInputElement> & { label: string; hint?: string };
+interface SearchProps {
+  label: string;
+  placeholder?: string; // default: the label
+  value: string;
+  onChange: (text: string) => void;
+}
 
-export function Input({ label, hint, ...input }: InputProps): ReactNode {
+export function SearchBox({ label, onChange, ...input }: SearchProps): ReactNode {
+  return (
+    <input type="search" aria-label={label} placeholder={label} {...input} onChange={(e) => onChange(e.target.value)} />
+  );
+}
+
+type Labelled<Tag extends 'input' | 'select'> = ComponentProps<Tag> & { label: string; hint?: string };
+
+export function Input({ label, hint, ...input }: Labelled<'input'>): ReactNode {
   const complete = input.type === 'password' ? 'new-password' : 'off'; // else a browser fills in the access key
   return (
     <Field label={label} hint={hint}>
@@ -175,7 +172,26 @@ export function Input({ label, hint, ...input }: InputProps): ReactNode {
   );
 }
 
-export function Check({ label, ...input }: InputProps): ReactNode {
+export const Select = ({ label, hint, ...select }: Labelled<'select'>): ReactNode => (
+  <Field label={label} hint={hint}>
+    <select {...select} />
+  </Field>
+);
+
+type Option = string | [value: string | number, text: string];
+
+export function Options({ of }: { of: Option[] }): ReactNode {
+  return of.map((option) => {
+    const [value, text] = typeof option === 'string' ? [option, option] : option;
+    return (
+      <option key={value} value={value}>
+        {text}
+      </option>
+    );
+  });
+}
+
+export function Check({ label, ...input }: Labelled<'input'>): ReactNode {
   return (
     <label className="res-check">
       <input type="checkbox" {...input} />

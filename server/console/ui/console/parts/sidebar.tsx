@@ -8,8 +8,8 @@ import { sections } from '../sections';
 import { groups } from '../sections/section';
 import { applyTheme, storedTheme, type Theme, themes } from '../theme';
 import { LiveStatus } from './connection';
-import { Field } from './dialog';
 import { More } from './more';
+import { Options, Select } from './resource';
 import { SearchButton } from './search';
 
 interface Props {
@@ -91,15 +91,9 @@ function Account({ onSignOut }: { onSignOut: () => void }): ReactNode {
         </span>
       </p>
       <More label="Preferences" icon={Settings2}>
-        <Field label="Colours">
-          <select defaultValue={storedTheme()} onChange={(e) => applyTheme(e.target.value as Theme)}>
-            {themes.map((theme) => (
-              <option key={theme} value={theme}>
-                {{ system: 'Auto', light: 'Light', dark: 'Dark' }[theme]}
-              </option>
-            ))}
-          </select>
-        </Field>
+        <Select label="Colours" defaultValue={storedTheme()} onChange={(e) => applyTheme(e.target.value as Theme)}>
+          <Options of={themes.map((theme) => [theme, { system: 'Auto', light: 'Light', dark: 'Dark' }[theme]])} />
+        </Select>
         {session.temporary && session.until && (
           <label className="row">
             <input

@@ -8,6 +8,7 @@ import { WhoCan } from './action';
 import { Empty } from './card';
 import { textOf } from './dialog';
 import { useRestOfWindow } from './fill';
+import { Options } from './resource';
 
 // An instance, or services with the preferred one first.
 type Props =
@@ -52,11 +53,7 @@ export function Terminal({ instance, services }: Props): ReactNode {
         {services && services.length > 1 && (
           <select name="replica" aria-label="Replica">
             <option value="">First healthy replica</option>
-            {services.map((s) => (
-              <option key={s.id} value={s.id}>
-                {s.name}
-              </option>
-            ))}
+            <Options of={services.map((s) => [s.id, s.name])} />
           </select>
         )}
         <input name="command" aria-label="Shell or command" defaultValue="sh" size={14} required spellCheck={false} />

@@ -8,9 +8,10 @@ import * as api from '../operations';
 import { HostDialog } from '../dialogs/host';
 import { Opens, WhoCan } from '../parts/action';
 import { Confirm, Effects } from '../parts/confirm';
-import { Ask, Field, textOf } from '../parts/dialog';
+import { Ask, textOf } from '../parts/dialog';
 import { More } from '../parts/more';
 import { Trouble } from '../parts/page';
+import { Input } from '../parts/resource';
 import { useQuery } from '../query';
 import { href } from '../route';
 import { RemoveCopy } from './copies';
@@ -116,11 +117,7 @@ function RemoveDialog({ name }: { name: string }): ReactNode {
       </Choice>
       <Trouble of={loaded} />
       {plan && <Effect plan={plan} />}
-      {volumes && (
-        <Field label={`Type ${name} to confirm`}>
-          <input name="name" autoComplete="off" autoCapitalize="off" />
-        </Field>
-      )}
+      {volumes && <Input label={`Type ${name} to confirm`} name="name" autoCapitalize="off" />}
     </Confirm>
   );
 }

@@ -7,9 +7,9 @@ import { Opens } from '../parts/action';
 import { Card } from '../parts/card';
 import { Code } from '../parts/copy';
 import { Confirm } from '../parts/confirm';
-import { Ask, Field, textOf } from '../parts/dialog';
+import { Ask, textOf } from '../parts/dialog';
 import { Facts } from '../parts/page';
-import { Advanced, Buttons, Check, Input, None, Subject } from '../parts/resource';
+import { Advanced, Buttons, Check, Input, None, Select, Subject } from '../parts/resource';
 import { Name, State } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago, Time } from '../parts/time';
@@ -177,14 +177,12 @@ function CopyDialog({ name, volumes }: { name: string; volumes: string[] }): Rea
             autoCapitalize="off"
             defaultValue={`${name}-copy`}
           />
-          <Field label="Remove it after">
-            <select name="lifetime" defaultValue="24h">
-              <option value="1h">1 hour</option>
-              <option value="24h">1 day</option>
-              <option value="168h">7 days</option>
-              <option value="720h">30 days</option>
-            </select>
-          </Field>
+          <Select label="Remove it after" name="lifetime" defaultValue="24h">
+            <option value="1h">1 hour</option>
+            <option value="24h">1 day</option>
+            <option value="168h">7 days</option>
+            <option value="720h">30 days</option>
+          </Select>
         </div>
         {volumes.length > 0 && (
           <Advanced>

@@ -17,6 +17,7 @@ import type {
   ProjectEffectFragment as Plan,
   SettingChangeFragment as Change,
 } from '../operations';
+import { Emblem } from '../parts/card';
 import { FieldChanges } from '../parts/diff';
 import { State, type Verdict } from '../parts/state';
 
@@ -100,9 +101,7 @@ export function Item(props: {
   return (
     <li data-id={props.name}>
       <div className="project-head">
-        <span className="emblem">
-          <props.icon />
-        </span>
+        <Emblem icon={props.icon} />
         <div>
           <b>
             <bdi>{props.name}</bdi>

@@ -8,6 +8,7 @@ import { WhoCan } from '../parts/action';
 import { Empty } from '../parts/card';
 import { ExternalLink } from '../parts/link';
 import { Page, Trouble } from '../parts/page';
+import { SearchBox } from '../parts/resource';
 import { Name, State } from '../parts/state';
 import { Ago } from '../parts/time';
 import { type Concerns, ofKinds, useList } from '../query';
@@ -55,12 +56,11 @@ export function ProjectsPage(): ReactNode {
       )}
       {(all.length > fewProjects || filter) && (
         <div className="row tools">
-          <input
-            type="search"
-            aria-label="Filter projects"
+          <SearchBox
+            label="Filter projects"
             placeholder="Filter by project or app"
             value={filter}
-            onChange={(event) => setFilter(event.target.value)}
+            onChange={setFilter}
           />
           <span className="muted" role="status">
             {counted(shown.length, 'project')}

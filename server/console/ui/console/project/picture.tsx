@@ -12,9 +12,10 @@ import {
 } from 'lucide-react';
 import { type ReactNode, type SyntheticEvent, useState } from 'react';
 import { useCluster } from '../context';
-import { bytes, sentence, some, word } from '../format';
+import { bytes, portRange, sentence, some, word } from '../format';
 import { periods, type Reach, sum, useTraffic } from '../overview/traffic';
 import type { Line } from '../line';
+import { Emblem } from '../parts/card';
 import { ExternalLink } from '../parts/link';
 import { Name, State, type Verdict } from '../parts/state';
 import { Ago } from '../parts/time';
@@ -53,13 +54,7 @@ function mountsOf(project: Project, app: App, volumes: Volume[]): Mount[] {
 
 function portsOf(app: App): string[] {
   const ports = app.services.flatMap((service) => service.ports).filter((p) => p.port > 0);
-  return [
-    ...new Set(
-      ports.map(
-        (p) => `${p.port}${p.count > 1 ? `–${p.port + p.count - 1}` : ''}${p.protocol === 'UDP' ? '/udp' : ''}`,
-      ),
-    ),
-  ];
+  return [...new Set(ports.map((p) => portRange(p.port, p.count) + (p.protocol === 'UDP' ? '/udp' : '')))];
 }
 
 function wiresOf({ app, ports, mounts }: Row): Wire[] {
@@ -148,13 +143,11 @@ interface TileProps {
   children?: ReactNode;
 }
 
-function Tile({ id, icon: Icon, title, hint, verdict, reason, children }: TileProps): ReactNode {
+function Tile({ id, icon, title, hint, verdict, reason, children }: TileProps): ReactNode {
   return (
     <div className="picture-box" data-box={id} data-severity={verdict?.severity}>
       <div className="project-head">
-        <span className="emblem">
-          <Icon />
-        </span>
+        <Emblem icon={icon} />
         <div>
           <b>{title}</b>
           <small>

@@ -5,7 +5,7 @@ import { RehearsalList, RehearseCompose } from '../operations';
 import { Opens } from '../parts/action';
 import { Card, Empty } from '../parts/card';
 import { Ask, Field, numberOf, textOf } from '../parts/dialog';
-import { Advanced, Check, Input } from '../parts/resource';
+import { Advanced, Check, Input, Options, Select } from '../parts/resource';
 import { ofKinds, useQuery } from '../query';
 import { VolumeChoices } from './copies';
 import type { Draft, Result } from './draft';
@@ -78,7 +78,7 @@ export function Review({ draft }: { draft: Draft }): ReactNode {
         {result && result.serverVariables.length > 0 && (
           <p className="muted">Variables from the server: {result.serverVariables.join(', ')}</p>
         )}
-        <Options draft={draft} />
+        <Choices draft={draft} />
         {questions.length > 0 && (
           <div className="plan-consent">
             {questions.map((text) => (
@@ -176,7 +176,7 @@ function Hosts({ draft }: { draft: Draft }): ReactNode {
   );
 }
 
-function Options({ draft }: { draft: Draft }): ReactNode {
+function Choices({ draft }: { draft: Draft }): ReactNode {
   const { input, result } = draft;
   const plan = result?.plan;
   const pulls = [...(result?.missingImages ?? []), ...(result?.staleImages ?? [])];
@@ -226,13 +226,9 @@ function HostDialog({ draft, services }: { draft: Draft; services: Result['servi
         <input name="host" required autoFocus autoCapitalize="off" placeholder="shop.example.com" />
       </Field>
       <div className="fields">
-        <Field label="App">
-          <select name="app" defaultValue={(outer.find((s) => s.ports.length > 0) ?? outer[0])?.app}>
-            {services.map((s) => (
-              <option key={s.app}>{s.app}</option>
-            ))}
-          </select>
-        </Field>
+        <Select label="App" name="app" defaultValue={(outer.find((s) => s.ports.length > 0) ?? outer[0])?.app}>
+          <Options of={services.map((s) => s.app)} />
+        </Select>
         <Field label="Port">
           <input name="port" type="number" min={1} max={65535} placeholder="Its first port" />
         </Field>

@@ -6,8 +6,9 @@ import * as api from '../operations';
 import { Opens } from '../parts/action';
 import { Card } from '../parts/card';
 import { Effects } from '../parts/confirm';
-import { Ask, Field } from '../parts/dialog';
+import { Ask } from '../parts/dialog';
 import { Trouble } from '../parts/page';
+import { Select } from '../parts/resource';
 import { State, type Verdict } from '../parts/state';
 import { Ago, Time } from '../parts/time';
 import { ofKinds, useQuery } from '../query';
@@ -105,16 +106,16 @@ export function RollbackDialog({
       )}
       {withData &&
         [...asked].sort().map((volume) => (
-          <Field key={volume} label={`Data of ${volume}`}>
-            <select
-              value={decided[volume] ?? ''}
-              onChange={(event) => setDecided({ ...decided, [volume]: event.target.value })}
-            >
-              <option value="">Choose…</option>
-              <option value="keep">Keep the present data</option>
-              <option value="restore">Restore it, for all of its users</option>
-            </select>
-          </Field>
+          <Select
+            key={volume}
+            label={`Data of ${volume}`}
+            value={decided[volume] ?? ''}
+            onChange={(event) => setDecided({ ...decided, [volume]: event.target.value })}
+          >
+            <option value="">Choose…</option>
+            <option value="keep">Keep the present data</option>
+            <option value="restore">Restore it, for all of its users</option>
+          </Select>
         ))}
       <Choice checked={runOneShots} onChange={setRunOneShots}>
         Run one-shot services again, such as migrations

@@ -1,8 +1,6 @@
 // The settings of a registered service that are one text in its form.
-import type * as api from '../operations';
-import { brief } from '../parts/resource';
-
-type Service = NonNullable<api.ServicePageQuery['service']>;
+import type { Service } from './draft';
+import { nonzero } from './periods';
 
 interface TextSetting {
   label: string;
@@ -14,7 +12,6 @@ interface TextSetting {
   parse: (text: string) => unknown; // returns the value for the input
 }
 
-const formatDuration = (duration: string): string => (duration === '0s' ? '' : brief(duration));
 const parseDuration = (text: string): string => text.trim() || '0s';
 
 function parseLabel(line: string): [string, string] {
@@ -27,7 +24,7 @@ const table = {
     label: 'Healthy for',
     placeholder: '0s',
     hint: 'Before its entries are published.',
-    format: ({ stableFor }) => formatDuration(stableFor),
+    format: ({ stableFor }) => nonzero(stableFor),
     parse: parseDuration,
   },
   removeAfter: {
@@ -35,7 +32,7 @@ const table = {
     placeholder: 'Never',
     hint: 'When a check has failed this long, such as 10m.',
     fact: 'Removed after failing for',
-    format: ({ removeAfter }) => formatDuration(removeAfter),
+    format: ({ removeAfter }) => nonzero(removeAfter),
     parse: parseDuration,
   },
   labels: {

@@ -7,7 +7,7 @@ import { Empty } from '../parts/card';
 import { healthStates } from '../parts/counts';
 import { Trouble } from '../parts/page';
 import { Pager } from '../parts/pager';
-import { Check } from '../parts/resource';
+import { Check, Options, SearchBox } from '../parts/resource';
 import { setParam, useRoute, useTypedParam } from '../route';
 import { GroupTable, useGroups } from './groups';
 
@@ -43,13 +43,7 @@ export function Status(): ReactNode {
     <>
       <Trouble of={loaded} />
       <div className="row tools status-tools">
-        <input
-          type="search"
-          aria-label="Filter by name"
-          placeholder="Filter by name"
-          value={typed}
-          onChange={(event) => setTyped(event.target.value)}
-        />
+        <SearchBox label="Filter by name" value={typed} onChange={setTyped} />
         <SeverityFilter counts={all.counts} chosen={severity} />
         <Check
           label="Show removed"
@@ -57,11 +51,7 @@ export function Status(): ReactNode {
           onChange={(event) => setParam('removed', event.target.checked ? 'yes' : '')}
         />
         <select aria-label="Period" value={days} onChange={(event) => setParam('days', event.target.value)}>
-          {periods.map((period) => (
-            <option key={period} value={period}>
-              {period} days
-            </option>
-          ))}
+          <Options of={periods.map((period) => [period, `${period} days`])} />
         </select>
       </div>
       {(hasNextPage || page > 0) && (

@@ -3,6 +3,7 @@ import { createContext, type ReactNode, use, useId, useState } from 'react';
 import { flushSync } from 'react-dom';
 import { useConsole } from '../context';
 import { bytes } from '../format';
+import { Options } from '../parts/resource';
 import { hidden, type Row } from './draft';
 import type { Setting } from './setting';
 import { toBase64 } from './upload';
@@ -93,11 +94,7 @@ export function Control(props: ControlProps): ReactNode {
       <label htmlFor={id}>{label}</label>
       {kind === 'choice' ? (
         <select {...common} disabled={readOnly}>
-          {Object.entries(setting.options!).map(([option, text]) => (
-            <option key={option} value={option}>
-              {text}
-            </option>
-          ))}
+          <Options of={Object.entries(setting.options!)} />
         </select>
       ) : kind === 'password' ? (
         <input {...typed} type="password" autoComplete="new-password" />

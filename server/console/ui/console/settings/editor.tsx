@@ -6,6 +6,7 @@ import { useConsole, useMay } from '../context';
 import { counted, sentence, some } from '../format';
 import { AppSettings } from '../operations';
 import { planDeployment } from '../parts/deploy';
+import { SearchBox } from '../parts/resource';
 import { href, setParam, useRoute } from '../route';
 import '../styles/settings.css';
 import { type Form, SettingsCard } from './cards';
@@ -193,13 +194,7 @@ export function SettingsEditor({ app, note }: Props): ReactNode {
   return (
     <div className="settings">
       <div className="settings-menu">
-        <input
-          type="search"
-          aria-label="Find a setting"
-          placeholder="Find a setting"
-          value={search}
-          onChange={(e) => setSearch(e.target.value)}
-        />
+        <SearchBox label="Find a setting" value={search} onChange={setSearch} />
         <Menu all={all} chosen={search ? undefined : group} edits={edits} choose={choose} />
       </div>
       <form

@@ -2,10 +2,21 @@ import '../session'; // takes a sign-in code out of the address before anything 
 import { createRoot } from 'react-dom/client';
 import { Gate } from '../gate';
 import type { Session } from '../session';
+// Of two equally specific rules the later one wins, so the order of the styles matters.
 import './styles/base.css';
 import './styles/frame.css';
 import './styles/layout.css';
 import './styles/parts.css';
+import './styles/resources.css';
+import './styles/services.css';
+import 'uplot/dist/uPlot.min.css';
+import './styles/charts.css';
+import './styles/app.css';
+import './styles/log.css';
+import './styles/home.css';
+import './styles/settings.css';
+import './styles/compose.css';
+import './styles/project.css';
 import { shareSession } from './share';
 import { Shell } from './shell';
 import { applyTheme } from './theme';

@@ -21,7 +21,6 @@ import { about, ofKinds, useQuery } from '../query';
 import { CopyMark } from '../project/originals';
 import { href, useRoute } from '../route';
 import { SettingsEditor } from '../settings/editor';
-import '../styles/app.css';
 import { Overview } from './app-overview';
 import { Releases } from './app-releases';
 import type { App } from './app-types';

@@ -18,7 +18,6 @@ import { Options } from '../parts/resource';
 import { Notice, Problem } from '../parts/why';
 import { isConditionOf } from '../prose';
 import { href, setParam, useRoute } from '../route';
-import '../styles/home.css';
 
 // Settled ignores a click on a button that has just moved up under the pointer, as it was meant for another problem.
 function Settled({ position, children }: { position: number; children: ReactNode }): ReactNode {

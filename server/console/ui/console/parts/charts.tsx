@@ -1,13 +1,11 @@
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 import Plot from 'uplot';
-import 'uplot/dist/uPlot.min.css';
 import { messageOf } from '../../session';
 import type { Cluster } from '../cluster';
 import { useCluster, useConsole } from '../context';
 import { cores, counted, mebibytes, millisecondsOf, moment, sentence } from '../format';
 import { ChartReleases, LiveUsage, PastUsage, type UsageFragment } from '../operations';
 import { ofKinds, useQuery } from '../query';
-import '../styles/charts.css';
 
 export const spans = { '10m': 600, '1h': 3600, '24h': 86400 };
 export type Span = keyof typeof spans;

@@ -2,7 +2,6 @@ import type { ReactNode } from 'react';
 import { word } from '../format';
 import type { SettingChangeFragment as Change } from '../operations';
 import { names, settings } from '../settings/catalog';
-import '../styles/app.css';
 
 const otherLabels: Record<string, string> = { host: 'Domain', publish: 'Forwarded port', desired: 'State' };
 

@@ -2,7 +2,6 @@ import { Download } from 'lucide-react';
 import { memo, type ReactNode, useDeferredValue, useLayoutEffect, useRef, useState } from 'react';
 import { counted } from '../format';
 import type { LogLine } from '../log';
-import '../styles/log.css';
 import { Copy } from './copy';
 import { useRestOfWindow } from './fill';
 import { download } from './resource';

@@ -3,7 +3,6 @@ import { type ComponentProps, type ReactNode, useState } from 'react';
 import { useCluster, useConsole } from '../context';
 import type { Severity } from '../operations';
 import { href } from '../route';
-import '../styles/resources.css';
 import { Emblem, Empty } from './card';
 import { Field } from './dialog';
 import { Page } from './page';

@@ -3,7 +3,6 @@ import { type ReactNode, useRef, useState } from 'react';
 import { messageOf } from '../../session';
 import { useConsole, useMay } from '../context';
 import { parseCommand } from '../format';
-import '../styles/log.css';
 import { WhoCan } from './action';
 import { Empty } from './card';
 import { textOf } from './dialog';

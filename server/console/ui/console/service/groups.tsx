@@ -11,7 +11,6 @@ import { type Column, Table } from '../parts/table';
 import { prose } from '../prose';
 import { type Concerns, type Loaded, useCostlyQuery } from '../query';
 import { href } from '../route';
-import '../styles/services.css';
 import { describePlaces, firstCertificate, lastReport, passingTimes } from './checks';
 import { describeExpiry } from './figures';
 import { describeLength, formatUptime } from './periods';

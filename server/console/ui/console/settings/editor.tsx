@@ -8,7 +8,6 @@ import { AppSettings } from '../operations';
 import { planDeployment } from '../parts/deploy';
 import { SearchBox } from '../parts/resource';
 import { href, setParam, useRoute } from '../route';
-import '../styles/settings.css';
 import { type Form, SettingsCard } from './cards';
 import { type Name, names, settings } from './catalog';
 import { focusControl, ReadOnly } from './controls';

@@ -115,7 +115,7 @@ export function Deployments(): ReactNode {
           {loaded.more ? 'The timeline has the earlier deployments.' : 'Nothing was deployed recently.'}
         </p>
       )}
-      <ul className="home-list" hidden={shown.length === 0}>
+      <ul className="bare-list home-list" hidden={shown.length === 0}>
         {shown.map((d) => {
           const app = lines.APP.get(d.appId)!;
           return <Entry key={d.revision} of={d} path={app.name} project={projectOf(app)} />;

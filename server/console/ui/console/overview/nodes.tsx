@@ -21,7 +21,7 @@ export function Nodes(): ReactNode {
       title="Nodes"
       actions={all.length > mostNodes && <a href={href('nodes')}>All {all.length} nodes</a>}
     >
-      <ul className="home-list">
+      <ul className="bare-list home-list">
         {all.slice(0, mostNodes).map((line) => (
           <li key={line.id} className="home-node">
             <div className="home-label">

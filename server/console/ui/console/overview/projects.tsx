@@ -59,7 +59,7 @@ export function Projects({ reach }: { reach?: Map<string, Reach> }): ReactNode {
               </>
             }
           >
-            <ul className="home-list">
+            <ul className="bare-list home-list">
               {apps
                 .slice(0, mostApps)
                 .sort((a, b) => a.name.localeCompare(b.name))

@@ -56,7 +56,7 @@ export function FirstSteps(): ReactNode {
   const realNodes = nodes.filter((node) => node.state !== 'SIMULATED').length;
   return (
     <Card title="Next steps">
-      <ul className="home-list home-steps">
+      <ul className="bare-list home-list home-steps">
         <Step
           icon={Activity}
           title="Watch what you already run"

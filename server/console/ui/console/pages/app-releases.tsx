@@ -54,7 +54,7 @@ function Entry({ app, release, children }: { app: App; release: Release; childre
   const severity = status === 'CURRENT' && app.why.severity === 'OK' ? 'OK' : severities[status];
   return (
     <li className="card" data-id={release.id} data-status={status}>
-      <div className="card-head">
+      <div className="row card-head">
         <div>
           <h2>
             Release {number} <State of={{ state: status, severity }} />
@@ -108,7 +108,7 @@ export function Releases({ app }: { app: App }): ReactNode {
         </label>
       )}
       {loaded.error && <Trouble of={loaded} />}
-      <ol className="app-releases" aria-label="Releases">
+      <ol className="bare-list app-releases" aria-label="Releases">
         {app.releases.map((release) => {
           const changes = loaded.data?.app?.releases.find((r) => r.number === release.number)?.changes;
           const other = from || app.releases.find((r) => r.number < release.number && r.status !== 'FAILED')?.number;

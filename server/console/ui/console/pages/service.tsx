@@ -45,7 +45,7 @@ export function ServicePage({ id }: { id: string }): ReactNode {
       beside={<State of={{ ...s.why, unchecked: isOK && line?.unchecked }} />}
       below={
         url && (
-          <a className="service-url" href={url} target="_blank" rel="noreferrer">
+          <a href={url} target="_blank" rel="noreferrer">
             <bdi>{url}</bdi>
           </a>
         )

@@ -25,7 +25,7 @@ export function BackupTarget(): ReactNode {
   const dialog = (): ReactNode => <TargetDialog target={target} />;
   if (!target.place || !target.hasKey) {
     return (
-      <div className="card res-banner">
+      <div className="card row res-banner">
         <Subject
           icon={ShieldAlert}
           name="Backups are not set up"
@@ -42,7 +42,7 @@ export function BackupTarget(): ReactNode {
   }
   const onlyVolumes = status?.place === '';
   return (
-    <div className="card res-banner">
+    <div className="card row res-banner">
       <Subject
         icon={onlyVolumes || status?.failure ? ShieldAlert : ShieldCheck}
         name={onlyVolumes ? 'Encrypted backups of volumes only' : 'Encrypted backups'}

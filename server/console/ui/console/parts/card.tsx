@@ -13,7 +13,7 @@ interface CardProps {
 export function Card({ title, icon: Icon, hint, actions, children }: CardProps): ReactNode {
   return (
     <section className="card titled">
-      <div className="card-head">
+      <div className="row card-head">
         <div>
           <h2>
             {Icon && <Icon />}

@@ -28,7 +28,7 @@ export function FailingRequests({ id, requests }: { id: string; requests: Recent
           Most requests to <bdi>{cluster.lines.APP.get(id)?.name}</bdi> have failed
         </b>
       </div>
-      <ul className="reasons">
+      <ul className="bare-list reasons">
         <li>
           {requests.serverErrors.toLocaleString()} of {counted(requests.count, 'request')} in the last 5 minutes got a
           server error

@@ -32,7 +32,7 @@ export function Operations({ project }: { project?: string }): ReactNode {
   if (at || all.length === 0) return null;
   return (
     <Card title="In progress" icon={Hourglass}>
-      <ul className="operations">
+      <ul className="bare-list operations">
         {all.slice(0, shown).map((operation) => (
           <Row key={operation.id} operation={operation} />
         ))}

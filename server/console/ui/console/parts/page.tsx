@@ -33,7 +33,7 @@ export function Page({ title, above, beside, below, actions, source, children }:
   }, [title]);
   return (
     <>
-      <div className="title">
+      <div className="row title">
         {above && <p className="muted above">{above}</p>}
         <div className="row">
           <h1>

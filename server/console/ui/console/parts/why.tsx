@@ -45,7 +45,7 @@ function Remedies({ of }: { of: ExplanationFragment }): ReactNode {
   return (
     <>
       {written.length > 0 && (
-        <ul className="steps" aria-label="What to do">
+        <ul className="bare-list steps" aria-label="What to do">
           {written.map((r) => (
             <li key={r.text}>
               <bdi>{sentence(r.command ? r.text.replace(r.command, '') : r.text)}</bdi>
@@ -95,7 +95,7 @@ function Explanation({ of, children }: { of: ExplanationFragment; children: Reac
         <Icon />
       </span>
       <div className="row heading">{children}</div>
-      <ul className="reasons">
+      <ul className="bare-list reasons">
         {distinct(of.because).map((text, k) => (
           <Reason key={k} text={text} />
         ))}
@@ -127,7 +127,7 @@ export function Notice({ of }: { of: ExplanationFragment }): ReactNode {
   return (
     <details data-code={of.code}>
       <summary className="muted">{title}</summary>
-      <ul className="reasons">
+      <ul className="bare-list reasons">
         {of.because.map((text) => (
           <Reason key={text} text={text} />
         ))}
@@ -143,7 +143,7 @@ export function Remarks({ of }: { of: ExplanationFragment }): ReactNode {
   if (reasons.length + of.remedies.length === 0) return null;
   return (
     <section className="card remarks" aria-label="Remarks">
-      <ul className="reasons">
+      <ul className="bare-list reasons">
         {reasons.map((text) => (
           <Reason key={text} text={text} />
         ))}

@@ -46,7 +46,7 @@ export function Effect({ plan, services, asked, volumes }: Props): ReactNode {
   const warnings = [...new Map(all.map((w) => [w.message, w])).values()].filter((w) => !asked?.includes(w.message));
   return (
     <>
-      <ul className="plan-list" aria-label="Planned changes">
+      <ul className="bare-list plan-list" aria-label="Planned changes">
         {plan.apps.map((app) => (
           <AppEffect key={app.name} app={app} service={services?.find((s) => s.app === app.name)} />
         ))}
@@ -146,7 +146,7 @@ function AppEffect({ app, service }: { app: Plan['apps'][number]; service?: Serv
   return (
     <Item icon={Box} name={app.name} hint={service?.image} verdict={verdicts[app.action]}>
       {app.action !== 'KEEP' && (
-        <div className="project-facts">
+        <div className="row project-facts">
           {fact(Server, 'On', [...nodes])}
           {fact(Workflow, 'After', service?.dependsOn)}
           {fact(Globe, 'Serves', service?.hosts.map(withPort))}

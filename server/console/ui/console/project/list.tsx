@@ -122,7 +122,7 @@ function ProjectCard({ project, reach }: { project: ProjectSummaryFragment; reac
         ))}
       </ul>
       {url && <Requests requests={total('requests')} errors={total('errors')} />}
-      <div className="project-foot">
+      <div className="row project-foot">
         <span>{counted(apps.length, 'app')}</span>
         {project.copy && (
           <span>

@@ -135,7 +135,7 @@ function Origin({
   project: Project;
 }): ReactNode {
   return (
-    <div className="project-facts">
+    <div className="row project-facts">
       {latest && (
         <span>
           <Clock /> Version {latest.number} · <Ago at={latest.createdAt} />
@@ -196,8 +196,8 @@ function Problems({ project }: { project: Project }): ReactNode {
   const good = latest?.completed && !isBroken && hasDrifted(project) ? latest.number : former;
   const recover = `muster project recover ${name}`;
   return (
-    <section className={`card project-problems ${project.severity.toLowerCase()}`} aria-label="Problems">
-      <ul>
+    <section className={`card row project-problems ${project.severity.toLowerCase()}`} aria-label="Problems">
+      <ul className="bare-list">
         {hasOwnReason && (
           <li>
             <State of={project} /> <bdi>{project.stateReason}</bdi>

@@ -216,7 +216,7 @@ function AppBox({ app, replicas, reach }: Row & { reach?: Reach }): ReactNode {
       reason={app.severity === 'BUSY' ? app.stateReason : ''}
     >
       {reach && sum(reach.requests) > 0 && <Requests {...reach} />}
-      <div className="project-foot">
+      <div className="row project-foot">
         {nodes.slice(0, mostNodes).map((id) => (
           <span key={id} className="picture-node">
             <Server />
@@ -266,7 +266,7 @@ function VolumeBox({ name, path, volume, project, users }: Mount & { project: st
       verdict={volume && volume.status !== 'PRESENT' ? { state: volume.status, severity: 'CRITICAL' } : undefined}
     >
       {volume && (
-        <div className="project-foot">
+        <div className="row project-foot">
           {volume.node && (
             <span className="picture-node">
               <Server />

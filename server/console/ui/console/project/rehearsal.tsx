@@ -205,7 +205,7 @@ function Steps({ of: r }: { of: Rehearsal }): ReactNode {
     ['Remove the copy', removal[r.status] ?? later, ''],
   ];
   return (
-    <ol className="project-steps" aria-label="Steps">
+    <ol className="bare-list project-steps" aria-label="Steps">
       {steps.map(([title, state, time], k) => (
         <li key={title}>
           <b>

@@ -251,7 +251,7 @@ export function AddRow({ name, setting, rows, onChange }: ListProps): ReactNode 
 export function List(list: ListProps): ReactNode {
   return (
     <section className="settings dialog-list">
-      <div className="card-head">
+      <div className="row card-head">
         <div>
           <h3>{list.setting.label}</h3>
           {list.setting.hint && <small className="muted">{list.setting.hint}</small>}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -16,7 +17,7 @@ const publishRetry = 5 * time.Second
 // publisher publishes the ports of all units together.
 type publisher struct {
 	m   *Manager
-	due chan struct{}
+	due loop.Signal
 
 	mu     sync.Mutex
 	wanted map[model.ServiceID][]Port
@@ -46,7 +47,7 @@ func (p *publisher) set(id model.ServiceID, ports []Port) {
 		p.wanted[id] = ports
 	}
 	p.sets++
-	p.raise()
+	p.due.Raise()
 }
 
 // mark returns a function that reports whether the changes so far have been applied, or have failed.
@@ -58,13 +59,6 @@ func (p *publisher) mark() (applied func() bool) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return p.done >= sets
-	}
-}
-
-func (p *publisher) raise() {
-	select {
-	case p.due <- struct{}{}:
-	default:
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 )
 
 // firstPID is the PID of the first machine. It belongs to no process.
@@ -24,7 +25,7 @@ type Options struct {
 // Driver stores machines in memory. It also implements driver.Images, driver.Volumes, driver.Processes and driver.Logs.
 type Driver struct {
 	options  Options
-	launched chan struct{} // wakes the watcher
+	launched loop.Signal // wakes the watcher
 
 	mu       sync.Mutex
 	machines map[string]*machine
@@ -46,7 +47,7 @@ func New(o Options) *Driver {
 	if o.Images == nil {
 		o.Images = []string{"minimal"}
 	}
-	return &Driver{options: o, launched: make(chan struct{}, 1), machines: map[string]*machine{}, volumes: map[string]bool{}, lastPID: firstPID - 1}
+	return &Driver{options: o, launched: loop.NewSignal(), machines: map[string]*machine{}, volumes: map[string]bool{}, lastPID: firstPID - 1}
 }
 
 // at returns the status of the machine at a time.
@@ -92,10 +93,7 @@ func (d *Driver) Launch(ctx context.Context, spec driver.Spec) (driver.Status, e
 		m.ends = now.Add(time.Duration(rand.ExpFloat64() * float64(d.options.Lifetime)))
 	}
 	d.machines[spec.Machine] = m
-	select {
-	case d.launched <- struct{}{}:
-	default:
-	}
+	d.launched.Raise()
 	return m.status, ctx.Err()
 }
 
@@ -151,8 +149,6 @@ func (d *Driver) Watch(ctx context.Context) <-chan string {
 
 func (d *Driver) watch(ctx context.Context, out chan<- string) {
 	const asleep = time.Hour
-	timer := time.NewTimer(asleep)
-	defer timer.Stop()
 	for {
 		names, next := d.endings(time.Now())
 		for _, name := range names {
@@ -166,12 +162,8 @@ func (d *Driver) watch(ctx context.Context, out chan<- string) {
 		if !next.IsZero() {
 			wait = time.Until(next)
 		}
-		timer.Reset(wait)
-		select {
-		case <-ctx.Done():
+		if !d.launched.Sleep(ctx, wait) {
 			return
-		case <-d.launched:
-		case <-timer.C:
 		}
 	}
 }

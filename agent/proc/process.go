@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -30,7 +31,7 @@ type want struct {
 type keeper struct {
 	s     *Supervisor
 	ref   driver.ProcessRef
-	woken chan struct{}
+	woken loop.Signal
 
 	mu      sync.Mutex
 	want    want
@@ -38,12 +39,7 @@ type keeper struct {
 	failure *failure // from the last call of Fail
 }
 
-func (k *keeper) nudge() {
-	select {
-	case k.woken <- struct{}{}:
-	default:
-	}
-}
+func (k *keeper) nudge() { k.woken.Raise() }
 
 func (k *keeper) set(w want) {
 	k.mu.Lock()
@@ -102,19 +98,10 @@ func (k *keeper) run(ctx context.Context) {
 
 // sleep waits until the keeper is woken, or for the time wait if that is not 0; false: ctx has ended.
 func (k *keeper) sleep(ctx context.Context, wait time.Duration) bool {
-	var due <-chan time.Time
 	if wait > 0 {
-		timer := time.NewTimer(wait)
-		defer timer.Stop()
-		due = timer.C
+		return k.woken.Sleep(ctx, wait)
 	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-k.woken:
-	case <-due:
-	}
-	return true
+	return k.woken.Wait(ctx)
 }
 
 // pass takes the next step towards the desired state and returns when to continue; 0: when the keeper is woken. done:

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/agent/internal/workers"
 	"github.com/muster-cloud/muster/model"
 )
@@ -169,7 +170,7 @@ func (s *Supervisor) want(ref driver.ProcessRef, w want) {
 		if w.kind == wantNothing {
 			return
 		}
-		k = &keeper{s: s, ref: ref, woken: make(chan struct{}, 1), status: Status{Ref: ref, State: Starting}}
+		k = &keeper{s: s, ref: ref, woken: loop.NewSignal(), status: Status{Ref: ref, State: Starting}}
 		s.keepers[ref] = k
 	}
 	k.set(w)

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/internal/companion"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/internal/applog"
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/internal/net/routing"
@@ -41,7 +42,7 @@ type Host struct {
 type Client struct {
 	host Host
 	log  *slog.Logger
-	due  chan struct{}
+	due  loop.Signal
 
 	mu      sync.Mutex
 	table   *routing.Table
@@ -67,7 +68,7 @@ func NewClient(host Host, log *slog.Logger) *Client {
 	return &Client{
 		host: host,
 		log:  log,
-		due:  make(chan struct{}, 1),
+		due:  loop.NewSignal(),
 		process: companion.Handle{
 			Name:    "ingress",
 			Dir:     host.Dir,
@@ -94,7 +95,7 @@ func (c *Client) ApplyRoutes(u *routing.Update) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.table = cmp.Or(c.table, &routing.Table{}).After(u)
-	c.wake()
+	c.due.Raise()
 }
 
 // ApplyDirectory changes the replicas. It never fails: Run delivers them.
@@ -104,16 +105,9 @@ func (c *Client) ApplyDirectory(_ context.Context, _ string, u *directory.Update
 	c.names.Apply(u)
 	if c.table != nil {
 		c.pending = append(c.pending, u)
-		c.wake()
+		c.due.Raise()
 	}
 	return nil
-}
-
-func (c *Client) wake() {
-	select {
-	case c.due <- struct{}{}:
-	default:
-	}
 }
 
 // Run delivers changes, and replaces an ingress that has ended, is stuck or is outdated, until ctx ends. The ingress
@@ -166,7 +160,7 @@ func (c *Client) deliver(ctx context.Context, wanted state, changes []*directory
 	var answer response
 	if err := c.process.Call(r, &answer); err != nil {
 		if c.sent.table != nil { // it has just ended
-			c.wake()
+			c.due.Raise()
 		}
 		status.Problem = status.setFailure("the ingress does not run; the agent retries", cmp.Or(startErr, err))
 		return status

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup/snapshot"
+	"github.com/muster-cloud/muster/internal/sys/delay"
 )
 
 // Transport sends requests of restic's REST protocol to the server. *client.Client implements it.
@@ -215,10 +216,8 @@ func (s *Session) askWith(ctx context.Context, method string, body []byte, parts
 		if _, final := errors.AsType[refusal](err); final || time.Since(began) > patience {
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if !delay.Sleep(ctx, time.Second) {
 			return nil, context.Cause(ctx)
-		case <-time.After(time.Second):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/net/retryafter"
+	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -66,9 +67,7 @@ func (l *rateLimit) runAttempt(ctx context.Context, attempt func() error) error 
 		if l.waiting != nil {
 			l.waiting(reason)
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !delay.Sleep(ctx, wait) {
 			return reason
 		}
 	}

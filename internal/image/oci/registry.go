@@ -19,6 +19,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/image/imageref"
 	"github.com/muster-cloud/muster/internal/net/loopback"
+	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/internal/text/textfile"
 	"github.com/muster-cloud/muster/model"
 )
@@ -79,9 +80,7 @@ func (r *Repository) retry(ctx context.Context, attempt func() error) error {
 		if model.CodeOf(err) != model.Unavailable || !passing.MatchString(err.Error()) || pause > 2*time.Second {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !delay.Sleep(ctx, pause) {
 			return err
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/sys/delay"
 )
 
 const (
@@ -40,10 +42,8 @@ func (f *Folder) Scan(ctx context.Context) error {
 		}
 		began := time.Now()
 		err = errors.Join(err, f.Check(ctx, e.Name()))
-		select {
-		case <-ctx.Done():
+		if !delay.Sleep(ctx, restFactor*time.Since(began)) {
 			return ctx.Err()
-		case <-time.After(restFactor * time.Since(began)):
 		}
 	}
 	f.mu.Lock()

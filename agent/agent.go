@@ -170,12 +170,8 @@ func New(options Options) (*Agent, error) {
 		return nil, model.InvalidField("stateDir",
 			"it is empty; set the directory of the agent's state with --state-dir")
 	}
-	if options.Listen == "" {
-		options.Listen = DefaultListen
-	}
-	if options.Role == "" {
-		options.Role = model.Compute
-	}
+	options.Listen = cmp.Or(options.Listen, DefaultListen)
+	options.Role = cmp.Or(options.Role, model.Compute)
 	if options.Grace <= 0 {
 		options.Grace = 10 * time.Second
 	}
@@ -188,9 +184,7 @@ func New(options Options) (*Agent, error) {
 	if options.Random == nil {
 		options.Random = rand.Float64
 	}
-	if options.Logger == nil {
-		options.Logger = slog.New(slog.DiscardHandler)
-	}
+	options.Logger = cmp.Or(options.Logger, slog.New(slog.DiscardHandler))
 	if err := options.fill(); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -60,9 +61,7 @@ func (o *Options) name() error {
 		}
 		o.ID = joined
 	}
-	if o.ID == "" {
-		o.ID = model.NodeID(o.hostname)
-	}
+	o.ID = cmp.Or(o.ID, model.NodeID(o.hostname))
 	return nil
 }
 

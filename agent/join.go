@@ -43,9 +43,7 @@ type JoinOptions struct {
 // FORBIDDEN: the token has been used; ALREADY_EXISTS: another machine has the name; INVALID: the clocks differ by more
 // than 5 minutes; CONFLICT: an agent uses the state directory.
 func Join(ctx context.Context, o JoinOptions) (*Credentials, error) {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	file, err := openIdentity(ctx, o.StateDir) // fails while an agent uses the directory
 	if err != nil {
 		return nil, err

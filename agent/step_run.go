@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -174,9 +175,7 @@ func specOf(step step) (driver.Spec, error) {
 		spec.Root = assignment.Root
 		_, spec.Volumes = model.SplitRoot(assignment.Volumes)
 	}
-	if spec.Hostname == "" {
-		spec.Hostname = string(assignment.ID)
-	}
+	spec.Hostname = cmp.Or(spec.Hostname, string(assignment.ID))
 	if assignment.Addr == "" {
 		return spec, nil
 	}

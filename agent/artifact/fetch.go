@@ -57,12 +57,8 @@ func New(o Options) *Fetcher {
 	if o.Limit <= 0 {
 		o.Limit = DefaultLimit
 	}
-	if o.Keep == 0 {
-		o.Keep = DefaultKeep
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Keep = cmp.Or(o.Keep, DefaultKeep)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Stall <= 0 {
 		o.Stall = DefaultStall
 	}

@@ -92,10 +92,7 @@ func (p *Probe) address(c model.Check) string {
 	if p.Addr.IsValid() {
 		host = p.Addr.String()
 	}
-	port := c.Port
-	if port == 0 {
-		port = p.Port
-	}
+	port := cmp.Or(c.Port, p.Port)
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 

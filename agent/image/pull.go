@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -75,18 +76,10 @@ type job struct {
 
 // NewPuller returns a Puller. It changes nothing on the disk.
 func NewPuller(o PullerOptions) *Puller {
-	if o.Keep == 0 {
-		o.Keep = 24 * time.Hour
-	}
-	if o.Stall == 0 {
-		o.Stall = 30 * time.Second
-	}
-	if o.Pause == 0 {
-		o.Pause = 10 * time.Second
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Keep = cmp.Or(o.Keep, 24*time.Hour)
+	o.Stall = cmp.Or(o.Stall, 30*time.Second)
+	o.Pause = cmp.Or(o.Pause, 10*time.Second)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return &Puller{o: o, jobs: map[string]*job{}}
 }
 

@@ -1,6 +1,7 @@
 package proc
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -85,9 +86,7 @@ func New(o Options) *Supervisor {
 	if o.Retry <= 0 {
 		o.Retry = 5 * time.Second
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return &Supervisor{o: o, keepers: map[driver.ProcessRef]*keeper{}, workers: workers.New()}
 }
 

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -30,18 +31,10 @@ type Limits struct {
 
 // WithDefaults returns the limits with every default filled in.
 func (l Limits) WithDefaults() Limits {
-	if l.Upload == 0 {
-		l.Upload = DefaultUpload
-	}
-	if l.Unpacked == 0 {
-		l.Unpacked = DefaultUnpacked
-	}
-	if l.Entries == 0 {
-		l.Entries = DefaultEntries
-	}
-	if l.Ratio == 0 {
-		l.Ratio = DefaultRatio
-	}
+	l.Upload = cmp.Or(l.Upload, DefaultUpload)
+	l.Unpacked = cmp.Or(l.Unpacked, DefaultUnpacked)
+	l.Entries = cmp.Or(l.Entries, DefaultEntries)
+	l.Ratio = cmp.Or(l.Ratio, DefaultRatio)
 	return l
 }
 

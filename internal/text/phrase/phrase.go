@@ -1,6 +1,7 @@
 package phrase
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -67,10 +68,7 @@ func ShortDigest(digest string) string { return digest[:min(len(digest), len("sh
 
 // Check describes what a check tests.
 func Check(c model.Check, servicePort int) string {
-	port := c.Port
-	if port == 0 {
-		port = servicePort
-	}
+	port := cmp.Or(c.Port, servicePort)
 	switch c.Kind {
 	case model.HTTPCheck:
 		scheme := "http"

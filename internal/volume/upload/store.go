@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"encoding/hex"
@@ -52,9 +53,7 @@ type Store struct {
 
 // Open creates the directory if it is missing, and deletes unfinished files of a crash.
 func Open(o Options) (*Store, error) {
-	if o.Limit == 0 {
-		o.Limit = DefaultLimit
-	}
+	o.Limit = cmp.Or(o.Limit, DefaultLimit)
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, model.Errorf(model.Invalid, "cannot create the directory for uploads: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -161,13 +162,24 @@ func withoutSecrets(place string) string {
 func (b *bucket) String() string { return b.place }
 
 func (b *bucket) Names(ctx context.Context, prefix string) ([]Stored, error) {
+	return b.listObjects(ctx, minio.ListObjectsOptions{Prefix: b.prefix + prefix})
+}
+
+// listFiles returns the files at any depth below a folder.
+func (b *bucket) listFiles(ctx context.Context, dir string) ([]Stored, error) {
+	all, err := b.listObjects(ctx, minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true})
+	return slices.DeleteFunc(all, func(o Stored) bool { return strings.HasSuffix(o.Name, "/") }), err
+}
+
+// listObjects returns objects under their paths within the destination.
+func (b *bucket) listObjects(ctx context.Context, which minio.ListObjectsOptions) ([]Stored, error) {
 	if err := b.signs(); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the listing
 	var found []Stored
-	for o := range b.client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix}) {
+	for o := range b.client.ListObjects(ctx, b.name, which) {
 		if o.Err != nil {
 			return nil, b.failed(o.Err, "s3:ListBucket")
 		}

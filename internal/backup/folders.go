@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/minio/minio-go/v7"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -76,22 +75,7 @@ func (d directory) Paths(_ context.Context, dir string) (map[string]int64, error
 }
 
 func (b *bucket) Paths(ctx context.Context, dir string) (map[string]int64, error) {
-	if err := b.signs(); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // ends the listing
-	sizes := map[string]int64{}
-	below := minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}
-	for o := range b.client.ListObjects(ctx, b.name, below) {
-		if o.Err != nil {
-			return nil, b.failed(o.Err, "s3:ListBucket")
-		}
-		if !strings.HasSuffix(o.Key, "/") {
-			sizes[strings.TrimPrefix(o.Key, b.prefix)] = o.Size
-		}
-	}
-	return sizes, nil
+	return sizesByName(b.listFiles(ctx, dir))
 }
 
 func (d directory) RemoveAll(_ context.Context, dir string) error {

@@ -115,22 +115,12 @@ func (d directory) Delete(_ context.Context, name string) error {
 	return d.missing(os.Remove(filepath.Join(d.path, name)))
 }
 
-func (b *bucket) Walk(ctx context.Context, dir string) (found []Stored, err error) {
-	if err := b.signs(); err != nil {
-		return nil, err
+func (b *bucket) Walk(ctx context.Context, dir string) ([]Stored, error) {
+	found, err := b.listFiles(ctx, dir)
+	for k := range found {
+		found[k].Name = path.Base(found[k].Name)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // ends the listing
-	below := minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}
-	for o := range b.client.ListObjects(ctx, b.name, below) {
-		if o.Err != nil {
-			return nil, b.failed(o.Err, "s3:ListBucket")
-		}
-		if !strings.HasSuffix(o.Key, "/") {
-			found = append(found, Stored{Name: path.Base(o.Key), Size: o.Size})
-		}
-	}
-	return found, nil
+	return found, err
 }
 
 func (b *bucket) MakeDir(context.Context, string) error { return b.signs() }

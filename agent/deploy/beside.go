@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/serviceenv"
 	"github.com/muster-cloud/muster/internal/text/redact"
 	"github.com/muster-cloud/muster/model"
 )
@@ -119,7 +120,7 @@ func (m *Manager) PrepareCommand(
 	maps.Copy(env, given)
 	maps.Copy(env, spec.Env)
 	spec.Env = env
-	spec.User = cmp.Or(spec.User, s.User, Nobody)
+	spec.User = cmp.Or(spec.User, s.User, serviceenv.Nobody)
 	spec.Dir = cmp.Or(spec.Dir, dir)
 	return nil
 }

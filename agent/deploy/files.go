@@ -14,7 +14,6 @@ import (
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
-	"github.com/muster-cloud/muster/agent/serviceenv"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
@@ -272,16 +271,6 @@ func (u *unit) uninstall(ctx context.Context, w wanted) error {
 		return nil
 	}
 	return err
-}
-
-// Nobody is the user ID of services and checks that configure no user.
-const Nobody = serviceenv.Nobody
-
-// Surroundings returns the working directory of a service's process and checks, and the PATH in which their commands
-// are looked up. from is the URL of the service's artifact, dir its configured directory. An empty result stands for
-// the default of the instance.
-func Surroundings(id model.ServiceID, from, dir string) (where, lookup string) {
-	return serviceenv.Surroundings(id, from, dir)
 }
 
 // fileName returns the name of an executable that is not in an archive: the last element of its URL, or app if that is

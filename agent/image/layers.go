@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/image/archive"
+	"github.com/muster-cloud/muster/internal/sys/fscall"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -185,7 +186,7 @@ func (p *Puller) unpackLayer(ctx context.Context, part *os.File, digest string, 
 	if err != nil {
 		return err
 	}
-	sync := flush
+	sync := fscall.SyncfsAt
 	if made.Entries <= fewEntries {
 		sync = syncTree
 	}

@@ -5,7 +5,6 @@ import (
 	"debug/elf"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -93,7 +92,11 @@ func writeMinimal(root, busybox string, applets []string) error {
 			return err
 		}
 	}
-	if err := copyFile(busybox, filepath.Join(root, "bin/busybox")); err != nil {
+	program, err := os.ReadFile(busybox)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(filepath.Join(root, "bin/busybox"), program, 0o755); err != nil {
 		return err
 	}
 	for _, applet := range applets {
@@ -139,18 +142,4 @@ func writeFiles(root string) error {
 		return err
 	}
 	return os.WriteFile(filepath.Join(root, "sbin/init"), []byte(idleInit), 0o755)
-}
-
-func copyFile(from, to string) error {
-	in, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o755)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(out, in)
-	return errors.Join(err, out.Close())
 }

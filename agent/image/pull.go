@@ -20,6 +20,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/internal/image/archive"
+	"github.com/muster-cloud/muster/internal/sys/fscall"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -257,19 +258,10 @@ func (p *Puller) unpack(ctx context.Context, part *os.File, img Image) error {
 	if err := os.WriteFile(filepath.Join(tmp, aboutName), append(text, '\n'), 0o600); err != nil {
 		return err
 	}
-	if err := flush(tmp); err != nil { // otherwise a power failure could leave an incomplete tree
+	if err := fscall.SyncfsAt(tmp); err != nil { // otherwise a power failure could leave an incomplete tree
 		return err
 	}
 	return os.Rename(tmp, filepath.Join(p.o.Store.pulled(), hexOf(img.Digest)))
-}
-
-// flush writes the file system that contains a directory to the disk.
-func flush(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(unix.Syncfs(int(f.Fd())), f.Close())
 }
 
 // sweep removes the trees that a crash has left. Incomplete archives remain, because their downloads continue.

@@ -174,3 +174,10 @@ func exists(root, path string) bool {
 	_, err = dir.Lstat(path)
 	return err == nil
 }
+
+// OfTree describes a root file system outside of any store as an image.
+func OfTree(path string) Image {
+	img := Image{Name: filepath.Base(path), Path: path}
+	img.look()
+	return img
+}

@@ -21,28 +21,19 @@ func (r *mutationResolver) RemoveAlertTarget(
 	ctx context.Context, input generated.RemoveAlertTargetInput,
 ) (*generated.RemoveAlertTargetPayload, error) {
 	discarded, revision, err := r.registry.Alerts.RemoveTarget(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RemoveAlertTargetPayload{Discarded: discarded, Revision: revision}, nil
+	return &generated.RemoveAlertTargetPayload{Discarded: discarded, Revision: revision}, err
 }
 
 func (r *mutationResolver) TestAlertTarget(
 	ctx context.Context, input generated.TestAlertTargetInput,
 ) (*generated.TestAlertTargetPayload, error) {
 	problem, err := r.registry.Alerts.TestTarget(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.TestAlertTargetPayload{Problem: problem}, nil
+	return &generated.TestAlertTargetPayload{Problem: problem}, err
 }
 
 func (r *mutationResolver) SilenceAlerts(
 	ctx context.Context, input model.SilenceAlertsInput,
 ) (*generated.SilenceAlertsPayload, error) {
 	silence, revision, err := r.registry.Alerts.Silence(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.SilenceAlertsPayload{Silence: silence, Revision: revision}, nil
+	return &generated.SilenceAlertsPayload{Silence: silence, Revision: revision}, err
 }

@@ -13,8 +13,5 @@ func (r *queryResolver) CertificateAuthorities(context.Context) ([]*model.Certif
 
 func (r *mutationResolver) RotateCertificateAuthority(ctx context.Context, input generated.RotateCertificateAuthorityInput) (*generated.RotateCertificateAuthorityPayload, error) {
 	all, revision, err := r.registry.Access.RotateAuthority(ctx, value(input.Pin))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RotateCertificateAuthorityPayload{CertificateAuthorities: all, Revision: revision}, nil
+	return &generated.RotateCertificateAuthorityPayload{CertificateAuthorities: all, Revision: revision}, err
 }

@@ -17,8 +17,5 @@ func (r *queryResolver) ServerInfo(context.Context) (*model.ServerInfo, error) {
 
 func (r *mutationResolver) ReleaseBrake(ctx context.Context, input generated.ReleaseBrakeInput) (*generated.ReleaseBrakePayload, error) {
 	brake, revision, err := r.registry.Heartbeats.ReleaseBrake(ctx, value(input.Reason))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ReleaseBrakePayload{Brake: brake, Revision: revision}, nil
+	return &generated.ReleaseBrakePayload{Brake: brake, Revision: revision}, err
 }

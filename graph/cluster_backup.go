@@ -15,20 +15,14 @@ func (r *mutationResolver) SetUpBackups(
 	ctx context.Context, input model.SetUpBackupsInput,
 ) (*generated.SetUpBackupsPayload, error) {
 	key, revision, err := r.registry.Disaster.SetUp(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.SetUpBackupsPayload{Key: &key, Revision: revision}, nil
+	return &generated.SetUpBackupsPayload{Key: &key, Revision: revision}, err
 }
 
 func (r *mutationResolver) RetryRecovery(
 	ctx context.Context, input generated.RetryRecoveryInput,
 ) (*generated.RetryRecoveryPayload, error) {
 	revision, err := r.registry.Disaster.RetryRecovery(ctx, *input.Reason)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RetryRecoveryPayload{Revision: revision}, nil
+	return &generated.RetryRecoveryPayload{Revision: revision}, err
 }
 
 func (r *mutationResolver) PruneBackups(

@@ -20,8 +20,5 @@ func (r *mutationResolver) ApplyCompose(
 	ctx context.Context, input model.ComposeInput,
 ) (*generated.ApplyComposePayload, error) {
 	plan, revision, err := composeapply.Apply(ctx, r.registry, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ApplyComposePayload{Plan: plan, Revision: revision}, nil
+	return &generated.ApplyComposePayload{Plan: plan, Revision: revision}, err
 }

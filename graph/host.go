@@ -86,50 +86,35 @@ func (r *mutationResolver) AddHostCertificate(
 	ctx context.Context, input generated.AddHostCertificateInput,
 ) (*generated.AddHostCertificatePayload, error) {
 	c, revision, err := r.registry.Hosts.AddCertificate(ctx, input.Chain, input.Key)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.AddHostCertificatePayload{Certificate: c, Revision: revision}, nil
+	return &generated.AddHostCertificatePayload{Certificate: c, Revision: revision}, err
 }
 
 func (r *mutationResolver) RemoveHostCertificate(
 	ctx context.Context, input generated.RemoveHostCertificateInput,
 ) (*generated.RemoveHostCertificatePayload, error) {
 	c, revision, err := r.registry.Hosts.RemoveCertificate(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RemoveHostCertificatePayload{Certificate: c, Revision: revision}, nil
+	return &generated.RemoveHostCertificatePayload{Certificate: c, Revision: revision}, err
 }
 
 func (r *mutationResolver) RenewHostCertificate(
 	ctx context.Context, input generated.RenewHostCertificateInput,
 ) (*generated.RenewHostCertificatePayload, error) {
 	c, revision, err := r.registry.Hosts.RenewCertificate(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RenewHostCertificatePayload{Certificate: c, Revision: revision}, nil
+	return &generated.RenewHostCertificatePayload{Certificate: c, Revision: revision}, err
 }
 
 func (r *mutationResolver) SetConsoleHost(
 	ctx context.Context, input model.SetConsoleHostInput,
 ) (*generated.SetConsoleHostPayload, error) {
 	h, revision, err := r.registry.Hosts.SetConsole(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.SetConsoleHostPayload{Host: h, Revision: revision}, nil
+	return &generated.SetConsoleHostPayload{Host: h, Revision: revision}, err
 }
 
 func (r *mutationResolver) ReportIngress(
 	ctx context.Context, input model.ReportIngressInput,
 ) (*generated.ReportIngressPayload, error) {
 	revision, err := r.registry.Hosts.Report(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ReportIngressPayload{Revision: revision}, nil
+	return &generated.ReportIngressPayload{Revision: revision}, err
 }
 
 func (r *subscriptionResolver) HostChanges(

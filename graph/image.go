@@ -29,10 +29,7 @@ func (r *queryResolver) Images(
 
 func (r *mutationResolver) RemoveImage(ctx context.Context, input generated.RemoveImageInput) (*generated.RemoveImagePayload, error) {
 	i, usedBy, revision, err := r.registry.Catalog.RemoveImage(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RemoveImagePayload{Image: i, UsedBy: usedBy, Revision: revision}, nil
+	return &generated.RemoveImagePayload{Image: i, UsedBy: usedBy, Revision: revision}, err
 }
 
 func (r *Resolver) Image() generated.ImageResolver { return &imageResolver{r} }
@@ -69,38 +66,26 @@ func (r *mutationResolver) PullImage(
 	ctx context.Context, input model.PullImageInput,
 ) (*generated.PullImagePayload, error) {
 	pull, revision, err := r.registry.Catalog.PullImage(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.PullImagePayload{Pull: pull, Revision: revision}, nil
+	return &generated.PullImagePayload{Pull: pull, Revision: revision}, err
 }
 
 func (r *mutationResolver) LoginRegistry(
 	ctx context.Context, input model.RegistryLogin,
 ) (*generated.LoginRegistryPayload, error) {
 	login, revision, err := r.registry.Catalog.LoginRegistry(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.LoginRegistryPayload{Login: login, Revision: revision}, nil
+	return &generated.LoginRegistryPayload{Login: login, Revision: revision}, err
 }
 
 func (r *mutationResolver) LogoutRegistry(
 	ctx context.Context, input generated.LogoutRegistryInput,
 ) (*generated.LogoutRegistryPayload, error) {
 	login, revision, err := r.registry.Catalog.LogoutRegistry(ctx, input.Host)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.LogoutRegistryPayload{Login: login, Revision: revision}, nil
+	return &generated.LogoutRegistryPayload{Login: login, Revision: revision}, err
 }
 
 func (r *mutationResolver) PruneImages(
 	ctx context.Context, input model.PruneImagesInput,
 ) (*generated.PruneImagesPayload, error) {
 	images, revision, err := r.registry.Catalog.PruneImages(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.PruneImagesPayload{Images: images, Revision: revision}, nil
+	return &generated.PruneImagesPayload{Images: images, Revision: revision}, err
 }

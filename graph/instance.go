@@ -29,10 +29,7 @@ func (r *mutationResolver) ReportInstances(
 	ctx context.Context, input model.ReportInstancesInput,
 ) (*generated.ReportInstancesPayload, error) {
 	remove, revision, err := r.registry.NodeSync.ReportInstances(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ReportInstancesPayload{Remove: remove, Revision: revision}, nil
+	return &generated.ReportInstancesPayload{Remove: remove, Revision: revision}, err
 }
 
 func (r *mutationResolver) LaunchInstance(
@@ -50,20 +47,14 @@ func (r *mutationResolver) StartInstance(
 	ctx context.Context, input generated.StartInstanceInput,
 ) (*generated.StartInstancePayload, error) {
 	instance, revision, err := r.registry.Fleet.StartInstance(ctx, model.InstanceID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.StartInstancePayload{Instance: instance, Revision: revision}, nil
+	return &generated.StartInstancePayload{Instance: instance, Revision: revision}, err
 }
 
 func (r *mutationResolver) StopInstance(
 	ctx context.Context, input generated.StopInstanceInput,
 ) (*generated.StopInstancePayload, error) {
 	instance, revision, err := r.registry.Fleet.StopInstance(ctx, model.InstanceID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.StopInstancePayload{Instance: instance, Revision: revision}, nil
+	return &generated.StopInstancePayload{Instance: instance, Revision: revision}, err
 }
 
 func (r *mutationResolver) RestartInstance(
@@ -74,30 +65,21 @@ func (r *mutationResolver) RestartInstance(
 		restart = r.registry.Fleet.RescueInstance
 	}
 	instance, revision, err := restart(ctx, model.InstanceID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RestartInstancePayload{Instance: instance, Revision: revision}, nil
+	return &generated.RestartInstancePayload{Instance: instance, Revision: revision}, err
 }
 
 func (r *mutationResolver) AdoptInstance(
 	ctx context.Context, input generated.AdoptInstanceInput,
 ) (*generated.AdoptInstancePayload, error) {
 	instance, revision, err := r.registry.Fleet.AdoptInstance(ctx, model.InstanceID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.AdoptInstancePayload{Instance: instance, Revision: revision}, nil
+	return &generated.AdoptInstancePayload{Instance: instance, Revision: revision}, err
 }
 
 func (r *mutationResolver) LabelInstance(
 	ctx context.Context, input model.LabelInput,
 ) (*generated.LabelInstancePayload, error) {
 	instance, revision, err := r.registry.Fleet.LabelInstance(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.LabelInstancePayload{Instance: instance, Revision: revision}, nil
+	return &generated.LabelInstancePayload{Instance: instance, Revision: revision}, err
 }
 
 func (r *instanceResolver) SettingsVersion(ctx context.Context, instance *model.Instance) (string, error) {
@@ -108,20 +90,14 @@ func (r *mutationResolver) UpdateInstance(
 	ctx context.Context, input model.UpdateInstanceInput,
 ) (*generated.UpdateInstancePayload, error) {
 	instance, revision, err := r.registry.Fleet.UpdateInstance(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.UpdateInstancePayload{Instance: instance, Revision: revision}, nil
+	return &generated.UpdateInstancePayload{Instance: instance, Revision: revision}, err
 }
 
 func (r *mutationResolver) TerminateInstance(
 	ctx context.Context, input generated.TerminateInstanceInput,
 ) (*generated.TerminateInstancePayload, error) {
 	instance, revision, err := r.registry.Fleet.TerminateInstance(ctx, model.InstanceID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.TerminateInstancePayload{Instance: instance, Revision: revision}, nil
+	return &generated.TerminateInstancePayload{Instance: instance, Revision: revision}, err
 }
 
 func (r *instanceResolver) UnhealthyBecause(ctx context.Context, instance *model.Instance) (*model.Evidence, error) {

@@ -24,10 +24,7 @@ func (r *mutationResolver) MoveInstance(
 	ctx context.Context, input model.MoveInstanceInput,
 ) (*generated.MoveInstancePayload, error) {
 	m, revision, err := r.registry.Moves.StartInstance(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.MoveInstancePayload{Move: m, Revision: revision}, nil
+	return &generated.MoveInstancePayload{Move: m, Revision: revision}, err
 }
 
 func (r *mutationResolver) RecoverInstance(
@@ -49,10 +46,7 @@ func (r *mutationResolver) BackUpInstance(
 	ctx context.Context, input model.BackUpInstanceInput,
 ) (*generated.BackUpInstancePayload, error) {
 	j, revision, err := r.registry.Backups.BackUpInstance(ctx, input.ID)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.BackUpInstancePayload{Job: j, Revision: revision}, nil
+	return &generated.BackUpInstancePayload{Job: j, Revision: revision}, err
 }
 
 func (r *mutationResolver) RestoreInstance(
@@ -70,8 +64,5 @@ func (r *mutationResolver) CloneInstance(
 	ctx context.Context, input model.CloneInstanceInput,
 ) (*generated.CloneInstancePayload, error) {
 	i, revision, err := r.registry.Restores.CloneInstance(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CloneInstancePayload{Instance: i, Revision: revision}, nil
+	return &generated.CloneInstancePayload{Instance: i, Revision: revision}, err
 }

@@ -57,40 +57,28 @@ func (r *mutationResolver) CreateJob(
 	ctx context.Context, input model.CreateJobInput,
 ) (*generated.CreateJobPayload, error) {
 	j, revision, err := r.registry.Jobs.Create(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CreateJobPayload{Job: j, Revision: revision}, nil
+	return &generated.CreateJobPayload{Job: j, Revision: revision}, err
 }
 
 func (r *mutationResolver) RunJob(
 	ctx context.Context, input generated.RunJobInput,
 ) (*generated.RunJobPayload, error) {
 	run, revision, err := r.registry.Jobs.Start(ctx, input.Name, *input.RequestID)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RunJobPayload{Run: run, Revision: revision}, nil
+	return &generated.RunJobPayload{Run: run, Revision: revision}, err
 }
 
 func (r *mutationResolver) CancelJob(
 	ctx context.Context, input generated.CancelJobInput,
 ) (*generated.CancelJobPayload, error) {
 	runs, revision, err := r.registry.Jobs.Cancel(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CancelJobPayload{Runs: runs, Revision: revision}, nil
+	return &generated.CancelJobPayload{Runs: runs, Revision: revision}, err
 }
 
 func (r *mutationResolver) RemoveJob(
 	ctx context.Context, input generated.RemoveJobInput,
 ) (*generated.RemoveJobPayload, error) {
 	j, revision, err := r.registry.Jobs.Remove(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RemoveJobPayload{Job: j, Revision: revision}, nil
+	return &generated.RemoveJobPayload{Job: j, Revision: revision}, err
 }
 
 func (r *subscriptionResolver) JobChanges(

@@ -39,34 +39,22 @@ func (r *mutationResolver) CreateAccessKey(ctx context.Context, input model.Crea
 
 func (r *mutationResolver) RevokeAccessKey(ctx context.Context, input generated.RevokeAccessKeyInput) (*generated.RevokeAccessKeyPayload, error) {
 	k, revision, err := r.registry.Access.RevokeAccessKey(ctx, model.KeyID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RevokeAccessKeyPayload{AccessKey: k, Revision: revision}, nil
+	return &generated.RevokeAccessKeyPayload{AccessKey: k, Revision: revision}, err
 }
 
 func (r *mutationResolver) RotateAccessKey(ctx context.Context, input generated.RotateAccessKeyInput) (*generated.RotateAccessKeyPayload, error) {
 	k, text, revision, err := r.registry.Access.RotateAccessKey(ctx, model.KeyID(input.ID), value(input.Overlap))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RotateAccessKeyPayload{AccessKey: k, Text: text, Revision: revision}, nil
+	return &generated.RotateAccessKeyPayload{AccessKey: k, Text: text, Revision: revision}, err
 }
 
 func (r *mutationResolver) CreateJoinToken(ctx context.Context, input model.CreateJoinTokenInput) (*generated.CreateJoinTokenPayload, error) {
 	t, text, revision, err := r.registry.Access.CreateJoinToken(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CreateJoinTokenPayload{JoinToken: t, Text: text, Revision: revision}, nil
+	return &generated.CreateJoinTokenPayload{JoinToken: t, Text: text, Revision: revision}, err
 }
 
 func (r *mutationResolver) RevokeJoinToken(ctx context.Context, input generated.RevokeJoinTokenInput) (*generated.RevokeJoinTokenPayload, error) {
 	t, revision, err := r.registry.Access.RevokeJoinToken(ctx, model.TokenID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RevokeJoinTokenPayload{JoinToken: t, Revision: revision}, nil
+	return &generated.RevokeJoinTokenPayload{JoinToken: t, Revision: revision}, err
 }
 
 func (r *mutationResolver) JoinNode(ctx context.Context, input model.JoinNodeInput) (*model.Joined, error) {
@@ -87,12 +75,9 @@ func (r *mutationResolver) CreateSignIn(ctx context.Context, input generated.Cre
 		session = access.LongSessionTTL
 	}
 	code, expires, err := r.registry.Access.CreateSignIn(ctx, ttl, session)
-	if err != nil {
-		return nil, err
-	}
 	return &generated.CreateSignInPayload{
 		Path: "/playground/#" + code, ConsolePath: "/#" + code, ExpiresAt: expires,
-	}, nil
+	}, err
 }
 
 func (r *accessKeyResolver) Status(_ context.Context, k *model.AccessKey) (model.KeyStatus, error) {
@@ -115,8 +100,5 @@ func (r *mutationResolver) GrantAccessKey(
 	ctx context.Context, input model.GrantAccessKeyInput,
 ) (*generated.GrantAccessKeyPayload, error) {
 	k, revision, err := r.registry.Access.GrantAccessKey(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.GrantAccessKeyPayload{AccessKey: k, Revision: revision}, nil
+	return &generated.GrantAccessKeyPayload{AccessKey: k, Revision: revision}, err
 }

@@ -31,10 +31,7 @@ func (r *subscriptionResolver) AgentRequests(ctx context.Context, uid string, in
 
 func (r *mutationResolver) AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (*generated.AnswerAgentRequestPayload, error) {
 	wanted, err := r.registry.AgentCalls.AnswerAgentRequest(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.AnswerAgentRequestPayload{Wanted: wanted}, nil
+	return &generated.AnswerAgentRequestPayload{Wanted: wanted}, err
 }
 
 func (r *subscriptionResolver) AppLogs(

@@ -12,10 +12,7 @@ func (r *mutationResolver) CreateVolume(
 	ctx context.Context, input model.CreateVolumeInput,
 ) (*generated.CreateVolumePayload, error) {
 	o, revision, err := r.registry.Volumes.CreateVolume(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CreateVolumePayload{Volume: o, Revision: revision}, nil
+	return &generated.CreateVolumePayload{Volume: o, Revision: revision}, err
 }
 
 // FillManifest returns the manifest with which an app fills a volume.
@@ -38,10 +35,7 @@ func (r *mutationResolver) ImportVolume(
 	ctx context.Context, input model.ImportVolumeInput,
 ) (*generated.ImportVolumePayload, error) {
 	j, revision, err := r.registry.Backups.ImportVolume(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ImportVolumePayload{Job: j, Revision: revision}, nil
+	return &generated.ImportVolumePayload{Job: j, Revision: revision}, err
 }
 
 // AssignedSecret returns the value of a secret to the node that mounts it.

@@ -53,34 +53,22 @@ func (r *mutationResolver) Heartbeat(ctx context.Context, input model.HeartbeatI
 
 func (r *mutationResolver) CordonNode(ctx context.Context, input generated.CordonNodeInput) (*generated.CordonNodePayload, error) {
 	n, revision, err := r.registry.Fleet.CordonNode(ctx, input.ID, value(input.Reason))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CordonNodePayload{Node: n, Revision: revision}, nil
+	return &generated.CordonNodePayload{Node: n, Revision: revision}, err
 }
 
 func (r *mutationResolver) UncordonNode(ctx context.Context, input generated.UncordonNodeInput) (*generated.UncordonNodePayload, error) {
 	n, revision, err := r.registry.Fleet.UncordonNode(ctx, input.ID)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.UncordonNodePayload{Node: n, Revision: revision}, nil
+	return &generated.UncordonNodePayload{Node: n, Revision: revision}, err
 }
 
 func (r *mutationResolver) DrainNode(ctx context.Context, input model.DrainNodeInput) (*generated.DrainNodePayload, error) {
 	n, revision, err := r.registry.Fleet.DrainNode(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.DrainNodePayload{Node: n, Revision: revision}, nil
+	return &generated.DrainNodePayload{Node: n, Revision: revision}, err
 }
 
 func (r *mutationResolver) LabelNode(ctx context.Context, input model.LabelInput) (*generated.LabelNodePayload, error) {
 	n, revision, err := r.registry.Fleet.LabelNode(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.LabelNodePayload{Node: n, Revision: revision}, nil
+	return &generated.LabelNodePayload{Node: n, Revision: revision}, err
 }
 
 func (r *mutationResolver) RemoveNode(ctx context.Context, input generated.RemoveNodeInput) (*generated.RemoveNodePayload, error) {
@@ -89,18 +77,12 @@ func (r *mutationResolver) RemoveNode(ctx context.Context, input generated.Remov
 		remove = r.registry.Apps.RetireNode
 	}
 	n, revision, err := remove(ctx, input.ID, input.Acknowledge...)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RemoveNodePayload{Node: n, Revision: revision}, nil
+	return &generated.RemoveNodePayload{Node: n, Revision: revision}, err
 }
 
 func (r *mutationResolver) ForgetNode(ctx context.Context, input generated.ForgetNodeInput) (*generated.ForgetNodePayload, error) {
 	n, revision, err := r.registry.Fleet.ForgetNode(ctx, input.ID, input.Acknowledge...)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ForgetNodePayload{Node: n, Revision: revision}, nil
+	return &generated.ForgetNodePayload{Node: n, Revision: revision}, err
 }
 
 func (r *nodeResolver) UnhealthyBecause(ctx context.Context, n *model.Node) (*model.Evidence, error) {
@@ -166,8 +148,5 @@ func (r *mutationResolver) RecoverNode(
 	ctx context.Context, input model.RecoverNodeInput,
 ) (*generated.RecoverNodePayload, error) {
 	recovery, revision, err := r.registry.Restores.RecoverNode(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RecoverNodePayload{Recovery: recovery, Revision: revision}, nil
+	return &generated.RecoverNodePayload{Recovery: recovery, Revision: revision}, err
 }

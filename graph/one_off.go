@@ -14,10 +14,7 @@ func (r *mutationResolver) LaunchOneOff(
 		return r.launchOneOffAfterBackup(ctx, input)
 	}
 	s, revision, err := r.registry.LaunchOneOffWith(ctx, model.AppID(input.ID), input.Settings)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.LaunchOneOffPayload{Service: s, Revision: revision}, nil
+	return &generated.LaunchOneOffPayload{Service: s, Revision: revision}, err
 }
 
 func (r *mutationResolver) launchOneOffAfterBackup(

@@ -16,10 +16,7 @@ func (r *mutationResolver) CancelOperation(
 	ctx context.Context, input generated.CancelOperationInput,
 ) (*generated.CancelOperationPayload, error) {
 	o, revision, err := r.registry.Operations.Cancel(ctx, input.ID, input.Acknowledge...)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CancelOperationPayload{Operation: o, Revision: revision}, nil
+	return &generated.CancelOperationPayload{Operation: o, Revision: revision}, err
 }
 
 func (r *subscriptionResolver) Operations(

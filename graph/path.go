@@ -16,10 +16,7 @@ func (r *mutationResolver) ReportPaths(
 	ctx context.Context, input model.ReportPathsInput,
 ) (*generated.ReportPathsPayload, error) {
 	accepted, err := r.registry.Network.ReportPaths(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ReportPathsPayload{Accepted: accepted}, nil
+	return &generated.ReportPathsPayload{Accepted: accepted}, err
 }
 
 func (r *subscriptionResolver) PathPlans(

@@ -52,30 +52,21 @@ func (r *mutationResolver) CloseProject(
 	ctx context.Context, input generated.CloseProjectInput,
 ) (*generated.CloseProjectPayload, error) {
 	p, revision, err := r.registry.Projects.Close(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CloseProjectPayload{Project: p, Revision: revision}, nil
+	return &generated.CloseProjectPayload{Project: p, Revision: revision}, err
 }
 
 func (r *mutationResolver) OpenProject(
 	ctx context.Context, input generated.OpenProjectInput,
 ) (*generated.OpenProjectPayload, error) {
 	p, revision, err := r.registry.Projects.Open(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.OpenProjectPayload{Project: p, Revision: revision}, nil
+	return &generated.OpenProjectPayload{Project: p, Revision: revision}, err
 }
 
 func (r *mutationResolver) AllowProject(
 	ctx context.Context, input model.AllowProjectInput,
 ) (*generated.AllowProjectPayload, error) {
 	p, revision, err := r.registry.Projects.Allow(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.AllowProjectPayload{Project: p, Revision: revision}, nil
+	return &generated.AllowProjectPayload{Project: p, Revision: revision}, err
 }
 
 func (r *subscriptionResolver) ProjectChanges(
@@ -99,10 +90,7 @@ func (r *mutationResolver) ReportDirectory(
 	ctx context.Context, input generated.ReportDirectoryInput,
 ) (*generated.ReportDirectoryPayload, error) {
 	revision, err := r.registry.Traffic.Report(ctx, model.NodeUID(input.UID), input.Incarnation, input.Mark)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ReportDirectoryPayload{Revision: revision}, nil
+	return &generated.ReportDirectoryPayload{Revision: revision}, err
 }
 
 func (r *queryResolver) Forwarding(ctx context.Context) (*model.Forwarding, error) {
@@ -113,8 +101,5 @@ func (r *mutationResolver) SetForwarding(
 	ctx context.Context, input model.SetForwardingInput,
 ) (*generated.SetForwardingPayload, error) {
 	f, revision, err := r.registry.Traffic.SetForwarding(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.SetForwardingPayload{Forwarding: f, Revision: revision}, nil
+	return &generated.SetForwardingPayload{Forwarding: f, Revision: revision}, err
 }

@@ -15,10 +15,7 @@ func (r *mutationResolver) CopyProject(
 	ctx context.Context, input model.CopyProjectInput,
 ) (*generated.CopyProjectPayload, error) {
 	plan, revision, err := r.registry.Versions.Copy(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CopyProjectPayload{Plan: plan, Revision: revision}, nil
+	return &generated.CopyProjectPayload{Plan: plan, Revision: revision}, err
 }
 
 func (r *projectResolver) Copy(_ context.Context, p *model.Project) (*model.ProjectCopy, error) {

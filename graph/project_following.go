@@ -15,28 +15,19 @@ func (r *mutationResolver) FollowProject(
 	ctx context.Context, input model.FollowProjectInput,
 ) (*generated.FollowProjectPayload, error) {
 	f, revision, err := r.registry.Following.Follow(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.FollowProjectPayload{Following: f, Revision: revision}, nil
+	return &generated.FollowProjectPayload{Following: f, Revision: revision}, err
 }
 
 func (r *mutationResolver) UnfollowProject(
 	ctx context.Context, input model.UnfollowProjectInput,
 ) (*generated.UnfollowProjectPayload, error) {
 	f, revision, err := r.registry.Following.Unfollow(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.UnfollowProjectPayload{Following: f, Revision: revision}, nil
+	return &generated.UnfollowProjectPayload{Following: f, Revision: revision}, err
 }
 
 func (r *mutationResolver) CheckProjectTags(
 	ctx context.Context, input model.CheckProjectTagsInput,
 ) (*generated.CheckProjectTagsPayload, error) {
 	f, revision, err := r.registry.Following.Check(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CheckProjectTagsPayload{Following: f, Revision: revision}, nil
+	return &generated.CheckProjectTagsPayload{Following: f, Revision: revision}, err
 }

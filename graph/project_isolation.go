@@ -10,8 +10,5 @@ func (r *mutationResolver) IsolateProject(
 	ctx context.Context, input generated.IsolateProjectInput,
 ) (*generated.IsolateProjectPayload, error) {
 	p, revision, err := r.registry.Projects.Isolate(ctx, input.Name, *input.Isolated)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.IsolateProjectPayload{Project: p, Revision: revision}, nil
+	return &generated.IsolateProjectPayload{Project: p, Revision: revision}, err
 }

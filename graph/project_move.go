@@ -31,20 +31,14 @@ func (r *mutationResolver) MoveProject(
 	ctx context.Context, input model.MoveProjectInput,
 ) (*generated.MoveProjectPayload, error) {
 	m, revision, err := r.registry.Backups.MoveProject(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.MoveProjectPayload{Move: m, Revision: revision}, nil
+	return &generated.MoveProjectPayload{Move: m, Revision: revision}, err
 }
 
 func (r *mutationResolver) CancelProjectMove(
 	ctx context.Context, input generated.CancelProjectMoveInput,
 ) (*generated.CancelProjectMovePayload, error) {
 	m, revision, err := r.registry.Backups.CancelMove(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CancelProjectMovePayload{Move: m, Revision: revision}, nil
+	return &generated.CancelProjectMovePayload{Move: m, Revision: revision}, err
 }
 
 func (r *subscriptionResolver) ProjectMoveChanges(

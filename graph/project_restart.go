@@ -11,28 +11,19 @@ func (r *mutationResolver) StopProject(
 	ctx context.Context, input model.ProjectAppsInput,
 ) (*generated.StopProjectPayload, error) {
 	apps, revision, err := r.registry.Versions.StopApps(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.StopProjectPayload{Apps: apps, Revision: revision}, nil
+	return &generated.StopProjectPayload{Apps: apps, Revision: revision}, err
 }
 
 func (r *mutationResolver) StartProject(
 	ctx context.Context, input model.ProjectAppsInput,
 ) (*generated.StartProjectPayload, error) {
 	apps, revision, err := r.registry.Versions.StartApps(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.StartProjectPayload{Apps: apps, Revision: revision}, nil
+	return &generated.StartProjectPayload{Apps: apps, Revision: revision}, err
 }
 
 func (r *mutationResolver) RestartProject(
 	ctx context.Context, input model.ProjectAppsInput,
 ) (*generated.RestartProjectPayload, error) {
 	apps, revision, err := r.registry.Versions.RestartApps(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RestartProjectPayload{Apps: apps, Revision: revision}, nil
+	return &generated.RestartProjectPayload{Apps: apps, Revision: revision}, err
 }

@@ -28,8 +28,5 @@ func (r *mutationResolver) ApplyProjectVariables(
 	ctx context.Context, input model.ApplyProjectVariablesInput,
 ) (*generated.ApplyProjectVariablesPayload, error) {
 	plan, revision, err := composeapply.ApplyVariables(ctx, r.registry, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ApplyProjectVariablesPayload{Plan: plan, Revision: revision}, nil
+	return &generated.ApplyProjectVariablesPayload{Plan: plan, Revision: revision}, err
 }

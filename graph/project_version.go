@@ -33,28 +33,19 @@ func (r *mutationResolver) ApplyProject(
 	ctx context.Context, input model.ApplyProjectInput,
 ) (*generated.ApplyProjectPayload, error) {
 	plan, revision, err := r.registry.Versions.Apply(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ApplyProjectPayload{Plan: plan, Revision: revision}, nil
+	return &generated.ApplyProjectPayload{Plan: plan, Revision: revision}, err
 }
 
 func (r *mutationResolver) RollbackProject(
 	ctx context.Context, input model.RollbackProjectInput,
 ) (*generated.RollbackProjectPayload, error) {
 	plan, revision, err := r.registry.Versions.Rollback(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RollbackProjectPayload{Plan: plan, Revision: revision}, nil
+	return &generated.RollbackProjectPayload{Plan: plan, Revision: revision}, err
 }
 
 func (r *mutationResolver) RemoveProject(
 	ctx context.Context, input model.RemoveProjectInput,
 ) (*generated.RemoveProjectPayload, error) {
 	plan, revision, err := r.registry.Versions.Remove(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RemoveProjectPayload{Plan: plan, Revision: revision}, nil
+	return &generated.RemoveProjectPayload{Plan: plan, Revision: revision}, err
 }

@@ -36,18 +36,12 @@ func (r *mutationResolver) Register(ctx context.Context, input model.RegisterInp
 		return nil, err
 	}
 	e, revision, err := r.registry.Discovery.Register(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RegisterPayload{Registration: e, Revision: revision}, nil
+	return &generated.RegisterPayload{Registration: e, Revision: revision}, err
 }
 
 func (r *mutationResolver) Deregister(ctx context.Context, input model.DeregisterInput) (*generated.DeregisterPayload, error) {
 	e, revision, err := r.registry.Discovery.Deregister(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.DeregisterPayload{Registration: e, Revision: revision}, nil
+	return &generated.DeregisterPayload{Registration: e, Revision: revision}, err
 }
 
 func (r *mutationResolver) VerifyFeed(ctx context.Context, input generated.VerifyFeedInput) (*generated.VerifyFeedPayload, error) {

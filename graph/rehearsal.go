@@ -24,28 +24,19 @@ func (r *mutationResolver) RehearseProject(
 	ctx context.Context, input model.RehearseProjectInput,
 ) (*generated.RehearseProjectPayload, error) {
 	o, revision, err := r.registry.Rehearsals.Rehearse(ctx, input, nil, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RehearseProjectPayload{Rehearsal: o, Revision: revision}, nil
+	return &generated.RehearseProjectPayload{Rehearsal: o, Revision: revision}, err
 }
 
 func (r *mutationResolver) RehearseCompose(
 	ctx context.Context, input model.RehearseComposeInput,
 ) (*generated.RehearseComposePayload, error) {
 	o, revision, err := composeapply.Rehearse(ctx, r.registry, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RehearseComposePayload{Rehearsal: o, Revision: revision}, nil
+	return &generated.RehearseComposePayload{Rehearsal: o, Revision: revision}, err
 }
 
 func (r *mutationResolver) CancelRehearsal(
 	ctx context.Context, input generated.CancelRehearsalInput,
 ) (*generated.CancelRehearsalPayload, error) {
 	o, revision, err := r.registry.Rehearsals.Cancel(ctx, input.ID)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CancelRehearsalPayload{Rehearsal: o, Revision: revision}, nil
+	return &generated.CancelRehearsalPayload{Rehearsal: o, Revision: revision}, err
 }

@@ -38,10 +38,7 @@ func (r *mutationResolver) RemoveSecret(
 	ctx context.Context, input generated.RemoveSecretInput,
 ) (*generated.RemoveSecretPayload, error) {
 	s, revision, err := r.registry.Catalog.RemoveSecret(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RemoveSecretPayload{Secret: s, Revision: revision}, nil
+	return &generated.RemoveSecretPayload{Secret: s, Revision: revision}, err
 }
 
 func (r *subscriptionResolver) SecretChanges(

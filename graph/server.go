@@ -15,8 +15,5 @@ func (r *mutationResolver) RemoveServer(
 	ctx context.Context, input generated.RemoveServerInput,
 ) (*generated.RemoveServerPayload, error) {
 	revision, err := r.registry.RemoveServer(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RemoveServerPayload{Revision: revision}, nil
+	return &generated.RemoveServerPayload{Revision: revision}, err
 }

@@ -54,10 +54,7 @@ func (r *mutationResolver) DeployService(
 		return nil, err
 	}
 	service, revision, err := r.registry.Services.DeployService(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.DeployServicePayload{Service: service, Revision: revision, Warnings: []*model.Warning{}}, nil
+	return &generated.DeployServicePayload{Service: service, Revision: revision, Warnings: []*model.Warning{}}, err
 }
 
 func (r *mutationResolver) RegisterService(
@@ -67,10 +64,7 @@ func (r *mutationResolver) RegisterService(
 		return nil, err
 	}
 	service, revision, err := r.registry.RegisterService(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RegisterServicePayload{Service: service, Revision: revision}, nil
+	return &generated.RegisterServicePayload{Service: service, Revision: revision}, err
 }
 
 func (r *serviceResolver) SettingsVersion(_ context.Context, service *model.Service) (string, error) {
@@ -84,10 +78,7 @@ func (r *mutationResolver) UpdateService(
 		return nil, err
 	}
 	service, revision, err := r.registry.UpdateService(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.UpdateServicePayload{Service: service, Revision: revision}, nil
+	return &generated.UpdateServicePayload{Service: service, Revision: revision}, err
 }
 
 func (r *mutationResolver) SetMaintenance(
@@ -100,40 +91,28 @@ func (r *mutationResolver) StartService(
 	ctx context.Context, input generated.StartServiceInput,
 ) (*generated.StartServicePayload, error) {
 	service, revision, err := r.registry.Services.StartService(ctx, model.ServiceID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.StartServicePayload{Service: service, Revision: revision}, nil
+	return &generated.StartServicePayload{Service: service, Revision: revision}, err
 }
 
 func (r *mutationResolver) StopService(
 	ctx context.Context, input generated.StopServiceInput,
 ) (*generated.StopServicePayload, error) {
 	service, revision, err := r.registry.Services.StopService(ctx, model.ServiceID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.StopServicePayload{Service: service, Revision: revision}, nil
+	return &generated.StopServicePayload{Service: service, Revision: revision}, err
 }
 
 func (r *mutationResolver) RestartService(
 	ctx context.Context, input generated.RestartServiceInput,
 ) (*generated.RestartServicePayload, error) {
 	service, revision, err := r.registry.Services.RestartService(ctx, model.ServiceID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RestartServicePayload{Service: service, Revision: revision}, nil
+	return &generated.RestartServicePayload{Service: service, Revision: revision}, err
 }
 
 func (r *mutationResolver) RemoveService(
 	ctx context.Context, input generated.RemoveServiceInput,
 ) (*generated.RemoveServicePayload, error) {
 	service, revision, err := r.registry.RemoveService(ctx, model.ServiceID(input.ID))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RemoveServicePayload{Service: service, Revision: revision}, nil
+	return &generated.RemoveServicePayload{Service: service, Revision: revision}, err
 }
 
 func (r *mutationResolver) RemoveServices(
@@ -158,10 +137,7 @@ func (r *mutationResolver) ReportCheck(
 	ctx context.Context, input model.ReportCheckInput,
 ) (*generated.ReportCheckPayload, error) {
 	service, err := r.registry.ReportCheck(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ReportCheckPayload{Service: service, Revision: r.registry.View().Head().Revision}, nil
+	return &generated.ReportCheckPayload{Service: service, Revision: r.registry.View().Head().Revision}, err
 }
 
 // Instance returns null some time after the instance was terminated.

@@ -21,10 +21,7 @@ func (r *queryResolver) Volumes(
 // RemoveVolume deletes a volume.
 func (r *mutationResolver) RemoveVolume(ctx context.Context, input model.RemoveVolumeInput) (*generated.RemoveVolumePayload, error) {
 	o, revision, err := r.registry.Volumes.RemoveVolume(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RemoveVolumePayload{Volume: o, Revision: revision}, nil
+	return &generated.RemoveVolumePayload{Volume: o, Revision: revision}, err
 }
 
 // Volumes lists the volumes of a node.
@@ -48,10 +45,7 @@ func (r *mutationResolver) AcceptVolume(
 	ctx context.Context, input model.AcceptVolumeInput,
 ) (*generated.AcceptVolumePayload, error) {
 	o, revision, err := r.registry.Volumes.AcceptVolume(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.AcceptVolumePayload{Volume: o, Revision: revision}, nil
+	return &generated.AcceptVolumePayload{Volume: o, Revision: revision}, err
 }
 
 // Owner returns the app that owns a volume.

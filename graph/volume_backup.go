@@ -55,30 +55,21 @@ func (r *mutationResolver) BackUpVolume(
 	ctx context.Context, input generated.BackUpVolumeInput,
 ) (*generated.BackUpVolumePayload, error) {
 	j, revision, err := r.registry.Backups.BackUpVolume(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.BackUpVolumePayload{Job: j, Revision: revision}, nil
+	return &generated.BackUpVolumePayload{Job: j, Revision: revision}, err
 }
 
 func (r *mutationResolver) VerifyVolumeBackup(
 	ctx context.Context, input generated.VerifyVolumeBackupInput,
 ) (*generated.VerifyVolumeBackupPayload, error) {
 	j, revision, err := r.registry.Backups.VerifyVolumeBackup(ctx, input.Name)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.VerifyVolumeBackupPayload{Job: j, Revision: revision}, nil
+	return &generated.VerifyVolumeBackupPayload{Job: j, Revision: revision}, err
 }
 
 func (r *mutationResolver) ScanVolumeBackups(
 	ctx context.Context, input generated.ScanVolumeBackupsInput,
 ) (*generated.ScanVolumeBackupsPayload, error) {
 	j, revision, err := r.registry.Backups.ScanLine(ctx, input.Name, valueOf(input.Line))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ScanVolumeBackupsPayload{Job: j, Revision: revision}, nil
+	return &generated.ScanVolumeBackupsPayload{Job: j, Revision: revision}, err
 }
 
 func (r *mutationResolver) RestoreVolume(
@@ -96,40 +87,28 @@ func (r *mutationResolver) CancelVolumeJob(
 	ctx context.Context, input generated.CancelVolumeJobInput,
 ) (*generated.CancelVolumeJobPayload, error) {
 	j, revision, err := r.registry.Backups.CancelVolumeJob(ctx, input.ID)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.CancelVolumeJobPayload{Job: j, Revision: revision}, nil
+	return &generated.CancelVolumeJobPayload{Job: j, Revision: revision}, err
 }
 
 func (r *mutationResolver) ScheduleVolumeBackups(
 	ctx context.Context, input generated.ScheduleVolumeBackupsInput,
 ) (*generated.ScheduleVolumeBackupsPayload, error) {
 	o, revision, err := r.registry.Backups.ScheduleVolumeBackups(ctx, input.Name, input.Every)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.ScheduleVolumeBackupsPayload{Record: o, Revision: revision}, nil
+	return &generated.ScheduleVolumeBackupsPayload{Record: o, Revision: revision}, err
 }
 
 func (r *mutationResolver) SetVolumeBackupKey(
 	ctx context.Context, input generated.SetVolumeBackupKeyInput,
 ) (*generated.SetVolumeBackupKeyPayload, error) {
 	key, revision, err := r.registry.Backups.SetVolumeBackupKey(ctx, valueOf(input.Key), valueOf(input.Replace))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.SetVolumeBackupKeyPayload{Key: &key, Revision: revision}, nil
+	return &generated.SetVolumeBackupKeyPayload{Key: &key, Revision: revision}, err
 }
 
 func (r *mutationResolver) RevealVolumeBackupKey(
 	ctx context.Context, input generated.RevealVolumeBackupKeyInput,
 ) (*generated.RevealVolumeBackupKeyPayload, error) {
 	key, revision, err := r.registry.Backups.RevealVolumeBackupKey(ctx, valueOf(input.Reason))
-	if err != nil {
-		return nil, err
-	}
-	return &generated.RevealVolumeBackupKeyPayload{Key: &key, Revision: revision}, nil
+	return &generated.RevealVolumeBackupKeyPayload{Key: &key, Revision: revision}, err
 }
 
 func (r *mutationResolver) RecoverApp(

@@ -15,10 +15,7 @@ func (r *mutationResolver) SetVolumeBackupTarget(
 	ctx context.Context, input model.SetVolumeBackupTargetInput,
 ) (*generated.SetVolumeBackupTargetPayload, error) {
 	target, revision, err := r.registry.Backups.SetTarget(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	return &generated.SetVolumeBackupTargetPayload{Target: target, Revision: revision}, nil
+	return &generated.SetVolumeBackupTargetPayload{Target: target, Revision: revision}, err
 }
 
 func (r *queryResolver) VolumeBackupPlace(ctx context.Context) (*model.VolumeBackupPlace, error) {

@@ -29,12 +29,5 @@ func (r *mutationResolver) PruneBackups(
 	ctx context.Context, input model.PruneBackupsInput,
 ) (*generated.PruneBackupsPayload, error) {
 	found, revision, err := r.registry.Backups.Prune(ctx, input)
-	if err != nil {
-		return nil, err
-	}
-	out := &generated.PruneBackupsPayload{Backups: []*model.LeftoverBackups{}, Revision: revision}
-	for _, o := range found {
-		out.Backups = append(out.Backups, &o)
-	}
-	return out, nil
+	return &generated.PruneBackupsPayload{Backups: pointers(found), Revision: revision}, err
 }

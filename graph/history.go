@@ -34,13 +34,13 @@ func (r *queryResolver) StateAt(ctx context.Context, cursor *model.Cursor, at *t
 func (r *queryResolver) Difference(
 	ctx context.Context, from model.Moment, to *model.Moment, first *int, after *string,
 ) (*model.DifferenceConnection, error) {
-	return r.registry.Insight.Difference(ctx, from, to, model.PageInput{First: first, After: after})
+	return r.registry.Insight.Difference(ctx, from, to, pageOf(first, after))
 }
 
 func (r *queryResolver) Timeline(
 	ctx context.Context, filter *model.TimelineFilter, first *int, after *string,
 ) (*model.TimelineConnection, error) {
-	return r.registry.Insight.Timeline(ctx, filter, model.PageInput{First: first, After: after})
+	return r.registry.Insight.Timeline(ctx, filter, pageOf(first, after))
 }
 
 // stateResolver answers with the resolvers of queries, over the registry of a past state.

@@ -65,13 +65,13 @@ func (r *queryResolver) Hosts(
 	if filter.Selects() {
 		return r.registry.Seen(ctx).LinkedHosts(filter.Source(), pageOf(first, after))
 	}
-	return r.registry.Hosts.List(ctx, model.PageInput{First: first, After: after})
+	return r.registry.Hosts.List(ctx, pageOf(first, after))
 }
 
 func (r *queryResolver) HostCertificates(
 	ctx context.Context, first *int, after *string,
 ) (*model.HostCertificateConnection, error) {
-	return r.registry.Hosts.Certificates(ctx, model.PageInput{First: first, After: after})
+	return r.registry.Hosts.Certificates(ctx, pageOf(first, after))
 }
 
 func (r *queryResolver) Ingress(ctx context.Context) (*model.Ingress, error) {

@@ -24,7 +24,7 @@ func (r *queryResolver) Images(
 	if filter.Selects() {
 		return r.registry.Seen(ctx).LinkedImages(filter.Source(), pageOf(first, after))
 	}
-	return r.registry.Seen(ctx).Images(model.PageInput{First: first, After: after})
+	return r.registry.Seen(ctx).Images(pageOf(first, after))
 }
 
 func (r *mutationResolver) RemoveImage(ctx context.Context, input generated.RemoveImageInput) (*generated.RemoveImagePayload, error) {

@@ -107,7 +107,7 @@ func (r *instanceResolver) UnhealthyBecause(ctx context.Context, instance *model
 func (r *instanceResolver) PendingBecause(
 	ctx context.Context, instance *model.Instance, first *int,
 ) ([]*model.Refusal, error) {
-	return r.at(ctx).Seen(ctx).PendingBecause(instance, first)
+	return r.seen(ctx).PendingBecause(instance, first)
 }
 
 func (r *instanceResolver) Usage(ctx context.Context, instance *model.Instance) (*model.Usage, error) {
@@ -127,7 +127,7 @@ func (r *instanceResolver) Node(ctx context.Context, instance *model.Instance) (
 	if instance.NodeUID == "" {
 		return nil, nil
 	}
-	return r.at(ctx).Seen(ctx).Node(string(instance.NodeUID)), nil
+	return r.seen(ctx).Node(string(instance.NodeUID)), nil
 }
 
 func (r *instanceResolver) Changes(ctx context.Context, instance *model.Instance, first *int) ([]*model.Change, error) {

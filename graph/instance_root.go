@@ -12,7 +12,7 @@ func (r *instanceResolver) Move(ctx context.Context, i *model.Instance) (*model.
 }
 
 func (r *instanceResolver) OwnedVolumeNames(ctx context.Context, i *model.Instance) ([]string, error) {
-	return r.at(ctx).Seen(ctx).OwnedVolumes(i), nil
+	return r.seen(ctx).OwnedVolumes(i), nil
 }
 
 func (r *queryResolver) PlanMounts(ctx context.Context, input model.PlanMountsInput) ([]*model.Warning, error) {

@@ -46,7 +46,7 @@ func (r *queryResolver) Jobs(
 	if filter.Selects() {
 		return r.registry.Seen(ctx).LinkedJobs(filter.Source(), pageOf(first, after))
 	}
-	return r.registry.Jobs.List(ctx, model.PageInput{First: first, After: after})
+	return r.registry.Jobs.List(ctx, pageOf(first, after))
 }
 
 func (r *queryResolver) Job(ctx context.Context, name string) (*model.Job, error) {

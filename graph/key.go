@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -14,7 +15,7 @@ func (r *queryResolver) Whoami(ctx context.Context) (*model.AccessKey, error) {
 }
 
 func (r *queryResolver) AccessKeys(_ context.Context, first *int, after *string) (*model.AccessKeyConnection, error) {
-	return r.registry.Access.AccessKeys(model.PageInput{First: first, After: after})
+	return r.registry.Access.AccessKeys(pageOf(first, after))
 }
 
 func (r *queryResolver) JoinTokens(context.Context) ([]*model.JoinToken, error) {
@@ -22,7 +23,7 @@ func (r *queryResolver) JoinTokens(context.Context) ([]*model.JoinToken, error) 
 }
 
 func (r *queryResolver) AuditLog(ctx context.Context, filter *model.AuditFilter, first *int, after *string) (*model.AuditConnection, error) {
-	return r.registry.Audit(ctx, filter, model.PageInput{First: first, After: after})
+	return r.registry.Audit(ctx, filter, pageOf(first, after))
 }
 
 func (r *mutationResolver) CreateAccessKey(ctx context.Context, input model.CreateAccessKeyInput) (*generated.CreateAccessKeyPayload, error) {
@@ -66,10 +67,7 @@ func (r *mutationResolver) RenewCertificate(ctx context.Context, input generated
 }
 
 func (r *mutationResolver) CreateSignIn(ctx context.Context, input generated.CreateSignInInput) (*generated.CreateSignInPayload, error) {
-	ttl := access.DefaultSignInTTL
-	if input.TTL != nil {
-		ttl = *input.TTL
-	}
+	ttl := *cmp.Or(input.TTL, new(access.DefaultSignInTTL))
 	session := access.SessionTTL
 	if value(input.Stay) {
 		session = access.LongSessionTTL

@@ -73,7 +73,7 @@ func (r *mutationResolver) LabelNode(ctx context.Context, input model.LabelInput
 
 func (r *mutationResolver) RemoveNode(ctx context.Context, input generated.RemoveNodeInput) (*generated.RemoveNodePayload, error) {
 	remove := r.registry.Fleet.RemoveNode
-	if valueOf(input.MoveReplicas) {
+	if value(input.MoveReplicas) {
 		remove = r.registry.Apps.RetireNode
 	}
 	n, revision, err := remove(ctx, input.ID, input.Acknowledge...)
@@ -116,7 +116,7 @@ func (r *nodeResolver) Instances(
 	ctx context.Context, n *model.Node, first *int, after *string, orderBy *model.Order,
 ) (*model.InstanceConnection, error) {
 	uid := string(n.UID)
-	return r.at(ctx).Seen(ctx).Instances(&model.InstanceFilter{NodeID: &uid},
+	return r.seen(ctx).Instances(&model.InstanceFilter{NodeID: &uid},
 		orderedPage(first, after, orderBy))
 }
 

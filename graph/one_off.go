@@ -10,7 +10,7 @@ import (
 func (r *mutationResolver) LaunchOneOff(
 	ctx context.Context, input generated.LaunchOneOffInput,
 ) (*generated.LaunchOneOffPayload, error) {
-	if input.Backup != nil && *input.Backup && input.Settings != nil {
+	if value(input.Backup) && input.Settings != nil {
 		return r.launchOneOffAfterBackup(ctx, input)
 	}
 	s, revision, err := r.registry.LaunchOneOffWith(ctx, model.AppID(input.ID), input.Settings)

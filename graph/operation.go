@@ -9,7 +9,7 @@ import (
 )
 
 func (r *queryResolver) Operations(ctx context.Context, project *string) ([]*model.Operation, error) {
-	return r.registry.Operations.List(ctx, projectOrAll(project))
+	return r.registry.Operations.List(ctx, value(project))
 }
 
 func (r *mutationResolver) CancelOperation(
@@ -23,17 +23,10 @@ func (r *subscriptionResolver) Operations(
 	ctx context.Context, project *string,
 ) (<-chan *generated.OperationList, error) {
 	return transport.Produce(ctx, func(ctx context.Context, yield func(*generated.OperationList) error) error {
-		return r.registry.Operations.Watch(ctx, projectOrAll(project), func(all []*model.Operation) error {
+		return r.registry.Operations.Watch(ctx, value(project), func(all []*model.Operation) error {
 			return yield(&generated.OperationList{Operations: all})
 		})
 	}), nil
-}
-
-func projectOrAll(project *string) string {
-	if project == nil {
-		return ""
-	}
-	return *project
 }
 
 func (r *queryResolver) PlanMutation(ctx context.Context, name string, input map[string]any) ([]string, error) {

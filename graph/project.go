@@ -25,7 +25,7 @@ func (r *queryResolver) Project(ctx context.Context, name string) (*model.Projec
 }
 
 func (r *queryResolver) Projects(ctx context.Context, first *int, after *string) (*model.ProjectConnection, error) {
-	return r.registry.Projects.List(ctx, model.PageInput{First: first, After: after})
+	return r.registry.Projects.List(ctx, pageOf(first, after))
 }
 
 func (r *queryResolver) Reach(ctx context.Context, from, to string) (*model.Reach, error) {

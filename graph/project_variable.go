@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/internal/composeapply"
+	"github.com/muster-cloud/muster/internal/compose/composefile"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -27,6 +28,6 @@ func (r *mutationResolver) SetProjectVariables(
 func (r *mutationResolver) ApplyProjectVariables(
 	ctx context.Context, input model.ApplyProjectVariablesInput,
 ) (*generated.ApplyProjectVariablesPayload, error) {
-	plan, revision, err := composeapply.ApplyVariables(ctx, r.registry, input)
+	plan, revision, err := r.registry.Versions.ApplyVariables(ctx, input, composefile.Substitute)
 	return &generated.ApplyProjectVariablesPayload{Plan: plan, Revision: revision}, err
 }

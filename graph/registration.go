@@ -46,14 +46,7 @@ func (r *mutationResolver) Deregister(ctx context.Context, input model.Deregiste
 
 func (r *mutationResolver) VerifyFeed(ctx context.Context, input generated.VerifyFeedInput) (*generated.VerifyFeedPayload, error) {
 	found, err := r.registry.Discovery.VerifyFeed(ctx, value(input.Repair))
-	if err != nil {
-		return nil, err
-	}
-	out := &generated.VerifyFeedPayload{Findings: make([]*model.FeedFinding, len(found))}
-	for i := range found {
-		out.Findings[i] = &found[i]
-	}
-	return out, nil
+	return &generated.VerifyFeedPayload{Findings: pointers(found)}, err
 }
 
 // TTL returns an empty string if the entry has no TTL.

@@ -27,7 +27,7 @@ func (r *queryResolver) Secrets(
 	if filter.Selects() {
 		return r.registry.Seen(ctx).LinkedSecrets(filter.Source(), pageOf(first, after))
 	}
-	return r.registry.Catalog.Secrets(ctx, model.PageInput{First: first, After: after})
+	return r.registry.Catalog.Secrets(ctx, pageOf(first, after))
 }
 
 func (r *mutationResolver) SetSecret(ctx context.Context, input model.SetSecretInput) (*model.SetSecretPayload, error) {
@@ -57,5 +57,5 @@ func (r *queryResolver) Encryption(ctx context.Context) (*model.Encryption, erro
 func (r *mutationResolver) EnableEncryption(
 	ctx context.Context, input generated.EnableEncryptionInput,
 ) (*model.EnableEncryptionPayload, error) {
-	return r.registry.EnableEncryption(ctx, input.Plan != nil && *input.Plan)
+	return r.registry.EnableEncryption(ctx, value(input.Plan))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/core/services"
 )
@@ -142,7 +143,7 @@ func (r *mutationResolver) ReportCheck(
 
 // Instance returns null some time after the instance was terminated.
 func (r *serviceResolver) Instance(ctx context.Context, service *model.Service) (*model.Instance, error) {
-	return r.at(ctx).Seen(ctx).Instance(service.InstanceID), nil
+	return r.seen(ctx).Instance(service.InstanceID), nil
 }
 
 // Node returns null while the instance is PENDING, and after its node was pruned or removed.
@@ -157,21 +158,18 @@ func (r *serviceResolver) NodeID(ctx context.Context, service *model.Service) (*
 
 func (r *serviceResolver) Node(ctx context.Context, service *model.Service) (*model.Node, error) {
 	if service.External != nil && service.External.NodeUID != "" {
-		return r.at(ctx).Seen(ctx).Node(string(service.External.NodeUID)), nil
+		return r.seen(ctx).Node(string(service.External.NodeUID)), nil
 	}
-	instance := r.at(ctx).Seen(ctx).Instance(service.InstanceID)
+	instance := r.seen(ctx).Instance(service.InstanceID)
 	if instance == nil || instance.NodeUID == "" {
 		return nil, nil
 	}
-	return r.at(ctx).Seen(ctx).Node(string(instance.NodeUID)), nil
+	return r.seen(ctx).Node(string(instance.NodeUID)), nil
 }
 
 // Labels returns an empty map for a service without labels, because nil would be null.
 func (r *serviceResolver) Labels(_ context.Context, service *model.Service) (model.Map, error) {
-	if service.Labels == nil {
-		return model.Map{}, nil
-	}
-	return service.Labels, nil
+	return base.OrEmpty(service.Labels), nil
 }
 
 func (r *serviceResolver) CheckResults(ctx context.Context, service *model.Service) ([]*model.CheckResult, error) {
@@ -228,13 +226,10 @@ func (r *serviceResolver) ResponseTimes(
 	if r.hasLeftScope(ctx, service) {
 		return []*model.ResponseTimes{}, nil
 	}
-	return r.registry.Services.ResponseTimes(service, *cmp.Or(span, new(time.Hour)))
+	return r.registry.Services.ResponseTimes(service, spanOf(span))
 }
 
 // JSON returns an empty map for a check without fields, because nil would be null.
 func (checkResolver) JSON(_ context.Context, check *model.Check) (model.Map, error) {
-	if check.JSON == nil {
-		return model.Map{}, nil
-	}
-	return check.JSON, nil
+	return base.OrEmpty(check.JSON), nil
 }

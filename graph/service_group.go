@@ -12,7 +12,7 @@ import (
 func (r *queryResolver) ServiceGroups(
 	ctx context.Context, filter *model.ServiceGroupFilter, first *int, after *string, worstFirst *bool,
 ) (*model.ServiceGroupConnection, error) {
-	page, selected := model.PageInput{First: first, After: after}, graphql.CollectAllFields(ctx)
+	page, selected := pageOf(first, after), graphql.CollectAllFields(ctx)
 	needsAllGroups := value(worstFirst) || slices.Contains(selected, "counts") || slices.Contains(selected, "totalCount")
 	if needsAllGroups {
 		return r.registry.Insight.ServiceGroups(ctx, filter, page, value(worstFirst))

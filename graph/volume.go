@@ -15,7 +15,7 @@ func (r *queryResolver) Volumes(
 	if filter.Selects() {
 		return r.registry.Seen(ctx).LinkedVolumes(filter.Source(), nodeID, pageOf(first, after))
 	}
-	return r.registry.Seen(ctx).Volumes(nodeID, model.PageInput{First: first, After: after})
+	return r.registry.Seen(ctx).Volumes(nodeID, pageOf(first, after))
 }
 
 // RemoveVolume deletes a volume.
@@ -31,7 +31,7 @@ func (r *nodeResolver) Volumes(ctx context.Context, n *model.Node) ([]*model.Vol
 
 // Node returns the node that stores a volume.
 func (r *volumeResolver) Node(ctx context.Context, o *model.Volume) (*model.Node, error) {
-	return r.at(ctx).Seen(ctx).Node(string(o.NodeUID)), nil
+	return r.seen(ctx).Node(string(o.NodeUID)), nil
 }
 
 // Instances returns the instances that use a volume.
@@ -50,12 +50,12 @@ func (r *mutationResolver) AcceptVolume(
 
 // Owner returns the app that owns a volume.
 func (r *volumeResolver) Owner(ctx context.Context, o *model.Volume) (string, error) {
-	return r.at(ctx).Seen(ctx).VolumeOwner(o), nil
+	return r.seen(ctx).VolumeOwner(o), nil
 }
 
 // Apps returns the apps that use a volume.
 func (r *volumeResolver) Apps(ctx context.Context, o *model.Volume) ([]string, error) {
-	return r.at(ctx).Seen(ctx).VolumeApps(o), nil
+	return r.seen(ctx).VolumeApps(o), nil
 }
 
 // Jobs returns the jobs that use a volume.
@@ -70,10 +70,10 @@ func (r *volumeResolver) Size(ctx context.Context, o *model.Volume) (*int64, err
 
 // LastBackup returns the newest backup of a volume.
 func (r *volumeResolver) LastBackup(ctx context.Context, o *model.Volume) (*model.VolumeBackup, error) {
-	return r.at(ctx).Seen(ctx).LastVolumeBackup(o), nil
+	return r.seen(ctx).LastVolumeBackup(o), nil
 }
 
 // Warnings returns the warnings about the volumes of an instance.
 func (r *instanceResolver) Warnings(ctx context.Context, i *model.Instance) ([]*model.Warning, error) {
-	return pointers(r.at(ctx).Seen(ctx).InstanceWarnings(i)), nil
+	return pointers(r.seen(ctx).InstanceWarnings(i)), nil
 }

@@ -8,14 +8,6 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// valueOf returns the value of an optional field, or zero.
-func valueOf[T any](field *T) (value T) {
-	if field != nil {
-		value = *field
-	}
-	return value
-}
-
 func (r *appResolver) BackupPolicy(_ context.Context, a *model.App) (*model.BackupPolicy, error) {
 	return r.registry.BackupPolicyOf(a), nil
 }
@@ -35,7 +27,7 @@ func (r *queryResolver) VolumeRecords(
 	if filter.Selects() {
 		return r.registry.Seen(ctx).LinkedVolumeRecords(filter.Source(), pageOf(first, after))
 	}
-	return r.registry.Seen(ctx).VolumeRecords(model.PageInput{First: first, After: after})
+	return r.registry.Seen(ctx).VolumeRecords(pageOf(first, after))
 }
 
 func (r *queryResolver) VolumeJob(ctx context.Context, id string) (*model.VolumeJob, error) {
@@ -48,7 +40,7 @@ func (r *queryResolver) VolumeJobs(
 	if filter.Selects() {
 		return r.registry.Seen(ctx).LinkedVolumeJobs(filter.Source(), pageOf(first, after))
 	}
-	return r.registry.Seen(ctx).VolumeJobs(model.PageInput{First: first, After: after})
+	return r.registry.Seen(ctx).VolumeJobs(pageOf(first, after))
 }
 
 func (r *mutationResolver) BackUpVolume(
@@ -68,7 +60,7 @@ func (r *mutationResolver) VerifyVolumeBackup(
 func (r *mutationResolver) ScanVolumeBackups(
 	ctx context.Context, input generated.ScanVolumeBackupsInput,
 ) (*generated.ScanVolumeBackupsPayload, error) {
-	j, revision, err := r.registry.Backups.ScanLine(ctx, input.Name, valueOf(input.Line))
+	j, revision, err := r.registry.Backups.ScanLine(ctx, input.Name, value(input.Line))
 	return &generated.ScanVolumeBackupsPayload{Job: j, Revision: revision}, err
 }
 
@@ -100,14 +92,14 @@ func (r *mutationResolver) ScheduleVolumeBackups(
 func (r *mutationResolver) SetVolumeBackupKey(
 	ctx context.Context, input generated.SetVolumeBackupKeyInput,
 ) (*generated.SetVolumeBackupKeyPayload, error) {
-	key, revision, err := r.registry.Backups.SetVolumeBackupKey(ctx, valueOf(input.Key), valueOf(input.Replace))
+	key, revision, err := r.registry.Backups.SetVolumeBackupKey(ctx, value(input.Key), value(input.Replace))
 	return &generated.SetVolumeBackupKeyPayload{Key: &key, Revision: revision}, err
 }
 
 func (r *mutationResolver) RevealVolumeBackupKey(
 	ctx context.Context, input generated.RevealVolumeBackupKeyInput,
 ) (*generated.RevealVolumeBackupKeyPayload, error) {
-	key, revision, err := r.registry.Backups.RevealVolumeBackupKey(ctx, valueOf(input.Reason))
+	key, revision, err := r.registry.Backups.RevealVolumeBackupKey(ctx, value(input.Reason))
 	return &generated.RevealVolumeBackupKeyPayload{Key: &key, Revision: revision}, err
 }
 

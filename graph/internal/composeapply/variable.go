@@ -26,13 +26,6 @@ func SetVariables(
 	return r.SetProjectVariables(ctx, in)
 }
 
-// ApplyVariables deploys the present variables of a project with its live files, and returns the plan and the revision.
-func ApplyVariables(
-	ctx context.Context, r *registry.Registry, in model.ApplyProjectVariablesInput,
-) (*model.ProjectPlan, int64, error) {
-	return r.Versions.ApplyVariables(ctx, in, composefile.Substitute)
-}
-
 // describeServerVariables names the variables from the server.
 func (p *project) describeServerVariables(out *model.ComposePlan) {
 	for _, o := range p.Files.VariableSources() {

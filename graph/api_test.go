@@ -19,6 +19,7 @@ import (
 	"github.com/muster-cloud/muster/graph"
 	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/externalcheck"
 	"github.com/muster-cloud/muster/server/registry"
@@ -90,7 +91,7 @@ func newAPIWith(t testing.TB, options apiOptions) *api {
 // unreachableAgents stands for agents to which the server cannot connect.
 type unreachableAgents struct{}
 
-func (unreachableAgents) Nudge(context.Context, registry.Nudge) error { return nil }
+func (unreachableAgents) Nudge(context.Context, state.Nudge) error { return nil }
 
 func (unreachableAgents) Identify(context.Context, *model.Node) (model.NodeUID, int64, error) {
 	return "", 0, errors.New("nobody answers")

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/internal/authority"
-	"github.com/muster-cloud/muster/server/registry"
 )
 
 const (
@@ -71,7 +71,7 @@ func (a *agents) reach(t target) (client *http.Client, scheme string, err error)
 }
 
 // Nudge tells an agent that the desired revision of its node has changed.
-func (a *agents) Nudge(ctx context.Context, n registry.Nudge) error {
+func (a *agents) Nudge(ctx context.Context, n state.Nudge) error {
 	body, err := json.Marshal(struct {
 		Instance        model.InstanceID `json:"instance"`
 		DesiredRevision int64            `json:"desiredRevision"`

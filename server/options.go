@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/internal/sys/filelimit"
 	"github.com/muster-cloud/muster/internal/volume/upload"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/liveness"
 	"github.com/muster-cloud/muster/server/base/scheduler"
 	"github.com/muster-cloud/muster/server/registry"
@@ -162,26 +163,26 @@ func (o Options) withDefaults() Options {
 	orNumber(&o.OpenFiles, filelimit.Read())
 	orNumber(&o.HeartbeatInterval, liveness.DefaultInterval)
 	orNumber(&o.UnhealthyAfter, liveness.DefaultUnhealthyAfter)
-	orNumber(&o.ReplaceAfter, registry.DefaultReplaceAfter)
+	orNumber(&o.ReplaceAfter, base.DefaultReplaceAfter)
 	orNumber(&o.PruneAfter, liveness.DefaultPruneAfter)
 	orNumber(&o.BrakeMax, liveness.DefaultBrakeMax)
-	orNumber(&o.SweepInterval, registry.DefaultSweepInterval)
-	orNumber(&o.TombstoneTTL, registry.DefaultTombstone)
-	orNumber(&o.AddressRest, registry.DefaultAddressRest)
+	orNumber(&o.SweepInterval, base.DefaultSweepInterval)
+	orNumber(&o.TombstoneTTL, base.DefaultTombstone)
+	orNumber(&o.AddressRest, base.DefaultAddressRest)
 	orNumber(&o.CPUOvercommit, scheduler.DefaultCPUOvercommit)
-	orNumber(&o.QueueMax, registry.DefaultMaxPending)
-	orNumber(&o.LogReaders, registry.DefaultLogReaders)
-	orNumber(&o.LogReadersPerNode, registry.DefaultLogReadersNode)
-	orNumber(&o.PublishFrom, registry.DefaultPublishFrom)
-	orNumber(&o.PublishTo, registry.DefaultPublishTo)
-	orNumber(&o.RetainAudit, registry.DefaultKeepAudit)
-	orNumber(&o.RetainChanges, registry.DefaultKeepChanges)
-	orNumber(&o.RetainFor, registry.DefaultKeepChangesFor)
-	orNumber(&o.RequestTTL, registry.DefaultRequestTTL)
-	orNumber(&o.TerminatedTTL, registry.DefaultTerminatedTTL)
+	orNumber(&o.QueueMax, base.DefaultMaxPending)
+	orNumber(&o.LogReaders, base.DefaultLogReaders)
+	orNumber(&o.LogReadersPerNode, base.DefaultLogReadersNode)
+	orNumber(&o.PublishFrom, base.DefaultPublishFrom)
+	orNumber(&o.PublishTo, base.DefaultPublishTo)
+	orNumber(&o.RetainAudit, base.DefaultKeepAudit)
+	orNumber(&o.RetainChanges, base.DefaultKeepChanges)
+	orNumber(&o.RetainFor, base.DefaultKeepChangesFor)
+	orNumber(&o.RequestTTL, base.DefaultRequestTTL)
+	orNumber(&o.TerminatedTTL, base.DefaultTerminatedTTL)
 	orNumber(&o.Backup.Every, 6*time.Hour)
 	orNumber(&o.Backup.Keep, 28)
-	orNumber(&o.FlushInterval, registry.DefaultFlushInterval)
+	orNumber(&o.FlushInterval, base.DefaultFlushInterval)
 	orNumber(&o.OperationTime, 30*time.Second)
 	orNumber(&o.PingInterval, 20*time.Second)
 	orNumber(&o.ImageReserve, images.DefaultReserve)
@@ -190,7 +191,7 @@ func (o Options) withDefaults() Options {
 	o.Images = o.Images.WithDefaults()
 	o.Limits = o.Limits.WithDefaults()
 	if !o.InstanceNetwork.IsValid() {
-		o.InstanceNetwork = netip.MustParsePrefix(registry.DefaultInstanceNetwork)
+		o.InstanceNetwork = netip.MustParsePrefix(base.DefaultInstanceNetwork)
 	}
 	if o.Now == nil {
 		o.Now = time.Now

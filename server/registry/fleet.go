@@ -1,8 +1,6 @@
 package registry
 
-import (
-	"github.com/muster-cloud/muster/model"
-)
+import "github.com/muster-cloud/muster/model"
 
 // Instance returns the instance, or nil when there is none.
 func (s Seen) Instance(id model.InstanceID) *model.Instance {
@@ -29,4 +27,9 @@ func (s Seen) Nodes(f *model.NodeFilter, page model.PageInput) (*model.NodeConne
 // `first` nodes in the caller's scope.
 func (s Seen) PendingBecause(i *model.Instance, first *int) ([]*model.Refusal, error) {
 	return s.r.Fleet.PendingBecause(s.scope, i, first)
+}
+
+// FindInstance returns the instance with an id or name, or nil when there is none.
+func (s Seen) FindInstance(idOrName string) (*model.Instance, error) {
+	return s.r.Core.FindInstance(s.scope, idOrName)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -170,14 +171,14 @@ func TestRequestID_HashesOfTheSecondReleaseMatch(t *testing.T) {
 	t.Parallel()
 	f := fixture.NewCluster(t, 4096)
 	first := f.MustDeploy(fixture.WebApp(0))
-	for text, retry := range map[string]func() (*registry.Deployment, error){
-		`["muster.RestartAppInput",{"id":"web","requestId":"r"}]`: func() (*registry.Deployment, error) {
+	for text, retry := range map[string]func() (*apps.Deployment, error){
+		`["muster.RestartAppInput",{"id":"web","requestId":"r"}]`: func() (*apps.Deployment, error) {
 			return f.Apps.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "web", RequestID: "r"})
 		},
-		`["muster.RollbackAppInput",{"id":"web","requestId":"r"}]`: func() (*registry.Deployment, error) {
+		`["muster.RollbackAppInput",{"id":"web","requestId":"r"}]`: func() (*apps.Deployment, error) {
 			return f.Apps.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "web", RequestID: "r"})
 		},
-		`{"AppSettings":{"port":81},"name":"web","requestId":"r"}`: func() (*registry.Deployment, error) {
+		`{"AppSettings":{"port":81},"name":"web","requestId":"r"}`: func() (*apps.Deployment, error) {
 			settings := model.AppSettings{Port: new(81), Checks: []model.Check{}}
 			return f.Apps.DeployApp(fixture.Ctx, model.DeployAppInput{Name: "web", AppSettings: settings, RequestID: "r"})
 		},

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/insight"
 )
 
 // ClusterHealth returns the status of the cluster, the number of nodes and instances by status, and the conditions that
@@ -24,9 +23,3 @@ func (r *Registry) StateAt(ctx context.Context, m model.Moment) (*Registry, erro
 	then.Insight.ShowPast(p)
 	return then, nil
 }
-
-// CauseDepth is the number of an object's newest changes that Cause needs.
-const CauseDepth = insight.CauseDepth
-
-// Cause returns the newest of an object's changes that changed its status or health, or else the newest.
-func Cause(changes []*model.Change) *model.Change { return insight.Cause(changes) }

@@ -5,16 +5,9 @@ import (
 	"io"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/platform/updates/versions"
 	"github.com/muster-cloud/muster/server/resources/catalog"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
-
-// ProjectFile is the text from which a version of a project was made, with the values of its variables.
-type ProjectFile = versions.File
-
-// VariableChange is the change of encrypted variables that a ProjectFile brings.
-type VariableChange = catalog.VariableChange
 
 // MountedFileWriter is an optional ability of Deps.MountedFiles.
 type MountedFileWriter interface {

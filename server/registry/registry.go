@@ -43,6 +43,15 @@ import (
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
+// Packages base and state document these types.
+type (
+	Deps    = base.Deps
+	Options = base.Options
+	Store   = state.Store
+	View    = state.View
+	Writes  = state.Writes
+)
+
 // Registry holds the state of the cluster, and the areas that run its queries and mutations. All their methods are
 // safe for concurrent use.
 type Registry struct {

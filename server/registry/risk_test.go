@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -334,7 +335,7 @@ func orderCases() []riskCase {
 }
 
 // unkeyedChecksums stands for the store of mounted files, whose key the server needs to compare two checkouts.
-type unkeyedChecksums struct{ registry.MountedFiles }
+type unkeyedChecksums struct{ base.MountedFiles }
 
 func (unkeyedChecksums) ID(_ context.Context, checksum string) (string, error) { return checksum, nil }
 

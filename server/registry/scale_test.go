@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -124,7 +125,7 @@ func TestScale_ASweepReadsNoInstances(t *testing.T) {
 		time.Sleep(5500 * time.Millisecond)
 		synctest.Wait()
 		before := rows.Load()
-		time.Sleep(registry.DefaultSweepInterval)
+		time.Sleep(base.DefaultSweepInterval)
 		synctest.Wait()
 		if read := rows.Load() - before; read < nodes || read > 10*nodes {
 			t.Errorf("a sweep reads %d rows among %d nodes and %d instances", read, nodes, instances)

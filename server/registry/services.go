@@ -75,3 +75,19 @@ func (r *Registry) ExternalResults(yield func(*model.Service, []model.CheckResul
 		}
 	}
 }
+
+// FindService returns the service or the lost lease with an id or name, or nil when there is none.
+func (s Seen) FindService(idOrName string) (*model.Service, error) {
+	return s.r.Services.FindListedService(s.scope, idOrName)
+}
+
+// ReportCheck forwards the result of a service's own TTL check to its agent.
+func (r *Registry) ReportCheck(ctx context.Context, in model.ReportCheckInput) (*model.Service, error) {
+	before := r.View()
+	service, err := r.NodeSync.DeliverCheck(ctx, in)
+	isNewlyPublished := err == nil && !before.HasEntries(service.ID) && r.View().HasEntries(service.ID)
+	if !isNewlyPublished {
+		r.Discovery.AwaitEntries(ctx, before, service)
+	}
+	return service, err
+}

@@ -28,6 +28,8 @@ import (
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/store"
@@ -199,9 +201,9 @@ func translate(t *testing.T, s setup) *compose.Project {
 	return p
 }
 
-type noAgent struct{ registry.Agents }
+type noAgent struct{ base.Agents }
 
-func (noAgent) Nudge(context.Context, registry.Nudge) error { return nil }
+func (noAgent) Nudge(context.Context, state.Nudge) error { return nil }
 
 // startIngress deploys the hosts of the project for plain HTTP, and returns the address of a proxy with their routes.
 func startIngress(t *testing.T, s setup, app netip.AddrPort) string {

@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/model"
+	serverstate "github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/store"
@@ -34,7 +35,7 @@ type quietHour struct {
 // idle is an agent that looks by itself.
 type idle struct{}
 
-func (idle) Nudge(context.Context, registry.Nudge) error { return nil }
+func (idle) Nudge(context.Context, serverstate.Nudge) error { return nil }
 
 func (idle) Identify(context.Context, *model.Node) (model.NodeUID, int64, error) {
 	return "", 0, model.Errorf(model.Unavailable, "no server answers")

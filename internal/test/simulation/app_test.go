@@ -106,7 +106,7 @@ func (l *serverRun) RemoveApp(ctx context.Context, id model.AppID, acknowledge .
 	return a, revision, err
 }
 
-func deployment(d *registry.Deployment, err error) (*model.App, int64, error) {
+func deployment(d *apps.Deployment, err error) (*model.App, int64, error) {
 	if err != nil {
 		return nil, 0, err
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/externalcheck"
 	"github.com/muster-cloud/muster/server/registry"
@@ -212,7 +213,7 @@ func copyFile(to, from string) error {
 }
 
 // Nudge carries a nudge to whoever is at the address.
-func (c *cluster) Nudge(ctx context.Context, n registry.Nudge) error {
+func (c *cluster) Nudge(ctx context.Context, n state.Nudge) error {
 	node := c.nodeAt(n.Addr)
 	if node == nil {
 		return unreachable("no such address")

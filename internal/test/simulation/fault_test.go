@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/base/state"
 )
 
 // faults are what happens to a cluster from outside.
@@ -99,7 +99,7 @@ func (w *world) registerNow(p *project, variant string) {
 		return // no agent runs
 	}
 	n.isUnknown.Store(true)
-	_, _ = n.post(registry.Nudge{Instance: "i-0", DesiredRevision: -1, Incarnation: incarnation}) // it may have ended
+	_, _ = n.post(state.Nudge{Instance: "i-0", DesiredRevision: -1, Incarnation: incarnation}) // it may have ended
 }
 
 // registerLater makes an agent register again in place of its next call, which often has news for the server.

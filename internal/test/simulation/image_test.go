@@ -11,7 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/base"
 )
 
 // baseTag is the image of databases and migrations. It never moves.
@@ -42,7 +42,7 @@ func (r *imageTags) Digest(_ context.Context, reference string, _ model.Registry
 	return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(reference))), nil
 }
 
-func (r *imageTags) Pull(ctx context.Context, order registry.PullOrder) error {
+func (r *imageTags) Pull(ctx context.Context, order base.PullOrder) error {
 	_, digest, isPinned := strings.Cut(order.Reference, "@")
 	if !isPinned {
 		digest, _ = r.Digest(ctx, order.Reference, order.Login)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/registry"
 )
 
@@ -74,7 +75,7 @@ func (l *ledger) giveUp(v registry.View, volume string) {
 }
 
 // read records what the result of a change says.
-func (l *ledger) read(d *registry.Deployment, scalesOnly bool) {
+func (l *ledger) read(d *apps.Deployment, scalesOnly bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	warns := func(code string) bool {

@@ -21,7 +21,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/protocol/nodelink"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/base/state"
 )
 
 // node is a host with an agent that is started again whenever it ends.
@@ -265,7 +265,7 @@ func (n *node) ask(method, path string, body any) (*httptest.ResponseRecorder, e
 	return answer, nil
 }
 
-func (n *node) post(nudge registry.Nudge) (int, error) {
+func (n *node) post(nudge state.Nudge) (int, error) {
 	answer, err := n.ask(http.MethodPost, "/instances/"+string(nudge.Instance)+"/provision", map[string]any{
 		"instance": nudge.Instance, "desiredRevision": nudge.DesiredRevision, "incarnation": nudge.Incarnation,
 	})

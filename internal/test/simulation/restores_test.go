@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/store"
@@ -154,7 +155,7 @@ func (p *restores) start() {
 
 type noAgents struct{}
 
-func (noAgents) Nudge(context.Context, registry.Nudge) error { return nil }
+func (noAgents) Nudge(context.Context, state.Nudge) error { return nil }
 func (noAgents) Identify(context.Context, *model.Node) (model.NodeUID, int64, error) {
 	return "", 0, errors.New("nobody answers")
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/base"
 )
 
 // changeSomeService sends a random request about a service.
@@ -206,8 +206,8 @@ type fakeFeed struct {
 	kept map[string]bool // the keys of entries
 }
 
-// Keep implements registry.Feed.
-func (s *fakeFeed) Keep(entries []registry.FeedEntry) {
+// Keep implements base.Feed.
+func (s *fakeFeed) Keep(entries []base.FeedEntry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.kept = map[string]bool{}
@@ -216,8 +216,8 @@ func (s *fakeFeed) Keep(entries []registry.FeedEntry) {
 	}
 }
 
-// Update implements registry.FeedUpdater.
-func (s *fakeFeed) Update(changed []registry.FeedEntry, removed []*model.Registration) {
+// Update implements discovery.FeedUpdater.
+func (s *fakeFeed) Update(changed []base.FeedEntry, removed []*model.Registration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range removed {
@@ -228,13 +228,13 @@ func (s *fakeFeed) Update(changed []registry.FeedEntry, removed []*model.Registr
 	}
 }
 
-// Verify implements registry.Feed.
+// Verify implements base.Feed.
 func (s *fakeFeed) Verify(context.Context, bool) ([]model.FeedFinding, error) { return nil, nil }
 
-// CheckTTL implements registry.Feed.
+// CheckTTL implements base.Feed.
 func (s *fakeFeed) CheckTTL(string, *time.Duration) error { return nil }
 
-// Flaw implements registry.Feed.
+// Flaw implements base.Feed.
 func (s *fakeFeed) Flaw() (reason string, since time.Time) { return "", since }
 
 func (s *fakeFeed) keeps(key string) bool {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/core/discovery"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -18,7 +18,7 @@ func TestTakeForeign_AddsRefreshesAndRemovesEntriesOfOthers(t *testing.T) {
 	ipv6.Address, ipv6.Priority = "2001:db8::5", 10 // the lower number is preferred
 	ipv4.Address, ipv4.Priority = "192.0.2.5", 20
 	// Subject is the key of an entry in the feed, and Origin names its publisher.
-	both := []registry.Foreign{{Subject: "ipv6", Entry: &ipv6, Origin: "other"}, {Subject: "ipv4", Entry: &ipv4}}
+	both := []discovery.Foreign{{Subject: "ipv6", Entry: &ipv6, Origin: "other"}, {Subject: "ipv4", Entry: &ipv4}}
 
 	fixture.NoError(t, server.Discovery.TakeForeign(fixture.Ctx, both))
 	fixture.Equal(t, "all addresses", []string{ipv4.Address, ipv6.Address}, addressesOf(lookUp(t, server, "web")))
@@ -29,7 +29,7 @@ func TestTakeForeign_AddsRefreshesAndRemovesEntriesOfOthers(t *testing.T) {
 	fixture.NoError(t, server.Discovery.TakeForeign(fixture.Ctx, both))
 	fixture.Equal(t, "revision after a refresh", revisionBefore, server.Insight.ServerInfo().Revision)
 
-	removal := []registry.Foreign{{Subject: "ipv6", Entry: nil, Reason: "Remove"}}
+	removal := []discovery.Foreign{{Subject: "ipv6", Entry: nil, Reason: "Remove"}}
 	fixture.NoError(t, server.Discovery.TakeForeign(fixture.Ctx, removal))
 	fixture.Equal(t, "addresses after the removal", []string{ipv4.Address}, addressesOf(lookUp(t, server, "web")))
 	wantConsistentChangeLog(t, server)
@@ -46,7 +46,7 @@ func TestTakeForeign_AnOwnEntryHidesTheSameEntryOfOthers(t *testing.T) {
 	duplicate := own.Registration()
 	duplicate.Priority = 1 // better than the default
 
-	err = server.Discovery.TakeForeign(fixture.Ctx, []registry.Foreign{{Subject: "web", Entry: &duplicate, Origin: "other"}})
+	err = server.Discovery.TakeForeign(fixture.Ctx, []discovery.Foreign{{Subject: "web", Entry: &duplicate, Origin: "other"}})
 	fixture.NoError(t, err)
 
 	all := lookUp(t, server, "web")

@@ -6,7 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/core/discovery"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -20,7 +20,7 @@ func TestRegistrations_FilterByAnnotationsAfterDuplicatesAndBeforePriorities(t *
 		server := fixture.Open(t, fixture.Setup{})
 		// Another publisher still has the entry from when the demoted database was the primary.
 		outdated := registerDatabase(t, server, database{Address: demoted, Role: "primary", Priority: best})
-		fixture.NoError(t, server.Discovery.TakeForeign(fixture.Ctx, []registry.Foreign{{Subject: "db", Entry: &outdated}}))
+		fixture.NoError(t, server.Discovery.TakeForeign(fixture.Ctx, []discovery.Foreign{{Subject: "db", Entry: &outdated}}))
 		// This cluster's own entries show the roles after the failover. The first replaces its earlier entry.
 		registerDatabase(t, server, database{Address: demoted, Role: "standby", Priority: best})
 		registerDatabase(t, server, database{Address: promoted, Role: "primary", Priority: secondBest})

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/core/discovery"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -102,7 +102,7 @@ func BenchmarkRegistrations_TenOf10000(b *testing.B) {
 	}
 }
 
-func lookUpWithheld(t *testing.T, server *fixture.Server, filter model.RegistrationFilter) []registry.Withheld {
+func lookUpWithheld(t *testing.T, server *fixture.Server, filter model.RegistrationFilter) []discovery.Withheld {
 	t.Helper()
 	withheld, err := server.Discovery.Withheld(filter)
 	fixture.NoError(t, err)
@@ -113,10 +113,10 @@ func lookUpWithheld(t *testing.T, server *fixture.Server, filter model.Registrat
 func addForeignEntries(t testing.TB, server *fixture.Server, total int) {
 	t.Helper()
 	address := netip.MustParseAddr("198.18.0.0")
-	var entries []registry.Foreign
+	var entries []discovery.Foreign
 	for k := range total {
 		address = address.Next()
-		entries = append(entries, registry.Foreign{
+		entries = append(entries, discovery.Foreign{
 			Subject: fmt.Sprint("subject-", k),
 			Origin:  "other",
 			Entry: &model.Registration{

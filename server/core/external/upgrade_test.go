@@ -14,7 +14,7 @@ import (
 
 // clusterWithFollower stands for a cluster of servers that is being upgraded. Its follower s2 has an older data format.
 type clusterWithFollower struct {
-	registry.Servers
+	base.Servers
 	format base.Format
 }
 

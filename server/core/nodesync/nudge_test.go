@@ -9,7 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/protocol/agentport"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -79,7 +79,7 @@ func TestNudge_EachNodeGetsItsNewestRevisionAfterABurst(t *testing.T) {
 		var mu sync.Mutex
 		lastReceived := map[model.NodeUID]int64{}
 		burstIsOver := make(chan struct{})
-		server.FakeAgents.OnNudge = func(nudge registry.Nudge) {
+		server.FakeAgents.OnNudge = func(nudge state.Nudge) {
 			<-burstIsOver // keeps each call in progress
 			mu.Lock()
 			defer mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -101,7 +101,7 @@ func waysToEndAnInstance() []wayToEndAnInstance {
 			name: "drain of the node",
 			request: func(server *fixture.Server, _ model.InstanceID) error {
 				_, _, err := server.Fleet.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", Deadline: new(time.Duration(0))})
-				time.Sleep(registry.DefaultSweepInterval) // the next sweep stops the instance
+				time.Sleep(base.DefaultSweepInterval) // the next sweep stops the instance
 				return err
 			},
 			statusAfter: model.Stopping,

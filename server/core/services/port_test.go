@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -135,7 +136,7 @@ func TestNodePort_IsAssignedAtALaterStartOfTheService(t *testing.T) {
 	_, _, err = server.Services.StartService(fixture.Ctx, second.ID)
 	fixture.WantText(t, err, "--address-rest")
 
-	clock.advance(registry.DefaultAddressRest + time.Second)
+	clock.advance(base.DefaultAddressRest + time.Second)
 	started, _, err := server.Services.StartService(fixture.Ctx, second.ID)
 	fixture.NoError(t, err)
 	fixture.Equal(t, "port of the second after the rest", onlyPort, started.Publish.Port)
@@ -161,7 +162,7 @@ func TestNodePort_IsAssignedAtALaterStartOfTheInstance(t *testing.T) {
 	_, _, err := server.RemoveService(fixture.Ctx, withPort.ID)
 	fixture.NoError(t, err)
 	node.reportNoInstances(t) // confirms the removal
-	clock.advance(registry.DefaultAddressRest + time.Second)
+	clock.advance(base.DefaultAddressRest + time.Second)
 
 	_, _, err = server.Fleet.StartInstance(fixture.Ctx, withoutPort.InstanceID)
 	fixture.NoError(t, err)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -81,7 +81,7 @@ func TestUpdateService_ADroppedNodePortRests(t *testing.T) {
 			t.Errorf("another service has got the port %d at once", dropped)
 		}
 
-		for end := time.Now().Add(registry.DefaultAddressRest); !time.Now().After(end); {
+		for end := time.Now().Add(base.DefaultAddressRest); !time.Now().After(end); {
 			time.Sleep(10 * time.Second)
 			server.Beat(t, node.Node) // a heartbeat keeps the node alive
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -27,7 +28,7 @@ func (b lateBackups) Late() (reason string, since time.Time) {
 
 // expiringAuthority is a certificate authority that expires in an hour while expires is set.
 type expiringAuthority struct {
-	registry.Certificates
+	base.Certificates
 	expires *atomic.Bool
 }
 
@@ -51,9 +52,9 @@ func (f imageFiles) Lost() (digests []string, since time.Time) {
 }
 
 // emptyImageRegistry has no images.
-type emptyImageRegistry struct{ registry.ImageSource }
+type emptyImageRegistry struct{ base.ImageSource }
 
-func (emptyImageRegistry) Pull(context.Context, registry.PullOrder) error {
+func (emptyImageRegistry) Pull(context.Context, base.PullOrder) error {
 	return model.Errorf(model.NotFound, "there is no such tag")
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/muster-cloud/muster/internal/test/inbox"
 	"github.com/muster-cloud/muster/internal/test/outside"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -85,7 +86,7 @@ func objectFaults() map[string]fault {
 		},
 		"IMAGE_PULL_FAILED": func(_ *testing.T, cluster *testCluster) func() {
 			cluster.restartServerWith(func(r *registry.Registry) {
-				r.ImageSource, r.Logins = emptyImageRegistry{}, r.Store.(registry.Logins)
+				r.ImageSource, r.Logins = emptyImageRegistry{}, r.Store.(base.Logins)
 			})
 			_, _, _ = cluster.Catalog.PullImage(fixture.Ctx, model.PullImageInput{Reference: "images.test/typo:1"})
 			return func() {} // the problem ends by itself

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/registry/test/healthtest"
@@ -44,7 +45,7 @@ func TestProblems_ANewLeaderEndsTheSilenceOfAServerThatAnswers(t *testing.T) {
 
 		for _, leader := range []struct {
 			name        string
-			servers     registry.Servers // what it knows of the other servers
+			servers     base.Servers // what it knows of the other servers
 			wantProblem bool
 		}{
 			{name: "the first leader, to which s3 is silent", servers: s3IsSilent, wantProblem: true},

@@ -11,6 +11,8 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
+	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/core/discovery"
 	"github.com/muster-cloud/muster/server/registry"
 )
 
@@ -33,7 +35,7 @@ type Discovery struct {
 func (d *Discovery) Open(ctx context.Context, r *registry.Registry, settings registration.FeedOptions) error {
 	d.registry, d.origin = r, r.Insight.ServerInfo().ClusterUID
 	d.reachability.registry = r
-	d.foreign = &foreign{d: d, news: map[string]registry.Foreign{}, seen: map[string]bool{}, due: make(chan struct{}, 1)}
+	d.foreign = &foreign{d: d, news: map[string]discovery.Foreign{}, seen: map[string]bool{}, due: make(chan struct{}, 1)}
 	settings.Origin, settings.Follower, settings.OnState = d.origin, d.foreign, d.reachability.setStream
 	feed, err := registration.OpenFeed(ctx, settings)
 	if err != nil {
@@ -47,7 +49,7 @@ func (d *Discovery) Open(ctx context.Context, r *registry.Registry, settings reg
 
 // Keep replaces the set of published entries. An entry that may not be refreshed, and that this process has not
 // published, is left in the feed until it expires.
-func (d *Discovery) Keep(entries []registry.FeedEntry) {
+func (d *Discovery) Keep(entries []base.FeedEntry) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.feed == nil {
@@ -59,7 +61,7 @@ func (d *Discovery) Keep(entries []registry.FeedEntry) {
 }
 
 // Update changes some of the entries that Keep set.
-func (d *Discovery) Update(changed []registry.FeedEntry, removed []*model.Registration) {
+func (d *Discovery) Update(changed []base.FeedEntry, removed []*model.Registration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.kept {
@@ -74,7 +76,7 @@ func (d *Discovery) Update(changed []registry.FeedEntry, removed []*model.Regist
 
 // sort divides entries into those to publish, by subject, and the subjects of those to leave in the feed until they
 // expire.
-func (d *Discovery) sort(entries []registry.FeedEntry) (wanted map[string]*model.Registration, spared []string) {
+func (d *Discovery) sort(entries []base.FeedEntry) (wanted map[string]*model.Registration, spared []string) {
 	wanted = make(map[string]*model.Registration, len(entries))
 	for _, e := range entries {
 		if subject := registration.Subject(e.Registration); e.Refresh || d.feed.Desires(subject) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/registration"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/core/discovery"
 )
 
 // foreignBatch limits the number of foreign entries in one commit.
@@ -20,7 +20,7 @@ type foreign struct {
 	due chan struct{}
 
 	mu     sync.Mutex
-	news   map[string]registry.Foreign
+	news   map[string]discovery.Foreign
 	seen   map[string]bool // current foreign subjects
 	synced bool            // the stream was read to its end, but not all of it is committed
 	begun  bool            // the initial state was committed since the server started
@@ -33,16 +33,16 @@ func (f *foreign) Put(m registration.Message) {
 	}
 	if m.Origin == f.d.origin {
 		if f.has(m.Subject) {
-			f.tell(registry.Foreign{Subject: m.Subject, Reason: "this cluster has overwritten it"}, false)
+			f.tell(discovery.Foreign{Subject: m.Subject, Reason: "this cluster has overwritten it"}, false)
 		}
 		return
 	}
-	f.tell(registry.Foreign{Subject: m.Subject, Entry: m.Entry, Origin: m.Origin}, true)
+	f.tell(discovery.Foreign{Subject: m.Subject, Entry: m.Entry, Origin: m.Origin}, true)
 }
 
 // Gone receives the removal of an entry.
 func (f *foreign) Gone(gone registration.Departure) {
-	f.tell(registry.Foreign{Subject: gone.Subject, Reason: string(gone.Reason)}, false)
+	f.tell(discovery.Foreign{Subject: gone.Subject, Reason: string(gone.Reason)}, false)
 }
 
 func (f *foreign) has(subject string) bool {
@@ -51,7 +51,7 @@ func (f *foreign) has(subject string) bool {
 	return f.seen[subject]
 }
 
-func (f *foreign) tell(n registry.Foreign, there bool) {
+func (f *foreign) tell(n discovery.Foreign, there bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.news[n.Subject] = n
@@ -105,7 +105,7 @@ func (f *foreign) run(ctx context.Context) error {
 // step commits a batch of entries and reports whether more are waiting.
 func (f *foreign) step(ctx context.Context) bool {
 	f.mu.Lock()
-	var batch []registry.Foreign
+	var batch []discovery.Foreign
 	for subject, n := range f.news {
 		if len(batch) == foreignBatch {
 			break
@@ -134,17 +134,17 @@ func (f *foreign) step(ctx context.Context) bool {
 }
 
 // vanishedLocked returns the entries that were removed while the server was down.
-func (f *foreign) vanishedLocked() (gone []registry.Foreign) {
+func (f *foreign) vanishedLocked() (gone []discovery.Foreign) {
 	for _, subject := range f.d.registry.Discovery.ForeignSubjects() {
 		if !f.seen[subject] {
-			gone = append(gone, registry.Foreign{Subject: subject, Reason: "it was removed while the server was down"})
+			gone = append(gone, discovery.Foreign{Subject: subject, Reason: "it was removed while the server was down"})
 		}
 	}
 	return gone
 }
 
 // giveBack queues the entries of a failed batch again, except those with newer updates.
-func (f *foreign) giveBack(batch []registry.Foreign) {
+func (f *foreign) giveBack(batch []discovery.Foreign) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, n := range batch {

@@ -7,11 +7,11 @@ import (
 	"github.com/muster-cloud/muster/internal/image/imageref"
 	"github.com/muster-cloud/muster/internal/image/oci"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/store/images"
 )
 
-// imageSource implements registry.ImageSource: it pulls from OCI registries into the store of images.
+// imageSource implements base.ImageSource: it pulls from OCI registries into the store of images.
 type imageSource struct {
 	*images.Store
 	files *Files
@@ -23,7 +23,7 @@ var _ interface {
 } = imageSource{}
 
 // ImageSource returns what pulls images for the registry.
-func (f *Files) ImageSource() registry.ImageSource { return imageSource{f.Images, f} }
+func (f *Files) ImageSource() base.ImageSource { return imageSource{f.Images, f} }
 
 func (s imageSource) openRepository(
 	ctx context.Context, reference string, login model.RegistryLogin, waiting func(error),
@@ -35,7 +35,7 @@ func (s imageSource) openRepository(
 	return oci.Options{DefaultRegistry: s.files.DefaultRegistry, Waiting: waiting}.Open(ctx, ref, login)
 }
 
-func (s imageSource) Pull(ctx context.Context, order registry.PullOrder) error {
+func (s imageSource) Pull(ctx context.Context, order base.PullOrder) error {
 	began := time.Now()
 	progress := &pullProgress{to: order.Progress}
 	repository, err := s.openRepository(ctx, order.Reference, order.Login, progress.reportPause)

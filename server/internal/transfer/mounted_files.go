@@ -8,17 +8,18 @@ import (
 
 	"github.com/muster-cloud/muster/internal/volume/upload"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry"
 )
 
-// mountedFiles implements registry.MountedFiles. Mounted files are in the directory of uploads, so they are checked,
+// mountedFiles implements base.MountedFiles. Mounted files are in the directory of uploads, so they are checked,
 // copied between servers, backed up and deleted in the same way.
 type mountedFiles struct{ *Files }
 
 var _ registry.MountedFileWriter = mountedFiles{}
 
 // MountedFiles returns the store of the files that apps mount.
-func (f *Files) MountedFiles() registry.MountedFiles { return mountedFiles{f} }
+func (f *Files) MountedFiles() base.MountedFiles { return mountedFiles{f} }
 
 func (f mountedFiles) key(ctx context.Context) (upload.MountKey, error) {
 	secret, err := f.EnsureSecret(ctx, "mounted files", rand.Text())

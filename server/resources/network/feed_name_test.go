@@ -9,8 +9,8 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/core/discovery"
 	"github.com/muster-cloud/muster/server/externalcheck"
-	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -43,7 +43,7 @@ func TestDirectory_HasFeedNamesWithoutReplicas(t *testing.T) {
 			fixture.Equal(t, name, want, fmt.Sprint(known, addresses))
 		}
 		foreign := &model.Registration{Cluster: "prod", Protocol: "tcp", Service: "db", Address: "192.0.2.9"}
-		fixture.NoError(t, f.Discovery.TakeForeign(fixture.Ctx, []registry.Foreign{{Subject: "s", Entry: foreign}}))
+		fixture.NoError(t, f.Discovery.TakeForeign(fixture.Ctx, []discovery.Foreign{{Subject: "s", Entry: foreign}}))
 		expect("db.prod", "false []")
 		addEntry(f, "Prod", "DB", "192.0.2.1")
 		expect("db.prod", "true [192.0.2.1 192.0.2.9]")

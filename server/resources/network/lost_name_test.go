@@ -8,8 +8,8 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/core/discovery"
 	"github.com/muster-cloud/muster/server/externalcheck"
-	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -24,7 +24,7 @@ func TestDirectory_ARemovalWarnsIfItBreaksAName(t *testing.T) {
 	deployChosen := func(f *fixture.Cluster) { deploy(f, chosen) }
 	addForeign := func(f *fixture.Cluster) {
 		entry := model.Registration{Cluster: "main", Protocol: "tcp", Service: "web", Address: "192.0.2.7", Priority: 100}
-		news := []registry.Foreign{{Subject: "a", Entry: &entry, Origin: "other"}}
+		news := []discovery.Foreign{{Subject: "a", Entry: &entry, Origin: "other"}}
 		fixture.NoError(f.T, f.Discovery.TakeForeign(fixture.Ctx, news))
 	}
 	deployPrivate := func(f *fixture.Cluster) {

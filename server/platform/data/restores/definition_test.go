@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/externalcheck"
 	"github.com/muster-cloud/muster/server/platform/data/disaster"
-	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -111,7 +111,7 @@ func TestDefinitions_WhatCausesABackup(t *testing.T) {
 		_, _, _, err := s.Access.RotateAccessKey(ctx, key.ID, 0)
 		fixture.NoError(t, err)
 		after("a rotation", true)
-		fixture.NoError(t, s.Store.(registry.Logins).SaveRegistryLogin(ctx, model.RegistryLogin{Host: "images.test"}))
+		fixture.NoError(t, s.Store.(base.Logins).SaveRegistryLogin(ctx, model.RegistryLogin{Host: "images.test"}))
 		after("a login", true)
 	})
 }

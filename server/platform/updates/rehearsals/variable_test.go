@@ -5,7 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/platform/updates/versions"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/resources/catalog"
 )
@@ -24,7 +24,7 @@ func TestRehearsal_StoresVariablesOnlyWithItsUpdate(t *testing.T) {
 			fixture.NoError(t, err)
 			update.Apps[0].App.Env = model.Map{"PASSWORD": "{{muster.env:PW}}"}
 			in := model.RehearseProjectInput{Update: update}
-			_, _, err = s.Rehearsals.Rehearse(fixture.Ctx, in, &registry.ProjectFile{Encrypted: change}, nil)
+			_, _, err = s.Rehearsals.Rehearse(fixture.Ctx, in, &versions.File{Encrypted: change}, nil)
 			fixture.NoError(t, err)
 		}
 		fixture.NoError(t, s.SetVariables(model.Map{"PW": "live"}))

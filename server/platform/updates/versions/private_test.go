@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/registry"
+	"github.com/muster-cloud/muster/server/platform/updates/versions"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -63,7 +63,7 @@ func TestApplyFile_EncryptsTheVariablesOfSecrets(t *testing.T) {
 			app := fixture.DataApp("web")
 			app.App.Runtime.Secrets = []model.SecretMount{{Path: "/run/pw", Value: []byte("password=" + password)}}
 			in := model.ApplyProjectInput{Name: "pasted", Apps: []model.ProjectAppInput{app}}
-			file := &registry.ProjectFile{Variables: map[string]string{"PW": password, "TITLE": "a-plain-title"}}
+			file := &versions.File{Variables: map[string]string{"PW": password, "TITLE": "a-plain-title"}}
 			_, _, err := f.Versions.ApplyFile(fixture.Ctx, in, file, in)
 			fixture.NoError(t, err)
 			f.Advance(time.Minute)
@@ -87,7 +87,7 @@ func TestApplyFile_EarlierVersionsAreEncryptedAtTheStart(t *testing.T) {
 	fixture.WithShortRetention(t, time.Hour, func(t *testing.T, f *fixture.Cluster, restart func()) {
 		app := fixture.AppAt("pasted/web", 0, model.Runtime{Secrets: []model.SecretMount{{Path: "/run/pw", Value: []byte("hush")}}})
 		in := model.ApplyProjectInput{Name: "pasted", Apps: []model.ProjectAppInput{{App: app}}}
-		_, _, err := f.Versions.ApplyFile(fixture.Ctx, in, &registry.ProjectFile{Variables: map[string]string{"PW": "hush"}}, in)
+		_, _, err := f.Versions.ApplyFile(fixture.Ctx, in, &versions.File{Variables: map[string]string{"PW": "hush"}}, in)
 		fixture.NoError(t, err)
 		want := fixture.SealedOf(f.Registry, "pasted", 1)
 		hosts, _, _ := strings.Cut(want, "\n")

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
 // ServerGroup is a group of servers, of which one can be away.
 type ServerGroup struct {
-	registry.Servers
+	base.Servers
 	Away          atomic.Pointer[model.Server]
 	OtherProblems []string
 }

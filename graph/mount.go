@@ -34,7 +34,7 @@ func (r *queryResolver) FillState(ctx context.Context, volume string, question [
 func (r *mutationResolver) ImportVolume(
 	ctx context.Context, input model.ImportVolumeInput,
 ) (*generated.ImportVolumePayload, error) {
-	j, revision, err := r.registry.Backups.ImportVolume(ctx, input)
+	j, revision, err := r.registry.Restores.ImportVolume(ctx, input)
 	return &generated.ImportVolumePayload{Job: j, Revision: revision}, err
 }
 

@@ -16,28 +16,28 @@ func (r *Resolver) ProjectMoveChange() generated.ProjectMoveChangeResolver {
 }
 
 func (r *projectMoveChangeResolver) Move(_ context.Context, e *model.Event) (*model.ProjectMove, error) {
-	return r.registry.Backups.ChangedMove(e.Change), nil
+	return r.registry.Moves.Changed(e.Change), nil
 }
 
 func (r *queryResolver) ProjectMove(ctx context.Context, name string) (*model.ProjectMove, error) {
-	return r.registry.Backups.ProjectMove(ctx, name), nil
+	return r.registry.Moves.Newest(ctx, name), nil
 }
 
 func (r *queryResolver) PlanProjectMove(ctx context.Context, input model.MoveProjectInput) (*model.ProjectMove, error) {
-	return r.registry.Backups.PlanMove(ctx, input)
+	return r.registry.Moves.Plan(ctx, input)
 }
 
 func (r *mutationResolver) MoveProject(
 	ctx context.Context, input model.MoveProjectInput,
 ) (*generated.MoveProjectPayload, error) {
-	m, revision, err := r.registry.Backups.MoveProject(ctx, input)
+	m, revision, err := r.registry.Moves.Start(ctx, input)
 	return &generated.MoveProjectPayload{Move: m, Revision: revision}, err
 }
 
 func (r *mutationResolver) CancelProjectMove(
 	ctx context.Context, input generated.CancelProjectMoveInput,
 ) (*generated.CancelProjectMovePayload, error) {
-	m, revision, err := r.registry.Backups.CancelMove(ctx, input.Name)
+	m, revision, err := r.registry.Moves.Cancel(ctx, input.Name)
 	return &generated.CancelProjectMovePayload{Move: m, Revision: revision}, err
 }
 
@@ -47,7 +47,7 @@ func (r *subscriptionResolver) ProjectMoveChanges(
 	if filter.Selects() {
 		return r.registry.Links.Watch(ctx, model.KindProjectMove, *filter.Project, watch.Request{})
 	}
-	return r.registry.Backups.WatchMoves(ctx, watch.Request{})
+	return r.registry.Moves.Watch(ctx, watch.Request{})
 }
 
 func (r *mutationResolver) BackUpProject(
@@ -65,7 +65,7 @@ func (r *mutationResolver) BackUpProject(
 func (r *mutationResolver) RecoverProject(
 	ctx context.Context, input model.RecoverProjectInput,
 ) (*generated.RecoverProjectPayload, error) {
-	out, err := r.registry.Backups.RecoverProject(ctx, input)
+	out, err := r.registry.Restores.RecoverProject(ctx, input)
 	if err != nil {
 		return nil, err
 	}

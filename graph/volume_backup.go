@@ -53,7 +53,7 @@ func (r *mutationResolver) BackUpVolume(
 func (r *mutationResolver) VerifyVolumeBackup(
 	ctx context.Context, input generated.VerifyVolumeBackupInput,
 ) (*generated.VerifyVolumeBackupPayload, error) {
-	j, revision, err := r.registry.Backups.VerifyVolumeBackup(ctx, input.Name)
+	j, revision, err := r.registry.TestRestores.VerifyVolumeBackup(ctx, input.Name)
 	return &generated.VerifyVolumeBackupPayload{Job: j, Revision: revision}, err
 }
 
@@ -67,7 +67,7 @@ func (r *mutationResolver) ScanVolumeBackups(
 func (r *mutationResolver) RestoreVolume(
 	ctx context.Context, input model.RestoreVolumeInput,
 ) (*generated.RestoreVolumePayload, error) {
-	j, revision, err := r.registry.Backups.RestoreVolume(ctx, input)
+	j, revision, err := r.registry.Restores.RestoreVolume(ctx, input)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (r *mutationResolver) RevealVolumeBackupKey(
 func (r *mutationResolver) RecoverApp(
 	ctx context.Context, input model.RecoverAppInput,
 ) (*generated.RecoverAppPayload, error) {
-	out, err := r.registry.Backups.RecoverApp(ctx, input)
+	out, err := r.registry.Restores.RecoverApp(ctx, input)
 	if err != nil {
 		return nil, err
 	}

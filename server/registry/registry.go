@@ -57,34 +57,35 @@ type (
 type Registry struct {
 	Deps
 	*base.Core
-	Network    *network.Area
-	Volumes    *volumes.Area
-	Heartbeats *heartbeats.Area
-	Access     *access.Area
-	Catalog    *catalog.Area
-	AgentCalls *agentcalls.Area
-	Fleet      *fleet.Area
-	Services   *services.Area
-	External   *external.Area
-	NodeSync   *nodesync.Area
-	Discovery  *discovery.Area
-	Apps       *apps.Area
-	Backups    *backups.Area
-	Restores   *restores.Area
-	Moves      *moves.Area
-	Disaster   *disaster.Area
-	Alerts     *alerts.Area
-	Insight    *insight.Area
-	Projects   *projects.Area
-	Traffic    *traffic.Area
-	Links      *links.Area
-	Hosts      *hosts.Area
-	Jobs       *jobs.Area
-	Versions   *versions.Area
-	Rehearsals *rehearsals.Area
-	Following  *following.Area
-	Operations *operations.Area
-	Previews   *previews.Area
+	Network      *network.Area
+	Volumes      *volumes.Area
+	Heartbeats   *heartbeats.Area
+	Access       *access.Area
+	Catalog      *catalog.Area
+	AgentCalls   *agentcalls.Area
+	Fleet        *fleet.Area
+	Services     *services.Area
+	External     *external.Area
+	NodeSync     *nodesync.Area
+	Discovery    *discovery.Area
+	Apps         *apps.Area
+	Backups      *backups.Area
+	Restores     *restores.Area
+	TestRestores *testrestores.Area
+	Moves        *moves.Area
+	Disaster     *disaster.Area
+	Alerts       *alerts.Area
+	Insight      *insight.Area
+	Projects     *projects.Area
+	Traffic      *traffic.Area
+	Links        *links.Area
+	Hosts        *hosts.Area
+	Jobs         *jobs.Area
+	Versions     *versions.Area
+	Rehearsals   *rehearsals.Area
+	Following    *following.Area
+	Operations   *operations.Area
+	Previews     *previews.Area
 
 	Subscriptions *subscriptions.Area
 }
@@ -200,7 +201,7 @@ func (r *Registry) connectProjectAreas(c *base.Core) {
 		Copies:     r.Versions.Copies(),
 		Versions:   r.Versions,
 	})
-	tests := testrestores.New(c, testrestores.Areas{
+	r.TestRestores = testrestores.New(c, testrestores.Areas{
 		Jobs:       r.Backups.Jobs(),
 		Fleet:      r.Fleet,
 		Services:   r.Services,
@@ -208,13 +209,14 @@ func (r *Registry) connectProjectAreas(c *base.Core) {
 		Copier:     r.Versions.Copies(),
 		AgentCalls: r.AgentCalls,
 	})
-	r.Backups.Connect(backups.Parts{Moves: r.Moves, Restores: r.Restores, Tests: tests})
+	r.Backups.Connect(backups.Parts{Moves: r.Moves, Restores: r.Restores, Tests: r.TestRestores})
 	r.Following = following.New(c, following.Areas{Catalog: r.Catalog, Backups: r.Backups, Rehearsals: r.Rehearsals})
 	r.Previews = previews.New(c, r.Apps, r.Restores)
 	r.Operations = operations.New(c, operations.Areas{
 		Fleet:      r.Fleet,
 		Apps:       r.Apps,
 		Backups:    r.Backups,
+		Moves:      r.Moves,
 		Restores:   r.Restores,
 		Versions:   r.Versions,
 		Rehearsals: r.Rehearsals,

@@ -31,7 +31,7 @@ func activitiesOf(ctx context.Context, l *serverRun, p *project) []activity {
 	if stored := l.Projects.Get(ctx, p.name); stored != nil && stored.Applied != nil {
 		all = append(all, versionActivities(stored.Applied)...)
 	}
-	if m := l.Backups.ProjectMove(ctx, p.name); m != nil && m.EndedAt == nil {
+	if m := l.Moves.Newest(ctx, p.name); m != nil && m.EndedAt == nil {
 		all = append(all, activity{kind: "move", step: string(m.Status), detail: m.StatusReason})
 	}
 	if j, _ := l.Jobs.Get(ctx, p.path("report")); j != nil {

@@ -104,7 +104,7 @@ func (w *world) checkOperations(p *project) (all []finding) {
 			all = append(all, p.finding(operationsEnd, "%s of %s does not end: %s", a, p.name, a.detail))
 		}
 	}
-	if m := w.server().Backups.ProjectMove(w.ctx, p.name); m != nil && m.EndedAt == nil {
+	if m := w.server().Moves.Newest(w.ctx, p.name); m != nil && m.EndedAt == nil {
 		return all
 	}
 	for j := range w.view().OpenVolumeJobs() {

@@ -233,7 +233,7 @@ func (w *world) expectMove(p *project, variant string) goal {
 		return nil
 	}
 	return allOf(w.keepsBuilds(p, before), w.hasReplicas(p, len(before.replicas)), func() error {
-		m := w.server().Backups.ProjectMove(w.ctx, p.name)
+		m := w.server().Moves.Newest(w.ctx, p.name)
 		err := want(m != nil && m.Status == model.MoveSucceeded, "the move is %+v", m)
 		for _, r := range w.running(p.name) {
 			err = errors.Join(err, want(r.host == to, "%s is not on %s", r, to.name))

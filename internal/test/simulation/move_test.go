@@ -21,7 +21,7 @@ import (
 func (a *caller) RelayVolumeCopy(ctx context.Context, job string, message []byte) ([]byte, error) {
 	return overWire(ctx, a, fmt.Sprint("copy", message[0]), func(ctx context.Context, l *serverRun) ([]byte, error) {
 		sleep(ctx, 200*time.Millisecond)
-		return l.Backups.RelayVolumeCopy(ctx, job, message)
+		return l.Moves.Relay(ctx, job, message)
 	})
 }
 
@@ -100,7 +100,7 @@ func (d *volumeCluster) deployWeb(project string, change func(*model.DeployAppIn
 }
 
 func (d *volumeCluster) tryMove(to *storage) error {
-	return errorOf(d.server().Backups.MoveProject(d.ctx, model.MoveProjectInput{Name: "main", To: to.name}))
+	return errorOf(d.server().Moves.Start(d.ctx, model.MoveProjectInput{Name: "main", To: to.name}))
 }
 
 func (d *volumeCluster) moveTo(to *storage) {
@@ -114,7 +114,7 @@ func (d *volumeCluster) awaitMove(wanted ...model.ProjectMoveStatus) *model.Proj
 	d.t.Helper()
 	for began := time.Now(); ; {
 		changed := d.server().Hub.Changed()
-		m := d.server().Backups.ProjectMove(d.ctx, "main")
+		m := d.server().Moves.Newest(d.ctx, "main")
 		if slices.Contains(wanted, m.Status) {
 			return m
 		}
@@ -176,7 +176,7 @@ func TestMove_LeavesOneLiveCopy(t *testing.T) {
 		"the source is off":    {func(_ *volumeCluster, from, _ *storage) { from.reboot(45 * time.Second) }, true},
 		"the target is off":    {func(_ *volumeCluster, _, to *storage) { to.reboot(45 * time.Second) }, true},
 		"it is cancelled": {func(d *volumeCluster, _, _ *storage) {
-			d.did("cancel", errorOf(d.server().Backups.CancelMove(d.ctx, "main")))
+			d.did("cancel", errorOf(d.server().Moves.Cancel(d.ctx, "main")))
 		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -228,13 +228,13 @@ func TestMove_LocksItsAppsAndVolumes(t *testing.T) {
 		pass(5 * time.Second)
 		d.wantApp("web", model.AppDeploying, "is being moved to node-2")
 		d.wantRefusal("is being moved", errorOf(r.Backups.BackUpVolume(d.ctx, "files")))
-		d.wantRefusal("is being moved", errorOf(r.Backups.RestoreVolume(d.ctx, model.RestoreVolumeInput{Name: "files"})))
+		d.wantRefusal("is being moved", errorOf(r.Restores.RestoreVolume(d.ctx, model.RestoreVolumeInput{Name: "files"})))
 		d.wantRefusal("used by job-", errorOf(r.Volumes.RemoveVolume(d.ctx, model.RemoveVolumeInput{Name: "files", Force: true})))
 		if r.View().LiveNode(from.name).Drain.Done != nil {
 			d.t.Error("the node counts as drained while its volumes are read")
 		}
 		d.awaitMove(model.MoveSucceeded)
-		d.wantRefusal("move it back", errorOf(r.Backups.CancelMove(d.ctx, "main")))
+		d.wantRefusal("move it back", errorOf(r.Moves.Cancel(d.ctx, "main")))
 		d.wantApp("db", model.AppStopped, "")
 		must(errorOf(r.Apps.StartApp(d.ctx, "db")))
 		d.wantHome(to)
@@ -295,7 +295,7 @@ func TestMove_TakesOnlyWhatIsOnANode(t *testing.T) {
 		pass(15 * time.Second)
 		d.network.set(quality{delay: 100 * time.Millisecond, twice: 0.3})
 		in := model.MoveProjectInput{Name: "main", From: &d.hosts[0].name, To: d.hosts[1].name}
-		must(errorOf(d.server().Backups.MoveProject(d.ctx, in)))
+		must(errorOf(d.server().Moves.Start(d.ctx, in)))
 		d.awaitMove(model.MoveSucceeded)
 		if got := fmt.Sprint(len(d.hosts[0].list()), len(d.hosts[1].list()), len(d.hosts[2].list())); got != "0 4 1" {
 			d.t.Errorf("the nodes have %s replicas", got)

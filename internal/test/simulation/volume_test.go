@@ -124,7 +124,7 @@ func (d *volumeCluster) listVolumes() (all []*model.Volume) {
 // recoverEmpty gives up those volumes of an app that the list does not show on a HEALTHY node.
 func (d *volumeCluster) recoverEmpty(app string) {
 	v, listed := d.server().View(), d.listVolumes()
-	out, err := d.server().Backups.RecoverApp(d.ctx, model.RecoverAppInput{ID: model.AppID(app), Empty: true})
+	out, err := d.server().Restores.RecoverApp(d.ctx, model.RecoverAppInput{ID: model.AppID(app), Empty: true})
 	if !d.did("recover "+app, err) {
 		return
 	}

@@ -178,7 +178,7 @@ func (s *site) update(db, migrate, web string) error {
 }
 
 func (s *site) restore() error {
-	return refusalOf(s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.data", StopApps: true}))
+	return refusalOf(s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.data", StopApps: true}))
 }
 
 func (s *site) undo() error {
@@ -187,11 +187,11 @@ func (s *site) undo() error {
 }
 
 func (s *site) moveTo(node string) error {
-	return refusalOf(s.Backups.MoveProject(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: node}))
+	return refusalOf(s.Moves.Start(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: node}))
 }
 
 func (s *site) recover() error {
-	_, err := s.Backups.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop"})
+	_, err := s.Restores.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop"})
 	s.isRecovered = s.isRecovered || err == nil
 	return err
 }

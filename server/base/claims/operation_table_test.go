@@ -85,7 +85,7 @@ func operationSteps() []operationStep {
 	recoverOnN2 := func(s *site) error {
 		s.loseDataNode()
 		s.dataNode = "n2"
-		_, err := s.Backups.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", NodeID: new("n2")})
+		_, err := s.Restores.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", NodeID: new("n2")})
 		return err
 	}
 	return []operationStep{
@@ -119,13 +119,13 @@ func operationSteps() []operationStep {
 		{"restore in place of 0.4.0, downloading", stalledAt(model.FetchTask, (*site).restoreAsOf040)},
 		{"restore in place of 0.4.0, switching", stalledAt(model.RenameTask, (*site).restoreAsOf040)},
 		{"test restore, downloading", stalledAt(model.FetchTask, func(s *site) error {
-			return refusalOf(s.Backups.VerifyVolumeBackup(fixture.Ctx, "shop.data"))
+			return refusalOf(s.TestRestores.VerifyVolumeBackup(fixture.Ctx, "shop.data"))
 		})},
 		{"restore, downloading", stalledAt(model.FetchTask, stopped(func(s *site) error {
-			return refusalOf(s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.data"}))
+			return refusalOf(s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.data"}))
 		}))},
 		{"import, receiving", stalledAt(model.ImportTask, stopped(func(s *site) error {
-			return refusalOf(s.Backups.ImportVolume(fixture.Ctx, model.ImportVolumeInput{Name: "shop.data"}))
+			return refusalOf(s.Restores.ImportVolume(fixture.Ctx, model.ImportVolumeInput{Name: "shop.data"}))
 		}))},
 		{"move, copying", stalledAt(model.ReceiveTask, move)},
 		{"move, stopping", stopping(move)},
@@ -135,7 +135,7 @@ func operationSteps() []operationStep {
 		{"move, returning", starting(stalledAt(model.ReceiveRestTask, func(s *site) error {
 			fixture.NoError(s.T, move(s))
 			s.Advance(8 * time.Second)
-			return refusalOf(s.Backups.CancelMove(fixture.Ctx, "shop"))
+			return refusalOf(s.Moves.Cancel(fixture.Ctx, "shop"))
 		}))},
 		{"undo, downloading", stalledAt(model.FetchTask, (*site).undo)},
 		{"undo, stopping", stopping((*site).undo)},

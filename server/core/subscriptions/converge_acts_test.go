@@ -101,7 +101,7 @@ func (a *randomActs) byName(t *testing.T) map[string]func() error {
 
 		"apply":        a.applyShop,
 		"deploy":       func() error { return fixture.ErrOf(a.Apps.DeployApp(ctx, fixture.WebApp(a.random.IntN(3)))) },
-		"test restore": func() error { return errOf(a.Backups.VerifyVolumeBackup(ctx, "rows")) },
+		"test restore": func() error { return errOf(a.TestRestores.VerifyVolumeBackup(ctx, "rows")) },
 	}
 }
 

@@ -59,7 +59,7 @@ func TestAdvice_AnAppThatFailsAfterARestore(t *testing.T) {
 		deployBehindIngress(t, cluster, appSpec{Name: "web", Command: "serve", Domain: "shop.localhost", BackedUpVolume: "data"})
 		cluster.RunFor(time.Minute)
 
-		_, _, err := cluster.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
+		_, _, err := cluster.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
 		fixture.NoError(t, err)
 		cluster.RunFor(time.Minute)
 		cluster.simulateCommand("serve", runsUnhealthy)

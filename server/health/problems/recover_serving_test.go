@@ -35,7 +35,7 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 		{
 			name: "recover the app",
 			request: func(cluster *testCluster, evenIfServing bool) error {
-				_, err := cluster.Backups.RecoverApp(fixture.Ctx,
+				_, err := cluster.Restores.RecoverApp(fixture.Ctx,
 					model.RecoverAppInput{ID: "shop/web", EvenIfServing: evenIfServing})
 				return err
 			},
@@ -44,7 +44,7 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 			name: "recover the app without its data",
 			request: func(cluster *testCluster, evenIfServing bool) error {
 				input := model.RecoverAppInput{ID: "shop/web", Empty: true, EvenIfServing: evenIfServing}
-				_, err := cluster.Backups.RecoverApp(fixture.Ctx, input)
+				_, err := cluster.Restores.RecoverApp(fixture.Ctx, input)
 				return err
 			},
 		},
@@ -52,7 +52,7 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 			name: "restore the volume",
 			request: func(cluster *testCluster, evenIfServing bool) error {
 				input := model.RestoreVolumeInput{Name: "data", StopApps: true, EvenIfServing: evenIfServing}
-				_, _, err := cluster.Backups.RestoreVolume(fixture.Ctx, input)
+				_, _, err := cluster.Restores.RestoreVolume(fixture.Ctx, input)
 				return err
 			},
 		},
@@ -69,7 +69,7 @@ func TestRecover_EachWayNeedsAConfirmationWhileTheAppServes(t *testing.T) {
 			},
 			request: func(cluster *testCluster, evenIfServing bool) error {
 				input := model.ImportVolumeInput{Name: "data", NodeID: new("n2"), EvenIfServing: evenIfServing}
-				_, _, err := cluster.Backups.ImportVolume(fixture.Ctx, input)
+				_, _, err := cluster.Restores.ImportVolume(fixture.Ctx, input)
 				return err
 			},
 		},
@@ -117,7 +117,7 @@ func TestRecover_AsksOtherNodesAboutAnAppWithoutVisitors(t *testing.T) {
 		err := recoverProject(cluster, model.RecoverProjectInput{Name: "shop"})
 		wantRefusalBecauseAppServes(t, err, "shop/web accepts connections from n2")
 
-		_, _, err = cluster.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "beside"})
+		_, _, err = cluster.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "beside"})
 		fixture.NoError(t, err)
 	})
 }
@@ -166,7 +166,7 @@ func TestRecover_NeedsNoConfirmationOnceTheMachineIsOff(t *testing.T) {
 }
 
 func recoverProject(cluster *testCluster, input model.RecoverProjectInput) error {
-	_, err := cluster.Backups.RecoverProject(fixture.Ctx, input)
+	_, err := cluster.Restores.RecoverProject(fixture.Ctx, input)
 	return err
 }
 

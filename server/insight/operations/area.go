@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/server/core/fleet"
 	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/platform/data/backups"
+	"github.com/muster-cloud/muster/server/platform/data/moves"
 	"github.com/muster-cloud/muster/server/platform/data/restores"
 	"github.com/muster-cloud/muster/server/platform/updates/rehearsals"
 	"github.com/muster-cloud/muster/server/platform/updates/versions"
@@ -40,6 +41,7 @@ type Areas struct {
 	Fleet      *fleet.Area
 	Apps       *apps.Area
 	Backups    *backups.Area
+	Moves      *moves.Area
 	Restores   *restores.Area
 	Versions   *versions.Area
 	Rehearsals *rehearsals.Area

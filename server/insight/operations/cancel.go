@@ -101,7 +101,7 @@ func (r *Area) cancel(
 			return r.uses.Versions.Undos().Abandon(ctx, o.Record)
 		}
 	case model.OperationMove:
-		_, revision, err = r.uses.Backups.CancelMove(ctx, o.Record)
+		_, revision, err = r.uses.Moves.Cancel(ctx, o.Record)
 		return revision, err
 	case model.OperationClone:
 		return r.uses.Restores.CancelClone(ctx, model.InstanceID(o.Record))

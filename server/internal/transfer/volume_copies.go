@@ -26,7 +26,7 @@ func (f *Files) RelayVolumeCopies() http.Handler {
 			f.Refuse(w, model.Errorf(model.Unavailable, "the message is incomplete: send it again"))
 			return
 		}
-		reply, err := f.Registry.Backups.RelayVolumeCopy(r.Context(), r.PathValue("job"), message.Bytes())
+		reply, err := f.Registry.Moves.Relay(r.Context(), r.PathValue("job"), message.Bytes())
 		if err != nil {
 			f.Refuse(w, err)
 			return

@@ -77,7 +77,7 @@ func TestAlerts_LeaveOutReportedOutput(t *testing.T) {
 				}
 				alter(n, m)
 			}
-			a.Must(a.Backups.VerifyVolumeBackup(fixture.Ctx, "data"))
+			a.Must(a.TestRestores.VerifyVolumeBackup(fixture.Ctx, "data"))
 			return "shop/web"
 		},
 	} {

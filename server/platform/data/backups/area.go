@@ -79,15 +79,8 @@ type Parts struct {
 // Connect tells the area to whom it passes the steps of jobs.
 func (r *Area) Connect(parts Parts) { r.parts = parts }
 
-// Parts returns what Connect was given.
-func (r *Area) Parts() Parts { return r.parts }
-
 // Restores is package restores, which describes the methods.
 type Restores interface {
-	RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error)
-	ImportVolume(ctx context.Context, in model.ImportVolumeInput) (*model.VolumeJob, int64, error)
-	RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recovery, error)
-	RecoverProject(ctx context.Context, in model.RecoverProjectInput) (*ProjectJobs, error)
 	Advance(ctx context.Context) (busy bool)
 	Install(v View, w *Writes, j *model.VolumeJob)
 	RetryElsewhere(v View, w *Writes, j *model.VolumeJob, failure string)
@@ -96,7 +89,6 @@ type Restores interface {
 
 // Tests is package testrestores, which describes the methods.
 type Tests interface {
-	VerifyVolumeBackup(ctx context.Context, name string) (*model.VolumeJob, int64, error)
 	StartIfDue(v View, w *Writes, set volumes.Set, now time.Time) bool
 	ChooseBackups(v View, j *model.VolumeJob)
 	StartChecks(v View, w *Writes, j *model.VolumeJob)

@@ -26,7 +26,7 @@ func TestBackups_FollowTheScheduleAndAreVerified(t *testing.T) {
 
 		f.Disks.Backups["data"] = f.Disks.Backups["data"][1:]
 		f.Disks.Stalled = model.BackupTask // the backup that would repair the loss
-		if _, _, err := f.Backups.VerifyVolumeBackup(fixture.Ctx, "data"); err != nil {
+		if _, _, err := f.TestRestores.VerifyVolumeBackup(fixture.Ctx, "data"); err != nil {
 			t.Fatal(err)
 		}
 		f.Advance(10 * time.Second)
@@ -110,7 +110,7 @@ func TestApp_NeverStartsWithAnEmptyVolumeByItself(t *testing.T) {
 func TestRecoverApp_Refusals(t *testing.T) {
 	t.Parallel()
 	fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
-		_, err := f.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web"})
+		_, err := f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web"})
 		fixture.WantCode(t, err, model.Conflict)
 		f.Lose(0)
 		for _, id := range []string{"n2", "n3"} {
@@ -118,7 +118,7 @@ func TestRecoverApp_Refusals(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		_, err = f.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web"})
+		_, err = f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web"})
 		fixture.WantCode(t, err, model.NoCapacity)
 		fixture.Equal(t, "the places", []string{"web-1 n1"}, f.Places())
 	})

@@ -53,7 +53,7 @@ func TestVerify_AnInterruptionIsNoVerdict(t *testing.T) {
 					f.Advance(backups.RetryAfter)
 				}
 				f.Disks.Stalled = ""
-				_, _, err := f.Backups.VerifyVolumeBackup(fixture.Ctx, "data")
+				_, _, err := f.TestRestores.VerifyVolumeBackup(fixture.Ctx, "data")
 				fixture.NoError(t, err)
 				f.Advance(30 * time.Second)
 				fixture.Equal(t, "restorable", true, f.View().VolumeRecord("data").Verification.Restorable)

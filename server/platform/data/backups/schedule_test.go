@@ -147,7 +147,7 @@ func TestVerify_FailsOnlyIfTheAppHasPassedBefore(t *testing.T) {
 					}
 				}
 			}
-			_, _, err := f.Backups.VerifyVolumeBackup(fixture.Ctx, "rows")
+			_, _, err := f.TestRestores.VerifyVolumeBackup(fixture.Ctx, "rows")
 			fixture.NoError(t, err)
 			f.Advance(20 * time.Second)
 			test := f.View().VolumeRecord("rows").Verification
@@ -175,7 +175,7 @@ func TestRestoreVolume_StopsAndStartsTheApps(t *testing.T) {
 		t.Run(end, func(t *testing.T) {
 			fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 				f.Disks.Stalled = model.FetchTask
-				j, _, err := f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
+				j, _, err := f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
 				fixture.NoError(t, err)
 				fixture.Equal(t, "the job while the app runs", model.JobRunning, j.Status)
 				f.Advance(30 * time.Second)
@@ -211,7 +211,7 @@ func TestBackups_FollowARestore(t *testing.T) {
 		f.Disks.Directories = []model.VolumeDirectory{former}
 		f.Advance(10 * time.Second)
 		f.SkipHours(1)
-		j, _, err := f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
+		j, _, err := f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
 		fixture.NoError(t, err)
 		restored := model.VolumeDirectory{Name: j.Volumes[0].Temporary, ID: "vol-" + strings.Repeat("b", 16)}
 		f.Disks.Stalled = model.FetchTask

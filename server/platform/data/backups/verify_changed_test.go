@@ -190,7 +190,7 @@ func TestRestore_IsTheReasonWhileItsAppsStartAgain(t *testing.T) {
 		s.Must(s.Backups.BackUpVolume(fixture.Ctx, "media"))
 		s.Advance(10 * time.Second)
 		before := s.View().Meta().Head.Revision
-		s.Must(s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "media", StopApps: true}))
+		s.Must(s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "media", StopApps: true}))
 		s.Advance(time.Minute)
 		changes, err := s.Database.ChangesAfter(fixture.Ctx, before, 1000)
 		fixture.NoError(t, err)

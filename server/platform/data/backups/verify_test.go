@@ -63,7 +63,7 @@ func hasNoTestLeft(s *fixture.Shop) {
 
 func verifyBackup(s *fixture.Shop, volume string) *model.VolumeJob {
 	s.T.Helper()
-	j, _, err := s.Backups.VerifyVolumeBackup(fixture.Ctx, volume)
+	j, _, err := s.TestRestores.VerifyVolumeBackup(fixture.Ctx, volume)
 	fixture.NoError(s.T, err)
 	s.Advance(50 * time.Second)
 	return s.View().VolumeJob(j.ID)
@@ -164,7 +164,7 @@ func TestVerify_ItsCopyIsUnlistedAndRemoved(t *testing.T) {
 						m.Status, m.Services = model.Provisioning, nil
 					}
 				}
-				j, _, err := s.Backups.VerifyVolumeBackup(fixture.Ctx, "rows")
+				j, _, err := s.TestRestores.VerifyVolumeBackup(fixture.Ctx, "rows")
 				fixture.NoError(t, err)
 				s.Advance(15 * time.Second)
 				all := slices.Collect(s.View().Apps())

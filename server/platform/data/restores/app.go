@@ -13,11 +13,19 @@ import (
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
+// Recovery is the result of RecoverApp.
+type Recovery struct {
+	App      *model.App
+	Jobs     []*model.VolumeJob // one for each node to which volumes are restored
+	Revision int64
+	Warnings []model.Warning
+}
+
 // RecoverApp gives up the replicas of an app on nodes that are not HEALTHY, and restores their volumes elsewhere. The
 // replicas start again when the jobs have succeeded. A node that returns later stops its replicas, and renames its
 // volumes. CONFLICT: nothing is lost, the node still serves, or a volume has no backup; NO_CAPACITY: no other node
 // fits.
-func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*backups.Recovery, error) {
+func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recovery, error) {
 	var a *model.App
 	c := choices{backup: in.Backup, node: in.NodeID, allEmpty: in.Empty, evenIfServing: in.EvenIfServing}
 	begun, err := r.orderRecovery(ctx, in.Validate(), c, func(v View) (o workload, err error) {
@@ -32,7 +40,7 @@ func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*backu
 	if k := slices.IndexFunc(begun.Apps, func(changed *model.App) bool { return changed.ID == a.ID }); k >= 0 {
 		a = begun.Apps[k]
 	}
-	return &backups.Recovery{App: a, Jobs: begun.Jobs, Revision: begun.Revision, Warnings: begun.Warnings}, nil
+	return &Recovery{App: a, Jobs: begun.Jobs, Revision: begun.Revision, Warnings: begun.Warnings}, nil
 }
 
 // selectApp selects an app, together with the apps that a lost restore or GroupAround links it to.

@@ -108,7 +108,7 @@ func (s devSite) wantCloneClaims() {
 		s.t.Fatalf("operations = %v (%v), want only the clone", all, err)
 	}
 	restore := model.RestoreVolumeInput{Name: "home", As: "test-home"}
-	fixture.WantText(s.t, s.try(s.Backups.RestoreVolume(fixture.Ctx, restore)), "is being cloned")
+	fixture.WantText(s.t, s.try(s.Restores.RestoreVolume(fixture.Ctx, restore)), "is being cloned")
 	fixture.WantText(s.t, s.try(s.Fleet.TerminateInstance(fixture.Ctx, "test")), "clone:i-2 --cancel")
 	fixture.WantCode(s.t, s.try(s.Fleet.LaunchInstance(fixture.Ctx, launchOf("box", "test-home:/home"))), model.NoCapacity)
 	fixture.WantCode(s.t, s.try(s.clone("second", "n2")), model.NoCapacity)

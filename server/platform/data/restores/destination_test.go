@@ -216,7 +216,7 @@ func TestPlace_AFailedRestoreHasTheRepositoryExamined(t *testing.T) {
 			return work(task, o, here)
 		}
 
-		_, _, err := f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", As: "trial"})
+		_, _, err := f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", As: "trial"})
 		fixture.NoError(t, err)
 		f.Advance(time.Minute)
 
@@ -242,7 +242,7 @@ func TestPlace_AFailedRestoreOverrulesTheLastTest(t *testing.T) {
 		fixture.Equal(t, "restorable before", true, isRestorable())
 
 		f.Disks.Failure = "the download has failed"
-		restore, _, err := f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", As: "trial"})
+		restore, _, err := f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", As: "trial"})
 		fixture.NoError(t, err)
 		f.ReportAll()
 		f.Disks.Failure = ""
@@ -276,7 +276,7 @@ func leftovers(f *fixture.Cluster, t *testing.T) map[string]string {
 }
 
 func verifyRows(f *fixture.Cluster, t *testing.T) {
-	_, _, err := f.Backups.VerifyVolumeBackup(fixture.Ctx, "rows")
+	_, _, err := f.TestRestores.VerifyVolumeBackup(fixture.Ctx, "rows")
 	fixture.NoError(t, err)
 	f.Advance(time.Minute)
 }
@@ -377,7 +377,7 @@ func TestRecovery_NamesDataThatDoesNotFit(t *testing.T) {
 			}
 		})
 		f.BackUpShop(t)
-		j, _, err := f.Backups.VerifyVolumeBackup(fixture.Ctx, "rows")
+		j, _, err := f.TestRestores.VerifyVolumeBackup(fixture.Ctx, "rows")
 		fixture.NoError(t, err)
 		f.Advance(30 * time.Second)
 		for _, o := range f.View().VolumeJob(j.ID).Volumes {

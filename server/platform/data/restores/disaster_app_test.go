@@ -55,7 +55,7 @@ func TestRecovery_WaitsForNoVolumeWithoutBackups(t *testing.T) {
 		const command = "muster project recover shop --allow-empty"
 		s.Has(backupStatus(s.Cluster).Recovery, "DONE", "cache has no backup", command)
 		s.Has(s.Explain("shop/cache"), "start without it: "+command, "!from a backup")
-		_, err = s.Backups.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", AllowEmpty: true})
+		_, err = s.Restores.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", AllowEmpty: true})
 		fixture.NoError(t, err)
 		s.Reach(model.ProjectRunning, "")
 		s.Up(in)
@@ -110,7 +110,7 @@ func TestRecovery_BeforeTheBackupOfARestoredVolume(t *testing.T) {
 				f.Disks.Stalled = model.BackupTask
 				in := model.RestoreVolumeInput{Name: "data", Backup: f.Disks.Backups["data"][backup].ID, StopApps: true}
 				f.Disks.Content[in.Backup] = "chosen"
-				_, _, err := f.Backups.RestoreVolume(fixture.Ctx, in)
+				_, _, err := f.Restores.RestoreVolume(fixture.Ctx, in)
 				fixture.NoError(t, err)
 				f.Advance(time.Minute)
 				burn(f)

@@ -57,7 +57,7 @@ func TestRecoverProject_NamesTheMigrationThatAChosenBackupLacks(t *testing.T) {
 		s.Advance(2 * time.Minute)
 		s.Starts = nil
 		in := model.RecoverProjectInput{Name: "shop", Backup: s.Disks.Backups["data"][0].ID}
-		out, err := s.Backups.RecoverProject(fixture.Ctx, in)
+		out, err := s.Restores.RecoverProject(fixture.Ctx, in)
 		fixture.NoError(t, err)
 		s.Advance(time.Minute)
 		s.Has(out.Warnings, "run muster app restart shop/migrate")

@@ -104,7 +104,7 @@ func checkDrainPlan(t *testing.T, appsAreFirst bool) {
 		}
 		s.start("data")
 		s.Advance(30 * time.Second)
-		plan, err := s.Backups.Parts().Moves.PlanDrain(fixture.Ctx, "n1")
+		plan, err := s.Moves.PlanDrain(fixture.Ctx, "n1")
 		fixture.NoError(t, err)
 		s.Has(plan[0], "db-1: its forwarded ports move to n3: 5432", "!web-1")
 		others, err := s.Apps.PlanDrain(fixture.Ctx, "n1")
@@ -114,7 +114,7 @@ func checkDrainPlan(t *testing.T, appsAreFirst bool) {
 		if appsAreFirst {
 			s.Must(s.Fleet.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"}))
 			checkPlan := func() {
-				now, err := s.Backups.Parts().Moves.PlanDrain(fixture.Ctx, "n1")
+				now, err := s.Moves.PlanDrain(fixture.Ctx, "n1")
 				fixture.NoError(t, err)
 				fixture.Equal(t, "the node of db while web is replaced", plan[0].To, now[0].To)
 			}

@@ -13,8 +13,6 @@ import (
 
 	"github.com/muster-cloud/muster/internal/backup/drill"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/platform/data/backups"
-	"github.com/muster-cloud/muster/server/platform/data/restores"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/store"
 )
@@ -37,7 +35,7 @@ func replaceMachines(f *fixture.Cluster, t *testing.T, root string) {
 func recoverAll(f *fixture.Cluster, t *testing.T) []string {
 	t.Helper()
 	for range 120 {
-		pending, missing, err := restoresOf(f.Backups).RecoverAll(fixture.Ctx)
+		pending, missing, err := f.Restores.RecoverAll(fixture.Ctx)
 		fixture.NoError(t, err)
 		if len(pending) == 0 {
 			f.Advance(15 * time.Second)
@@ -51,7 +49,7 @@ func recoverAll(f *fixture.Cluster, t *testing.T) []string {
 
 // restoredCopy returns the content of a backup of rows, or why it was not restored.
 func restoredCopy(f *fixture.Cluster, t *testing.T, id string) string {
-	j, _, err := f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", As: "copy", Backup: id})
+	j, _, err := f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", As: "copy", Backup: id})
 	fixture.NoError(t, err)
 	f.Advance(5 * time.Second)
 	return cmp.Or(f.View().VolumeJob(j.ID).StatusReason, f.Disks.Volumes[j.NodeUID]["copy"])
@@ -74,7 +72,7 @@ func TestLines_ARestoredServerInheritsUpToTheFork(t *testing.T) {
 		late, _ := json.Marshal(fixture.BackupFile{VolumeBackup: model.VolumeBackup{ID: "0000abcd", At: time.Now()}, Content: "of the original"})
 		fixture.NoError(t, os.WriteFile(root+"/rows/snapshots/0000abcd", late, 0o600))
 		before := fixture.FilesIn(root + "/rows")
-		out, err := f.Backups.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop"})
+		out, err := f.Restores.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop"})
 		fixture.NoError(t, err)
 		if text := fmt.Sprint(out.Warnings); !strings.Contains(text, "list-backups rows --line first") {
 			t.Errorf("the warnings are %s", text)
@@ -186,7 +184,7 @@ func TestRecoverAll_FromThreeMachinesOntoOne(t *testing.T) {
 		replaceMachines(s.Cluster, t, root)
 		s.Disks.Stalled = model.FetchTask
 		for range 40 {
-			_, _, err := restoresOf(s.Backups).RecoverAll(fixture.Ctx)
+			_, _, err := s.Restores.RecoverAll(fixture.Ctx)
 			fixture.NoError(t, err)
 			s.Advance(time.Second)
 		}
@@ -198,7 +196,7 @@ func TestRecoverAll_FromThreeMachinesOntoOne(t *testing.T) {
 		s.Disks.Stalled = ""
 		fixture.Equal(t, "what is missing", 0, len(recoverAll(s.Cluster, t)))
 		s.Disks.Volumes[s.Machines[3].UID]["rows"] = "newer"
-		restoresOf(s.Backups).RetryRecovery()
+		s.Restores.RetryRecovery()
 		recoverAll(s.Cluster, t)
 		fixture.Equal(t, "the volumes", []string{"n4 data: saved", "n4 rows: newer", "n4 unused: saved"}, s.AllVolumes())
 		fixture.Equal(t, "web", model.AppRunning, s.View().AppAt("blog/web").Status)
@@ -219,9 +217,9 @@ func TestRecoverAll_NamesWhatIsMissing(t *testing.T) {
 			t.Fatalf("missing are %q", missing)
 		}
 		fixture.Equal(t, "the places", "n2 media: saved, n2 queue: saved, n2 web, n2 worker", shopPlaces(f))
-		_, _, err := f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", Alone: true, Backup: older})
+		_, _, err := f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "rows", Alone: true, Backup: older})
 		fixture.NoError(t, err)
-		_, err = f.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/cache", Empty: true})
+		_, err = f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/cache", Empty: true})
 		fixture.NoError(t, err)
 		fixture.Equal(t, "what is missing", 0, len(recoverAll(f, t)))
 		fixture.Equal(t, "the places", "n2 cache, n2 db, n2 hot: empty, n2 media: saved, n2 queue: saved, n2 rows: saved, n2 web, n2 worker", shopPlaces(f))
@@ -250,5 +248,3 @@ func TestRecoverAll_AdvisesNoOlderBackupIfTheDiskIsFull(t *testing.T) {
 		}
 	})
 }
-
-func restoresOf(b *backups.Area) *restores.Area { return b.Parts().Restores.(*restores.Area) }

@@ -15,7 +15,7 @@ import (
 func (s devSite) importAs(exported, name string) string {
 	s.t.Helper()
 	s.Disks.Provenance = volumes.ProvenanceOfExport(s.View(), exported)
-	job, _, err := s.Backups.ImportVolume(fixture.Ctx, model.ImportVolumeInput{Name: name, NodeID: new("n1")})
+	job, _, err := s.Restores.ImportVolume(fixture.Ctx, model.ImportVolumeInput{Name: name, NodeID: new("n1")})
 	s.must(nil, 0, err)
 	job = s.View().VolumeJob(job.ID)
 	fixture.Equal(s.t, "the status of the import", model.JobSucceeded, job.Status)

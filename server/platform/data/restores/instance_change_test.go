@@ -251,7 +251,7 @@ func TestRestore_OfATerminatedInstanceHasOneMoment(t *testing.T) {
 		s.write("dev", "second")
 		s.must(s.Fleet.TerminateInstance(fixture.Ctx, "dev"))
 		s.must(s.Fleet.LaunchInstance(fixture.Ctx, launchOf("box", "taken:/taken")))
-		s.must(s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root"}))
+		s.must(s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root"}))
 		s.must(s.relaunch("dev", "", "taken"))
 		s.want("dev", "RUNNING dev.root=first home=first")
 		s.want("box", "RUNNING taken=second VOLUME_SHARED")

@@ -129,8 +129,8 @@ func TestRoot_LaunchNeverReusesOrSharesOne(t *testing.T) {
 
 func TestRoot_BelongsToNoProject(t *testing.T) {
 	withRoot(t, func(t *testing.T, f rootCluster) {
-		f.must(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
-		f.must(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", As: "dev.copy"}))
+		f.must(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
+		f.must(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", As: "dev.copy"}))
 		kept := f.View().VolumeRecord("dev.root").Kept[0].Name
 		f.must(f.Fleet.TerminateInstance(fixture.Ctx, "dev"))
 		f.must(f.Registry.Volumes.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "dev.root"})) // its backups stay
@@ -169,10 +169,10 @@ func TestRoot_ScheduleBacksUpAllVolumesAtOneMoment(t *testing.T) {
 func TestRoot_RestoreStopsAndStartsTheInstance(t *testing.T) {
 	withRoot(t, func(t *testing.T, f rootCluster) {
 		in := model.RestoreVolumeInput{Name: "dev.root"}
-		fixture.WantText(t, errorOf(f.Backups.RestoreVolume(fixture.Ctx, in)), "muster instance stop dev")
+		fixture.WantText(t, errorOf(f.Restores.RestoreVolume(fixture.Ctx, in)), "muster instance stop dev")
 		f.must(f.Fleet.UpdateInstance(fixture.Ctx, model.UpdateInstanceInput{ID: "dev", Protected: new(true)}))
 		in.StopApps, f.Disks.Stalled = true, model.RenameTask
-		f.must(f.Backups.RestoreVolume(fixture.Ctx, in))
+		f.must(f.Restores.RestoreVolume(fixture.Ctx, in))
 		f.want("STOPPED n1 newer newer")
 		fixture.Equal(t, "whether it keeps its capacity", true, f.dev().Reserved)
 		fixture.WantText(t, errorOf(f.Fleet.StartInstance(fixture.Ctx, "dev")), "being restored")
@@ -180,7 +180,7 @@ func TestRoot_RestoreStopsAndStartsTheInstance(t *testing.T) {
 		f.want("RUNNING n1 saved saved")
 
 		in.Alone, in.NodeID = true, new("n2")
-		fixture.WantText(t, errorOf(f.Backups.RestoreVolume(fixture.Ctx, in)), `"home" is on node n1`)
+		fixture.WantText(t, errorOf(f.Restores.RestoreVolume(fixture.Ctx, in)), `"home" is on node n1`)
 	})
 }
 
@@ -191,7 +191,7 @@ func TestRoot_RequestedStopOutlastsOperations(t *testing.T) {
 		f.must(f.Fleet.StopInstance(fixture.Ctx, "dev"))
 		f.unstall()
 		f.want("STOPPED n2 newer newer")
-		f.must(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "home"}))
+		f.must(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "home"}))
 		f.want("STOPPED n2 saved saved")
 		fixture.Equal(t, "whether it has capacity", false, f.dev().Reserved)
 		f.must(f.Fleet.StartInstance(fixture.Ctx, "dev"))

@@ -24,7 +24,7 @@ func TestRoot_RemovedServicesAndAssignedPortsBlockNoStart(t *testing.T) {
 		f.publish("dev", "web", 80, 8000)
 		f.must(f.RemoveService(fixture.Ctx, "web"))
 		f.publish("dev", "web", 3000, 8000)
-		f.must(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
+		f.must(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
 		f.want("RUNNING n1 saved saved")
 
 		neighbour := fixture.Launch(model.Nano)
@@ -64,7 +64,7 @@ func TestRoot_RestoreStopsNothingThatCouldNotStartAgain(t *testing.T) {
 		f.Advance(10 * time.Second)
 
 		restore := model.RestoreVolumeInput{Name: "dev.root", StopApps: true}
-		fixture.WantText(t, errorOf(f.Backups.RestoreVolume(fixture.Ctx, restore)), "could not start again")
+		fixture.WantText(t, errorOf(f.Restores.RestoreVolume(fixture.Ctx, restore)), "could not start again")
 		f.want("RUNNING n1 newer newer")
 	})
 }

@@ -14,10 +14,10 @@ func TestRoot_ARestoreLeavesASharedVolumeAlone(t *testing.T) {
 		other.Volumes = []model.VolumeMount{{Name: "home", Path: "/home"}}
 		f.must(f.Fleet.LaunchInstance(fixture.Ctx, other))
 		for _, name := range []string{"dev.root", "home"} {
-			err := errorOf(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: name, StopApps: true}))
+			err := errorOf(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: name, StopApps: true}))
 			fixture.WantText(t, err, "dev and other share home")
 		}
-		f.must(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true, Alone: true}))
+		f.must(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true, Alone: true}))
 		f.want("RUNNING n1 saved newer")
 	})
 }
@@ -26,7 +26,7 @@ func TestRestore_IgnoresABackupInProgress(t *testing.T) {
 	withRoot(t, func(_ *testing.T, f rootCluster) {
 		f.Disks.Stalled = model.BackupTask
 		f.must(f.Backups.BackUpVolume(fixture.Ctx, "dev.root"))
-		f.must(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
+		f.must(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
 		f.unstall()
 		f.Advance(20 * time.Second)
 		f.want("RUNNING n1 saved saved")

@@ -71,7 +71,7 @@ func TestJob_ItsRecoveryLeavesARecoveredAppAlone(t *testing.T) {
 		s.AddDataNode(t, 4096)
 		s.AddDataNode(t, 8192)
 		s.Lose(0)
-		_, err := s.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/web", NodeID: new("n2")})
+		_, err := s.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/web", NodeID: new("n2")})
 		fixture.NoError(t, err)
 		s.Advance(10 * time.Second)
 		s.Disks.Volumes[s.Machines[1].UID]["media"] = "newer"

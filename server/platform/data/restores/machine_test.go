@@ -70,7 +70,7 @@ func TestMachine_HidesItsVolumesFromAProjectOfTheirName(t *testing.T) {
 					s.upgrade()
 					fixture.Equal(t, "the owner of a volume of two", "", volumes.AnyOwnerOf(s.View(), "shop.both"))
 				}
-				s.must(s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.data", As: "shop.copy"}))
+				s.must(s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.data", As: "shop.copy"}))
 				s.must(s.Fleet.TerminateInstance(fixture.Ctx, "dev"))
 				wantHidden("shop.data", "shop.both", "shop.copy", s.keptCopyOf("shop.data"))
 				granted := state.ProjectScope(model.KeyScope{Project: "shop", Grants: []string{"volume=shop.data"}})
@@ -115,7 +115,7 @@ func (s devSite) wantKeysReplaced(want string) {
 }
 
 func (s devSite) restoreAs(name, as string) (*model.VolumeJob, int64, error) {
-	return s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: name, As: as, NodeID: new("n1")})
+	return s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: name, As: as, NodeID: new("n1")})
 }
 
 func TestKeys_AreReplacedOnceInEachCopy(t *testing.T) {
@@ -185,7 +185,7 @@ func TestMachine_IsWarnedOfItsPredecessorsBackup(t *testing.T) {
 		fixture.WantText(s.t, s.try(s.Restores.RestoreInstance(fixture.Ctx, in)), "an earlier instance dev")
 		home := model.RestoreVolumeInput{Name: "home", StopApps: true, IfSameInstance: true}
 		home.Backup, home.Alone = s.View().VolumeRecord("home").Backups[0].ID, true
-		fixture.WantText(s.t, s.try(s.Backups.RestoreVolume(fixture.Ctx, home)), "an earlier instance dev")
+		fixture.WantText(s.t, s.try(s.Restores.RestoreVolume(fixture.Ctx, home)), "an earlier instance dev")
 		s.want("dev", "RUNNING dev.root=empty home=empty")
 		own := model.RestoreInstanceInput{ID: "dev", Backup: s.backUp(), IfSameInstance: true}
 		s.must(s.Restores.RestoreInstance(fixture.Ctx, own))
@@ -207,7 +207,7 @@ func TestMachine_RestoresItsOwnBackupAfterARebuild(t *testing.T) {
 		s.backUp()
 		s.write("dev", "broken")
 		root := model.RestoreVolumeInput{Name: "dev.root", StopApps: true}
-		fixture.WantText(t, s.try(s.Backups.RestoreVolume(fixture.Ctx, root)), "two volumes have had the name dev.root")
+		fixture.WantText(t, s.try(s.Restores.RestoreVolume(fixture.Ctx, root)), "two volumes have had the name dev.root")
 		s.must(s.Restores.RestoreInstance(fixture.Ctx, model.RestoreInstanceInput{ID: "dev", IfSameInstance: true}))
 		s.want("dev", "RUNNING dev.root=rebuilt home=rebuilt")
 	})

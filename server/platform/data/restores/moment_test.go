@@ -130,7 +130,7 @@ func (s devSite) operate(operation string, prepared func()) (instance string, _ 
 		in.Backup = backups.Of(s.View(), in.Name)[0].ID
 		s.must(s.clone("test", "n1"))
 		prepared()
-		return "test", s.warningsOf(s.Backups.RestoreVolume(fixture.Ctx, in))
+		return "test", s.warningsOf(s.Restores.RestoreVolume(fixture.Ctx, in))
 	case "kept root":
 		s.restore()
 		s.write("dev", "later")
@@ -273,7 +273,7 @@ func TestRestore_FindsOwnerAndMountsInTheSnapshots(t *testing.T) {
 				w.ForgetVolumeRecord(v.VolumeRecord(name), "the server is lost")
 				return nil
 			})
-			s.must(s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: name, NodeID: new("n1")}))
+			s.must(s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: name, NodeID: new("n1")}))
 			fixture.Equal(t, "the owner of "+name, machine, volumes.OwningMachine(s.View(), name))
 		}
 		s.must(s.relaunch("dev", ""))

@@ -77,7 +77,7 @@ func TestMoveInstance_KeepsOthersFromItsVolumes(t *testing.T) {
 		third := model.WithPrincipal(fixture.Ctx, model.Principal{Role: model.NodeAgent, NodeUID: f.Machines[2].UID})
 		var codes []model.Code
 		for j := range f.View().OpenVolumeJobs() {
-			codes = append(codes, model.CodeOf(fixture.ErrOf(f.Backups.RelayVolumeCopy(third, j.ID, nil))))
+			codes = append(codes, model.CodeOf(fixture.ErrOf(f.Moves.Relay(third, j.ID, nil))))
 		}
 		fixture.Equal(t, "the relay for a third node", []model.Code{model.Forbidden, model.Forbidden}, codes)
 		f.unstall()
@@ -115,7 +115,7 @@ func TestMoveInstance_StopsNothingDuringABackup(t *testing.T) {
 func TestDrain_MovesDataAfterItsRestore(t *testing.T) {
 	withRoot(t, func(_ *testing.T, f rootCluster) {
 		f.Disks.Stalled = model.FetchTask
-		f.must(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
+		f.must(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
 		f.must(f.Fleet.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", MoveData: true}))
 		f.want("RUNNING n1 newer newer")
 		f.unstall()

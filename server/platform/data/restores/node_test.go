@@ -105,7 +105,7 @@ func TestRecoverNode_GoesOnBesideAnObstacle(t *testing.T) {
 
 func TestRecovery_EndsWhenTheNodeReturns(t *testing.T) {
 	project := func(f rootCluster, backup string) error {
-		return fixture.ErrOf(f.Backups.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", Backup: backup}))
+		return fixture.ErrOf(f.Restores.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", Backup: backup}))
 	}
 	for name, c := range map[string]struct {
 		begin func(rootCluster) error
@@ -114,7 +114,7 @@ func TestRecovery_EndsWhenTheNodeReturns(t *testing.T) {
 		"node":    {func(f rootCluster) error { return errorOf(f.Restores.RecoverNode(fixture.Ctx, firstNode)) }, "RUNNING n1 newer"},
 		"project": {func(f rootCluster) error { return project(f, "") }, "RUNNING n1 newer"},
 		"app": {func(f rootCluster) error {
-			return fixture.ErrOf(f.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/db"}))
+			return fixture.ErrOf(f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/db"}))
 		}, "RUNNING n1 newer"},
 		"a chosen backup": {func(f rootCluster) error {
 			return project(f, f.View().VolumeRecord("rows").Backups[0].ID)
@@ -172,7 +172,7 @@ func TestDrain_DoesNotRepeatAFailedMove(t *testing.T) {
 	withNodeData(t, func(t *testing.T, f rootCluster) {
 		f.Disks.Stalled = model.ReceiveTask
 		f.must(f.Fleet.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", MoveData: true}))
-		f.must(f.Backups.CancelMove(fixture.Ctx, "shop"))
+		f.must(f.Moves.Cancel(fixture.Ctx, "shop"))
 		f.unstall()
 		f.Advance(time.Minute)
 		f.Has(f.Explain("n1"), "the move of shop has failed: cancelled")
@@ -211,7 +211,7 @@ func TestRecoverNode_PrefersTheLiveOneOfAName(t *testing.T) {
 
 func TestRecovery_AfterARestoreAndAMoveTakesTheNewestBackup(t *testing.T) {
 	withRoot(t, func(t *testing.T, f rootCluster) {
-		f.must(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
+		f.must(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "dev.root", StopApps: true}))
 		f.write("second")
 		f.must(f.Backups.BackUpVolume(fixture.Ctx, "dev.root"))
 		f.write("third")

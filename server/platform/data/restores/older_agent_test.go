@@ -42,7 +42,7 @@ func TestOlderAgent_GetsNoDataThatItCouldHide(t *testing.T) {
 	cordonN1 := func(f *fixture.Cluster) { _, _, _ = f.Fleet.CordonNode(fixture.Ctx, "n1", "") }
 	for name, bringToN2 := range map[string]func(*fixture.Cluster) any{
 		"move": func(f *fixture.Cluster) any {
-			return errorOf(f.Backups.MoveProject(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: "n2"}))
+			return errorOf(f.Moves.Start(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: "n2"}))
 		},
 		"drain": func(f *fixture.Cluster) any {
 			if err := errorOf(f.Fleet.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1", MoveData: true})); err != nil {
@@ -53,7 +53,7 @@ func TestOlderAgent_GetsNoDataThatItCouldHide(t *testing.T) {
 		},
 		"recover": func(f *fixture.Cluster) any {
 			f.Lose(0)
-			return fixture.ErrOf(f.Backups.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop"}))
+			return fixture.ErrOf(f.Restores.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop"}))
 		},
 		"copy": func(f *fixture.Cluster) any {
 			cordonN1(f)
@@ -61,11 +61,11 @@ func TestOlderAgent_GetsNoDataThatItCouldHide(t *testing.T) {
 		},
 		"restore": func(f *fixture.Cluster) any {
 			in := model.RestoreVolumeInput{Name: "rows", NodeID: new("n2"), StopApps: true}
-			return errorOf(f.Backups.RestoreVolume(fixture.Ctx, in))
+			return errorOf(f.Restores.RestoreVolume(fixture.Ctx, in))
 		},
 		"test restore": func(f *fixture.Cluster) any {
 			cordonN1(f)
-			job, _, err := f.Backups.VerifyVolumeBackup(fixture.Ctx, "rows")
+			job, _, err := f.TestRestores.VerifyVolumeBackup(fixture.Ctx, "rows")
 			if err != nil {
 				return err
 			}
@@ -82,7 +82,7 @@ func TestOlderAgent_GetsNoDataThatItCouldHide(t *testing.T) {
 func TestOlderAgent_IsAvoidedByATestRestore(t *testing.T) {
 	t.Parallel()
 	withOlderNode(t, func(f *fixture.Cluster) {
-		job, _, err := f.Backups.VerifyVolumeBackup(fixture.Ctx, "rows")
+		job, _, err := f.TestRestores.VerifyVolumeBackup(fixture.Ctx, "rows")
 		f.Has(fmt.Sprint(job.Node, " ", err), "n1 <nil>")
 	})
 }

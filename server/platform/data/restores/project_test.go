@@ -29,7 +29,7 @@ func shopPlaces(f *fixture.Cluster) string {
 func recoverShop(f *fixture.Cluster, t *testing.T, in model.RecoverProjectInput, want model.Code) {
 	t.Helper()
 	in.Name = "shop"
-	_, err := f.Backups.RecoverProject(fixture.Ctx, in)
+	_, err := f.Restores.RecoverProject(fixture.Ctx, in)
 	fixture.WantCode(t, err, want)
 	f.Advance(10 * time.Second)
 }
@@ -85,7 +85,7 @@ func TestRecoverProject_ChoosesOneMoment(t *testing.T) {
 		f.Lose(0)
 		recoverShop(f, t, model.RecoverProjectInput{Backup: "ffffffff"}, model.NotFound)
 		in := model.RecoverProjectInput{Name: "shop", Backup: f.Disks.Backups["rows"][1].ID}
-		out, err := f.Backups.RecoverProject(fixture.Ctx, in)
+		out, err := f.Restores.RecoverProject(fixture.Ctx, in)
 		fixture.NoError(t, err)
 		fixture.Equal(t, "the number of volumes", 3, len(out.Jobs[0].Volumes))
 		for _, o := range out.Jobs[0].Volumes {
@@ -102,7 +102,7 @@ func TestRecoverApp_IncludesItsGroup(t *testing.T) {
 		f.Advance(3 * time.Second)
 		f.Lose(0)
 		recoverShop(f, t, model.RecoverProjectInput{}, model.Conflict) // rows has no backup
-		_, err = f.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/web"})
+		_, err = f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "shop/web"})
 		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		fixture.Equal(t, "the places", "n1 db, n2 media: saved, n2 queue: saved, n2 web, n2 worker", shopPlaces(f))
@@ -110,7 +110,7 @@ func TestRecoverApp_IncludesItsGroup(t *testing.T) {
 			why, _ := f.Insight.Why(fixture.Ctx, name, false)
 			fixture.Equal(t, "the remedy", "muster project recover shop --allow-empty", why.Remedies[len(why.Remedies)-1].Command)
 		}
-		done, err := f.Backups.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", AllowEmpty: true})
+		done, err := f.Restores.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", AllowEmpty: true})
 		fixture.NoError(t, err)
 		fixture.Equal(t, "the warning", "the volume rows has no backup, and starts empty", done.Warnings[len(done.Warnings)-1].Message)
 		f.Advance(10 * time.Second)
@@ -130,14 +130,14 @@ func TestMoveProject_ChecksPortsAndFollowsDependencies(t *testing.T) {
 		f.AddDataNode(t, 4096)
 		f.Runs(web.App) // in the project main
 		f.AddDataNode(t, 4096)
-		_, _, err := f.Backups.MoveProject(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: "n2"})
+		_, _, err := f.Moves.Start(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: "n2"})
 		if model.CodeOf(err) != model.NoCapacity || !strings.Contains(err.Error(), "8000") {
 			t.Fatalf("got %v", err)
 		}
-		_, since, err := f.Backups.MoveProject(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: "n3"})
+		_, since, err := f.Moves.Start(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: "n3"})
 		fixture.NoError(t, err)
 		f.Advance(20 * time.Second)
-		fixture.Equal(t, "the move", model.MoveSucceeded, f.Backups.ProjectMove(fixture.Ctx, "shop").Status)
+		fixture.Equal(t, "the move", model.MoveSucceeded, f.Moves.Newest(fixture.Ctx, "shop").Status)
 		fixture.Equal(t, "the places", "n2 web, n3 db, n3 web", shopPlaces(f))
 		changes, err := f.History.ChangesAfter(fixture.Ctx, since, 1000)
 		fixture.NoError(t, err)
@@ -168,7 +168,7 @@ func TestVerifyVolumeBackup_RunsNoOneShot(t *testing.T) {
 		f.Advance(5 * time.Second)
 		f.BackUpShop(t)
 		for name, want := range map[string]model.AppID{"media": f.View().AppAt("shop/worker").ID, "rows": ""} {
-			j, _, err := f.Backups.VerifyVolumeBackup(fixture.Ctx, name)
+			j, _, err := f.TestRestores.VerifyVolumeBackup(fixture.Ctx, name)
 			fixture.NoError(t, err)
 			fixture.Equal(t, "the app that checks "+name, want, j.AppID)
 		}
@@ -190,7 +190,7 @@ func TestVerifyVolumeBackup_ChecksWhatAMigrationSharesApartFromItsOwnVolumes(t *
 			scheduled := s.View().VolumeRecord(name).Verification
 			fixture.Equal(t, "the scheduled test has restored "+name, true, scheduled != nil && scheduled.Restorable)
 			fixture.Equal(t, "the scheduled test has checked "+name, want != "", scheduled.Checked)
-			j, _, err := s.Backups.VerifyVolumeBackup(fixture.Ctx, name)
+			j, _, err := s.TestRestores.VerifyVolumeBackup(fixture.Ctx, name)
 			fixture.NoError(t, err)
 			fixture.Equal(t, "the app that checks "+name, want, j.AppID)
 			fixture.Equal(t, "the volume of the job", name, j.Volumes[0].Name)
@@ -206,10 +206,10 @@ func TestMoveProject_WithoutVolumes(t *testing.T) {
 		web.App.Volumes = nil
 		f.ApplyDataApps(t, web)
 		f.AddDataNode(t, 4096)
-		_, _, err := f.Backups.MoveProject(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: "n2"})
+		_, _, err := f.Moves.Start(fixture.Ctx, model.MoveProjectInput{Name: "shop", To: "n2"})
 		fixture.NoError(t, err)
 		f.Advance(20 * time.Second)
-		fixture.Equal(t, "the move", model.MoveSucceeded, f.Backups.ProjectMove(fixture.Ctx, "shop").Status)
+		fixture.Equal(t, "the move", model.MoveSucceeded, f.Moves.Newest(fixture.Ctx, "shop").Status)
 		fixture.Equal(t, "the places", "n2 web", shopPlaces(f))
 	})
 }

@@ -66,12 +66,12 @@ func recoveryWays() map[string]func(*lossSite, recoveryFlags) error {
 		"recoverProject": func(s *lossSite, f recoveryFlags) error {
 			in := model.RecoverProjectInput{Name: "shop", Backup: f.backup, NodeID: f.node}
 			in.AllowEmpty, in.EvenIfServing = f.allowEmpty, f.confirmed
-			return fixture.ErrOf(s.Backups.RecoverProject(fixture.Ctx, in))
+			return fixture.ErrOf(s.Restores.RecoverProject(fixture.Ctx, in))
 		},
 		"recoverApp": func(s *lossSite, f recoveryFlags) error {
 			in := model.RecoverAppInput{ID: "shop/db", Backup: f.backup, NodeID: f.node}
 			in.EvenIfServing = f.confirmed
-			return fixture.ErrOf(s.Backups.RecoverApp(fixture.Ctx, in))
+			return fixture.ErrOf(s.Restores.RecoverApp(fixture.Ctx, in))
 		},
 		"recoverInstance": func(s *lossSite, f recoveryFlags) error {
 			in := model.RecoverInstanceInput{ID: "dev", Backup: f.backup, NodeID: f.node}

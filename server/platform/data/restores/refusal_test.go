@@ -42,11 +42,11 @@ func (f rootCluster) allowImports() {
 }
 
 func (f rootCluster) importAs(name, node string) (any, int64, error) {
-	return f.Backups.ImportVolume(fixture.Ctx, model.ImportVolumeInput{Name: name, NodeID: fixture.When(node != "", &node)})
+	return f.Restores.ImportVolume(fixture.Ctx, model.ImportVolumeInput{Name: name, NodeID: fixture.When(node != "", &node)})
 }
 
 func (f rootCluster) restoreAs(name, as string) (any, int64, error) {
-	return f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: name, As: as})
+	return f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: name, As: as})
 }
 
 func sharingHome(in model.LaunchInstanceInput) model.LaunchInstanceInput {
@@ -88,7 +88,7 @@ func TestRemoveVolume_DeletesNoLaterData(t *testing.T) {
 		fixture.NoError(t, errorOf(f.Registry.Volumes.RemoveVolume(fixture.Ctx, model.RemoveVolumeInput{Name: "home"})))
 		f.refusal("is being removed")(f.Registry.Volumes.CreateVolume(fixture.Ctx, model.CreateVolumeInput{Name: "home"}))
 		f.refusal("is being removed")(f.importAs("home", "n1"))
-		f.must(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "home", NodeID: new("n1")}))
+		f.must(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "home", NodeID: new("n1")}))
 		f.Has(f.AllVolumes(), "n1 home: saved")
 	})
 }
@@ -145,7 +145,7 @@ func TestRemoveVolume_SparesThatOfAnApp(t *testing.T) {
 func TestRestoreVolume_SparesAnInstanceThatNothingWouldReplace(t *testing.T) {
 	withRoot(t, func(_ *testing.T, f rootCluster) {
 		f.must(f.Fleet.LaunchInstance(fixture.Ctx, sharingHome(fixture.Launch(model.Nano))))
-		f.refusal("i-2, which is not a replica")(f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "home", StopApps: true}))
+		f.refusal("i-2, which is not a replica")(f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "home", StopApps: true}))
 		f.must(f.Fleet.StopInstance(fixture.Ctx, "dev"))
 		f.refusal("home is used by instance i-2")(f.restoreAs("dev.root", ""))
 		f.want("STOPPED n1 newer newer")
@@ -215,14 +215,14 @@ func TestRecover_ToABackupTakesNoNewerDataBesideIt(t *testing.T) {
 		fixture.NoError(t, errorOf(f.Backups.BackUpVolume(fixture.Ctx, "files")))
 		f.Advance(5 * time.Second)
 		f.Lose(0)
-		_, err := f.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: early})
+		_, err := f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: early})
 		fixture.WantText(t, err, "not backed up together")
-		_, err = f.Backups.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "main", Backup: early})
+		_, err = f.Restores.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "main", Backup: early})
 		fixture.WantText(t, err, "all backups of files are newer")
 
 		f.Disks.Stalled = model.FetchTask
 		f.Recover(model.RecoverAppInput{})
-		fixture.WantCode(t, fixture.ErrOf(f.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web"})), model.Conflict)
+		fixture.WantCode(t, fixture.ErrOf(f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web"})), model.Conflict)
 	})
 }
 
@@ -237,13 +237,13 @@ func TestScope_OfSomeNodesMovesAndRestoresNothing(t *testing.T) {
 		as, node := operatorOfN1(t, f.Cluster), model.RecoverNodeInput{ID: "n1"}
 		for request, err := range map[string]error{
 			"plan a drain":        fixture.ErrOf(f.Moves.PlanDrain(as, "n1")),
-			"plan a move":         fixture.ErrOf(f.Backups.PlanMove(as, model.MoveProjectInput{Name: "main", To: "n2"})),
+			"plan a move":         fixture.ErrOf(f.Moves.Plan(as, model.MoveProjectInput{Name: "main", To: "n2"})),
 			"move":                errorOf(f.Moves.StartInstance(as, model.MoveInstanceInput{ID: "dev", To: "n2"})),
 			"plan a recovery":     fixture.ErrOf(f.Restores.PlanNodeRecovery(as, node)),
 			"recover a node":      errorOf(f.Restores.RecoverNode(as, node)),
 			"recover an instance": fixture.ErrOf(f.Restores.RecoverInstance(as, model.RecoverInstanceInput{ID: "dev"})),
-			"restore":             errorOf(f.Backups.RestoreVolume(as, model.RestoreVolumeInput{Name: "home", As: "mine"})),
-			"import":              errorOf(f.Backups.ImportVolume(as, model.ImportVolumeInput{Name: "home", EvenIfServing: true})),
+			"restore":             errorOf(f.Restores.RestoreVolume(as, model.RestoreVolumeInput{Name: "home", As: "mine"})),
+			"import":              errorOf(f.Restores.ImportVolume(as, model.ImportVolumeInput{Name: "home", EvenIfServing: true})),
 			"accept":              errorOf(f.Registry.Volumes.AcceptVolume(as, model.AcceptVolumeInput{Name: "home"})),
 		} {
 			fixture.Equal(t, request, model.Forbidden, model.CodeOf(err))

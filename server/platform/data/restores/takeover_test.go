@@ -105,7 +105,7 @@ func TestTakeover_ReplacesOnlyOtherKeys(t *testing.T) {
 				s.wantKeysReplaced(c.replaced)
 				s.wantKeysReplaced("[] []")
 
-				s.must(s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "disk"})) // the backup of ann
+				s.must(s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "disk"})) // the backup of ann
 				s.wantOwner("disk", "test")
 				s.wantKeysReplaced(c.replaced)
 			})

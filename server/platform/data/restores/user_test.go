@@ -126,7 +126,7 @@ func planMoveToN2(s *fixture.Shop, project string) *model.ProjectMove {
 		}
 		return nil
 	})
-	m, err := s.Backups.PlanMove(fixture.Ctx, model.MoveProjectInput{Name: project, To: "n2"})
+	m, err := s.Moves.Plan(fixture.Ctx, model.MoveProjectInput{Name: project, To: "n2"})
 	s.Must(nil, 0, err)
 	return m
 }
@@ -146,7 +146,7 @@ func volumeOperations() map[string]func(*fixture.Shop) bool {
 		"restore": func(s *fixture.Shop) bool {
 			s.Must(s.Backups.BackUpVolume(fixture.Ctx, "data"))
 			s.Advance(2 * time.Second)
-			return s.IsConflict(s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data"}))
+			return s.IsConflict(s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data"}))
 		},
 		"owner": func(s *fixture.Shop) bool {
 			return strings.Contains(s.Seen(fixture.Ctx).VolumeOwner(&model.Volume{Name: "data"}), "shop/")

@@ -32,11 +32,11 @@ func TestRestore_TakesTheVolumesOfOneBackupTogether(t *testing.T) {
 				fixture.NoError(t, err)
 				f.Advance(15 * time.Second)
 				if c.restore != nil {
-					_, _, err = f.Backups.RestoreVolume(fixture.Ctx, *c.restore)
+					_, _, err = f.Restores.RestoreVolume(fixture.Ctx, *c.restore)
 				} else {
 					delete(f.Disks.Volumes[f.Machines[0].UID], "wal")
 					f.ReportAll()
-					_, err = f.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: c.backup})
+					_, err = f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: c.backup})
 				}
 				fixture.NoError(t, err)
 				var got []string
@@ -95,7 +95,7 @@ func TestRestore_TakesOlderDataOnlyOnRequest(t *testing.T) {
 	t.Parallel()
 	for name, restore := range map[string]func(f *fixture.Cluster, backup string) error{
 		"volume restore": func(f *fixture.Cluster, backup string) error {
-			_, _, err := f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", Backup: backup, StopApps: true})
+			_, _, err := f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", Backup: backup, StopApps: true})
 			return err
 		},
 		"app recover after a scan": func(f *fixture.Cluster, backup string) error {
@@ -103,12 +103,12 @@ func TestRestore_TakesOlderDataOnlyOnRequest(t *testing.T) {
 			_, _, err := f.Backups.ScanVolumeBackups(fixture.Ctx, "data")
 			fixture.NoError(f.T, err)
 			f.Advance(10 * time.Second)
-			_, err = f.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: backup})
+			_, err = f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: backup})
 			return err
 		},
 		"app recover": func(f *fixture.Cluster, backup string) error {
 			f.Lose(0)
-			_, err := f.Backups.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: backup})
+			_, err := f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: backup})
 			return err
 		},
 	} {
@@ -150,7 +150,7 @@ func TestRecoverProject_TakesOlderDataOnlyOnRequest(t *testing.T) {
 		s.Disks.Backups["data"] = s.Disks.Backups["data"][1:]
 		s.Lose(0)
 		recoverFrom := func(backup string) []string {
-			_, err := s.Backups.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", Backup: backup})
+			_, err := s.Restores.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", Backup: backup})
 			fixture.NoError(t, err)
 			s.Advance(20 * time.Second)
 			return s.AllVolumes()
@@ -181,7 +181,7 @@ func TestRestore_WithoutAnAppEndsWhenItsNodeIsRemoved(t *testing.T) {
 	t.Parallel()
 	fixture.WithData(t, func(t *testing.T, f *fixture.Cluster) {
 		f.Disks.Stalled = model.RenameTask
-		j, _, err := f.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "other", NodeID: new("n2")})
+		j, _, err := f.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "other", NodeID: new("n2")})
 		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		f.Lose(1)

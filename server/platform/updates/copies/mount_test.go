@@ -16,7 +16,7 @@ func TestCopy_MountsNoOtherDataWithItsPrefix(t *testing.T) {
 		s.AwaitTry("RUNNING")
 		s.Disks.Volumes[s.Machines[0].UID]["try.found"] = "precious"
 		s.Disks.Stalled = model.FetchTask
-		s.Must(s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.data", As: "try.restored"}))
+		s.Must(s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.data", As: "try.restored"}))
 		s.Advance(2 * time.Second)
 		for _, volume := range []string{"try.found", "try.restored"} {
 			app := fixture.DataApp("tool", volume).App

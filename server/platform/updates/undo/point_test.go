@@ -129,10 +129,10 @@ func TestRestore_WarnsOfQueuedWorkAndOfALaterMigration(t *testing.T) {
 	t.Parallel()
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
 		s.Up(fixture.Untested(fixture.ThreeTiers("rename", "web2")))
-		j, _, err := s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "aside"})
+		j, _, err := s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", As: "aside"})
 		fixture.NoError(t, err)
 		fixture.Equal(t, "the warnings for another name", 0, len(s.RestoreWarnings(j)))
-		j, _, err = s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
+		j, _, err = s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
 		fixture.NoError(t, err)
 		s.Has(s.RestoreWarnings(j), model.WarnRepeatedWork, "may lack its migration", "muster app restart shop/migrate")
 	})

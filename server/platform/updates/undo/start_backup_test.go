@@ -37,7 +37,7 @@ func TestStartBackup_HasTheDataFromBeforeTheMigration(t *testing.T) {
 
 		s.Down(false, model.ProjectRemoved)
 		backup := s.Applied().StartBackup.Backups["data"]
-		s.Must(s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", Backup: backup}))
+		s.Must(s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "data", Backup: backup}))
 		s.Advance(10 * time.Second)
 		fixture.Equal(t, "the restored data", "rows", s.Data())
 	})

@@ -91,7 +91,7 @@ func TestApplyProject_JudgesBackupsAndOwnsRestoredVolumes(t *testing.T) {
 		fixture.Equal(t, "after a removal", "", fixture.WarningsOfProject(s.Up(in)))
 
 		s.Down(true, "")
-		_, _, err = s.Backups.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.rows"})
+		_, _, err = s.Restores.RestoreVolume(fixture.Ctx, model.RestoreVolumeInput{Name: "shop.rows"})
 		fixture.NoError(t, err)
 		s.Advance(10 * time.Second)
 		s.Up(in)

@@ -53,7 +53,7 @@ func (s *VisitedShop) RunAndWantAlerts(within time.Duration, want ...string) {
 }
 
 func (s *VisitedShop) RecoverProject(evenIfServing bool) error {
-	return fixture.ErrOf(s.Backups.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", EvenIfServing: evenIfServing}))
+	return fixture.ErrOf(s.Restores.RecoverProject(fixture.Ctx, model.RecoverProjectInput{Name: "shop", EvenIfServing: evenIfServing}))
 }
 
 func (s *VisitedShop) DescribeHost() string {

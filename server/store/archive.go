@@ -41,11 +41,7 @@ func lastUntil(tx *gorm.DB, above, head int64, at time.Time) (last stamped, err 
 // PositionAtTime returns the position of the newest change that is not later than a time. COMPACTED: changes of that
 // time may have been deleted.
 func (s *Store) PositionAtTime(ctx context.Context, at time.Time) (p model.Position, err error) {
-	err = s.view(ctx, func(tx *gorm.DB) error {
-		var c counter
-		if err := tx.Take(&c).Error; err != nil {
-			return err
-		}
+	err = s.viewLog(ctx, func(tx *gorm.DB, c counter) error {
 		last, err := lastUntil(tx, max(c.Floor-1, 0), c.Revision, at)
 		p = model.Position{Revision: last.Revision, Tag: last.Batch}
 		if err != nil || p.Revision > 0 || c.Floor == 0 {
@@ -71,11 +67,7 @@ func (s *Store) PositionAtTime(ctx context.Context, at time.Time) (p model.Posit
 // COMPACTED: the revision is below the floor.
 func (s *Store) NewestChanges(ctx context.Context, revision int64) ([]*model.Change, error) {
 	var changes []*model.Change
-	err := s.view(ctx, func(tx *gorm.DB) error {
-		var c counter
-		if err := tx.Take(&c).Error; err != nil {
-			return err
-		}
+	err := s.viewLog(ctx, func(tx *gorm.DB, c counter) error {
 		if revision < c.Floor {
 			return s.compacted(revision, c)
 		}
@@ -93,11 +85,7 @@ func (s *Store) ChangesBefore(
 	ctx context.Context, f model.TimelineFilter, before int64, limit int,
 ) ([]*model.Change, error) {
 	changes := []*model.Change{}
-	err := s.view(ctx, func(tx *gorm.DB) error {
-		var c counter
-		if err := tx.Take(&c).Error; err != nil {
-			return err
-		}
+	err := s.viewLog(ctx, func(tx *gorm.DB, c counter) error {
 		var from, to stamped
 		var err error
 		if to.Revision = c.Revision; f.Until != nil {

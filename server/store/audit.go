@@ -2,10 +2,7 @@ package store
 
 import (
 	"context"
-	"encoding/json"
-	"time"
 
-	"github.com/mattn/go-sqlite3"
 	"gorm.io/gorm"
 
 	"github.com/muster-cloud/muster/model"
@@ -47,45 +44,4 @@ func filtered(q *gorm.DB, f *model.AuditFilter) *gorm.DB {
 		q = q.Where("at >= ?", f.Since.UTC())
 	}
 	return q
-}
-
-// ForgetAudit deletes the entries that are older than `before`. It uses small transactions, so that other writes can
-// run between them.
-func (s *Store) ForgetAudit(ctx context.Context, before time.Time) error {
-	for {
-		var forgotten int64
-		err := s.tx(ctx, func(tx *gorm.DB) error {
-			gone := tx.Exec("DELETE FROM audit WHERE id IN (SELECT id FROM audit WHERE at < ? LIMIT ?)",
-				before.UTC(), forgetRows)
-			forgotten = gone.RowsAffected
-			return gone.Error
-		})
-		if err != nil {
-			return s.refused("forget the old audit", err)
-		}
-		if forgotten < forgetRows {
-			return nil
-		}
-	}
-}
-
-// SaveLastUsed stores when keys were last used, with one statement. It causes no revision. Unknown keys are ignored.
-func (s *Store) SaveLastUsed(ctx context.Context, used map[model.KeyID]time.Time) error {
-	if len(used) == 0 {
-		return nil
-	}
-	texts := make(map[model.KeyID]string, len(used))
-	for id, at := range used {
-		texts[id] = at.UTC().Format(sqlite3.SQLiteTimestampFormats[0])
-	}
-	list, err := json.Marshal(texts)
-	if err == nil {
-		err = s.tx(ctx, func(tx *gorm.DB) error {
-			return tx.Exec("UPDATE access_keys SET last_used_at = used.value FROM json_each(?) AS used WHERE access_keys.id = used.key", string(list)).Error
-		})
-	}
-	if err != nil {
-		return s.refused("save when keys were last used", err)
-	}
-	return nil
 }

@@ -1,8 +1,6 @@
 package store
 
-import (
-	"context"
-)
+import "context"
 
 // Authority returns the certificate authority that SaveAuthority stored, or nil when there is none.
 func (s *Store) Authority(ctx context.Context) ([]byte, error) {
@@ -18,8 +16,5 @@ func (s *Store) Authority(ctx context.Context) ([]byte, error) {
 
 // SaveAuthority replaces the certificate authority; nil deletes it. It causes no revision.
 func (s *Store) SaveAuthority(ctx context.Context, pem []byte) error {
-	if err := s.writeText(ctx, authorityColumn(), onlyRow, string(pem)); err != nil {
-		return s.refused("save the certificate authority", err)
-	}
-	return nil
+	return s.refused("save the certificate authority", s.writeText(ctx, authorityColumn(), onlyRow, string(pem)))
 }

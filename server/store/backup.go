@@ -3,8 +3,6 @@ package store
 import (
 	"context"
 
-	"gorm.io/gorm"
-
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -22,14 +20,9 @@ func (s *Store) LastBackup(ctx context.Context) (*model.Backup, error) {
 
 // SaveBackup stores the last completed backup, unless the stored one is newer.
 func (s *Store) SaveBackup(ctx context.Context, b *model.Backup) error {
-	err := s.tx(ctx, func(tx *gorm.DB) error {
-		return tx.Exec(`
+	err := s.exec(ctx, `
 			INSERT INTO backup (id, at, revision, size, target) VALUES (1, ?, ?, ?, ?)
 			ON CONFLICT DO UPDATE SET at = excluded.at, revision = excluded.revision, size = excluded.size, target = excluded.target
-			WHERE excluded.at > at`, b.At.UTC(), b.Revision, b.Size, b.Target).Error
-	})
-	if err != nil {
-		return s.refused("save when the last backup was made", err)
-	}
-	return nil
+			WHERE excluded.at > at`, b.At.UTC(), b.Revision, b.Size, b.Target)
+	return s.refused("save when the last backup was made", err)
 }

@@ -76,9 +76,7 @@ func (s *Store) raiseFloor(ctx context.Context, r model.Retention) (counter, err
 	if r.Raise != nil {
 		r.Raise(c.floor())
 	}
-	return c, s.tx(ctx, func(tx *gorm.DB) error {
-		return tx.Exec("UPDATE counter SET floor = ?, floor_batch = ? WHERE floor < ?", c.Floor, c.FloorBatch, c.Floor).Error
-	})
+	return c, s.exec(ctx, "UPDATE counter SET floor = ?, floor_batch = ? WHERE floor < ?", c.Floor, c.FloorBatch, c.Floor)
 }
 
 // target returns the revision to raise the floor to: the newest change that exceeds one of the limits.

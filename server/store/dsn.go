@@ -39,6 +39,10 @@ func (s *Store) inspectDSN() string {
 
 func (s *Store) dsn(params url.Values) string {
 	params.Set("_busy_timeout", strconv.FormatInt(s.o.BusyTimeout.Milliseconds(), 10))
-	u := url.URL{Scheme: "file", Path: s.path(), RawQuery: params.Encode(), OmitHost: true}
+	return fileDSN(s.path(), params)
+}
+
+func fileDSN(path string, params url.Values) string {
+	u := url.URL{Scheme: "file", Path: path, RawQuery: params.Encode(), OmitHost: true}
 	return u.String()
 }

@@ -79,10 +79,8 @@ func (s *Store) EncryptAll(ctx context.Context) error {
 	if _, err := s.EnsureKey(ctx); err != nil {
 		return err
 	}
-	if err := s.tx(ctx, func(tx *gorm.DB) error { return s.encryptRows(tx, new(time.Now().UTC())) }); err != nil {
-		return s.refused("encrypt the database", err)
-	}
-	return nil
+	err := s.tx(ctx, func(tx *gorm.DB) error { return s.encryptRows(tx, new(time.Now().UTC())) })
+	return s.refused("encrypt the database", err)
 }
 
 // encryptRows writes the marked columns that are still plain again. Without since, these are only secrets.
@@ -160,19 +158,13 @@ func (s *Store) Vacuum(ctx context.Context) error {
 	if err == nil && result.Busy != 0 {
 		err = errors.New("a backup or another program reads it")
 	}
-	if err != nil {
-		return s.refused("vacuum the database", err)
-	}
-	return nil
+	return s.refused("vacuum the database", err)
 }
 
 // MarkErased records that no server has remains of plain values.
 func (s *Store) MarkErased(ctx context.Context) error {
-	err := s.tx(ctx, func(tx *gorm.DB) error { return tx.Exec("UPDATE encryption SET erased = true").Error })
-	if err != nil {
-		return s.refused("save the state of encryption", err)
-	}
-	return nil
+	err := s.exec(ctx, "UPDATE encryption SET erased = true")
+	return s.refused("save the state of encryption", err)
 }
 
 // forgetSecrets deletes the values whose key is lost. Their objects stay, so that it is known who used them.

@@ -14,8 +14,11 @@ import (
 )
 
 // refused returns the error of an operation that changed nothing. Temporary causes become UNAVAILABLE. Others, such as
-// a violated constraint, are wrapped as they are.
+// a violated constraint, are wrapped as they are. It returns nil for nil.
 func (s *Store) refused(what string, err error) error {
+	if err == nil {
+		return nil
+	}
 	if isDiskFailure(err) {
 		s.diskFailed.Store(true)
 	}

@@ -16,11 +16,7 @@ import (
 // because changes after it may be missing.
 func (s *Store) ChangesAfter(ctx context.Context, after int64, limit int) ([]*model.Change, error) {
 	var changes []*model.Change
-	err := s.view(ctx, func(tx *gorm.DB) error {
-		var c counter
-		if err := tx.Take(&c).Error; err != nil {
-			return err
-		}
+	err := s.viewLog(ctx, func(tx *gorm.DB, c counter) error {
 		if after != 0 && after < c.Floor {
 			return s.compacted(after, c)
 		}

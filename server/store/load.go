@@ -66,3 +66,14 @@ func (s *Store) view(ctx context.Context, do func(*gorm.DB) error) error {
 	defer tx.Rollback()
 	return do(tx)
 }
+
+// viewLog is view for a reader of the change log, which needs the head and the floor of the log.
+func (s *Store) viewLog(ctx context.Context, do func(*gorm.DB, counter) error) error {
+	return s.view(ctx, func(tx *gorm.DB) error {
+		var c counter
+		if err := tx.Take(&c).Error; err != nil {
+			return err
+		}
+		return do(tx, c)
+	})
+}

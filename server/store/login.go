@@ -34,10 +34,7 @@ func (s *Store) SaveRegistryLogin(ctx context.Context, l model.RegistryLogin) er
 		}
 		return upsert(tx, []*model.RegistryLogin{&l})
 	})
-	if err != nil {
-		return s.refused("save the login of a registry", err)
-	}
-	return nil
+	return s.refused("save the login of a registry", err)
 }
 
 // DeleteRegistryLogin deletes the settings of a registry, if there are any. It causes no revision.
@@ -45,10 +42,7 @@ func (s *Store) DeleteRegistryLogin(ctx context.Context, host string) error {
 	err := s.writeCredential(ctx, func(tx *gorm.DB) error {
 		return tx.Delete(&model.RegistryLogin{}, "host = ?", host).Error
 	})
-	if err != nil {
-		return s.refused("delete the login of a registry", err)
-	}
-	return nil
+	return s.refused("delete the login of a registry", err)
 }
 
 // CredentialWrites counts the changes since Open that cause no revision, and that a backup needs: of the logins of

@@ -161,10 +161,7 @@ func (s *Store) Install(ctx context.Context, path string) error {
 	if err == nil {
 		err = s.resume(ctx)
 	}
-	if err != nil {
-		return s.refused("install the database of another server", err)
-	}
-	return nil
+	return s.refused("install the database of another server", err)
 }
 
 func (s *Store) install(ctx context.Context, path string) (err error) {

@@ -147,8 +147,3 @@ func checkIntegrity(ctx context.Context, db *sql.DB) error {
 	}
 	return nil
 }
-
-func fileDSN(path string, params url.Values) string {
-	u := url.URL{Scheme: "file", Path: path, RawQuery: params.Encode(), OmitHost: true}
-	return u.String()
-}

@@ -23,6 +23,11 @@ func (s *Store) lockWrites(ctx context.Context) error {
 
 func (s *Store) unlockWrites() { <-s.writing }
 
+// exec runs one statement as tx does.
+func (s *Store) exec(ctx context.Context, statement string, args ...any) error {
+	return s.tx(ctx, func(tx *gorm.DB) error { return tx.Exec(statement, args...).Error })
+}
+
 // tx runs do in one transaction of the writer and increments counter.writes.
 func (s *Store) tx(ctx context.Context, do func(*gorm.DB) error) error {
 	counted := func(tx *gorm.DB) error {

@@ -13,47 +13,58 @@ import (
 
 // SaveLastSeen stores when nodes were last seen, with one statement. It causes no revision. Unknown nodes are ignored.
 func (s *Store) SaveLastSeen(ctx context.Context, seen map[model.NodeUID]time.Time) error {
-	if len(seen) == 0 {
+	const update = "UPDATE nodes SET last_seen = seen.value FROM json_each(?) AS seen WHERE uid = seen.key"
+	return s.refused("save when nodes were last seen", saveTimes(ctx, s, update, seen))
+}
+
+// SaveLastUsed stores when keys were last used, with one statement. It causes no revision. Unknown keys are ignored.
+func (s *Store) SaveLastUsed(ctx context.Context, used map[model.KeyID]time.Time) error {
+	const update = `UPDATE access_keys SET last_used_at = used.value FROM json_each(?) AS used
+		WHERE access_keys.id = used.key`
+	return s.refused("save when keys were last used", saveTimes(ctx, s, update, used))
+}
+
+// saveTimes runs a statement whose only argument is a JSON object with the times.
+func saveTimes[K ~string](ctx context.Context, s *Store, update string, times map[K]time.Time) error {
+	if len(times) == 0 {
 		return nil
 	}
-	texts := make(map[model.NodeUID]string, len(seen))
-	for uid, at := range seen {
-		texts[uid] = at.UTC().Format(sqlite3.SQLiteTimestampFormats[0])
+	texts := make(map[K]string, len(times))
+	for key, at := range times {
+		texts[key] = at.UTC().Format(sqlite3.SQLiteTimestampFormats[0])
 	}
-	list, err := json.Marshal(texts)
-	if err != nil {
-		return s.refused("save when nodes were last seen", err)
-	}
-	err = s.tx(ctx, func(tx *gorm.DB) error {
-		return tx.Exec("UPDATE nodes SET last_seen = seen.value FROM json_each(?) AS seen WHERE uid = seen.key",
-			string(list)).Error
-	})
-	if err != nil {
-		return s.refused("save when nodes were last seen", err)
-	}
-	return nil
+	list, _ := json.Marshal(texts) // only texts
+	return s.exec(ctx, update, string(list))
 }
 
 // forgetRows limits the number of rows that one transaction deletes.
 const forgetRows = 500
 
-// ForgetRequests deletes idempotency keys that are older than `before`. It uses small transactions, so that other
-// writes can run between them.
+// ForgetRequests deletes idempotency keys that are older than `before`.
 func (s *Store) ForgetRequests(ctx context.Context, before time.Time) error {
+	const statement = `DELETE FROM requests WHERE (principal, request_id) IN (
+		SELECT principal, request_id FROM requests WHERE at < ? LIMIT ?)`
+	return s.refused("forget old requests", s.deleteBefore(ctx, statement, before))
+}
+
+// ForgetAudit deletes the audit entries that are older than `before`.
+func (s *Store) ForgetAudit(ctx context.Context, before time.Time) error {
+	const statement = "DELETE FROM audit WHERE id IN (SELECT id FROM audit WHERE at < ? LIMIT ?)"
+	return s.refused("forget the old audit", s.deleteBefore(ctx, statement, before))
+}
+
+// deleteBefore repeats a statement that takes a time and a limit, until no old row is left. It uses small transactions,
+// so that other writes can run between them.
+func (s *Store) deleteBefore(ctx context.Context, statement string, before time.Time) error {
 	for {
-		var forgotten int64
+		var deleted int64
 		err := s.tx(ctx, func(tx *gorm.DB) error {
-			gone := tx.Exec(`
-				DELETE FROM requests WHERE (principal, request_id) IN (
-					SELECT principal, request_id FROM requests WHERE at < ? LIMIT ?)`, before.UTC(), forgetRows)
-			forgotten = gone.RowsAffected
+			gone := tx.Exec(statement, before.UTC(), forgetRows)
+			deleted = gone.RowsAffected
 			return gone.Error
 		})
-		if err != nil {
-			return s.refused("forget old requests", err)
-		}
-		if forgotten < forgetRows {
-			return nil
+		if err != nil || deleted < forgetRows {
+			return err
 		}
 	}
 }

@@ -54,10 +54,7 @@ func (s *Store) SaveUptime(ctx context.Context, rows []model.UptimeRow, until ti
 		}
 		return tx.Exec("REPLACE INTO uptime_mark VALUES (1, ?)", until.Unix()).Error
 	})
-	if err != nil {
-		return s.refused("save the uptime", err)
-	}
-	return nil
+	return s.refused("save the uptime", err)
 }
 
 // MarkObserved notes in a file of this server that the stored history is complete up to a time. A crash may lose that.
@@ -90,8 +87,6 @@ func (s *Store) ObservedUntil(ctx context.Context) (time.Time, error) {
 }
 
 func (s *Store) uptimeMark(ctx context.Context) (seconds int64, err error) {
-	if err := s.history.WithContext(ctx).Raw("SELECT at FROM uptime_mark").Scan(&seconds).Error; err != nil {
-		return 0, s.refused("read the uptime", err)
-	}
-	return seconds, nil
+	err = s.history.WithContext(ctx).Raw("SELECT at FROM uptime_mark").Scan(&seconds).Error
+	return seconds, s.refused("read the uptime", err)
 }

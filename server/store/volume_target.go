@@ -8,16 +8,11 @@ const volumeTargetName = "volume-backup-target"
 // VolumeBackupTarget returns the settings of the place for the backups of volumes, or "" if there are none.
 func (s *Store) VolumeBackupTarget(ctx context.Context) (string, error) {
 	settings, err := s.readText(ctx, secretColumn(), volumeTargetName)
-	if err != nil {
-		return "", s.refused("read the destination of volume backups", err)
-	}
-	return settings, nil
+	return settings, s.refused("read the destination of volume backups", err)
 }
 
 // SaveVolumeBackupTarget adds or replaces the settings. It causes no revision.
 func (s *Store) SaveVolumeBackupTarget(ctx context.Context, settings string) error {
-	if err := s.writeText(ctx, secretColumn(), volumeTargetName, settings); err != nil {
-		return s.refused("store the destination of volume backups", err)
-	}
-	return nil
+	err := s.writeText(ctx, secretColumn(), volumeTargetName, settings)
+	return s.refused("store the destination of volume backups", err)
 }

@@ -46,6 +46,20 @@ func (r *Core) Mutate(ctx context.Context, m state.Mutation) (int64, error) {
 	return r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, r.WithAudit(p, withRequest(ctx, r.Confined(ctx, m)))))
 }
 
+// MutateObject is Mutate for a mutation that returns its object. After an error it returns no object, because the
+// mutation may still be running if the caller has stopped waiting.
+func MutateObject[T any](ctx context.Context, r *Core, m func(View, *Writes) (*T, error)) (*T, int64, error) {
+	var object *T
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) (err error) {
+		object, err = m(v, w)
+		return err
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return object, revision, nil
+}
+
 // WithKeyCheck runs m only if the caller's key is still valid at the commit, so no change of a key follows its
 // revocation.
 func (r *Core) WithKeyCheck(p model.Principal, m state.Mutation) state.Mutation {

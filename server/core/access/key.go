@@ -188,23 +188,17 @@ func (r *Area) changeKey(
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	var out *model.AccessKey
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.AccessKey, error) {
 		id, err := r.ResolveKeyID(v, id)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		k := v.Key(id)
 		if k == nil {
-			return model.Errorf(model.NotFound, "there is no key %q: see the list of keys", id)
+			return nil, model.Errorf(model.NotFound, "there is no key %q: see the list of keys", id)
 		}
-		out, err = change(v, w, k)
-		return err
+		return change(v, w, k)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }
 
 // RecoverAdminKey creates another ADMIN key of that name and returns its text. It is for operators who can start the

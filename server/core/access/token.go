@@ -71,18 +71,14 @@ func (r *Area) RevokeJoinToken(ctx context.Context, id model.TokenID) (*model.Jo
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	var out *model.JoinToken
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
-		if out = v.Token(id); out == nil {
-			return model.Errorf(model.NotFound, "there is no join token %q: see the list of tokens", id)
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.JoinToken, error) {
+		out := v.Token(id)
+		if out == nil {
+			return nil, model.Errorf(model.NotFound, "there is no join token %q: see the list of tokens", id)
 		}
 		w.ForgetToken(out.Clone(), "revoked")
-		return nil
+		return out, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }
 
 // JoinNode gives the machine that presents a join token a uid, a key and a certificate. A machine that repeats the

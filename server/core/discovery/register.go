@@ -30,11 +30,10 @@ func (r *Area) Register(ctx context.Context, input model.RegisterInput) (*model.
 	if len(entry.Annotations) == 0 {
 		entry.Annotations = r.noAnnotations
 	}
-	var registered *model.Entry
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Entry, error) {
 		key := model.OwnEntryKey(&entry)
 		before := v.Entry(key)
-		registered = &model.Entry{
+		registered := &model.Entry{
 			Key:          key,
 			Registration: entry,
 			Own:          true,
@@ -51,21 +50,16 @@ func (r *Area) Register(ctx context.Context, input model.RegisterInput) (*model.
 				}
 			}
 			if sameEntry(before, registered) {
-				registered = before
-				return nil
+				return before, nil
 			}
 		}
 		growth := state.ManualAnnotationBytes(registered) - state.ManualAnnotationBytes(before)
 		if err := state.CheckAnnotationGrowth(v, growth); err != nil {
-			return err
+			return nil, err
 		}
 		w.Entry(registered, "registered by "+model.PrincipalOf(ctx).Name)
-		return nil
+		return registered, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return registered, revision, nil
 }
 
 // Deregister deletes an entry that was created by Register. CONFLICT: the entry belongs to a service.
@@ -83,15 +77,14 @@ func (r *Area) Deregister(ctx context.Context, input model.DeregisterInput) (*mo
 	if err := checkMayRegister(ctx, &entry); err != nil {
 		return nil, 0, err
 	}
-	var stored *model.Entry
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
-		stored = v.Entry(model.OwnEntryKey(&entry))
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Entry, error) {
+		stored := v.Entry(model.OwnEntryKey(&entry))
 		switch {
 		case stored == nil:
-			return model.Errorf(model.NotFound,
+			return nil, model.Errorf(model.NotFound,
 				"nothing is registered for %s: see the list of registrations", model.OwnEntryKey(&entry))
 		case !slices.Contains(stored.Owners, model.ManualOwner):
-			return model.Errorf(model.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"%s is published by %s while that service is stable: stop or remove the service",
 				stored.Key, stored.Owners[0])
 		case len(stored.Owners) == 1:
@@ -102,12 +95,8 @@ func (r *Area) Deregister(ctx context.Context, input model.DeregisterInput) (*mo
 			w.Entry(next, "deregistered by "+model.PrincipalOf(ctx).Name)
 			stored = next
 		}
-		return nil
+		return stored, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return stored, revision, nil
 }
 
 // checkMayRegister returns FORBIDDEN for a REGISTRAR when the entry is outside of the key's scope. For other roles it

@@ -212,24 +212,18 @@ func (r *Area) changeInstance(
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	var changed *model.Instance
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Instance, error) {
 		v.Scope = state.ScopeOf(ctx)
 		id, err := base.ResolveInstanceID(v, id)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		instance := v.Instance(id)
 		if instance == nil {
-			return base.InstanceNotFound(id)
+			return nil, base.InstanceNotFound(id)
 		}
-		changed, err = change(v, w, instance)
-		return err
+		return change(v, w, instance)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return changed, revision, nil
 }
 
 // wrongStatusError returns CONFLICT for an action that the status of an instance rules out, with the next step. verb is

@@ -141,23 +141,21 @@ func (r *Area) forgetNode(
 	if err := model.CheckID("id", id); err != nil {
 		return nil, 0, err
 	}
-	var out *model.Node
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Node, error) {
 		v.Scope = state.ScopeOf(ctx)
 		reason := "forgotten by " + model.PrincipalOf(ctx).Name
 		n, err := r.forgettable(v, id)
 		if model.CodeOf(err) == model.NotFound && r.forgetAwaited(v, w, id, reason) {
-			out = nil
-			return nil
+			return nil, nil
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 		terminated := slices.DeleteFunc(slices.Collect(v.InstancesOn(n.UID)), state.IsPersistent)
 		if err := guard(v, w, n, terminated); err != nil {
-			return err
+			return nil, err
 		}
-		out = n.Clone()
+		out := n.Clone()
 		if n.Status == model.Healthy { // its agent has stopped or died; the server cannot tell which
 			out.Status, out.StatusReason = model.Unhealthy, r.heartbeats.WhySilent(n.UID)
 			w.Node(out.Clone(), out.StatusReason)
@@ -181,12 +179,8 @@ func (r *Area) forgetNode(
 				r.access.RevokeKey(w, k, reason)
 			}
 		}
-		return nil
+		return out, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }
 
 // forgetAwaited revokes the keys of machines that joined but are not in the registry. It reports whether there were
@@ -243,23 +237,16 @@ func (r *Area) ChangeNode(
 	if err := model.CheckID("id", id); err != nil {
 		return nil, 0, err
 	}
-	var out *model.Node
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Node, error) {
 		v.Scope = state.ScopeOf(ctx)
 		n := v.LiveNode(id)
 		if pruned := v.ListedNode(id); n == nil && pruned != nil {
-			return model.Errorf(model.NotFound, "node %s was pruned: if it is lost for good, run muster node forget %[1]s",
+			return nil, model.Errorf(model.NotFound, "node %s was pruned: if it is lost for good, run muster node forget %[1]s",
 				pruned.ID)
 		}
 		if n == nil {
-			return base.NodeNotFound(id)
+			return nil, base.NodeNotFound(id)
 		}
-		var err error
-		out, err = change(v, w, n)
-		return err
+		return change(v, w, n)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }

@@ -109,32 +109,27 @@ func (r *Area) createService(
 	ctx context.Context, requestID string, input any, create func(View, *Writes) (*model.Service, error),
 ) (*model.Service, int64, error) {
 	request := r.NewRequest(model.PrincipalOf(ctx), requestID, input)
-	var created *model.Service
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Service, error) {
 		v.Scope = registrationScope(ctx)
 		earlier, err := request.EarlierResult(v)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if earlier != "" {
-			created = v.Service(model.ServiceID(earlier))
+			created := v.Service(model.ServiceID(earlier))
 			if created == nil {
-				return model.Errorf(model.NotFound,
+				return nil, model.Errorf(model.NotFound,
 					"the service %s that this requestId created was removed a while ago: use a new requestId", earlier)
 			}
-			return nil
+			return created, nil
 		}
-		created, err = create(v, w)
+		created, err := create(v, w)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		request.Record(w, string(created.ID))
-		return nil
+		return created, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return created, revision, nil
 }
 
 // NewService returns a service for an input, without an instance.

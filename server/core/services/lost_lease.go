@@ -119,23 +119,17 @@ func findLostLease(ctx context.Context, v View, given model.ServiceID) (*model.S
 
 // dismissOutage ends the outage that a lost lease stands for.
 func (r *Area) dismissOutage(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
-	var dismissed *model.Service
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Service, error) {
 		v.Scope = registrationScope(ctx)
 		lease := v.Service(id)
 		if lease == nil || !lease.LeftOutage {
-			return base.ServiceNotFound(id)
+			return nil, base.ServiceNotFound(id)
 		}
 		if err := requireRightToDismiss(ctx, lease); err != nil {
-			return err
+			return nil, err
 		}
-		dismissed = endOutage(w, lease, "the outage of its name was dismissed")
-		return nil
+		return endOutage(w, lease, "the outage of its name was dismissed"), nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return dismissed, revision, nil
 }
 
 func requireRightToDismiss(ctx context.Context, lease *model.Service) error {

@@ -103,16 +103,14 @@ func (r *Area) PutImage(ctx context.Context, in model.Image) (*model.Image, int6
 		return nil, 0, err
 	}
 	in.Source = model.Printable(in.Source, model.MaxReasonBytes)
-	var out *model.Image
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Image, error) {
 		before := v.Image(in.Name)
 		if before != nil && r.isSameImage(before, &in) {
-			out = before
-			return nil
+			return before, nil
 		}
 		next := in
 		next.ImportedAt = state.Stamp(r.Opts.Now())
-		out = &next
+		out := &next
 		reason := "imported"
 		if before != nil {
 			reason = "imported anew"
@@ -121,12 +119,8 @@ func (r *Area) PutImage(ctx context.Context, in model.Image) (*model.Image, int6
 			reason = "pulled"
 		}
 		w.Image(out, reason)
-		return nil
+		return out, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }
 
 // UnderName returns an image as an import under another name would leave it.

@@ -16,28 +16,24 @@ func (r *Area) CreateVolume(ctx context.Context, in model.CreateVolumeInput) (*m
 	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckName("name", in.Name)); err != nil {
 		return nil, 0, err
 	}
-	var out *model.Volume
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Volume, error) {
 		if n := firstNodeOf(v, in.Name); n != nil {
-			if out = volumeOn(v, n, in.Name); out.Removing {
-				return model.Errorf(model.Conflict, "volume %s is being removed: try again when it is gone", in.Name)
+			out := volumeOn(v, n, in.Name)
+			if out.Removing {
+				return nil, model.Errorf(model.Conflict, "volume %s is being removed: try again when it is gone", in.Name)
 			}
-			return nil
+			return out, nil
 		}
 		if where := WhereLost(v, in.Name); where != "" {
-			return model.Errorf(model.Conflict, "volume %s %s; restore it, or choose another name", in.Name, where)
+			return nil, model.Errorf(model.Conflict, "volume %s %s; restore it, or choose another name", in.Name, where)
 		}
 		if err := CheckNotTemporary(v, "name", in.Name); err != nil {
-			return err
+			return nil, err
 		}
-		out = unplacedVolume(in.Name)
+		out := unplacedVolume(in.Name)
 		ChangeRecord(v, w, in.Name, "created", func(o *model.VolumeRecord) { o.Declared = true })
-		return nil
+		return out, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }
 
 // Exists reports whether a volume was created or used, and not removed since. Its node may be away.

@@ -147,14 +147,13 @@ func (r *Area) AcceptVolume(ctx context.Context, in model.AcceptVolumeInput) (*m
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
-	var out *model.Volume
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Volume, error) {
 		n, err := nodeOfVolume(v, in.Name, in.NodeID)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if err := checkAcceptable(v, n, in.Name, in.Empty); err != nil {
-			return err
+			return nil, err
 		}
 		found := FoundIdentity(n, in.Name)
 		reason := "a directory on " + string(n.ID) + " was accepted as the volume " + in.Name
@@ -172,13 +171,8 @@ func (r *Area) AcceptVolume(ctx context.Context, in model.AcceptVolumeInput) (*m
 			}
 			o.Superseded = slices.DeleteFunc(slices.Clone(o.Superseded), func(id string) bool { return id == found.ID })
 		})
-		out = &model.Volume{Name: in.Name, NodeUID: n.UID, ID: found.ID, Status: model.VolumePresent}
-		return nil
+		return &model.Volume{Name: in.Name, NodeUID: n.UID, ID: found.ID, Status: model.VolumePresent}, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }
 
 func checkAcceptable(v View, n *model.Node, name string, allowEmpty bool) error {

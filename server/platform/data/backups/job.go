@@ -68,21 +68,14 @@ func (r *Area) CancelVolumeJob(ctx context.Context, id string) (*model.VolumeJob
 // Order runs a user's mutation of a job, unless its input is invalid.
 func (r Jobs) Order(
 	ctx context.Context, invalid error, order func(View, *Writes) (*model.VolumeJob, error),
-) (out *model.VolumeJob, revision int64, err error) {
+) (*model.VolumeJob, int64, error) {
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, err
 	}
 	if invalid != nil {
 		return nil, 0, invalid
 	}
-	revision, err = r.Mutate(ctx, func(v View, w *Writes) (err error) {
-		out, err = order(v, w)
-		return err
-	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
+	return base.MutateObject(ctx, r.Core, order)
 }
 
 // New returns a job without volumes. offset is the number of jobs that the mutation has written before it.

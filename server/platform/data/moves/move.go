@@ -105,11 +105,7 @@ func (r *Area) orderMove(
 	if err := cmp.Or(base.RequireAllNodes(ctx), invalid); err != nil {
 		return nil, 0, err
 	}
-	var m *state.Move
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) (err error) {
-		m, err = order(v, w)
-		return err
-	})
+	m, revision, err := base.MutateObject(ctx, r.Core, order)
 	if err != nil {
 		return nil, 0, err
 	}

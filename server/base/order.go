@@ -55,18 +55,18 @@ type keyed[T any] struct {
 	object T
 }
 
-// TakeOrderedPage passes the objects of a page to add, in the order page.OrderBy, which must be set. It reads all
+// TakeOrderedEdges returns the edges of a page in the order page.OrderBy, which must be set. It reads all
 // objects, but holds only one page. INVALID: the cursor is of another kind or another order.
-func TakeOrderedPage[T Sortable](
-	kind model.ChangeKind, all iter.Seq[T], page model.PageInput, add func(cursor string, object T),
-) (*model.PageInfo, error) {
+func TakeOrderedEdges[E Edge[T], T Sortable](
+	kind model.ChangeKind, all iter.Seq[T], page model.PageInput,
+) ([]*E, *model.PageInfo, error) {
 	limit, err := page.Limit()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	order := *page.OrderBy
 	if err := order.Validate(); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	sign := 1
 	if order.Direction == model.Descending {
@@ -75,7 +75,7 @@ func TakeOrderedPage[T Sortable](
 	prefix := fmt.Sprintf("%s %s %d ", kind, order.Field, sign)
 	after, err := ParseLongCursor(page.After, prefix)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	compare := func(o keyed[T], key string) int { return sign * strings.Compare(o.key, key) }
 	var best []keyed[T] // one more than the limit, to tell whether another page follows
@@ -89,8 +89,9 @@ func TakeOrderedPage[T Sortable](
 		best = best[:min(len(best), limit+1)]
 	}
 	taken, info := TakePage(slices.Values(best), limit, after, func(o keyed[T]) string { return prefix + o.key })
-	for _, o := range taken {
-		add(EdgeCursor(prefix+o.key), o.object)
+	edges := make([]*E, len(taken))
+	for k, o := range taken {
+		edges[k] = &E{Cursor: EdgeCursor(prefix + o.key), Node: o.object}
 	}
-	return info, nil
+	return edges, info, nil
 }

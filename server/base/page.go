@@ -86,6 +86,26 @@ func TakePage[T any](all iter.Seq[T], limit int, after string, key func(T) strin
 	return page, info
 }
 
+// Edge is any of the types in model that pair an element of a list with its cursor, such as model.NodeEdge.
+type Edge[T any] interface {
+	~struct {
+		Cursor string
+		Node   T
+	}
+}
+
+// TakeEdges is TakePage for a connection: it returns the elements with their cursors.
+func TakeEdges[E Edge[T], T any](
+	all iter.Seq[T], limit int, after string, key func(T) string,
+) ([]*E, *model.PageInfo) {
+	page, info := TakePage(all, limit, after, key)
+	edges := make([]*E, len(page))
+	for k, object := range page {
+		edges[k] = &E{Cursor: EdgeCursor(key(object)), Node: object}
+	}
+	return edges, info
+}
+
 // Count returns the length of a sequence.
 func Count[T any](all iter.Seq[T]) int {
 	n := 0

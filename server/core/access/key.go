@@ -22,18 +22,10 @@ func (r *Area) AccessKeys(page model.PageInput) (*model.AccessKeyConnection, err
 		return nil, err
 	}
 	v := r.View()
-	keys, info := base.TakePage(state.Where(v.KeysFrom(model.KeyID(after)), func(k *model.AccessKey) bool {
-		return string(k.ID) != after
-	}), limit, after,
-		func(k *model.AccessKey) string { return string(k.ID) })
-	c := &model.AccessKeyConnection{
-		Edges:    make([]*model.AccessKeyEdge, 0, len(keys)),
-		PageInfo: info,
-		Count:    func() int { return base.Count(v.Keys()) },
-	}
-	for _, k := range keys {
-		c.Edges = append(c.Edges, &model.AccessKeyEdge{Cursor: base.EdgeCursor(string(k.ID)), Node: k})
-	}
+	rest := state.Where(v.KeysFrom(model.KeyID(after)), func(k *model.AccessKey) bool { return string(k.ID) != after })
+	key := func(k *model.AccessKey) string { return string(k.ID) }
+	c := &model.AccessKeyConnection{Count: func() int { return base.Count(v.Keys()) }}
+	c.Edges, c.PageInfo = base.TakeEdges[model.AccessKeyEdge](rest, limit, after, key)
 	return c, nil
 }
 

@@ -30,15 +30,9 @@ func (r *Area) Instances(
 		return nil, err
 	}
 	all := listedInstances(v, filter, v.Instances())
-	connection := &model.InstanceConnection{
-		Edges: []*model.InstanceEdge{},
-		Count: func() int { return base.Count(all) },
-	}
-	add := func(cursor string, instance *model.Instance) {
-		connection.Edges = append(connection.Edges, &model.InstanceEdge{Cursor: cursor, Node: instance})
-	}
+	connection := &model.InstanceConnection{Count: func() int { return base.Count(all) }}
 	if page.OrderBy != nil {
-		connection.PageInfo, err = base.TakeOrderedPage(model.KindInstance, all, page, add)
+		connection.Edges, connection.PageInfo, err = base.TakeOrderedEdges[model.InstanceEdge](model.KindInstance, all, page)
 		return connection, err
 	}
 	after, err := base.ParseCursor(page.After, naming.IsInstanceID)
@@ -50,11 +44,7 @@ func (r *Area) Instances(
 		return after == "" || slices.Compare(state.InstanceNumber(instance.ID), state.InstanceNumber(id)) > 0
 	})
 	key := func(instance *model.Instance) string { return string(instance.ID) }
-	taken, info := base.TakePage(rest, limit, after, key)
-	for _, instance := range taken {
-		add(base.EdgeCursor(key(instance)), instance)
-	}
-	connection.PageInfo = info
+	connection.Edges, connection.PageInfo = base.TakeEdges[model.InstanceEdge](rest, limit, after, key)
 	return connection, nil
 }
 

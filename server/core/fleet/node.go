@@ -25,12 +25,9 @@ func (r *Area) Nodes(scope state.Scope, f *model.NodeFilter, page model.PageInpu
 	v := r.ViewOf(scope)
 	matches := func(n *model.Node) bool { return v.ListsNode(n) && f.Matches(n) }
 	all := state.Where(v.Nodes(), matches)
-	c := &model.NodeConnection{Edges: []*model.NodeEdge{}, Count: func() int { return base.Count(all) }}
-	add := func(cursor string, n *model.Node) {
-		c.Edges = append(c.Edges, &model.NodeEdge{Cursor: cursor, Node: n})
-	}
+	c := &model.NodeConnection{Count: func() int { return base.Count(all) }}
 	if page.OrderBy != nil {
-		c.PageInfo, err = base.TakeOrderedPage(model.KindNode, all, page, add)
+		c.Edges, c.PageInfo, err = base.TakeOrderedEdges[model.NodeEdge](model.KindNode, all, page)
 		return c, err
 	}
 	after, err := base.ParseNamedCursor(page.After, base.NodeEdge)
@@ -41,11 +38,7 @@ func (r *Area) Nodes(scope state.Scope, f *model.NodeFilter, page model.PageInpu
 		return string(n.ID) != after && matches(n)
 	})
 	key := func(n *model.Node) string { return base.NodeEdge + string(n.ID) }
-	taken, info := base.TakePage(rest, limit, after, key)
-	for _, n := range taken {
-		add(base.EdgeCursor(key(n)), n)
-	}
-	c.PageInfo = info
+	c.Edges, c.PageInfo = base.TakeEdges[model.NodeEdge](rest, limit, after, key)
 	return c, nil
 }
 

@@ -36,15 +36,9 @@ func (r *Area) Services(
 		return nil, err
 	}
 	listed := state.Where(candidatesFor(v, filter, ""), matches)
-	connection := &model.ServiceConnection{
-		Edges: []*model.ServiceEdge{},
-		Count: func() int { return base.Count(listed) },
-	}
-	add := func(cursor string, service *model.Service) {
-		connection.Edges = append(connection.Edges, &model.ServiceEdge{Cursor: cursor, Node: service})
-	}
+	connection := &model.ServiceConnection{Count: func() int { return base.Count(listed) }}
 	if page.OrderBy != nil {
-		connection.PageInfo, err = base.TakeOrderedPage(model.KindService, listed, page, add)
+		connection.Edges, connection.PageInfo, err = base.TakeOrderedEdges[model.ServiceEdge](model.KindService, listed, page)
 		return connection, err
 	}
 	after, err := base.ParseCursor(page.After, naming.IsServiceID)
@@ -55,11 +49,7 @@ func (r *Area) Services(
 		return state.SequenceNumber(string(service.ID)) > state.SequenceNumber(after) && matches(service)
 	})
 	key := func(service *model.Service) string { return string(service.ID) }
-	taken, info := base.TakePage(rest, limit, after, key)
-	for _, service := range taken {
-		add(base.EdgeCursor(key(service)), service)
-	}
-	connection.PageInfo = info
+	connection.Edges, connection.PageInfo = base.TakeEdges[model.ServiceEdge](rest, limit, after, key)
 	return connection, nil
 }
 

@@ -13,25 +13,28 @@ import (
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
-// takePage sorts objects by their keys, and passes those of a page to add. The prefix marks the cursors of their kind.
-func takePage[T any](
-	all []T, prefix string, key func(T) string, page model.PageInput, add func(cursor string, object T),
-) (*model.PageInfo, error) {
+// takePage sorts objects by their keys, and returns the edges of a page. The prefix marks the cursors of their kind.
+func takePage[E base.Edge[T], T any](
+	all []T, prefix string, key func(T) string, page model.PageInput,
+) ([]*E, *model.PageInfo, error) {
 	limit, err := page.Limit()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	after, err := base.ParseLongCursor(page.After, prefix)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	slices.SortFunc(all, func(a, b T) int { return strings.Compare(key(a), key(b)) })
 	rest := state.Where(slices.Values(all), func(o T) bool { return key(o) > after })
-	taken, info := base.TakePage(rest, limit, after, func(o T) string { return prefix + key(o) })
-	for _, o := range taken {
-		add(base.EdgeCursor(prefix+key(o)), o)
-	}
-	return info, nil
+	edges, info := base.TakeEdges[E](rest, limit, after, func(o T) string { return prefix + key(o) })
+	return edges, info, nil
+}
+
+// edge is an edge whose object has yet to be described.
+type edge[T any] struct {
+	Cursor string
+	Node   T
 }
 
 // Apps returns a page of the apps that use a secret, an image or a volume.
@@ -40,16 +43,13 @@ func (r *Area) Apps(v View, from model.LinkSource, page model.PageInput) (*model
 		return r.isUser(v, model.LinkSource{App: a}, from)
 	}))
 	key := func(a *model.App) string { return base.NumberKey(string(a.ID)) }
-	c := &model.AppConnection{Edges: []*model.AppEdge{}, Count: func() int { return len(all) }}
-	add := func(cursor string, a *model.App) {
-		c.Edges = append(c.Edges, &model.AppEdge{Cursor: cursor, Node: a})
-	}
+	c := &model.AppConnection{Count: func() int { return len(all) }}
 	var err error
 	if page.OrderBy != nil {
-		c.PageInfo, err = base.TakeOrderedPage(model.KindApp, slices.Values(all), page, add)
+		c.Edges, c.PageInfo, err = base.TakeOrderedEdges[model.AppEdge](model.KindApp, slices.Values(all), page)
 		return c, err
 	}
-	c.PageInfo, err = takePage(all, "app:", key, page, add)
+	c.Edges, c.PageInfo, err = takePage[model.AppEdge](all, "app:", key, page)
 	return c, err
 }
 
@@ -62,11 +62,11 @@ func (r *Area) Jobs(v View, from model.LinkSource, page model.PageInput) (*model
 			all = append(all, j)
 		}
 	}
-	c := &model.JobConnection{Edges: []*model.JobEdge{}, TotalCount: len(all)}
-	var err error
-	c.PageInfo, err = takePage(all, "job:", (*state.Job).Key, page, func(cursor string, j *state.Job) {
-		c.Edges = append(c.Edges, &model.JobEdge{Cursor: cursor, Node: jobs.Describe(v, j)})
-	})
+	taken, info, err := takePage[edge[*state.Job]](all, "job:", (*state.Job).Key, page)
+	c := &model.JobConnection{Edges: []*model.JobEdge{}, PageInfo: info, TotalCount: len(all)}
+	for _, e := range taken {
+		c.Edges = append(c.Edges, &model.JobEdge{Cursor: e.Cursor, Node: jobs.Describe(v, e.Node)})
+	}
 	return c, err
 }
 
@@ -94,11 +94,11 @@ func Secrets(v View, from model.LinkSource, page model.PageInput) (*model.Secret
 		used := usesOf(v, from).secrets
 		all = slices.DeleteFunc(all, func(key string) bool { return !slices.Contains(used, key) })
 	}
-	c := &model.SecretConnection{Edges: []*model.SecretEdge{}, TotalCount: len(all)}
-	var err error
-	c.PageInfo, err = takePage(all, "secret:", func(key string) string { return key }, page, func(cursor, key string) {
-		c.Edges = append(c.Edges, &model.SecretEdge{Cursor: cursor, Node: catalog.DescribeSecret(v, key)})
-	})
+	taken, info, err := takePage[edge[string]](all, "secret:", func(key string) string { return key }, page)
+	c := &model.SecretConnection{Edges: []*model.SecretEdge{}, PageInfo: info, TotalCount: len(all)}
+	for _, e := range taken {
+		c.Edges = append(c.Edges, &model.SecretEdge{Cursor: e.Cursor, Node: catalog.DescribeSecret(v, e.Node)})
+	}
 	return c, err
 }
 
@@ -111,12 +111,8 @@ func (r *Area) Images(v View, from model.LinkSource, page model.PageInput) (*mod
 		}
 	}
 	key := func(i *model.Image) string { return i.Name }
-	c := &model.ImageConnection{Edges: []*model.ImageEdge{}, Count: func() int { return len(all) }}
-	var err error
-	c.PageInfo, err = takePage(all, "image:", key, page, func(cursor string, i *model.Image) {
-		c.Edges = append(c.Edges, &model.ImageEdge{Cursor: cursor, Node: i})
-	})
-	return c, err
+	edges, info, err := takePage[model.ImageEdge](all, "image:", key, page)
+	return &model.ImageConnection{Edges: edges, PageInfo: info, Count: func() int { return len(all) }}, err
 }
 
 // Volumes returns a page of the volumes of a project, an app or a job, on one node if nodeID is set.
@@ -128,11 +124,8 @@ func Volumes(v View, from model.LinkSource, nodeID *string, page model.PageInput
 	all := slices.DeleteFunc(volumes.Named(v, volumeNames(v, from)), func(o *model.Volume) bool {
 		return uid != "" && uid != o.NodeUID
 	})
-	c := &model.VolumeConnection{Edges: []*model.VolumeEdge{}, Count: func() int { return len(all) }}
-	c.PageInfo, err = takePage(all, "volume:", (*model.Volume).Key, page, func(cursor string, o *model.Volume) {
-		c.Edges = append(c.Edges, &model.VolumeEdge{Cursor: cursor, Node: o})
-	})
-	return c, err
+	edges, info, err := takePage[model.VolumeEdge](all, "volume:", (*model.Volume).Key, page)
+	return &model.VolumeConnection{Edges: edges, PageInfo: info, Count: func() int { return len(all) }}, err
 }
 
 // VolumeRecords returns a page of the records of a project's volumes.
@@ -140,12 +133,11 @@ func VolumeRecords(v View, from model.LinkSource, page model.PageInput) (*model.
 	names := volumeNames(v, from)
 	all := slices.Collect(state.Where(v.VolumeRecords(), func(o *model.VolumeRecord) bool { return names[o.Name] }))
 	key := func(o *model.VolumeRecord) string { return o.Name }
-	c := &model.VolumeRecordConnection{Edges: []*model.VolumeRecordEdge{}, Count: func() int { return len(all) }}
-	var err error
-	c.PageInfo, err = takePage(all, "record:", key, page, func(cursor string, o *model.VolumeRecord) {
-		c.Edges = append(c.Edges, &model.VolumeRecordEdge{Cursor: cursor, Node: volumes.WithoutLostCopies(v, o)})
-	})
-	return c, err
+	edges, info, err := takePage[model.VolumeRecordEdge](all, "record:", key, page)
+	for _, e := range edges {
+		e.Node = volumes.WithoutLostCopies(v, e.Node)
+	}
+	return &model.VolumeRecordConnection{Edges: edges, PageInfo: info, Count: func() int { return len(all) }}, err
 }
 
 // VolumeJobs returns a page of the jobs that have a volume of a project.
@@ -155,10 +147,6 @@ func VolumeJobs(v View, from model.LinkSource, page model.PageInput) (*model.Vol
 		return slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return names[o.Name] || names[o.As] })
 	}))
 	key := func(j *model.VolumeJob) string { return base.NumberKey(j.ID) }
-	c := &model.VolumeJobConnection{Edges: []*model.VolumeJobEdge{}, Count: func() int { return len(all) }}
-	var err error
-	c.PageInfo, err = takePage(all, "volume_job:", key, page, func(cursor string, j *model.VolumeJob) {
-		c.Edges = append(c.Edges, &model.VolumeJobEdge{Cursor: cursor, Node: j})
-	})
-	return c, err
+	edges, info, err := takePage[model.VolumeJobEdge](all, "volume_job:", key, page)
+	return &model.VolumeJobConnection{Edges: edges, PageInfo: info, Count: func() int { return len(all) }}, err
 }

@@ -27,12 +27,9 @@ func (r *Area) Apps(scope state.Scope, f *model.AppFilter, page model.PageInput)
 	}
 	v := r.ViewOf(scope)
 	all := listedApps(v, f, v.Apps())
-	c := &model.AppConnection{Edges: []*model.AppEdge{}, Count: func() int { return base.Count(all) }}
-	add := func(cursor string, a *model.App) {
-		c.Edges = append(c.Edges, &model.AppEdge{Cursor: cursor, Node: a})
-	}
+	c := &model.AppConnection{Count: func() int { return base.Count(all) }}
 	if page.OrderBy != nil {
-		c.PageInfo, err = base.TakeOrderedPage(model.KindApp, all, page, add)
+		c.Edges, c.PageInfo, err = base.TakeOrderedEdges[model.AppEdge](model.KindApp, all, page)
 		return c, err
 	}
 	after, err := base.ParseCursor(page.After, func(key string) bool {
@@ -45,11 +42,7 @@ func (r *Area) Apps(scope state.Scope, f *model.AppFilter, page model.PageInput)
 		return state.SequenceNumber(string(a.ID)) > state.SequenceNumber(after)
 	})
 	key := func(a *model.App) string { return string(a.ID) }
-	taken, info := base.TakePage(rest, limit, after, key)
-	for _, a := range taken {
-		add(base.EdgeCursor(key(a)), a)
-	}
-	c.PageInfo = info
+	c.Edges, c.PageInfo = base.TakeEdges[model.AppEdge](rest, limit, after, key)
 	return c, nil
 }
 

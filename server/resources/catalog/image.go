@@ -75,18 +75,10 @@ func (r *Area) ImagesIn(v View, page model.PageInput) (*model.ImageConnection, e
 		return nil, err
 	}
 	seen := func(i *model.Image) bool { return v.Scope.SeesImage(v, i.Name) }
-	images, info := base.TakePage(state.Where(v.ImagesFrom(after), func(i *model.Image) bool {
-		return i.Name != after && seen(i)
-	}),
-		limit, after, func(i *model.Image) string { return base.ImageEdge + i.Name })
-	c := &model.ImageConnection{
-		Edges:    make([]*model.ImageEdge, 0, len(images)),
-		PageInfo: info,
-		Count:    func() int { return base.Count(state.Where(v.Images(), seen)) },
-	}
-	for _, i := range images {
-		c.Edges = append(c.Edges, &model.ImageEdge{Cursor: base.EdgeCursor(base.ImageEdge + i.Name), Node: i})
-	}
+	rest := state.Where(v.ImagesFrom(after), func(i *model.Image) bool { return i.Name != after && seen(i) })
+	key := func(i *model.Image) string { return base.ImageEdge + i.Name }
+	c := &model.ImageConnection{Count: func() int { return base.Count(state.Where(v.Images(), seen)) }}
+	c.Edges, c.PageInfo = base.TakeEdges[model.ImageEdge](rest, limit, after, key)
 	return c, nil
 }
 

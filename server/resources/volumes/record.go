@@ -36,12 +36,10 @@ func (r *Area) VolumeRecords(scope state.Scope, page model.PageInput) (*model.Vo
 	all := state.Where(v.VolumeRecords(), func(*model.VolumeRecord) bool { return v.Scope.SeesApps() })
 	key := func(o *model.VolumeRecord) string { return recordEdge + o.Name }
 	past := state.Where(all, func(o *model.VolumeRecord) bool { return o.Name > after })
-	records, info := base.TakePage(past, limit, after, key)
-	c := &model.VolumeRecordConnection{PageInfo: info, Count: func() int { return base.Count(all) }}
-	c.Edges = []*model.VolumeRecordEdge{}
-	for _, o := range records {
-		o = WithoutLostCopies(v, o)
-		c.Edges = append(c.Edges, &model.VolumeRecordEdge{Cursor: base.EdgeCursor(key(o)), Node: o})
+	c := &model.VolumeRecordConnection{Count: func() int { return base.Count(all) }}
+	c.Edges, c.PageInfo = base.TakeEdges[model.VolumeRecordEdge](past, limit, after, key)
+	for _, e := range c.Edges {
+		e.Node = WithoutLostCopies(v, e.Node)
 	}
 	return c, nil
 }

@@ -57,15 +57,9 @@ func (r *Area) Volumes(scope state.Scope, nodeID *string, page model.PageInput) 
 		return nil, err
 	}
 	all := listVolumes(v, uid)
-	volumes, info := base.TakePage(firstVolumes(v, all, after, limit+1), limit, after, volumeKey)
-	c := &model.VolumeConnection{
-		Edges:    make([]*model.VolumeEdge, 0, len(volumes)),
-		PageInfo: info,
-		Count:    func() int { return base.Count(all) },
-	}
-	for _, o := range volumes {
-		c.Edges = append(c.Edges, &model.VolumeEdge{Cursor: base.EdgeCursor(volumeKey(o)), Node: o})
-	}
+	rest := firstVolumes(v, all, after, limit+1)
+	c := &model.VolumeConnection{Count: func() int { return base.Count(all) }}
+	c.Edges, c.PageInfo = base.TakeEdges[model.VolumeEdge](rest, limit, after, volumeKey)
 	return c, nil
 }
 

@@ -35,12 +35,9 @@ func (r *Area) VolumeJobs(scope state.Scope, page model.PageInput) (*model.Volum
 	v := r.ViewOf(scope)
 	all := state.Where(v.VolumeJobs(), func(*model.VolumeJob) bool { return v.Scope.SeesApps() })
 	past := func(j *model.VolumeJob) bool { return state.SequenceNumber(j.ID) > state.SequenceNumber(after) }
-	jobs, info := base.TakePage(state.Where(all, past), limit, after, func(j *model.VolumeJob) string { return j.ID })
-	c := &model.VolumeJobConnection{PageInfo: info, Count: func() int { return base.Count(all) }}
-	c.Edges = []*model.VolumeJobEdge{}
-	for _, j := range jobs {
-		c.Edges = append(c.Edges, &model.VolumeJobEdge{Cursor: base.EdgeCursor(j.ID), Node: j})
-	}
+	key := func(j *model.VolumeJob) string { return j.ID }
+	c := &model.VolumeJobConnection{Count: func() int { return base.Count(all) }}
+	c.Edges, c.PageInfo = base.TakeEdges[model.VolumeJobEdge](state.Where(all, past), limit, after, key)
 	return c, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"errors"
 	"net"
 	"net/http"
 	"net/netip"
@@ -136,10 +135,7 @@ func wholeCluster(p model.Principal) error {
 
 // refuseCaller responds with an error. Internal errors are replaced with a general message.
 func refuseCaller(w http.ResponseWriter, err error) {
-	known, ok := errors.AsType[*model.Error](err)
-	if !ok {
-		known = model.Errorf(model.Internal, "internal error: see the server's log")
-	}
+	known := publicError(err)
 	switch known.Code {
 	case model.Unauthenticated:
 		w.Header().Set("WWW-Authenticate", "Bearer")

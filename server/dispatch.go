@@ -46,9 +46,12 @@ func fromMember(r *http.Request) bool {
 }
 
 // handshakeOf returns the TLS state of a request's connection, which is zero without TLS.
-func handshakeOf(r *http.Request) tls.ConnectionState {
+func handshakeOf(r *http.Request) tls.ConnectionState { return listener.TLSState(connOf(r)) }
+
+// connOf returns the connection of a request.
+func connOf(r *http.Request) net.Conn {
 	conn, _ := r.Context().Value(connKey{}).(net.Conn)
-	return listener.TLSState(conn)
+	return conn
 }
 
 // serveClient answers a request, or has the leader answer it.

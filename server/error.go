@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -40,12 +41,15 @@ func writeErrorStatus(w http.ResponseWriter, status int, e *model.Error) {
 }
 
 func refuseDiscovery(w http.ResponseWriter, err error) {
-	known, ok := errors.AsType[*model.Error](err)
-	if !ok {
-		known = model.Errorf(model.Internal, "internal error: see the server's log")
-	}
+	known := publicError(err)
 	if known.Code == model.Unavailable {
 		w.Header().Set("Retry-After", "5")
 	}
 	writeError(w, known)
+}
+
+// publicError replaces an internal error with a general message.
+func publicError(err error) *model.Error {
+	known, _ := errors.AsType[*model.Error](err)
+	return cmp.Or(known, model.Errorf(model.Internal, "internal error: see the server's log"))
 }

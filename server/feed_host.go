@@ -114,9 +114,7 @@ func (t *leaderTerm) moveFeed(ctx context.Context) error {
 	if !t.feedHost.Listens() {
 		return nil
 	}
-	select {
-	case <-t.grouped:
-	case <-ctx.Done():
+	if !t.awaitGroup(ctx) {
 		return nil
 	}
 	refill := func(ctx context.Context, to feedcluster.Target) error { return t.refillFeed(ctx, to) }

@@ -9,12 +9,6 @@ import (
 	"github.com/muster-cloud/muster/internal/net/tcplimit"
 )
 
-// connOf returns the connection of a request.
-func connOf(r *http.Request) net.Conn {
-	conn, _ := r.Context().Value(connKey{}).(net.Conn)
-	return conn
-}
-
 // isEventStream reports whether a response is a subscription by server-sent events.
 func isEventStream(response *http.Response) bool {
 	return response.ContentLength < 0 && strings.HasPrefix(response.Header.Get("Content-Type"), "text/event-stream")

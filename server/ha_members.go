@@ -78,10 +78,8 @@ func (m *members) awaitLease(ctx context.Context) error {
 	if m.Leads() {
 		return nil
 	}
-	select {
-	case <-m.t.grouped:
+	if m.t.awaitGroup(ctx) {
 		m.t.group.Load().Await(ctx, m.Leads)
-	case <-ctx.Done():
 	}
 	return ctx.Err()
 }
@@ -133,9 +131,7 @@ func (m *members) awaitFiles(ctx context.Context) {
 
 // watch looks at the servers until ctx ends, and tells clients their addresses.
 func (m *members) watch(ctx context.Context) error {
-	select {
-	case <-m.t.grouped:
-	case <-ctx.Done():
+	if !m.t.awaitGroup(ctx) {
 		return nil
 	}
 	for m.refresh(); delay.Sleep(ctx, membersEvery); {

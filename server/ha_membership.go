@@ -55,10 +55,7 @@ func (s *Server) groupOptions() quorum.Options {
 func (s *Server) WatchOthers(ctx context.Context, changed func(addresses []string)) {
 	last := s.otherAddresses()
 	changed(last)
-	select {
-	case <-s.grouped:
-	case <-ctx.Done():
-	}
+	s.awaitGroup(ctx)
 	for running := true; running; {
 		running = delay.Sleep(ctx, membersEvery)
 		if now := s.otherAddresses(); !slices.Equal(now, last) {
@@ -69,11 +66,9 @@ func (s *Server) WatchOthers(ctx context.Context, changed func(addresses []strin
 }
 
 func (s *Server) otherAddresses() (addresses []string) {
-	if g := s.group.Load(); g != nil {
-		for _, p := range g.Peers() {
-			if p.ID != g.Self().ID && !p.ID.VoteOnly() {
-				addresses = append(addresses, p.Address)
-			}
+	for _, p := range s.otherMembers() {
+		if !p.ID.VoteOnly() {
+			addresses = append(addresses, p.Address)
 		}
 	}
 	return addresses
@@ -242,5 +237,15 @@ func (s *Server) fetchAdminKey(ctx context.Context, g *quorum.Group) {
 			s.log.Error("the new ADMIN key was not stored; start again with --new-admin-key", "err", err)
 		}
 		return
+	}
+}
+
+// awaitGroup waits until the server is one of several, and returns false if the context ends first.
+func (s *Server) awaitGroup(ctx context.Context) bool {
+	select {
+	case <-s.grouped:
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }

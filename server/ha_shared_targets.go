@@ -82,9 +82,7 @@ func (s *Server) serveMarker(w http.ResponseWriter, r *http.Request) {
 
 // watchTargets tests that all servers share the targets of backups, until ctx ends.
 func (t *leaderTerm) watchTargets(ctx context.Context) error {
-	select {
-	case <-t.grouped:
-	case <-ctx.Done():
+	if !t.awaitGroup(ctx) {
 		return nil
 	}
 	var tested map[quorum.Peer]string

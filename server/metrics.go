@@ -32,8 +32,8 @@ func (t *leaderTerm) metrics() http.Handler {
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		newCollector(t.metricList()),
-		appCollector{t.registry.Insight.AppStats},
-		groupCollector{t.registry.Insight.AllServiceGroups},
+		surveyCollector[model.AppStats]{t.registry.Insight.AppStats, appMetrics},
+		surveyCollector[*model.ServiceGroup]{t.registry.Insight.AllServiceGroups, groupMetrics},
 		newHostCollector(t.registry),
 	)
 	all := promhttp.HandlerFor(own, promhttp.HandlerOpts{Registry: own})
@@ -194,4 +194,20 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 			out <- prometheus.MustNewConstMetric(c.descs[i], m.kind, value, label...)
 		})
 	}
+}
+
+// surveyCollector judges all objects of a kind once for each scrape, and derives several metrics from the result.
+type surveyCollector[T any] struct {
+	survey  func(context.Context) []T
+	metrics func([]T) []metric
+}
+
+// Describe implements prometheus.Collector.
+func (c surveyCollector[T]) Describe(out chan<- *prometheus.Desc) {
+	newCollector(c.metrics(nil)).Describe(out)
+}
+
+// Collect implements prometheus.Collector.
+func (c surveyCollector[T]) Collect(out chan<- prometheus.Metric) {
+	newCollector(c.metrics(c.survey(context.Background()))).Collect(out)
 }

@@ -1,28 +1,12 @@
 package server
 
 import (
-	"context"
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/muster-cloud/muster/model"
 )
-
-// appCollector judges all apps once for each scrape.
-type appCollector struct {
-	read func(context.Context) []model.AppStats
-}
-
-// Describe implements prometheus.Collector.
-func (c appCollector) Describe(out chan<- *prometheus.Desc) {
-	newCollector(appMetrics(nil)).Describe(out)
-}
-
-// Collect implements prometheus.Collector.
-func (c appCollector) Collect(out chan<- prometheus.Metric) {
-	newCollector(appMetrics(c.read(context.Background()))).Collect(out)
-}
 
 func appMetrics(apps []model.AppStats) []metric {
 	type stats = model.AppStats

@@ -1,27 +1,10 @@
 package server
 
 import (
-	"context"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/muster-cloud/muster/model"
 )
-
-// groupCollector judges all groups of services once for each scrape.
-type groupCollector struct {
-	read func(context.Context) []*model.ServiceGroup
-}
-
-// Describe implements prometheus.Collector.
-func (c groupCollector) Describe(out chan<- *prometheus.Desc) {
-	newCollector(groupMetrics(nil)).Describe(out)
-}
-
-// Collect implements prometheus.Collector.
-func (c groupCollector) Collect(out chan<- prometheus.Metric) {
-	newCollector(groupMetrics(c.read(context.Background()))).Collect(out)
-}
 
 func groupMetrics(groups []*model.ServiceGroup) []metric {
 	return []metric{

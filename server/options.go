@@ -156,37 +156,37 @@ func (o Options) ping() time.Duration { return min(o.PingInterval, longestPing) 
 
 // withDefaults returns the options with all defaults set.
 func (o Options) withDefaults() Options {
-	orString(&o.Version, "dev")
-	orString(&o.DataDir, DefaultDataDir)
-	orString(&o.Listen, DefaultListen)
-	orNumber(&o.MaxConnections, 32768)
-	orNumber(&o.OpenFiles, filelimit.Read())
-	orNumber(&o.HeartbeatInterval, liveness.DefaultInterval)
-	orNumber(&o.UnhealthyAfter, liveness.DefaultUnhealthyAfter)
-	orNumber(&o.ReplaceAfter, base.DefaultReplaceAfter)
-	orNumber(&o.PruneAfter, liveness.DefaultPruneAfter)
-	orNumber(&o.BrakeMax, liveness.DefaultBrakeMax)
-	orNumber(&o.SweepInterval, base.DefaultSweepInterval)
-	orNumber(&o.TombstoneTTL, base.DefaultTombstone)
-	orNumber(&o.AddressRest, base.DefaultAddressRest)
-	orNumber(&o.CPUOvercommit, scheduler.DefaultCPUOvercommit)
-	orNumber(&o.QueueMax, base.DefaultMaxPending)
-	orNumber(&o.LogReaders, base.DefaultLogReaders)
-	orNumber(&o.LogReadersPerNode, base.DefaultLogReadersNode)
-	orNumber(&o.PublishFrom, base.DefaultPublishFrom)
-	orNumber(&o.PublishTo, base.DefaultPublishTo)
-	orNumber(&o.RetainAudit, base.DefaultKeepAudit)
-	orNumber(&o.RetainChanges, base.DefaultKeepChanges)
-	orNumber(&o.RetainFor, base.DefaultKeepChangesFor)
-	orNumber(&o.RequestTTL, base.DefaultRequestTTL)
-	orNumber(&o.TerminatedTTL, base.DefaultTerminatedTTL)
-	orNumber(&o.Backup.Every, 6*time.Hour)
-	orNumber(&o.Backup.Keep, 28)
-	orNumber(&o.FlushInterval, base.DefaultFlushInterval)
-	orNumber(&o.OperationTime, 30*time.Second)
-	orNumber(&o.PingInterval, 20*time.Second)
-	orNumber(&o.ImageReserve, images.DefaultReserve)
-	orNumber(&o.MaxUpload, upload.DefaultLimit)
+	o.Version = cmp.Or(o.Version, "dev")
+	o.DataDir = cmp.Or(o.DataDir, DefaultDataDir)
+	o.Listen = cmp.Or(o.Listen, DefaultListen)
+	o.MaxConnections = cmp.Or(o.MaxConnections, 32768)
+	o.OpenFiles = cmp.Or(o.OpenFiles, filelimit.Read())
+	o.HeartbeatInterval = cmp.Or(o.HeartbeatInterval, liveness.DefaultInterval)
+	o.UnhealthyAfter = cmp.Or(o.UnhealthyAfter, liveness.DefaultUnhealthyAfter)
+	o.ReplaceAfter = cmp.Or(o.ReplaceAfter, base.DefaultReplaceAfter)
+	o.PruneAfter = cmp.Or(o.PruneAfter, liveness.DefaultPruneAfter)
+	o.BrakeMax = cmp.Or(o.BrakeMax, liveness.DefaultBrakeMax)
+	o.SweepInterval = cmp.Or(o.SweepInterval, base.DefaultSweepInterval)
+	o.TombstoneTTL = cmp.Or(o.TombstoneTTL, base.DefaultTombstone)
+	o.AddressRest = cmp.Or(o.AddressRest, base.DefaultAddressRest)
+	o.CPUOvercommit = cmp.Or(o.CPUOvercommit, scheduler.DefaultCPUOvercommit)
+	o.QueueMax = cmp.Or(o.QueueMax, base.DefaultMaxPending)
+	o.LogReaders = cmp.Or(o.LogReaders, base.DefaultLogReaders)
+	o.LogReadersPerNode = cmp.Or(o.LogReadersPerNode, base.DefaultLogReadersNode)
+	o.PublishFrom = cmp.Or(o.PublishFrom, base.DefaultPublishFrom)
+	o.PublishTo = cmp.Or(o.PublishTo, base.DefaultPublishTo)
+	o.RetainAudit = cmp.Or(o.RetainAudit, base.DefaultKeepAudit)
+	o.RetainChanges = cmp.Or(o.RetainChanges, base.DefaultKeepChanges)
+	o.RetainFor = cmp.Or(o.RetainFor, base.DefaultKeepChangesFor)
+	o.RequestTTL = cmp.Or(o.RequestTTL, base.DefaultRequestTTL)
+	o.TerminatedTTL = cmp.Or(o.TerminatedTTL, base.DefaultTerminatedTTL)
+	o.Backup.Every = cmp.Or(o.Backup.Every, 6*time.Hour)
+	o.Backup.Keep = cmp.Or(o.Backup.Keep, 28)
+	o.FlushInterval = cmp.Or(o.FlushInterval, base.DefaultFlushInterval)
+	o.OperationTime = cmp.Or(o.OperationTime, 30*time.Second)
+	o.PingInterval = cmp.Or(o.PingInterval, 20*time.Second)
+	o.ImageReserve = cmp.Or(o.ImageReserve, images.DefaultReserve)
+	o.MaxUpload = cmp.Or(o.MaxUpload, upload.DefaultLimit)
 	o.Several = o.Several.withDefaults()
 	o.Images = o.Images.WithDefaults()
 	o.Limits = o.Limits.WithDefaults()
@@ -196,26 +196,12 @@ func (o Options) withDefaults() Options {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	return o
 }
 
 // Defaults returns the default options.
 func Defaults() Options { return Options{}.withDefaults() }
-
-func orString(field *string, value string) {
-	if *field == "" {
-		*field = value
-	}
-}
-
-func orNumber[N ~int | int64 | float64 | time.Duration](field *N, value N) {
-	if *field == 0 {
-		*field = value
-	}
-}
 
 // Validate refuses settings that are not positive or contradict each other. The field of an error is the name of the
 // flag. Open sets defaults first, so a zero there means the default, and here it is an error.

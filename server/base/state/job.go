@@ -63,16 +63,7 @@ func (j *Job) IsAhead(now time.Time) bool {
 }
 
 // RunsOf returns the retained runs of a job, oldest first.
-func (v View) RunsOf(j *Job) (runs []*Run) {
-	prefix := j.Key() + "/"
-	for key, run := range Runs.From(v, prefix) {
-		if !strings.HasPrefix(key, prefix) {
-			break
-		}
-		runs = append(runs, run)
-	}
-	return runs
-}
+func (v View) RunsOf(j *Job) []*Run { return Runs.ListUnder(v, j.Key()+"/") }
 
 const runInfix = "-job-"
 
@@ -126,16 +117,10 @@ func ProblemRun(runs []*Run, now time.Time) *Run {
 }
 
 // JobsIn returns the jobs of a project, or all for "", in the order of their keys.
-func JobsIn(v View, project string) (all []*Job) {
+func JobsIn(v View, project string) []*Job {
 	prefix := ""
 	if project != "" {
 		prefix = JobKey(project + "/")
 	}
-	for key, j := range Jobs.From(v, prefix) {
-		if !strings.HasPrefix(key, prefix) {
-			break
-		}
-		all = append(all, j)
-	}
-	return all
+	return Jobs.ListUnder(v, prefix)
 }

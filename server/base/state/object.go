@@ -2,6 +2,7 @@ package state
 
 import (
 	"iter"
+	"strings"
 	"sync/atomic"
 
 	"github.com/muster-cloud/muster/model"
@@ -76,6 +77,23 @@ func (k Kind[T]) From(v View, key string) iter.Seq2[string, *T] {
 	return func(yield func(string, *T) bool) {
 		untypedKind(k).ascend(v, key, func(key string, o *model.Object) bool { return yield(key, k.decode(o)) })
 	}
+}
+
+// Under returns the objects whose keys have a prefix, in the order of their keys.
+func (k Kind[T]) Under(v View, prefix string) iter.Seq2[string, *T] {
+	return func(yield func(string, *T) bool) {
+		untypedKind(k).ascend(v, prefix, func(key string, o *model.Object) bool {
+			return strings.HasPrefix(key, prefix) && yield(key, k.decode(o))
+		})
+	}
+}
+
+// ListUnder returns the values of Under.
+func (k Kind[T]) ListUnder(v View, prefix string) (all []*T) {
+	for _, value := range k.Under(v, prefix) {
+		all = append(all, value)
+	}
+	return all
 }
 
 // Walk walks the objects as the first events of a subscription.

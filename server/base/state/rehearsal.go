@@ -86,14 +86,8 @@ func RehearsalKey(id string) string {
 }
 
 // RehearsalsOf returns the rehearsals of a project, newest first.
-func RehearsalsOf(v View, project string) (all []*Rehearsal) {
-	prefix := strings.ToLower(project) + "/"
-	for key, o := range Rehearsals.From(v, prefix) {
-		if !strings.HasPrefix(key, prefix) {
-			break
-		}
-		all = append(all, o)
-	}
+func RehearsalsOf(v View, project string) []*Rehearsal {
+	all := Rehearsals.ListUnder(v, strings.ToLower(project)+"/")
 	slices.Reverse(all)
 	return all
 }

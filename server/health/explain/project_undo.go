@@ -3,7 +3,6 @@ package explain
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
@@ -152,10 +151,7 @@ func (e Explainer) versionOf(p *model.Project, number int) model.ProjectVersion 
 }
 
 func versionsOf(v state.View, p *model.Project) (versions []model.ProjectVersion) {
-	for key, version := range state.ProjectVersions.From(v, p.Name+"/") {
-		if !strings.HasPrefix(key, p.Name+"/") {
-			break
-		}
+	for _, version := range state.ProjectVersions.Under(v, p.Name+"/") {
 		versions = append(versions, *version)
 	}
 	return versions

@@ -149,8 +149,8 @@ func (l *ledger) queue(v View, t *target, withUnsaved bool) iter.Seq2[string, *q
 // storedKeys walks the keys of the committed messages for a target, oldest first.
 func storedKeys(v View, t *target) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for key := range messages.From(v, t.UID) {
-			if !t.ownsMessage(key) || !yield(key) {
+		for key := range messages.Under(v, t.UID) {
+			if !yield(key) {
 				return
 			}
 		}

@@ -57,12 +57,7 @@ func (r *Area) sendMessage(ctx context.Context, t *target, to notify.Address, m 
 	return r.core.AlertSender.Send(ctx, to, m)
 }
 
-func allTargets(v View) (all []*target) {
-	for _, t := range targets.From(v, "") {
-		all = append(all, t)
-	}
-	return all
-}
+func allTargets(v View) []*target { return targets.ListUnder(v, "") }
 
 func withoutHeartbeats(all []*target) []*target {
 	return slices.DeleteFunc(slices.Clone(all), (*target).isHeartbeat)

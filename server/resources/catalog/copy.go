@@ -11,10 +11,7 @@ import (
 
 // SecretKeysOf returns the keys of the secrets of a project, whose name is in lower case.
 func SecretKeysOf(v View, project string) (keys []string) {
-	for key := range secrets.From(v, project+"/") {
-		if !strings.HasPrefix(key, project+"/") {
-			break
-		}
+	for key := range secrets.Under(v, project+"/") {
 		keys = append(keys, key)
 	}
 	return keys

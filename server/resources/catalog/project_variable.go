@@ -27,10 +27,7 @@ func variableKey(project, name string) string { return strings.ToLower(project) 
 // VariablesOf returns the variables of a project by name.
 func VariablesOf(v View, project string) map[string]Variable {
 	all, prefix := map[string]Variable{}, variableKey(project, "")
-	for key, o := range variables.From(v, prefix) {
-		if !strings.HasPrefix(key, prefix) {
-			break
-		}
+	for _, o := range variables.Under(v, prefix) {
 		all[o.Name] = *o
 	}
 	return all

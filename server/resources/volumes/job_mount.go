@@ -12,10 +12,7 @@ import (
 // JobSetsOf returns a set for each job of a project that mounts volumes of that project.
 func JobSetsOf(v View, project string) (sets []Set) {
 	prefix := state.JobKey(project + "/")
-	for key, j := range state.Jobs.From(v, prefix) {
-		if !strings.HasPrefix(key, prefix) {
-			break
-		}
+	for _, j := range state.Jobs.Under(v, prefix) {
 		names := slices.DeleteFunc(NamesOf(j.Volumes), func(name string) bool {
 			owner := OwnerOf(v, name)
 			return owner != "" && !IsInProject(owner, project)

@@ -70,128 +70,70 @@ func (g gate) replayOf(ctx context.Context, input any) replay {
 		return func(earlier *model.RequestResult) (any, error) { return g.replaySecret(ctx, input, earlier) }
 	case generated.SetVolumeBackupKeyInput:
 		return func(*model.RequestResult) (any, error) { return g.replayBackupKey(ctx, input) }
-	case generated.RestartInstanceInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.RestartInstancePayload{Instance: earlier.Instance, Revision: earlier.Revision}
-			return ifRetained(earlier.Instance, payload)
-		}
-	case model.CloneInstanceInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.CloneInstancePayload{Instance: earlier.Instance, Revision: earlier.Revision}
-			return ifRetained(earlier.Instance, payload)
-		}
-	case generated.RestartServiceInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.RestartServicePayload{Service: earlier.Service, Revision: earlier.Revision}
-			return ifRetained(earlier.Service, payload)
-		}
-	case generated.LaunchOneOffInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.LaunchOneOffPayload{Service: earlier.Service, Revision: earlier.Revision}
-			for _, job := range earlier.VolumeJobs {
-				payload.BackupJobs = append(payload.BackupJobs, job.ID)
-			}
-			if len(payload.BackupJobs) > 0 {
-				return payload, nil
-			}
-			return ifRetained(earlier.Service, payload)
-		}
-	case generated.RenewHostCertificateInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.RenewHostCertificatePayload{
-				Certificate: earlier.Certificate,
-				Revision:    earlier.Revision,
-			}
-			return ifRetained(earlier.Certificate, payload)
-		}
-	case generated.RotateAccessKeyInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.RotateAccessKeyPayload{AccessKey: earlier.Key, Revision: earlier.Revision}
-			return ifRetained(earlier.Key, payload)
-		}
-	case model.CreateJoinTokenInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.CreateJoinTokenPayload{JoinToken: earlier.Token, Revision: earlier.Revision}
-			return ifRetained(earlier.Token, payload)
-		}
 	}
-	if answer := g.recoveryReplayOf(ctx, input); answer != nil {
-		return answer
+	if payload, _ := g.payloadOf(ctx, input, &model.RequestResult{}); payload == nil {
+		return nil
 	}
-	return volumeReplayOf(input)
+	return func(earlier *model.RequestResult) (any, error) { return ifRetained(g.payloadOf(ctx, input, earlier)) }
 }
 
-func (g gate) recoveryReplayOf(ctx context.Context, input any) replay {
+// payloadOf makes the payload of a mutation from an earlier result, and reports whether the object that the payload is
+// about still exists. For the input of any other mutation, the payload is nil.
+func (g gate) payloadOf(ctx context.Context, input any, earlier *model.RequestResult) (payload any, isRetained bool) {
+	instance, service, revision := earlier.Instance, earlier.Service, earlier.Revision
 	switch input := input.(type) {
+	case generated.RestartInstanceInput:
+		return &generated.RestartInstancePayload{Instance: instance, Revision: revision}, instance != nil
+	case model.CloneInstanceInput:
+		return &generated.CloneInstancePayload{Instance: instance, Revision: revision}, instance != nil
+	case generated.RestartServiceInput:
+		return &generated.RestartServicePayload{Service: service, Revision: revision}, service != nil
+	case generated.LaunchOneOffInput:
+		payload := &generated.LaunchOneOffPayload{Service: service, Revision: revision}
+		for _, job := range earlier.VolumeJobs {
+			payload.BackupJobs = append(payload.BackupJobs, job.ID)
+		}
+		return payload, service != nil || len(payload.BackupJobs) > 0
+	case generated.RenewHostCertificateInput:
+		payload := &generated.RenewHostCertificatePayload{Certificate: earlier.Certificate, Revision: revision}
+		return payload, earlier.Certificate != nil
+	case generated.RotateAccessKeyInput:
+		return &generated.RotateAccessKeyPayload{AccessKey: earlier.Key, Revision: revision}, earlier.Key != nil
+	case model.CreateJoinTokenInput:
+		return &generated.CreateJoinTokenPayload{JoinToken: earlier.Token, Revision: revision}, earlier.Token != nil
 	case model.RecoverAppInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			app := g.registry.Seen(ctx).App(input.ID)
-			payload := &generated.RecoverAppPayload{App: app, Jobs: requestedJobs(earlier), Revision: earlier.Revision}
-			return ifRetained(app, payload)
-		}
+		app := g.registry.Seen(ctx).App(input.ID)
+		return &generated.RecoverAppPayload{App: app, Jobs: requestedJobs(earlier), Revision: revision}, app != nil
 	case model.RecoverProjectInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			return &generated.RecoverProjectPayload{
-				Apps:     earlier.Apps,
-				Jobs:     requestedJobs(earlier),
-				Revision: earlier.Revision,
-			}, nil
-		}
+		payload := &generated.RecoverProjectPayload{Apps: earlier.Apps, Jobs: requestedJobs(earlier), Revision: revision}
+		return payload, true
 	case model.RecoverInstanceInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.RecoverInstancePayload{
-				Instance: earlier.Instance,
-				Job:      firstJob(earlier),
-				Revision: earlier.Revision,
-			}
-			return ifRetained(earlier.Instance, payload)
-		}
+		payload := &generated.RecoverInstancePayload{Instance: instance, Job: firstJob(earlier), Revision: revision}
+		return payload, instance != nil
 	}
-	return nil
+	return volumePayloadOf(input, earlier), firstJob(earlier) != nil
 }
 
-func volumeReplayOf(input any) replay {
+// volumePayloadOf is payloadOf for the mutations that return a volume job.
+func volumePayloadOf(input any, earlier *model.RequestResult) any {
+	job, revision := firstJob(earlier), earlier.Revision
 	switch input.(type) {
 	case generated.BackUpProjectInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.BackUpProjectPayload{Jobs: earlier.VolumeJobs, Revision: earlier.Revision}
-			return ifRetained(firstJob(earlier), payload)
-		}
+		return &generated.BackUpProjectPayload{Jobs: earlier.VolumeJobs, Revision: revision}
 	case generated.BackUpVolumeInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.BackUpVolumePayload{Job: firstJob(earlier), Revision: earlier.Revision}
-			return ifRetained(firstJob(earlier), payload)
-		}
+		return &generated.BackUpVolumePayload{Job: job, Revision: revision}
 	case generated.VerifyVolumeBackupInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.VerifyVolumeBackupPayload{Job: firstJob(earlier), Revision: earlier.Revision}
-			return ifRetained(firstJob(earlier), payload)
-		}
+		return &generated.VerifyVolumeBackupPayload{Job: job, Revision: revision}
 	case generated.ScanVolumeBackupsInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.ScanVolumeBackupsPayload{Job: firstJob(earlier), Revision: earlier.Revision}
-			return ifRetained(firstJob(earlier), payload)
-		}
+		return &generated.ScanVolumeBackupsPayload{Job: job, Revision: revision}
 	case model.RestoreVolumeInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.RestoreVolumePayload{Job: firstJob(earlier), Revision: earlier.Revision}
-			return ifRetained(firstJob(earlier), payload)
-		}
+		return &generated.RestoreVolumePayload{Job: job, Revision: revision}
 	case model.BackUpInstanceInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.BackUpInstancePayload{Job: firstJob(earlier), Revision: earlier.Revision}
-			return ifRetained(firstJob(earlier), payload)
-		}
+		return &generated.BackUpInstancePayload{Job: job, Revision: revision}
 	case model.RestoreInstanceInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.RestoreInstancePayload{Job: firstJob(earlier), Revision: earlier.Revision}
-			return ifRetained(firstJob(earlier), payload)
-		}
+		return &generated.RestoreInstancePayload{Job: job, Revision: revision}
 	case model.ImportVolumeInput:
-		return func(earlier *model.RequestResult) (any, error) {
-			payload := &generated.ImportVolumePayload{Job: firstJob(earlier), Revision: earlier.Revision}
-			return ifRetained(firstJob(earlier), payload)
-		}
+		return &generated.ImportVolumePayload{Job: job, Revision: revision}
 	}
 	return nil
 }
@@ -207,8 +149,8 @@ func firstJob(earlier *model.RequestResult) *model.VolumeJob {
 }
 
 // ifRetained returns the payload, or NOT_FOUND if the object that it is about has been deleted.
-func ifRetained[T any](object *T, payload any) (any, error) {
-	if object == nil {
+func ifRetained(payload any, isRetained bool) (any, error) {
+	if !isRetained {
 		return nil, model.Errorf(model.NotFound,
 			"the result of this requestId is no longer retained: use a new requestId")
 	}
@@ -228,7 +170,7 @@ func (g gate) replaySecret(ctx context.Context, input model.SetSecretInput, earl
 	for _, app := range earlier.Apps {
 		payload.Apps = append(payload.Apps, model.AppPath(app.Project, app.Name))
 	}
-	return ifRetained(payload.Secret, payload)
+	return ifRetained(payload, payload.Secret != nil)
 }
 
 func (g gate) replayBackupKey(ctx context.Context, input generated.SetVolumeBackupKeyInput) (any, error) {

@@ -60,7 +60,7 @@ func (r *mutationResolver) VerifyVolumeBackup(
 func (r *mutationResolver) ScanVolumeBackups(
 	ctx context.Context, input generated.ScanVolumeBackupsInput,
 ) (*generated.ScanVolumeBackupsPayload, error) {
-	j, revision, err := r.registry.Backups.ScanLine(ctx, input.Name, value(input.Line))
+	j, revision, err := r.registry.Backups.ScanVolumeBackups(ctx, input.Name, value(input.Line))
 	return &generated.ScanVolumeBackupsPayload{Job: j, Revision: revision}, err
 }
 

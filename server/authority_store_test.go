@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/internal/keyfile"
 	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/store"
+	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 // authorityIn is the certificate authority in the file of a data directory, after a start of the server.
@@ -143,7 +144,7 @@ func TestAuthority_IsInABackupFromBeforeTLS(t *testing.T) {
 	}
 	trusted := authorityIn(t, o)
 	o.DataDir = t.TempDir()
-	if _, err := server.RestoreBackup(t.Context(), bytes.NewReader(data), o.DataDir); err != nil {
+	if _, err := restore.Into(t.Context(), bytes.NewReader(data), o.DataDir, restore.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	sameRoots(t, "restored", authorityIn(t, o), trusted)

@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 // A place that is away is a condition until a backup is there; old backups go, and nothing else.
@@ -126,7 +127,7 @@ func TestBackup_RestoredCopyLeavesTheOriginalsBackups(t *testing.T) {
 	}
 	defer from.Close()
 	dir := t.TempDir()
-	if _, err := server.RestoreBackup(t.Context(), from, dir); err != nil {
+	if _, err := restore.Into(t.Context(), from, dir, restore.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	schedule.Every = 100 * time.Millisecond

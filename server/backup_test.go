@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 // backedUp is a backup of a server, as muster backup create gets it.
@@ -61,11 +62,11 @@ func TestBackup_RestoresTheServer(t *testing.T) {
 	writers.Wait()
 
 	dir := filepath.Join(t.TempDir(), "restored")
-	m, err := server.RestoreBackup(t.Context(), bytes.NewReader(data), dir)
+	content, err := restore.Into(t.Context(), bytes.NewReader(data), dir, restore.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if m.Nodes != 1 || m.Revision == 0 || !cmp.Equal(m.Images, []string{"web"}) {
+	if m := content.Manifest; m.Nodes != 1 || m.Revision == 0 || !cmp.Equal(m.Images, []string{"web"}) {
 		t.Errorf("it says %+v", m)
 	}
 	restored, err := server.Open(t.Context(), server.Options{DataDir: dir, Listen: "127.0.0.1:0", TLS: true, Logger: slog.New(slog.DiscardHandler)})
@@ -142,7 +143,7 @@ func TestRestore_Refuses(t *testing.T) {
 		{"twice", interrupted, good, model.Conflict, "not empty"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := server.RestoreBackup(t.Context(), bytes.NewReader(c.data), c.dir)
+			_, err := restore.Into(t.Context(), bytes.NewReader(c.data), c.dir, restore.Options{})
 			if model.CodeOf(err) != c.want || err != nil && !strings.Contains(err.Error(), c.says) {
 				t.Errorf("got %v", err)
 			}

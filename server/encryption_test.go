@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 // filesWith keeps the files open until the test ends, because closing a database's file would drop its locks.
@@ -124,7 +125,7 @@ func TestEncryption_OfScheduledBackups(t *testing.T) {
 	restore := func(stored []byte, identity string) error {
 		plain, err := backup.Decrypt(bytes.NewReader(stored), []byte(identity), "")
 		if err == nil {
-			_, err = server.RestoreBackup(t.Context(), plain, c.dir("s1"))
+			_, err = restore.Into(t.Context(), plain, c.dir("s1"), restore.Options{})
 		}
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 // storeFiles stores a tree, an OCI image and the upload and mounted file of an app. It returns their files by path in a
@@ -181,7 +182,7 @@ func TestSeveral_ADamagedDatabaseIsNoReasonForASecondCluster(t *testing.T) {
 			t.Errorf("it advises a new cluster: %v", err)
 		}
 	}
-	_, err := server.RestoreBackup(t.Context(), strings.NewReader(""), c.dir("s2"))
+	_, err := restore.Into(t.Context(), strings.NewReader(""), c.dir("s2"), restore.Options{})
 	says(t, err, "second cluster")
 
 	c.write("web", 1)

@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/internal/quorum"
+	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 func TestSeveral_RecoverFromALostMajority(t *testing.T) {
@@ -78,7 +79,7 @@ func TestSeveral_BackUpAndRestore(t *testing.T) {
 		c.stop(name)
 	}
 	o := c.options("s1")
-	_, err = server.RestoreBackup(t.Context(), bytes.NewReader(backup), o.DataDir)
+	_, err = restore.Into(t.Context(), bytes.NewReader(backup), o.DataDir, restore.Options{})
 	check(t, err)
 	check(t, c.start(o))
 	c.api = c.client("s1", c.key)

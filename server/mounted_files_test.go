@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 // uploadMountedFile returns the mount of a file with this content.
@@ -103,7 +104,7 @@ func TestMountedFiles_BelongToReleases(t *testing.T) {
 	check(t, err)
 	defer backup.Close()
 	dir = t.TempDir()
-	_, err = server.RestoreBackup(ctx, backup, dir)
+	_, err = restore.Into(ctx, backup, dir, restore.Options{})
 	check(t, err)
 	restored := open(t, server.Options{DataDir: dir})
 	defer run(t, restored)()

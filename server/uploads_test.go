@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 func TestUploads_OnlyTheNodeOfAServiceGetsThem(t *testing.T) {
@@ -113,9 +114,9 @@ func TestUploads_ABackupNamesWhatItLacks(t *testing.T) {
 		from, err := c.OpenBackup(t.Context(), false)
 		check(err)
 		defer from.Close()
-		m, err := server.VerifyBackup(t.Context(), from)
+		content, err := restore.Verify(t.Context(), from)
 		check(err)
-		if got := fmt.Sprint(m.UploadsLeftOut); !strings.Contains(got, want) {
+		if got := fmt.Sprint(content.Manifest.UploadsLeftOut); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

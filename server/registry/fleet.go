@@ -4,7 +4,7 @@ import "github.com/muster-cloud/muster/model"
 
 // Instance returns the instance, or nil when there is none.
 func (s Seen) Instance(id model.InstanceID) *model.Instance {
-	return s.r.Fleet.Instance(s.scope, id)
+	return s.view().Instance(id)
 }
 
 // Instances returns a page of the instances in order of their number.
@@ -13,10 +13,10 @@ func (s Seen) Instances(f *model.InstanceFilter, page model.PageInput) (*model.I
 }
 
 // Node returns the live node of that id or uid, or nil when there is none.
-func (s Seen) Node(id string) *model.Node { return s.r.Fleet.Node(s.scope, id) }
+func (s Seen) Node(id string) *model.Node { return s.view().LiveNode(id) }
 
 // ListedNode is Node, but also returns a pruned node that Nodes lists.
-func (s Seen) ListedNode(id string) *model.Node { return s.r.ViewOf(s.scope).ListedNode(id) }
+func (s Seen) ListedNode(id string) *model.Node { return s.view().ListedNode(id) }
 
 // Nodes returns a page of the nodes in order of their id.
 func (s Seen) Nodes(f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {

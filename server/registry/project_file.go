@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/resources/catalog"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
@@ -27,7 +27,7 @@ func (r *Registry) UploadMountedFile(ctx context.Context, from io.Reader, size i
 
 // IsNodeImage reports whether an image is built in or installed on a node, so that it needs no pull.
 func (r *Registry) IsNodeImage(name string) bool {
-	return name == model.DefaultImage || catalog.IsLocalImage(r.View(), name)
+	return name == model.DefaultImage || state.IsLocalImage(r.View(), name)
 }
 
 // HasVolume reports whether the cluster has a volume of a name.

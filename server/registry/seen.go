@@ -17,7 +17,7 @@ type Seen struct {
 func (r *Registry) Seen(ctx context.Context) Seen { return Seen{r, state.ScopeOf(ctx)} }
 
 // Node returns the node of that id or uid, or nil when there is none.
-func (r *Registry) Node(id string) *model.Node { return r.Fleet.Node(state.Everything, id) }
+func (r *Registry) Node(id string) *model.Node { return r.View().LiveNode(id) }
 
 // Nodes does the same as Seen.Nodes for the whole cluster.
 func (r *Registry) Nodes(f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {
@@ -26,7 +26,7 @@ func (r *Registry) Nodes(f *model.NodeFilter, page model.PageInput) (*model.Node
 
 // Instance returns the instance, or nil when there is none.
 func (r *Registry) Instance(id model.InstanceID) *model.Instance {
-	return r.Fleet.Instance(state.Everything, id)
+	return r.View().Instance(id)
 }
 
 // Instances does the same as Seen.Instances for the whole cluster.
@@ -41,5 +41,5 @@ func (r *Registry) ClusterHealth() *model.ClusterHealth {
 
 // Service returns the service, or nil when there is none.
 func (r *Registry) Service(id model.ServiceID) *model.Service {
-	return r.Services.Service(state.Everything, id)
+	return r.View().Service(id)
 }

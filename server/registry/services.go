@@ -60,7 +60,7 @@ func (r *Registry) RemoveServices(
 }
 
 // Service returns the service, or nil when there is none.
-func (s Seen) Service(id model.ServiceID) *model.Service { return s.r.Services.Service(s.scope, id) }
+func (s Seen) Service(id model.ServiceID) *model.Service { return s.view().Service(id) }
 
 // Services returns a page of the services in order of their number.
 func (s Seen) Services(f *model.ServiceFilter, page model.PageInput) (*model.ServiceConnection, error) {

@@ -36,7 +36,7 @@ func (s Seen) VolumeRecords(page model.PageInput) (*model.VolumeRecordConnection
 // an anonymous one that a one-off command shares with a running replica. It also names the ways around the
 // restrictions of the instance's domains.
 func (s Seen) InstanceWarnings(i *model.Instance) (warnings []model.Warning) {
-	v := s.r.ViewOf(s.scope)
+	v := s.view()
 	if services := v.ServicesOf(i.ID); len(services) > 0 && services[0].OneOff() {
 		return apps.OneOffWarnings(v, services[0])
 	}

@@ -383,7 +383,7 @@ func TestMove_NamesItsSourceIfTheNewNodeIsLostDuringTheSwitch(t *testing.T) {
 	t.Parallel()
 	onSite(t, func(s *site) {
 		s.Disks.Backups["shop.data"] = nil
-		s.Must(s.Backups.ScanVolumeBackups(fixture.Ctx, "shop.data"))
+		s.Must(s.Backups.ScanVolumeBackups(fixture.Ctx, "shop.data", ""))
 		s.Advance(5 * time.Second)
 		s.Disks.Stalled = model.RenameTask
 		fixture.NoError(s.T, s.moveTo("n2"))

@@ -77,14 +77,14 @@ func TestImages_AreListedByNameInPages(t *testing.T) {
 	importImage(t, server, "web", digestA)
 	importImage(t, server, "base", digestB)
 
-	first, err := server.Catalog.Images(model.PageInput{First: new(1)})
+	first, err := server.Seen(fixture.Ctx).Images(model.PageInput{First: new(1)})
 	fixture.NoError(t, err)
 	if len(first.Edges) != 1 || first.Edges[0].Node.Name != "base" || !first.PageInfo.HasNextPage {
 		t.Fatalf("first page = %+v, want base and a next page", first)
 	}
 	fixture.Equal(t, "total count", 2, first.TotalCount())
 
-	second, err := server.Catalog.Images(model.PageInput{First: new(1), After: first.PageInfo.EndCursor})
+	second, err := server.Seen(fixture.Ctx).Images(model.PageInput{First: new(1), After: first.PageInfo.EndCursor})
 	fixture.NoError(t, err)
 	if len(second.Edges) != 1 || second.Edges[0].Node.Name != "web" || second.PageInfo.HasNextPage {
 		t.Errorf("second page = %+v, want web and no next page", second)

@@ -11,11 +11,6 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// Instance returns the instance, or nil when there is none.
-func (r *Area) Instance(scope state.Scope, id model.InstanceID) *model.Instance {
-	return r.ViewOf(scope).Instance(id)
-}
-
 // Instances returns a page of the instances in order of their number.
 func (r *Area) Instances(
 	scope state.Scope, filter *model.InstanceFilter, page model.PageInput,

@@ -11,11 +11,6 @@ import (
 	"github.com/muster-cloud/muster/server/resources/network"
 )
 
-// Node returns the live node of that id or uid, or nil when there is none.
-func (r *Area) Node(scope state.Scope, id string) *model.Node {
-	return r.ViewOf(scope).LiveNode(id)
-}
-
 // Nodes returns a page of the listed nodes in order of their id. It includes lost nodes; see [state.View.ListedNode].
 func (r *Area) Nodes(scope state.Scope, f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {
 	limit, err := page.Limit()

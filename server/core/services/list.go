@@ -13,11 +13,6 @@ import (
 	"github.com/muster-cloud/muster/server/health/explain"
 )
 
-// Service returns the service, or nil when there is none.
-func (r *Area) Service(scope state.Scope, id model.ServiceID) *model.Service {
-	return r.ViewOf(scope).Service(id)
-}
-
 // Services returns a page of the services in order of their number.
 func (r *Area) Services(
 	scope state.Scope, filter *model.ServiceFilter, page model.PageInput,
@@ -118,9 +113,4 @@ func ServiceMatcher(v View, filter *model.ServiceFilter) (func(*model.Service) b
 
 func isInProject(v View, service *model.Service, project string) bool {
 	return project != "" && fleet.ProjectOfService(v, service) == project
-}
-
-// ServicesOf returns the services of an instance that are not removed.
-func (r *Area) ServicesOf(instance *model.Instance) []*model.Service {
-	return slices.DeleteFunc(append([]*model.Service{}, r.View().ServicesOf(instance.ID)...), (*model.Service).Gone)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -23,7 +24,7 @@ const (
 // deployWithNodePort deploys another service into an instance, and asks for a TCP port of the node for it.
 func deployWithNodePort(t *testing.T, server *fixture.Server, instance *model.Instance, nodePort int) *model.Service {
 	t.Helper()
-	unique := len(server.Services.ServicesOf(instance))
+	unique := len(state.LiveServicesOf(server.View(), instance.ID))
 	input := webServiceIn(instance)
 	input.Name, input.Port = fmt.Sprint("web", unique), 1000+unique
 	input.Publish = &model.Published{Port: nodePort, Protocol: model.TCP}

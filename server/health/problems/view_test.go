@@ -148,7 +148,7 @@ func TestProblems_AVolumeWithoutAnyBackup(t *testing.T) {
 		wantContains(t, whyText(t, cluster, "data"), "nothing is wrong")
 
 		clear(cluster.Disks.Backups) // somebody empties the backup destination
-		_, _, err := cluster.Backups.ScanVolumeBackups(fixture.Ctx, "data")
+		_, _, err := cluster.Backups.ScanVolumeBackups(fixture.Ctx, "data", "")
 		fixture.NoError(t, err)
 		cluster.RunFor(20 * time.Second)
 

@@ -21,7 +21,7 @@ func (r *Area) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) 
 	if err := model.CheckID("id", id); err != nil {
 		return nil, err
 	}
-	seen := r.fleet.Node(state.ScopeOf(ctx), id)
+	seen := r.ViewFor(ctx).LiveNode(id)
 	if seen == nil {
 		return nil, base.NodeNotFound(id)
 	}

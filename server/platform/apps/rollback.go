@@ -154,7 +154,7 @@ func RollbackTarget(a *model.App, requested int) int {
 // checkImageExists returns an error if the cluster no longer has the image of a release.
 func (r *Area) checkImageExists(v View, release *model.Release) error {
 	name, digest := release.Spec.Image, release.ImageDigest
-	if digest == "" && catalog.IsLocalImage(v, name) {
+	if digest == "" && state.IsLocalImage(v, name) {
 		return nil
 	}
 	if catalog.DigestsInUse(v)[digest] && !r.catalog.LacksFiles(digest) {

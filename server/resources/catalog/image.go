@@ -59,11 +59,6 @@ func (r *Area) StoredLayers(ctx context.Context, digests []string) ([]string, er
 	return r.ImageSource.HasLayers(digests), nil
 }
 
-// Images returns a page of the server's images in order of their name.
-func (r *Area) Images(page model.PageInput) (*model.ImageConnection, error) {
-	return r.ImagesIn(r.View(), page)
-}
-
 // ImagesIn returns a page of the images in a view's scope.
 func (r *Area) ImagesIn(v View, page model.PageInput) (*model.ImageConnection, error) {
 	limit, err := page.Limit()

@@ -26,9 +26,6 @@ func (r *Area) FindImage(v View, name string) *model.Image {
 	return state.FindImage(v, name, r.Opts.DefaultRegistry)
 }
 
-// IsLocalImage reports whether a node has an image of this name.
-func IsLocalImage(v View, name string) bool { return state.IsLocalImage(v, name) }
-
 // ProvideImage pulls the image of a launch if the cluster lacks it. While the pull continues, the error has its id as
 // the detail "pulling".
 func (r *Area) ProvideImage(ctx context.Context, in *model.LaunchInstanceInput) error {
@@ -56,7 +53,7 @@ func (r *Area) ProvideImage(ctx context.Context, in *model.LaunchInstanceInput) 
 
 // needsPull reports whether the image of a launch has to come from a registry.
 func (r *Area) needsPull(v View, in *model.LaunchInstanceInput) bool {
-	if in.Image == model.DefaultImage || r.FindImage(v, in.Image) != nil || IsLocalImage(v, in.Image) {
+	if in.Image == model.DefaultImage || r.FindImage(v, in.Image) != nil || state.IsLocalImage(v, in.Image) {
 		return false
 	}
 	// With Queue or without nodes, a plain name waits for an import or for a node that has it.
@@ -72,7 +69,7 @@ func notPullable(v View, name string, cause *model.Error) error {
 // CheckImage refuses an image that neither the server nor a node has. With Queue it accepts any name, because the image
 // may be imported while the instance waits.
 func CheckImage(v View, in *model.LaunchInstanceInput) error {
-	if in.Queue || IsLocalImage(v, in.Image) || base.Count(v.LiveNodes()) == 0 { // NO_CAPACITY explains the last better
+	if in.Queue || state.IsLocalImage(v, in.Image) || base.Count(v.LiveNodes()) == 0 { // NO_CAPACITY explains the last better
 		return nil
 	}
 	if in.Image == model.DefaultImage {

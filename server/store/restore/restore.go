@@ -61,7 +61,11 @@ type Content struct {
 	Ancestors []string
 }
 
-// Into restores a backup into an empty data directory. It returns the errors of server.RestoreBackup.
+// Into restores a backup into an empty data directory. Start the server only afterwards. Ids that were issued after the
+// backup are not reused.
+//
+// It returns INVALID if the backup is damaged or the directory cannot be written, and CONFLICT if the directory is in
+// use or not empty, or if a newer version of muster wrote the backup. It can be repeated after an error or a crash.
 func Into(ctx context.Context, from io.Reader, dir string, o Options) (*Content, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {

@@ -41,12 +41,12 @@ func backupShowCommand(cli *kit.CLI) *cobra.Command {
 				return err
 			}
 			meter := startMeter(c.Context(), cli, "verifying the backup", "verified")
-			m, err := server.VerifyBackup(c.Context(), io.TeeReader(from, meter))
+			content, err := restore.Verify(c.Context(), io.TeeReader(from, meter))
 			meter.Stop()
 			if err := errors.Join(err, from.Close()); err != nil {
 				return err
 			}
-			return cli.PrintResult(m, func(w io.Writer) { printManifest(w, m) })
+			return cli.PrintResult(content.Manifest, func(w io.Writer) { printManifest(w, content.Manifest) })
 		},
 	}
 	keys.declareForReading(c.Flags())

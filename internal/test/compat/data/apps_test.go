@@ -17,7 +17,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/muster-cloud/muster/agent/image"
-	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 // apps returns apps, releases, backups of volumes, layers and logins.
@@ -94,7 +94,7 @@ func TestBackup_OfTheServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer backup.Close()
-		if _, err := server.RestoreBackup(t.Context(), backup, filepath.Join(dir, "restored")); err != nil {
+		if _, err := restore.Into(t.Context(), backup, filepath.Join(dir, "restored"), restore.Options{}); err != nil {
 			t.Fatal(err)
 		}
 		o := r.startServer(t, dir, "restored", "127.0.0.1:0")

@@ -21,8 +21,8 @@ import (
 	"github.com/muster-cloud/muster/internal/volume/volumedir"
 	"github.com/muster-cloud/muster/internal/volume/volumefill"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server"
 	"github.com/muster-cloud/muster/server/store"
+	"github.com/muster-cloud/muster/server/store/restore"
 )
 
 func (o *opened) projectQuestion(name string, variables map[string]any) map[string]any {
@@ -49,7 +49,7 @@ func TestServer_Projects(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := server.RestoreBackup(t.Context(), plain, filepath.Join(o.dir, "restored")); err != nil {
+		if _, err := restore.Into(t.Context(), plain, filepath.Join(o.dir, "restored"), restore.Options{}); err != nil {
 			t.Fatal(err)
 		}
 		r.compare(t, o.dir, "variables-encrypted", loadVariables(t, filepath.Join(o.dir, "restored")))

@@ -11,14 +11,9 @@ import (
 )
 
 // ScanVolumeBackups reads the list of a volume's backups from its repositories, which may have backups that this server
-// does not know.
-func (r *Area) ScanVolumeBackups(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
-	return r.ScanLine(ctx, name, "")
-}
-
-// ScanLine is ScanVolumeBackups that also lists the foreign backups in a line. Without a line, it lists all foreign
-// backups if the volume has no others. NOT_FOUND: the line has no backup of the volume.
-func (r *Area) ScanLine(ctx context.Context, name, line string) (*model.VolumeJob, int64, error) {
+// does not know. It also lists the foreign backups in a line. Without a line, it lists all foreign backups if the
+// volume has no others. NOT_FOUND: the line has no backup of the volume.
+func (r *Area) ScanVolumeBackups(ctx context.Context, name, line string) (*model.VolumeJob, int64, error) {
 	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckName("name", name)); err != nil {
 		return nil, 0, err
 	}

@@ -100,7 +100,7 @@ func TestRestore_TakesOlderDataOnlyOnRequest(t *testing.T) {
 		},
 		"app recover after a scan": func(f *fixture.Cluster, backup string) error {
 			f.Lose(0)
-			_, _, err := f.Backups.ScanVolumeBackups(fixture.Ctx, "data")
+			_, _, err := f.Backups.ScanVolumeBackups(fixture.Ctx, "data", "")
 			fixture.NoError(f.T, err)
 			f.Advance(10 * time.Second)
 			_, err = f.Restores.RecoverApp(fixture.Ctx, model.RecoverAppInput{ID: "web", Backup: backup})
@@ -167,7 +167,7 @@ func TestScan_LeadsToANewBackupIfTheNewestIsMissing(t *testing.T) {
 		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		f.Disks.Backups["data"] = f.Disks.Backups["data"][1:]
-		_, _, err = f.Backups.ScanVolumeBackups(fixture.Ctx, "data")
+		_, _, err = f.Backups.ScanVolumeBackups(fixture.Ctx, "data", "")
 		fixture.NoError(t, err)
 		f.Advance(10 * time.Second)
 		f.Has([]string{f.ConditionText()}, "VOLUME_BACKUP_LATE", "is missing or damaged")

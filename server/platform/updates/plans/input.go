@@ -12,9 +12,9 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/claims"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/platform/updates/checkouts"
-	"github.com/muster-cloud/muster/server/resources/catalog"
 )
 
 // PlanInput returns the plan of an input, which needs no consent. file may be nil.
@@ -95,7 +95,7 @@ func (r *Area) assumeImages(ctx context.Context, t *Target, source model.PlanIma
 	for _, m := range t.members {
 		if name := m.App.Image; name != nil && m.ImagePending {
 			known[*name] = true
-			if r.uses.Catalog.FindImage(v, *name) == nil && !catalog.IsLocalImage(v, *name) {
+			if r.uses.Catalog.FindImage(v, *name) == nil && !state.IsLocalImage(v, *name) {
 				t.assumedImages = append(t.assumedImages, r.pendingImage(*name))
 			}
 		}

@@ -70,3 +70,12 @@ func (l Loop) pause(ctx context.Context, duration time.Duration) {
 	case <-time.After(duration):
 	}
 }
+
+// Wake sends to a channel with room for one value, such as Loop.Wake. It never blocks: if a value waits already, the
+// receiver is about to wake up anyway.
+func Wake(due chan<- struct{}) {
+	select {
+	case due <- struct{}{}:
+	default:
+	}
+}

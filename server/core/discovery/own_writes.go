@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/controller"
 )
 
 // longestEntryWait is the time after which a mutation succeeds, although lookups do not show it yet.
@@ -65,10 +66,7 @@ func (r *Area) AwaitEntries(ctx context.Context, before View, services ...*model
 	if revision == 0 {
 		return
 	}
-	select {
-	case r.awaited <- struct{}{}:
-	default: // another caller has asked for the same pass
-	}
+	controller.Wake(r.awaited)
 	ctx, cancel := context.WithTimeout(ctx, longestEntryWait)
 	defer cancel()
 	for advanced := r.covered.pending(revision); advanced != nil; advanced = r.covered.pending(revision) {

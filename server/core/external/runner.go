@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/services"
 	"github.com/muster-cloud/muster/server/health/feedname"
@@ -136,10 +137,7 @@ func (r *Area) noteResults(one *runner) {
 		return
 	}
 	r.queue.Add(one.service.ID)
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	controller.Wake(r.wake)
 }
 
 // fits reports whether the runner has the settings of a service, which may be nil.

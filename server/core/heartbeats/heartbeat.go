@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
@@ -16,10 +17,7 @@ func (r *Area) MarkAlive(uid model.NodeUID) {
 	if !first {
 		return
 	}
-	select {
-	case r.FirstHeard <- struct{}{}:
-	default:
-	}
+	controller.Wake(r.FirstHeard)
 }
 
 // Heartbeat records that a node is alive and returns its agent's next steps. It reads only memory. UNKNOWN_NODE: the

@@ -8,15 +8,13 @@ import (
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/liveness"
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
 func (r *Area) wakeSweeper() {
-	select {
-	case r.sweeps <- struct{}{}:
-	default: // a sweep is already due
-	}
+	controller.Wake(r.sweeps)
 }
 
 // shortestWait is the least time until the next sweep for a node that is due. Nodes that are due within it share one.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/controller"
 )
 
 // savedSilence is the data that the store has for the next start. ended exists because a server that is killed between
@@ -36,10 +37,7 @@ func (s *savedSilence) end(uid model.NodeUID) {
 	}
 	delete(s.nodes, uid)
 	s.ended = append(s.ended, uid)
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	controller.Wake(s.wake)
 }
 
 // endSilences deletes nodes with a new heartbeat from the store.

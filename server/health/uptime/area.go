@@ -8,6 +8,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
 )
@@ -68,10 +69,7 @@ func (r *Area) Observe(pass Pass) {
 	pass.All = pass.All || r.pending.All
 	pass.Polled = pass.Polled || r.pending.Polled
 	r.pending = pass
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	controller.Wake(r.wake)
 }
 
 func (r *Area) takePending() Pass {

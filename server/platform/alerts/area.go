@@ -98,11 +98,4 @@ func (w *watcher) runPass(ctx context.Context) time.Duration {
 	return passEvery
 }
 
-func (r *Area) wakeWatcher() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-}
-
 func (r *Area) now() time.Time { return state.Stamp(r.core.Opts.Now()) }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/controller"
 )
 
 const (
@@ -131,7 +132,7 @@ func (r *Area) finishAttempt(t *target, l *link, key string, m *notify.Message, 
 		l.delivered = key
 		l.markWorking(r.now())
 		if m != nil {
-			r.wakeWatcher()
+			controller.Wake(r.wake)
 		}
 		return
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
@@ -81,7 +82,7 @@ func (r *Area) retryNow(t *target) {
 			l.problem = ""
 		}
 	}
-	r.wakeWatcher()
+	controller.Wake(r.wake)
 }
 
 // Symptoms returns ALERTS_UNDELIVERED for each target with a recipient that has accepted nothing for long.

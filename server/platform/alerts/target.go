@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/controller"
 )
 
 const (
@@ -216,6 +217,6 @@ func (r *Area) recordTest(links []*link, results []error) (problem string) {
 			l.next = time.Time{}
 		}
 	}
-	r.wakeWatcher()
+	controller.Wake(r.wake)
 	return describeProblems(links)
 }

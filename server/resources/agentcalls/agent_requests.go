@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/protocol/agentport"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/controller"
 )
 
 // Requests forwards requests of the server to agents. Each agent opens a connection and waits on it for requests.
@@ -74,10 +75,7 @@ func (d *agentRequests) nudge(n *model.Node) bool {
 	if v == nil || v.incarnation != n.Incarnation || !slices.ContainsFunc(n.Features, impliesSocketNudges) {
 		return false
 	}
-	select {
-	case v.nudged <- struct{}{}:
-	default:
-	}
+	controller.Wake(v.nudged)
 	return true
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
@@ -74,7 +75,7 @@ func (q *nudgeQueue) add(n state.Nudge) {
 	defer q.mu.Unlock()
 	if _, waits := q.newest[n.UID]; !waits && !q.calling[n.UID] {
 		q.ready = append(q.ready, n.UID)
-		q.wakeNudger()
+		controller.Wake(q.due)
 	}
 	q.newest[n.UID] = n
 }
@@ -91,7 +92,7 @@ func (q *nudgeQueue) take() (state.Nudge, bool) {
 	delete(q.newest, n.UID)
 	q.calling[n.UID] = true
 	if len(q.ready) > 0 {
-		q.wakeNudger()
+		controller.Wake(q.due)
 	}
 	return n, true
 }
@@ -102,13 +103,6 @@ func (q *nudgeQueue) finish(uid model.NodeUID) {
 	delete(q.calling, uid)
 	if _, waits := q.newest[uid]; waits {
 		q.ready = append(q.ready, uid)
-		q.wakeNudger()
-	}
-}
-
-func (q *nudgeQueue) wakeNudger() {
-	select {
-	case q.due <- struct{}{}:
-	default:
+		controller.Wake(q.due)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/platform/data/backups"
 )
 
@@ -34,10 +35,7 @@ func (r *Area) SetUp(ctx context.Context, in model.SetUpBackupsInput) (string, i
 		s.setUps++
 	})
 	err = r.backups.BackUpAll(ctx)
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	controller.Wake(r.wake)
 	return key, r.core.View().Meta().Head.Revision, err
 }
 

@@ -36,7 +36,12 @@ func (r *Area) Changes(
 		}
 		objectID = &id
 	}
-	changes, err := r.visibleChanges(ctx, objectID, after, limit+1)
+	changes, err := r.visibleChanges(ctx, after, limit+1, func(after int64, limit int) ([]*model.Change, error) {
+		if objectID == nil {
+			return r.History.ChangesAfter(ctx, after, limit)
+		}
+		return r.History.ChangesOfAfter(ctx, *objectID, after, limit)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -47,9 +52,11 @@ func (r *Area) Changes(
 // them.
 const scopedBatchSize = 500
 
-// visibleChanges reads the log until it has the wanted number of changes that the caller may see, or until the log
-// ends.
-func (r *Area) visibleChanges(ctx context.Context, objectID *string, after int64, want int) ([]*model.Change, error) {
+// visibleChanges returns up to `want` changes that the caller may see. read returns the changes that follow a revision
+// in its direction, and is first called with `from`.
+func (r *Area) visibleChanges(
+	ctx context.Context, from int64, want int, read func(from int64, limit int) ([]*model.Change, error),
+) ([]*model.Change, error) {
 	v, scope := r.View(), state.ScopeOf(ctx)
 	batchSize := want
 	if !scope.All() {
@@ -57,12 +64,12 @@ func (r *Area) visibleChanges(ctx context.Context, objectID *string, after int64
 	}
 	var visible []*model.Change
 	for {
-		changes, err := r.changesAfter(ctx, objectID, after, batchSize)
+		changes, err := read(from, batchSize)
 		if err != nil {
 			return nil, err
 		}
 		for _, change := range changes {
-			after = change.Revision
+			from = change.Revision
 			if scope.SeesChange(v, change) {
 				visible = append(visible, change)
 			}
@@ -71,15 +78,6 @@ func (r *Area) visibleChanges(ctx context.Context, objectID *string, after int64
 			return visible[:min(len(visible), want)], nil
 		}
 	}
-}
-
-func (r *Area) changesAfter(
-	ctx context.Context, objectID *string, after int64, limit int,
-) ([]*model.Change, error) {
-	if objectID == nil {
-		return r.History.ChangesAfter(ctx, after, limit)
-	}
-	return r.History.ChangesOfAfter(ctx, *objectID, after, limit)
 }
 
 func (r *Area) changePage(changes []*model.Change, limit int, hasPrevious bool) *model.ChangeConnection {

@@ -87,49 +87,30 @@ func (r *Area) conditions(v View) []*model.Condition {
 	if r.past != nil {
 		return holding
 	}
+	add := func(name model.ConditionName, since time.Time, reason string) {
+		holding = append(holding,
+			&model.Condition{Name: name, Status: model.Holds, Since: state.Stamp(since), Reason: reason})
+	}
 	since, listening := r.heartbeats.ListeningSince()
 	if listening && time.Since(since) < r.Opts.Liveness.UnhealthyAfter {
-		holding = append(holding, &model.Condition{
-			Name:   model.StartupGrace,
-			Status: model.Holds,
-			Since:  state.Stamp(since),
-			Reason: fmt.Sprintf("the server has just started: no node becomes UNHEALTHY within the first %s",
-				r.Opts.Liveness.UnhealthyAfter),
-		})
+		add(model.StartupGrace, since,
+			fmt.Sprintf("the server has just started: no node becomes UNHEALTHY within the first %s",
+				r.Opts.Liveness.UnhealthyAfter))
 	}
 	if err := r.Ready(); err != nil {
-		holding = append(holding, &model.Condition{
-			Name:   model.ReadOnly,
-			Status: model.Holds,
-			Since:  state.Stamp(r.Opts.Now()),
-			Reason: err.Error() + "; mutations are refused until then",
-		})
+		add(model.ReadOnly, r.Opts.Now(), err.Error()+"; mutations are refused until then")
 	}
 	if r.Opts.Insecure != "" && listening {
-		holding = append(holding, &model.Condition{
-			Name:   model.Insecure,
-			Status: model.Holds,
-			Since:  state.Stamp(since),
-			Reason: "--insecure: traffic to " + r.Opts.Insecure +
-				" is not encrypted, so anyone on the network path can read access keys and use them",
-		})
+		add(model.Insecure, since,
+			"--insecure: traffic to "+r.Opts.Insecure+
+				" is not encrypted, so anyone on the network path can read access keys and use them")
 	}
 	if reason, since := r.discovery.FeedState.WhyLost(r.Opts.Now()); reason != "" {
-		holding = append(holding, &model.Condition{
-			Name:   model.FeedUnreachable,
-			Status: model.Holds,
-			Since:  state.Stamp(since),
-			Reason: reason + "; lookups are answered from memory, and publishing is paused",
-		})
+		add(model.FeedUnreachable, since, reason+"; lookups are answered from memory, and publishing is paused")
 	}
 	if r.Backups != nil {
 		if reason, since := r.Backups.Late(); reason != "" {
-			holding = append(holding, &model.Condition{
-				Name:   model.BackupLate,
-				Status: model.Holds,
-				Since:  state.Stamp(since),
-				Reason: reason,
-			})
+			add(model.BackupLate, since, reason)
 		}
 	}
 	holding = append(holding, volumes.BackupConditions(v, r.Opts.Now())...)
@@ -142,21 +123,10 @@ func (r *Area) conditions(v View) []*model.Condition {
 		}
 	}
 	holding = append(holding, r.hosts.Conditions(v)...)
-	return append(holding, r.feedFlawConditions()...)
-}
-
-func (r *Area) feedFlawConditions() (holding []*model.Condition) {
-	if r.Feed == nil {
-		return nil
-	}
-	if reason, since := r.Feed.Flaw(); reason != "" {
-		holding = append(holding,
-			&model.Condition{
-				Name:   model.FeedFlawed,
-				Status: model.Holds,
-				Since:  state.Stamp(since),
-				Reason: reason,
-			})
+	if r.Feed != nil {
+		if reason, since := r.Feed.Flaw(); reason != "" {
+			add(model.FeedFlawed, since, reason)
+		}
 	}
 	return holding
 }

@@ -195,10 +195,6 @@ func pageOfMembers(members []*model.Service, page model.PageInput) (*model.Servi
 	rest := state.Where(slices.Values(members), func(service *model.Service) bool {
 		return state.SequenceNumber(idOf(service)) > state.SequenceNumber(after)
 	})
-	taken, info := base.TakePage(rest, limit, after, idOf)
-	edges := make([]*model.ServiceEdge, len(taken))
-	for k, service := range taken {
-		edges[k] = &model.ServiceEdge{Cursor: base.EdgeCursor(idOf(service)), Node: service}
-	}
+	edges, info := base.TakeEdges[model.ServiceEdge](rest, limit, after, idOf)
 	return &model.ServiceConnection{Edges: edges, PageInfo: info, Count: func() int { return len(members) }}, nil
 }

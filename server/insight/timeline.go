@@ -7,7 +7,6 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/state"
 )
 
 const timelineEdge = "timeline:"
@@ -28,10 +27,6 @@ func parsePlace(after *string) (place, error) {
 func (r *Area) Timeline(
 	ctx context.Context, filter *model.TimelineFilter, page model.PageInput,
 ) (*model.TimelineConnection, error) {
-	var resolved model.TimelineFilter
-	if filter != nil {
-		resolved = *filter
-	}
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -40,7 +35,7 @@ func (r *Area) Timeline(
 	if err != nil {
 		return nil, err
 	}
-	changes, audit, err := r.timelineParts(ctx, resolved, at, limit+1)
+	changes, audit, err := r.timelineParts(ctx, base.ValueOrZero(filter), at, limit+1)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +80,10 @@ func (r *Area) timelineParts(
 		return nil, nil, err
 	}
 	if filter.Changes == nil || *filter.Changes {
-		if changes, err = r.seenBefore(ctx, filter, at.revision, want); err != nil {
+		read := func(before int64, limit int) ([]*model.Change, error) {
+			return r.History.ChangesBefore(ctx, filter, before, limit)
+		}
+		if changes, err = r.visibleChanges(ctx, at.revision, want, read); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -109,29 +107,4 @@ func (r *Area) resolveObject(ctx context.Context, filter *model.TimelineFilter) 
 		targets = append(targets, base.AppPath(app))
 	}
 	return targets, err
-}
-
-// seenBefore reads the log backwards until it has the wanted number of changes that the caller may see.
-func (r *Area) seenBefore(
-	ctx context.Context, filter model.TimelineFilter, before int64, want int,
-) (seen []*model.Change, err error) {
-	v, scope, block := r.View(), state.ScopeOf(ctx), want
-	if !scope.All() {
-		block = max(want, scopedBatchSize)
-	}
-	for {
-		changes, err := r.History.ChangesBefore(ctx, filter, before, block)
-		if err != nil {
-			return nil, err
-		}
-		for _, change := range changes {
-			before = change.Revision
-			if scope.SeesChange(v, change) {
-				seen = append(seen, change)
-			}
-		}
-		if len(changes) < block || len(seen) >= want {
-			return seen[:min(len(seen), want)], nil
-		}
-	}
 }

@@ -95,9 +95,6 @@ func (v View) Apps() iter.Seq[*model.App] {
 
 // AppsFrom walks the apps from an id on. An empty id means all apps.
 func (v View) AppsFrom(id model.AppID) iter.Seq[*model.App] {
-	if id == "" {
-		return v.Apps()
-	}
 	return Where(tableApp.from(v, byID, id), func(a *model.App) bool { return v.Scope.SeesProject(a.Project) })
 }
 

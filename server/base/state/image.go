@@ -45,8 +45,5 @@ func (v View) Images() iter.Seq[*model.Image] { return tableImage.all(v, byID) }
 
 // ImagesFrom walks the images from a name on. An empty name means all images.
 func (v View) ImagesFrom(name string) iter.Seq[*model.Image] {
-	if name == "" {
-		return v.Images()
-	}
 	return tableImage.from(v, byID, name)
 }

@@ -108,9 +108,6 @@ func (v View) Instances() iter.Seq[*model.Instance] { return v.seen(tableInstanc
 
 // InstancesFrom walks the instances from an id on. An empty id means all instances.
 func (v View) InstancesFrom(id model.InstanceID) iter.Seq[*model.Instance] {
-	if id == "" {
-		return v.Instances()
-	}
 	return v.seen(tableInstance.from(v, byID, id))
 }
 

@@ -45,9 +45,6 @@ func (v View) Keys() iter.Seq[*model.AccessKey] { return tableKey.all(v, byID) }
 
 // KeysFrom walks the keys from an id on. An empty id means all keys.
 func (v View) KeysFrom(id model.KeyID) iter.Seq[*model.AccessKey] {
-	if id == "" {
-		return v.Keys()
-	}
 	return tableKey.from(v, byID, id)
 }
 

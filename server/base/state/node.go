@@ -157,9 +157,6 @@ func (v View) Nodes() iter.Seq[*model.Node] { return v.redactNodes(tableNode.all
 
 // NodesFrom walks the nodes from an id on. An empty id means all nodes.
 func (v View) NodesFrom(id model.NodeID) iter.Seq[*model.Node] {
-	if id == "" {
-		return v.Nodes()
-	}
 	return v.redactNodes(tableNode.from(v, byName, id))
 }
 

@@ -19,3 +19,14 @@ func (r *mutationResolver) ReleaseBrake(ctx context.Context, input generated.Rel
 	brake, revision, err := r.registry.Heartbeats.ReleaseBrake(ctx, value(input.Reason))
 	return &generated.ReleaseBrakePayload{Brake: brake, Revision: revision}, err
 }
+
+func (r *queryResolver) Servers(context.Context) ([]*model.Server, error) {
+	return r.registry.ListServers(), nil
+}
+
+func (r *mutationResolver) RemoveServer(
+	ctx context.Context, input generated.RemoveServerInput,
+) (*generated.RemoveServerPayload, error) {
+	revision, err := r.registry.RemoveServer(ctx, input.Name)
+	return &generated.RemoveServerPayload{Revision: revision}, err
+}

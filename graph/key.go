@@ -100,3 +100,12 @@ func (r *mutationResolver) GrantAccessKey(
 	k, revision, err := r.registry.Access.GrantAccessKey(ctx, input)
 	return &generated.GrantAccessKeyPayload{AccessKey: k, Revision: revision}, err
 }
+
+func (r *queryResolver) CertificateAuthorities(context.Context) ([]*model.CertificateAuthority, error) {
+	return r.registry.Access.Authorities(), nil
+}
+
+func (r *mutationResolver) RotateCertificateAuthority(ctx context.Context, input generated.RotateCertificateAuthorityInput) (*generated.RotateCertificateAuthorityPayload, error) {
+	all, revision, err := r.registry.Access.RotateAuthority(ctx, value(input.Pin))
+	return &generated.RotateCertificateAuthorityPayload{CertificateAuthorities: all, Revision: revision}, err
+}

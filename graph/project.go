@@ -103,3 +103,10 @@ func (r *mutationResolver) SetForwarding(
 	f, revision, err := r.registry.Traffic.SetForwarding(ctx, input)
 	return &generated.SetForwardingPayload{Forwarding: f, Revision: revision}, err
 }
+
+func (r *mutationResolver) IsolateProject(
+	ctx context.Context, input generated.IsolateProjectInput,
+) (*generated.IsolateProjectPayload, error) {
+	p, revision, err := r.registry.Projects.Isolate(ctx, input.Name, *input.Isolated)
+	return &generated.IsolateProjectPayload{Project: p, Revision: revision}, err
+}

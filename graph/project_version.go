@@ -49,3 +49,24 @@ func (r *mutationResolver) RemoveProject(
 	plan, revision, err := r.registry.Versions.Remove(ctx, input)
 	return &generated.RemoveProjectPayload{Plan: plan, Revision: revision}, err
 }
+
+func (r *mutationResolver) StopProject(
+	ctx context.Context, input model.ProjectAppsInput,
+) (*generated.StopProjectPayload, error) {
+	apps, revision, err := r.registry.Versions.StopApps(ctx, input)
+	return &generated.StopProjectPayload{Apps: apps, Revision: revision}, err
+}
+
+func (r *mutationResolver) StartProject(
+	ctx context.Context, input model.ProjectAppsInput,
+) (*generated.StartProjectPayload, error) {
+	apps, revision, err := r.registry.Versions.StartApps(ctx, input)
+	return &generated.StartProjectPayload{Apps: apps, Revision: revision}, err
+}
+
+func (r *mutationResolver) RestartProject(
+	ctx context.Context, input model.ProjectAppsInput,
+) (*generated.RestartProjectPayload, error) {
+	apps, revision, err := r.registry.Versions.RestartApps(ctx, input)
+	return &generated.RestartProjectPayload{Apps: apps, Revision: revision}, err
+}

@@ -6,13 +6,16 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/http/httputil"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/net/tcplimit"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
@@ -124,3 +127,22 @@ func (b *copyBuffers) Get() []byte {
 }
 
 func (b *copyBuffers) Put(buffer []byte) { b.pool.Put((*[copyBufferBytes]byte)(buffer)) }
+
+// isEventStream reports whether a response is a subscription by server-sent events.
+func isEventStream(response *http.Response) bool {
+	return response.ContentLength < 0 && strings.HasPrefix(response.Header.Get("Content-Type"), "text/event-stream")
+}
+
+// guardEventStream applies the leader's limits to the client of a forwarded event stream, until release is called. It
+// closes the connection when ctx ends or this server stops, which would otherwise wait for the end of the stream.
+func (s *Server) guardEventStream(ctx context.Context, client net.Conn) (release func()) {
+	tcplimit.Set(client, 2*s.options.PingInterval)
+	disconnect := func() { _ = tcplimit.Socket(client).Close() }
+	ignoreEnd := context.AfterFunc(ctx, disconnect)
+	ignoreShutdown := context.AfterFunc(s.closingDown, disconnect)
+	return func() {
+		ignoreEnd()
+		ignoreShutdown()
+		tcplimit.Reset(client)
+	}
+}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/authority"
 )
 
 // emit receives a value of a metric, and the values of its labels.
@@ -210,4 +211,14 @@ func (c surveyCollector[T]) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c surveyCollector[T]) Collect(out chan<- prometheus.Metric) {
 	newCollector(c.metrics(c.survey(context.Background()))).Collect(out)
+}
+
+// authorityMetrics returns none for nil, which is the authority of a server without TLS.
+func authorityMetrics(a *authority.Authority) []metric {
+	if a == nil {
+		return nil
+	}
+	return []metric{gauge("muster_server_ca_expiry_timestamp_seconds",
+		"Time at which the cluster's certificate authority expires. Absent without TLS.",
+		func() int64 { return a.Current().NotAfter().Unix() })}
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/pprof"
@@ -95,4 +96,39 @@ func (w unroutedWriter) WriteHeader(status int) {
 	if status == http.StatusNotFound {
 		_, _ = io.WriteString(w, "muster's API is at /graphql, and its playground at /playground/\n")
 	}
+}
+
+const landingText = `muster: the control plane of a small cloud
+
+  /graphql               GraphQL API: queries and mutations by POST, subscriptions by WebSocket
+  /playground/           editor for the API in the browser
+  /images/               archives of images: PUT /images/NAME
+  /discovery/prometheus  targets for Prometheus' http_sd_configs
+  /metrics               metrics of this server for Prometheus
+  /healthz               liveness probe
+  /readyz                readiness probe
+`
+
+// landing serves an overview of the routes.
+func landing() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		_, _ = fmt.Fprint(w, landingText)
+	})
+}
+
+// playground serves GraphiQL below /playground/.
+func playground() http.Handler {
+	return http.StripPrefix("/playground", console.Handler())
+}
+
+// toPlayground redirects /playground to /playground/. The target is relative, so that it keeps the path of a proxy;
+// http.Redirect would make it absolute.
+func toPlayground() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Location", "playground/")
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		w.WriteHeader(http.StatusMovedPermanently)
+		_, _ = io.WriteString(w, `<a href="playground/">Moved Permanently</a>.`+"\n")
+	})
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/vektah/gqlparser/v2/gqlerror"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/muster-cloud/muster/model"
@@ -95,3 +97,22 @@ type recorder struct {
 
 func (r *recorder) Header() http.Header    { return r.header }
 func (r *recorder) WriteHeader(status int) { r.status = status }
+
+// dataOpening begins a response without errors.
+const dataOpening = `{"data":`
+
+// encodeErrors returns a response without data.
+func encodeErrors(errs gqlerror.List) []byte {
+	return encodeJSON(struct {
+		Errors gqlerror.List `json:"errors"`
+	}{errs})
+}
+
+// encodeJSON encodes a value. If the details of an error cannot be encoded, it returns a general error.
+func encodeJSON(v any) []byte {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return []byte(`{"errors":[{"message":"internal error","extensions":{"code":"INTERNAL"}}]}`)
+	}
+	return b
+}

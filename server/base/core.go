@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/muster-cloud/muster/internal/backup/drill"
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
@@ -55,4 +56,14 @@ func RunAll(ctx context.Context, loops ...func(context.Context) error) error {
 		group.Go(func() error { return loop(ctx) })
 	}
 	return group.Wait()
+}
+
+// RowTypes returns the types of the rows that this area stores.
+func RowTypes() []state.RowType {
+	return []state.RowType{
+		drillSetting.RowType(drill.Key),
+		forwardingSetting.RowType(forwardingKey),
+		SecretValues.RowType(""),
+		successionSetting.RowType(successionKey),
+	}
 }

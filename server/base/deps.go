@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/auth"
 	"github.com/muster-cloud/muster/internal/net/hostcert"
+	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
@@ -186,4 +187,22 @@ type MountedFiles interface {
 type Uploads interface {
 	// Retain protects an upload from garbage collection while a service is created. NOT_FOUND: it is not stored.
 	Retain(checksum string) error
+}
+
+// AlertSender delivers alerts and heartbeats. Each call ends within seconds, and no error contains a part of a URL.
+type AlertSender interface {
+	// Check returns the scheme of a valid URL. It connects to nothing.
+	Check(url string) (scheme string, err error)
+	Send(context.Context, notify.Address, *notify.Message) error
+	SendHeartbeat(context.Context, notify.Address) error
+}
+
+// VolumeTarget is the server's place for the backups of volumes.
+type VolumeTarget interface {
+	// Describe returns the present place, without HasKey.
+	Describe() model.VolumeBackupTarget
+	// Test returns an error unless the place can be set, and files can be written, read and deleted there.
+	Test(ctx context.Context, in model.SetVolumeBackupTargetInput) error
+	// Save stores the place, and uses it from then on.
+	Save(ctx context.Context, in model.SetVolumeBackupTargetInput) error
 }

@@ -35,3 +35,17 @@ func (f facts) DiskShareOf(node *model.Node) (share explain.DiskShare) {
 	}
 	return share
 }
+
+func (f facts) UnusedImages() explain.SpareData {
+	if f.past != nil || !f.v.Scope.All() {
+		return explain.SpareData{}
+	}
+	return explain.SpareData{Bytes: f.catalog.UnusedImageBytes(f.v)}
+}
+
+func (f facts) KeptVolumesOn(node *model.Node) explain.SpareData {
+	if f.past != nil || !f.v.Scope.All() {
+		return explain.SpareData{}
+	}
+	return f.volumes.SpareCopiesOn(f.v, node)
+}

@@ -1,9 +1,12 @@
 package registry
 
 import (
+	"context"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/platform/apps"
 	"github.com/muster-cloud/muster/server/resources/hosts"
+	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
 // Volumes returns a page of the volumes in order of their name.
@@ -41,4 +44,23 @@ func (s Seen) InstanceWarnings(i *model.Instance) (warnings []model.Warning) {
 		return apps.OneOffWarnings(v, services[0])
 	}
 	return append(s.r.Volumes.InstanceWarnings(s.scope, i), hosts.InstanceWarnings(v, i)...)
+}
+
+// OwnedVolumes returns the names of the existing volumes that belong to a persistent instance, sorted.
+func (s Seen) OwnedVolumes(i *model.Instance) []string {
+	return volumes.OwnedBy(s.view(), i)
+}
+
+// PlanMounts returns a warning for each volume of another persistent instance among some mounts. INVALID: a mount is.
+func (s Seen) PlanMounts(in model.PlanMountsInput) ([]model.Warning, error) {
+	return volumes.PlanMounts(s.view(), in)
+}
+
+// FillState returns what a client needs to plan the next fill of a volume.
+func (r *Registry) FillState(ctx context.Context, volume string, question []byte) (*model.FillState, error) {
+	state, err := r.AgentCalls.FillState(ctx, volume, question)
+	if err == nil && len(question) == 0 {
+		state.Manifest, err = r.Catalog.ManifestWith(ctx, volume, model.VolumeFill.LastingParts)
+	}
+	return state, err
 }

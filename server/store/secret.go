@@ -24,3 +24,46 @@ func (s *Store) EnsureSecret(ctx context.Context, name, initial string) (string,
 	}
 	return secret, nil
 }
+
+// Authority returns the certificate authority that SaveAuthority stored, or nil when there is none.
+func (s *Store) Authority(ctx context.Context) ([]byte, error) {
+	text, err := s.readText(ctx, authorityColumn(), onlyRow)
+	if err != nil {
+		return nil, s.refused("read the certificate authority", err)
+	}
+	if text == "" {
+		return nil, nil
+	}
+	return []byte(text), nil
+}
+
+// SaveAuthority replaces the certificate authority; nil deletes it. It causes no revision.
+func (s *Store) SaveAuthority(ctx context.Context, pem []byte) error {
+	return s.refused("save the certificate authority", s.writeText(ctx, authorityColumn(), onlyRow, string(pem)))
+}
+
+// VolumeBackupKey returns the key that encrypts the backups of volumes, or "" if there is none.
+func (s *Store) VolumeBackupKey(ctx context.Context) (string, error) {
+	key, err := s.readText(ctx, volumeKeyColumn(), onlyRow)
+	return key, s.refused("read the key of volume backups", err)
+}
+
+// SaveVolumeBackupKey adds or replaces the key. It causes no revision.
+func (s *Store) SaveVolumeBackupKey(ctx context.Context, key string) error {
+	return s.refused("save the key of volume backups", s.writeText(ctx, volumeKeyColumn(), onlyRow, key))
+}
+
+// volumeTargetName is the row of the target among the secrets of the cluster, because it may have credentials.
+const volumeTargetName = "volume-backup-target"
+
+// VolumeBackupTarget returns the settings of the place for the backups of volumes, or "" if there are none.
+func (s *Store) VolumeBackupTarget(ctx context.Context) (string, error) {
+	settings, err := s.readText(ctx, secretColumn(), volumeTargetName)
+	return settings, s.refused("read the destination of volume backups", err)
+}
+
+// SaveVolumeBackupTarget adds or replaces the settings. It causes no revision.
+func (s *Store) SaveVolumeBackupTarget(ctx context.Context, settings string) error {
+	err := s.writeText(ctx, secretColumn(), volumeTargetName, settings)
+	return s.refused("store the destination of volume backups", err)
+}

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"time"
 
 	"github.com/mattn/go-sqlite3"
@@ -67,4 +68,28 @@ func (s *Store) deleteBefore(ctx context.Context, statement string, before time.
 			return err
 		}
 	}
+}
+
+// Checkpoint copies the write-ahead log into muster.db, so that this file alone contains every commit up to now.
+// Commits continue meanwhile. It returns false when a reader or another checkpoint prevented a complete copy; the next
+// call continues.
+func (s *Store) Checkpoint(ctx context.Context) (whole bool, err error) {
+	var result struct{ Busy, Log, Checkpointed int }
+	if err := s.keeper.WithContext(ctx).Raw("PRAGMA wal_checkpoint(PASSIVE)").Scan(&result).Error; err != nil {
+		return false, s.refused("checkpoint the database", err)
+	}
+	if result.Log < 0 {
+		return false, fmt.Errorf("checkpoint the database: it has no write-ahead log")
+	}
+	return result.Busy == 0 && result.Log == result.Checkpointed, nil
+}
+
+// RowsChanged returns SQLite's total_changes() of the writer's connection: the number of rows inserted, updated and
+// deleted since it was opened. A failed COMMIT replaces the connection, and the count begins again.
+func (s *Store) RowsChanged(ctx context.Context) (int64, error) {
+	var n int64
+	if err := s.writer.WithContext(ctx).Raw("SELECT total_changes()").Scan(&n).Error; err != nil {
+		return 0, fmt.Errorf("count the rows that were changed: %w", err)
+	}
+	return n, nil
 }

@@ -131,3 +131,8 @@ func appOf(s *model.Service) model.AppID {
 
 // GetsRequests reports whether a replica is admitted to the ports and hosts of its app.
 func GetsRequests(r *model.Replica) bool { return r.Serving || r.Open }
+
+// AllReleases walks all releases, including those of removed apps that a version of their project retains.
+func (v View) AllReleases() iter.Seq[*model.Release] {
+	return Where(tableRelease.all(v, byID), func(*model.Release) bool { return v.Scope.All() })
+}

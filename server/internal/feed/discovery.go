@@ -167,3 +167,6 @@ func (d *Discovery) Verify(ctx context.Context, repair bool) ([]model.FeedFindin
 	}
 	return findings, nil
 }
+
+// The registry finds this ability by a type assertion.
+var _ discovery.FeedUpdater = (*Discovery)(nil)

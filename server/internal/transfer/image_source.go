@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/image/imageref"
@@ -101,4 +102,25 @@ func (imageSource) Verify(ctx context.Context, login model.RegistryLogin) error 
 	ctx, cancel := context.WithTimeout(ctx, verifyTime)
 	defer cancel()
 	return oci.Verify(ctx, login)
+}
+
+// pullProgress merges the pauses that a registry asks for into the progress of a pull.
+type pullProgress struct {
+	to images.Progress
+
+	mu           sync.Mutex
+	bytes, total int64
+}
+
+func (p *pullProgress) reportBytes(bytes, total int64, problem error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bytes, p.total = bytes, total
+	p.to(bytes, total, problem)
+}
+
+func (p *pullProgress) reportPause(reason error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.to(p.bytes, p.total, reason)
 }

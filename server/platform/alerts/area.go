@@ -99,3 +99,13 @@ func (w *watcher) runPass(ctx context.Context) time.Duration {
 }
 
 func (r *Area) now() time.Time { return state.Stamp(r.core.Opts.Now()) }
+
+// RowTypes returns the types of the rows that this area stores.
+func RowTypes() []state.RowType {
+	return []state.RowType{
+		targets.RowType(""),
+		records.RowType(""),
+		messages.RowType(""),
+		silences.RowType(""),
+	}
+}

@@ -29,3 +29,8 @@ func New(c *base.Core) *Area {
 	r.tags.latest = map[string]*tagLookup{}
 	return r
 }
+
+// RowTypes returns the types of the rows that this area stores.
+func RowTypes() []state.RowType {
+	return []state.RowType{secrets.RowType(""), variables.RowType("")}
+}

@@ -29,3 +29,8 @@ func New(c *base.Core) *Area {
 	c.PortHolds().Against = r.heldPorts
 	return r
 }
+
+// RowTypes returns the types of the rows that this area stores.
+func RowTypes() []state.RowType {
+	return []state.RowType{freedAddresses.RowType("")}
+}

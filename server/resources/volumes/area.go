@@ -25,3 +25,8 @@ type Area struct {
 func New(c *base.Core) *Area {
 	return &Area{Core: c}
 }
+
+// RowTypes returns the types of the rows that this area stores.
+func RowTypes() []state.RowType {
+	return []state.RowType{dailySetting.RowType(dailyKey), healthSetting.RowType(healthKey)}
+}

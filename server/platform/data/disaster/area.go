@@ -104,3 +104,8 @@ func (r *Area) server() server {
 	s, _ := r.core.Backups.(server)
 	return s
 }
+
+// RowTypes returns the types of the rows that this area stores.
+func RowTypes() []state.RowType {
+	return []state.RowType{outcomes.RowType(outcomeKey)}
+}

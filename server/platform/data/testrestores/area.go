@@ -49,3 +49,8 @@ func New(c *base.Core, uses Areas) *Area {
 		agents:   uses.AgentCalls,
 	}
 }
+
+// RowTypes returns the types of the rows that this area stores.
+func RowTypes() []state.RowType {
+	return []state.RowType{testSetting.RowType(testKey)}
+}

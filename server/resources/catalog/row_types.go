@@ -1,8 +1,0 @@
-package catalog
-
-import "github.com/muster-cloud/muster/server/base/state"
-
-// RowTypes returns the types of the rows that this area stores.
-func RowTypes() []state.RowType {
-	return []state.RowType{secrets.RowType(""), variables.RowType("")}
-}

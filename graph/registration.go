@@ -21,8 +21,8 @@ func (registrationFilterResolver) Annotations(_ context.Context, filter *model.R
 	return nil
 }
 
-func (r *queryResolver) RetiredServices(ctx context.Context, ids []string) ([]string, error) {
-	return r.registry.Discovery.RetiredServices(ctx, ids)
+func (r *queryResolver) RetiredServices(_ context.Context, ids []string) ([]string, error) {
+	return r.registry.Discovery.RetiredServices(ids), nil
 }
 
 func (r *subscriptionResolver) RegistrationChanges(

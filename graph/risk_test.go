@@ -32,6 +32,8 @@ func riskyMutations() map[string]string {
 		"forgetNode":      `{id: "n1", CONSENT}`,
 		"setMaintenance":  `{selector: {team: "shop"}, CONSENT}`,
 		"removeServices":  `{selector: {team: "shop"}, CONSENT}`,
+		"launchInstance":  `{name: "dev", type: NANO, CONSENT}`,
+		"updateInstance":  `{id: "dev", CONSENT}`,
 		"cancelOperation": `{id: "rollout/web", CONSENT}`,
 
 		"applyProjectVariables": `{project: "shop", CONSENT}`,
@@ -56,8 +58,8 @@ func harmlessMutations() map[string]string {
 			acceptVolume removeVolume cancelVolumeJob scheduleVolumeBackups pruneBackups setVolumeBackupTarget
 			setVolumeBackupKey revealVolumeBackupKey removeSecret removeHostCertificate setConsoleHost grantAccessKey
 			revokeAccessKey rotateAccessKey revokeJoinToken rotateCertificateAuthority`,
-		"instances, jobs and one-offs mount the volume of an app to work on its data, and get a warning": `launchInstance
-			updateInstance deployService adoptInstance launchOneOff createJob runJob`,
+		"instances, jobs and one-offs mount the volume of an app to work on its data, and get a warning": `deployService
+			adoptInstance launchOneOff createJob runJob`,
 		"it moves or copies workloads together with their data": `drainNode moveInstance moveProject cloneInstance
 			copyProject`,
 		"it restores data on request, and has a confirmation of its own": `recoverNode recoverInstance recoverApp

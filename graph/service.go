@@ -55,7 +55,11 @@ func (r *mutationResolver) DeployService(
 		return nil, err
 	}
 	service, revision, err := r.registry.Services.DeployService(ctx, input)
-	return &generated.DeployServicePayload{Service: service, Revision: revision, Warnings: []*model.Warning{}}, err
+	if err != nil {
+		return nil, err
+	}
+	warnings := r.registry.Seen(ctx).DeploymentWarnings(service)
+	return &generated.DeployServicePayload{Service: service, Revision: revision, Warnings: pointers(warnings)}, nil
 }
 
 func (r *mutationResolver) RegisterService(

@@ -343,6 +343,8 @@ type LaunchInstanceInput struct {
 
 	Nesting bool        `json:"nesting,omitempty"` // see Instance.Nesting
 	Hosts   []HostInput `json:"hosts,omitempty"`   // its domains, each with a port
+
+	Acknowledge []string `json:"acknowledge,omitempty"`
 }
 
 // Validate refuses invalid settings.

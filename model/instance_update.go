@@ -26,6 +26,8 @@ type UpdateInstanceInput struct {
 
 	// IfVersion, unless empty, must be the settingsVersion of the instance.
 	IfVersion string `json:"ifVersion,omitempty"`
+
+	Acknowledge []string `json:"acknowledge,omitempty"`
 }
 
 // Validate refuses invalid settings.

@@ -15,6 +15,8 @@ type Maintenance struct {
 	OfNode bool       `json:"ofNode"` // it was set for all services of a node
 	// ByRegistrar reports that the REGISTRAR key of the service has set it, and not an operator.
 	ByRegistrar bool `json:"byRegistrar,omitempty"`
+	// Selector identifies the selector that has set it. It is empty if no selector has.
+	Selector string `json:"selector,omitempty"`
 }
 
 // SetMaintenanceInput begins, changes or ends the maintenance of services. It has exactly one of ServiceID,

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/core/fleet"
 	"github.com/muster-cloud/muster/server/health/explain"
 	"github.com/muster-cloud/muster/server/insight/operations"
 	"github.com/muster-cloud/muster/server/platform/apps"
@@ -131,6 +132,8 @@ func (f facts) DeferredHosts(apps ...*model.App) []string {
 }
 
 func (f facts) MissedSecrets(app *model.App) []string { return catalog.MissedSecrets(f.v, app) }
+
+func (f facts) OutdatedSecrets(s *model.Service) []string { return fleet.OutdatedSecrets(f.v, s) }
 
 func (f facts) ServedAt(app *model.App) time.Time {
 	if f.past != nil {

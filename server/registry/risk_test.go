@@ -72,7 +72,9 @@ func riskCases() []riskCase {
 		casesOfChange("VOLUME_LEFT_BEHIND:data", database(1, "data:/data"), database(1, "other:/data")),
 		casesOfChange("VOLUME_HIDDEN:data", database(1, "data:/data"), database(1, "data:/data", "wal:/data/wal")),
 		casesOfChange("PATH_OPENED:shop.localhost", site(restricted("shop.localhost")), site(public("shop.localhost"))),
-		secondWriterCases(), removalCases(), projectCases(), orderCases(), selectorCases())
+		casesOfChange("PATH_OPENED:shop.localhost/admin", site(public("shop.localhost"), restricted("shop.localhost/admin")),
+			removingHost("shop.localhost/admin", site(public("shop.localhost")))),
+		instanceCases(), secondWriterCases(), removalCases(), projectCases(), orderCases(), selectorCases())
 }
 
 // casesOfChange returns the three mutations that change an app from one set of settings to another.
@@ -92,6 +94,29 @@ func casesOfChange(risk string, before, after model.DeployAppInput) []riskCase {
 				update := projectOf(after)
 				update.Acknowledge = acknowledge
 				return s.TryRehearsal(fixture.Ctx, update, model.RehearsalOptions{})
+			}
+		}},
+	}
+}
+
+func removingHost(key string, app model.DeployAppInput) model.DeployAppInput {
+	app.RemoveHosts = []string{key}
+	return app
+}
+
+func instanceCases() []riskCase {
+	return []riskCase{
+		{"PATH_OPENED:shop.localhost/admin", "updateInstance", func(s *fixture.Shop) riskyRequest {
+			front, admin := public("shop.localhost"), restricted("shop.localhost/admin")
+			front.Port, admin.Port = new(80), new(80)
+			dev := model.LaunchInstanceInput{
+				Type: model.Nano, Image: "minimal", Name: "dev", Hosts: []model.HostInput{front, admin},
+			}
+			s.Must(s.Fleet.LaunchInstance(fixture.Ctx, dev))
+			s.Advance(time.Minute)
+			return func(acknowledge []string) error {
+				in := model.UpdateInstanceInput{ID: "dev", RemoveHosts: []string{admin.Host}, Acknowledge: acknowledge}
+				return fixture.ErrOf3(s.Fleet.UpdateInstance(fixture.Ctx, in))
 			}
 		}},
 	}

@@ -62,6 +62,15 @@ func (r *Registry) RemoveServices(
 // Service returns the service, or nil when there is none.
 func (s Seen) Service(id model.ServiceID) *model.Service { return s.view().Service(id) }
 
+// DeploymentWarnings returns the warnings of the instance that was launched for a service.
+func (s Seen) DeploymentWarnings(service *model.Service) []model.Warning {
+	instance := s.r.ViewOf(s.scope).Instance(service.InstanceID)
+	if instance == nil || !service.OwnsInstance {
+		return nil
+	}
+	return s.InstanceWarnings(instance)
+}
+
 // Services returns a page of the services in order of their number.
 func (s Seen) Services(f *model.ServiceFilter, page model.PageInput) (*model.ServiceConnection, error) {
 	return s.r.Insight.Services(s.scope, f, page)

@@ -14,8 +14,9 @@ type Answer struct {
 	Complete bool           // entries of other publishers are current; otherwise they are as of AsOf
 	AsOf     time.Time
 
-	epoch  string  // of the server's change log, or of the stream; empty: unknown
-	holder *holder // of the render that runs a template with this answer; nil: none
+	epoch    string  // of the server's change log, or of the stream; empty: unknown
+	revision int64   // of that change log; 0: unknown
+	holder   *holder // of the render that runs a template with this answer; nil: none
 	// findRetired asks the server about the services of saved entries. The renderer sets it.
 	findRetired func(saved results) map[string]bool
 

@@ -93,7 +93,7 @@ func (r *Renderer) answerWithEpoch(ctx context.Context, found *client.Entries) *
 	}
 	if server, ok := r.source.(epochSource); ok {
 		if info, err := server.ServerInfo(ctx); err == nil {
-			answer.epoch = info.Epoch
+			answer.epoch, answer.revision = info.Epoch, info.Revision
 		}
 	}
 	return answer

@@ -10,13 +10,15 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+const serverRevision = 100
+
 type sourceWithEpoch struct {
 	*source
 	epoch string
 }
 
 func (s sourceWithEpoch) ServerInfo(context.Context) (*client.ServerInfo, error) {
-	return &client.ServerInfo{Epoch: s.epoch}, nil
+	return &client.ServerInfo{Epoch: s.epoch, Revision: serverRevision}, nil
 }
 
 func TestGuard_LetsCheckedEntriesGo(t *testing.T) {

@@ -19,6 +19,9 @@ type draft struct {
 
 	refusal *Error   // why the first attempt failed; nil in the first attempt
 	held    []string // what the text keeps although it has left the feed
+
+	accepted     []string // the lookups that the guard lets shrink
+	isDeliberate bool     // the guard has refused the first attempt only because of retired entries
 }
 
 // firstDraft creates the text from the current entries.
@@ -39,13 +42,14 @@ func (o *output) secondDraft(answer *Answer) (draft, bool) {
 	if err != nil { // the first failure is the one to report
 		return draft{}, false
 	}
-	if len(holder.held) == 0 && len(holder.exempt) == 0 {
+	if len(holder.held) == 0 && len(holder.exempt) == 0 && len(holder.accepted) == 0 {
 		return draft{}, false
 	}
 	if commandFailed(refusal) && bytes.Equal(second.text, o.draft.text) {
 		return draft{}, false
 	}
-	second.refusal = refusal
+	second.refusal, second.accepted = refusal, holder.accepted
+	second.isDeliberate = refusal.Kind == Refused && holder.hasRetired && !holder.hasLost
 	second.held = slices.Sorted(maps.Keys(holder.held))
 	return second, true
 }
@@ -75,9 +79,9 @@ func (o *output) runTemplate(holder *holder) (draft, error) {
 }
 
 // problem returns the error of a render whose attempt with this draft has ended with err. A second attempt keeps the
-// kind of the first one's failure, also if it succeeds.
+// kind of the first one's failure, also if it succeeds, unless the entries have left on purpose.
 func (d draft) problem(err error) error {
-	if d.refusal == nil {
+	if d.refusal == nil || d.isDeliberate {
 		return err
 	}
 	if err == nil {

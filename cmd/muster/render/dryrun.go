@@ -50,7 +50,10 @@ func dryRun(w io.Writer, o *output, a *Answer) error {
 		o.problem = o.judge(a, len(present) > 0, o.draft)
 	}
 	second, ok := o.secondDraft(a)
-	if ok && !bytes.Equal(present, second.text) && o.judge(a, len(present) > 0, second) == nil {
+	isAcceptable := ok && o.judge(a, len(present) > 0, second) == nil
+	if isAcceptable && second.isDeliberate {
+		o.draft, o.problem = second, nil
+	} else if isAcceptable && !bytes.Equal(present, second.text) {
 		o.draft = second
 	}
 	if !bytes.Equal(present, o.draft.text) {

@@ -24,12 +24,13 @@ type feed struct {
 	stream  StreamSource  // the source, if it reads the stream; nil: it is a server
 	changed chan struct{} // has one element if entries changed since the last receive
 
-	mu      sync.Mutex
-	epoch   string                  // of entries
-	entries map[string]*model.Entry // complete state by key
-	coming  map[string]*model.Entry // state that is still being received; nil: none
-	expired *expiredEntries         // stays empty unless the source reads the stream
-	lost    error                   // why the watch is not connected; nil: it is, or makes its first attempt
+	mu       sync.Mutex
+	epoch    string                  // of entries
+	revision int64                   // of the latest event
+	entries  map[string]*model.Entry // complete state by key
+	coming   map[string]*model.Entry // state that is still being received; nil: none
+	expired  *expiredEntries         // stays empty unless the source reads the stream
+	lost     error                   // why the watch is not connected; nil: it is, or makes its first attempt
 }
 
 func newFeed(source Source, log *slog.Logger) *feed {
@@ -49,12 +50,13 @@ func (f *feed) take(e client.Event) error {
 	if f.stream != nil && e.Registration != nil {
 		f.trackExpiry(e)
 	}
+	cursor, _ := model.ParseCursor(e.Cursor) // without an epoch, the guard is strict
+	f.revision = cursor.Revision
 	switch {
 	case e.Type == client.EventRestart:
 		f.coming = map[string]*model.Entry{}
 	case e.Type == model.EventSynced && f.coming != nil:
 		f.entries, f.coming = f.coming, nil
-		cursor, _ := model.ParseCursor(e.Cursor) // without an epoch, the guard is strict
 		f.epoch = cursor.Epoch
 		if f.stream != nil {
 			f.epoch = epochOf(f.stream)
@@ -154,5 +156,10 @@ func (f *feed) answer() *Answer {
 		all[key] = kept.Entry
 	}
 	entries := slices.SortedFunc(maps.Values(all), model.CompareEntries)
-	return &Answer{Entries: model.DistinctEntries(entries), epoch: f.epoch, hasExpired: len(f.expired.byKey) > 0}
+	return &Answer{
+		Entries:    model.DistinctEntries(entries),
+		epoch:      f.epoch,
+		revision:   f.revision,
+		hasExpired: len(f.expired.byKey) > 0,
+	}
 }

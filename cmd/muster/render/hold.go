@@ -26,10 +26,13 @@ type holder struct {
 	answer   *Answer
 	retired  map[string]bool // ids of the services of previous entries that were stopped or removed on purpose
 
-	next    results
-	checked map[string]checkedCounts // by lookup
-	exempt  Calls                    // the previous counts of the lookups that trip the guard
-	held    map[string]bool          // names and lookups, for messages
+	next     results
+	checked  map[string]checkedCounts // by lookup
+	exempt   Calls                    // the previous counts of the lookups that trip the guard
+	held     map[string]bool          // names and lookups, for messages
+	accepted []string                 // lookups that trip the guard only because of retired entries
+
+	hasRetired, hasLost bool // a lookup trips the guard because of retired entries, or for another reason
 
 	guardedNames map[string]bool // names that have left a list of services that trips the guard
 	endpoints    map[string]bool // endpoints and sockets of all entries of the answer; filled at first use
@@ -112,13 +115,20 @@ func (h *holder) registrations(query lookup, found []*model.Entry) ([]*model.Ent
 	if !known {
 		return nil, errNoPreviousResult
 	}
+	if h.noteDepartures(previous, found) && len(found) > 0 {
+		return h.accept(call, key, found), nil
+	}
 	remaining, gone := h.splitPrevious(call, previous, found)
 	retired := slices.IndexFunc(previous, h.isRetired)
 	switch {
 	case len(gone) > 0:
 		h.held["the previous entries of "+call] = true
-	case len(found) == 0 && retired >= 0 && !query.optional:
+	case len(found) == 0 && retired >= 0:
 		gone = []*model.Entry{placeholderFor(previous[retired])}
+		if query.optional { // the record tells the next render why the name is empty
+			h.record(key, gone)
+			return nil, nil
+		}
 		h.held["the placeholder "+socketOf(gone[0])+" for "+call] = true
 	}
 	h.record(key, slices.Concat(remaining, gone)) // without new entries, which would pile up with each restart
@@ -136,6 +146,9 @@ func (h *holder) registrationsByService(filter model.RegistrationFilter, found [
 	saved, known := h.previous.Results.Registrations[call]
 	if !known {
 		return nil, errNoPreviousResult
+	}
+	if h.noteDepartures(saved, found) {
+		return h.accept(call, call, found), nil
 	}
 	previous, next := map[string][]model.Entry{}, map[string][]*model.Entry{}
 	for _, entry := range saved {

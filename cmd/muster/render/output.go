@@ -70,7 +70,11 @@ func (o *output) judge(a *Answer, there bool, candidate draft) error {
 			"the server cannot reach the feed, and entries from other publishers are as of %s; the file is unchanged: use --allow-incomplete to accept this",
 			a.AsOf.UTC().Format(time.RFC3339))
 	}
-	return o.guard(candidate.text, o.expectedCounts(o.file.state, candidate.state), candidate.state.Entries)
+	expected := o.expectedCounts(o.file.state, candidate.state)
+	for _, call := range candidate.accepted {
+		delete(expected, call)
+	}
+	return o.guard(candidate.text, expected, candidate.state.Entries)
 }
 
 // unchanged saves the new counts and results of an unchanged text.

@@ -39,7 +39,7 @@ func (r *Renderer) retiredOwners(ctx context.Context, saved results) map[string]
 	for _, entries := range saved.Registrations {
 		for _, entry := range entries {
 			for _, owner := range entry.Owners {
-				owners[ownerID(entry, owner)] = true
+				owners[owner] = true
 			}
 		}
 	}
@@ -56,19 +56,46 @@ func (r *Renderer) retiredOwners(ctx context.Context, saved results) map[string]
 	return retired
 }
 
-// ownerID returns the id by which the server knows an owner of an entry. A manual entry stands for itself.
-func ownerID(entry model.Entry, owner string) string {
-	if owner != model.ManualOwner {
-		return owner
+// isRetired reports whether an entry is a placeholder, or all of its owners are retired.
+func (h *holder) isRetired(entry model.Entry) bool {
+	isActive := func(owner string) bool {
+		if owner == model.ManualOwner {
+			return !h.hasServerHad(entry) || h.isRegistered(endpointOf(&entry))
+		}
+		return owner != placeholderOwner && !h.retired[owner]
 	}
-	entry.Key = endpointOf(&entry)
-	return entry.ObjectID()
+	return len(entry.Owners) > 0 && !slices.ContainsFunc(entry.Owners, isActive)
 }
 
-// isRetired reports whether an entry is a placeholder, or all of its services are retired.
-func (h *holder) isRetired(entry model.Entry) bool {
-	isActive := func(owner string) bool { return owner != placeholderOwner && !h.retired[ownerID(entry, owner)] }
-	return len(entry.Owners) > 0 && !slices.ContainsFunc(entry.Owners, isActive)
+// hasServerHad reports whether the server's history includes a previous entry. The server then lacks a manual entry only
+// because that was deregistered, whereas a restored server may just not know the entry.
+func (h *holder) hasServerHad(entry model.Entry) bool {
+	holdsEntriesOfOtherEpoch := len(h.previous.Checked) < len(h.previous.Entries)
+	if !entry.Own || h.answer.epoch == "" || h.answer.epoch != h.previous.Epoch || holdsEntriesOfOtherEpoch {
+		return false
+	}
+	return entry.Revision <= h.answer.revision // a database that was copied back keeps its epoch at first
+}
+
+// noteDepartures records whether a lookup that trips the guard has lost retired entries, and no others.
+func (h *holder) noteDepartures(previous []model.Entry, found []*model.Entry) (isDeliberate bool) {
+	remains := map[string]bool{}
+	for _, entry := range found {
+		remains[endpointOf(entry)] = true
+	}
+	left := slices.DeleteFunc(slices.Clone(previous), func(e model.Entry) bool { return remains[endpointOf(&e)] })
+	isDeliberate = len(left) > 0 && !slices.ContainsFunc(left, func(e model.Entry) bool { return !h.isRetired(e) })
+	h.hasRetired = h.hasRetired || isDeliberate
+	h.hasLost = h.hasLost || !isDeliberate
+	return isDeliberate
+}
+
+// accept makes the entries of a lookup that trips the guard its new result, with which the next render compares.
+func (h *holder) accept(call, key string, found []*model.Entry) []*model.Entry {
+	delete(h.exempt, call)
+	h.accepted = append(h.accepted, call)
+	h.record(key, found)
+	return found
 }
 
 // placeholderFor returns an entry that leads nowhere, with the name and the annotations of a retired one.

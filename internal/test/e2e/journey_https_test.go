@@ -39,7 +39,7 @@ func (j *journey) guardShop(root string) {
 	awaitStatus("503")
 	j.muster("deploy", j.shop.web, "--host", "shop.internal/admin,rate-limit=1/h")
 	awaitStatus("429")
-	j.muster("deploy", j.shop.web, "--remove-host", "shop.internal/admin")
+	j.muster("deploy", j.shop.web, "--remove-host", "shop.internal/admin", "--acknowledge", "PATH_OPENED")
 }
 
 // nameAnInstance serves an instance on one machine through the ingress of the other.

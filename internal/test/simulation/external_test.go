@@ -140,7 +140,7 @@ func (w *world) useFleet(name string) {
 	w.demandEffect("registerService", fields{"name": name, "address": second, "port": 80}, nodesResolve(2))
 	w.demandEffect("updateService", fields{"id": name + "@" + second, "setLabels": canary}, nodesResolve(2))
 	w.demandEffect("setMaintenance", fields{"selector": canary}, nodesResolve(1))
-	w.demandEffect("setMaintenance", fields{"selector": all, "end": true}, nodesResolve(2))
+	w.demandEffect("setMaintenance", fields{"selector": canary, "end": true}, nodesResolve(2))
 	removal := fields{"selector": all, "acknowledge": []string{model.WarnFeedNameEmptied}}
 	w.demandEffect("removeServices", removal, nodesResolve(0))
 }

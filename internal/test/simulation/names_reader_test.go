@@ -152,9 +152,10 @@ func (s renderSource) Registrations(context.Context, model.RegistrationFilter, b
 }
 
 func (s renderSource) ServerInfo(context.Context) (*client.ServerInfo, error) {
-	return &client.ServerInfo{Epoch: s.world.server().Insight.ServerInfo().Epoch}, nil
+	info := s.world.server().Insight.ServerInfo()
+	return &client.ServerInfo{Epoch: info.Epoch, Revision: info.Revision}, nil
 }
 
-func (s renderSource) RetiredServices(ctx context.Context, ids []string) ([]string, error) {
-	return s.world.server().Discovery.RetiredServices(ctx, ids)
+func (s renderSource) RetiredServices(_ context.Context, ids []string) ([]string, error) {
+	return s.world.server().Discovery.RetiredServices(ids), nil
 }

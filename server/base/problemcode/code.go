@@ -39,7 +39,7 @@ const (
 	// SlowStart: a new image listens on no port after the default deadline, and may be migrating data.
 	SlowStart = "SLOW_START"
 	// SecretOutdated: an app runs with a secret's previous value, because the rollout of the new one failed or was
-	// rolled back.
+	// rolled back; or a deployed service does, until it is restarted.
 	SecretOutdated = "SECRET_OUTDATED"
 	// AuthMissing is the code of the problem that a domain answers 503, because the app of its forward
 	// authentication is missing or stopped.

@@ -1,9 +1,7 @@
 package discovery
 
 import (
-	"context"
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
@@ -13,19 +11,12 @@ import (
 //
 // A load balancer keeps the last entries of a name, in case the server has withdrawn them by mistake. That is wrong for
 // a retired service: its owner wants it to get no requests, and another program can get its address.
-//
-// An id may also be the ObjectID of a manual entry, which is retired once it has been deregistered.
-func (r *Area) RetiredServices(ctx context.Context, ids []string) ([]string, error) {
+func (r *Area) RetiredServices(ids []string) []string {
 	v := r.View()
 	// The replicas of a silent node are replaced and later deleted, although they may still serve.
 	isDeletionDoubtful := hasSilentNode(v)
 	retired := []string{}
-	entryPrefix := new(model.Entry).ObjectID()
-	var entries []string
 	for _, id := range ids {
-		if key, isEntry := strings.CutPrefix(id, entryPrefix); isEntry && v.Entry(key) == nil {
-			entries = append(entries, id)
-		}
 		service := v.Service(model.ServiceID(id))
 		switch {
 		case service != nil && isRetired(v, service):
@@ -34,23 +25,7 @@ func (r *Area) RetiredServices(ctx context.Context, ids []string) ([]string, err
 			retired = append(retired, id)
 		}
 	}
-	deregistered, err := r.findDeregistered(ctx, entries)
-	return append(retired, deregistered...), err
-}
-
-// findDeregistered returns the entries whose last change in the log deletes a manual entry. Only Deregister does that.
-// An entry that a restored server has never had has no such change.
-func (r *Area) findDeregistered(ctx context.Context, ids []string) (found []string, err error) {
-	if len(ids) == 0 {
-		return nil, nil
-	}
-	last, err := r.History.LastChanges(ctx, ids, 1)
-	for _, id := range ids {
-		if c := last[id]; len(c) > 0 && c[0].Deleted && slices.Contains(c[0].Entry.Owners, model.ManualOwner) {
-			found = append(found, id)
-		}
-	}
-	return found, err
+	return retired
 }
 
 // isSilent reports whether the server doesn't hear a node, and no person has given the node up.

@@ -90,26 +90,7 @@ func TestRetiredServices_CountsAServiceDuringItsMaintenance(t *testing.T) {
 	})
 }
 
-// A manual entry is retired by its deregistration. An entry of which the server has no record is not, because a restored
-// server may only have forgotten it.
-func TestRetiredServices_CountsADeregisteredEntry(t *testing.T) {
-	t.Parallel()
-	fixture.WithCluster(t, []int{nodeMemoryMB}, func(t *testing.T, f *fixture.Cluster) {
-		db := model.RegisterInput{Cluster: "main", Protocol: "tcp", Service: "db", Address: "127.0.0.1", Port: new(5432)}
-		entry, _, err := f.Discovery.Register(fixture.Ctx, db)
-		fixture.NoError(t, err)
-		asked := []string{entry.ObjectID(), "registration/main/tcp/db/127.0.0.2/5432"}
-		fixture.Equal(t, "while it is registered", []string{}, retiredAmong(t, f.Server, asked))
-
-		_, _, err = f.Discovery.Deregister(fixture.Ctx, deregistrationOf(db))
-		fixture.NoError(t, err)
-		fixture.Equal(t, "after its deregistration", []string{entry.ObjectID()}, retiredAmong(t, f.Server, asked))
-	})
-}
-
 func retiredAmong(t *testing.T, server *fixture.Server, ids []string) []string {
 	t.Helper()
-	retired, err := server.Discovery.RetiredServices(fixture.Ctx, ids)
-	fixture.NoError(t, err)
-	return retired
+	return server.Discovery.RetiredServices(ids)
 }

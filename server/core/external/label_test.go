@@ -153,27 +153,28 @@ func TestSelector_EmptyingANameIsARisk(t *testing.T) {
 	})
 }
 
-// The window of a selector ends no maintenance that lasts longer, and extends one that is shorter.
-func TestSelector_KeepsALongerMaintenance(t *testing.T) {
+// Neither the window of a selector nor its end puts a service back that was taken out in another way.
+func TestSelector_EndsOnlyItsOwnMaintenance(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := openWithSimulatedHosts(t)
-		shop := model.Map{"team": "shop"}
+		shop, rack := model.Map{"team": "shop"}, model.Map{"rack": "1"}
 		corrupt := register(t, server, labelledDB(hostA, shop))
-		brief := register(t, server, labelledDB(hostB, shop))
+		register(t, server, labelledDB(hostB, model.Map{"team": "shop", "rack": "1"}))
 		register(t, server, labelledDB(hostC, nil))
 		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: corrupt.ID, Reason: "corrupt"})
-		setMaintenance(t, server, model.SetMaintenanceInput{ServiceID: brief.ID, Duration: new(time.Second)})
 
-		setMaintenance(t, server, model.SetMaintenanceInput{Selector: shop, Reason: "deploy", Duration: new(time.Minute)})
+		setMaintenance(t, server, model.SetMaintenanceInput{Selector: shop, Duration: new(time.Minute)})
+		time.Sleep(2 * time.Minute)
+		wantDBEntriesAt(t, server, hostB, hostC)
 
-		endDueAfter := func(d time.Duration) {
-			time.Sleep(d)
-			server.Services.EndDueMaintenance(fixture.Ctx)
-		}
-		endDueAfter(30 * time.Second)
+		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack})
+		ended, err := server.SetMaintenance(fixture.Ctx, model.SetMaintenanceInput{Selector: shop, End: true})
+		fixture.NoError(t, err)
+		fixture.Equal(t, "the skipped services", []string{hostA, hostB}, addressesOf(ended.Skipped))
 		wantDBEntriesAt(t, server, hostC)
-		endDueAfter(time.Minute)
+
+		setMaintenance(t, server, model.SetMaintenanceInput{Selector: rack, End: true})
 		wantDBEntriesAt(t, server, hostB, hostC)
 		fixture.Equal(t, "the reason", "corrupt", server.View().Service(corrupt.ID).Maintenance.Reason)
 	})

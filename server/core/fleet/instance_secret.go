@@ -1,7 +1,7 @@
 package fleet
 
 import (
-	"slices"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
@@ -17,17 +17,24 @@ func HasOwnInstance(v View, s *model.Service) bool {
 	return i != nil && i.Desired != model.WantTerminated && checkStandalone(v, i) == nil
 }
 
-// WithPresentSecrets returns a copy of a deployed service with the present values of its named secrets. It returns nil if
-// the service has those, or cannot take one of them: it must still be able to start.
-func WithPresentSecrets(v View, s *model.Service) *model.Service {
-	if !HasOwnInstance(v, s) {
+// OutdatedSecrets returns the named secrets of which a deployed service has a previous value.
+func OutdatedSecrets(v View, s *model.Service) []string {
+	if s.Replica != nil || !HasOwnInstance(v, s) {
 		return nil
 	}
 	v.Scope = state.Everything // the service has these secrets already
+	return catalog.OutdatedSecrets(v, model.DefaultProject, s.Runtime, time.Time{})
+}
+
+// WithPresentSecrets returns a copy of a deployed service with the present values of its named secrets. It returns nil if
+// the service has those, or cannot take one of them: it must still be able to start.
+func WithPresentSecrets(v View, s *model.Service) *model.Service {
+	if len(OutdatedSecrets(v, s)) == 0 {
+		return nil
+	}
+	v.Scope = state.Everything
 	next := s.Clone()
-	err := catalog.ResolveSecrets(v, model.DefaultProject, &next.Runtime, nil)
-	hasSameValue := func(a, b model.SecretMount) bool { return a.ID == b.ID }
-	if err != nil || slices.EqualFunc(s.Runtime.SecretMounts(), next.Runtime.SecretMounts(), hasSameValue) {
+	if catalog.ResolveSecrets(v, model.DefaultProject, &next.Runtime, nil) != nil {
 		return nil
 	}
 	return next

@@ -19,7 +19,8 @@ func (r *Area) UpdateInstance(ctx context.Context, in model.UpdateInstanceInput)
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
-	domains, err := hosts.PrepareForInstance(ctx, r.View(), in.Hosts, in.RemoveHosts)
+	domains, err := hosts.PrepareForInstance(ctx, r.View(),
+		&model.DeployAppInput{Hosts: in.Hosts, RemoveHosts: in.RemoveHosts, Acknowledge: in.Acknowledge})
 	if err != nil {
 		return nil, 0, err
 	}

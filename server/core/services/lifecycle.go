@@ -135,7 +135,8 @@ func MarkStopping(service *model.Service, reason string) {
 
 // RemoveService deletes a service, and the instance that was launched for it. The service is REMOVING until its node
 // confirms that nothing of it is left. If clients may have looked it up, its instance is terminated only after the
-// drain. Removing an expired lease ends the outage that it has left. CONFLICT: that instance has other services.
+// drain. Removing an expired lease ends the outage that it has left. CONFLICT: that instance has other services, or
+// domains.
 func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
 	lease, err := findLostLease(ctx, r.View(), id)
 	if err != nil {
@@ -152,13 +153,17 @@ func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Se
 	})
 }
 
-// checkAloneInInstance refuses to remove other services as a side effect. Their instance cannot stay, because it runs with
-// the settings of the service that it was launched for.
+// checkAloneInInstance refuses to remove other services or domains as a side effect. Their instance cannot stay, because
+// it runs with the settings of the service that it was launched for.
 func checkAloneInInstance(v View, service *model.Service) error {
 	if !fleet.HasOwnInstance(v, service) {
 		return nil
 	}
+	v.Scope = state.Everything // a key for some nodes sees no domains
 	var others []string
+	if state.HasDomain(v, v.Instance(service.InstanceID)) {
+		others = append(others, "a domain")
+	}
 	for _, other := range state.LiveServicesOf(v, service.InstanceID) {
 		if other.ID != service.ID && other.Desired != model.WantTerminated {
 			others = append(others, other.Name)

@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -106,11 +107,7 @@ func selectTargets(ctx context.Context, v View, in model.SetMaintenanceInput) (*
 	case in.NodeID != "":
 		return selectOnNode(ctx, v, in)
 	case in.Selector != nil:
-		selected.Services = selectToChange(ctx, v, in.Selector)
-		if model.PrincipalOf(ctx).Role == model.Registrar {
-			selected.Services = slices.DeleteFunc(selected.Services, hasOperatorMaintenance)
-		}
-		return selected, nil
+		return selectByLabels(ctx, v, in), nil
 	case in.ServiceID != "":
 		ids = []model.ServiceID{in.ServiceID}
 	}
@@ -123,6 +120,32 @@ func selectTargets(ctx context.Context, v View, in model.SetMaintenanceInput) (*
 		return s, checkVersion(s, in.IfVersion)
 	})
 	return selected, err
+}
+
+// selectByLabels returns the services that the maintenance of a selector changes. It skips a maintenance that was set in
+// another way, because the sender may not know why that service is out. An operator's selector does replace the
+// maintenance of a REGISTRAR, which the program could end at any time.
+func selectByLabels(ctx context.Context, v View, in model.SetMaintenanceInput) *model.SetMaintenancePayload {
+	selected := &model.SetMaintenancePayload{Services: []*model.Service{}, Skipped: []*model.Service{}}
+	isRegistrar := model.PrincipalOf(ctx).Role == model.Registrar
+	for _, s := range selectToChange(ctx, v, in.Selector) {
+		hasOther := s.Maintenance != nil && s.Maintenance.Selector != selectorOf(in)
+		switch {
+		case hasOther && in.End, hasOperatorMaintenance(s) && (hasOther || isRegistrar):
+			selected.Skipped = append(selected.Skipped, s)
+		default:
+			selected.Services = append(selected.Services, s)
+		}
+	}
+	return selected
+}
+
+// selectorOf returns the Maintenance.Selector for an input.
+func selectorOf(in model.SetMaintenanceInput) string {
+	if in.Selector == nil {
+		return ""
+	}
+	return fmt.Sprintf("%q", map[string]string(in.Selector)) // sorted by key
 }
 
 // findForMaintenance returns the service with an id or name, if the caller may change its maintenance.
@@ -172,14 +195,13 @@ func selectOnNode(ctx context.Context, v View, in model.SetMaintenanceInput) (*m
 	return selected, nil
 }
 
-// writeMaintenance writes nothing if the service already is as the input asks. A selector shortens no maintenance of an
-// operator, because its sender may not know why one of the services is out.
+// writeMaintenance writes nothing if the service already is as the input asks.
 func (r *Area) writeMaintenance(w *Writes, s *model.Service, in model.SetMaintenanceInput, role model.Role) *model.Service {
 	if in.End {
 		return endMaintenance(w, s, "its maintenance was ended")
 	}
 	now := state.Stamp(r.Opts.Now())
-	wanted := model.Maintenance{Reason: in.Reason, Since: now, OfNode: in.NodeID != ""}
+	wanted := model.Maintenance{Reason: in.Reason, Since: now, OfNode: in.NodeID != "", Selector: selectorOf(in)}
 	wanted.ByRegistrar = role == model.Registrar
 	if in.Duration != nil {
 		wanted.Until = new(state.Stamp(now.Add(*in.Duration)))
@@ -187,12 +209,9 @@ func (r *Area) writeMaintenance(w *Writes, s *model.Service, in model.SetMainten
 	if s.Maintenance != nil {
 		wanted.Since = s.Maintenance.Since
 	}
-	switch {
-	case in.KeepEnd:
+	if in.KeepEnd {
 		wanted = *s.Maintenance
 		wanted.Reason = in.Reason
-	case in.Selector != nil && hasOperatorMaintenance(s) && !endsBefore(*s.Maintenance, wanted):
-		return s
 	}
 	if base.EqualPointees(s.Maintenance, &wanted) {
 		return s
@@ -201,10 +220,6 @@ func (r *Area) writeMaintenance(w *Writes, s *model.Service, in model.SetMainten
 	next.Maintenance = &wanted
 	w.Service(next, strings.TrimSuffix("in maintenance: "+in.Reason, ": "))
 	return next
-}
-
-func endsBefore(a, b model.Maintenance) bool {
-	return a.Until != nil && (b.Until == nil || a.Until.Before(*b.Until))
 }
 
 func endMaintenance(w *Writes, s *model.Service, reason string) *model.Service {

@@ -61,7 +61,7 @@ func TestRemoveServices_TerminatingAnInstanceIsARisk(t *testing.T) {
 	fixture.Equal(t, "instance after the consent", model.WantTerminated, server.View().Instance(web.InstanceID).Desired)
 }
 
-// The removal of one service takes no other service with it, and its plan names what else the instance has.
+// The removal of one service takes no other service and no domain with it, and its plan names what else the instance has.
 func TestRemoveService_RefusesToTakeOtherServicesWithIt(t *testing.T) {
 	t.Parallel()
 	server := openServerForSettings(t)
@@ -81,5 +81,9 @@ func TestRemoveService_RefusesToTakeOtherServicesWithIt(t *testing.T) {
 	fixture.Equal(t, "instance after the refusal", model.WantRunning, server.View().Instance(web.InstanceID).Desired)
 
 	fixture.NoError(t, fixture.ErrOf3(server.RemoveService(fixture.Ctx, "sidecar")))
+	fixture.WantText(t, fixture.ErrOf3(server.RemoveService(fixture.Ctx, "web")), "it also has a domain")
+
+	site = model.UpdateInstanceInput{ID: web.InstanceID, RemoveHosts: []string{"a.internal"}}
+	fixture.NoError(t, fixture.ErrOf3(server.Fleet.UpdateInstance(fixture.Ctx, site)))
 	fixture.NoError(t, fixture.ErrOf3(server.RemoveService(fixture.Ctx, "web")))
 }

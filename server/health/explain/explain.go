@@ -40,6 +40,8 @@ type Facts interface {
 	DeferredHosts(...*model.App) []string
 	// MissedSecrets returns the secrets of which an app runs a former value, with no rollout under way.
 	MissedSecrets(*model.App) []string
+	// OutdatedSecrets returns the secrets of which a deployed service has a previous value.
+	OutdatedSecrets(*model.Service) []string
 	// ServedAt returns when a request to an app last succeeded; zero: unknown.
 	ServedAt(*model.App) time.Time
 	// ProjectOfVolume returns the project whose app or job uses a volume or has left it behind, or "".

@@ -38,6 +38,7 @@ func newServiceFacts() *serviceFacts {
 func (*serviceFacts) Health(s *model.Service) (model.ServiceHealth, string) {
 	return s.Health, s.HealthReason
 }
+func (*serviceFacts) OutdatedSecrets(*model.Service) []string             { return nil }
 func (*serviceFacts) NodeEvidence(*model.Node) *model.Evidence            { return nil }
 func (*serviceFacts) InstanceEvidence(*model.Instance) *model.Evidence    { return nil }
 func (*serviceFacts) ServiceEvidence(*model.Service) *model.Evidence      { return nil }

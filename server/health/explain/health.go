@@ -77,7 +77,7 @@ func (e Explainer) ServiceReason(s *model.Service, severity model.Severity) stri
 	case own.Severity == model.SeverityBusy && e.memberVerdict(s, i, n).State == stuck:
 		return stuckReason(s.Status)
 	}
-	return cmp.Or(e.serviceReason(s), checkWarningOf(s), "it is "+e.ServiceVerdict(s).State)
+	return cmp.Or(e.serviceReason(s), checkWarningOf(s), e.describeOutdatedSecrets(s), "it is "+e.ServiceVerdict(s).State)
 }
 
 // AppReason says why an app has the verdict, or returns "" if that is no problem.

@@ -213,7 +213,11 @@ func (e Explainer) judgeInstance(i *model.Instance) (found []*Finding, unsettled
 		own := v.State == stuck || s.Replica == nil && !v.Stale
 		instanceIsWell := i.Status == model.Running || hasLostItsInstance(s, i)
 		if own && v.Severity.IsProblem() && instanceIsWell && !i.Isolated {
-			found = append(found, e.serviceFinding(s, i, v.Severity))
+			f := e.serviceFinding(s, i, v.Severity)
+			if v.State == outdated {
+				f.Key, f.Code = keyOf(f.Key, problemcode.SecretOutdated), problemcode.SecretOutdated
+			}
+			found = append(found, f)
 		}
 	}
 	v := e.machineVerdict(i, n)

@@ -103,11 +103,26 @@ func (e Explainer) serviceReason(s *model.Service) string {
 	return cmp.Or(e.Facts.Withheld(s), s.StatusReason)
 }
 
+// describeOutdatedSecrets names the secrets of which a deployed service has a previous value, or returns "".
+func (e Explainer) describeOutdatedSecrets(s *model.Service) string {
+	names := e.Facts.OutdatedSecrets(s)
+	if len(names) == 0 {
+		return ""
+	}
+	return "it runs with a previous value of the secret " + strings.Join(names, ", ")
+}
+
 // service explains the status of a service whose instance is not to blame.
 func (w answer) service(s *model.Service) {
 	switch s.Status {
 	case model.ServiceRunning:
 		w.runs(s)
+		if reason := w.describeOutdatedSecrets(s); reason != "" {
+			w.Well = false
+			w.because("%s", reason)
+			w.change(s, "restart", "restart it with the new value: %s",
+				effects.RestartInstance(w.View, w.View.Instance(s.InstanceID), false))
+		}
 	case model.ServiceDeploying, model.ServicePending:
 		if s.Announced {
 			w.awaitsChecks(s)

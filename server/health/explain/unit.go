@@ -73,6 +73,12 @@ func AddChanged(v state.View, changes []*model.Change, due map[Unit]bool) {
 			}
 		case model.KindRelease:
 			due[Unit{model.KindApp, string(c.Release.AppID)}] = true
+		case model.KindSecret: // an app gets a release instead
+			for s := range v.Services() {
+				if s.OwnsInstance && s.Replica == nil {
+					addService(s)
+				}
+			}
 		case model.KindJob:
 			due[Unit{c.Kind, state.Jobs.Changed(c).Key()}] = true
 		case model.KindJobRun:

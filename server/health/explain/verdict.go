@@ -27,6 +27,7 @@ const (
 	unstable    = "UNSTABLE"
 	rolledBack  = "ROLLED_BACK"
 	withheld    = "WITHHELD"
+	outdated    = "OUTDATED"
 )
 
 func is[S ~string](state S, severity model.Severity) model.Verdict {
@@ -225,6 +226,8 @@ func (e Explainer) runningVerdict(v model.Verdict, s *model.Service, n *model.No
 		return is(withheld, model.SeverityWarning)
 	case checkWarningOf(s) != "":
 		return is(degraded, model.SeverityWarning)
+	case e.describeOutdatedSecrets(s) != "":
+		return is(outdated, model.SeverityWarning)
 	}
 	return v
 }

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"time"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 )
@@ -12,10 +14,14 @@ func MissedSecrets(v View, a *model.App) (names []string) {
 	if current == nil || a.RollsOut() || a.Desired != model.WantRunning || a.HasCompleted() {
 		return nil
 	}
-	settings := current.Spec.Runtime
-	for _, u := range editSecretUses(a.Project, &settings) {
+	return OutdatedSecrets(v, a.Project, current.Spec.Runtime, current.CreatedAt)
+}
+
+// OutdatedSecrets returns the secrets that were set since a time, and of which some settings have another value.
+func OutdatedSecrets(v View, project string, settings model.Runtime, since time.Time) (names []string) {
+	for _, u := range editSecretUses(project, &settings) {
 		s := secrets.Get(v, u.key)
-		if s != nil && s.ValueID != *u.id && !s.UpdatedAt.Before(current.CreatedAt) {
+		if s != nil && s.ValueID != *u.id && !s.UpdatedAt.Before(since) {
 			names = append(names, s.Path())
 		}
 	}

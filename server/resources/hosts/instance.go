@@ -2,7 +2,6 @@ package hosts
 
 import (
 	"context"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
@@ -11,24 +10,23 @@ import (
 
 // InstanceChange has validated changes of the hosts of an instance. The zero value changes nothing.
 type InstanceChange struct {
-	in *model.DeployAppInput // only its hosts are set
+	in *model.DeployAppInput // only its hosts and its consent are set
 }
 
 // PrepareForInstance is Prepare for an instance. FORBIDDEN: the caller's key is limited.
-func PrepareForInstance(ctx context.Context, v View, set []model.HostInput, remove []string) (InstanceChange, error) {
-	if len(set)+len(remove) == 0 {
-		return InstanceChange{}, nil
+func PrepareForInstance(ctx context.Context, v View, in *model.DeployAppInput) (InstanceChange, error) {
+	if err := model.CheckAcknowledge(in.Acknowledge); err != nil || len(in.Hosts)+len(in.RemoveHosts) == 0 {
+		return InstanceChange{}, err
 	}
 	if !state.ScopeOf(ctx).All() {
 		return InstanceChange{}, model.Errorf(model.Forbidden,
 			"a key that is limited to some nodes cannot change domains, because every node serves them")
 	}
-	for _, h := range set {
+	for _, h := range in.Hosts {
 		if setting := settingOfAppsIn(h); setting != "" {
 			return InstanceChange{}, model.InvalidField("hosts", "only the domain of an app can have %s", setting)
 		}
 	}
-	in := &model.DeployAppInput{Hosts: set, RemoveHosts: remove}
 	return InstanceChange{in}, normalizeInput(v, in)
 }
 
@@ -45,7 +43,7 @@ func settingOfAppsIn(h model.HostInput) string {
 	return ""
 }
 
-// Apply writes the hosts of an instance. CONFLICT: a host is taken, or would open restricted pages without saying so.
+// Apply writes the hosts of an instance. CONFLICT: a host is taken, or the change has an unacknowledged risk.
 func (c InstanceChange) Apply(v View, w *Writes, i *model.Instance) error {
 	if c.in == nil {
 		return nil
@@ -59,26 +57,7 @@ func (c InstanceChange) Apply(v View, w *Writes, i *model.Instance) error {
 	if _, err := applyTo(v, w, o, 0, c.in); err != nil {
 		return err
 	}
-	if openings := ReviewDeployment(v, presentSite(v, o), c.in).Openings; len(openings) > 0 {
-		return openings[0].refusal()
-	}
-	return nil
-}
-
-// refusal is for a change that has no plan in which a person could confirm the opening.
-func (o Opening) refusal() error {
-	_, keys := DescribeRestrictions(o.lost)
-	if keys == "" { // the path was withheld
-		keys = ",logins=FILE"
-	}
-	without := strings.NewReplacer("FILE", "none", "NETWORK", "none", "URL", "none").Replace(keys)
-	public := o.Key
-	if o.isBypass {
-		public = keyOf(o.after)
-	}
-	return model.Errorf(model.Conflict, "%s: to restrict it, add --host %s,port=%d%s; if it should be public, "+
-		"add --host %s,port=%[3]d%[6]s", o.Warning(false).Message, quoteHost(o.Key), o.after.Port, keys,
-		quoteHost(public), without)
+	return model.RefuseRisks(ReviewDeployment(v, presentSite(v, o), c.in).Warnings(), c.in.Acknowledge)
 }
 
 // InstanceWarnings names the ways around the restrictions of an instance's hosts.

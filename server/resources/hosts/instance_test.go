@@ -169,7 +169,7 @@ func TestInstanceHosts_ForgettingTheirNodeOpensNothingUnasked(t *testing.T) {
 		node := string(f.Instance("i-1").NodeUID)
 		fixture.NoError(t, fixture.ErrOf3(f.Fleet.RemoveNode(fixture.Ctx, node, model.WarnNodeInUse)))
 		fixture.WantText(t, fixture.ErrOf3(f.Fleet.ForgetNode(fixture.Ctx, node)), admin+" loses its allowed networks")
-		removal := model.UpdateInstanceInput{ID: "dev", RemoveHosts: []string{admin}}
+		removal := model.UpdateInstanceInput{ID: "dev", RemoveHosts: []string{admin}, Acknowledge: []string{model.WarnPathOpened}}
 		fixture.NoError(t, fixture.ErrOf3(f.Fleet.UpdateInstance(fixture.Ctx, removal)))
 		fixture.NoError(t, fixture.ErrOf3(f.Fleet.ForgetNode(fixture.Ctx, node)))
 	})

@@ -43,6 +43,7 @@ func TestRemoveProject_OpensNoPathOfTheSameProgram(t *testing.T) {
 		fixture.WantText(t, fixture.ErrOf3(f.Versions.Remove(fixture.Ctx, down)),
 			"muster deploy shop/admin --remove-host shop.localhost/api/admin")
 		advised := model.DeployAppInput{Project: "shop", Name: "admin", RemoveHosts: []string{"shop.localhost/api/admin"}}
+		advised.Acknowledge = []string{model.WarnPathOpened}
 		fixture.NoError(t, fixture.ErrOf(f.Apps.DeployApp(fixture.Ctx, advised)))
 		fixture.NoError(t, fixture.ErrOf3(f.Versions.Remove(fixture.Ctx, down)))
 	})

@@ -132,14 +132,10 @@ func givenHosts(inputs []*model.DeployAppInput) map[string]model.HostInput {
 	return given
 }
 
-// openedPaths compares the route of each path. It omits the restrictions that the inputs end expressly.
+// openedPaths compares the route of each path. It omits the restrictions that the inputs end expressly. Removing
+// a host is no such end, because its owner may mean to take the path offline.
 func openedPaths(before, after Routes, inputs []*model.DeployAppInput) (all []Opening) {
-	given, removed, keys := givenHosts(inputs), map[string]bool{}, map[string]bool{}
-	for _, in := range inputs {
-		for _, key := range in.RemoveHosts {
-			removed[key] = true
-		}
-	}
+	given, keys := givenHosts(inputs), map[string]bool{}
 	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)) {
 		for _, routes := range []Routes{before, after} {
 			for prefix := range routes.site(name) {
@@ -149,8 +145,7 @@ func openedPaths(before, after Routes, inputs []*model.DeployAppInput) (all []Op
 	}
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		old, now := before.find(key), after.find(key)
-		if old == nil || now == nil || removed[keyOf(old)] || !maySharePages(old, now) ||
-			len(now.Withheld) > 0 || now.RedirectTo != "" {
+		if old == nil || now == nil || !maySharePages(old, now) || len(now.Withheld) > 0 || now.RedirectTo != "" {
 			continue
 		}
 		lost := lostRestrictions(old, now, given[key])
@@ -247,9 +242,10 @@ func (o Opening) Warning(ofProject bool) model.Warning {
 	return w
 }
 
-// Removal returns the command that removes the host which has the restriction.
+// Removal returns the command that removes the host which has the restriction, and so makes the opening.
 func (o Opening) Removal() string {
-	return changeCommand(o.before) + " --remove-host " + quoteHost(keyOf(o.before))
+	return changeCommand(o.before) + " --remove-host " + quoteHost(keyOf(o.before)) +
+		" --acknowledge " + model.WarnPathOpened
 }
 
 // AuthGap is a host that answers 503, because the app of its forward authentication is missing or stopped.

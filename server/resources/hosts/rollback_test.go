@@ -227,7 +227,7 @@ func TestRollback_RestoresAPinnedPathThatGuardedTheOldCode(t *testing.T) {
 		s.Up(pinned(composeFile("web=old | shop.localhost, shop.localhost/admin login")))
 		update := composeFile("web=new")
 		update.Apps[0].App.RemoveHosts = []string{"shop.localhost/admin"}
-		s.Up(update)
+		s.Up(update, model.WarnPathOpened)
 		wantHosts(t, s, "web shop.localhost")
 
 		rollBack(s)

@@ -86,7 +86,11 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 			}
 			var warnings []model.Warning
 			launch := func() (instance *client.Instance, err error) {
-				instance, warnings, err = api.LaunchInstanceWithWarnings(c.Context(), input)
+				err = l.domains.consent.Send(c.Context(), cli, func(acknowledge []string) (err error) {
+					input.Acknowledge = acknowledge
+					instance, warnings, err = api.LaunchInstanceWithWarnings(c.Context(), input)
+					return err
+				})
 				return instance, err
 			}
 			instance, err := image.CallAfterPull(c.Context(), cli, api, input.Image, launch)

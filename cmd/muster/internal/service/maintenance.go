@@ -117,9 +117,10 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, which *selection, input m
 	if err != nil {
 		return err
 	}
-	which.noteIfEmpty(cli, result.Services)
+	which.noteIfEmpty(cli, slices.Concat(result.Services, result.Skipped))
+	noteSkipped(cli, result.Skipped, input.NodeID)
 	if !input.End {
-		noteWhatStillServes(cli, result, input.NodeID)
+		noteWhatStillServes(cli, result)
 		for _, service := range result.Services {
 			printEntryWarnings(ctx, cli, api, &service)
 			if input.NodeID != "" && service.InstanceID == "" { // the node may have had all services of a name
@@ -130,15 +131,22 @@ func setMaintenance(ctx context.Context, cli *kit.CLI, which *selection, input m
 	return cli.PrintResult(result, func(w io.Writer) { printServices(cli, w, pointersTo(result.Services)) })
 }
 
-func noteWhatStillServes(cli *kit.CLI, result *client.MaintenanceResult, node string) {
+func noteWhatStillServes(cli *kit.CLI, result *client.MaintenanceResult) {
 	if slices.ContainsFunc(result.Services, func(s client.Service) bool { return s.InstanceID != "" }) {
 		cli.Notify("domains and node ports keep serving, and an internal name still resolves to its last instance")
 	}
-	var replicas []string
-	for _, s := range result.Skipped {
-		replicas = append(replicas, s.Name)
+}
+
+func noteSkipped(cli *kit.CLI, skipped []client.Service, node string) {
+	var names []string
+	for _, s := range skipped {
+		names = append(names, s.Name)
 	}
-	if len(replicas) > 0 {
-		cli.Notify("these replicas keep serving: %s; move them with muster node drain %s", strings.Join(replicas, ", "), node)
+	switch list := strings.Join(names, ", "); {
+	case list == "":
+	case node == "":
+		cli.Notify("these services keep a maintenance that this selector has not set: %s", list)
+	default:
+		cli.Notify("these replicas keep serving: %s; move them with muster node drain %s", list, node)
 	}
 }

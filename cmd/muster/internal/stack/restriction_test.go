@@ -93,7 +93,8 @@ func TestUp_KeepsRestrictions(t *testing.T) {
 			{"", "down", exit.OK, ""},
 			{"", "up", exit.Conflict, "PATH_OPENED"},
 			{"", "up --host site=SITE/admin,logins=users", exit.OK, "not forgotten"},
-			{"", "up --remove-host site=SITE/admin", exit.OK, ""},
+			{"", "up --remove-host site=SITE/admin", exit.Conflict, "PATH_OPENED"},
+			{"", "up --remove-host site=SITE/admin --acknowledge PATH_OPENED", exit.OK, ""},
 		},
 		"half-renamed-router": {
 			{labelled("web", root, onRoot+"login", login), "up", exit.OK, ""},

@@ -55,6 +55,7 @@ export type LaunchInstanceInput = {
   ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
   nesting?: InputMaybe<Scalars['Boolean']['input']>;
   hosts?: InputMaybe<Array<HostInput>>;
+  acknowledge?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type RegisterServiceInput = {
@@ -217,6 +218,7 @@ export type UpdateInstanceInput = {
   hosts?: InputMaybe<Array<HostInput>>;
   removeHosts?: InputMaybe<Array<Scalars['String']['input']>>;
   ifVersion?: InputMaybe<Scalars['String']['input']>;
+  acknowledge?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type StartInstanceInput = {

@@ -45,7 +45,7 @@ func TestCopy_ItsExpiryOpensNoPath(t *testing.T) {
 		wantServed("after down and up", false)
 
 		s.Has(hosts.DescribeClosedPaths(s.View()), "muster deploy shop/web --remove-host "+path)
-		in = model.DeployAppInput{Project: "shop", Name: "web", RemoveHosts: []string{path}}
+		in = model.DeployAppInput{Project: "shop", Name: "web", RemoveHosts: []string{path}, Acknowledge: []string{model.WarnPathOpened}}
 		fixture.NoError(t, fixture.ErrOf(s.Apps.DeployApp(fixture.Ctx, in)))
 		wantServed("after the advised command", true)
 	})

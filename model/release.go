@@ -41,6 +41,9 @@ type Release struct {
 	Prepared     bool          `gorm:"column:prepared" json:"prepared"`
 	Status       ReleaseStatus `gorm:"column:status" json:"status"`
 	StatusReason string        `gorm:"column:status_reason" json:"statusReason"`
+	// FailsFrontPage reports that the release was kept although it broke a front page, and that this page has not
+	// recovered since. StatusReason shows it.
+	FailsFrontPage bool `gorm:"column:fails_front_page" json:"failsFrontPage,omitempty"`
 	// Output has the answers of the failed checks and the last log lines of the replica that failed; not in the change
 	// log.
 	Output    string    `gorm:"column:output" json:"-"`

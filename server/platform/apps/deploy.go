@@ -197,7 +197,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		r.addRelease(v, w, a, release, from.actor)
 		noteFormer(v, before, a)
 		if from.isRollback() {
-			waiveFronts(v, a, from.restores.Number)
+			waiveFronts(v, a, from.restores)
 		}
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling out release %d", release.Number))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/discovery"
 	"github.com/muster-cloud/muster/server/health/explain"
@@ -14,6 +15,9 @@ import (
 	"github.com/muster-cloud/muster/server/platform/apps/rollout"
 	"github.com/muster-cloud/muster/server/resources/hosts"
 )
+
+// failedFrontReason shows Release.FailsFrontPage in the history of an app.
+const failedFrontReason = "it has failed its front page"
 
 // observedFront lists what an app has yet to learn about its front pages. The probes in front_probe.go
 // find the answers and commit them.
@@ -51,12 +55,13 @@ func findUnexamined(v View, a *model.App) *model.Service {
 // waiveFronts lets a rollback complete without working front pages, with two exceptions: the restored release is known
 // to have served them all, or it or the current release was kept although it broke them. a must be a copy that has its
 // new target.
-func waiveFronts(v View, a *model.App, restored int) {
-	if !a.RollsOut() || a.FrontPages.Kept == restored {
+func waiveFronts(v View, a *model.App, restored *model.Release) {
+	isUndo := claims.IsHeld(v, claims.Change, claims.Apps(a)) // which leaves no release to fall back on
+	if !a.RollsOut() || restored.FailsFrontPage && !isUndo {
 		return
 	}
 	pages := a.FrontPages
-	hadPages := pages.Current == restored && haveAllFrontsWorked(v, a)
+	hadPages := pages.Current == restored.Number && haveAllFrontsWorked(v, a)
 	if !hadPages && pages.Kept != a.CurrentRelease {
 		a.FrontPages = model.FrontPages{Current: a.CurrentRelease, Target: a.TargetRelease}
 	}

@@ -108,9 +108,9 @@ func (r *Area) probeReplica(ctx context.Context, a *model.App, s *model.Service)
 	pages := requiredPages(r.View(), a)
 	answers := r.requestFronts(ctx, s, owedFronts(r.View(), a, s), pages.FromNode, hosts.FrontAnswerTime)
 	result, notes := judgeFronts(pages, answers)
-	r.commitProbe(ctx, s, func(_ View, w *Writes, a *model.App, s *model.Service) {
+	r.commitProbe(ctx, s, func(v View, w *Writes, a *model.App, s *model.Service) {
 		if result.Passed {
-			recordFrontPass(w, a, s, notes)
+			recordFrontPass(v, w, a, s, notes)
 		} else if s.Replica.Front.Failure != result.Failure {
 			s.Replica.Front = result
 			w.Service(s, result.Failure)
@@ -148,13 +148,17 @@ func withEntry[V any](former map[string]V, key string, value V) map[string]V {
 	return next
 }
 
-func recordFrontPass(w *Writes, a *model.App, s *model.Service, notes map[string]string) {
+func recordFrontPass(v View, w *Writes, a *model.App, s *model.Service, notes map[string]string) {
 	s.Replica.Front = model.FrontResult{Passed: true}
 	w.Service(s, "its front page works")
 	pages, reason := &a.FrontPages, ""
 	if pages.Kept == s.Replica.Release {
 		pages.Kept = 0
 		reason = "its front page works again"
+		if release := v.Release(a.ID, s.Replica.Release).Clone(); release.Status == model.ReleaseCurrent {
+			release.FailsFrontPage, release.StatusReason = false, ""
+			w.Release(release, reason)
+		}
 	}
 	if s.Replica.Release == a.TargetRelease {
 		reason = cmp.Or(addNotes(pages, notes), reason)

@@ -608,6 +608,43 @@ func TestMigration_IsNotRepeatedAtTheCostOfAnUnchangedWriter(t *testing.T) {
 	})
 }
 
+func TestMigration_NoRequestForOtherServicesStopsTheWriter(t *testing.T) {
+	t.Parallel()
+	all := model.ProjectAppsInput{Name: "shop"}
+	some := model.ProjectAppsInput{Name: "shop", Apps: []string{"migrate", "web"}}
+	for name, request := range map[string]func(*fixture.Shop){
+		"a start":   func(s *fixture.Shop) { s.Must(s.Versions.StartApps(fixture.Ctx, all)) },
+		"a restart": func(s *fixture.Shop) { s.Must(s.Versions.RestartApps(fixture.Ctx, some)) },
+		"a restart with files": func(s *fixture.Shop) {
+			in := fixture.ShopFile("migrate @rows")
+			in.Restart = &some
+			s.Apply(in)
+		},
+		"an update that leaves the writer out": func(s *fixture.Shop) {
+			in := fixture.ShopFile("web=web2 migrate:COMPLETED", "migrate @rows")
+			in.Keep = []string{"db"}
+			s.Apply(in)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+				s.Up(fixture.ShopFile("web migrate:COMPLETED", "db migrate:COMPLETED @rows", "migrate @rows"))
+				before := s.View().AppAt("shop/db").Revision
+
+				request(s)
+				s.Advance(time.Minute)
+
+				fixture.Equal(t, "the release of the one-shot", 1, s.View().AppAt("shop/migrate").LatestRelease)
+				fixture.Equal(t, "the revision of db", before, s.View().AppAt("shop/db").Revision)
+
+				s.Must(s.Versions.RestartApps(fixture.Ctx, all)) // db stops anyway
+				s.Advance(time.Minute)
+				fixture.Equal(t, "that release after a restart of all", 2, s.View().AppAt("shop/migrate").CurrentRelease)
+			})
+		})
+	}
+}
+
 func TestMigration_WritersServeWhileItIsPaused(t *testing.T) {
 	t.Parallel()
 	fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {

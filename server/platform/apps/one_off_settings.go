@@ -13,7 +13,7 @@ import (
 // reports false, only its writes are committed, and the service is nil.
 func (r *Area) LaunchOneOffWith(
 	ctx context.Context, id model.AppID, in model.DeployAppInput,
-	isReady func(View, *Writes, *model.App, *model.Release) bool,
+	isReady func(View, *Writes, *model.App, *model.Release) (bool, error),
 ) (s *model.Service, revision int64, err error) {
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, err
@@ -41,8 +41,10 @@ func (r *Area) LaunchOneOffWith(
 		if err != nil {
 			return err
 		}
-		if isReady != nil && !isReady(v, w, a, release) {
-			return nil
+		if isReady != nil {
+			if ready, err := isReady(v, w, a, release); err != nil || !ready {
+				return err
+			}
 		}
 		s, err = r.placeOneOffIn(v, w, a, release)
 		return err

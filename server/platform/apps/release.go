@@ -113,6 +113,7 @@ func (r *Area) addRelease(v View, w *Writes, a *model.App, release *model.Releas
 	release.ID, release.AppID, release.Number = model.ReleaseID(a.ID, a.LatestRelease), a.ID, a.LatestRelease
 	release.Actor, release.CreatedAt = actor, state.Stamp(r.Opts.Now())
 	release.Prepared = release.Prepared || len(release.BeforeDeploy) == 0
+	release.FailsFrontPage = false
 	superseded := a.TargetRelease
 	r.setTargetRelease(v, w, a, release, fmt.Sprintf("release %d was deployed", release.Number))
 	used := map[int]bool{superseded: true, a.CurrentRelease: true, a.PreviousRelease: true, keptFailure(a): true}

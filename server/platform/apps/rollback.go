@@ -131,7 +131,7 @@ func (r *Area) prepareRollback(
 		}
 		release = release.Clone()
 		r.setTargetRelease(v, w, a, release, fmt.Sprintf("a rollback to release %d was requested", number))
-		waiveFronts(v, a, number)
+		waiveFronts(v, a, release)
 		a.Desired = model.WantRunning
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling back to release %d", number))
 		hosts.FollowRelease(v, w, a, nil)

@@ -151,7 +151,7 @@ func (r *Area) restoreWithPresentSecrets(
 	release.RestartOf = earlier.Number
 	a.Desired = model.WantRunning
 	r.addRelease(v, w, a, release, model.PrincipalOf(ctx).Actor().Name)
-	waiveFronts(v, a, earlier.Number)
+	waiveFronts(v, a, earlier)
 	r.WriteChangedApp(w, a,
 		fmt.Sprintf("rolling back to release %d with new secrets, as release %d", earlier.Number, release.Number))
 	return release, nil

@@ -113,7 +113,7 @@ func (o *observedApp) status(v View, updated int) (model.AppStatus, model.Reason
 			model.Reasonf("", "release %d is rolled out when the app has replicas", a.TargetRelease)
 	case a.RollsOut(), inTransit, o.member.awaits != "", claims.IsHeld(v, claims.ExpectReplicas, claims.Apps(a)):
 		return model.AppDeploying, cmp.Or(o.watchReason(v), o.withTroubleCode(v, awaited))
-	case updated < a.Replicas && awaited.Code == "" && a.Member == nil && o.staysBroken():
+	case updated < a.Replicas && awaited.Code == "" && o.staysBroken():
 		awaited.Code = model.BecauseReleaseFailed
 		return model.AppDegraded, awaited
 	case updated < a.Replicas:

@@ -219,9 +219,12 @@ func completeRollout(v View, w *Writes, a *model.App, target *model.Release) str
 	if old := v.Release(a.ID, a.CurrentRelease); old != nil {
 		old = old.Clone()
 		old.Status, old.StatusReason = model.ReleaseReplaced, fmt.Sprintf("replaced by release %d", target.Number)
+		if old.FailsFrontPage {
+			old.StatusReason += "; " + failedFrontReason
+		}
 		w.Release(old, old.StatusReason)
 		// A rollback after a restart should undo the last deployment, and none should return to a broken front page.
-		if target.RestartOf != old.Number && a.FrontPages.Kept != old.Number {
+		if target.RestartOf != old.Number && !old.FailsFrontPage {
 			a.PreviousRelease = old.Number
 		}
 	}
@@ -229,7 +232,10 @@ func completeRollout(v View, w *Writes, a *model.App, target *model.Release) str
 		a.PreviousRelease = 0
 	}
 	next := target.Clone()
-	next.Status = model.ReleaseCurrent
+	next.Status, next.FailsFrontPage = model.ReleaseCurrent, a.FrontPages.Kept == target.Number
+	if next.FailsFrontPage {
+		next.StatusReason = failedFrontReason
+	}
 	w.Release(next, "its rollout has completed")
 	a.CurrentRelease, a.Paused, a.Former = target.Number, false, nil
 	return fmt.Sprintf("the rollout of release %d has completed", target.Number)

@@ -108,6 +108,21 @@ func (p FrontProbe) Request(ctx context.Context, v View, h model.Host) (status i
 	return result.Status, err
 }
 
+// LoginOf returns the app that admits the visitors of a host, and a host with the port and the protocol at which the
+// ingress asks that app. The app is nil if there is none.
+func LoginOf(v View, h *model.Host) (*model.App, model.Host) {
+	rules, err := ruleTextsOf(h).Parse()
+	if err != nil || rules.Auth == nil {
+		return nil, model.Host{}
+	}
+	login, _ := authApp(v, h)
+	at := model.Host{Name: h.Name, Port: rules.Auth.Route.Port}
+	if rules.Auth.Route.Protocol == routing.HTTPS {
+		at.Protocol = model.HostHTTPS
+	}
+	return login, at
+}
+
 // hasLongerRoute reports whether a path below that of a host belongs to another host, or will after a rehearsal.
 func (p FrontProbe) hasLongerRoute(v View, h model.Host, path string) bool {
 	if live := RouteOf(v, h.Name, path); live != nil && len(live.Path) > len(h.Path) {

@@ -58,12 +58,9 @@ func loginPortsOf(v View, release *model.Release) (ports []int) {
 		}
 	}
 	for _, h := range guarded {
-		rules, err := ruleTextsOf(h).Parse()
-		if err != nil || rules.Auth == nil || len(h.Withheld) > 0 || !isOfProject(h, a.Project) {
-			continue
-		}
-		if login, _ := authApp(v, h); login != nil && login.ID == a.ID {
-			ports = append(ports, rules.Auth.Route.Port)
+		login, at := LoginOf(v, h)
+		if login != nil && login.ID == a.ID && len(h.Withheld) == 0 && isOfProject(h, a.Project) {
+			ports = append(ports, at.Port)
 		}
 	}
 	return ports

@@ -102,7 +102,7 @@ func (l operationList) run(ctx context.Context, cancels, waits bool) error {
 			return err
 		}
 		err = l.cli.PrintResult(o, func(w io.Writer) {
-			_, _ = fmt.Fprintf(w, "cancelled %s: %s\n", o.ID, output.OneLine(o.Summary))
+			_, _ = fmt.Fprintf(w, "%s was cancelled\n", o.ID)
 		})
 		if err != nil || !waits {
 			return err

@@ -159,8 +159,8 @@ func (s *startup) noteEnded(apps []*liveApp, started []string) {
 			}
 			continue
 		}
-		s.Notify("note: %s does not run again, because the data may be newer than its code; muster app restart %s "+
-			"runs it", a.service, model.AppPath(a.Project, a.Name))
+		s.Notify("note: %s does not run again, because the data may be newer than its code, or a running service "+
+			"would have to stop; muster app restart %s runs it", a.service, model.AppPath(a.Project, a.Name))
 	}
 }
 

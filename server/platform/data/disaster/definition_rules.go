@@ -175,7 +175,7 @@ func appRules() Rules {
 			Excluded: Reasons{
 				isDerived: `AppID Number RestartOf EnvNames Exclusive OnePerNode TemporaryVolumes CPUReservation
 					MemReservationMB OCI Boot Actor Confined`,
-				isStatus:  "Status StatusReason Output ReasonOutput",
+				isStatus:  "Status StatusReason FailsFrontPage Output ReasonOutput",
 				isCounter: "CreatedAt Revision",
 			},
 		},

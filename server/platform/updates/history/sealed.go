@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
@@ -77,6 +78,17 @@ func Decode(v View, version *model.ProjectVersion) (parts Parts, err error) {
 	}
 	parts.File = file.restoreFile(v)
 	return parts, nil
+}
+
+// ChangesHosts reports whether the encoded parts of the next version have other hosts, or give one to another app.
+func (p Parts) ChangesHosts(next []byte) bool {
+	line, _, _ := bytes.Cut(next, []byte("\n"))
+	decode := func(text []byte) (byApp map[string][]model.HostInput) {
+		_ = json.Unmarshal(text, &byApp) // a first version follows none
+		maps.DeleteFunc(byApp, func(_ string, all []model.HostInput) bool { return len(all) == 0 })
+		return byApp
+	}
+	return !base.SameJSON(decode(p.Hosts), decode(line))
 }
 
 // SealedOf returns the encoded Parts of a version.

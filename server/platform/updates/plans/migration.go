@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,22 +51,50 @@ func (c *change) linkMigrations(v View, a *model.App, m *member, out *model.Plan
 	}
 }
 
-// sparesWriter reports whether an unchanged one-shot that has completed stays so, and says why in the plan. To run it
-// again, an unchanged service would have to stop, such as a database whose files the one-shot has prepared.
-func (c *change) sparesWriter(v View, oneShot *member, out *model.PlannedApp) bool {
-	migration := c.app(v, oneShot)
-	if !migration.HasCompleted() || oneShot.Migrations != "" || oneShot.RenewVolumes {
-		return false
+// findSparedWriter returns a running app that would have to stop only because a completed one-shot runs again, such as a
+// database whose files the one-shot has prepared. It returns nil if maySpare accepts no such app.
+func findSparedWriter(v View, oneShot *model.App, maySpare func(writer *model.App) bool) *model.App {
+	if !oneShot.HasCompleted() {
+		return nil
 	}
-	for _, m := range c.members {
-		writer := c.app(v, m)
-		stays := !c.rolled[writer.Name] && !m.Recreate && !c.isOneShot(writer.Name) && writer.ReadyReplicas > 0
-		if stays && m.Migrations == "" && apps.AwaitsCompletion(v, writer, migration) && apps.StopsFor(v, writer, migration) {
-			out.Reason = "it has completed, and to run it again would stop " + writer.Name
-			return true
+	for _, a := range projects.MembersOf(v, oneShot.Project) {
+		serves := a.Desired == model.WantRunning && a.ReadyReplicas > 0 && !a.Member.OneShot && !a.Member.Orphan
+		if serves && maySpare(a) && apps.AwaitsCompletion(v, a, oneShot) && apps.StopsFor(v, a, oneShot) {
+			return a
 		}
 	}
-	return false
+	return nil
+}
+
+// sparesWriter reports whether an unchanged one-shot stays completed for the sake of an unchanged writer, and says so in
+// the plan. A mode of either app asks for the repetition.
+func (c *change) sparesWriter(v View, oneShot *member, out *model.PlannedApp) bool {
+	migration := c.app(v, oneShot)
+	writer := findSparedWriter(v, migration, func(a *model.App) bool {
+		m := c.member(a.Name)
+		isReplaced := m != nil && (c.rolled[a.Name] || m.Recreate || c.Restart != nil)
+		return !isReplaced && !oneShot.RenewVolumes && cmp.Or(c.modeOf(a), c.modeOf(migration)) == ""
+	})
+	if writer != nil {
+		out.Reason = "it has completed, and to run it again would stop " + writer.Name
+	}
+	return writer != nil
+}
+
+// SparesWriter reports whether a start or a restart leaves a completed one-shot alone, as an update would.
+func SparesWriter(v View, do Verb, oneShot *model.App, selected []*model.App) bool {
+	return do != StopVerb && findSparedWriter(v, oneShot, func(a *model.App) bool {
+		restarts := do == RestartVerb && slices.Contains(selected, a)
+		return !restarts && cmp.Or(a.Member.Migrations, oneShot.Member.Migrations) == ""
+	}) != nil
+}
+
+// modeOf returns how an app treats migrations after the change.
+func (c *change) modeOf(a *model.App) model.MigrationMode {
+	if m := c.member(a.Name); m != nil && m.restores == nil {
+		return m.Migrations
+	}
+	return a.Member.Migrations
 }
 
 // migrationsToStopFor returns the one-shots for which a writer has to stop, among those that waiter awaits directly or

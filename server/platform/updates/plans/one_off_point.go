@@ -11,26 +11,27 @@ import (
 	"github.com/muster-cloud/muster/server/platform/updates/undo"
 )
 
-// BackUpForOneOff reports whether a one-off command has to wait for out.BackupJobs.
+// BackUpForOneOff reports whether a one-off command has to wait for out.BackupJobs. CONFLICT: an undo is running.
 func (r *Area) BackUpForOneOff(
 	v View, w *Writes, project string, release *model.Release, out *model.OneOffLaunch,
-) bool {
+) (bool, error) {
 	if projects.AppliedOf(v, project).Version == 0 || copies.IsCopy(v, project) || !isNewImage(v, project, release) {
-		return false
+		return false, nil
+	}
+	if undo.Running(v, project) != nil {
+		return false, model.Errorf(model.Conflict, "%s is being rolled back with its data, so it cannot be backed up "+
+			"before a command with a new image: try again afterwards", project)
 	}
 	if pending := claims.PendingUndoPoint(v, project); pending != nil {
 		out.BackupJobs = pending.Jobs
-		return true
+		return true, nil
 	}
 	isOfImage := func(p model.UndoPoint) bool {
 		return p.OneOffImage == release.ImageDigest && p.Before == 0 && !p.Undone
 	}
 	p := r.newChange(&Target{ApplyProjectInput: model.ApplyProjectInput{Name: project}}, NewPlan()).planUndoPoint(v)
 	if p == nil || slices.ContainsFunc(projects.AppliedOf(v, project).UndoPoints, isOfImage) {
-		return false
-	}
-	if len(p.Planned) > 0 && isBeingUpdated(v, project) { // a pending point would hold its rollouts
-		p.Refusal = model.Errorf(model.Conflict, "it is being updated")
+		return false, nil
 	}
 	if p.Refusal != nil {
 		out.Warnings = []model.Warning{{
@@ -39,10 +40,10 @@ func (r *Area) BackUpForOneOff(
 			Avoid:       "run muster project backup " + project + " first",
 			Acknowledge: "add --backup=false",
 		}}
-		return false
+		return false, nil
 	}
 	if len(p.Planned) == 0 {
-		return false
+		return false, nil
 	}
 	p.OneOffImage = release.ImageDigest
 	r.uses.Backups.StartBackups(w, p.Planned)
@@ -53,12 +54,7 @@ func (r *Area) BackUpForOneOff(
 		out.BackupJobs = p.Jobs
 		return base.Projects.Put(w, next.Name, &next, projects.SealedOf(v, project), "a one-off command has a new image")
 	})
-	return true
-}
-
-func isBeingUpdated(v View, project string) bool {
-	rollsOut := func(a *model.App) bool { return a.RollsOut() && a.Replicas > 0 && a.Desired == model.WantRunning }
-	return undo.Running(v, project) != nil || slices.ContainsFunc(projects.MembersOf(v, project), rollsOut)
+	return true, nil
 }
 
 // isNewImage reports whether no app of a project runs the image of a release, or is being updated to it.

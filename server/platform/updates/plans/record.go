@@ -168,7 +168,7 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 	if err := verdicts.Supersede(v, w, c.Name); err != nil {
 		return err
 	}
-	verdicts.Begin(c.core, v, version, c.Restart != nil)
+	verdicts.Begin(c.core, v, version, c.Restart != nil || live.ChangesHosts(sealed))
 	verdicts.CopyToProject(applied, version)
 	applied.Version = version.Number
 	if c.undoes == nil {

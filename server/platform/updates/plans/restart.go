@@ -123,6 +123,9 @@ func editedFiles(present, given model.Runtime) model.Runtime {
 }
 
 func (c *change) restartInPlace(v View, w *Writes, m *member, out *model.PlannedApp) error {
+	if c.sparesWriter(v, m, out) {
+		return nil
+	}
 	if out.Action == model.ActionKeep {
 		out.Action = model.ActionRerun
 	}

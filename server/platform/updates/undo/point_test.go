@@ -65,6 +65,45 @@ func TestUndo_ReturnsToTheDataBeforeAOneOffCommand(t *testing.T) {
 	})
 }
 
+// The one-shot that an undo skips never completes a rollout.
+func TestUndoPoint_OfAOneOffCommandFollowsAnUndo(t *testing.T) {
+	t.Parallel()
+	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		s.Up(s.WithImage(2, fixture.Untested(fixture.ThreeTiers("rename", "web2"))))
+		undoTo(s, "")
+		s.Write("rows since the undo")
+
+		fixture.Equal(t, "the backups for the undone image", 1, len(runWithImage(s, 2).BackupJobs))
+
+		s.Write("migrated again")
+		fixture.Equal(t, "the data", "rows since the undo", undoTo(s, s.Applied().UndoPoints[0].ID))
+	})
+}
+
+func TestUndoPoint_OfAOneOffCommandIsTakenDuringARollout(t *testing.T) {
+	t.Parallel()
+	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		fixture.NoError(t, fixture.ErrOf(s.Apps.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/web"})))
+
+		fixture.Equal(t, "the backups for a new image", 1, len(runWithImage(s, 2).BackupJobs))
+
+		s.Reach(model.ProjectRunning, "")
+		fixture.Equal(t, "the backup", model.JobSucceeded, s.Applied().UndoPoints[0].Status)
+	})
+}
+
+func TestUndo_StartsNoOneOffCommandWhileItRuns(t *testing.T) {
+	t.Parallel()
+	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		s.Up(fixture.Untested(fixture.ThreeTiers("rename", "web2")))
+		s.Undo(0)
+
+		_, err := s.Versions.LaunchOneOffAfterBackup(fixture.Ctx, "shop/web", s.WithImage(2, fixture.ShopFile("web=run")).Apps[0].App)
+
+		fixture.WantCode(t, err, model.Conflict)
+	})
+}
+
 func TestUndo_SkipsTheCommandOfAnImageThatWasNotDeployed(t *testing.T) {
 	t.Parallel()
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {

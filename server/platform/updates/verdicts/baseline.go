@@ -14,8 +14,9 @@ import (
 )
 
 // Begin gives a new version its first verdict, and the baseline of the version that it replaces. v has the apps of the
-// new version, and still the project of the previous one. restarts reports that its commit stops replicas.
-func Begin(c *base.Core, v View, next *model.ProjectVersion, restarts bool) {
+// new version, and still the project of the previous one. actsAtOnce reports that its commit stops replicas or changes
+// hosts, so that a page which fails before the rollout may already be its fault.
+func Begin(c *base.Core, v View, next *model.ProjectVersion, actsAtOnce bool) {
 	pages := pagesOf(v, next.Project)
 	if len(pages) == 0 || c.FetchPage == nil || base.IsIsolated(v, next.Project) {
 		next.Verdict = &model.VersionVerdict{Result: model.VersionInconclusive}
@@ -32,7 +33,7 @@ func Begin(c *base.Core, v View, next *model.ProjectVersion, restarts bool) {
 		Baseline:       withoutWaived(v, *next, previous.Pages.Baseline),
 		Running:        previous.Pages.Running,
 		AwaitsBaseline: slices.ContainsFunc(pages, func(p *page) bool { return p.replica != nil }),
-		KeepsBaseline:  !wasSound || restarts,
+		KeepsBaseline:  !wasSound || actsAtOnce,
 	}
 	next.Visitors.Served = inheritedDomains(previous, *next)
 }

@@ -42,6 +42,8 @@ func (f *frontPageShop) restart() {
 				return model.PageAnswer{Status: 200}, nil
 			case command == "proxy":
 				return fixture.AnswerAsProxy(r, request), nil
+			case command == "at-9091" && request.Host.Port != 9091:
+				return model.PageAnswer{}, nil
 			case command == "hang":
 				<-ctx.Done()
 				return model.PageAnswer{}, ctx.Err()
@@ -177,16 +179,40 @@ func (f *frontPageShop) rollBackAlone(release int) *model.App {
 	return f.View().AppAt("shop/web")
 }
 
-func TestFrontPage_ARollbackSkipsAKeptRelease(t *testing.T) {
+func TestFrontPage_ARollbackSkipsKeptReleases(t *testing.T) {
 	t.Parallel()
 	inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
-		for _, line := range []string{"good @data", "500 @data", "better @data"} {
+		for _, line := range []string{"good @data", "500 @data", "400 @data", "better @data"} {
 			f.deployAlone(line)
 		}
 
-		f.rollBackAlone(0)
+		app := f.rollBackAlone(0)
 
 		f.Running("good n1")
+		f.Has(f.View().Release(app.ID, 2).StatusReason, "replaced by release 3; it has failed its front page")
+		fixture.Equal(t, "the status after a rollback to a kept release", model.AppDegraded, f.rollBackAlone(2).Status)
+	})
+}
+
+func TestFrontPage_TheRollbackOfAProjectSkipsKeptReleases(t *testing.T) {
+	t.Parallel()
+	inFrontPageShop(t, func(t *testing.T, f *frontPageShop) {
+		f.Up(siteFile("good @data"))
+		for _, line := range []string{"500 @data", "400 @data"} {
+			f.Apply(siteFile(line))
+			f.Advance(time.Minute)
+			code := f.View().AppAt("shop/web").ReasonCode()
+			fixture.Equal(t, "the code that ends a wait", model.BecauseReleaseFailed, code)
+		}
+		f.Up(siteFile("better @data"))
+		f.Advance(time.Minute)
+		fixture.Equal(t, "the release for a rollback of the app", 1, f.View().AppAt("shop/web").PreviousRelease)
+
+		f.Must(f.Versions.Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop"}))
+		f.Advance(time.Minute)
+
+		f.Running("good n1")
+		f.wantVerdicts("WORKED BROKEN BROKEN WORKED WORKED", false)
 	})
 }
 

@@ -137,6 +137,9 @@ func (j *judge) judgePage(p *page) finding {
 	switch {
 	case p.worksAs(j.version.Pages.Baseline):
 		return finding{result: model.VersionWorked}
+	case p.loginFailure != "": // its service has passed its checks, so it is no longer starting
+		result := j.resultAfter(failureOf(p), hosts.ShortPatience, model.VersionBroken)
+		return finding{result: result, reason: p.loginFailure, fails: true}
 	case !isOwed && isServerError:
 		return finding{reason: fmt.Sprintf("%s gives %d, and did not work before this version", subject, p.status)}
 	case !isOwed, p.refusesOurName():

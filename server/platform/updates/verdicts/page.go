@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"sync"
 
 	"github.com/muster-cloud/muster/internal/net/pagecheck"
@@ -25,6 +26,8 @@ type page struct {
 	fromNode  bool
 	hasResult bool // false if its agent could not be asked
 	status    int  // as package pagecheck has it
+	// loginFailure says why visitors cannot pass its forward authentication. The page then has the status 503.
+	loginFailure string
 }
 
 func (p *page) isBaseline() bool { return p.hasResult && pagecheck.IsBaseline(p.status) }
@@ -145,10 +148,36 @@ func (r *Area) requestPages(ctx context.Context, v View, project string, owed ma
 				p.status = status
 			}
 			p.hasResult = err == nil || ctx.Err() != nil
+			if p.isBaseline() {
+				r.requestLogin(ctx, v, p)
+			}
 		})
 	}
 	requests.Wait()
 	return all
+}
+
+// requestLogin fails a page if the login service in front of it gives no answer at the port of its URL. Every status
+// passes, because the request has no session, and is not for the path of that URL.
+func (r *Area) requestLogin(ctx context.Context, v View, p *page) {
+	route := hosts.RouteOf(v, p.host.Name, p.host.Path) // an update may have yet to apply the login of p.host
+	if p.isPort || route == nil {
+		return
+	}
+	login, at := hosts.LoginOf(v, route)
+	if login == nil {
+		return
+	}
+	replica := chooseReplica(v, login)
+	if replica == nil {
+		return
+	}
+	probe := hosts.FrontProbe{Fetch: r.core.FetchPage, Instance: replica.InstanceID, FromNode: p.fromNode}
+	if status, err := probe.Request(ctx, v, at); err == nil && status == pagecheck.StatusNone {
+		p.status = http.StatusServiceUnavailable
+		p.loginFailure = fmt.Sprintf("visitors of %s get 503, because its login service %s gives no answer at port %d",
+			p.name, login.Name, at.Port)
+	}
 }
 
 // isIdle reports whether a person has stopped an app, or left it without replicas.

@@ -22,14 +22,14 @@ func (r *Area) LaunchOneOffAfterBackup(
 	ctx context.Context, id model.AppID, settings model.DeployAppInput,
 ) (*model.OneOffLaunch, error) {
 	out := &model.OneOffLaunch{}
-	isReady := func(v View, w *Writes, a *model.App, release *model.Release) bool {
+	isReady := func(v View, w *Writes, a *model.App, release *model.Release) (bool, error) {
 		*out = model.OneOffLaunch{}
-		waits := r.plans.BackUpForOneOff(v, w, a.Project, release, out)
+		waits, err := r.plans.BackUpForOneOff(v, w, a.Project, release, out)
 		for _, w := range catalog.WarnOfUndoneSecrets(v, a, release) {
 			w.Risk = "" // a one-off leaves the app as it is
 			out.Warnings = append(out.Warnings, w)
 		}
-		return !waits
+		return !waits, err
 	}
 	s, revision, err := r.uses.Apps.LaunchOneOffWith(ctx, id, ForOneOff(settings), isReady)
 	if err != nil {

@@ -83,6 +83,9 @@ func (r *Area) changeApps(
 		if err != nil {
 			return err
 		}
+		selected = slices.DeleteFunc(slices.Clone(selected), func(a *model.App) bool {
+			return plans.SparesWriter(v, do, a, selected)
+		})
 		names = []string{}
 		for _, a := range selected {
 			names = append(names, a.Name)

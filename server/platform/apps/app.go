@@ -123,7 +123,7 @@ func (r *Area) ScaleAppWithWarnings(ctx context.Context, in model.ScaleAppInput)
 
 // StopApp removes all replicas. The app keeps its settings, releases and volumes. CONFLICT: a migration uses it.
 func (r *Area) StopApp(ctx context.Context, in model.StopAppInput) (*model.App, int64, error) {
-	return r.changeAppWith(ctx, in.ID, func(v View, w *Writes, a *model.App) (string, error) {
+	return r.changeApp(ctx, in.ID, func(v View, w *Writes, a *model.App) (string, error) {
 		if a.Desired == model.WantRunning && !in.InterruptMigration {
 			if err := CheckStop(v, a.Project, a); err != nil {
 				return "", err
@@ -142,7 +142,7 @@ func (r *Area) StopApp(ctx context.Context, in model.StopAppInput) (*model.App, 
 
 // StartApp starts the replicas of a stopped app.
 func (r *Area) StartApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
-	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
+	return r.changeApp(ctx, id, func(_ View, _ *Writes, a *model.App) (string, error) {
 		if a.TargetRelease == 0 {
 			return "", noRelease(a)
 		}
@@ -156,7 +156,7 @@ func (r *Area) StartApp(ctx context.Context, id model.AppID) (*model.App, int64,
 
 // PauseRollout keeps a rollout from replacing further replicas. Replacements that have begun are completed.
 func (r *Area) PauseRollout(ctx context.Context, id model.AppID) (*model.App, int64, error) {
-	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
+	return r.changeApp(ctx, id, func(_ View, _ *Writes, a *model.App) (string, error) {
 		switch {
 		case !a.RollsOut():
 			return "", model.Errorf(model.Conflict,
@@ -171,7 +171,7 @@ func (r *Area) PauseRollout(ctx context.Context, id model.AppID) (*model.App, in
 
 // ResumeRollout continues a paused rollout.
 func (r *Area) ResumeRollout(ctx context.Context, id model.AppID) (*model.App, int64, error) {
-	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
+	return r.changeApp(ctx, id, func(_ View, _ *Writes, a *model.App) (string, error) {
 		if !a.Paused {
 			return "", nil
 		}
@@ -182,35 +182,24 @@ func (r *Area) ResumeRollout(ctx context.Context, id model.AppID) (*model.App, i
 
 // changeApp runs a mutation of one app. change modifies a copy, and returns the reason, or "" if it changed nothing.
 func (r *Area) changeApp(
-	ctx context.Context, id model.AppID, change func(*model.App) (reason string, err error),
-) (*model.App, int64, error) {
-	return r.changeAppWith(ctx, id, func(_ View, _ *Writes, a *model.App) (string, error) { return change(a) })
-}
-
-// changeAppWith is changeApp for a change with further writes.
-func (r *Area) changeAppWith(
 	ctx context.Context, id model.AppID, change func(View, *Writes, *model.App) (reason string, err error),
 ) (*model.App, int64, error) {
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, err
 	}
-	var out *model.App
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) (err error) {
-		if out, err = ChangeableApp(v, id); err != nil {
-			return err
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.App, error) {
+		before, err := ChangeableApp(v, id)
+		if err != nil {
+			return nil, err
 		}
-		next := out.Clone()
+		next := before.Clone()
 		reason, err := change(v, w, next)
-		if reason != "" && err == nil {
-			r.WriteChangedApp(w, next, reason)
-			out = next
+		if reason == "" || err != nil {
+			return before, err
 		}
-		return err
+		r.WriteChangedApp(w, next, reason)
+		return next, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }
 
 // ChangeableApp returns an app that is not being removed.

@@ -21,7 +21,7 @@ func (r *Area) RemoveApp(
 	if a := r.App(state.ScopeOf(ctx), id); a != nil && a.Desired == model.WantTerminated {
 		return a, plan, a.Revision, nil
 	}
-	a, revision, err := r.changeAppWith(ctx, id, func(v View, w *Writes, a *model.App) (_ string, err error) {
+	a, revision, err := r.changeApp(ctx, id, func(v View, w *Writes, a *model.App) (_ string, err error) {
 		if plan, err = planRemoval(v, a); err != nil {
 			return "", err
 		}

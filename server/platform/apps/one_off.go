@@ -19,32 +19,24 @@ const oneOffIdle = time.Minute
 
 // LaunchOneOff launches an instance for one-off commands of an app, and returns its service, which starts no process.
 // NO_CAPACITY: no node fits.
-func (r *Area) LaunchOneOff(ctx context.Context, id model.AppID) (s *model.Service, revision int64, err error) {
+func (r *Area) LaunchOneOff(ctx context.Context, id model.AppID) (*model.Service, int64, error) {
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, err
 	}
-	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Service, error) {
 		a, err := ChangeableApp(v, id)
-		if err == nil {
-			s, err = r.placeOneOff(v, w, a)
+		if err != nil {
+			return nil, err
 		}
-		return err
+		release, err := commandRelease(v, a)
+		if err != nil {
+			return nil, err
+		}
+		return r.placeOneOff(v, w, a, release)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return s, revision, nil
 }
 
-func (r *Area) placeOneOff(v View, w *Writes, a *model.App) (*model.Service, error) {
-	release, err := commandRelease(v, a)
-	if err != nil {
-		return nil, err
-	}
-	return r.placeOneOffIn(v, w, a, release)
-}
-
-func (r *Area) placeOneOffIn(v View, w *Writes, a *model.App, release *model.Release) (*model.Service, error) {
+func (r *Area) placeOneOff(v View, w *Writes, a *model.App, release *model.Release) (*model.Service, error) {
 	s, i, err := r.PlaceCommand(v, a, release, a.Name+"-run", func(*model.Node) string { return "" })
 	if model.CodeOf(err) == model.NoCapacity {
 		return nil, model.Errorf(model.NoCapacity, "%w: free capacity, or use muster exec", err)

@@ -14,7 +14,7 @@ import (
 func (r *Area) LaunchOneOffWith(
 	ctx context.Context, id model.AppID, in model.DeployAppInput,
 	isReady func(View, *Writes, *model.App, *model.Release) (bool, error),
-) (s *model.Service, revision int64, err error) {
+) (*model.Service, int64, error) {
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -32,27 +32,22 @@ func (r *Area) LaunchOneOffWith(
 	if err := r.ProvideMember(ctx, &in); err != nil {
 		return nil, 0, err
 	}
-	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Service, error) {
 		a, err := ChangeableApp(v, found.ID)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		release, err := r.transientRelease(v, w, a, &in)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if isReady != nil {
 			if ready, err := isReady(v, w, a, release); err != nil || !ready {
-				return err
+				return nil, err
 			}
 		}
-		s, err = r.placeOneOffIn(v, w, a, release)
-		return err
+		return r.placeOneOff(v, w, a, release)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return s, revision, nil
 }
 
 // transientRelease returns the release that a deployment of in would make, without its anonymous volumes.

@@ -137,24 +137,19 @@ func (r *Area) changeCertificate(
 	if ascii, err := routing.ParseName(name); err == nil {
 		name = ascii
 	}
-	var c certificate
-	revision, err := r.core.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.core, func(v View, w *Writes) (*model.HostCertificate, error) {
 		stored := cmp.Or(certificates.Get(v, name+ownSuffix), certificates.Get(v, name))
 		used := newStock(v, r.now()).best(name)
 		meansHost := stored == nil || stored.Source != model.CertificateOwn && hostsNamed(v, name) != nil
 		if meansHost && used != nil && used.Name != name && used.validAt(r.now()) && !used.isInterim() {
-			return model.Errorf(model.Conflict, "%s is covered by your own certificate for %s: replace that with "+
+			return nil, model.Errorf(model.Conflict, "%s is covered by your own certificate for %s: replace that with "+
 				"muster cert add, or delete it with muster cert remove %s",
 				name, joinSome(used.Names, ", "), quoteHost(used.Name))
 		}
 		if stored == nil {
-			return model.Errorf(model.NotFound, "there is no certificate %q: see muster cert list", name)
+			return nil, model.Errorf(model.NotFound, "there is no certificate %q: see muster cert list", name)
 		}
-		c = *stored
-		return change(v, w, &c)
+		c := *stored
+		return &c.HostCertificate, change(v, w, &c)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return &c.HostCertificate, revision, nil
 }

@@ -111,27 +111,22 @@ func requireProject(v View, name string) error {
 // changeSettings commits what edit changes in a copy of the settings. Default settings are not stored.
 func (r *Area) changeSettings(
 	ctx context.Context, name, reason string, edit func(View, *model.Project) error,
-) (p *model.Project, revision int64, err error) {
+) (*model.Project, int64, error) {
 	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckProjectName("name", name)); err != nil {
 		return nil, 0, err
 	}
-	revision, err = r.core.Mutate(ctx, func(v View, w *state.Writes) error {
+	return base.MutateObject(ctx, r.core, func(v View, w *state.Writes) (*model.Project, error) {
 		before := SettingsOf(v, name)
-		p = new(*before)
+		p := new(*before)
 		switch err := edit(v, p); {
-		case err != nil, p.Closed == before.Closed && p.Isolated == before.Isolated &&
-			slices.Equal(p.Allowed, before.Allowed):
-			return err
+		case err != nil, p.Closed == before.Closed && p.Isolated == before.Isolated && slices.Equal(p.Allowed, before.Allowed):
+			return p, err
 		case !p.Closed && !p.Isolated && len(p.Allowed) == 0 && p.Applied == nil:
 			base.Projects.Delete(v, w, p.Name, reason)
-			return nil
+			return p, nil
 		}
-		return base.Projects.Put(w, p.Name, p, SealedOf(v, p.Name), reason)
+		return p, base.Projects.Put(w, p.Name, p, SealedOf(v, p.Name), reason)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return p, revision, nil
 }
 
 // SealedOf returns the sealed part of a project, or nil. Each write of the project has to pass it on.

@@ -73,27 +73,21 @@ func whyUnguarded(n *model.Node, mode model.ForwardingMode) string {
 }
 
 // SetForwarding changes the setting. CONFLICT: a node could not apply the mode; NOT_FOUND: a router is no node.
-func (r *Area) SetForwarding(
-	ctx context.Context, in model.SetForwardingInput,
-) (f *model.Forwarding, revision int64, err error) {
+func (r *Area) SetForwarding(ctx context.Context, in model.SetForwardingInput) (*model.Forwarding, int64, error) {
 	if err := cmp.Or(base.RequireAllNodes(ctx), in.Validate()); err != nil {
 		return nil, 0, err
 	}
-	revision, err = r.core.Mutate(ctx, func(v View, w *state.Writes) error {
-		f = presentForwarding(v)
+	return base.MutateObject(ctx, r.core, func(v View, w *state.Writes) (*model.Forwarding, error) {
+		f := presentForwarding(v)
 		if err := editForwarding(v, f, in); err != nil {
-			return err
+			return nil, err
 		}
 		next := &base.ForwardingSetting{Forwarding: *f, IsModeInherited: in.Mode == nil && base.InheritsForwarding(v)}
 		if base.SameJSON(base.StoredForwarding(v), next) {
-			return nil
+			return f, nil
 		}
-		return base.WriteForwarding(w, next)
+		return f, base.WriteForwarding(w, next)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return f, revision, nil
 }
 
 func editForwarding(v View, f *model.Forwarding, in model.SetForwardingInput) error {

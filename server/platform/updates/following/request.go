@@ -93,7 +93,7 @@ func (r *Area) Check(ctx context.Context, in model.CheckProjectTagsInput) (*mode
 // edit commits a caller's change of a record. NOT_FOUND: the project was not deployed as a whole.
 func (r *Area) edit(
 	ctx context.Context, name, reason string, change func(View, *state.Following) error,
-) (out *model.ProjectFollowing, revision int64, err error) {
+) (*model.ProjectFollowing, int64, error) {
 	if err := cmp.Or(base.RequireProject(ctx, name), model.CheckProjectName("name", name)); err != nil {
 		return nil, 0, err
 	}
@@ -103,25 +103,20 @@ func (r *Area) edit(
 		Status:   model.FollowingIdle,
 		Updates:  []model.TagUpdate{},
 	}}
-	revision, err = r.core.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.core, func(v View, w *Writes) (*model.ProjectFollowing, error) {
 		if projects.AppliedOf(v, name).Status == "" {
-			return model.Errorf(model.NotFound, "no project %s was deployed with muster up: see muster project list", name)
+			return nil, model.Errorf(model.NotFound, "no project %s was deployed with muster up: see muster project list", name)
 		}
 		before := cmp.Or(state.Followings.Get(v, blank.Project), blank)
 		f := before.Clone()
 		if err := change(v, f); err != nil {
-			return err
+			return nil, err
 		}
-		out = describe(v, f)
 		if reflect.DeepEqual(before, f) {
-			return nil
+			return describe(v, f), nil
 		}
-		return put(w, f, reason)
+		return describe(v, f), put(w, f, reason)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }
 
 func (r *Area) checkFollowable(v View, project string) error {

@@ -69,33 +69,27 @@ func (r *Area) setResult(o *state.Rehearsal, found *verdict) {
 }
 
 // Cancel ends a rehearsal without an update. CONFLICT: it has updated the original.
-func (r *Area) Cancel(ctx context.Context, id string) (out *model.Rehearsal, revision int64, err error) {
+func (r *Area) Cancel(ctx context.Context, id string) (*model.Rehearsal, int64, error) {
 	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckID("id", id)); err != nil {
 		return nil, 0, err
 	}
-	revision, err = r.core.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.core, func(v View, w *Writes) (*model.Rehearsal, error) {
 		v.Scope = state.ScopeOf(ctx)
 		o := find(v, id)
-		out = describe(o)
 		switch {
 		case o == nil:
-			return notFound(id)
+			return nil, notFound(id)
 		case o.Version > 0:
-			return model.Errorf(model.Conflict, "rehearsal %s has passed, and version %d is applied: to go back, run "+
+			return nil, model.Errorf(model.Conflict, "rehearsal %s has passed, and version %d is applied: to go back, run "+
 				"muster project rollback %s", o.ID, o.Version, o.Project)
 		case o.Work == nil, o.Result != model.RehearsalPending && !mayApply(o):
-			return nil
+			return describe(o), nil
 		}
 		o = editable(o)
 		reason := model.PrincipalOf(ctx).Name + " has cancelled it"
 		r.setResult(o, &verdict{result: model.RehearsalCancelled, reason: reason})
-		out = describe(o)
-		return put(v, w, o, "")
+		return describe(o), put(v, w, o, "")
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }
 
 func notFound(id string) error {

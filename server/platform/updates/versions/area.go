@@ -94,29 +94,25 @@ const resultFormat = "version %d after %d (restores: %d, changed: %t)"
 // commitOnce commits a change of a project, at most once per requestId. write fills in the plan.
 func (r *Area) commitOnce(
 	ctx context.Context, request *base.Request, write func(View, *Writes, *model.ProjectPlan) error,
-) (p *model.ProjectPlan, revision int64, err error) {
-	revision, err = r.core.Mutate(ctx, func(v View, w *Writes) error {
-		p = plans.NewPlan()
+) (*model.ProjectPlan, int64, error) {
+	return base.MutateObject(ctx, r.core, func(v View, w *Writes) (*model.ProjectPlan, error) {
+		p := plans.NewPlan()
 		switch earlier, err := request.EarlierResult(v); {
 		case err != nil:
-			return err
+			return nil, err
 		case earlier != "":
 			_, err := fmt.Sscanf(earlier, resultFormat, &p.Version, &p.BaseVersion, &p.RollbackOf, &p.Changed)
-			return err
+			return p, err
 		}
 		if err := write(v, w, p); err != nil {
-			return err
+			return nil, err
 		}
 		w.Require(func(_ View, w *Writes) error {
 			request.Record(w, fmt.Sprintf(resultFormat, p.Version, p.BaseVersion, p.RollbackOf, p.Changed))
 			return nil
 		})
-		return nil
+		return p, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return p, revision, nil
 }
 
 // commitTarget tries the target that prepare returns, and commits it if all of its replicas have a node.

@@ -2,10 +2,12 @@ package base
 
 import (
 	"context"
+	"slices"
 
 	"github.com/muster-cloud/muster/internal/text/keyname"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/base/watch"
 )
 
 // ViewFor returns a snapshot of the part of the state that the context's principal may read.
@@ -108,4 +110,13 @@ func SupersededError(n *model.Node) *model.Error {
 			"if no other one runs and its state directory is an older copy, "+
 			`set "incarnation" in agent.json to %[2]d and start it again`,
 		n.ID, n.Incarnation)
+}
+
+// WatchKinds streams the changes of some kinds of objects in the caller's scope. present walks those that exist.
+func (r *Core) WatchKinds(
+	ctx context.Context, q watch.Request, present func(View) []state.Walk, kinds ...model.ChangeKind,
+) (<-chan *model.Event, error) {
+	scope := state.ScopeOf(ctx)
+	match := func(c *model.Change) (bool, bool) { return slices.Contains(kinds, c.Kind), c.Deleted }
+	return r.Hub.Serve(ctx, watch.Spec{Match: r.ScopedMatch(scope, match), Snapshot: r.ScopedSnapshot(scope, present)}, q)
 }

@@ -121,3 +121,18 @@ func ReplaceMatching[T any](present, given []T, key func(T) string) []T {
 	}
 	return present
 }
+
+// partBytes limits the data in one message of a stream to a node.
+const partBytes = 64 << 10
+
+// SendParts passes a document for a node to yield, in as many parts as it needs.
+func SendParts(document []byte, yield func(*model.DirectoryPart) error) error {
+	left := len(document)
+	for data := range slices.Chunk(document, partBytes) {
+		left -= len(data)
+		if err := yield(&model.DirectoryPart{Data: data, More: left > 0}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -110,11 +110,8 @@ func (r *Area) Secrets(ctx context.Context, page model.PageInput) (*model.Secret
 
 // WatchSecrets streams the secrets.
 func (r *Area) WatchSecrets(ctx context.Context, q watch.Request) (<-chan *model.Event, error) {
-	scope := state.ScopeOf(ctx)
-	match := func(c *model.Change) (bool, bool) { return c.Kind == model.KindSecret, c.Deleted }
 	present := func(v View) []state.Walk { return []state.Walk{secrets.Walk(v)} }
-	spec := watch.Spec{Match: r.ScopedMatch(scope, match), Snapshot: r.ScopedSnapshot(scope, present)}
-	return r.Hub.Serve(ctx, spec, q)
+	return r.WatchKinds(ctx, q, present, model.KindSecret)
 }
 
 // DescribeChangedSecret returns the secret of a change with its present users, or nil for a change of another kind.

@@ -104,7 +104,7 @@ func (c *certificate) earliestOrder() time.Time {
 	if len(c.Orders) < ordersPerHour {
 		return c.HoldUntil
 	}
-	return later(c.HoldUntil, c.Orders[len(c.Orders)-ordersPerHour].Add(time.Hour))
+	return base.Later(c.HoldUntil, c.Orders[len(c.Orders)-ordersPerHour].Add(time.Hour))
 }
 
 func (c *certificate) setProblem(text string, now time.Time) {
@@ -112,13 +112,6 @@ func (c *certificate) setProblem(text string, now time.Time) {
 		c.ProblemSince = now
 	}
 	c.Problem = model.Printable(text, model.MaxReasonBytes)
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // newCertificate describes a certificate that has at least one name.

@@ -84,7 +84,7 @@ func (c *certificate) backOffEnds() time.Time {
 	if len(c.Orders) == 0 {
 		return c.HoldUntil
 	}
-	return later(c.HoldUntil, c.Orders[len(c.Orders)-1].Add(time.Hour))
+	return base.Later(c.HoldUntil, c.Orders[len(c.Orders)-1].Add(time.Hour))
 }
 
 // RenewCertificate makes a certificate due now. LIMIT: it is too early for another order; CONFLICT: the server does not

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -12,8 +11,6 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 )
-
-const partBytes = 64 << 10
 
 // feed has the newest table, and what the nodes have made of it.
 type feed struct {
@@ -158,7 +155,7 @@ func (r *Area) ServeNode(
 			} else if sent != nil || table == empty {
 				encode = table.Since(sent).Encode
 			}
-			if err := sendParts(encode(), yield); err != nil {
+			if err := base.SendParts(encode(), yield); err != nil {
 				return err
 			}
 			sent = table
@@ -169,15 +166,4 @@ func (r *Area) ServeNode(
 			return ctx.Err()
 		}
 	}
-}
-
-func sendParts(update []byte, yield func(*model.DirectoryPart) error) error {
-	left := len(update)
-	for data := range slices.Chunk(update, partBytes) {
-		left -= len(data)
-		if err := yield(&model.DirectoryPart{Data: data, More: left > 0}); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -24,10 +24,7 @@ func formerKey(project string) string { return "former-hosts/" + strings.ToLower
 
 func formerHostsOf(v View, project string) []*model.Host {
 	v.Scope = state.Everything
-	if list := formerHosts.Get(v, formerKey(project)); list != nil {
-		return list.Hosts
-	}
-	return nil
+	return base.ValueOrZero(formerHosts.Get(v, formerKey(project))).Hosts
 }
 
 func isRestricted(h *model.Host) bool {

@@ -85,14 +85,7 @@ func (r *Area) Certificates(ctx context.Context, page model.PageInput) (*model.H
 
 // Watch streams hosts and certificates.
 func (r *Area) Watch(ctx context.Context, q watch.Request) (<-chan *model.Event, error) {
-	scope := state.ScopeOf(ctx)
-	match := func(c *model.Change) (bool, bool) {
-		return c.Kind == model.KindHost || c.Kind == model.KindCertificate, c.Deleted
-	}
-	return r.core.Hub.Serve(ctx, watch.Spec{
-		Match:    r.core.ScopedMatch(scope, match),
-		Snapshot: r.core.ScopedSnapshot(scope, Walks),
-	}, q)
+	return r.core.WatchKinds(ctx, q, Walks, model.KindHost, model.KindCertificate)
 }
 
 // ChangedHost returns the host of a change with the status that it had then, or nil for a change of another kind.

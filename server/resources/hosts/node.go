@@ -126,9 +126,7 @@ func (r *Area) Ingress(ctx context.Context) (*model.Ingress, error) {
 	}
 	v := r.core.View()
 	out := &model.Ingress{Nodes: []model.IngressNode{}, ACMEDirectory: r.directory()}
-	if root := issuers.Get(v, internalIssuer); root != nil {
-		out.InternalRoot = root.Root
-	}
+	out.InternalRoot = base.ValueOrZero(issuers.Get(v, internalIssuer)).Root
 	for n := range v.LiveNodes() {
 		node := model.IngressNode{Node: n.ID, Addr: addressForDNS(n), Reason: r.whyNotServing(v, n)}
 		node.HTTPPort, node.HTTPSPort = n.IngressPorts()

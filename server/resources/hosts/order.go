@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/net/hostcert"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/controller"
 )
 
@@ -110,7 +111,7 @@ func (r *Area) placeOrder(ctx context.Context, name string, probe hostcert.Probe
 			c.Problem = ""
 		}
 		c.Misdirected = probe.Problem != ""
-		c.RetryAt = new(later(r.now().Add(backOff(c.Failures)), c.earliestOrder()))
+		c.RetryAt = new(base.Later(r.now().Add(backOff(c.Failures)), c.earliestOrder()))
 	})
 	if err != nil {
 		return err
@@ -194,7 +195,7 @@ func (r *Area) storeFailure(ctx context.Context, name string, probe hostcert.Pro
 			c.HoldUntil = hold.Until
 		}
 		c.Orders = append(slices.Clone(c.Orders[:max(len(c.Orders)-1, 0)]), r.now()) // authorities count from the end
-		c.RetryAt = new(later(r.now().Add(backOff(c.Failures)), c.earliestOrder()))
+		c.RetryAt = new(base.Later(r.now().Add(backOff(c.Failures)), c.earliestOrder()))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/hostcert"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/state"
 )
@@ -35,13 +36,6 @@ type pause struct {
 	until    time.Time
 	revision int64 // of the record
 	working  bool
-}
-
-func revisionOf(row *model.Object) int64 {
-	if row == nil {
-		return 0
-	}
-	return row.Revision
 }
 
 func (n *renewer) renewCertificates(ctx context.Context) time.Duration {
@@ -213,7 +207,7 @@ func (n *renewer) startWorkers(ctx context.Context, names []string) {
 	now := n.now()
 	n.waiting = nil
 	for _, name := range names {
-		revision := revisionOf(certificates.Row(v, name))
+		revision := base.ValueOrZero(certificates.Row(v, name)).Revision
 		switch p, paused := n.pauses[name]; {
 		case p.working:
 		case paused && p.revision == revision && now.Before(p.until):
@@ -234,10 +228,7 @@ func (n *renewer) finishWork(name string, p pause) {
 	n.working--
 	n.pauses[name] = p
 	n.queue.Add(name)
-	select {
-	case n.wake <- struct{}{}:
-	default:
-	}
+	controller.Wake(n.wake)
 }
 
 // deleteExpired lets a certificate outlive its hosts while it is valid, so that they can return without an order.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/explain"
 )
@@ -168,7 +169,7 @@ func (s *survey) judgeHost(h *model.Host, c *certificate) (model.HostStatus, str
 		return model.HostFailing, problem
 	case !valid:
 		return model.HostPending, "its certificate is being ordered"
-	case !s.edition.hasSettings(row), s.edition.state < revisionOf(certificates.Row(v, c.key())), !s.isDelivered(h.Name):
+	case !s.edition.hasSettings(row), s.edition.state < base.ValueOrZero(certificates.Row(v, c.key())).Revision, !s.isDelivered(h.Name):
 		return model.HostPending, "the nodes are about to get its settings"
 	}
 	return model.HostReady, s.describeLag(h.Name)

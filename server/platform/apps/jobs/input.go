@@ -1,7 +1,6 @@
 package jobs
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -142,7 +141,5 @@ func hasSettings(v View, j *state.Job, in model.JobInput) bool {
 		return false
 	}
 	stored, err := inputOf(v, j)
-	a, _ := json.Marshal(stored) // cannot fail for inputs
-	b, _ := json.Marshal(in)
-	return err == nil && bytes.Equal(a, b)
+	return err == nil && base.SameJSON(stored, in)
 }

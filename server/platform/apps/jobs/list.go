@@ -105,13 +105,8 @@ func (r *Area) Logs(
 
 // Watch streams jobs and their runs.
 func (r *Area) Watch(ctx context.Context, q watch.Request) (<-chan *model.Event, error) {
-	scope := state.ScopeOf(ctx)
-	match := func(c *model.Change) (bool, bool) {
-		return c.Kind == model.KindJob || c.Kind == model.KindJobRun, c.Deleted
-	}
 	present := func(v View) []state.Walk { return []state.Walk{state.Jobs.Walk(v), state.Runs.Walk(v)} }
-	spec := watch.Spec{Match: r.core.ScopedMatch(scope, match), Snapshot: r.core.ScopedSnapshot(scope, present)}
-	return r.core.Hub.Serve(ctx, spec, q)
+	return r.core.WatchKinds(ctx, q, present, model.KindJob, model.KindJobRun)
 }
 
 // ChangedJob returns the job of a change, or nil for a change of another kind.

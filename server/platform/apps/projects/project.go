@@ -177,13 +177,8 @@ func unfilteredNode(v View, i *model.Instance) *model.Node {
 
 // Watch streams the settings of projects.
 func (r *Area) Watch(ctx context.Context, q watch.Request) (<-chan *model.Event, error) {
-	scope := state.ScopeOf(ctx)
-	match := func(c *model.Change) (bool, bool) { return c.Kind == model.KindProject, c.Deleted }
 	present := func(v View) []state.Walk { return []state.Walk{base.Projects.Walk(v)} }
-	return r.core.Hub.Serve(ctx, watch.Spec{
-		Match:    r.core.ScopedMatch(scope, match),
-		Snapshot: r.core.ScopedSnapshot(scope, present),
-	}, q)
+	return r.core.WatchKinds(ctx, q, present, model.KindProject)
 }
 
 // Changed returns the project after a change, or nil for a change of another kind.

@@ -131,8 +131,5 @@ func (r *Area) changeSettings(
 
 // SealedOf returns the sealed part of a project, or nil. Each write of the project has to pass it on.
 func SealedOf(v View, project string) []byte {
-	if row := base.Projects.Row(v, SettingsOf(v, project).Name); row != nil {
-		return row.Sealed
-	}
-	return nil
+	return base.ValueOrZero(base.Projects.Row(v, SettingsOf(v, project).Name)).Sealed
 }

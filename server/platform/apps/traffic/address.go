@@ -13,13 +13,6 @@ import (
 // addressRetry is the interval at which apps without an address look for one.
 const addressRetry = 10 * time.Second
 
-func (r *Area) wakeAddressRepair() {
-	select {
-	case r.addressesDue <- struct{}{}:
-	default:
-	}
-}
-
 // repairAddresses gives an address to apps that an earlier version has created, that found none free, or whose block
 // has gone to a node.
 func (r *Area) repairAddresses(ctx context.Context) time.Duration {

@@ -45,7 +45,7 @@ func (p *publisher) publishChanges(ctx context.Context) time.Duration {
 	p.stream.publish(u, p.network.Followers().Advance(revision, frees), frees)
 	mayHelp := func(c *model.Change) bool { return c.Node != nil || c.App != nil }
 	if p.blocks[netip.Prefix{}] > 0 && (work.All || slices.ContainsFunc(work.Changes, mayHelp)) {
-		p.wakeAddressRepair()
+		controller.Wake(p.addressesDue)
 	}
 	return controller.FullPassEvery
 }

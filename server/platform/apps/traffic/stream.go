@@ -9,12 +9,12 @@ import (
 
 	"github.com/muster-cloud/muster/internal/net/directory"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 )
 
 const (
 	// keptUpdates is the number of updates that a follower may fall behind. After more, it gets a snapshot.
 	keptUpdates = 256
-	partBytes   = 64 << 10
 	// Each update costs a write to every node, so a large cluster gets fewer and larger ones while changes continue.
 	// The longest gap is shorter than the default drain.
 	gapPerHundredNodes, longestGap = 20 * time.Millisecond, 400 * time.Millisecond
@@ -142,14 +142,7 @@ func (r *Area) ServeNode(
 			}
 			d = newDocument(&directory.Update{Mark: d.update.Mark})
 		}
-		left := len(d.encoded())
-		for data := range slices.Chunk(d.encoded(), partBytes) {
-			left -= len(data)
-			if err := yield(&model.DirectoryPart{Data: data, More: left > 0}); err != nil {
-				return err
-			}
-		}
-		return nil
+		return base.SendParts(d.encoded(), yield)
 	})
 }
 

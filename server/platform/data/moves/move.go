@@ -31,13 +31,8 @@ func publicPart(m *state.Move) *model.ProjectMove {
 
 // Watch streams the moves of projects.
 func (r *Area) Watch(ctx context.Context, q watch.Request) (<-chan *model.Event, error) {
-	scope := state.ScopeOf(ctx)
-	match := func(c *model.Change) (bool, bool) { return c.Kind == model.KindProjectMove, c.Deleted }
 	present := func(v View) []state.Walk { return []state.Walk{state.Moves.Walk(v)} }
-	return r.Hub.Serve(ctx, watch.Spec{
-		Match:    r.ScopedMatch(scope, match),
-		Snapshot: r.ScopedSnapshot(scope, present),
-	}, q)
+	return r.WatchKinds(ctx, q, present, model.KindProjectMove)
 }
 
 // Plan returns what Start would move, or its error.

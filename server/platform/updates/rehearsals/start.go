@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/claims"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/access"
 	"github.com/muster-cloud/muster/server/platform/apps/projects"
@@ -75,10 +76,7 @@ func (r *Area) start(
 	if err != nil {
 		return nil, 0, err
 	}
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	controller.Wake(r.wake)
 	if out := Get(r.core.View(), id); out != nil {
 		return out, revision, nil
 	}

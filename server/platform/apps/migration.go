@@ -88,13 +88,15 @@ func CheckStop(v View, project string, stopped ...*model.App) error {
 	return nil
 }
 
-// dependenciesOf returns the direct and indirect dependencies of an app.
-func dependenciesOf(v View, a *model.App) []*model.App {
+// dependenciesOf returns the direct and indirect dependencies of an app. It follows only those with a condition, or all
+// for "".
+func dependenciesOf(v View, a *model.App, condition model.DependencyCondition) []*model.App {
 	found := []*model.App{a}
 	for k := 0; k < len(found); k++ {
 		for _, d := range base.ValueOrZero(found[k].Member).DependsOn {
 			other := v.AppAt(model.AppPath(a.Project, d.App))
-			if other != nil && !containsApp(found, other) {
+			isFollowed := condition == "" || d.Condition == condition
+			if isFollowed && other != nil && !containsApp(found, other) {
 				found = append(found, other)
 			}
 		}
@@ -106,7 +108,7 @@ func containsApp(all []*model.App, a *model.App) bool {
 	return slices.ContainsFunc(all, func(other *model.App) bool { return other.ID == a.ID })
 }
 
-func dependsOn(v View, a, other *model.App) bool { return containsApp(dependenciesOf(v, a), other) }
+func dependsOn(v View, a, other *model.App) bool { return containsApp(dependenciesOf(v, a, ""), other) }
 
 // keepsData reports whether the current release of an app writes to a volume or a host path.
 func keepsData(v View, a *model.App) bool {
@@ -115,7 +117,7 @@ func keepsData(v View, a *model.App) bool {
 }
 
 func dependsOnData(v View, a *model.App) bool {
-	return slices.ContainsFunc(dependenciesOf(v, a), func(other *model.App) bool { return keepsData(v, other) })
+	return slices.ContainsFunc(dependenciesOf(v, a, ""), func(other *model.App) bool { return keepsData(v, other) })
 }
 
 // ImpliedRestart returns the restart policy that the release of a one-shot stores if none was given. Replicas follow it

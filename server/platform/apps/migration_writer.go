@@ -41,16 +41,7 @@ func writesFilesOf(running, next *model.Release) bool {
 
 // AwaitsCompletion reports whether an app waits for a one-shot to complete, directly or through other one-shots.
 func AwaitsCompletion(v View, a, oneShot *model.App) bool {
-	awaited := []*model.App{a}
-	for k := 0; k < len(awaited); k++ {
-		for _, d := range base.ValueOrZero(awaited[k].Member).DependsOn {
-			other := v.AppAt(model.AppPath(a.Project, d.App))
-			if d.Condition == model.DependencyCompleted && other != nil && !containsApp(awaited, other) {
-				awaited = append(awaited, other)
-			}
-		}
-	}
-	return containsApp(awaited[1:], oneShot)
+	return containsApp(dependenciesOf(v, a, model.DependencyCompleted), oneShot)
 }
 
 // isWriterOf reports whether the replicas and jobs of an app must not run beside a one-shot.

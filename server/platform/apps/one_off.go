@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/fleet"
+	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
@@ -105,12 +106,7 @@ func onlyNode(v View, a *model.App) model.NodeUID {
 	if a.ID == "" || a.Replicas > 1 {
 		return ""
 	}
-	for s := range v.ReplicasOf(a.ID) {
-		if i := v.AnyInstance(s.InstanceID); !base.IsEnding(s, i) {
-			return i.NodeUID
-		}
-	}
-	return cmp.Or(a.Member, &model.Member{}).Node
+	return cmp.Or(projects.RunningNode(v, a), base.ValueOrZero(a.Member).Node)
 }
 
 // oneOffUses knows which one-off services are in use. It stores nothing, because sessions end with the server.

@@ -36,15 +36,8 @@ func baseRelease(v View, a *model.App) *model.Release {
 	return v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
 }
 
-// settingsVersion identifies the settings of an app, which may be nil. The id of the release stands for its variables,
-// whose values could be guessed from a hash.
-func settingsVersion(v View, a *model.App) string {
-	if a == nil {
-		return model.NoSettingsVersion
-	}
-	return versionOfSettings(v, a, baseRelease(v, a))
-}
-
+// versionOfSettings identifies the settings of an app. The id of the release stands for its variables, whose values
+// could be guessed from a hash.
 func versionOfSettings(v View, a *model.App, release *model.Release) string {
 	return base.SettingsVersion(release.ID, a.Desired, givenSettings(a, release), hosts.InputsOf(v, a.ID))
 }
@@ -54,7 +47,11 @@ func checkVersion(v View, a *model.App, in *model.DeployAppInput) error {
 	if in.IfVersion == "" {
 		return nil
 	}
-	return model.CheckVersion("the app "+model.AppPath(in.Project, in.Name), in.IfVersion, settingsVersion(v, a))
+	present := model.NoSettingsVersion
+	if a != nil {
+		present = versionOfSettings(v, a, baseRelease(v, a))
+	}
+	return model.CheckVersion("the app "+model.AppPath(in.Project, in.Name), in.IfVersion, present)
 }
 
 func givenSettings(a *model.App, base *model.Release) map[string]any {

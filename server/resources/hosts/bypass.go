@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/problemcode"
 	"github.com/muster-cloud/muster/server/base/state"
@@ -17,14 +16,6 @@ import (
 type bypass struct {
 	host         *model.Host
 	message, fix string
-}
-
-func (b bypass) warning() model.Warning {
-	return model.Warning{
-		Code:    routing.WarnBypassed,
-		Message: b.message,
-		Avoid:   b.fix,
-	}
 }
 
 // findBypasses compares settings only: it does not know what a program serves on its other ports. own has the serving

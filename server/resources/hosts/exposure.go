@@ -3,6 +3,7 @@ package hosts
 import (
 	"slices"
 
+	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -56,7 +57,7 @@ func (e Exposure) Warnings() []model.Warning {
 		all = append(all, o.Warning(e.ofProject))
 	}
 	for _, b := range e.bypasses {
-		all = append(all, b.warning())
+		all = append(all, model.Warning{Code: routing.WarnBypassed, Message: b.message, Avoid: b.fix})
 	}
 	return append(all, e.publicPaths...)
 }

@@ -30,7 +30,7 @@ func (r *Area) Outages(v View) map[string]Outage {
 		worst := worstOutage(reported)
 		outage := Outage{App: storedHosts.Get(v, name).AppID, IsMaintenance: worst.extent() == isAnnounced}
 		if worst.App == outage.App && worst.isOfServerErrors() {
-			outage.ServerErrorAt = r.requests.lastFailure(worst.App)
+			outage.ServerErrorAt = r.requests.timesOf(worst.App).failedAt
 		}
 		all[name] = outage
 	}

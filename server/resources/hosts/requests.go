@@ -26,9 +26,13 @@ type requestCounts struct {
 }
 
 type appCounts struct {
-	total    *model.RequestCountInput
-	recent   map[int64]*model.RequestCountInput // by slot
-	history  series.Requests
+	total   *model.RequestCountInput
+	recent  map[int64]*model.RequestCountInput // by slot
+	history series.Requests
+	requestTimes
+}
+
+type requestTimes struct {
 	servedAt time.Time // of the last report of a status 2xx
 	failedAt time.Time // of the last report of a status 5xx
 	wellAt   time.Time // see ServedWellAt
@@ -99,33 +103,19 @@ func (c *requestCounts) add(v View, now time.Time, all []model.RequestCountInput
 }
 
 // ServedAt returns when an ingress last reported a successful request to an app; zero: never.
-func (r *Area) ServedAt(id model.AppID) time.Time {
-	r.requests.mu.Lock()
-	defer r.requests.mu.Unlock()
-	if a := r.requests.byApp[id]; a != nil {
-		return a.servedAt
-	}
-	return time.Time{}
-}
+func (r *Area) ServedAt(id model.AppID) time.Time { return r.requests.timesOf(id).servedAt }
 
 // ServedWellAt returns when an ingress last reported a successful request to an app without an outage, and after a
 // minute without server errors; zero: not since this server began to lead.
-func (r *Area) ServedWellAt(id model.AppID) time.Time {
-	r.requests.mu.Lock()
-	defer r.requests.mu.Unlock()
-	if a := r.requests.byApp[id]; a != nil {
-		return a.wellAt
-	}
-	return time.Time{}
-}
+func (r *Area) ServedWellAt(id model.AppID) time.Time { return r.requests.timesOf(id).wellAt }
 
-func (c *requestCounts) lastFailure(id model.AppID) time.Time {
+func (c *requestCounts) timesOf(id model.AppID) requestTimes {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if a := c.byApp[id]; a != nil {
-		return a.failedAt
+		return a.requestTimes
 	}
-	return time.Time{}
+	return requestTimes{}
 }
 
 func (c *requestCounts) forgetRemovedOwners(v View) {

@@ -61,7 +61,7 @@ func (r *Area) Create(ctx context.Context, input model.CreateJobInput) (*model.J
 	if err != nil {
 		return nil, 0, err
 	}
-	return describeJob(r.core.View(), j), revision, nil
+	return Describe(r.core.View(), j), revision, nil
 }
 
 // withSettings returns a new job or a changed copy, from a complete input.
@@ -107,7 +107,7 @@ func (r *Area) Remove(ctx context.Context, name string) (removed *model.Job, rev
 		if j.Key() != state.JobKey(name) { // a repeated request must not remove the job of another project
 			return model.Errorf(model.NotFound, "there is no job %s: did you mean %s?", name, j.Path())
 		}
-		removed = describeJob(v, j)
+		removed = Describe(v, j)
 		r.deleteJob(v, w, j, "removed")
 		return nil
 	})

@@ -32,7 +32,8 @@ func Find(v View, name string) (*state.Job, error) {
 		name, named[0].Path(), named[1].Path())
 }
 
-func describeJob(v View, j *state.Job) *model.Job {
+// Describe returns a job, which may be nil, with its computed fields.
+func Describe(v View, j *state.Job) *model.Job {
 	if j == nil {
 		return nil
 	}
@@ -44,9 +45,6 @@ func describeJob(v View, j *state.Job) *model.Job {
 	return &out
 }
 
-// Describe returns a job, which may be nil, with its computed fields.
-func Describe(v View, j *state.Job) *model.Job { return describeJob(v, j) }
-
 // Get returns the job that Find does, or nil.
 func (r *Area) Get(ctx context.Context, name string) (*model.Job, error) {
 	v := r.core.ViewFor(ctx)
@@ -54,7 +52,7 @@ func (r *Area) Get(ctx context.Context, name string) (*model.Job, error) {
 	if model.CodeOf(err) == model.NotFound {
 		return nil, nil
 	}
-	return describeJob(v, j), err
+	return Describe(v, j), err
 }
 
 // List returns a page of the jobs.
@@ -74,7 +72,7 @@ func (r *Area) List(ctx context.Context, page model.PageInput) (*model.JobConnec
 	taken, info := base.TakePage(rest, limit, after, id)
 	out := &model.JobConnection{Edges: []*model.JobEdge{}, PageInfo: info, TotalCount: len(all)}
 	for _, j := range taken {
-		out.Edges = append(out.Edges, &model.JobEdge{Cursor: base.EdgeCursor(id(j)), Node: describeJob(v, j)})
+		out.Edges = append(out.Edges, &model.JobEdge{Cursor: base.EdgeCursor(id(j)), Node: Describe(v, j)})
 	}
 	return out, nil
 }
@@ -111,7 +109,7 @@ func (r *Area) Watch(ctx context.Context, q watch.Request) (<-chan *model.Event,
 
 // ChangedJob returns the job of a change, or nil for a change of another kind.
 func (r *Area) ChangedJob(c *model.Change) *model.Job {
-	return describeJob(r.core.View(), state.Jobs.Changed(c))
+	return Describe(r.core.View(), state.Jobs.Changed(c))
 }
 
 // ChangedRun returns the run of a change, or nil for a change of another kind.

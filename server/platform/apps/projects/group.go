@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/resources/volumes"
@@ -63,7 +64,7 @@ func VolumesOf(v View, a *model.App) (names []string) {
 
 func groupOfOne(v View, a *model.App) Group {
 	g := Group{Apps: []*model.App{a}, Volumes: VolumesOf(v, a)}
-	for _, m := range hostMounts(v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))) {
+	for _, m := range hostMounts(LastRelease(v, a)) {
 		g.readPaths = append(g.readPaths, m.HostPath)
 		if !m.ReadOnly {
 			g.HostPaths = append(g.HostPaths, m.HostPath)
@@ -176,4 +177,14 @@ func nodeOfHostPaths(v View, a *model.App) model.NodeUID {
 		return "" // the app ran there before it had host paths
 	}
 	return n.UID
+}
+
+// RunningNode returns the node of an app's oldest replica that is not being removed, or "".
+func RunningNode(v View, a *model.App) model.NodeUID {
+	for s := range v.ReplicasOf(a.ID) {
+		if i := v.AnyInstance(s.InstanceID); !base.IsEnding(s, i) {
+			return i.NodeUID
+		}
+	}
+	return ""
 }

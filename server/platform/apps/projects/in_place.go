@@ -45,7 +45,7 @@ func MountedInPlace(v View, project string) (mounted []model.CheckoutPath) {
 	}
 	hostPaths := map[string]bool{}
 	for _, a := range MembersOf(v, project) {
-		for _, m := range hostMounts(v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))) {
+		for _, m := range hostMounts(LastRelease(v, a)) {
 			hostPaths[m.HostPath] = true
 		}
 	}

@@ -72,7 +72,7 @@ func CheckNames(v View, a *model.App, release *model.Release) error {
 // names that the version gives up.
 func CheckTargetNames(v View, a *model.App) error {
 	namesOf := func(a *model.App) []string {
-		release := v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
+		release := LastRelease(v, a)
 		return normalized(append([]string{a.Name}, release.Spec.Runtime.Aliases...))
 	}
 	own := namesOf(a)

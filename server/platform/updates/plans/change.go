@@ -274,7 +274,7 @@ func (c *change) linkMember(v View, w *Writes, m *member, out *model.PlannedApp)
 	link.OneShot = c.isOneShot(a.Name)
 	c.linkMigrations(v, a, m, out)
 	if before.Member == nil || v.Head().Revision != c.head { // this alone is no change of the project
-		link.Node = cmp.Or(link.Node, runningNode(v, a), projects.AppliedOf(v, c.Name).Nodes[a.Name])
+		link.Node = cmp.Or(link.Node, projects.RunningNode(v, a), projects.AppliedOf(v, c.Name).Nodes[a.Name])
 		if m.restores == nil {
 			link.WebPort = m.WebPort
 		}

@@ -47,7 +47,7 @@ func (c *change) findCopyRoom(v View, w *Writes, o *model.ProjectCopy) error {
 	room := copyRoom{c, o, slices.Collect(c.uses.Fleet.EmptiestNodes(v, "")), map[model.NodeID]int64{}}
 	for _, a := range projects.AppsOf(v, o.CopyOf) {
 		for k, n := range room.nodes {
-			if n.Node.UID == runningNode(v, a) {
+			if n.Node.UID == projects.RunningNode(v, a) {
 				room.nodes[k].Used.MemoryMB += a.Rollout.Surge * c.replicaMemory(v, a)
 			}
 		}

@@ -32,7 +32,7 @@ func (c *change) checkOrphans(v View, before *model.App, release *model.Release)
 					"two writers destroy a database: "+removeOrphan, old.Name, m.Name+m.HostPath)
 			}
 		}
-		if release.Spec.NodeID != nil || len(release.Spec.NodeSelector) > 0 || runningNode(v, old) == "" {
+		if release.Spec.NodeID != nil || len(release.Spec.NodeSelector) > 0 || projects.RunningNode(v, old) == "" {
 			continue
 		}
 		taken, own := fixedPorts(v, old), fixedPorts(v, before)

@@ -19,16 +19,6 @@ type demand struct {
 	memoryMB int
 }
 
-// runningNode returns the node of an app's oldest replica that is not being removed, or "".
-func runningNode(v View, a *model.App) model.NodeUID {
-	for s := range v.ReplicasOf(a.ID) {
-		if i := v.AnyInstance(s.InstanceID); !base.IsEnding(s, i) {
-			return i.NodeUID
-		}
-	}
-	return ""
-}
-
 // chooseNodes plans a node for each group with a new release, and uses as few nodes as it can. A group that fits
 // nowhere gets none, and placeReplicas finds the reason.
 func (c *change) chooseNodes(v View, w *Writes) error {
@@ -40,7 +30,7 @@ func (c *change) chooseNodes(v View, w *Writes) error {
 		if err := checkTogether(v, g); err != nil {
 			return err
 		}
-		if a := g.Apps[0]; len(g.Apps) > 1 || runningNode(v, a) == "" {
+		if a := g.Apps[0]; len(g.Apps) > 1 || projects.RunningNode(v, a) == "" {
 			open = append(open, c.demandOf(v, g))
 		}
 	}
@@ -112,7 +102,7 @@ func (c *change) demandOf(v View, g projects.Group) *demand {
 			s.SetPorts(nil) // they are about to be free
 		}
 		ask, missing := fleet.NeedOf(v, i, s), a.Replicas
-		if uid := runningNode(v, a); uid != "" {
+		if uid := projects.RunningNode(v, a); uid != "" {
 			missing = 0
 			if fixed && d.tied == "" && ask.Pinned == "" {
 				d.tied = uid

@@ -133,7 +133,7 @@ func secondWriterCases() []riskCase {
 			run(s, database(1, "data:/data"))
 			return func(acknowledge []string) error {
 				in := model.ScaleAppInput{ID: "db", Replicas: 2, Acknowledge: acknowledge}
-				return fixture.ErrOf(s.Apps.ScaleAppWithWarnings(fixture.Ctx, in))
+				return fixture.ErrOf(s.Apps.ScaleApp(fixture.Ctx, in))
 			}
 		}},
 		{risk, "rollbackApp", func(s *fixture.Shop) riskyRequest {

@@ -129,7 +129,7 @@ func (o *operator) changeSomeApp(ctx context.Context) {
 	case action < 13:
 		in := model.ScaleAppInput{ID: id, Replicas: o.random.below(6)}
 		o.app(ctx, "scale", id, func(l *serverRun, ctx context.Context, _ model.AppID) (*model.App, int64, error) {
-			return l.Apps.ScaleApp(ctx, in)
+			return deployment(l.Apps.ScaleApp(ctx, in))
 		})
 	case action < 16:
 		in := model.RollbackAppInput{ID: id, Release: pick(o.random, []int{0, 0, 1, 2, 5}), RequestID: request}

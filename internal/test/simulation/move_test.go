@@ -220,7 +220,7 @@ func TestMove_LocksItsAppsAndVolumes(t *testing.T) {
 		_, err := r.Apps.DeployApp(d.ctx, model.DeployAppInput{Name: "web"})
 		d.wantRefusal("move main --cancel", err)
 		d.wantRefusal("is being moved", d.tryMove(d.hosts[2]))
-		d.wantRefusal("is being moved", errorOf(r.Apps.ScaleApp(d.ctx, model.ScaleAppInput{ID: "files", Replicas: 2})))
+		d.wantRefusal("is being moved", errorOf(deployment(r.Apps.ScaleApp(d.ctx, model.ScaleAppInput{ID: "files", Replicas: 2}))))
 		d.wantRefusal("is being moved", errorOf(r.Apps.LaunchOneOff(d.ctx, "files")))
 		d.awaitMove(model.MoveCopyingRest)
 		to.crash(true, 10*time.Second)
@@ -291,7 +291,7 @@ func TestMove_TakesOnlyWhatIsOnANode(t *testing.T) {
 	withMovableApps(t, func(d *volumeCluster) {
 		d.deploy("db", 2) // leaves db-1-data-db behind, for a rollback
 		pass(15 * time.Second)
-		must(errorOf(d.server().Apps.ScaleApp(d.ctx, model.ScaleAppInput{ID: "db", Replicas: 3})))
+		must(errorOf(deployment(d.server().Apps.ScaleApp(d.ctx, model.ScaleAppInput{ID: "db", Replicas: 3}))))
 		pass(15 * time.Second)
 		d.network.set(quality{delay: 100 * time.Millisecond, twice: 0.3})
 		in := model.MoveProjectInput{Name: "main", From: &d.hosts[0].name, To: d.hosts[1].name}

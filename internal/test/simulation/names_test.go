@@ -283,7 +283,7 @@ func (w *namesWorld) setWithdrawn(member *backend, isWithdrawn bool) {
 		if isWithdrawn {
 			scale.Replicas = 0
 		}
-		_, err = w.server().Apps.ScaleAppWithWarnings(w.ctx, scale)
+		_, err = w.server().Apps.ScaleApp(w.ctx, scale)
 	case member.isRemoved.Swap(false):
 		err = w.register(w.server(), member)
 	case isWithdrawn && member.isHost() && w.random.chance(0.5):

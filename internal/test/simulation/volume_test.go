@@ -192,7 +192,7 @@ func (d *volumeCluster) changeApp(random *random, app string) {
 		d.deploy(app, random.below(len(imageVolumes())))
 	case action < 5:
 		in := model.ScaleAppInput{ID: id, Replicas: random.below(3)}
-		if out, err := d.server().Apps.ScaleAppWithWarnings(d.ctx, in); d.did(fmt.Sprint("scale ", in), err) {
+		if out, err := d.server().Apps.ScaleApp(d.ctx, in); d.did(fmt.Sprint("scale ", in), err) {
 			d.ledger.read(out, true)
 		}
 	case action < 7:

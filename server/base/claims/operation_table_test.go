@@ -179,7 +179,7 @@ func operationRequests(kind model.OperationKind) map[string]func(*site) error {
 		"stop-web": func(s *site) error { return refusalOf(s.StopApp(fixture.Ctx, "shop/web")) },
 		"job":      func(s *site) error { return refusalOf(s.Jobs.Start(fixture.Ctx, "shop/tidy", "")) },
 		"scale": func(s *site) error {
-			return refusalOf(s.Apps.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: "shop/web", Replicas: 2}))
+			return fixture.ErrOf(s.Apps.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: "shop/web", Replicas: 2}))
 		},
 		"secret": func(s *site) error {
 			_, err := s.Apps.SetSecret(fixture.Ctx, model.SetSecretInput{Name: "shop/token", Value: []byte("second")})

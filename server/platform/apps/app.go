@@ -96,16 +96,7 @@ func matchApp(c *model.Change, f *model.AppFilter) (deliver, left bool) {
 }
 
 // ScaleApp sets the number of replicas. Those with the highest numbers are removed first.
-func (r *Area) ScaleApp(ctx context.Context, in model.ScaleAppInput) (*model.App, int64, error) {
-	d, err := r.ScaleAppWithWarnings(ctx, in)
-	if err != nil {
-		return nil, 0, err
-	}
-	return d.App, d.Revision, nil
-}
-
-// ScaleAppWithWarnings is ScaleApp that also returns the volumes of the replicas, and the warnings about them.
-func (r *Area) ScaleAppWithWarnings(ctx context.Context, in model.ScaleAppInput) (*Deployment, error) {
+func (r *Area) ScaleApp(ctx context.Context, in model.ScaleAppInput) (*Deployment, error) {
 	if err := model.CheckReplicas(in.Replicas); err != nil {
 		return nil, err
 	}

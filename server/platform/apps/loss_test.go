@@ -65,7 +65,7 @@ func TestLoss_OnePerNode(t *testing.T) {
 		in.OnePerNode = new(true)
 		f.Runs(in)
 		f.Runs(model.DeployAppInput{Env: model.Map{"A": "a replacement may share the node"}})
-		if _, _, err := f.Apps.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: "web", Replicas: 3}); err != nil {
+		if _, err := f.Apps.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: "web", Replicas: 3}); err != nil {
 			t.Fatal(err)
 		}
 		f.Advance(5 * time.Second)

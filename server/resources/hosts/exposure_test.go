@@ -145,7 +145,7 @@ func (f exposedCluster) updateInstance(d doors) string {
 func (f exposedCluster) bypassedHosts() (keys []string) {
 	for a := range f.View().Apps() { // nothing of an app without replicas is reachable
 		if a.Desired == model.WantRunning {
-			fixture.NoError(f.t, fixture.ErrOf3(f.Apps.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: a.ID, Replicas: 1})))
+			fixture.NoError(f.t, fixture.ErrOf(f.Apps.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: a.ID, Replicas: 1})))
 		}
 	}
 	for _, notice := range f.Insight.WhyCluster(fixture.Ctx).Notices {

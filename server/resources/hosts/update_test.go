@@ -273,7 +273,7 @@ func TestUpdate_NoOtherRequestStartsAHeldRelease(t *testing.T) {
 	file := func(lines ...string) model.ApplyProjectInput { return fixture.WithSecret(composeFile(lines...)) }
 	update := func() model.ApplyProjectInput { return file("web=open", "proxy | shop.localhost") }
 	scale := func(s *fixture.Shop, app model.AppID, replicas int) error {
-		return fixture.ErrOf3(s.Apps.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: app, Replicas: replicas}))
+		return fixture.ErrOf(s.Apps.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: app, Replicas: replicas}))
 	}
 	for name, send := range map[string]func(*fixture.Shop) error{
 		"a restart": func(s *fixture.Shop) error {

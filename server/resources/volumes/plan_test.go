@@ -63,11 +63,11 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 
 		f.DeployText("web plain v:/v")
 		scaling := model.ScaleAppInput{ID: "web", Replicas: 2, Acknowledge: []string{model.WarnVolumeShared}}
-		d, err = f.Apps.ScaleAppWithWarnings(fixture.Ctx, scaling)
+		d, err = f.Apps.ScaleApp(fixture.Ctx, scaling)
 		fixture.NoError(t, err)
 		fixture.Equal(t, "the scaling", "v:/v SHARED, VOLUME_SHARED", fixture.OutcomeText(d.Volumes, d.Warnings))
 		f.DeployText("web plain v:/v:shared")
-		d, err = f.Apps.ScaleAppWithWarnings(fixture.Ctx, model.ScaleAppInput{ID: "web", Replicas: 2})
+		d, err = f.Apps.ScaleApp(fixture.Ctx, model.ScaleAppInput{ID: "web", Replicas: 2})
 		fixture.NoError(t, err)
 		fixture.Equal(t, "after the acknowledgement", "v:/v SHARED", fixture.OutcomeText(d.Volumes, d.Warnings))
 		fixture.Equal(t, "the release", 1, d.App.LatestRelease)

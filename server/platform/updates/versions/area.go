@@ -56,12 +56,13 @@ type Areas struct {
 // New returns the area. It starts nothing.
 func New(c *base.Core, uses Areas) *Area {
 	r := &Area{core: c, uses: uses}
+	returns := &undoVersions{core: c}
 	r.undo = undo.New(c, undo.Areas{
 		Fleet:    uses.Fleet,
 		Services: uses.Services,
 		Apps:     uses.Apps,
 		Backups:  uses.Backups,
-		Versions: undoVersions{r},
+		Versions: returns,
 	})
 	r.plans = plans.New(c, plans.Areas{
 		Catalog:    uses.Catalog,
@@ -74,6 +75,7 @@ func New(c *base.Core, uses Areas) *Area {
 		Undo:       r.undo,
 		Checkouts:  checkouts.New(c, uses.AgentCalls),
 	})
+	returns.Area = r.plans // only now, because the two areas call each other
 	r.copies = copies.New(c, copies.Areas{
 		Fleet:    uses.Fleet,
 		Volumes:  uses.Volumes,

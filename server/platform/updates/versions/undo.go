@@ -1,11 +1,14 @@
 package versions
 
 import (
+	"bytes"
 	"context"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
-	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/platform/updates/history"
+	"github.com/muster-cloud/muster/server/platform/updates/plans"
 	"github.com/muster-cloud/muster/server/platform/updates/undo"
 )
 
@@ -27,21 +30,39 @@ func (r *Area) beginUndo(
 // Undos returns the area that rolls projects back with their data.
 func (r *Area) Undos() *undo.Area { return r.undo }
 
-// undoVersions implements undo.Versions.
-type undoVersions struct{ area *Area }
-
-func (u undoVersions) PlanReturn(
-	ctx context.Context, in model.RollbackProjectInput, point *model.UndoPoint, base int,
-) (plan *model.ProjectPlan, releases []*model.Release, err error) {
-	return u.area.plans.PlanReturn(ctx, in, point, base)
+// undoVersions implements undo.Versions. Package plans has all of its methods but Withdraw.
+type undoVersions struct {
+	*plans.Area
+	core *base.Core
 }
 
-func (u undoVersions) PrepareReturn(
-	ctx context.Context, in model.RollbackProjectInput, point *model.UndoPoint, actor string,
-) (state.Mutation, error) {
-	return u.area.plans.PrepareReturn(ctx, in, point, actor)
+// Withdraw rolls a version back whose backup has failed, if failing its releases would leave a part of it in
+// effect. After a refusal, the releases only fail.
+func (r *undoVersions) Withdraw(ctx context.Context, project string, point *model.UndoPoint) {
+	v := r.core.View()
+	former := base.ProjectVersions.Get(v, base.VersionKey(project, point.Before-1))
+	if former == nil || differOnlyInReleases(v, former, new(history.Latest(v, project))) {
+		return
+	}
+	ctx = model.WithPrincipal(ctx, model.Principal{Name: base.SystemActor.Name})
+	t, err := r.WithdrawalTarget(ctx, v, project, point)
+	if err == nil {
+		err = r.core.MutateAsSystem(ctx, func(v View, w *Writes) error {
+			if !base.SameJSON(undo.FailingPoint(v, project), point) {
+				return nil
+			}
+			return r.Write(v, w, t, plans.NewPlan())
+		})
+	}
+	if err != nil && ctx.Err() == nil {
+		r.core.Logger.Warn("cannot take back a version whose backup has failed", "project", project, "err", err)
+	}
 }
 
-func (u undoVersions) Withdraw(ctx context.Context, project string, failed *model.UndoPoint) {
-	u.area.withdrawVersion(ctx, project, failed)
+// differOnlyInReleases reports whether two versions have the same apps, numbers of replicas, hosts and jobs.
+func differOnlyInReleases(v View, a, b *model.ProjectVersion) bool {
+	same := func(a, b model.VersionApp) bool { return a.AppID == b.AppID && a.Replicas == b.Replicas }
+	x, _ := history.Decode(v, a) // the rollback reports the error
+	y, _ := history.Decode(v, b)
+	return slices.EqualFunc(a.Apps, b.Apps, same) && bytes.Equal(x.Hosts, y.Hosts) && base.SameJSON(x.Jobs, y.Jobs)
 }

@@ -3,10 +3,12 @@ package base
 import (
 	"encoding/base64"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 )
 
 // EdgeCursor returns the cursor of a list element with this sort key.
@@ -119,4 +121,21 @@ func Count[T any](all iter.Seq[T]) int {
 func SeverityNotWatchable() error {
 	return model.InvalidField("severity",
 		"this watch cannot filter by it, and would miss outages: use muster watch, or healthChanges in the API")
+}
+
+// TakeKindPage returns a page of objects of a kind, which are sorted by their keys.
+func TakeKindPage[T any](
+	kind state.Kind[T], all []*T, key func(*T) string, page model.PageInput,
+) ([]*T, *model.PageInfo, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, nil, err
+	}
+	after, err := ParseLongCursor(page.After, kind.ID(""))
+	if err != nil {
+		return nil, nil, err
+	}
+	rest := state.Where(slices.Values(all), func(o *T) bool { return key(o) > after })
+	taken, info := TakePage(rest, limit, after, func(o *T) string { return kind.ID(key(o)) })
+	return taken, info, nil
 }

@@ -29,23 +29,6 @@ func (r *Area) describeHosts(v View, stored []*model.Host) []*model.Host {
 	return described
 }
 
-// takePage returns a page of objects that are sorted by their keys.
-func takePage[T any](
-	kind state.Kind[T], all []*T, key func(*T) string, page model.PageInput,
-) ([]*T, *model.PageInfo, error) {
-	limit, err := page.Limit()
-	if err != nil {
-		return nil, nil, err
-	}
-	after, err := base.ParseLongCursor(page.After, kind.ID(""))
-	if err != nil {
-		return nil, nil, err
-	}
-	rest := state.Where(slices.Values(all), func(o *T) bool { return key(o) > after })
-	taken, info := base.TakePage(rest, limit, after, func(o *T) string { return kind.ID(key(o)) })
-	return taken, info, nil
-}
-
 // List returns a page of the hosts.
 func (r *Area) List(ctx context.Context, page model.PageInput) (*model.HostConnection, error) {
 	return r.Select(r.core.ViewFor(ctx), func(*model.Host) bool { return true }, page)
@@ -54,7 +37,7 @@ func (r *Area) List(ctx context.Context, page model.PageInput) (*model.HostConne
 // Select returns a page of some hosts.
 func (r *Area) Select(v View, selects func(*model.Host) bool, page model.PageInput) (*model.HostConnection, error) {
 	all := slices.Collect(state.Where(listedHosts(v, ""), selects))
-	taken, info, err := takePage(storedHosts, all, keyOf, page)
+	taken, info, err := base.TakeKindPage(storedHosts, all, keyOf, page)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +54,7 @@ func (r *Area) Certificates(ctx context.Context, page model.PageInput) (*model.H
 	for _, c := range certificates.From(r.core.ViewFor(ctx), "") {
 		all = append(all, c)
 	}
-	taken, info, err := takePage(certificates, all, (*certificate).key, page)
+	taken, info, err := base.TakeKindPage(certificates, all, (*certificate).key, page)
 	if err != nil {
 		return nil, err
 	}

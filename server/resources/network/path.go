@@ -16,10 +16,7 @@ import (
 	"github.com/muster-cloud/muster/server/base"
 )
 
-const (
-	planRest, restPerNode, restPerPair = 10 * time.Millisecond, time.Millisecond, 5 * time.Microsecond
-	planPartBytes                      = 64 << 10
-)
+const planRest, restPerNode, restPerPair = 10 * time.Millisecond, time.Millisecond, 5 * time.Microsecond
 
 // restBetweenPlans returns the least time between two plans for a node. The plans of all nodes examine every pair, so
 // in a large cluster the rest grows with the pairs, or continuous changes would occupy the server.
@@ -195,12 +192,8 @@ func sendIfChanged(plan *mesh.Plan, sent []byte, yield func(*model.DirectoryPart
 	if err != nil || bytes.Equal(text, sent) {
 		return text, err
 	}
-	left := len(text)
-	for data := range slices.Chunk(text, planPartBytes) {
-		left -= len(data)
-		if err := yield(&model.DirectoryPart{Data: data, More: left > 0}); err != nil {
-			return nil, err
-		}
+	if err := base.SendParts(text, yield); err != nil {
+		return nil, err
 	}
 	return text, nil
 }

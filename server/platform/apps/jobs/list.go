@@ -57,22 +57,15 @@ func (r *Area) Get(ctx context.Context, name string) (*model.Job, error) {
 
 // List returns a page of the jobs.
 func (r *Area) List(ctx context.Context, page model.PageInput) (*model.JobConnection, error) {
-	limit, err := page.Limit()
-	if err != nil {
-		return nil, err
-	}
-	after, err := base.ParseLongCursor(page.After, state.Jobs.ID(""))
-	if err != nil {
-		return nil, err
-	}
 	v := r.core.ViewFor(ctx)
 	all := state.JobsIn(v, "")
-	id := func(j *state.Job) string { return state.Jobs.ID(j.Key()) }
-	rest := state.Where(slices.Values(all), func(j *state.Job) bool { return j.Key() > after })
-	taken, info := base.TakePage(rest, limit, after, id)
+	taken, info, err := base.TakeKindPage(state.Jobs, all, (*state.Job).Key, page)
+	if err != nil {
+		return nil, err
+	}
 	out := &model.JobConnection{Edges: []*model.JobEdge{}, PageInfo: info, TotalCount: len(all)}
 	for _, j := range taken {
-		out.Edges = append(out.Edges, &model.JobEdge{Cursor: base.EdgeCursor(id(j)), Node: Describe(v, j)})
+		out.Edges = append(out.Edges, &model.JobEdge{Cursor: base.EdgeCursor(state.Jobs.ID(j.Key())), Node: Describe(v, j)})
 	}
 	return out, nil
 }

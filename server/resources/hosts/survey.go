@@ -169,7 +169,9 @@ func (s *survey) judgeHost(h *model.Host, c *certificate) (model.HostStatus, str
 		return model.HostFailing, problem
 	case !valid:
 		return model.HostPending, "its certificate is being ordered"
-	case !s.edition.hasSettings(row), s.edition.state < base.ValueOrZero(certificates.Row(v, c.key())).Revision, !s.isDelivered(h.Name):
+	case !s.edition.hasSettings(row),
+		s.edition.state < base.ValueOrZero(certificates.Row(v, c.key())).Revision,
+		!s.isDelivered(h.Name):
 		return model.HostPending, "the nodes are about to get its settings"
 	}
 	return model.HostReady, s.describeLag(h.Name)

@@ -128,7 +128,7 @@ func (r *Area) rollOut(
 }
 
 // deployApp merges an input into an app.
-func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origin) (*Deployment, error) {
+func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from Origin) (*Deployment, error) {
 	before := v.AppAt(model.AppPath(in.Project, in.Name))
 	a, basis, err := r.beginDeployment(v, before, in, from)
 	if err != nil {
@@ -146,15 +146,15 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	} else {
 		awaitDependenciesIfNew(a)
 	}
-	release, err := r.merge(v, a, cmp.Or(from.restores, basis), in, from.image)
+	release, err := r.merge(v, a, cmp.Or(from.Restores, basis), in, from.Image)
 	if err == nil && !from.project {
 		err = projects.CheckNames(v, a, release)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if from.undo != nil {
-		catalog.RestoreSecrets(v, a.Project, &release.Spec.Runtime, from.undo.Secrets)
+	if from.Undo != nil {
+		catalog.RestoreSecrets(v, a.Project, &release.Spec.Runtime, from.Undo.Secrets)
 	}
 	isNew := !release.SameReplicas(basis) || a.TargetRelease == 0
 	staysStopped := a.Desired == model.WantStopped && !isNew && !from.project && changesOnlyHostsOrBackups(in)
@@ -169,7 +169,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	changes = append(releaseChanges(basis, release), changes...)
 	out := &Deployment{App: a, Release: release, Changes: append(appChanges(before, a), changes...)}
 	keepsPrepared := !isNew && basis.Prepared
-	restoresPrepared := from.restores != nil && from.restores.Prepared
+	restoresPrepared := from.Restores != nil && from.Restores.Prepared
 	release.Prepared = keepsPrepared || restoresPrepared
 	review := volumes.ReviewChange(v, before, a, release)
 	if review.Refusal != nil {
@@ -188,27 +188,27 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
 	isResolved := from.settleFailure(v, a, release, isNew)
 	if !isNew {
-		release.Actor = from.actor
+		release.Actor = from.Actor
 		noteFormer(v, before, a)
 		r.keepRelease(w, before, basis, out, isResolved)
 	} else if current := r.returnToCurrent(v, w, a, release); current != nil {
 		out.Release = current
 	} else {
-		r.addRelease(v, w, a, release, from.actor)
+		r.addRelease(v, w, a, release, from.Actor)
 		noteFormer(v, before, a)
 		if from.isRollback() {
-			waiveFronts(v, a, from.restores)
+			waiveFronts(v, a, from.Restores)
 		}
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling out release %d", release.Number))
 	}
-	hosts.FollowRelease(v, w, a, from.restores)
+	hosts.FollowRelease(v, w, a, from.Restores)
 	return out, nil
 }
 
 // beginDeployment checks that an app may be deployed. It returns a copy of before and the release into which the
 // input is merged. If before is nil, it returns a new app and an empty release.
 func (r *Area) beginDeployment(
-	v View, before *model.App, in *model.DeployAppInput, from origin,
+	v View, before *model.App, in *model.DeployAppInput, from Origin,
 ) (*model.App, *model.Release, error) {
 	if err := checkVersion(v, before, in); err != nil {
 		return nil, nil, err
@@ -233,8 +233,8 @@ func (r *Area) beginDeployment(
 	return a, &model.Release{}, checkNewApp(v, a, in, from)
 }
 
-func secretRisks(v View, a *model.App, release *model.Release, from origin) []model.Warning {
-	if from.undo != nil { // it gives the app the values that belong to its data
+func secretRisks(v View, a *model.App, release *model.Release, from Origin) []model.Warning {
+	if from.Undo != nil { // it gives the app the values that belong to its data
 		return nil
 	}
 	return catalog.WarnOfUndoneSecrets(v, a, release)
@@ -247,7 +247,7 @@ func endedCopyRisks(v View, project string) []model.Warning {
 	return nil
 }
 
-func reviewExposure(v View, site hosts.Site, in *model.DeployAppInput, from origin) hosts.Exposure {
+func reviewExposure(v View, site hosts.Site, in *model.DeployAppInput, from Origin) hosts.Exposure {
 	if from.project { // which compares the domains of all its apps at once
 		return hosts.Review(v, hosts.Change{Sites: []hosts.Site{site}})
 	}
@@ -287,9 +287,9 @@ func (r *Area) keepRelease(w *Writes, before *model.App, basis *model.Release, o
 	}
 }
 
-func checkNewApp(v View, a *model.App, in *model.DeployAppInput, from origin) error {
+func checkNewApp(v View, a *model.App, in *model.DeployAppInput, from Origin) error {
 	namesProgram := in.Image != nil || in.DeployURL != nil || in.Command != nil
-	if !namesProgram && from.restores == nil {
+	if !namesProgram && from.Restores == nil {
 		return model.InvalidField("command", "there is no app %s yet, and the request does not say what to run; "+
 			"give an image, files or a command, or see the list of apps", model.AppPath(in.Project, in.Name))
 	}

@@ -19,7 +19,7 @@ func (r *Area) deploySingleApp(v View, w *Writes, in *model.DeployAppInput, acto
 		return nil, err
 	}
 	update := hosts.BeginUpdate(v, w, hosts.Request{Project: project, Inputs: []*model.DeployAppInput{in}})
-	d, err := r.deployApp(v, w, in, origin{actor: actor})
+	d, err := r.deployApp(v, w, in, Origin{Actor: actor})
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (r *Area) deploySingleApp(v View, w *Writes, in *model.DeployAppInput, acto
 
 // deployAtOnce writes a deployment without a release, whose hosts have nothing to wait for.
 func (r *Area) deployAtOnce(v View, w *Writes, project string, in *model.DeployAppInput, actor string) (*Deployment, error) {
-	d, err := r.deployApp(v, w, in, origin{actor: actor})
+	d, err := r.deployApp(v, w, in, Origin{Actor: actor})
 	if err != nil {
 		return nil, err
 	}

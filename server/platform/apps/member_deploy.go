@@ -9,26 +9,29 @@ import (
 	"github.com/muster-cloud/muster/server/base/state"
 )
 
-// origin says where a deployment comes from.
-type origin struct {
-	actor    string
-	project  bool             // it is a part of a project's version
-	restores *model.Release   // to which the input is applied, instead of the app's target; may be nil
-	undo     *model.UndoPoint // to which its project returns; may be nil
-	image    *model.Image     // instead of the one that the settings name; may be nil
-	restarts bool             // it only gives restores the present files
-	revalues bool             // it gives restores the present values of the project's variables
-	avoids   bool             // image is the present one, because the named one has been rejected
+// Origin says where a deployment comes from.
+type Origin struct {
+	Actor    string
+	Restores *model.Release   // to which the input is applied, instead of the app's target; may be nil
+	Undo     *model.UndoPoint // to which its project returns, and whose secrets the release gets; may be nil
+	Image    *model.Image     // instead of the one that the settings name; may be nil
+	Restarts bool             // it only gives Restores the present files
+	Avoids   bool             // Image is the present one, because the named one has been rejected
+	// Revalues gives Restores the present values of the project's variables. They can cause risks, which a release that
+	// is only repeated cannot.
+	Revalues bool
+
+	project bool // it is a part of a project's version
 }
 
 // repeatsRelease reports whether a deployment has the settings and the image of an existing release.
-func (from origin) repeatsRelease() bool {
-	return from.restores != nil && from.image == nil && !from.revalues
+func (from Origin) repeatsRelease() bool {
+	return from.Restores != nil && from.Image == nil && !from.Revalues
 }
 
 // isRollback reports whether a deployment returns to a release that has run before.
-func (from origin) isRollback() bool {
-	return from.repeatsRelease() && from.restores.Status == model.ReleaseReplaced
+func (from Origin) isRollback() bool {
+	return from.repeatsRelease() && from.Restores.Status == model.ReleaseReplaced
 }
 
 // PrepareMember checks an input, and replaces the checksums of its files by ids.
@@ -63,32 +66,11 @@ func (r *Area) retainFiles(release *model.Release) error {
 	return r.catalog.RetainMountedFiles(release.Spec.Runtime.LastingMounts())
 }
 
-// DeployMember writes an app of a project's version. restores, unless nil, has the settings that the input lacks. The
-// caller checks the names of all apps afterwards, because an alias may pass from one to another.
-func (r *Area) DeployMember(
-	v View, w *Writes, in *model.DeployAppInput, restores *model.Release, actor string,
-) (*Deployment, error) {
-	return r.deployApp(v, w, in, origin{actor: actor, project: true, restores: restores})
-}
-
-// VariablesDeployer returns a DeployMember for new values of variables. They can cause risks, which a release that is
-// only repeated cannot.
-func (r *Area) VariablesDeployer() MemberDeployer {
-	return func(v View, w *Writes, in *model.DeployAppInput, old *model.Release, actor string) (*Deployment, error) {
-		return r.deployApp(v, w, in, origin{actor: actor, project: true, restores: old, revalues: true})
-	}
-}
-
-// PinnedDeployer returns a DeployMember that uses image, even if the name of that image now stands for another.
-func (r *Area) PinnedDeployer(image *model.Image) MemberDeployer {
-	return func(v View, w *Writes, in *model.DeployAppInput, old *model.Release, actor string) (*Deployment, error) {
-		return r.deployApp(v, w, in, origin{
-			actor:    actor,
-			project:  true,
-			restores: old,
-			image:    image,
-		})
-	}
+// DeployMember writes an app of a project's version. The caller checks the names of all apps afterwards, because an
+// alias may pass from one to another.
+func (r *Area) DeployMember(v View, w *Writes, in *model.DeployAppInput, from Origin) (*Deployment, error) {
+	from.project = true
+	return r.deployApp(v, w, in, from)
 }
 
 // returnToCurrent ends the rollout of a, if a new release equals its current one. It returns that release, or nil.

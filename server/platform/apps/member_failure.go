@@ -32,15 +32,15 @@ func firstFailure(v View, a *model.App) *model.Release {
 
 // settleFailure decides whether a deployment resolves the failure of its app, and reports whether it does. a is the copy
 // that the deployment writes, and isNew says that release gets a rollout.
-func (from origin) settleFailure(v View, a *model.App, release *model.Release, isNew bool) (isResolved bool) {
+func (from Origin) settleFailure(v View, a *model.App, release *model.Release, isNew bool) (isResolved bool) {
 	failed := firstFailure(v, a)
 	switch {
 	case failed == nil:
 		return false
 	case a.Member == nil:
 		return true
-	case from.avoids: // as for muster compose scale: the image that the file names still does not run
-	case from.restarts:
+	case from.Avoids: // as for muster compose scale: the image that the file names still does not run
+	case from.Restarts:
 		isResolved = differOnlyInFiles(failed, release)
 	default:
 		isResolved = from.project || isNew
@@ -60,29 +60,4 @@ func differOnlyInFiles(a, b *model.Release) bool {
 	own.MountFiles, own.Secrets, own.VolumeFills = other.MountFiles, other.Secrets, other.VolumeFills
 	own.NamedSecrets, own.SecretEnv = other.NamedSecrets, other.SecretEnv // their values may have changed since
 	return a.SameReplicas(b)
-}
-
-// RestartDeployer returns DeployMember for a restart that reads the files of an app again.
-func (r *Area) RestartDeployer() MemberDeployer {
-	return func(v View, w *Writes, in *model.DeployAppInput, old *model.Release, actor string) (*Deployment, error) {
-		return r.deployApp(v, w, in, origin{
-			actor:    actor,
-			project:  true,
-			restores: old,
-			restarts: true,
-		})
-	}
-}
-
-// AvoidingDeployer returns DeployMember for an app that keeps its present image in the place of a rejected one.
-func (r *Area) AvoidingDeployer(present *model.Image) MemberDeployer {
-	return func(v View, w *Writes, in *model.DeployAppInput, old *model.Release, actor string) (*Deployment, error) {
-		return r.deployApp(v, w, in, origin{
-			actor:    actor,
-			project:  true,
-			restores: old,
-			image:    present,
-			avoids:   true,
-		})
-	}
 }

@@ -94,36 +94,21 @@ func FailRollout(v View, w *Writes, a *model.App, reason model.Reason) {
 	failRollout(v, w, o, "", "")
 }
 
-// MemberDeployer has the form of Area.DeployMember.
-type MemberDeployer = func(View, *Writes, *model.DeployAppInput, *model.Release, string) (*Deployment, error)
-
-// UndoDeployer returns DeployMember for the undo that locks the project. Releases get the secrets of its point.
-func (r *Area) UndoDeployer(point *model.UndoPoint) MemberDeployer {
-	return func(v View, w *Writes, in *model.DeployAppInput, old *model.Release, actor string) (*Deployment, error) {
-		return r.deployApp(v, w, in, origin{
-			actor:    actor,
-			project:  true,
-			restores: old,
-			undo:     point,
-		})
-	}
-}
-
 // checkUnlocked refuses to change an app that an operation holds. An undo may still deploy its own version.
-func (from origin) checkUnlocked(v View, a *model.App) error {
+func (from Origin) checkUnlocked(v View, a *model.App) error {
 	o := claims.Holder(v, claims.Change, claims.Apps(a))
 	if o == nil {
 		return nil
 	}
-	if from.undo != nil && o.Kind == model.OperationUndo {
+	if from.Undo != nil && o.Kind == model.OperationUndo {
 		return nil
 	}
 	return o.Refusal()
 }
 
 // revives reports whether the rollback of a project cancels the removal of an app, which still waits for a backup.
-func (from origin) revives(v View, a *model.App) bool {
-	restoresProject := from.project && from.restores != nil
+func (from Origin) revives(v View, a *model.App) bool {
+	restoresProject := from.project && from.Restores != nil
 	return restoresProject && claims.IsHeld(v, claims.UseRelease, claims.Apps(a))
 }
 

@@ -148,19 +148,18 @@ func (c *change) writeProject(v View, w *Writes) error {
 
 func (c *change) deployMember(v View, w *Writes, m *member, out *model.PlannedApp) error {
 	before := c.app(v, m)
-	deploy := c.uses.Apps.DeployMember
-	if c.undoes != nil {
-		deploy = c.uses.Apps.UndoDeployer(c.undoes)
-	} else if c.Restart != nil {
-		deploy = c.uses.Apps.RestartDeployer()
-	} else if c.appliesVariables {
-		deploy = c.uses.Apps.VariablesDeployer()
-	} else if m.avoidsImage {
-		deploy = c.uses.Apps.AvoidingDeployer(m.image)
-	} else if m.image != nil {
-		deploy = c.uses.Apps.PinnedDeployer(m.image)
+	from := apps.Origin{Actor: c.actor, Restores: m.restores}
+	switch {
+	case c.undoes != nil:
+		from.Undo = c.undoes
+	case c.Restart != nil:
+		from.Restarts = true
+	case c.appliesVariables:
+		from.Revalues = true
+	default:
+		from.Image, from.Avoids = m.image, m.avoidsImage
 	}
-	d, err := deploy(v, w, c.withDefaults(v, m, before), m.restores, c.actor)
+	d, err := c.uses.Apps.DeployMember(v, w, c.withDefaults(v, m, before), from)
 	if err != nil {
 		return err
 	}

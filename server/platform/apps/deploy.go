@@ -220,7 +220,7 @@ func (r *Area) beginDeployment(
 		if before.Desired == model.WantTerminated && !from.revives(v, before) {
 			return nil, nil, beingRemoved(before)
 		}
-		return before.Clone(), baseRelease(v, before), nil
+		return before.Clone(), projects.LastRelease(v, before), nil
 	}
 	a := &model.App{
 		ID:              model.AppIDOf(v.Meta().Sequences[model.AppSequence] + 1),

@@ -118,7 +118,7 @@ func (r *Area) prepareRollback(
 		if err := hosts.CheckRollback(v, a, number); err != nil {
 			return nil, err
 		}
-		ofPorts := hosts.ReviewRollback(v, a, baseRelease(v, a), release).Warnings()
+		ofPorts := hosts.ReviewRollback(v, a, projects.LastRelease(v, a), release).Warnings()
 		*warnings = slices.Concat(ofPorts, warnOfNewerData(v, a, release))
 		keepFailure(v, a)
 		if number == a.CurrentRelease {
@@ -227,7 +227,7 @@ func switchRelease(v View, w *Writes, id model.AppID, choose releaseChooser) (*D
 	if err != nil {
 		return nil, err
 	}
-	base := baseRelease(v, before)
+	base := projects.LastRelease(v, before)
 	out := &Deployment{App: a, Release: release, Changes: releaseChanges(base, release)}
 	review := volumes.ReviewChange(v, before, a, release)
 	review.Warnings = append(review.Warnings, catalog.WarnOfUndoneSecrets(v, before, release)...)

@@ -1,13 +1,13 @@
 package apps
 
 import (
-	"cmp"
 	"context"
 	"reflect"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
+	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/resources/hosts"
 )
 
@@ -19,7 +19,7 @@ func (r *Area) Settings(ctx context.Context, id model.AppID) (*model.App, *model
 	if a == nil {
 		return nil, nil
 	}
-	base := baseRelease(v, a)
+	base := projects.LastRelease(v, a)
 	if !model.PrincipalOf(ctx).ReadsArguments() { // nor a hash of them, against which it could test guesses
 		a, base = appWithoutArguments(a), releaseWithoutArguments(base)
 	}
@@ -29,11 +29,6 @@ func (r *Area) Settings(ctx context.Context, id model.AppID) (*model.App, *model
 		Effective: effectiveSettings(a, base),
 		EnvNames:  base.EnvNames,
 	}
-}
-
-// baseRelease returns the release into which the next deployment is merged.
-func baseRelease(v View, a *model.App) *model.Release {
-	return v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
 }
 
 // versionOfSettings identifies the settings of an app. The id of the release stands for its variables, whose values
@@ -49,7 +44,7 @@ func checkVersion(v View, a *model.App, in *model.DeployAppInput) error {
 	}
 	present := model.NoSettingsVersion
 	if a != nil {
-		present = versionOfSettings(v, a, baseRelease(v, a))
+		present = versionOfSettings(v, a, projects.LastRelease(v, a))
 	}
 	return model.CheckVersion("the app "+model.AppPath(in.Project, in.Name), in.IfVersion, present)
 }

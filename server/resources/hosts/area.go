@@ -83,3 +83,16 @@ func unseal[T any](row *model.Object) (secrets T) {
 func isOwnKind(c *model.Change) bool {
 	return c.Kind == model.KindHost || c.Kind == model.KindCertificate || c.Kind == model.KindIssuer
 }
+
+// RowTypes returns the types of the rows that this area stores.
+func RowTypes() []state.RowType {
+	return []state.RowType{
+		storedHosts.RowType(""),
+		certificates.RowType(""),
+		issuers.RowType(""),
+		formerHosts.RowType(formerKey("")),
+		pendingUpdates.RowType(updateKey("")),
+		awaitedSafeguards.RowType(safeguardsKey("")),
+		deferredHosts.RowType(deferredKey("")),
+	}
+}

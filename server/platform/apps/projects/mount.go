@@ -9,7 +9,8 @@ import (
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
-// LastRelease returns the target of an app, or its latest release if it has no target.
+// LastRelease returns the target of an app, or its latest release if it has no target. The next deployment is merged
+// into that release.
 func LastRelease(v View, a *model.App) *model.Release {
 	return v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
 }

@@ -259,12 +259,7 @@ func (c *change) linkMember(v View, w *Writes, m *member, out *model.PlannedApp)
 	a := before.Clone()
 	link := a.EditMember()
 	if !slices.Equal(link.DependsOn, m.DependsOn) {
-		out.Plan.Changes = append(out.Plan.Changes, model.FieldChange{
-			Field: "dependsOn", From: describeDependencies(link.DependsOn), To: describeDependencies(m.DependsOn),
-		})
-		if out.Action != model.ActionCreate {
-			out.Action = model.ActionUpdate
-		}
+		noteChange(out, "dependsOn", describeDependencies(link.DependsOn), describeDependencies(m.DependsOn))
 		link.DependsOn = m.DependsOn
 	}
 	if err := setRehearsalCheck(m, link, out); err != nil {
@@ -307,4 +302,12 @@ func describeDependencies(all []model.Dependency) string {
 		}
 		return text
 	})
+}
+
+// noteChange adds a changed setting that is no part of a release to the plan of an app.
+func noteChange(out *model.PlannedApp, field, from, to string) {
+	out.Plan.Changes = append(out.Plan.Changes, model.FieldChange{Field: field, From: from, To: to})
+	if out.Action != model.ActionCreate {
+		out.Action = model.ActionUpdate
+	}
 }

@@ -176,12 +176,7 @@ func setRehearsalCheck(m *member, link *model.Member, out *model.PlannedApp) err
 			return model.Errorf(model.Invalid, "its rehearsal check: %v", err)
 		}
 	}
-	out.Plan.Changes = append(out.Plan.Changes, model.FieldChange{
-		Field: "rehearsalCheck", From: strings.Join(link.RehearsalCheck, " "), To: strings.Join(m.RehearsalCheck, " "),
-	})
-	if out.Action != model.ActionCreate {
-		out.Action = model.ActionUpdate
-	}
+	noteChange(out, "rehearsalCheck", strings.Join(link.RehearsalCheck, " "), strings.Join(m.RehearsalCheck, " "))
 	link.RehearsalCheck = m.RehearsalCheck
 	return nil
 }

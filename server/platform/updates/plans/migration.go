@@ -25,12 +25,7 @@ func checkMigrationMode(mode model.MigrationMode) error {
 func (c *change) linkMigrations(v View, a *model.App, m *member, out *model.PlannedApp) {
 	link := a.Member
 	if m.restores == nil && link.Migrations != m.Migrations {
-		out.Plan.Changes = append(out.Plan.Changes, model.FieldChange{
-			Field: "migrations", From: string(link.Migrations), To: string(m.Migrations),
-		})
-		if out.Action != model.ActionCreate {
-			out.Action = model.ActionUpdate
-		}
+		noteChange(out, "migrations", string(link.Migrations), string(m.Migrations))
 		link.Migrations = m.Migrations
 	}
 	isRolled := c.rolled[a.Name]

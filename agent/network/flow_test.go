@@ -106,7 +106,7 @@ func TestNetwork_FlowsFollowTheRules(t *testing.T) {
 	if n, err := unix.Poll(waiting, 10_000); n != 1 || err != nil || waiting[0].Revents&unix.POLLERR != 0 {
 		t.Errorf("after the repair, a connection that was begun before does not come about: %v, %x", err, waiting[0].Revents)
 	}
-	if err := p.Withdraw("svc-1"); err != nil {
+	if err := syncWithout(p, "svc-1"); err != nil {
 		t.Fatal(err)
 	}
 	remove(t, n, a)

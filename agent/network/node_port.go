@@ -14,8 +14,7 @@ import (
 
 // PublisherOptions configures a Publisher. The zero value works.
 type PublisherOptions struct {
-	From, To int          // range of node ports, inclusive; default model.DefaultPortFrom to model.DefaultPortTo
-	Logger   *slog.Logger // default: none
+	Logger *slog.Logger // default: none
 }
 
 // Publication forwards a port of the node to a port of an instance.
@@ -58,7 +57,6 @@ type Publisher struct {
 	mu     sync.Mutex
 	loaded bool
 	all    map[gate]*published
-	last   int // the port that was assigned last
 
 	reach reachability // used only by the Router that probes the ports, without mu
 }
@@ -72,61 +70,10 @@ type published struct {
 
 // NewPublisher returns a publisher for the instances of a network. It changes nothing on the node.
 func NewPublisher(n *Network, o PublisherOptions) *Publisher {
-	if o.From == 0 {
-		o.From, o.To = model.DefaultPortFrom, model.DefaultPortTo
-	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	return &Publisher{network: n, o: o, all: map[gate]*published{}}
-}
-
-// Publish forwards a port of the node to an instance and returns the publication with its port. For Port 0, that is the
-// port that the owner already has for this protocol, or else the next free one of the range. An earlier publication of
-// the owner for this protocol is replaced. If only IPv6 cannot be relayed, Publish returns an error and forwards IPv4.
-// CONFLICT: the port belongs to another owner, which is named, or to a process. NO_CAPACITY: no port of the range is
-// free.
-func (p *Publisher) Publish(want Publication) (Publication, error) {
-	if want.At.IsUnspecified() {
-		want.At = netip.Addr{}
-	}
-	if err := want.validate(isLocal); err != nil {
-		return Publication{}, err
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err := p.loadLocked(); err != nil {
-		return Publication{}, err
-	}
-	held := -1
-	own := p.ownLocked(want)
-	switch {
-	case want.Port == 0 && own != nil:
-		want.Port = own.Port
-	case want.Port == 0:
-		var err error
-		if want.Port, held, err = p.chooseLocked(want.Protocol); err != nil {
-			return Publication{}, err
-		}
-	}
-	there := p.all[want.gate()]
-	if err := there.refuse(want); err != nil {
-		return Publication{}, err
-	}
-	if there == nil && held < 0 {
-		var err error
-		if held, err = hold(want.gate()); err != nil {
-			return Publication{}, err
-		}
-	}
-	next := &published{Publication: want, held: held}
-	if there != nil {
-		next.held, next.six = there.held, there.six
-	}
-	if err := p.replaceLocked(next, there, own); err != nil {
-		return want, err
-	}
-	return want, next.relay()
 }
 
 // refuse returns an error if p, which may be nil, has the port for another owner.
@@ -146,7 +93,7 @@ func (p Publication) validate(isLocal func(netip.Addr) bool) error {
 		return model.InvalidField("owner", "%.80q is not a valid owner", p.Owner)
 	case p.Protocol != model.TCP && p.Protocol != model.UDP:
 		return model.InvalidField("protocol", "%q is not supported; use TCP or UDP", p.Protocol)
-	case p.Port < 0 || p.Port > 65535:
+	case p.Port < 1 || p.Port > 65535:
 		return model.InvalidField("port", "%d is not between 1 and 65535", p.Port)
 	case invalid >= 0:
 		return model.InvalidField("to", "%s is not an IPv4 address with a port", targets[invalid])
@@ -174,104 +121,6 @@ func (p *published) relay() (err error) {
 func (p *published) release() {
 	p.six.close()
 	release(p.held)
-}
-
-// replaceLocked forwards next instead of there, which has the same port, and own, which has the same owner. Both may be
-// nil or the same.
-func (p *Publisher) replaceLocked(next, there, own *published) error {
-	var gone []Publication
-	for _, old := range []*published{there, own} {
-		if old != nil && old.Publication != next.Publication && !slices.Contains(gone, old.Publication) {
-			gone = append(gone, old.Publication)
-		}
-	}
-	all := []Publication{next.Publication}
-	for _, other := range p.all {
-		if other != there && other != own {
-			all = append(all, other.Publication)
-		}
-	}
-	if err := p.network.forwardPorts(all, gone, true); err != nil {
-		if there == nil {
-			release(next.held)
-		}
-		return err
-	}
-	if own != nil && own.gate() != next.gate() {
-		own.release()
-		delete(p.all, own.gate())
-	}
-	p.all[next.gate()] = next
-	return nil
-}
-
-// ownLocked returns the present publication of the same owner and protocol; nil: none.
-func (p *Publisher) ownLocked(want Publication) *published {
-	for _, there := range p.all {
-		if there.Owner == want.Owner && there.Protocol == want.Protocol {
-			return there
-		}
-	}
-	return nil
-}
-
-// chooseLocked binds the next free port of the range and returns it with its socket.
-func (p *Publisher) chooseLocked(protocol model.PortProtocol) (port, held int, err error) {
-	size := p.o.To - p.o.From + 1
-	for i := range size {
-		port := p.o.From + (max(p.last+1, p.o.From)-p.o.From+i)%size
-		g := gate{protocol, port}
-		if p.all[g] != nil {
-			continue
-		}
-		held, err := hold(g)
-		if model.CodeOf(err) == model.Conflict {
-			continue
-		}
-		if err != nil {
-			return 0, -1, err
-		}
-		p.last = port
-		return port, held, nil
-	}
-	return 0, -1, model.Errorf(model.NoCapacity, "no port from %d to %d is free for %s on this node: remove services that do not need a node port, or configure a larger range", p.o.From, p.o.To, protocol)
-}
-
-// Withdraw removes the publications of an owner. It is no error if there are none.
-func (p *Publisher) Withdraw(owner string) error {
-	return p.keep(func(there Publication) bool { return there.Owner != owner })
-}
-
-// Keep removes the publications of all other owners, such as services that were removed while no agent ran.
-func (p *Publisher) Keep(owners []string) error {
-	return p.keep(func(there Publication) bool { return slices.Contains(owners, there.Owner) })
-}
-
-func (p *Publisher) keep(stays func(Publication) bool) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err := p.loadLocked(); err != nil {
-		return err
-	}
-	var rest, gone []Publication
-	for _, there := range p.all {
-		if stays(there.Publication) {
-			rest = append(rest, there.Publication)
-		} else {
-			gone = append(gone, there.Publication)
-		}
-	}
-	if len(gone) == 0 {
-		return nil
-	}
-	if err := p.network.forwardPorts(rest, gone, false); err != nil {
-		return err
-	}
-	for _, there := range gone {
-		p.all[there.gate()].release()
-		delete(p.all, there.gate())
-	}
-	return nil
 }
 
 // List returns what is published, sorted by port.
@@ -315,10 +164,7 @@ func (p *Publisher) loadLocked() error {
 	var odd error
 	for _, found := range there {
 		held, err := hold(found.gate())
-		if err != nil { // the kernel forwards the port anyway
-			odd = errors.Join(odd, err)
-			held = -1
-		}
+		odd = errors.Join(odd, err) // the kernel forwards the port anyway
 		p.all[found.gate()] = &published{Publication: found, held: held}
 	}
 	if odd != nil {

@@ -114,13 +114,34 @@ func ask(t *testing.T, from, protocol, addr string) (answer string, err error) {
 	return strings.TrimSpace(answer), err
 }
 
+// syncWith has Sync forward the present ports and want, which replaces the port of its owner and protocol.
+func syncWith(p *network.Publisher, want network.Publication) error {
+	all, err := p.List()
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(other network.Publication) bool {
+		return other.Owner == want.Owner && other.Protocol == want.Protocol
+	})
+	refused, err := p.Sync(append(all, want))
+	return errors.Join(append(refused, err)...)
+}
+
+// syncWithout has Sync forward the present ports, except those of an owner.
+func syncWithout(p *network.Publisher, owner string) error {
+	all, err := p.List()
+	if err != nil {
+		return err
+	}
+	refused, err := p.Sync(slices.DeleteFunc(all, func(other network.Publication) bool { return other.Owner == owner }))
+	return errors.Join(append(refused, err)...)
+}
+
 func publish(t *testing.T, p *network.Publisher, owner string, protocol model.PortProtocol, port int, to string) network.Publication {
 	t.Helper()
-	got, err := p.Publish(network.Publication{Owner: owner, Protocol: protocol, Port: port, To: netip.MustParseAddrPort(to)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return got
+	want := network.Publication{Owner: owner, Protocol: protocol, Port: port, To: netip.MustParseAddrPort(to)}
+	must(t, syncWith(p, want))
+	return want
 }
 
 // portTables returns the names of the tables that there are.
@@ -184,7 +205,7 @@ func everywhere(t *testing.T) {
 	if _, err := ask(t, other, "tcp", nodeAddr+":30081"); err == nil {
 		t.Error("a port that is not published leads somewhere")
 	}
-	if err := p.Withdraw("svc-1"); err != nil {
+	if err := syncWithout(p, "svc-1"); err != nil {
 		t.Fatal(err)
 	}
 	for _, at := range []string{nodeAddr, nodeAddr6} {
@@ -218,16 +239,16 @@ func TestPublisher_LoopbackIsTheNodesOwn(t *testing.T) {
 	if got, err := ask(t, a, "tcp", "127.0.0.1:9999"); err == nil {
 		t.Errorf("the node's loopback answers a machine: %q", got)
 	}
-	if err := p.Withdraw("svc-1"); err != nil {
+	if err := syncWithout(p, "svc-1"); err != nil {
 		t.Fatal(err)
 	}
 	remove(t, n, a)
 }
 
-func TestPublisher_GivesOutAndRefuses(t *testing.T) {
+func TestPublisher_HoldsAndRefusesPorts(t *testing.T) {
 	n, prefix := open(t)
 	add(t, n, prefix, "10.99.7.2/24")
-	p := network.NewPublisher(n, network.PublisherOptions{From: 30010, To: 30013})
+	p := network.NewPublisher(n, network.PublisherOptions{})
 	defer p.Close()
 	taken, err := net.Listen("tcp", "0.0.0.0:30011") // a process of the node
 	if err != nil {
@@ -236,32 +257,28 @@ func TestPublisher_GivesOutAndRefuses(t *testing.T) {
 	defer taken.Close()
 	refused := func(owner string, port int, code model.Code, message string) {
 		t.Helper()
-		_, err := p.Publish(network.Publication{Owner: owner, Protocol: model.TCP, Port: port, To: netip.MustParseAddrPort("10.99.7.2:1")})
+		err := syncWith(p, network.Publication{Owner: owner, Protocol: model.TCP, Port: port, To: netip.MustParseAddrPort("10.99.7.2:1")})
 		if model.CodeOf(err) != code || !strings.Contains(err.Error(), message) {
 			t.Errorf("%s at %d: %v, want %s saying %q", owner, port, err, code, message)
 		}
 	}
-	var ports []int
-	for _, owner := range []string{"svc-1", "svc-2", "svc-3"} {
-		ports = append(ports, publish(t, p, owner, model.TCP, 0, "10.99.7.2:1").Port)
-	}
-	if !slices.Equal(ports, []int{30010, 30012, 30013}) {
-		t.Errorf("given out: %v", ports)
-	}
-	refused("svc-4", 0, model.NoCapacity, "no port from 30010 to 30013")
+	publish(t, p, "svc-1", model.TCP, 30010, "10.99.7.2:1")
+	publish(t, p, "svc-2", model.TCP, 30012, "10.99.7.2:1")
 	refused("svc-4", 30012, model.Conflict, "port 30012/TCP of this node is forwarded to svc-2")
 	refused("svc-4", 30011, model.Conflict, "a process on this node uses port 30011/TCP")
 	refused("", 30014, model.Invalid, "is not a valid owner")
 	refused("svc-4", 65536, model.Invalid, "65536")
-	if again := publish(t, p, "svc-2", model.TCP, 0, "10.99.7.2:2"); again.Port != 30012 || again.To.Port() != 2 {
-		t.Errorf("asked again: %+v", again)
+	refused("svc-4", 0, model.Invalid, "0 is not between 1 and 65535")
+	again := publish(t, p, "svc-2", model.TCP, 30012, "10.99.7.2:2")
+	if all, err := p.List(); err != nil || len(all) != 2 || all[1] != again {
+		t.Errorf("with another target: %+v, %v", all, err)
 	}
 	publish(t, p, "svc-4", model.UDP, 30012, "10.99.7.2:1") // another protocol is another port
 	if listener, err := net.Listen("tcp", ":30012"); err == nil {
 		t.Error("a process of the node gets a port that is published")
 		listener.Close()
 	}
-	if err := p.Withdraw("svc-2"); err != nil {
+	if err := syncWithout(p, "svc-2"); err != nil {
 		t.Fatal(err)
 	}
 	listener, err := net.Listen("tcp", ":30012")
@@ -270,13 +287,9 @@ func TestPublisher_GivesOutAndRefuses(t *testing.T) {
 	} else {
 		listener.Close()
 	}
-	if moved := publish(t, p, "svc-1", model.TCP, 30012, "10.99.7.2:1"); moved.Port != 30012 {
-		t.Errorf("moved: %+v", moved)
-	}
-	if got := publish(t, p, "svc-5", model.TCP, 0, "10.99.7.2:1"); got.Port != 30010 {
-		t.Errorf("what svc-1 left is not given out: %+v", got)
-	}
-	if err := p.Keep(nil); err != nil {
+	publish(t, p, "svc-1", model.TCP, 30012, "10.99.7.2:1")
+	publish(t, p, "svc-5", model.TCP, 30010, "10.99.7.2:1") // which svc-1 has left
+	if _, err := p.Sync(nil); err != nil {
 		t.Fatal(err)
 	}
 	if all, err := p.List(); err != nil || len(all) != 0 || portTables(t) != "" {
@@ -292,7 +305,7 @@ func TestPublisher_IsTakenOver(t *testing.T) {
 	wire(t, prefix+"-other")
 	echo(t, prefix, "10.99.7.2:8080")
 	p := network.NewPublisher(n, network.PublisherOptions{})
-	first := publish(t, p, "svc-1", model.TCP, 0, "10.99.7.2:8080")
+	first := publish(t, p, "svc-1", model.TCP, 30080, "10.99.7.2:8080")
 	publish(t, p, "svc-2", model.UDP, 30999, "10.99.7.2:8080")
 	before, err := p.List()
 	if err := errors.Join(err, p.Close(), p.Close()); err != nil {
@@ -307,10 +320,7 @@ func TestPublisher_IsTakenOver(t *testing.T) {
 	if err != nil || !slices.Equal(before, after) {
 		t.Errorf("taken over: %v, %v, want %v", after, err, before)
 	}
-	if again := publish(t, next, "svc-1", model.TCP, 0, "10.99.7.2:8080"); again != first {
-		t.Errorf("asked again: %+v, want %+v", again, first)
-	}
-	if err := next.Keep([]string{"svc-1"}); err != nil {
+	if err := syncWithout(next, "svc-2"); err != nil {
 		t.Fatal(err)
 	}
 	if after, err = next.List(); err != nil || !slices.Equal(after, []network.Publication{first}) {
@@ -324,7 +334,7 @@ func TestPublisher_IsTakenOver(t *testing.T) {
 	if got, err := ask(t, "", "tcp", fmt.Sprintf("127.0.0.1:%d", first.Port)); err != nil || !strings.HasPrefix(got, prefix) {
 		t.Errorf("after masquerading: %q, %v", got, err)
 	}
-	if err := next.Withdraw("svc-1"); err != nil {
+	if err := syncWithout(next, "svc-1"); err != nil {
 		t.Fatal(err)
 	}
 	// What is published holds again after everything was gone, as when all machines were stopped.
@@ -342,14 +352,14 @@ func TestPublisher_IsTakenOver(t *testing.T) {
 			t.Errorf("port %d after everything was gone: %q, %v", port, got, err)
 		}
 	}
-	if err := next.Keep(nil); err != nil {
+	if _, err := next.Sync(nil); err != nil {
 		t.Fatal(err)
 	}
 	remove(t, n, prefix)
 	if err := n.Clear(); err != nil {
 		t.Fatal(err)
 	}
-	_, err = next.Publish(network.Publication{Owner: "svc-1", Protocol: model.TCP, To: netip.MustParseAddrPort("10.99.7.2:1")})
+	err = syncWith(next, network.Publication{Owner: "svc-1", Protocol: model.TCP, Port: 30080, To: netip.MustParseAddrPort("10.99.7.2:1")})
 	if model.CodeOf(err) != model.Conflict || portTables(t) != "" {
 		t.Errorf("without a machine: %v, %s", err, portTables(t))
 	}

@@ -28,7 +28,7 @@ func TestPublisher_AtOneAddress(t *testing.T) {
 	defer func() { p.Close() }()
 	at := func(owner string, protocol model.PortProtocol, port int, addr string) {
 		t.Helper()
-		_, err := p.Publish(network.Publication{
+		err := syncWith(p, network.Publication{
 			Owner: owner, Protocol: protocol, Port: port,
 			To: netip.MustParseAddrPort("10.99.7.2:8080"), At: netip.MustParseAddr(addr),
 		})
@@ -80,13 +80,14 @@ func TestPublisher_AtOneAddress(t *testing.T) {
 	at("svc-1", model.TCP, 30080, "0.0.0.0") // opened
 	check(other, "tcp", second+":30080", true)
 	check(other, "tcp", "["+nodeAddr6+"]:30080", true)
-	_, err = p.Publish(network.Publication{
-		Owner: "svc-4", Protocol: model.TCP, To: netip.MustParseAddrPort("10.99.7.2:1"), At: netip.MustParseAddr("192.0.2.77"),
+	err = syncWith(p, network.Publication{
+		Owner: "svc-4", Protocol: model.TCP, Port: 30083,
+		To: netip.MustParseAddrPort("10.99.7.2:1"), At: netip.MustParseAddr("192.0.2.77"),
 	})
 	if model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), "add it to the node, or") {
 		t.Errorf("another host's address: %v, want INVALID with the next step", err)
 	}
-	if err := p.Keep(nil); err != nil {
+	if _, err := p.Sync(nil); err != nil {
 		t.Fatal(err)
 	}
 	remove(t, n, a, b)

@@ -106,7 +106,7 @@ func collectBuckets(all []Publication, bucketsOf func(Publication) []nftables.Se
 	return made
 }
 
-// Available returns the error that Publish would return because another owner or a process has the port.
+// Available returns the error that Sync would return because another owner or a process has the port.
 func (p *Publisher) Available(want Publication) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

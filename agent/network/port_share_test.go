@@ -33,7 +33,7 @@ func TestPublisher_SpreadsAPort(t *testing.T) {
 		}
 		for _, protocol := range []model.PortProtocol{model.TCP, model.UDP} {
 			want := network.Publication{Owner: "app", Protocol: protocol, Port: 80, To: to[names[0]], Also: network.TargetsOf(others...)}
-			if _, err := p.Publish(want); err != nil {
+			if err := syncWith(p, want); err != nil {
 				t.Fatal(err)
 			}
 			for _, addr := range []string{nodeAddr + ":80", "[" + nodeAddr6 + "]:80"} {

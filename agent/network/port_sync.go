@@ -1,14 +1,13 @@
 package network
 
-import (
-	"net/netip"
-
-	"github.com/muster-cloud/muster/model"
-)
+import "net/netip"
 
 // Sync forwards exactly these ports and removes all others, in one transaction. Each needs a port number, and an owner
-// may have many. Sync returns the errors of Publish by publication, and forwards the others. If two owners want a
-// port, its present owner keeps it. If err is set, Sync has changed nothing.
+// may have many. If err is set, Sync has changed nothing.
+//
+// refused has an error or nil for each publication, and Sync forwards the others. CONFLICT: the port belongs to another
+// owner, which is named, or to a process. If two owners want a port, its present owner keeps it. If only IPv6 cannot be
+// relayed, the publication has an error although IPv4 is forwarded.
 func (p *Publisher) Sync(wanted []Publication) (refused []error, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -72,9 +71,6 @@ func (p *Publisher) holdAllLocked(wanted []Publication) (map[gate]*published, []
 // holdLocked adds a publication to next, with the present sockets of its port or with a new one.
 func (p *Publisher) holdLocked(want Publication, next map[gate]*published) error {
 	g := want.gate()
-	if want.Port == 0 {
-		return model.InvalidField("port", "0 is not between 1 and 65535")
-	}
 	if err := next[g].refuse(want); err != nil {
 		return err
 	}

@@ -49,10 +49,9 @@ func newGatewaySite(t *testing.T, s *site) *gatewaySite {
 	t.Cleanup(func() { within(t, o.node.name, o.publisher.Close) })
 	for port, at := range map[int]netip.Addr{8001: {}, 8002: netip.MustParseAddr("127.0.0.1")} {
 		within(t, o.node.name, func() error {
-			_, err := o.publisher.Publish(network.Publication{
+			return syncWith(o.publisher, network.Publication{
 				Owner: fmt.Sprint("s-", port), Protocol: model.TCP, Port: port, At: at, To: netip.AddrPortFrom(o.db.Address, 81),
 			})
-			return err
 		})
 	}
 	o.callers = map[string]string{

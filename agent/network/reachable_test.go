@@ -42,7 +42,7 @@ func TestRouter_ProbesPublishedPorts(t *testing.T) {
 	want("with a firewall that drops all", nodeAddr, "FORWARDING_DROPPED ", "PORT_UNREACHABLE svc-1", "PORT_UNREACHABLE svc-2")
 	run(t, "nft", "delete table ip mine")
 	want("when all is open again", nodeAddr)
-	if err := p.Keep(nil); err != nil {
+	if _, err := p.Sync(nil); err != nil {
 		t.Fatal(err)
 	}
 	want("when nothing is published", nodeAddr)

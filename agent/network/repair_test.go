@@ -87,7 +87,7 @@ func TestNetwork_IsRepaired(t *testing.T) {
 	if out := run(t, "ip", "-br", "addr", "show", bridge); !strings.Contains(out, "10.99.7.1/24") {
 		t.Errorf("the next agent made the bridge %s", out)
 	}
-	if err := p.Withdraw("svc-1"); err != nil {
+	if err := syncWithout(p, "svc-1"); err != nil {
 		t.Fatal(err)
 	}
 	remove(t, n, a)

@@ -56,7 +56,7 @@ func TestRouter_NoticesAReloadedFirewall(t *testing.T) {
 		}
 	}
 	run(t, "nft", "flush ruleset")
-	if err := p.Withdraw("svc-1"); err != nil {
+	if err := syncWithout(p, "svc-1"); err != nil {
 		t.Fatal(err)
 	}
 	remove(t, n, a)

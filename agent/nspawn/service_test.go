@@ -72,9 +72,9 @@ func TestService_FromItsURLToItsPort(t *testing.T) {
 	publisher := network.NewPublisher(d.Network(), network.PublisherOptions{})
 	defer publisher.Close()
 	addr := netip.MustParsePrefix(instance.Addr).Addr()
-	port, err := publisher.Publish(network.Publication{Owner: "svc-1", Protocol: model.TCP, To: netip.AddrPortFrom(addr, 8080)})
-	if err != nil {
-		t.Fatal(err)
+	port := network.Publication{Owner: "svc-1", Protocol: model.TCP, Port: 30080, To: netip.AddrPortFrom(addr, 8080)}
+	if refused, err := publisher.Sync([]network.Publication{port}); err != nil || refused[0] != nil {
+		t.Fatal(refused, err)
 	}
 	probe := probeOf(d, m)
 	probe.Addr, probe.Port = addr, 8080
@@ -104,7 +104,7 @@ func TestService_FromItsURLToItsPort(t *testing.T) {
 	if log := logged(t, d, spec.ProcessRef); strings.Count(log, "began\n") != 2 {
 		t.Errorf("its log is %q", log)
 	}
-	if err := publisher.Withdraw("svc-1"); err != nil {
+	if _, err := publisher.Sync(nil); err != nil {
 		t.Error(err)
 	}
 	cancel()

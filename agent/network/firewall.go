@@ -53,7 +53,7 @@ func (n *Network) Droppers(ctx context.Context) ([]Dropper, error) {
 	if beside, _, err := n.beside(); err == nil && len(beside) > 0 {
 		n.firewall.machines = beside[0].Addr()
 	}
-	if now := generation(); now == 0 || now != n.firewall.generation {
+	if now := dump.Generation(); now == 0 || now != n.firewall.generation {
 		found, err := n.nftDroppers()
 		if err != nil {
 			return nil, err

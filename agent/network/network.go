@@ -71,12 +71,9 @@ func Namespace(machine string) string { return filepath.Join(namespaces, machine
 // Add creates the network namespace of an instance with lo and eth0 and connects it to the bridge. If the bridge is
 // missing, Add creates it with the address gateway. Remains of an earlier machine with the same name are replaced. If
 // Add fails, it removes what it created for the instance.
-func (n *Network) Add(machine string, addr netip.Prefix, gateway netip.Addr) error {
-	return n.AddAndNotify(machine, addr, gateway, func() {})
-}
-
-// AddAndNotify is Add. It calls created as soon as the namespace exists, still without eth0. That must not block.
-func (n *Network) AddAndNotify(machine string, addr netip.Prefix, gateway netip.Addr, created func()) error {
+//
+// Add calls created as soon as the namespace exists, still without eth0. That must not block.
+func (n *Network) Add(machine string, addr netip.Prefix, gateway netip.Addr, created func()) error {
 	return n.replace(machine, addr, gateway, nil, created)
 }
 

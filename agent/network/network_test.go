@@ -77,7 +77,7 @@ func links(t *testing.T) []string {
 
 func add(t *testing.T, n *network.Network, machine, addr string) {
 	t.Helper()
-	if err := n.Add(machine, netip.MustParsePrefix(addr), netip.MustParseAddr("10.99.7.1")); err != nil {
+	if err := n.Add(machine, netip.MustParsePrefix(addr), netip.MustParseAddr("10.99.7.1"), func() {}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -129,7 +129,7 @@ func TestNetwork_ManyAtOnceLeaveNothing(t *testing.T) {
 	for i := range 30 {
 		group.Go(func() {
 			name := fmt.Sprintf("%s-%d", prefix, i)
-			if err := n.Add(name, netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 99, 7, byte(2 + i)}), 24), netip.MustParseAddr("10.99.7.1")); err != nil {
+			if err := n.Add(name, netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 99, 7, byte(2 + i)}), 24), netip.MustParseAddr("10.99.7.1"), func() {}); err != nil {
 				t.Error(err)
 			}
 			if err := n.Clear(); err != nil { // a bridge in use stays
@@ -229,7 +229,7 @@ func TestNetwork_RefusesWhatARouteCovers(t *testing.T) {
 			t.Errorf("%s: told %q", subnet, err)
 		}
 	}
-	err = n.Add(prefix, netip.MustParsePrefix("10.50.3.2/24"), netip.MustParseAddr("10.50.3.1"))
+	err = n.Add(prefix, netip.MustParsePrefix("10.50.3.2/24"), netip.MustParseAddr("10.50.3.1"), func() {})
 	if model.CodeOf(err) != model.Conflict {
 		t.Errorf("add: %v, want CONFLICT", err)
 	}

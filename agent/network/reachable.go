@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -41,7 +42,7 @@ func (p *Publisher) shut(address string) ([]Publication, error) {
 		}
 		at = beside[0].Addr()
 	}
-	seen := fmt.Sprint(all, at, generation())
+	seen := fmt.Sprint(all, at, dump.Generation())
 	if seen == p.reach.seen && time.Since(p.reach.at) < probeEvery {
 		return p.reach.shut, nil
 	}

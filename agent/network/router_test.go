@@ -158,7 +158,7 @@ func TestRouter_Masquerades(t *testing.T) {
 	}
 	addTo := func(machine, addr string) {
 		t.Helper()
-		if err := n.Add(machine, netip.MustParsePrefix(addr), netip.MustParseAddr("10.213.1.1")); err != nil {
+		if err := n.Add(machine, netip.MustParsePrefix(addr), netip.MustParseAddr("10.213.1.1"), func() {}); err != nil {
 			t.Fatal(err)
 		}
 	}

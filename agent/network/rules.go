@@ -33,14 +33,14 @@ func (n *Network) confirmPorts(before uint32, changed bool) {
 	if changed {
 		expected++
 	}
-	if before != 0 && n.want.knowsPorts && generation() == expected {
+	if before != 0 && n.want.knowsPorts && dump.Generation() == expected {
 		n.confirmed = confirmedPorts{expected, n.want.ports}
 	}
 }
 
 // presentPorts returns the ports in the existing table, and a function for the buckets of each.
 func (n *Network) presentPorts(t *transaction) ([]Publication, func(Publication) []nftables.SetElement, error) {
-	if c := n.confirmed; c.generation != 0 && c.generation == generation() {
+	if c := n.confirmed; c.generation != 0 && c.generation == dump.Generation() {
 		return c.ports, sharedElements, nil
 	}
 	shared := n.sharedIn(t.Conn)
@@ -61,7 +61,7 @@ func (n *Network) settleTables() (masquerading, forwarding error) {
 	if err != nil {
 		return err, err
 	}
-	now := settled{generation: generation(), beside: fmt.Sprint(there, beside), repairs: n.done.repairs}
+	now := settled{generation: dump.Generation(), beside: fmt.Sprint(there, beside), repairs: n.done.repairs}
 	if now.generation != 0 && now == n.done {
 		return nil, nil
 	}
@@ -145,9 +145,6 @@ func (t *transaction) renew(table *nftables.Table) *nftables.Table {
 	t.DelTable(t.AddTable(table))
 	return t.AddTable(table)
 }
-
-// generation returns the generation number of the kernel's ruleset; 0: unknown.
-func generation() uint32 { return dump.Generation() }
 
 // queueMasquerade queues the changes of the masquerading table. there: the bridge exists.
 func (n *Network) queueMasquerade(t *transaction, there bool) error {

@@ -192,7 +192,7 @@ func (s *site) launch(project, address string) *directory.Member {
 	var listener net.Listener
 	var packets net.PacketConn
 	var servers sync.WaitGroup
-	within(s.t, n.name, func() error { return n.network.Add(machine, addr, addr.Masked().Addr().Next()) })
+	within(s.t, n.name, func() error { return n.network.Add(machine, addr, addr.Masked().Addr().Next(), func() {}) })
 	within(s.t, machine, func() (err error) {
 		if listener, err = net.Listen("tcp4", ":80"); err == nil {
 			packets, err = net.ListenPacket("udp4", ":80")

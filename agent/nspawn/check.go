@@ -65,15 +65,9 @@ func (d *Driver) Lacks(ctx context.Context) ([]Lack, error) {
 	if !filepath.IsAbs(d.opts.StateDir) || strings.ContainsAny(d.opts.StateDir, `:,\"`) {
 		note(NeedStateDir, fmt.Errorf("the state directory %q cannot be mounted on: use an absolute path without colons, commas, quotes and backslashes", d.opts.StateDir))
 	}
-	note(NeedOverlay, checkOverlay())
+	if !hasFilesystem("overlay") {
+		note(NeedOverlay, errors.New("the kernel has no overlayfs: modprobe overlay"))
+	}
 	note(NeedLauncher, d.launcher(ctx).check(ctx))
 	return lacks, ctx.Err() // its end may have caused some of them
-}
-
-// checkOverlay checks that the kernel has overlayfs. If necessary, it loads the module.
-func checkOverlay() error {
-	if hasFilesystem("overlay") {
-		return nil
-	}
-	return errors.New("the kernel has no overlayfs: modprobe overlay")
 }

@@ -43,15 +43,20 @@ func newPumps(streams driver.Streams) *pumps {
 
 // open returns the command's standard descriptors. If it gets a terminal, they are /dev/null until then.
 func (p *pumps) open(terminal bool) (stdin, stdout, stderr *os.File, err error) {
-	if stdin, err = p.null(); err != nil || terminal {
-		return stdin, stdin, stdin, err
+	if stdin, err = os.OpenFile(os.DevNull, os.O_RDWR, 0); err != nil {
+		return nil, nil, nil, err
+	}
+	p.theirs = append(p.theirs, stdin)
+	if terminal {
+		return stdin, stdin, stdin, nil
 	}
 	stdout, stderr = stdin, stdin
 	stdin = cmp.Or(p.source, stdin)
 	if p.streams.Stdin != nil {
-		if stdin, p.input, err = p.pipe(); err != nil {
+		if stdin, p.input, err = os.Pipe(); err != nil {
 			return nil, nil, nil, err
 		}
+		p.theirs = append(p.theirs, stdin)
 	}
 	if p.streams.Stdout != nil {
 		if stdout, err = p.output(p.streams.Stdout); err != nil {
@@ -62,23 +67,6 @@ func (p *pumps) open(terminal bool) (stdin, stdout, stderr *os.File, err error) 
 		stderr, err = p.output(p.streams.Stderr)
 	}
 	return stdin, stdout, stderr, err
-}
-
-func (p *pumps) null() (*os.File, error) {
-	f, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
-	if err == nil {
-		p.theirs = append(p.theirs, f)
-	}
-	return f, err
-}
-
-// pipe returns the ends of a new pipe: the command reads from theirs, we write to ours.
-func (p *pumps) pipe() (theirs, ours *os.File, err error) {
-	theirs, ours, err = os.Pipe()
-	if err == nil {
-		p.theirs = append(p.theirs, theirs)
-	}
-	return theirs, ours, err
 }
 
 func (p *pumps) output(to io.Writer) (*os.File, error) {

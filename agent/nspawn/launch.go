@@ -146,7 +146,7 @@ func (d *Driver) startWhileConnecting(
 	var connecting errgroup.Group
 	connecting.Go(func() (err error) {
 		if addr, gateway, _ := r.Spec.Network(); addr.IsValid() { // already validated
-			err = d.network.AddAndNotify(m.Name, addr, gateway, func() { namespace <- nil })
+			err = d.network.Add(m.Name, addr, gateway, func() { namespace <- nil })
 		}
 		namespace <- err
 		return err

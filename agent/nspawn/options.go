@@ -1,6 +1,7 @@
 package nspawn
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"os"
@@ -29,7 +30,6 @@ type Options struct {
 	ResolvConf   string        // /etc/resolv.conf of machines: ResolvAuto (default), ResolvOff, or a file of the host
 	Self         string        // binary with the hidden command `shim`; default: this one
 	Processes    int           // limit of processes and threads in a machine; default 4096
-	Parallel     int           // limit of concurrent launches; default 2 per core
 	StartTimeout time.Duration // time for a payload to start; default 30 s. A boot has no limit
 	AppLogs      applog.Limits // of the output of apps; default 100 MiB an app, 1 GiB in all, 7 days
 	HostPaths    []string      // absolute, clean paths that machines may mount, with everything below; default none
@@ -53,7 +53,7 @@ type Driver struct {
 	net     *netd.Client
 	choice  choice
 	keys    keys
-	slots   chan struct{}
+	slots   chan struct{} // limits concurrent launches
 	space   diskSpace
 	mounts  mountWatches
 	kills   memoryKills
@@ -78,21 +78,10 @@ func New(opts Options) *Driver {
 	if opts.Images == nil {
 		opts.Images = image.Open(filepath.Join(opts.StateDir, "images"))
 	}
-	if opts.CgroupPrefix == "" {
-		opts.CgroupPrefix = "muster"
-	}
-	if opts.Launcher == "" {
-		opts.Launcher = Auto
-	}
-	if opts.ResolvConf == "" {
-		opts.ResolvConf = ResolvAuto
-	}
-	if opts.Processes == 0 {
-		opts.Processes = 4096
-	}
-	if opts.Parallel == 0 {
-		opts.Parallel = 2 * runtime.NumCPU()
-	}
+	opts.CgroupPrefix = cmp.Or(opts.CgroupPrefix, "muster")
+	opts.Launcher = cmp.Or(opts.Launcher, Auto)
+	opts.ResolvConf = cmp.Or(opts.ResolvConf, ResolvAuto)
+	opts.Processes = cmp.Or(opts.Processes, 4096)
 	if opts.Logger == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -101,7 +90,7 @@ func New(opts Options) *Driver {
 		images:   opts.Images,
 		network:  network.New(opts.StateDir),
 		keys:     keys{held: map[string]*key{}},
-		slots:    make(chan struct{}, opts.Parallel),
+		slots:    make(chan struct{}, 2*runtime.NumCPU()),
 		defaults: hostDefaults{inotify: inotifylimit.Kernel},
 		children: map[string]*os.Process{},
 

@@ -116,7 +116,7 @@ func (m Machine) LetGo(r Record) error {
 	if err := m.Release(r); err != nil {
 		return err
 	}
-	return m.setReleased()
+	return m.Mark("released")
 }
 
 // Release removes all resources that a machine has outside of the state directory. It is idempotent.

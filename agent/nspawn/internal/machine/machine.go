@@ -119,8 +119,6 @@ func (m Machine) stopping() bool { return m.Has("stopping") }
 // Released reports whether the machine's resources on the host were released.
 func (m Machine) Released() bool { return m.Has("released") }
 
-func (m Machine) setReleased() error { return m.Mark("released") }
-
 // SetStopping records that a stop was requested.
 func (m Machine) SetStopping() error { return m.Mark("stopping") }
 

@@ -70,7 +70,7 @@ func (a *attendant) run(ready *os.File) error {
 	}
 	if err != nil {
 		shim.Watch(a.plan) // without a process, it only records the output so far
-		return a.finish(nil, err)
+		return machine.FinishService(a.Machine, a.record, machine.ServiceEnd{Failure: err})
 	}
 	if started, ok := c.(*machine.InitChild); ok {
 		a.plan.Init = takeDescriptor(started.Conn)
@@ -167,14 +167,9 @@ func (a *attendant) adopt() error {
 		return err
 	}
 	if fd < 0 { // it has ended meanwhile
-		return a.finish(nil, nil)
+		return machine.FinishService(a.Machine, a.record, machine.ServiceEnd{})
 	}
 	a.plan.Payload = shim.FD(fd)
 	a.adoptPipes()
 	return a.watch()
-}
-
-// finish kills the remaining child processes and records how the process ended.
-func (a *attendant) finish(status *syscall.WaitStatus, failure error) error {
-	return machine.FinishService(a.Machine, a.record, machine.ServiceEnd{Status: status, Failure: failure})
 }

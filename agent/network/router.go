@@ -199,7 +199,7 @@ func (r *Router) masquerade(p *model.Peers, own, cluster netip.Prefix) error {
 	if !cluster.Overlaps(own) {
 		inside = append(inside, own)
 	}
-	slices.SortFunc(inside, comparePrefixes)
+	slices.SortFunc(inside, netip.Prefix.Compare)
 	return r.network.Masquerade(own, slices.Compact(inside))
 }
 
@@ -216,11 +216,4 @@ func (r *Router) tell(complaints map[string]string) {
 		}
 	}
 	r.told = complaints
-}
-
-func comparePrefixes(a, b netip.Prefix) int {
-	if c := a.Addr().Compare(b.Addr()); c != 0 {
-		return c
-	}
-	return a.Bits() - b.Bits()
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/network/internal/routewatch"
+	"github.com/muster-cloud/muster/internal/sys/delay"
 )
 
 // rulesSettle is the time in which changes count as one: a firewall that reloads first removes all rules and then adds
@@ -66,10 +67,8 @@ func (r *Router) watchRules(ctx context.Context, changed func()) {
 		}
 		_ = events.SetReadDeadline(time.Time{})
 		changed()
-		select {
-		case <-ctx.Done():
+		if !delay.Sleep(ctx, rulesRest) {
 			return
-		case <-time.After(rulesRest):
 		}
 	}
 }

@@ -10,9 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/model"
@@ -76,7 +75,7 @@ func (d *Driver) recoverDamaged(ctx context.Context, m machine.Machine) error {
 	}
 	reason := "ended, and its record is damaged: " + damage.Error()
 	res := machine.Result{Ready: true, Running: p.Running, Reason: reason}
-	if before, err := launchedBeforeBoot(m); err == nil && before {
+	if launchedBeforeBoot(m) {
 		res.Code = model.BecauseNodeRestarted
 	}
 	d.opts.Logger.Warn("an instance whose record is damaged has ended", "machine", m.Name, "err", damage)
@@ -84,16 +83,9 @@ func (d *Driver) recoverDamaged(ctx context.Context, m machine.Machine) error {
 }
 
 // launchedBeforeBoot reports whether the record was written before the host booted.
-func launchedBeforeBoot(m machine.Machine) (bool, error) {
+func launchedBeforeBoot(m machine.Machine) bool {
 	info, err := os.Stat(m.Path("machine.json"))
-	if err != nil {
-		return false, err
-	}
-	var up unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &up); err != nil {
-		return false, err
-	}
-	return info.ModTime().Before(time.Now().Add(-time.Duration(up.Nano()))), nil
+	return err == nil && info.ModTime().Before(time.Now().Add(-shim.BootTime()))
 }
 
 // Mend replaces the damaged record of a machine, using the specification of its launch. It does nothing if the record
@@ -124,7 +116,7 @@ func (d *Driver) Mend(ctx context.Context, spec driver.Spec) error {
 	if err != nil {
 		return err
 	}
-	if before, err := launchedBeforeBoot(m); err == nil && before {
+	if launchedBeforeBoot(m) {
 		r.HostBoot = "" // the ID of that earlier boot is lost
 	}
 	if !r.IsContainer() && !machine.Exists(m.Path(machine.InitSocket)) { // an older agent has started it

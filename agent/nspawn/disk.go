@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/sys/delay"
 )
 
 const (
@@ -132,12 +133,8 @@ func (w *walk) rest(ctx context.Context) error {
 	if w.part++; w.part < machine.WalkPart {
 		return nil
 	}
-	pause := time.NewTimer(walkRest * time.Since(w.began))
-	defer pause.Stop()
-	select {
-	case <-ctx.Done():
+	if !delay.Sleep(ctx, walkRest*time.Since(w.began)) {
 		return ctx.Err()
-	case <-pause.C:
 	}
 	w.part, w.began = 0, time.Now()
 	return nil

@@ -3,6 +3,7 @@ package nspawn
 import (
 	"bytes"
 	"context"
+	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -46,11 +47,7 @@ func (k *memoryKills) observe(group string, count int, now time.Time) bool {
 func (k *memoryKills) retain(observed map[string]bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for group := range k.seen {
-		if !observed[group] {
-			delete(k.seen, group)
-		}
-	}
+	maps.DeleteFunc(k.seen, func(group string, _ memoryKill) bool { return !observed[group] })
 }
 
 // isQuiet reports whether no group has a kill, without reading each: none had one, and the host has had none since. The

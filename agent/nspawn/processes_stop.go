@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/sys/delay"
 )
 
 // StopProcess implements driver.Processes.
@@ -68,10 +69,7 @@ func (d *Driver) awaitExit(ctx context.Context, at machine.Machine, limit time.D
 		if status, err := d.observedService(ctx, at); err != nil || status.State == driver.Exited {
 			return status, err
 		}
-		select { // a supervisor that fails at once must not be started in a tight loop
-		case <-limited.Done():
-		case <-time.After(100 * time.Millisecond):
-		}
+		delay.Sleep(limited, 100*time.Millisecond) // a supervisor that fails at once must not be started in a tight loop
 	}
 	return driver.ProcessStatus{}, limited.Err()
 }

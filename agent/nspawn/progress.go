@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
@@ -80,9 +78,7 @@ func findProgress(m machine.Machine, r machine.Record) (p machine.Progress, err 
 	if p.Supervisor, err = findSupervisor(m, r, p.Nspawn); err != nil {
 		return p, err
 	}
-	if p.Started, err = startTimeOf(p.Leader); err != nil {
-		return p, err
-	}
+	p.Started = startTimeOf(p.Leader)
 	p.Capabilities = r.OfPrograms(machine.CapabilitiesOf(p.Leader))
 	if !runSameProgram(p.Leader, p.Nspawn) { // it is systemd or muster-init
 		p.Running = true
@@ -156,11 +152,7 @@ func parentOf(p machine.Process) (machine.Process, error) {
 }
 
 // startTimeOf returns the time at which a process started.
-func startTimeOf(p machine.Process) (time.Time, error) {
+func startTimeOf(p machine.Process) time.Time {
 	const tick = time.Second / 100 // the same on all architectures that muster supports
-	var up unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &up); err != nil {
-		return time.Time{}, err
-	}
-	return time.Now().Add(time.Duration(p.Start)*tick - time.Duration(up.Nano())), nil
+	return time.Now().Add(time.Duration(p.Start)*tick - shim.BootTime())
 }

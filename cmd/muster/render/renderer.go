@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -45,15 +46,9 @@ func New(source Source, targets []Target, o Options) (*Renderer, error) {
 	if o.Quiet < 0 || o.Longest < 0 {
 		return nil, model.InvalidField("quiet", "it cannot be negative; use for example 500ms")
 	}
-	if o.Quiet == 0 {
-		o.Quiet = DefaultQuiet
-	}
-	if o.Longest == 0 {
-		o.Longest = max(DefaultLongest, o.Quiet)
-	}
-	if o.Log == nil {
-		o.Log = slog.Default()
-	}
+	o.Quiet = cmp.Or(o.Quiet, DefaultQuiet)
+	o.Longest = cmp.Or(o.Longest, max(DefaultLongest, o.Quiet))
+	o.Log = cmp.Or(o.Log, slog.Default())
 	return &Renderer{source: source, targets: targets, opts: o, metrics: newMetrics(o.MetricsFile)}, nil
 }
 

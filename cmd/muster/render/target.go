@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"path/filepath"
 	"time"
 
@@ -30,19 +31,9 @@ type Target struct {
 	AllowIncomplete bool // replace an existing file before the first complete answer
 }
 
-func (t *Target) maxShrink() int {
-	if t.MaxShrink == 0 {
-		return DefaultMaxShrink
-	}
-	return t.MaxShrink
-}
+func (t *Target) maxShrink() int { return cmp.Or(t.MaxShrink, DefaultMaxShrink) }
 
-func (t *Target) timeout() time.Duration {
-	if t.Timeout == 0 {
-		return DefaultCommandTimeout
-	}
-	return t.Timeout
-}
+func (t *Target) timeout() time.Duration { return cmp.Or(t.Timeout, DefaultCommandTimeout) }
 
 // Validate returns an INVALID error for settings that cannot work.
 func (t *Target) Validate() error {

@@ -107,10 +107,8 @@ func (r *Renderer) keep(ctx context.Context, f *feed) error {
 				return err
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !delay.Sleep(ctx, time.Until(r.reloaded.Add(reloadGap))) {
 			return ctx.Err()
-		case <-time.After(time.Until(r.reloaded.Add(reloadGap))):
 		}
 		began := time.Now()
 		err := r.follow(ctx, f)

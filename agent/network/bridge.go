@@ -122,3 +122,12 @@ func prefixOf(n *net.IPNet) netip.Prefix {
 	bits, _ := n.Mask.Size()
 	return netip.PrefixFrom(ip.Unmap(), bits)
 }
+
+// findBridge returns the bridge, or nil if it does not exist.
+func (n *Network) findBridge() (netlink.Link, error) {
+	link, err := netlink.LinkByName(n.Bridge())
+	if err != nil && !isNotFound(err) {
+		return nil, fmt.Errorf("look for bridge %s: %w", n.Bridge(), err)
+	}
+	return link, nil
+}

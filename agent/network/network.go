@@ -184,12 +184,9 @@ func (n *Network) Clear() error {
 }
 
 func (n *Network) removeEmptyBridge() error {
-	bridge, err := netlink.LinkByName(n.Bridge())
-	if isNotFound(err) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("look for bridge %s: %w", n.Bridge(), err)
+	bridge, err := n.findBridge()
+	if bridge == nil {
+		return err
 	}
 	links, err := dump.Links()
 	if err != nil {

@@ -93,12 +93,9 @@ func (n *Network) beside() (all []netip.Prefix, there bool, err error) {
 
 // addresses returns the addresses of the bridge with their networks, and whether the bridge exists.
 func (n *Network) addresses() (all []netip.Prefix, there bool, err error) {
-	link, err := netlink.LinkByName(n.Bridge())
-	if isNotFound(err) {
-		return nil, false, nil
-	}
-	if err != nil {
-		return nil, false, fmt.Errorf("look for bridge %s: %w", n.Bridge(), err)
+	link, err := n.findBridge()
+	if link == nil {
+		return nil, false, err
 	}
 	addrs, err := dump.Addresses(link, netlink.FAMILY_V4)
 	if err != nil {
@@ -136,12 +133,10 @@ func (n *Network) noteOf(beside []netip.Prefix) []byte {
 func elements(all []Publication) []nftables.SetElement {
 	var made []nftables.SetElement
 	for _, p := range all {
-		key, value := make([]byte, 8), make([]byte, 8)
-		key[0] = protocolNumber(p.Protocol)
-		binary.BigEndian.PutUint16(key[4:], uint16(p.Port))
+		value := make([]byte, 8)
 		copy(value, p.To.Addr().AsSlice())
 		binary.BigEndian.PutUint16(value[4:], p.To.Port())
-		made = append(made, nftables.SetElement{Key: key, Val: value, Comment: p.comment()})
+		made = append(made, nftables.SetElement{Key: p.gate().key(), Val: value, Comment: p.comment()})
 	}
 	return made
 }
@@ -154,11 +149,15 @@ func keys(all []nftables.SetElement) []nftables.SetElement {
 	return all
 }
 
-func protocolNumber(p model.PortProtocol) byte {
-	if p == model.UDP {
-		return unix.IPPROTO_UDP
+// key returns protocol . port in the kernel's encoding.
+func (g gate) key() []byte {
+	key := make([]byte, 8)
+	key[0] = unix.IPPROTO_TCP
+	if g.protocol == model.UDP {
+		key[0] = unix.IPPROTO_UDP
 	}
-	return unix.IPPROTO_TCP
+	binary.BigEndian.PutUint16(key[4:], uint16(g.port))
+	return key
 }
 
 // led returns the ports that the kernel forwards now.

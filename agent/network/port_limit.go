@@ -1,7 +1,6 @@
 package network
 
 import (
-	"encoding/binary"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -48,10 +47,7 @@ func (n *Network) refuse(conn *transaction, l portLimit) ([]expr.Any, error) {
 	}
 	var members []nftables.SetElement
 	for _, g := range l.gates {
-		key := make([]byte, 8)
-		key[0] = protocolNumber(g.protocol)
-		binary.BigEndian.PutUint16(key[4:], uint16(g.port))
-		members = append(members, nftables.SetElement{Key: key})
+		members = append(members, nftables.SetElement{Key: g.key()})
 	}
 	if err := conn.AddSet(gates, members); err != nil {
 		return nil, err

@@ -164,9 +164,13 @@ func (d *Driver) put(m machine.Machine, r machine.Record, predecessor *driver.St
 	return lock, nil
 }
 
-// forget deletes the files of a machine that has ended: its directory, its lock file, and its disk unless another
-// machine has it. It closes the lock. With the last machine, it also removes the resources that all machines share.
-func (d *Driver) forget(m machine.Machine, r machine.Record, lock *os.File) error {
+// forget deletes the files of a machine that has ended: those of its processes, its directory, its lock file, and its
+// disk unless another machine has it. It closes the lock. With the last machine, it also removes the resources that all
+// machines share.
+func (d *Driver) forget(ctx context.Context, m machine.Machine, r machine.Record, lock *os.File) error {
+	if err := d.forgetServices(ctx, m.Name); err != nil {
+		return errors.Join(err, lock.Close())
+	}
 	d.mu.Lock()
 	trash, err := d.discardLocked(m, r)
 	d.mu.Unlock()

@@ -55,21 +55,9 @@ func (d *Driver) recordOrName(ctx context.Context, m machine.Machine) (r machine
 	return r, damage, d.launcher(ctx).place(ctx, &r)
 }
 
-// recoverDamaged is recover for a machine whose record is damaged. The caller holds the machine's lock file. A machine
+// finishDamaged records the end of a machine whose record is damaged. The caller holds the machine's lock file. A machine
 // that still runs cannot be adopted, and continues without a supervisor.
-func (d *Driver) recoverDamaged(ctx context.Context, m machine.Machine) error {
-	r, damage, err := d.recordOrName(ctx, m)
-	if err != nil {
-		return err
-	}
-	if m.Has("exit.json") {
-		if m.Released() {
-			return nil
-		}
-		return m.LetGo(r)
-	}
-	d.reap(m)
-	p, _ := m.Progress() // an error means that it is damaged too
+func (d *Driver) finishDamaged(m machine.Machine, r machine.Record, p machine.Progress, damage error) error {
 	if p.Nspawn.Alive() && p.Leader.Alive() {
 		return damage
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -84,10 +83,7 @@ func (d *Driver) run(ctx context.Context, m machine.Machine, lock *os.File) erro
 		return err
 	}
 	defer ready.Close()
-	stop := context.AfterFunc(ctx, func() { _ = ready.SetReadDeadline(time.Unix(1, 0)) })
-	defer stop()
-	n, _ := ready.Read(make([]byte, 1))
-	if n == 1 {
+	if awaitReport(ctx, ready) {
 		m.ReportStep(failpoint.SuperviseTold) // muster-shim has no hook
 		return nil
 	}
@@ -203,8 +199,5 @@ func (d *Driver) succeed(ctx context.Context, name string) error {
 			return errors.Join(err, lock.Close())
 		}
 	}
-	if err := d.forgetServices(ctx, m.Name); err != nil {
-		return errors.Join(err, lock.Close())
-	}
-	return d.forget(m, r, lock)
+	return d.forget(ctx, m, r, lock)
 }

@@ -1,8 +1,10 @@
 package nspawn
 
 import (
+	"context"
 	"errors"
 	"os"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -19,4 +21,12 @@ func (d *Driver) openReadySocket(r machine.Record) (ours, theirs *os.File, err e
 		return nil, nil, errors.Join(err, unix.Close(pair[0]), unix.Close(pair[1]))
 	}
 	return os.NewFile(uintptr(pair[0]), "ready"), os.NewFile(uintptr(pair[1]), "ready"), nil
+}
+
+// awaitReport reads one byte from a supervisor. It returns false if the supervisor or ctx has ended first.
+func awaitReport(ctx context.Context, ready *os.File) bool {
+	stop := context.AfterFunc(ctx, func() { _ = ready.SetReadDeadline(time.Unix(1, 0)) })
+	defer stop()
+	n, _ := ready.Read(make([]byte, 1))
+	return n == 1
 }

@@ -155,12 +155,12 @@ func (d *Driver) recover(ctx context.Context, m machine.Machine) error {
 		return err
 	}
 	defer lock.Close()
-	r, err := m.Record()
-	if errors.Is(err, fs.ErrNotExist) { // removed meanwhile
+	r, damage, err := d.recordOrName(ctx, m)
+	if damage == nil && errors.Is(err, fs.ErrNotExist) { // removed meanwhile
 		return os.Remove(m.LockPath())
 	}
 	if err != nil {
-		return d.recoverDamaged(ctx, m)
+		return err
 	}
 	if m.Has("exit.json") {
 		if m.Released() {
@@ -170,6 +170,9 @@ func (d *Driver) recover(ctx context.Context, m machine.Machine) error {
 	}
 	d.reap(m)
 	p, _ := m.Progress() // errors as in observe
+	if damage != nil {
+		return d.finishDamaged(m, r, p, damage)
+	}
 	boot, err := machine.HostBoot()
 	if err != nil {
 		return err

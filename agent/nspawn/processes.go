@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/pid1"
@@ -31,23 +30,15 @@ func (d *Driver) StartProcess(ctx context.Context, spec driver.ProcessSpec) (dri
 	if err := spec.Validate(); err != nil {
 		return driver.ProcessStatus{}, err
 	}
-	unlock, err := d.keys.lock(ctx, pauseKey(spec.Machine))
-	if err != nil {
-		return driver.ProcessStatus{}, err
-	}
-	defer unlock()
-	// Lock the machine too, because its removal has to wait for processes that are being started.
-	unlock, err = d.keys.lock(ctx, spec.Machine)
-	if err != nil {
-		return driver.ProcessStatus{}, err
-	}
-	defer unlock()
 	at := d.serviceAt(spec.ProcessRef)
-	unlock, err = d.keys.lock(ctx, at.Name)
-	if err != nil {
-		return driver.ProcessStatus{}, err
+	// Lock the machine too, because its removal has to wait for processes that are being started.
+	for _, key := range []string{pauseKey(spec.Machine), spec.Machine, at.Name} {
+		unlock, err := d.keys.lock(ctx, key)
+		if err != nil {
+			return driver.ProcessStatus{}, err
+		}
+		defer unlock()
 	}
-	defer unlock()
 	r, o, err := d.planService(ctx, spec)
 	if err != nil {
 		return driver.ProcessStatus{}, err
@@ -162,10 +153,8 @@ func (d *Driver) putService(ctx context.Context, at machine.Machine, r machine.S
 			"machine", r.Spec.Machine, "service", r.Spec.Name, "file", at.Path(machine.ProcessFile), "err", damage,
 		)
 	}
-	for _, file := range []string{"state.json", "stopping", shim.StopFile, machine.OverdueFile, "exit.json"} {
-		if err := at.Drop(file); err != nil {
-			return nil, errors.Join(err, lock.Close())
-		}
+	if err := at.Drop("state.json", "stopping", shim.StopFile, machine.OverdueFile, "exit.json"); err != nil {
+		return nil, errors.Join(err, lock.Close())
 	}
 	// The copy first: a call of ListProcesses would add a missing one, and have to wait for this start.
 	err = errors.Join(at.ForgetUnsaved(), at.ReplaceOrKeep(machine.ProcessCopy, r),
@@ -193,10 +182,7 @@ func (d *Driver) runService(ctx context.Context, at machine.Machine, o machine.O
 		return err
 	}
 	d.own(at, child)
-	stop := context.AfterFunc(ctx, func() { _ = ready.SetReadDeadline(time.Unix(1, 0)) })
-	defer stop()
-	n, _ := ready.Read(make([]byte, 1))
-	if n == 1 {
+	if awaitReport(ctx, ready) {
 		return nil
 	}
 	if err := ctx.Err(); err != nil {

@@ -196,19 +196,13 @@ func (d *Driver) removeService(ctx context.Context, at machine.Machine) error {
 	d.reap(at)
 	var s machine.ServiceState
 	_ = at.Read("state.json", &s) // an error means that it had no supervisor
-	leaving, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
 	// The supervisor releases the lock just before it ends. Its cgroup can be removed only afterwards.
-	_ = machine.Poll(leaving, func() (bool, error) { return !s.Supervisor.Alive(), nil })
+	_ = ended(ctx, s.Supervisor, time.Second)
 	// The directory first, because the process is listed while it exists. A remaining lock file does no harm.
 	if err = os.RemoveAll(at.Dir()); err != nil {
 		return at.OrRemoved(err)
 	}
-	err = at.ForgetUnsaved()
-	if gone := os.Remove(at.LockPath()); !errors.Is(gone, fs.ErrNotExist) {
-		err = errors.Join(err, gone)
-	}
-	return err
+	return errors.Join(at.ForgetUnsaved(), machine.RemoveIfExists(at.LockPath()))
 }
 
 // forgetServices removes the processes of a machine that has ended. The caller holds the machine's lock in d.keys.

@@ -77,11 +77,8 @@ func (d *Driver) renew(
 	}
 	err = errors.Join(m.Write("machine.json", r), m.Reserve(), m.MarkStart())
 	m.ReportStep(failpoint.RelaunchRecord)
-	for _, file := range []string{"state.json", resolversFile, "stopping", machine.OverdueFile, "released", "exit.json"} {
-		if err != nil {
-			break
-		}
-		err = m.Drop(file)
+	if err == nil {
+		err = m.Drop("state.json", resolversFile, "stopping", machine.OverdueFile, "released", "exit.json")
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())

@@ -149,10 +149,8 @@ func (d *Driver) seize(ctx context.Context, m machine.Machine, r machine.Record)
 	}
 	d.reap(m)
 	p, _ := m.Progress() // an error means that there was no supervisor
-	leaving, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
 	// The supervisor releases the lock just before it ends. Its cgroup can be removed only afterwards.
-	_ = machine.Poll(leaving, func() (bool, error) { return !p.Supervisor.Alive(), nil })
+	_ = ended(ctx, p.Supervisor, time.Second)
 	return lock, nil
 }
 
@@ -218,10 +216,7 @@ func (d *Driver) destroy(ctx context.Context, m machine.Machine) error {
 	}
 	awaitDetached(r, ctx)
 	m.ReportStep(failpoint.RemoveReleased)
-	if err := d.forgetServices(ctx, m.Name); err != nil {
-		return errors.Join(err, lock.Close())
-	}
-	return d.forget(m, r, lock)
+	return d.forget(ctx, m, r, lock)
 }
 
 // isName reports whether a name can be that of a machine. Others must not be used in paths.

@@ -28,13 +28,7 @@ func markUnowned(disk string) error {
 }
 
 // markOwned removes the mark, because a machine has the disk.
-func markOwned(disk string) error {
-	err := os.Remove(filepath.Join(disk, unowned))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
+func markOwned(disk string) error { return machine.RemoveIfExists(filepath.Join(disk, unowned)) }
 
 // sweep deletes, once per driver, what a crash left of machines that were being created or removed.
 func (d *Driver) sweep() error {

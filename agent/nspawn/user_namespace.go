@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
@@ -54,9 +52,7 @@ func (d *Driver) startThenConnect(
 	if err != nil {
 		return nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = ready.SetReadDeadline(time.Unix(1, 0)) })
-	defer stop()
-	if _, err := io.ReadFull(ready, make([]byte, 1)); err != nil {
+	if !awaitReport(ctx, ready) {
 		return ready, nil // the next read fails too, and its caller finds the cause
 	}
 	if err := d.connectLeader(m, r); err != nil {

@@ -40,21 +40,26 @@ type group struct{ senders, receivers *ruleset.Set }
 
 func newFilter() filter {
 	return filter{
-		known:  newSet("known", nftables.TypeIPAddr),
-		closed: newSet("closed", nftables.TypeIPAddr),
-		open:   newSet("open", nftables.TypeIPAddr),
-		nodes:  newSet("nodes", nftables.TypeIPAddr),
-		refused: ruleset.NewSet(nftables.Set{
-			Name:       "refused",
-			KeyType:    nftables.MustConcatSetType(nftables.TypeIPAddr, nftables.TypeIPAddr, nftables.TypeInetService),
-			Dynamic:    true,
-			HasTimeout: true,
-			Timeout:    keepRefusals,
-			Size:       maxRefusals,
-		}),
+		known:    newSet("known", nftables.TypeIPAddr),
+		closed:   newSet("closed", nftables.TypeIPAddr),
+		open:     newSet("open", nftables.TypeIPAddr),
+		nodes:    newSet("nodes", nftables.TypeIPAddr),
+		refused:  newRefusalSet("refused"),
 		groups:   map[string]group{},
 		internal: newSet("internal", nftables.TypeIPAddr),
 	}
+}
+
+// newRefusalSet returns a set to which the kernel adds refused connections, as sender . receiver . port.
+func newRefusalSet(name string) *ruleset.Set {
+	return ruleset.NewSet(nftables.Set{
+		Name:       name,
+		KeyType:    nftables.MustConcatSetType(nftables.TypeIPAddr, nftables.TypeIPAddr, nftables.TypeInetService),
+		Dynamic:    true,
+		HasTimeout: true,
+		Timeout:    keepRefusals,
+		Size:       maxRefusals,
+	})
 }
 
 // Refusals returns the set of the ip table in which the kernel records refused connections. It exists while a project

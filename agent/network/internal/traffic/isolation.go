@@ -36,14 +36,7 @@ func newIsolation() isolation {
 		peers:   newSet("visitors", nftables.TypeIPAddr),
 		ports:   newSet("isolated", nftables.TypeIFName),
 		orphans: newSet("orphans", nftables.TypeIFName),
-		escapes: ruleset.NewSet(nftables.Set{
-			Name:       "escapes",
-			KeyType:    nftables.MustConcatSetType(nftables.TypeIPAddr, nftables.TypeIPAddr, nftables.TypeInetService),
-			Dynamic:    true,
-			HasTimeout: true,
-			Timeout:    keepRefusals,
-			Size:       maxRefusals,
-		}),
+		escapes: newRefusalSet("escapes"),
 	}
 }
 

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"slices"
 	"strconv"
@@ -147,6 +148,14 @@ func (r Record) removeGroup() error {
 func Exists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil
+}
+
+// RemoveIfExists deletes a file. A missing one is no error.
+func RemoveIfExists(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // ErrInterrupted means that the agent left a launch unfinished.

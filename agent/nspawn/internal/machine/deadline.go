@@ -1,8 +1,6 @@
 package machine
 
 import (
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -43,9 +41,4 @@ func (m Machine) SetDeadline(kind string, at time.Duration) error {
 }
 
 // DropDeadline removes a deadline.
-func (m Machine) DropDeadline(kind string) error {
-	if err := os.Remove(filepath.Join(DeadlinesOf(m.State), m.Name+kind)); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
+func (m Machine) DropDeadline(kind string) error { return RemoveIfExists(string(m.DeadlineFile(kind))) }

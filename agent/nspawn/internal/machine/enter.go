@@ -60,17 +60,12 @@ func Enter(leader Process) (bound uint64, err error) {
 		return 0, ErrMachineEnded
 	}
 	defer unix.Close(pidfd)
-	dir := fmt.Sprintf("/proc/%d/", leader.PID)
-	root, err := unix.Open(dir+"root", unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
+	root, err := unix.Open(fmt.Sprintf("/proc/%d/root", leader.PID), unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return 0, fmt.Errorf("open its root: %w", err)
 	}
 	defer unix.Close(root)
-	status, err := os.ReadFile(dir + "status")
-	if err != nil {
-		return 0, err
-	}
-	if bound, err = boundingSet(status); err != nil {
+	if bound, err = boundingSet(leader); err != nil {
 		return 0, err
 	}
 	shift, err := shiftOf(leader) // last, because it also checks that the PID still belongs to the leader
@@ -90,7 +85,11 @@ func Enter(leader Process) (bound uint64, err error) {
 }
 
 // boundingSet reads the capability bounding set from the status of a process.
-func boundingSet(status []byte) (uint64, error) {
+func boundingSet(p Process) (uint64, error) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID))
+	if err != nil {
+		return 0, err
+	}
 	for line := range bytes.Lines(status) {
 		if value, ok := strings.CutPrefix(string(line), "CapBnd:"); ok {
 			return strconv.ParseUint(strings.TrimSpace(value), 16, 64)

@@ -28,11 +28,13 @@ func (m Machine) UnsavedPath(name string) string { return filepath.Join(UnsavedR
 // Has reports whether a file exists, in memory or on the disk.
 func (m Machine) Has(name string) bool { return Exists(m.UnsavedPath(name)) || Exists(m.Path(name)) }
 
-// Drop deletes a file on the disk and in memory.
-func (m Machine) Drop(name string) error {
-	for _, path := range []string{m.Path(name), m.UnsavedPath(name)} {
-		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
+// Drop deletes files on the disk and in memory, in the given order. It stops at the first error.
+func (m Machine) Drop(names ...string) error {
+	for _, name := range names {
+		for _, path := range []string{m.Path(name), m.UnsavedPath(name)} {
+			if err := RemoveIfExists(path); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -42,10 +44,7 @@ func (m Machine) Drop(name string) error {
 func (m Machine) orUnsaved(name string, text []byte, written error) error {
 	path := m.UnsavedPath(name)
 	if written == nil {
-		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return nil
+		return RemoveIfExists(path)
 	}
 	if !isOfDisk(written) {
 		return written

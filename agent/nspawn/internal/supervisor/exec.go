@@ -1,8 +1,6 @@
 package supervisor
 
 import (
-	"encoding/json"
-	"errors"
 	"os"
 	"os/signal"
 	"syscall"
@@ -21,9 +19,8 @@ const controlFD = 4
 
 // execute runs a command in a machine. If the agent disconnects, it kills the command and everything that it started.
 func execute(string) error {
-	given := os.NewFile(orderFD, "order")
 	var o machine.ExecOrder
-	if err := errors.Join(json.NewDecoder(given).Decode(&o), given.Close()); err != nil {
+	if err := readOrder(&o); err != nil {
 		return err
 	}
 	unix.CloseOnExec(controlFD)

@@ -54,11 +54,10 @@ const VerbInstall = "install"
 
 // unpackInside is the process that installs, finds or deletes an artifact in a machine.
 func unpackInside() error {
-	given := os.NewFile(orderFD, "order")
 	tells := os.NewFile(controlFD, "news")
 	defer tells.Close()
 	var o InstallOrder
-	if err := errors.Join(json.NewDecoder(given).Decode(&o), given.Close()); err != nil {
+	if err := readOrder(&o); err != nil {
 		return err
 	}
 	// If the instance runs out of memory, the kernel should kill this process before a service. Raising the score needs

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -16,8 +15,10 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
-func readOrder(f io.Reader) (o machine.Order, err error) {
-	return o, json.NewDecoder(f).Decode(&o)
+// readOrder decodes and closes the file that machine.WriteOrder has written for this process.
+func readOrder(into any) error {
+	given := os.NewFile(orderFD, "order")
+	return errors.Join(json.NewDecoder(given).Decode(into), given.Close())
 }
 
 // Verbs of a process's supervisor, and the descriptor that it inherits in addition to those of a machine's.
@@ -117,9 +118,8 @@ func (a *attendant) note() (err error) {
 
 // start starts the process, with its output in the log.
 func (a *attendant) start() (machine.Child, error) {
-	given := os.NewFile(orderFD, "order")
-	o, err := readOrder(given)
-	if err = errors.Join(err, given.Close()); err != nil {
+	var o machine.Order
+	if err := readOrder(&o); err != nil {
 		return nil, fmt.Errorf("read the order of the agent: %w", err)
 	}
 	if err := portIsFree(a.record.Leader, a.record.Spec.Port); err != nil {

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -81,4 +82,46 @@ func socketIn(namespace, home, family, kind int) (fd int, err error) {
 		return os.NewSyscallError("socket", err)
 	}, func() error { return unix.Setns(home, unix.CLONE_NEWNET) })
 	return fd, err
+}
+
+// ownNetwork returns a descriptor of this process's network namespace, which stays open.
+var ownNetwork = sync.OnceValues(func() (int, error) { return rawfile.Open("/proc/self/ns/net") })
+
+// AcceptsAtOnce implements driver.QuickDialer. Within one network namespace, the kernel usually completes the handshake
+// before connect returns, so there is nothing to wait for.
+func (d *Driver) AcceptsAtOnce(name string, address netip.AddrPort) bool {
+	if !isName(name) || !address.Addr().Is4() {
+		return false
+	}
+	home, err := ownNetwork()
+	if err != nil {
+		return false
+	}
+	namespace, err := rawfile.Open(network.Namespace(name))
+	if err != nil {
+		return false
+	}
+	defer unix.Close(namespace)
+	fd, err := socketIn(namespace, home, unix.AF_INET, unix.SOCK_STREAM)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+	_ = unix.Connect(fd, &unix.SockaddrInet4{Addr: address.Addr().As4(), Port: int(address.Port())}) // EINPROGRESS
+	if _, err := unix.Getpeername(fd); err != nil {
+		return false
+	}
+	local, _ := unix.Getsockname(fd)
+	own, ok := local.(*unix.SockaddrInet4)
+	return ok && own.Port != int(address.Port()) // without a listener, a socket can connect to itself
+}
+
+// DialFromNode opens a TCP connection from the network of the node, as its ingress does.
+func (d *Driver) DialFromNode(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", to.String())
+}
+
+// DialAsProbe is DialFromNode for an instance of this node, which may be isolated.
+func (d *Driver) DialAsProbe(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	return network.DialAsProbe(ctx, to)
 }

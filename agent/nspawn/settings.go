@@ -37,3 +37,33 @@ func (d *Driver) planSettings(r *machine.Record) (err error) {
 	r.Devices, err = d.findDevices(s.Devices)
 	return err
 }
+
+// planCapabilities records which capabilities a machine gets. It refuses to add a dropped capability.
+func (d *Driver) planCapabilities(r *machine.Record) error {
+	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
+	if refused := added & d.opts.DropCapabilities; refused != 0 {
+		return model.Errorf(model.Forbidden, "this node allows no instance the capability %s: launch it on another "+
+			"node, or change --drop-capability of the agent", strings.Join(refused.Names(), ", "))
+	}
+	if !r.IsContainer() {
+		r.Dropped = d.opts.DropCapabilities
+	} else {
+		r.Init.Keep = (model.DefaultCapabilities | added) &^ d.opts.DropCapabilities
+		r.Init.Forbidden = d.opts.DropCapabilities
+	}
+	return nil
+}
+
+// checkNesting refuses a new instance on which nesting would have no effect. One that has run before starts without it:
+// the setting may have been changed long ago, and must not cause an outage at the next reboot of the node.
+func (d *Driver) checkNesting(r machine.Record) error {
+	if !r.Spec.Nesting || r.HasNesting() || r.Spec.Rescue {
+		return nil
+	}
+	if root := r.Spec.Root; root != nil && !root.New {
+		d.opts.Logger.Warn("an instance starts without nesting, because it does not boot systemd", "instance", r.Spec.Instance)
+		return nil
+	}
+	return model.Errorf(model.Invalid, "nesting needs a system that boots systemd: use an image of "+
+		"muster image build-debian, or run muster instance update %s --nesting=false", r.Spec.Instance)
+}

@@ -237,3 +237,8 @@ func (d *Driver) allowed(path string) (root, rel string, err error) {
 	return "", "", model.Errorf(model.Forbidden, "the bind mount %s resolves to %s, which is not allowed on this "+
 		"node: start its agent with --allow-host-path %s, or remove the link", path, real, real)
 }
+
+// MountedFilesDir implements driver.MountedFiles.
+func (d *Driver) MountedFilesDir() string {
+	return filepath.Join(d.opts.StateDir, machine.MountedFilesDir)
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -98,4 +99,17 @@ func writeSysctl(leader int, writer userns.Shift, name, value string) error {
 		err := os.WriteFile("/proc/sys/"+strings.ReplaceAll(name, ".", "/"), []byte(value), 0)
 		return cmp.Or(errors.Unwrap(err), err) // without the path
 	})
+}
+
+// createDevices creates the files of devices. The thread has to be in the machine.
+func createDevices(all []machine.Device) error {
+	unix.Umask(0)
+	for _, d := range all {
+		_ = os.Remove(d.Path) // systemd-nspawn creates some, such as /dev/net/tun
+		err := errors.Join(os.MkdirAll(filepath.Dir(d.Path), 0o755), unix.Mknod(d.Path, d.Mode, int(d.Number)))
+		if err = errors.Join(err, os.Lchown(d.Path, d.UID, d.GID)); err != nil {
+			return fmt.Errorf("create the device %s: %w", d.Path, err)
+		}
+	}
+	return nil
 }

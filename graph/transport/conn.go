@@ -10,6 +10,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
 )
@@ -119,12 +120,7 @@ func (c *conn) farewell() {
 func (c *conn) expel() { go c.close(closeForbidden, keyEnded) }
 
 // poke wakes the writer.
-func (c *conn) poke() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
+func (c *conn) poke() { controller.Wake(c.wake) }
 
 // cut closes the connection immediately.
 func (c *conn) cut() {

@@ -12,6 +12,8 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
+	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/watch"
 )
@@ -31,13 +33,7 @@ type eventStream struct {
 var errGoingAway = errors.New("the server is shutting down or is no longer the leader: connect again with " +
 	lastEventID)
 
-func (s *eventStream) poke() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
-
+func (s *eventStream) poke() { controller.Wake(s.wake) }
 func (s *eventStream) expel()    { s.stop(model.Errorf(model.Unauthenticated, keyEnded)) }
 func (s *eventStream) farewell() { s.stop(errGoingAway) }
 
@@ -168,13 +164,8 @@ func (s *eventStream) writeEvent(response answer, id string) {
 
 // sendPings keeps proxies from closing a quiet stream, and lets the kernel notice a client that has vanished.
 func (s *eventStream) sendPings(ctx context.Context) {
-	for {
-		select {
-		case <-time.After(s.h.untilPing(time.Now())):
-			s.out.write([]byte(":\n\n"))
-		case <-ctx.Done():
-			return
-		}
+	for delay.Sleep(ctx, s.h.untilPing(time.Now())) {
+		s.out.write([]byte(":\n\n"))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/registration"
 	"github.com/muster-cloud/muster/server/core/discovery"
@@ -60,7 +61,7 @@ func (f *foreign) tell(n discovery.Foreign, there bool) {
 	} else {
 		delete(f.seen, n.Subject)
 	}
-	f.raise()
+	controller.Wake(f.due)
 }
 
 // Synced is called when the stream has been read to its end.
@@ -68,7 +69,7 @@ func (f *foreign) Synced() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.synced = true
-	f.raise()
+	controller.Wake(f.due)
 }
 
 // Lost is called when the stream cannot be followed.
@@ -81,13 +82,6 @@ func (f *foreign) Lost(err error) {
 		reason = "the discovery feed cannot be followed: " + reason
 	}
 	f.d.reachability.setFollower(reason)
-}
-
-func (f *foreign) raise() {
-	select {
-	case f.due <- struct{}{}:
-	default:
-	}
 }
 
 func (f *foreign) run(ctx context.Context) error {

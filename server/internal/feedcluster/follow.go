@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/internal/feed/natsd"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
@@ -104,10 +105,7 @@ func (h *Host) setLocked(p plan) {
 	}
 	close(h.planned)
 	h.planned = make(chan struct{})
-	select {
-	case h.due <- struct{}{}:
-	default:
-	}
+	controller.Wake(h.due)
 }
 
 // Suspend stops the NATS servers of one of several servers until the next plan. Their files stay.

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"context"
 	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
@@ -14,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/internal/exec"
 	"github.com/muster-cloud/muster/server/registry"
@@ -91,22 +93,15 @@ func (b *Body) refused() error {
 // watch interrupts a blocked Read when the upload must end. Call stop at the end of the upload.
 func (b *Body) watch() (stop func()) {
 	var watching sync.WaitGroup
-	done := make(chan struct{})
+	ctx, cancel := context.WithCancel(context.Background())
 	watching.Go(func() {
-		tick := time.NewTicker(keyCheckInterval)
-		defer tick.Stop()
-		for {
-			select {
-			case <-done:
-				return
-			case <-tick.C:
-				if b.refused() != nil {
-					_ = b.control.SetReadDeadline(time.Unix(1, 0))
-				}
+		for delay.Sleep(ctx, keyCheckInterval) {
+			if b.refused() != nil {
+				_ = b.control.SetReadDeadline(time.Unix(1, 0))
 			}
 		}
 	})
-	return func() { close(done); watching.Wait() }
+	return func() { cancel(); watching.Wait() }
 }
 
 // check compares the checksum of the body with Content-Digest, if that is present.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -12,8 +13,6 @@ const sweepInterval = time.Minute
 
 // Sweep periodically deletes archives that no image and no instance needs, and unused uploads.
 func (f *Files) Sweep(ctx context.Context) error {
-	tick := time.NewTicker(sweepInterval)
-	defer tick.Stop()
 	for {
 		if f.Registry.Ready() == nil {
 			f.sweepUploads(ctx)
@@ -25,10 +24,8 @@ func (f *Files) Sweep(ctx context.Context) error {
 				f.Log.Info("an unused archive was deleted", "digest", digest)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !delay.Sleep(ctx, sweepInterval) {
 			return nil
-		case <-tick.C:
 		}
 	}
 }

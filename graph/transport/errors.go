@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"maps"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -69,9 +70,7 @@ func (h *Handler) internal(ctx context.Context, err error) *model.Error {
 func fill(shown *gqlerror.Error, e *model.Error) *gqlerror.Error {
 	shown.Message = e.Message
 	shown.Extensions = make(map[string]any, len(e.Details)+2)
-	for key, value := range e.Details {
-		shown.Extensions[key] = value
-	}
+	maps.Copy(shown.Extensions, e.Details)
 	shown.Extensions["code"] = e.Code
 	if e.Field != "" {
 		shown.Extensions["field"] = e.Field
@@ -120,9 +119,7 @@ func (h *Handler) failure(ctx context.Context, err error) gqlerror.List {
 
 // rejected converts the first errors of CreateOperationContext for clients.
 func (h *Handler) rejected(ctx context.Context, operation *graphql.OperationContext, found gqlerror.List) error {
-	if len(found) > maxErrors {
-		found = found[:maxErrors]
-	}
+	found = found[:min(len(found), maxErrors)]
 	for _, e := range found {
 		if e.Rule == rules.FieldsOnCorrectTypeRule.Name && h.options.Version != "" {
 			e.Extensions["serverVersion"] = h.options.Version

@@ -1,6 +1,8 @@
 package transport
 
 import (
+	"slices"
+	"maps"
 	"bytes"
 	"context"
 	"crypto/rand"
@@ -144,18 +146,7 @@ func (h *Handler) refuseConnections() []connection {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.closing = true
-	conns := make([]connection, 0, len(h.conns))
-	for c := range h.conns {
-		conns = append(conns, c)
-	}
-	return conns
-}
-
-func (h *Handler) ready() error {
-	if h.options.Ready == nil {
-		return nil
-	}
-	return h.options.Ready()
+	return slices.Collect(maps.Keys(h.conns))
 }
 
 // refuse counts a refusal and returns an error for a limit.

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -114,48 +115,44 @@ func (o Options) withDefaults() Options {
 	if o.Admitted == nil {
 		o.Admitted = func(model.Principal) bool { return true }
 	}
+	if o.Ready == nil {
+		o.Ready = func() error { return nil }
+	}
 	if o.Memory == 0 {
 		o.Memory = memlimit.Read(os.DirFS("/"))
 	}
-	orElse(&o.AnswerTime, time.Minute)
-	orElse(&o.OperationTime, 30*time.Second)
-	orElse(&o.BodyTime, 10*time.Second)
-	orElse(&o.InitTimeout, 3*time.Second)
-	orElse(&o.Ping, 20*time.Second)
-	orElse(&o.Silence, 2*o.Ping)
-	orElse(&o.WriteStall, 5*time.Second)
-	orElse(&o.ShutdownOver, 2*time.Second)
-	orElse(&o.ShutdownWait, 5*time.Second)
-	orElse(&o.PayloadCache, 32<<20)
-	orElse(&o.DocumentCache, 1<<20)
+	o.AnswerTime = cmp.Or(o.AnswerTime, time.Minute)
+	o.OperationTime = cmp.Or(o.OperationTime, 30*time.Second)
+	o.BodyTime = cmp.Or(o.BodyTime, 10*time.Second)
+	o.InitTimeout = cmp.Or(o.InitTimeout, 3*time.Second)
+	o.Ping = cmp.Or(o.Ping, 20*time.Second)
+	o.Silence = cmp.Or(o.Silence, 2*o.Ping)
+	o.WriteStall = cmp.Or(o.WriteStall, 5*time.Second)
+	o.ShutdownOver = cmp.Or(o.ShutdownOver, 2*time.Second)
+	o.ShutdownWait = cmp.Or(o.ShutdownWait, 5*time.Second)
+	o.PayloadCache = cmp.Or(o.PayloadCache, 32<<20)
+	o.DocumentCache = cmp.Or(o.DocumentCache, 1<<20)
 	o.Limits = o.Limits.WithDefaults()
-	orElse(&o.Descriptors, o.Limits.Connections)
+	o.Descriptors = cmp.Or(o.Descriptors, o.Limits.Connections)
 	return o
 }
 
 // WithDefaults returns l with defaults for all zero fields.
 func (l Limits) WithDefaults() Limits {
-	orElse(&l.Body, 64<<10)
-	orElse(&l.AgentBody, defaultAgentBody)
+	l.Body = cmp.Or(l.Body, 64<<10)
+	l.AgentBody = cmp.Or(l.AgentBody, defaultAgentBody)
 	l.AgentBody = max(l.AgentBody, l.Body)
-	orElse(&l.AgentBodies, 16)
-	orElse(&l.Tokens, 1000)
-	orElse(&l.Depth, 20)
-	orElse(&l.Fields, 500)
-	orElse(&l.Aliases, 30)
-	orElse(&l.RootFields, 20)
-	orElse(&l.Directives, 20)
-	orElse(&l.Complexity, 500_000)
-	orElse(&l.Operations, 100)
-	orElse(&l.Connections, 10_000)
-	orElse(&l.ConnectionsPerPrincipal, 2000)
-	orElse(&l.Streams, 20_000)
+	l.AgentBodies = cmp.Or(l.AgentBodies, 16)
+	l.Tokens = cmp.Or(l.Tokens, 1000)
+	l.Depth = cmp.Or(l.Depth, 20)
+	l.Fields = cmp.Or(l.Fields, 500)
+	l.Aliases = cmp.Or(l.Aliases, 30)
+	l.RootFields = cmp.Or(l.RootFields, 20)
+	l.Directives = cmp.Or(l.Directives, 20)
+	l.Complexity = cmp.Or(l.Complexity, 500_000)
+	l.Operations = cmp.Or(l.Operations, 100)
+	l.Connections = cmp.Or(l.Connections, 10_000)
+	l.ConnectionsPerPrincipal = cmp.Or(l.ConnectionsPerPrincipal, 2000)
+	l.Streams = cmp.Or(l.Streams, 20_000)
 	return l
-}
-
-func orElse[T comparable](setting *T, value T) {
-	var zero T
-	if *setting == zero {
-		*setting = value
-	}
 }

@@ -29,7 +29,7 @@ func (g *guard) checkPlan(operation *graphql.OperationContext) *gqlerror.Error {
 	p := g.planOf(operation)
 	cost := p.cost
 	if !p.fixed {
-		cost = costOf(operation.Operation, operation.Variables).total
+		cost, _ = costOf(operation.Operation, operation.Variables)
 	}
 	if cost > g.limits.Complexity {
 		return g.tooCostly(cost)
@@ -58,8 +58,8 @@ func (g *guard) planOf(operation *graphql.OperationContext) *plan {
 	if known, ok := g.plans.Get(operation.Operation); ok {
 		return known
 	}
-	cost := costOf(operation.Operation, operation.Variables)
-	p := &plan{cost: cost.total, fixed: !cost.variable}
+	cost, isFixed := costOf(operation.Operation, operation.Variables)
+	p := &plan{cost: cost, fixed: isFixed}
 	if operation.Operation.Operation == ast.Subscription {
 		p.root, p.conditional = rootField(operation.Operation.SelectionSet)
 		p.personal = personalVariables(operation.Doc, operation.Operation, p.root)
@@ -84,21 +84,16 @@ type spread struct {
 	unpaged  int
 }
 
-type cost struct {
-	total    int
-	variable bool
-}
-
 // aliasBytes is the length of an alias that costs as much as a field, because the response repeats it for each object.
 const aliasBytes = 64
 
 // unpagedList is the assumed length of a list without `first`.
 const unpagedList = 10
 
-func costOf(operation *ast.OperationDefinition, variables map[string]any) cost {
+func costOf(operation *ast.OperationDefinition, variables map[string]any) (total int, isFixed bool) {
 	c := coster{variables: variables, fragments: map[spread]int{}}
-	total := c.selections(operation.SelectionSet, unpagedList)
-	return cost{total, c.variable}
+	total = c.selections(operation.SelectionSet, unpagedList)
+	return total, !c.variable
 }
 
 func (c *coster) selections(set ast.SelectionSet, unpaged int) (total int) {

@@ -230,7 +230,7 @@ func (c *conn) subscribe(ctx context.Context, m incoming, b body) bool {
 			c.h.options.Limits.Operations)
 		return c.tell(ctx, failed(encodeJSON(*m.ID), c.h.failure(ctx, e)))
 	}
-	if err := c.h.ready(); err != nil && c.end(op) {
+	if err := c.h.options.Ready(); err != nil && c.end(op) {
 		b.release()
 		return c.tell(ctx, failed(encodeJSON(*m.ID), c.h.failure(ctx, err)))
 	}

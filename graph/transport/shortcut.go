@@ -177,7 +177,7 @@ func (c *conn) shortcut(ctx context.Context, text []byte) (a attempt, handled bo
 	}
 	a.key = request.key()
 	shortcut, ok := c.h.shortcuts.Get(a.key)
-	if !ok || !isPlainID(id) || !c.hasRoomFor(id) || c.h.ready() != nil {
+	if !ok || !isPlainID(id) || !c.hasRoomFor(id) || c.h.options.Ready() != nil {
 		return a, false
 	}
 	if shortcut.Waits {

@@ -45,7 +45,7 @@ func (s *eventStream) cut() {
 // serveEvents serves a subscription until either side ends it. It returns true if the stream ended without `complete`.
 func (x *exchange) serveEvents(operation *graphql.OperationContext) (interrupted bool) {
 	h := x.h
-	if err := h.ready(); err != nil {
+	if err := h.options.Ready(); err != nil {
 		x.refuseError(err)
 		return false
 	}

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/gorilla/websocket"
-	"github.com/vektah/gqlparser/v2/gqlerror"
 
 	"github.com/muster-cloud/muster/internal/protocol/takeover"
 	"github.com/muster-cloud/muster/model"
@@ -79,5 +78,5 @@ func (h *Handler) upgrade(w http.ResponseWriter, r *http.Request) {
 
 func refuseUpgrade(w http.ResponseWriter, r *http.Request, status int, refusal *model.Error) {
 	x := &exchange{w: w, r: r, mediaType: typeJSON}
-	x.write(status, encodeErrors(gqlerror.List{fill(&gqlerror.Error{}, refusal)}))
+	x.refuseStatus(status, refusal)
 }

@@ -91,7 +91,7 @@ func (w workload) privileges() (uses []grant.Grant) {
 		}
 	}
 	for _, m := range w.spec.Volumes {
-		if m.HostPath != "" && (!m.ReadOnly || !model.IsTimeZoneFile(m.HostPath)) {
+		if ReachesNode(m) {
 			uses = append(uses, grant.Path.With(m.HostPath))
 		}
 	}

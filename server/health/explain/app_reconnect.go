@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/effects"
@@ -94,22 +95,16 @@ func (e Explainer) earliestReturn(app *model.App) (after time.Time, isFailing bo
 			continue
 		}
 		isFailing = true
-		if replica.StartedAt.After(after) {
-			after = *replica.StartedAt
-		}
+		after = base.Later(after, *replica.StartedAt)
 	}
 	return after, isFailing
 }
 
 // healthySince returns when a healthy service last started, or began to pass a check.
 func healthySince(service *model.Service) (since time.Time) {
-	if service.StartedAt != nil {
-		since = *service.StartedAt
-	}
+	since = base.ValueOrZero(service.StartedAt)
 	for _, result := range service.CheckResults {
-		if result.Since != nil && result.Since.After(since) {
-			since = *result.Since
-		}
+		since = base.Later(since, base.ValueOrZero(result.Since))
 	}
 	return since
 }

@@ -68,8 +68,6 @@ func (w answer) instance(i *model.Instance, n *model.Node) {
 	ofNode := ""
 	if isSilent(n) {
 		ofNode = fmt.Sprintf("its node %s is %s: %s", n.ID, n.Status, n.StatusReason)
-	}
-	if isSilent(n) {
 		defer w.adviseInstanceRecovery(i) // after the look at its node
 	}
 	switch i.Status {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
 )
@@ -28,9 +29,7 @@ func (e Explainer) OutageBegan(group *Group) time.Time {
 		if left.IsZero() {
 			return time.Time{}
 		}
-		if left.After(began) {
-			began = left
-		}
+		began = base.Later(began, left)
 		hasJustTurned = hasJustTurned || e.Now.Sub(turned) <= freshTurn
 	}
 	if !hasJustTurned {

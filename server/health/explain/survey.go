@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
@@ -133,20 +134,13 @@ func serviceAddress(s *model.Service, i *model.Instance, n *model.Node) (address
 	if n != nil && (s.Publish != nil || len(s.Runtime.Ports) > 0) {
 		if p := phrase.WidestPort(s, n.PublishAddress()); p.Port != 0 {
 			host, audience := phrase.Listener(p.Address, n.Addr)
-			return hostPort(host, p.Port), audience
+			return naming.Endpoint(host, p.Port), audience
 		}
 	}
 	if s.Port > 0 && i.Addr != "" {
-		return hostPort(i.Addr, s.Port), ""
+		return naming.Endpoint(i.Addr, s.Port), ""
 	}
 	return "", ""
-}
-
-func hostPort(host string, port int) string {
-	if strings.Contains(host, ":") {
-		host = "[" + host + "]"
-	}
-	return fmt.Sprintf("%s:%d", host, port)
 }
 
 // Cluster sums the problems up. It omits those that the explanation of another includes.

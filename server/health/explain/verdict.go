@@ -23,7 +23,6 @@ const (
 	unreachable = "UNREACHABLE"
 	stuck       = "STUCK"
 	degraded    = state.Degraded
-	starting    = state.Starting
 	unstable    = "UNSTABLE"
 	rolledBack  = "ROLLED_BACK"
 	withheld    = "WITHHELD"

@@ -36,11 +36,8 @@ func (x *Index) isDomain(name string) bool {
 		if domains.Row(x.view, served) != nil {
 			return true
 		}
-		for key := range domains.From(x.view, served+"/") {
-			if strings.HasPrefix(key, served+"/") {
-				return true
-			}
-			break
+		for range domains.Under(x.view, served+"/") {
+			return true
 		}
 	}
 	return false

@@ -44,7 +44,7 @@ type Sessions struct {
 }
 
 // New returns Sessions without a session.
-func New(o Options) *Sessions { return &Sessions{options: o} }
+func New(o Options) *Sessions { return &Sessions{options: o, sessions: map[string]*execSession{}} }
 
 // execSession is the session of one command. An agent joins it once, with the session's id and the access key of the
 // node. The session ends when the key of either side becomes invalid.
@@ -58,7 +58,7 @@ type execSession struct {
 	flow  atomic.Bool // whether the caller supports ExecFlowProtocol
 }
 
-// AgentHandler is an agent that joins a session.
+// execAgent is an agent that joins a session.
 type execAgent struct {
 	conn *websocket.Conn
 	by   model.Principal
@@ -100,9 +100,6 @@ func (e *Sessions) begin(kind Kind, by model.Principal, end context.CancelCauseF
 	defer e.mu.Unlock()
 	if err := e.checkLimit(kind); err != nil {
 		return "", nil, err
-	}
-	if e.sessions == nil {
-		e.sessions = map[string]*execSession{}
 	}
 	id := rand.Text()
 	s := &execSession{kind: kind, by: by, came: make(chan execAgent, 1), end: end}

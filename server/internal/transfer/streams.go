@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"bytes"
 	"crypto/sha256"
@@ -106,10 +107,7 @@ func (b *Body) watch() (stop func()) {
 
 // check compares the checksum of the body with Content-Digest, if that is present.
 func (b *Body) check(r *http.Request) error {
-	said := r.Trailer.Get("Content-Digest")
-	if said == "" {
-		said = r.Header.Get("Content-Digest")
-	}
+	said := cmp.Or(r.Trailer.Get("Content-Digest"), r.Header.Get("Content-Digest"))
 	digest, ok := strings.CutPrefix(said, "sha-256=:")
 	if !ok {
 		return nil // other algorithms, which muster itself never sends, are not checked

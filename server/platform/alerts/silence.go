@@ -28,11 +28,7 @@ func hasSilence(v View, subject string, now time.Time) bool {
 // isSilenced reports whether a silence covers a subject, its project or everything.
 func isSilenced(v View, subject string, now time.Time) bool {
 	if kind, path, _ := strings.Cut(subject, "/"); kind == "app" || kind == "job" {
-		project, _, found := strings.Cut(path, "/")
-		if !found {
-			project = model.DefaultProject
-		}
-		if hasSilence(v, "project/"+strings.ToLower(project), now) {
+		if hasSilence(v, "project/"+explain.ProjectOfPath(path), now) {
 			return true
 		}
 	}
@@ -50,23 +46,19 @@ func (r *Area) Silence(ctx context.Context, in model.SilenceAlertsInput) (*model
 		return nil, 0, model.InvalidField("duration", "%s is not between 0s and 720h", in.Duration)
 	}
 	s := &model.AlertSilence{Until: r.now().Add(in.Duration), Reason: in.Reason}
-	revision, err := r.core.Mutate(ctx, func(v View, w *Writes) (err error) {
+	return base.MutateObject(ctx, r.core, func(v View, w *Writes) (_ *model.AlertSilence, err error) {
 		if s.Subject, err = r.resolveSubject(v, in.Subject); err != nil {
-			return err
+			return nil, err
 		}
 		if in.Duration > 0 {
-			return r.putSilence(v, w, s)
+			return s, r.putSilence(v, w, s)
 		}
 		if !silences.Delete(v, w, s.Subject, "it was ended") {
-			return model.Errorf(model.NotFound, "there is no silence of %s: see muster alert list",
+			return nil, model.Errorf(model.NotFound, "there is no silence of %s: see muster alert list",
 				cmp.Or(s.Subject, "everything"))
 		}
-		return nil
+		return s, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return s, revision, nil
 }
 
 // putSilence also deletes the silences that have expired.

@@ -1,6 +1,7 @@
 package effects
 
 import (
+	"slices"
 	"cmp"
 	"path"
 
@@ -11,7 +12,7 @@ import (
 // StopInstance describes stopInstance.
 func StopInstance(v View, instance *model.Instance) Sentences {
 	return Sentences{"instance " + InstanceName(instance) + " is stopped; its disk stays"}.
-		Naming("these services stop with it", servicesOf(v, instance))
+		Naming("these services stop with it", servicesOf(v, instance.ID))
 }
 
 // RestartInstance describes restartInstance.
@@ -21,7 +22,7 @@ func RestartInstance(v View, instance *model.Instance, isRescue bool) Sentences 
 		effect = " is stopped, and started once without its init, command and services"
 	}
 	sentences := Sentences{"instance " + InstanceName(instance) + effect}.
-		Naming("these services stop with it", servicesOf(v, instance))
+		Naming("these services stop with it", servicesOf(v, instance.ID))
 	return append(sentences, StartInstance(instance)...)
 }
 
@@ -45,7 +46,7 @@ func TerminateInstance(v View, instance *model.Instance) Sentences {
 		name += " (" + string(instance.ID) + ")"
 	}
 	sentences := Sentences{"instance " + name + " is terminated, and " + data}.
-		Naming("these services are deleted", servicesOf(v, instance)).
+		Naming("these services are deleted", servicesOf(v, instance.ID)).
 		Naming("these domains are removed", domainsOf(v, string(instance.ID)))
 	if base.ReplicaIn(v, instance) != nil {
 		return append(sentences, "its app starts another replica")
@@ -74,7 +75,7 @@ func RemoveService(v View, service *model.Service) Sentences {
 	sentences := Sentences{"service " + service.Name + " is stopped and deleted"}
 	if service.OwnsInstance {
 		sentences = append(sentences, "its instance "+string(service.InstanceID)+" is deleted with its disk").
-			Naming("the instance also has these services", neighboursOf(v, service)).
+			Naming("the instance also has these services", servicesOf(v, service.InstanceID, service.ID)).
 			Naming("these domains are removed", domainsOf(v, string(service.InstanceID)))
 	}
 	if service.Replica != nil {
@@ -90,20 +91,11 @@ func InstanceName(instance *model.Instance) string {
 	return project + cmp.Or(instance.Name, string(instance.ID))
 }
 
-func servicesOf(v View, instance *model.Instance) (names []string) {
-	for _, service := range v.ServicesOf(instance.ID) {
-		if !service.Gone() {
+// servicesOf returns the names of the services in an instance, apart from some.
+func servicesOf(v View, id model.InstanceID, except ...model.ServiceID) (names []string) {
+	for _, service := range v.ServicesOf(id) {
+		if !service.Gone() && !slices.Contains(except, service.ID) {
 			names = append(names, service.Name)
-		}
-	}
-	return names
-}
-
-// neighboursOf returns the names of the other services in the instance of a service.
-func neighboursOf(v View, service *model.Service) (names []string) {
-	for _, other := range v.ServicesOf(service.InstanceID) {
-		if !other.Gone() && other.ID != service.ID {
-			names = append(names, other.Name)
 		}
 	}
 	return names

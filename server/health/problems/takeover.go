@@ -21,7 +21,7 @@ const notCheckedAgain = "this was found before the server started or took over, 
 func (r *Area) InheritedConditions(v state.View) []*model.Condition {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.episodes == nil && !holdsDerived(v) {
+	if r.episodes == nil && len(derivedConditions(v)) == 0 {
 		return nil
 	}
 	if r.episodes == nil || len(r.recalled) > 0 {
@@ -38,20 +38,22 @@ func (r *Area) InheritedConditions(v state.View) []*model.Condition {
 	return state.ConditionsOf(symptoms)
 }
 
-func holdsDerived(v state.View) bool {
+// derivedConditions returns the conditions that hold because of problems.
+func derivedConditions(v state.View) map[model.ConditionName]bool {
+	holding := map[model.ConditionName]bool{}
 	for c := range v.Conditions() {
 		if c.Status == model.Holds && state.IsDerived(c.Name) {
-			return true
+			holding[c.Name] = true
 		}
 	}
-	return false
+	return holding
 }
 
 // takeOver continues the problems and the conditions that an earlier leader has stored.
 func (r *Area) takeOver(v state.View) {
 	r.began = time.Now()
 	r.episodes = map[string]*episode{}
-	r.conditions = map[model.ConditionName]bool{}
+	r.conditions = derivedConditions(v)
 	for _, p := range state.Problems.From(v, "") {
 		r.episodes[p.Key] = &episode{
 			id:        p.ID,
@@ -60,11 +62,6 @@ func (r *Area) takeOver(v state.View) {
 			lastSeen:  r.began,
 			confirmed: r.began,
 			inherited: true,
-		}
-	}
-	for c := range v.Conditions() {
-		if c.Status == model.Holds && state.IsDerived(c.Name) {
-			r.conditions[c.Name] = true
 		}
 	}
 }

@@ -67,10 +67,10 @@ func (s *session) call(ctx context.Context, subject string, request []byte, resu
 		return err
 	}
 	var response server.ApiResponse
-	if err := json.Unmarshal(msg.Data, &response); err != nil || response.Error != nil || result == nil {
-		if err != nil {
-			return err
-		}
+	if err := json.Unmarshal(msg.Data, &response); err != nil {
+		return err
+	}
+	if response.Error != nil || result == nil {
 		return response.ToError()
 	}
 	return json.Unmarshal(msg.Data, result)

@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"encoding/json"
 	"net/http"
 	"strconv"
 	"strings"
@@ -17,26 +16,12 @@ type ImportCheck func(caller model.Principal, name string) error
 // Content-Digest (RFC 9530) as a header or trailer. A request with a trailer has no Content-Length, and can announce
 // its size with &size=BYTES, so that an archive over the limit is refused at once. The response is the image as JSON.
 func (f *Files) PutImage(mayImport ImportCheck) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		image, err := f.importImage(w, r, mayImport)
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(StallTimeout))
-		if err != nil {
-			f.Registry.AuditRefused(model.PrincipalOf(r.Context()), err)
-			f.Refuse(w, err)
-			f.linger(w)
-			return
-		}
-		body, err := json.Marshal(image)
-		if err != nil {
-			f.Refuse(w, err)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json; charset=utf-8")
-		_, _ = w.Write(append(body, '\n'))
+	return handleUpload(f, func(r *http.Request, control *http.ResponseController) (*model.Image, error) {
+		return f.importImage(r, control, mayImport)
 	})
 }
 
-func (f *Files) importImage(w http.ResponseWriter, r *http.Request, mayImport ImportCheck) (*model.Image, error) {
+func (f *Files) importImage(r *http.Request, control *http.ResponseController, mayImport ImportCheck) (*model.Image, error) {
 	ctx, name := r.Context(), r.PathValue("name")
 	if err := mayImport(model.PrincipalOf(ctx), name); err != nil { // before the body is read
 		return nil, err
@@ -49,7 +34,7 @@ func (f *Files) importImage(w http.ResponseWriter, r *http.Request, mayImport Im
 		return nil, err
 	}
 	began := time.Now()
-	body, stop := f.Receive(r, http.NewResponseController(w))
+	body, stop := f.Receive(r, control)
 	defer stop()
 	kept, err := f.Images.Import(ctx, body, func() error { return body.check(r) })
 	if err != nil {

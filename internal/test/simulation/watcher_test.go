@@ -74,7 +74,7 @@ func (w *watcher) stream(ctx context.Context, l *serverRun) {
 		w.resumed++
 	}
 	w.synced = false
-	err = l.hub.Follow(sctx, spec, request, func(e *model.Event) error {
+	take := func(e *model.Event) error {
 		if w.c.changeLog.read(l); w.c.changeLog.head() < e.Revision {
 			if l.ctx.Err() == nil {
 				w.c.fault("%s: got revision %d, and the log ends at %d", w.name, e.Revision, w.c.changeLog.head())
@@ -82,7 +82,11 @@ func (w *watcher) stream(ctx context.Context, l *serverRun) {
 			return errDropped
 		}
 		return w.take(sctx, e)
-	})
+	}
+	follower, err := l.hub.Scan(spec).Follow(sctx, request)
+	if err == nil {
+		err = follower.Run(sctx, take)
+	}
 	switch {
 	case model.CodeOf(err) == model.Compacted:
 		w.verifyCompacted(l, err)

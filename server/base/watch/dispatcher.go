@@ -131,7 +131,7 @@ func (d *Dispatcher) changedLabels(at state) (_ map[label]bool, isGeneral bool) 
 		return nil, true
 	}
 	// Each scan gets a visit for each turn of the ring, so that it frees the matches which the ring has lost.
-	if turn := int64(d.hub.options.RingSize); at.head.Revision/turn != through.Revision/turn {
+	if turn := int64(len(d.hub.ring)); at.head.Revision/turn != through.Revision/turn {
 		return nil, true
 	}
 	changes, isInRing := d.hub.copyRing(nil, at.history, through.Revision, at.head.Revision)

@@ -8,6 +8,9 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// progressAfter is the time without events after which PROGRESS is sent.
+const progressAfter = time.Minute
+
 // ErrBehind is returned by Next when changes must be read from the log: call Load, then Next again.
 var ErrBehind = errors.New("changes must be loaded from the log first")
 
@@ -169,7 +172,7 @@ func (f *Follower) step(at state, now time.Time) (_ Item, isSkipped bool, _ erro
 			Epoch:    at.epoch,
 		}, false, nil
 	}
-	if now.Sub(f.last) >= f.scan.hub.options.Progress {
+	if now.Sub(f.last) >= progressAfter {
 		f.last = now
 		return Item{Type: model.EventProgress, Position: f.pos, Epoch: at.epoch}, false, nil
 	}
@@ -188,7 +191,7 @@ func (f *Follower) Load(ctx context.Context) error {
 }
 
 // Due returns when PROGRESS is due if no other item comes before.
-func (f *Follower) Due() time.Time { return f.last.Add(f.scan.hub.options.Progress) }
+func (f *Follower) Due() time.Time { return f.last.Add(progressAfter) }
 
 func later(a, b model.Position) model.Position {
 	if a.Revision > b.Revision {

@@ -1,10 +1,10 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/muster-cloud/muster/internal/sys/lru"
 	"github.com/muster-cloud/muster/model"
@@ -25,30 +25,12 @@ type Options struct {
 	RingSize int           // changes in memory; 0: 2048
 	Blocks   int           // cached blocks of 256 changes from the log; 0: 32
 	CatchUps int           // concurrent reads of the log; 0: 8
-	Progress time.Duration // time without events after which PROGRESS is sent; 0: 60 s
-}
-
-func (o Options) withDefaults() Options {
-	if o.RingSize <= 0 {
-		o.RingSize = 2048
-	}
-	if o.Blocks <= 0 {
-		o.Blocks = 32
-	}
-	if o.CatchUps <= 0 {
-		o.CatchUps = 8
-	}
-	if o.Progress <= 0 {
-		o.Progress = time.Minute
-	}
-	return o
 }
 
 // Hub publishes changes to followers. Create it with New and call Reset with the present position before Publish. All
 // methods are safe for concurrent use.
 type Hub struct {
 	log     Log
-	options Options
 	blocks  *blocks
 
 	derivations          *lru.Cache[derivationKey, derivation]
@@ -76,12 +58,10 @@ type state struct {
 
 // New returns a hub for a log. Call Reset before using it.
 func New(log Log, options Options) *Hub {
-	options = options.withDefaults()
 	return &Hub{
 		log:     log,
-		options: options,
-		blocks:  newBlocks(options.Blocks, options.CatchUps),
-		ring:    make(ring, options.RingSize),
+		blocks:  newBlocks(cmp.Or(options.Blocks, 32), cmp.Or(options.CatchUps, 8)),
+		ring:    make(ring, cmp.Or(options.RingSize, 2048)),
 		state:   state{oldest: 1},
 		changed: make(chan struct{}),
 

@@ -91,7 +91,12 @@ func TestHub_ManyAtOnce(t *testing.T) {
 		wait.Go(func() {
 			next := int64(1)
 			done := errors.New("done")
-			err := h.Follow(t.Context(), watch.Spec{Match: all}, watch.Request{Since: cursorAt(0)}, func(e *model.Event) error {
+			f, err := h.Scan(watch.Spec{Match: all}).Follow(t.Context(), watch.Request{Since: cursorAt(0)})
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			err = f.Run(t.Context(), func(e *model.Event) error {
 				if e.Type != model.EventChange {
 					return nil
 				}

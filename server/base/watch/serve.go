@@ -67,7 +67,7 @@ func (s *Stream) Feed(e *model.Event) { s.events <- e }
 
 // Serve starts a subscription for a resolver. With a Stream in the context, it passes the Spec to it and returns at
 // once. Otherwise it sends the events itself until ctx ends or the subscription fails, and then closes the channel. The
-// channel cannot report the error; use Follow if you need it.
+// channel cannot report the error; use Follower.Run if you need it.
 func (h *Hub) Serve(ctx context.Context, spec Spec, r Request) (<-chan *model.Event, error) {
 	if s, ok := ctx.Value(streamKey{}).(*Stream); ok {
 		if s.served {
@@ -83,7 +83,7 @@ func (h *Hub) Serve(ctx context.Context, spec Spec, r Request) (<-chan *model.Ev
 	events := make(chan *model.Event)
 	go func() {
 		defer close(events)
-		_ = f.run(ctx, func(e *model.Event) error {
+		_ = f.Run(ctx, func(e *model.Event) error {
 			select {
 			case events <- e:
 				return nil
@@ -95,17 +95,9 @@ func (h *Hub) Serve(ctx context.Context, spec Spec, r Request) (<-chan *model.Ev
 	return events, nil
 }
 
-// Follow calls yield with each event until ctx ends, yield returns an error, or the subscription cannot continue
+// Run calls yield with each event until ctx ends, yield returns an error, or the subscription cannot continue
 // (COMPACTED, UNAVAILABLE). It returns the reason.
-func (h *Hub) Follow(ctx context.Context, spec Spec, r Request, yield func(*model.Event) error) error {
-	f, err := h.Scan(spec).Follow(ctx, r)
-	if err != nil {
-		return err
-	}
-	return f.run(ctx, yield)
-}
-
-func (f *Follower) run(ctx context.Context, yield func(*model.Event) error) error {
+func (f *Follower) Run(ctx context.Context, yield func(*model.Event) error) error {
 	timer := time.NewTimer(time.Until(f.Due()))
 	defer timer.Stop()
 	for {

@@ -69,55 +69,34 @@ type rule struct {
 // ruleOf is the table. testdata/operations.txt has its effects.
 func ruleOf(w Want) rule {
 	const data = prepares | replaces | swaps
-	switch w {
-	case Change:
-		return rule{refused: locks}
-	case Update:
-		return rule{refused: reserves}
-	case Plan:
-		return rule{refused: recovers}
-	case Rehearse:
-		return rule{refused: rehearses}
-	case BackUp:
-		return rule{refused: replaces | swaps}
-	case Restore:
-		return rule{refused: data, takesOver: true}
-	case Interrupt:
-		return rule{refused: locks | migrates}
-	case Move:
-		return rule{refused: data | locks | changes | migrates}
-	case Undo:
-		return rule{refused: locks | protects}
-	case Recover:
-		return rule{refused: locks, takesOver: true}
-	case RemoveNode:
-		return rule{refused: data, waits: reads | downs, takesOver: true}
-	case Discard:
-		return rule{refused: occupies}
-	case Read:
-		return rule{waits: migrates}
-	case RollOut:
-		return rule{waits: protects | replaces | swaps}
-	case UseRelease:
-		return rule{waits: protects}
-	case ExpectReplicas:
-		return rule{waits: swaps | revives}
-	case Start:
-		return rule{waits: swaps}
-	case Migrate:
-		return rule{waits: captures, takesOver: true}
-	case Mount:
-		return rule{waits: data}
-	case Run:
-		return rule{waits: downs}
-	case Stop:
-		return rule{waits: reads | migrates}
-	case StopForUndo:
-		return rule{waits: reads}
-	case EndDrain:
-		return rule{waits: data | downs}
-	case EndLateDrain:
-		return rule{waits: locks}
+	r := [...]rule{
+		Change:         {refused: locks},
+		Update:         {refused: reserves},
+		Plan:           {refused: recovers},
+		Rehearse:       {refused: rehearses},
+		BackUp:         {refused: replaces | swaps},
+		Restore:        {refused: data, takesOver: true},
+		Interrupt:      {refused: locks | migrates},
+		Move:           {refused: data | locks | changes | migrates},
+		Undo:           {refused: locks | protects},
+		Recover:        {refused: locks, takesOver: true},
+		RemoveNode:     {refused: data, waits: reads | downs, takesOver: true},
+		Discard:        {refused: occupies},
+		Read:           {waits: migrates},
+		RollOut:        {waits: protects | replaces | swaps},
+		UseRelease:     {waits: protects},
+		ExpectReplicas: {waits: swaps | revives},
+		Start:          {waits: swaps},
+		Migrate:        {waits: captures, takesOver: true},
+		Mount:          {waits: data},
+		Run:            {waits: downs},
+		Stop:           {waits: reads | migrates},
+		StopForUndo:    {waits: reads},
+		EndDrain:       {waits: data | downs},
+		EndLateDrain:   {waits: locks},
+	}[w]
+	if r == (rule{}) {
+		panic(fmt.Sprint("claims: no rule for the want ", w))
 	}
-	panic(fmt.Sprint("claims: no rule for the want ", w))
+	return r
 }

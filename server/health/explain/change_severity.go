@@ -121,3 +121,24 @@ func raiseSeverity(own, other model.Severity) model.Severity {
 	}
 	return own
 }
+
+// DomainSeverity judges the state of a domain together with its owner, which is an app or an instance. A domain that is
+// DOWN because somebody has stopped its owner needs no attention.
+func DomainSeverity(v state.View, domain *model.Host) model.Severity {
+	var ofOwner model.Severity
+	ownerID := string(domain.AppID)
+	app, instance := v.App(domain.AppID), v.Instance(model.InstanceID(ownerID))
+	switch {
+	case domain.State == string(model.HostPending) && app != nil && state.HasCriticalProblem(v, ownerID):
+		return model.SeverityCritical
+	case domain.State != state.Down, state.HasProblem(v, ownerID):
+	case app != nil && app.Status != model.AppDeploying:
+		ofOwner = state.AppRecordVerdict(app).Severity
+	case instance != nil:
+		ofOwner = state.InstanceSeverity(instance)
+	}
+	if ofOwner == model.SeverityIdle || ofOwner == model.SeverityBusy {
+		return ofOwner
+	}
+	return state.HostSeverity(domain.State)
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/internal/text/crashlog"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
@@ -167,4 +168,17 @@ func label[ID ~string](id ID, name string) string {
 		return name
 	}
 	return fmt.Sprintf("%s (%s)", id, name)
+}
+
+// withoutRepetitions returns the explanation with each cause stated once. Replicas and dependents quote the same one.
+func (w answer) withoutRepetitions() *model.Why {
+	var causes phrase.Causes
+	lines := []string{}
+	for _, line := range w.Because {
+		if short := causes.Shorten(line); short != "" {
+			lines = append(lines, short)
+		}
+	}
+	w.Because = lines
+	return w.Why
 }

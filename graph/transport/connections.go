@@ -1,9 +1,9 @@
 package transport
 
 import (
-	"sync/atomic"
-	"net/http"
 	"context"
+	"net/http"
+	"sync/atomic"
 
 	"github.com/muster-cloud/muster/model"
 )

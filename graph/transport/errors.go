@@ -1,12 +1,12 @@
 package transport
 
 import (
-	"maps"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"runtime/debug"
 	"strings"
 

@@ -1,13 +1,13 @@
 package transport
 
 import (
-	"slices"
-	"maps"
 	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"

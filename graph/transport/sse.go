@@ -13,8 +13,8 @@ import (
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
 	"github.com/muster-cloud/muster/internal/sys/delay"
-	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/base/watch"
 )
 
@@ -33,7 +33,7 @@ type eventStream struct {
 var errGoingAway = errors.New("the server is shutting down or is no longer the leader: connect again with " +
 	lastEventID)
 
-func (s *eventStream) poke() { controller.Wake(s.wake) }
+func (s *eventStream) poke()     { controller.Wake(s.wake) }
 func (s *eventStream) expel()    { s.stop(model.Errorf(model.Unauthenticated, keyEnded)) }
 func (s *eventStream) farewell() { s.stop(errGoingAway) }
 

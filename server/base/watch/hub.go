@@ -22,16 +22,16 @@ type Log interface {
 
 // Options contains the settings of a Hub. The zero value works.
 type Options struct {
-	RingSize int           // changes in memory; 0: 2048
-	Blocks   int           // cached blocks of 256 changes from the log; 0: 32
-	CatchUps int           // concurrent reads of the log; 0: 8
+	RingSize int // changes in memory; 0: 2048
+	Blocks   int // cached blocks of 256 changes from the log; 0: 32
+	CatchUps int // concurrent reads of the log; 0: 8
 }
 
 // Hub publishes changes to followers. Create it with New and call Reset with the present position before Publish. All
 // methods are safe for concurrent use.
 type Hub struct {
-	log     Log
-	blocks  *blocks
+	log    Log
+	blocks *blocks
 
 	derivations          *lru.Cache[derivationKey, derivation]
 	lastScan, lastSerial atomic.Int64

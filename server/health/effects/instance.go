@@ -1,9 +1,9 @@
 package effects
 
 import (
-	"slices"
 	"cmp"
 	"path"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 )
 

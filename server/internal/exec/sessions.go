@@ -1,9 +1,9 @@
 package exec
 
 import (
-	"net/http"
 	"context"
 	"crypto/rand"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"

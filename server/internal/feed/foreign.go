@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/registration"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/core/discovery"
 )
 

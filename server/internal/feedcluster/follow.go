@@ -12,8 +12,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/internal/feed/natsd"
+	"github.com/muster-cloud/muster/server/base/controller"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 

@@ -1,9 +1,9 @@
 package transfer
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"

@@ -49,26 +49,27 @@ func (r *Area) CreateAccessKey(
 	request := r.NewRequest(p, in.RequestID, in)
 	secret := auth.NewSecret()
 	made := false
-	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
+	k, revision, err = base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.AccessKey, error) {
 		earlier, err := request.EarlierResult(v)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if made = earlier == ""; !made {
-			if k = v.Key(model.KeyID(earlier)); k == nil {
-				return model.Errorf(model.NotFound,
+			k := v.Key(model.KeyID(earlier))
+			if k == nil {
+				return nil, model.Errorf(model.NotFound,
 					"the key %s that this requestId created was deleted: use a new requestId", earlier)
 			}
-			return nil
+			return k, nil
 		}
-		k = r.newKey(v, p, in.Name, in.Role, secret)
+		k := r.newKey(v, p, in.Name, in.Role, secret)
 		k.Scope = scope
 		if in.ExpiresAt != nil {
 			k.ExpiresAt = new(state.Stamp(*in.ExpiresAt))
 		}
 		w.Key(k, "created")
 		request.Record(w, string(k.ID))
-		return r.handOverName(v, w, scope.Project, removal)
+		return k, r.handOverName(v, w, scope.Project, removal)
 	})
 	if err != nil {
 		return nil, "", 0, err

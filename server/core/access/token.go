@@ -40,8 +40,8 @@ func (r *Area) CreateJoinToken(
 	}
 	secret := auth.NewSecret()
 	now := state.Stamp(r.Opts.Now())
-	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
-		t = &model.JoinToken{
+	t, revision, err = base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.JoinToken, error) {
+		t := &model.JoinToken{
 			ID: model.TokenIDOf(v.Meta().Sequences[model.TokenSequence] + 1), Hash: auth.Hash(secret), Role: in.Role,
 			Server: in.Server, Grants: grants,
 			Labels: base.OrEmpty(in.Labels), Uses: 1, Used: []model.TokenUse{}, CreatedAt: now,
@@ -54,7 +54,7 @@ func (r *Area) CreateJoinToken(
 			t.ExpiresAt = now.Add(*in.TTL)
 		}
 		w.Token(t, "created")
-		return nil
+		return t, nil
 	})
 	if err != nil {
 		return nil, "", 0, err

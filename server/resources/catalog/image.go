@@ -134,29 +134,28 @@ func (r *Area) isSameImage(stored, in *model.Image) bool {
 // RemoveImage deletes an image's name, so that no new instance can be launched from it. It returns the image and the
 // number of instances that still use its archive, which is retained until they are terminated. CONFLICT: a job
 // names it.
-func (r *Area) RemoveImage(
-	ctx context.Context, name string,
-) (out *model.Image, usedBy int, revision int64, err error) {
+func (r *Area) RemoveImage(ctx context.Context, name string) (*model.Image, int, int64, error) {
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, 0, err
 	}
 	if err := model.CheckImageName("name", name); err != nil {
 		return nil, 0, 0, err
 	}
-	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
-		if out = r.namedImage(v, name); out == nil {
-			return model.Errorf(model.NotFound, "there is no image %q: see the list of images", name)
+	var usedBy int
+	out, revision, err := base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Image, error) {
+		out := r.namedImage(v, name)
+		if out == nil {
+			return nil, model.Errorf(model.NotFound, "there is no image %q: see the list of images", name)
 		}
 		if u, found := r.findJobOf(v, out); found {
-			return model.Errorf(model.Conflict, "the job %s needs the image %s for its next run: remove the job or "+
+			return nil, model.Errorf(model.Conflict, "the job %s needs the image %s for its next run: remove the job or "+
 				"give it another image first. A pull or an import replaces an image without a removal",
 				u.Job.Path(), name)
 		}
 		usedBy = base.Count(state.Where(state.UsersOf(v, state.ImageDigest, out.Digest),
 			func(u state.User) bool { return u.Kind == state.InstanceUser }))
-		gone := *out
-		w.ForgetImage(&gone, "removed")
-		return nil
+		w.ForgetImage(new(*out), "removed")
+		return out, nil
 	})
 	if err != nil {
 		return nil, 0, 0, err

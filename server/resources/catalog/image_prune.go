@@ -13,9 +13,7 @@ import (
 const expiryInterval = time.Minute
 
 // PruneImages removes the selected images that no instance, job or retained release uses, and returns them.
-func (r *Area) PruneImages(
-	ctx context.Context, in model.PruneImagesInput,
-) (removed []*model.Image, revision int64, err error) {
+func (r *Area) PruneImages(ctx context.Context, in model.PruneImagesInput) ([]*model.Image, int64, error) {
 	if err := base.RequireAllNodes(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -25,7 +23,8 @@ func (r *Area) PruneImages(
 	if v := r.View(); in.Plan {
 		return r.unusedImages(v, in), v.Head().Revision, nil
 	}
-	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
+	var removed []*model.Image
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
 		removed = r.unusedImages(v, in)
 		forgetImages(w, removed, "pruned")
 		return nil

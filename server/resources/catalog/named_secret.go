@@ -73,17 +73,18 @@ func (r *Area) WriteSecret(
 }
 
 // RemoveSecret deletes a secret with its values. NOT_FOUND: there is none; CONFLICT: it is in use.
-func (r *Area) RemoveSecret(ctx context.Context, name string) (removed *model.Secret, revision int64, err error) {
+func (r *Area) RemoveSecret(ctx context.Context, name string) (*model.Secret, int64, error) {
 	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckSecretName("name", name)); err != nil {
 		return nil, 0, err
 	}
 	key := state.SecretKey("", name)
-	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
-		if removed = DescribeSecret(v, key); removed == nil {
-			return model.Errorf(model.NotFound, "there is no secret %s: see muster secret list", name)
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Secret, error) {
+		removed := DescribeSecret(v, key)
+		if removed == nil {
+			return nil, model.Errorf(model.NotFound, "there is no secret %s: see muster secret list", name)
 		}
 		if len(removed.Users) > 0 {
-			return model.Errorf(model.Conflict, "the secret %s is in use by %s: deploy without it first, and wait for "+
+			return nil, model.Errorf(model.Conflict, "the secret %s is in use by %s: deploy without it first, and wait for "+
 				"the rollout", name, model.Printable(strings.Join(removed.Users, ", "), model.MaxReasonBytes))
 		}
 		secrets.Delete(v, w, key, "removed")
@@ -92,9 +93,8 @@ func (r *Area) RemoveSecret(ctx context.Context, name string) (removed *model.Se
 				base.SecretValues.Delete(v, w, id, "its secret was removed")
 			}
 		}
-		return nil
+		return removed, nil
 	})
-	return removed, revision, err
 }
 
 // secretUse is an element of NamedSecrets or SecretEnv.

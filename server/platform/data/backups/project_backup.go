@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -23,10 +24,11 @@ type ProjectJobs struct {
 
 // BackUpProject starts the backups of all volumes of a project, or of none. A node backs its volumes up at one moment,
 // except for groups that allow no pause. CONFLICT: as for BackUpVolume, or there are no volumes.
-func (r *Area) BackUpProject(ctx context.Context, name string) (out *ProjectJobs, err error) {
-	out = &ProjectJobs{}
-	invalid := model.CheckProjectName("name", name)
-	_, out.Revision, err = r.jobs.Order(ctx, invalid, func(v View, w *Writes) (*model.VolumeJob, error) {
+func (r *Area) BackUpProject(ctx context.Context, name string) (*ProjectJobs, error) {
+	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckProjectName("name", name)); err != nil {
+		return nil, err
+	}
+	out, revision, err := base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*ProjectJobs, error) {
 		all, err := volumes.ProjectGroup(v, name)
 		if err != nil {
 			return nil, err
@@ -35,14 +37,14 @@ func (r *Area) BackUpProject(ctx context.Context, name string) (out *ProjectJobs
 		if err != nil {
 			return nil, err
 		}
-		out.Jobs = jobs
-		out.Warnings = all.HostPathWarnings("is not backed up", "back it up in another way")
+		warnings := all.HostPathWarnings("is not backed up", "back it up in another way")
 		r.StartBackups(w, jobs)
-		return nil, nil
+		return &ProjectJobs{Jobs: jobs, Warnings: warnings}, nil
 	})
 	if err != nil {
 		return nil, err
 	}
+	out.Revision = revision
 	return out, nil
 }
 

@@ -200,7 +200,7 @@ func (r *Area) RecoverAdminKey(ctx context.Context, name string) (string, error)
 	secret := auth.NewSecret()
 	by := model.Principal{Name: base.SystemActor.Name, Action: "newAdminKey"}
 	var made *model.AccessKey
-	_, err := r.Commits.Submit(ctx, base.SystemActor, r.WithAudit(by, func(v View, w *Writes) error {
+	err := r.MutateAsSystem(ctx, r.WithAudit(by, func(v View, w *Writes) error {
 		made = r.newKey(v, by, name, model.Admin, secret)
 		w.Key(made, "created at a start with --new-admin-key")
 		return nil
@@ -217,7 +217,7 @@ func (r *Area) RecoverAdminKey(ctx context.Context, name string) (string, error)
 func (r *Area) EnsureAdminKey(ctx context.Context, name string) (string, error) {
 	secret := auth.NewSecret()
 	var made *model.AccessKey
-	_, err := r.Commits.Submit(ctx, base.SystemActor, func(v View, w *Writes) error {
+	err := r.MutateAsSystem(ctx, func(v View, w *Writes) error {
 		made = nil
 		for k := range v.Keys() {
 			if k.Role != model.Admin || k.ExpiresAt != nil || k.RevokedAt != nil {

@@ -40,36 +40,35 @@ func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInp
 			return nil, 0, err
 		}
 	}
-	var launched *model.Instance
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Instance, error) {
 		v.Scope = state.ScopeOf(ctx)
 		earlier, err := request.EarlierResult(v)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if earlier != "" {
-			launched = v.Instance(model.InstanceID(earlier))
+			launched := v.Instance(model.InstanceID(earlier))
 			if launched == nil {
-				return model.Errorf(model.NotFound,
+				return nil, model.Errorf(model.NotFound,
 					"the instance %s that this requestId launched was terminated a while ago: use a new requestId",
 					earlier)
 			}
-			return nil
+			return launched, nil
 		}
-		launched = existingInstance(v, &input)
+		launched := existingInstance(v, &input)
 		if launched != nil {
 			request.Record(w, string(launched.ID))
-			return nil
+			return launched, nil
 		}
 		launched, err = r.PrepareInstance(v, &input, nil)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if err := catalog.SealFirstBoot(w, launched, &input); err != nil {
-			return err
+			return nil, err
 		}
 		if err := volumes.TakeOver(v, w, launched, input.Volumes, r.Opts.Now()); err != nil {
-			return err
+			return nil, err
 		}
 		if launched.Status == model.Pending {
 			w.Instance(launched, launched.StatusReason)
@@ -78,12 +77,8 @@ func (r *Area) LaunchInstance(ctx context.Context, input model.LaunchInstanceInp
 		}
 		r.noteVolumes(w, launched)
 		request.Record(w, string(launched.ID))
-		return domains.Apply(v, w, launched)
+		return launched, domains.Apply(v, w, launched)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return launched, revision, nil
 }
 
 // CheckQueueScope refuses to queue an instance that could be placed on a node outside the caller's scope.

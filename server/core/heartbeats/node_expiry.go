@@ -347,19 +347,14 @@ func (r *Area) ReleaseBrake(ctx context.Context, reason string) (*model.Conditio
 	if s, ok := r.survey(time.Now()); ok && s.view.Holds(model.Brake) {
 		r.freshen(s, true)
 	}
-	c := &model.Condition{Name: model.Brake, Status: model.Clear, Reason: reason}
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Condition, error) {
 		if !v.Holds(model.Brake) {
-			return model.Errorf(model.Conflict, "partition protection is off: there is nothing to release")
+			return nil, model.Errorf(model.Conflict, "partition protection is off: there is nothing to release")
 		}
-		c = &model.Condition{Name: c.Name, Status: c.Status, Reason: c.Reason, Since: state.Stamp(r.Opts.Now())}
+		c := &model.Condition{Name: model.Brake, Status: model.Clear, Reason: reason, Since: state.Stamp(r.Opts.Now())}
 		w.Condition(c)
-		return nil
+		return c, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return c, revision, nil
 }
 
 // ListeningSince returns since when agents can reach the server, and whether they can.

@@ -272,18 +272,12 @@ func (r *Area) changeService(
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	var changed *model.Service
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Service, error) {
 		v.Scope = state.ScopeOf(ctx)
 		service, err := findServiceToChange(ctx, v, id)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		changed, err = change(v, w, service)
-		return err
+		return change(v, w, service)
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return changed, revision, nil
 }

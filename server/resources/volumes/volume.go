@@ -92,28 +92,27 @@ func (r *Area) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*m
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
-	var out *model.Volume
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) (err error) {
+	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Volume, error) {
 		if scope := state.ScopeOf(ctx); scope.Project() == "" { // the view of a project has only parts of nodes
 			v.Scope = scope
 		}
 		if in.NodeID == nil && isUnplaced(v, v.VolumeRecord(in.Name)) {
-			out, err = removeUnplaced(v, w, &in)
-			return err
+			return removeUnplaced(v, w, &in)
 		}
-		if out = forgetLostVolume(v, w, in.Name); out != nil {
-			return nil
+		if out := forgetLostVolume(v, w, in.Name); out != nil {
+			return out, nil
 		}
 		n, err := nodeOfVolume(v, in.Name, in.NodeID)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if out = volumeOn(v, n, in.Name); out.Removing {
-			return nil
+		out := volumeOn(v, n, in.Name)
+		if out.Removing {
+			return out, nil
 		}
 		out.Removing = true
 		if err := checkRemovable(v, n, &in); err != nil {
-			return err
+			return nil, err
 		}
 		reason := "removal of its volume " + in.Name + " was requested"
 		if DirectoryStatus(v, n, in.Name) == model.VolumePresent {
@@ -124,12 +123,8 @@ func (r *Area) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*m
 			SetIdentity(w, n.UID, FoundIdentity(n, in.Name), reason)
 		}
 		forgetVolume(v, w, n, in.Name)
-		return nil
+		return out, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return out, revision, nil
 }
 
 // checkRemovable refuses a volume that is in use, and a directory with files that is not the volume.

@@ -101,10 +101,7 @@ func (r *Area) orderMove(
 		return nil, 0, err
 	}
 	m, revision, err := base.MutateObject(ctx, r.Core, order)
-	if err != nil {
-		return nil, 0, err
-	}
-	return publicPart(m), revision, nil
+	return publicPart(m), revision, err
 }
 
 // startTransfers starts a pair of jobs for each node that has volumes of a new move.

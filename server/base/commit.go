@@ -1,6 +1,7 @@
 package base
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -85,5 +86,18 @@ var SystemActor = model.Actor{Name: "muster"}
 // MutateAsSystem runs a mutation of the registry itself.
 func (r *Core) MutateAsSystem(ctx context.Context, m state.Mutation) error {
 	_, err := r.Commits.Submit(ctx, SystemActor, m)
+	return err
+}
+
+// AuditAction stores the audit entry of an action that changes no state, with a reason. An empty target means that of
+// the context's principal.
+func (r *Core) AuditAction(ctx context.Context, target, reason string) error {
+	p := model.PrincipalOf(ctx)
+	_, err := r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, func(_ View, w *Writes) error {
+		e := r.NewAuditEntry(p)
+		e.Target, e.Outcome, e.Reason = cmp.Or(target, e.Target), model.AuditDone, reason
+		w.Audit(e)
+		return nil
+	}))
 	return err
 }

@@ -109,3 +109,15 @@ func LiveReplica(v View, app model.AppID, number int) (*model.Service, *model.No
 	}
 	return nil, nil
 }
+
+// ResolveInstance returns the instance with an id or name. NOT_FOUND: there is none.
+func ResolveInstance(v View, given model.InstanceID) (*model.Instance, error) {
+	id, err := ResolveInstanceID(v, given)
+	if err != nil {
+		return nil, err
+	}
+	if i := v.Instance(id); i != nil {
+		return i, nil
+	}
+	return nil, InstanceNotFound(id)
+}

@@ -136,3 +136,10 @@ func SendParts(document []byte, yield func(*model.DirectoryPart) error) error {
 	}
 	return nil
 }
+
+// LimitError returns a LIMIT error whose details name the limit.
+func LimitError(limit, format string, args ...any) *model.Error {
+	err := model.Errorf(model.Limit, format, args...)
+	err.Details = map[string]any{"limit": limit}
+	return err
+}

@@ -71,10 +71,8 @@ func (c *signIns) add(hash string, s signIn, now time.Time) error {
 		}
 	}
 	if len(c.waiting) >= maxSignIns {
-		e := model.Errorf(model.Limit,
+		return base.LimitError("signIns",
 			"%d sign-in codes are unused, which is the limit: use one, or wait until some have expired", maxSignIns)
-		e.Details = map[string]any{"limit": "signIns"}
-		return e
 	}
 	if c.waiting == nil {
 		c.waiting = map[string]signIn{}
@@ -114,11 +112,9 @@ func (r *Area) RedeemSignIn(ctx context.Context, code, addr string) (string, err
 			return ended
 		}
 		if n := r.sessions(v, sessionParent(v, by)); n >= maxSessions {
-			e := model.Errorf(model.Limit,
+			return base.LimitError("sessions",
 				"%s has %d sessions, which is the limit: sign out in some browsers, or wait until some have expired",
 				by.Name, n)
-			e.Details = map[string]any{"limit": "sessions"}
-			return e
 		}
 		k = r.newKey(v, by, "browser", by.Role, secret)
 		k.Scope, k.ExpiresAt, k.Parent = by.Scope, new(state.Stamp(r.Opts.Now()).Add(s.session)), sessionParent(v, by)

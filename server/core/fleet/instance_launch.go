@@ -127,12 +127,8 @@ func (r *Area) PrepareInstance(
 		return nil, NoCapacityError(instance, verdict)
 	}
 	if waiting := base.Count(v.InstancesIn(model.Pending)); waiting >= r.Opts.MaxPending {
-		return nil, &model.Error{
-			Code: model.Limit,
-			Message: fmt.Sprintf("%d instances already wait for a node: add nodes, "+
-				"or terminate some of these instances", waiting),
-			Details: map[string]any{"limit": "max-pending"},
-		}
+		return nil, base.LimitError("max-pending",
+			"%d instances already wait for a node: add nodes, or terminate some of these instances", waiting)
 	}
 	instance.Status, instance.StatusReason = model.Pending, "no node fits yet"
 	return instance, nil

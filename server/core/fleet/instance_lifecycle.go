@@ -214,13 +214,9 @@ func (r *Area) changeInstance(
 	}
 	return base.MutateObject(ctx, r.Core, func(v View, w *Writes) (*model.Instance, error) {
 		v.Scope = state.ScopeOf(ctx)
-		id, err := base.ResolveInstanceID(v, id)
+		instance, err := base.ResolveInstance(v, id)
 		if err != nil {
 			return nil, err
-		}
-		instance := v.Instance(id)
-		if instance == nil {
-			return nil, base.InstanceNotFound(id)
 		}
 		return change(v, w, instance)
 	})

@@ -110,13 +110,10 @@ func NoteRun(i *model.Instance) {
 
 // FindPersistent returns the persistent instance with an id or name. verb is what is to happen to it, such as "moved".
 func FindPersistent(v View, id model.InstanceID, verb string) (*model.Instance, error) {
-	id, err := base.ResolveInstanceID(v, id)
-	if err != nil {
+	i, err := base.ResolveInstance(v, id)
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	switch i := v.Instance(id); {
-	case i == nil:
-		return nil, base.InstanceNotFound(id)
 	case i.Root == nil:
 		return nil, model.Errorf(model.Conflict, "instance %s cannot be %s, because it was launched without "+
 			"--persistent", i.ID, verb)

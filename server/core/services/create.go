@@ -198,13 +198,9 @@ func withDefaults(settings model.ServiceSettings) model.ServiceSettings {
 
 // findHostInstance returns the instance for a new or updated service, or the reason why the service cannot run there.
 func findHostInstance(v View, id model.InstanceID, service *model.Service) (*model.Instance, error) {
-	id, err := base.ResolveInstanceID(v, id)
+	instance, err := base.ResolveInstance(v, id)
 	if err != nil {
 		return nil, err
-	}
-	instance := v.Instance(id)
-	if instance == nil {
-		return nil, base.InstanceNotFound(id)
 	}
 	switch instance.Status {
 	case model.Running, model.Provisioning, model.Pending:
@@ -228,7 +224,7 @@ func findHostInstance(v View, id model.InstanceID, service *model.Service) (*mod
 		return nil, err
 	}
 	live := 0
-	for _, other := range state.LiveServicesOf(v, id) {
+	for _, other := range state.LiveServicesOf(v, instance.ID) {
 		if other.ID == service.ID { // it is being updated
 			continue
 		}
@@ -241,12 +237,8 @@ func findHostInstance(v View, id model.InstanceID, service *model.Service) (*mod
 		}
 	}
 	if live >= model.MaxServices {
-		return nil, &model.Error{
-			Code: model.Limit,
-			Message: "the instance " + string(id) +
-				" has the maximum number of services: remove some, or deploy into another instance",
-			Details: map[string]any{"limit": "services"},
-		}
+		return nil, base.LimitError("services",
+			"the instance %s has the maximum number of services: remove some, or deploy into another instance", instance.ID)
 	}
 	return instance, nil
 }

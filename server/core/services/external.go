@@ -254,19 +254,16 @@ func (r *Area) canPing(service *model.Service) bool {
 // checkExternalLimits returns LIMIT if the server would have too much to check with a new or changed service.
 func checkExternalLimits(v View, before, next *model.Service) error {
 	load := state.ExternalLoadAfter(v, before, next)
-	var err *model.Error
 	switch {
 	case load.Services > model.MaxExternalServices:
-		err = model.Errorf(model.Limit,
+		return base.LimitError("services",
 			"there are %d external services already: remove some", model.MaxExternalServices)
 	case load.Checks > model.MaxExternalChecks*state.CheckLoadUnit:
-		err = model.Errorf(model.Limit, "the server runs at most %d checks every %s: remove some, or lengthen "+
+		return base.LimitError("services", "the server runs at most %d checks every %s: remove some, or lengthen "+
 			"shorter intervals", model.MaxExternalChecks, model.DefaultCheckInterval)
 	default:
 		return state.CheckAnnotationGrowth(v, state.ServiceAnnotationBytes(next)-state.ServiceAnnotationBytes(before))
 	}
-	err.Details = map[string]any{"limit": "services"}
-	return err
 }
 
 // HasSameChecks reports whether two states of an external service are checked alike.

@@ -56,20 +56,16 @@ func (r *Area) Forward(ctx context.Context, id model.InstanceID, request model.E
 
 // sessionInstance returns an instance that can serve a request.
 func sessionInstance(v View, id model.InstanceID, request model.ExecRequest) (*model.Instance, error) {
-	id, err := base.ResolveInstanceID(v, id)
-	if err != nil {
-		return nil, err
-	}
-	i := v.Instance(id)
+	i, err := base.ResolveInstance(v, id)
 	switch {
-	case i == nil:
-		return nil, base.InstanceNotFound(id)
+	case err != nil:
+		return nil, err
 	case i.Status == model.Stopped, i.Status == model.Failed:
-		return nil, model.Errorf(model.Conflict, "instance %s is %s: start it first, with muster instance start %s", id,
-			i.Status, id)
+		return nil, model.Errorf(model.Conflict, "instance %s is %s: start it first, with muster instance start %[1]s",
+			i.ID, i.Status)
 	case i.Status != model.Running && !i.IsBooting():
-		return nil, model.Errorf(model.Conflict, "instance %s is %s: commands can only run in a RUNNING instance", id,
-			i.Status)
+		return nil, model.Errorf(model.Conflict, "instance %s is %s: commands can only run in a RUNNING instance",
+			i.ID, i.Status)
 	}
 	var features []string
 	if request.Tools {
@@ -118,15 +114,7 @@ func (r *Area) auditSession(ctx context.Context, id, audited string) error {
 	if ctx.Value(probeKey{}) != nil {
 		return nil
 	}
-	p := model.PrincipalOf(ctx)
-	_, err := r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, func(_ View, w *Writes) error {
-		e := r.NewAuditEntry(p)
-		e.Target, e.Outcome, e.Reason = id, model.AuditDone,
-			model.Printable(model.Redacted(audited), model.MaxReasonBytes)
-		w.Audit(e)
-		return nil
-	}))
-	return err
+	return r.AuditAction(ctx, id, model.Printable(model.Redacted(audited), model.MaxReasonBytes))
 }
 
 // inviteAgent is openSession for the object with an id on a node.

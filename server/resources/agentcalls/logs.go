@@ -46,10 +46,8 @@ func (c *readers) enter(o *base.Options, uid model.NodeUID) error {
 		c.of[uid]++
 		return nil
 	}
-	e := model.Errorf(model.Limit,
+	return base.LimitError(limit,
 		"%d logs are being read, which is the limit %s: close some, or try again later", most, limit)
-	e.Details = map[string]any{"limit": limit}
-	return e
 }
 
 func (c *readers) leave(uid model.NodeUID) {

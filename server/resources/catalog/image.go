@@ -48,9 +48,8 @@ func (r *Area) StoredLayers(ctx context.Context, digests []string) ([]string, er
 	if err := r.mayPull(ctx); err != nil {
 		return nil, err
 	}
-	if len(digests) > model.MaxReported {
-		return nil, model.InvalidField("digests",
-			"there are %d, at most %d are allowed", len(digests), model.MaxReported)
+	if err := base.CheckCount("digests", len(digests), model.MaxReported); err != nil {
+		return nil, err
 	}
 	if v := r.ViewFor(ctx); !v.Scope.All() {
 		seen := seenLayers(v)

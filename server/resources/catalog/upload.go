@@ -3,10 +3,9 @@ package catalog
 import (
 	"context"
 
-	"github.com/muster-cloud/muster/server/resources/volumes"
-
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/state"
+	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
 // RetainUpload retains the upload that a deployUrl names, if any.
@@ -36,12 +35,5 @@ func (r *Area) UsesUpload(ctx context.Context, checksum string) bool {
 
 // AuditUpload records in the audit log that the caller has stored an upload.
 func (r *Area) AuditUpload(ctx context.Context, u model.Upload) error {
-	p := model.PrincipalOf(ctx)
-	_, err := r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, func(_ View, w *Writes) error {
-		e := r.NewAuditEntry(p)
-		e.Outcome, e.Reason = model.AuditDone, u.URL
-		w.Audit(e)
-		return nil
-	}))
-	return err
+	return r.AuditAction(ctx, "", u.URL)
 }

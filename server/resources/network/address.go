@@ -72,11 +72,8 @@ func (r *Area) freeSubnet(v View) (string, error) {
 	if subnet, ok := v.FreeSubnet(r.Opts.InstanceNetwork); ok {
 		return subnet.String(), nil
 	}
-	return "", &model.Error{
-		Code: model.Limit, Message: "the instance network " + r.Opts.InstanceNetwork.String() +
-			" has no /24 left for another node: start the server with a larger --instance-network",
-		Details: map[string]any{"limit": "instance-network"},
-	}
+	return "", base.LimitError("instance-network", "the instance network %s has no /24 left for another node: "+
+		"start the server with a larger --instance-network", r.Opts.InstanceNetwork)
 }
 
 // FreeAddress returns the first free address of a node's /24, or "" when there is none. The address of a terminated

@@ -17,8 +17,10 @@ func (r *Area) CollectGarbage(v View, w *Writes) {
 		w.Key(next, "the previous secret has expired")
 		r.endSessions(v, w, k.ID, "the previous secret of its key has expired")
 	}
-	for _, t := range r.endedTokens(v) {
-		w.ForgetToken(t, "ended a while ago")
+	for t := range v.Tokens() {
+		if r.HasExpired(t.ExpiresAt, r.Opts.KeepAudit) {
+			w.ForgetToken(t, "ended a while ago")
+		}
 	}
 }
 
@@ -47,15 +49,6 @@ func (r *Area) endedOverlaps(v View, now time.Time) (due []*model.AccessKey) {
 	for k := range v.Keys() {
 		if k.FormerUntil != nil && !now.Before(*k.FormerUntil) && k.StatusAt(now) == model.KeyActive {
 			due = append(due, k)
-		}
-	}
-	return due
-}
-
-func (r *Area) endedTokens(v View) (due []*model.JoinToken) {
-	for t := range v.Tokens() {
-		if r.HasExpired(t.ExpiresAt, r.Opts.KeepAudit) {
-			due = append(due, t)
 		}
 	}
 	return due

@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/auth"
@@ -16,12 +15,8 @@ import (
 // JoinTokens returns the join tokens that have not expired, in order of their number.
 func (r *Area) JoinTokens() []*model.JoinToken {
 	now := r.Opts.Now()
-	tokens := slices.Collect(state.Where(r.View().Tokens(),
-		func(t *model.JoinToken) bool { return now.Before(t.ExpiresAt) }))
-	if tokens == nil {
-		tokens = []*model.JoinToken{}
-	}
-	return tokens
+	isValid := func(t *model.JoinToken) bool { return now.Before(t.ExpiresAt) }
+	return slices.AppendSeq([]*model.JoinToken{}, state.Where(r.View().Tokens(), isValid))
 }
 
 // CreateJoinToken creates a join token and returns it with its text, which is not stored and cannot be read again.
@@ -170,11 +165,7 @@ func (r *Area) reissued(v View, w *Writes, t *model.JoinToken, who newcomer) (*m
 }
 
 func usersOf(t *model.JoinToken) string {
-	names := make([]string, 0, len(t.Used))
-	for _, use := range t.Used {
-		names = append(names, string(use.NodeID))
-	}
-	return strings.Join(names[:min(len(names), 5)], ", ")
+	return base.JoinFunc(t.Used[:min(len(t.Used), 5)], ", ", func(use model.TokenUse) string { return string(use.NodeID) })
 }
 
 // nameIsFree returns ALREADY_EXISTS for a name that a node has or that is reserved for a machine that joined.

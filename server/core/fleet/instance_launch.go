@@ -145,8 +145,8 @@ func (r *Area) NewInstance(v View, input *model.LaunchInstanceInput) *model.Inst
 		CPULimit:      size.CPULimit,
 		MemLimitMB:    size.MemLimitMB,
 		BaseImage:     input.Image,
-		Command:       slices.Clone(input.Command),
-		EnvNames:      model.EnvNamesOf(input.Env),
+		Command:       append([]string{}, input.Command...),
+		EnvNames:      append([]string{}, model.EnvNamesOf(input.Env)...),
 		Env:           base.OrEmpty(input.Env),
 		Labels:        base.OrEmpty(input.Labels),
 		NodeSelector:  base.OrEmpty(input.NodeSelector),
@@ -171,15 +171,8 @@ func (r *Area) NewInstance(v View, input *model.LaunchInstanceInput) *model.Inst
 	if instance.Name == "" {
 		instance.Name = string(instance.ID)
 	}
-	if instance.Command == nil {
-		instance.Command = []string{}
-	}
-	if instance.EnvNames == nil {
-		instance.EnvNames = []string{}
-	}
 	if input.QueueTimeout != nil {
-		deadline := now.Add(*input.QueueTimeout)
-		instance.QueueDeadline = &deadline
+		instance.QueueDeadline = new(now.Add(*input.QueueTimeout))
 	}
 	return instance
 }

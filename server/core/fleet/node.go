@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -63,10 +64,7 @@ func (r *Area) CordonNode(ctx context.Context, id, reason string) (*model.Node, 
 	if err := model.CheckText("reason", reason, model.MaxReasonBytes); err != nil {
 		return nil, 0, err
 	}
-	if reason == "" {
-		reason = "cordoned"
-	}
-	return r.setSchedulable(ctx, id, false, reason)
+	return r.setSchedulable(ctx, id, false, cmp.Or(reason, "cordoned"))
 }
 
 // UncordonNode permits new instances on a node again. It cancels a drain.

@@ -21,10 +21,8 @@ func (r *Area) PendingBecause(scope state.Scope, instance *model.Instance, first
 	need := r.needBesideReplicas(v, instance)
 	refuse := need.Refuse
 	need.Refuse = func(node *model.Node) string {
-		if refuse != nil {
-			if reason := refuse(node); reason != "" {
-				return reason
-			}
+		if reason := refuse(node); reason != "" {
+			return reason
 		}
 		if r.network.FreeAddressFor(v, node, instance.AppPath, nil) == "" {
 			return noAddress

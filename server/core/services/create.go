@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
@@ -139,8 +138,8 @@ func (r *Area) NewService(v View, input *model.DeployServiceInput) *model.Servic
 		Name:         input.Name,
 		DeployURL:    input.DeployURL,
 		SHA256:       strings.ToLower(input.SHA256),
-		Command:      slices.Clone(input.Command),
-		EnvNames:     model.EnvNamesOf(input.Env),
+		Command:      append([]string{}, input.Command...),
+		EnvNames:     append([]string{}, model.EnvNamesOf(input.Env)...),
 		Env:          base.OrEmpty(input.Env),
 		User:         input.User,
 		Dir:          input.Dir,
@@ -171,12 +170,6 @@ func (r *Area) NewService(v View, input *model.DeployServiceInput) *model.Servic
 	service.DrainFor = model.DefaultDrainFor
 	if input.DrainFor != nil {
 		service.DrainFor = *input.DrainFor
-	}
-	if service.Command == nil {
-		service.Command = []string{}
-	}
-	if service.EnvNames == nil {
-		service.EnvNames = []string{}
 	}
 	return service
 }

@@ -6,19 +6,16 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/health/feedname"
 )
 
 // withDefaultPriority returns the specs with the default priority where none is set.
 func withDefaultPriority(specs []model.RegistrationSpec) []model.RegistrationSpec {
-	all := slices.Clone(specs)
-	for k := range all {
-		if all[k].Priority == nil {
-			all[k].Priority = new(model.DefaultPriority)
-		}
-	}
-	return all
+	return base.Edited(specs, func(spec *model.RegistrationSpec) {
+		spec.Priority = cmp.Or(spec.Priority, new(model.DefaultPriority))
+	})
 }
 
 // CheckTTLs refuses entries whose time to live is longer than the feed retains messages.

@@ -101,14 +101,8 @@ func (r *Area) RemoveExpiredLeases(ctx context.Context) {
 }
 
 // countWatchedLeases returns the number of leases that RemoveExpiredLeases has to read: those that fail or are lost.
-func countWatchedLeases(v View) (count int) {
-	for range state.FailingLeases(v) {
-		count++
-	}
-	for range state.LostLeases(v) {
-		count++
-	}
-	return count
+func countWatchedLeases(v View) int {
+	return base.Count(state.FailingLeases(v)) + base.Count(state.LostLeases(v))
 }
 
 // failuresTowardsRemoval returns the CRITICAL checks that count towards a removal, in order of their services.

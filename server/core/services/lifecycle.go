@@ -111,12 +111,7 @@ func (r *Area) StopService(ctx context.Context, id model.ServiceID) (*model.Serv
 		if service.Desired == model.WantStopped || service.Status == model.ServiceRemoving {
 			return service, nil
 		}
-		next := service.Clone()
-		next.DrainUntil = fleet.DrainDeadline(v, service, v.AnyInstance(service.InstanceID), state.Stamp(r.Opts.Now()))
-		reason := r.fleet.WithDrainTime("a stop was requested", next.DrainUntil)
-		MarkStopping(next, reason)
-		w.AssignService(next, reason)
-		return next, nil
+		return r.StopParkedService(v, w, service, true), nil
 	})
 }
 

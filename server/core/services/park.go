@@ -7,7 +7,7 @@ import (
 )
 
 // StopParkedService stops the program of a parked replica, after a drain if requested.
-func (r *Area) StopParkedService(v View, w *Writes, s *model.Service, drain bool) {
+func (r *Area) StopParkedService(v View, w *Writes, s *model.Service, drain bool) *model.Service {
 	next := s.Clone()
 	if drain {
 		next.DrainUntil = fleet.DrainDeadline(v, s, v.AnyInstance(s.InstanceID), state.Stamp(r.Opts.Now()))
@@ -15,6 +15,7 @@ func (r *Area) StopParkedService(v View, w *Writes, s *model.Service, drain bool
 	reason := r.fleet.WithDrainTime("a stop was requested", next.DrainUntil)
 	MarkStopping(next, reason)
 	w.AssignService(next, reason)
+	return next
 }
 
 // StopParkedInstance stops the instance of a parked replica whose program has ended.

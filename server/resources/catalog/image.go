@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"slices"
@@ -79,13 +80,8 @@ func (r *Area) ImagesIn(v View, page model.PageInput) (*model.ImageConnection, e
 // PutImage gives a stored archive a name. If the name belonged to another archive, it moves; instances launched from
 // that archive are not affected. Importing the same archive or content again changes nothing.
 func (r *Area) PutImage(ctx context.Context, in model.Image) (*model.Image, int64, error) {
-	if err := base.RequireAllNodes(ctx); err != nil {
-		return nil, 0, err
-	}
-	if err := model.CheckImageName("name", in.Name); err != nil {
-		return nil, 0, err
-	}
-	if err := model.CheckDigest("digest", in.Digest); err != nil {
+	invalid := cmp.Or(model.CheckImageName("name", in.Name), model.CheckDigest("digest", in.Digest))
+	if err := cmp.Or(base.RequireAllNodes(ctx), invalid); err != nil {
 		return nil, 0, err
 	}
 	in.Source = model.Printable(in.Source, model.MaxReasonBytes)
@@ -134,10 +130,7 @@ func (r *Area) isSameImage(stored, in *model.Image) bool {
 // number of instances that still use its archive, which is retained until they are terminated. CONFLICT: a job
 // names it.
 func (r *Area) RemoveImage(ctx context.Context, name string) (*model.Image, int, int64, error) {
-	if err := base.RequireAllNodes(ctx); err != nil {
-		return nil, 0, 0, err
-	}
-	if err := model.CheckImageName("name", name); err != nil {
+	if err := cmp.Or(base.RequireAllNodes(ctx), model.CheckImageName("name", name)); err != nil {
 		return nil, 0, 0, err
 	}
 	var usedBy int

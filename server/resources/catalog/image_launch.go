@@ -94,9 +94,8 @@ func noImage(v View, name string) string {
 			names = append(names, image.Name)
 		}
 	}
-	slices.Sort(names)
 	have := "none"
-	if names = slices.Compact(names); len(names) > 0 {
+	if names = base.Sorted(names); len(names) > 0 {
 		have = strings.Join(names[:min(len(names), 20)], ", ")
 	}
 	if len(names) > 20 {

@@ -51,7 +51,6 @@ func AbsentFiles(v View, files base.Files) (needed, earlier []string) {
 
 // hasPresentUser reports whether more than an earlier release needs an image, an upload or a mounted file.
 func hasPresentUser(v View, id string) bool {
-	isPresent := func(u state.User) bool { return u.Kind != state.VersionUser && u.Kind != state.HistoryUser }
 	kinds := []state.ResourceKind{state.ImageDigest, state.Upload, state.MountedFile}
-	return slices.ContainsFunc(kinds, func(kind state.ResourceKind) bool { return state.HasUser(v, kind, id, isPresent) })
+	return slices.ContainsFunc(kinds, func(kind state.ResourceKind) bool { return state.HasUser(v, kind, id, isActive) })
 }

@@ -169,10 +169,7 @@ func noteBackup(v View, w *Writes, j *model.VolumeJob) {
 func (r *Area) ScheduleVolumeBackups(
 	ctx context.Context, name string, every time.Duration,
 ) (*model.VolumeRecord, int64, error) {
-	invalid := model.CheckName("name", name)
-	if invalid == nil {
-		invalid = model.CheckBackupInterval("every", every)
-	}
+	invalid := cmp.Or(model.CheckName("name", name), model.CheckBackupInterval("every", every))
 	_, revision, err := r.jobs.Order(ctx, invalid, func(v View, w *Writes) (*model.VolumeJob, error) {
 		if a := volumes.SetOf(v, name).App; a != nil {
 			return nil, model.Errorf(model.Conflict, "the volume %s belongs to an app: run muster deploy %s "+

@@ -216,11 +216,7 @@ func (r *Area) backUpDaily(v View, w *Writes, names []string) {
 			users = append(users, usersOf(v, o.Name)...)
 		}
 		if isDailyDue(v, users, c) {
-			w.Then(func(v View, w *Writes) error {
-				j.ID = NextJobID(v, 0)
-				r.enqueueBackup(v, w, j)
-				return nil
-			})
+			r.StartBackups(w, []*model.VolumeJob{j})
 		}
 	}
 }

@@ -26,9 +26,8 @@ func hideCommandOutput(v View, j *model.VolumeJob, result *model.VolumeTaskResul
 }
 
 func hideValuesOfJob(v View, j *model.VolumeJob, output string) string {
-	isOfJob := func(m model.VolumeMount) bool {
-		return slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return o.Name == m.Name })
-	}
+	names := volumeNamesOf(j)
+	isOfJob := func(m model.VolumeMount) bool { return slices.Contains(names, m.Name) }
 	var involved []*model.Instance
 	for i := range v.Instances() { // a replica may have ended meanwhile
 		if slices.ContainsFunc(i.Volumes, isOfJob) {

@@ -66,11 +66,8 @@ func (r *Area) CancelVolumeJob(ctx context.Context, id string) (*model.VolumeJob
 func (r Jobs) Order(
 	ctx context.Context, invalid error, order func(View, *Writes) (*model.VolumeJob, error),
 ) (*model.VolumeJob, int64, error) {
-	if err := base.RequireAllNodes(ctx); err != nil {
+	if err := cmp.Or(base.RequireAllNodes(ctx), invalid); err != nil {
 		return nil, 0, err
-	}
-	if invalid != nil {
-		return nil, 0, invalid
 	}
 	return base.MutateObject(ctx, r.Core, order)
 }

@@ -33,9 +33,12 @@ func (r *Area) BackUpProject(ctx context.Context, name string) (*ProjectJobs, er
 		if err != nil {
 			return nil, err
 		}
-		jobs, err := r.planProjectBackup(v, name, all)
+		jobs, err := r.planGroupBackup(v, all)
 		if err != nil {
 			return nil, err
+		}
+		if len(jobs) == 0 {
+			return nil, model.Errorf(model.Conflict, "the apps of %s have no volumes, so there is nothing to back up", name)
 		}
 		warnings := all.HostPathWarnings("is not backed up", "back it up in another way")
 		r.StartBackups(w, jobs)
@@ -46,14 +49,6 @@ func (r *Area) BackUpProject(ctx context.Context, name string) (*ProjectJobs, er
 	}
 	out.Revision = revision
 	return out, nil
-}
-
-func (r *Area) planProjectBackup(v View, project string, all volumes.Group) ([]*model.VolumeJob, error) {
-	jobs, err := r.planGroupBackup(v, all)
-	if err == nil && len(jobs) == 0 {
-		err = model.Errorf(model.Conflict, "the apps of %s have no volumes, so there is nothing to back up", project)
-	}
-	return jobs, err
 }
 
 func (r *Area) planGroupBackup(v View, all volumes.Group) ([]*model.VolumeJob, error) {
@@ -157,14 +152,12 @@ func hasBackupSettings(a *model.App) bool { return !reflect.ValueOf(a.Backup).Is
 // assignJointBackup sets the policy and the commands of a task from all apps that mount its volumes.
 func assignJointBackup(v View, j *model.VolumeJob, t *model.VolumeTask) {
 	var users volumes.Group
-	var names []string
 	for _, o := range j.Volumes {
-		names = append(names, o.Name)
 		if len(volumes.AppsOf(v, o.Name)) == 0 {
 			users = append(users, volumes.SingleSet(o.Name))
 		}
 	}
-	for _, a := range volumes.AppsOf(v, names...) {
+	for _, a := range volumes.AppsOf(v, volumeNamesOf(j)...) {
 		a = state.WithRehearsedBackup(v, j.ID, a)
 		for _, set := range volumes.SetsOf(v, a) {
 			own := j.Clone()

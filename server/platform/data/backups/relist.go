@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/backup/place"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
@@ -16,10 +17,7 @@ func markListsStale(w *Writes, j *model.VolumeJob) {
 	w.Then(func(v View, w *Writes) error {
 		for _, o := range j.Volumes {
 			volumes.ChangeRecord(v, w, o.Name, "its list of backups may be stale", func(record *model.VolumeRecord) {
-				record.Backups = slices.Clone(record.Backups)
-				for k, b := range record.Backups {
-					record.Backups[k].MayBeDeleted = !b.Foreign
-				}
+				record.Backups = base.Edited(record.Backups, func(b *model.VolumeBackup) { b.MayBeDeleted = !b.Foreign })
 			})
 		}
 		return nil

@@ -3,7 +3,6 @@ package backups
 import (
 	"slices"
 
-	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/resources/volumes"
@@ -16,7 +15,7 @@ func (r *Area) RenewVolumes(v View, w *Writes, names []string) (areFree bool) {
 		return false
 	}
 	areFree = true
-	nextJob := model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence] + 1)
+	nextJob := NextJobID(v, 0)
 	for _, name := range names {
 		for n := range volumes.NodesWithVolumes(v) {
 			if n.HasVolume(name) && !n.VolumeIdentity(name).Empty {

@@ -83,7 +83,7 @@ func (r *Area) setAsideReturned(v View, w *Writes, name string) error {
 				return nil // followNode reassigns that job
 			}
 		}
-		keptAs := r.jobs.KeptName(name, model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence]+1))
+		keptAs := r.jobs.KeptName(name, NextJobID(v, 0))
 		volumes.ChangeRecord(v, w, name, "an outdated volume has returned", func(o *model.VolumeRecord) {
 			kept := model.KeptVolume{Name: keptAs, Node: n.ID, LeftBy: model.OperationRecovery}
 			o.Kept = append(slices.Clone(o.Kept), kept)

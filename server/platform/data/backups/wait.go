@@ -44,11 +44,7 @@ func awaitedMigration(v View, j *model.VolumeJob) *claims.Operation {
 	if j.Kind != model.BackupJob {
 		return nil
 	}
-	var names []string
-	for _, o := range j.Volumes {
-		names = append(names, o.Name)
-	}
-	return claims.Holder(v, claims.Read, claims.Data(v, names...))
+	return claims.Holder(v, claims.Read, claims.Data(v, volumeNamesOf(j)...))
 }
 
 // blocksRestore reports whether a backup waits for a migration while a restore waits for the backup. That restore may

@@ -50,13 +50,7 @@ func (r *Area) backUpTogether(v View, w *Writes, names []string) {
 			NoteRefusal(v, w, volumes.SingleSet(name), func(o *model.VolumeRecord) { o.Failure = err.Error() })
 		}
 	}
-	for _, j := range batch.jobs {
-		w.Then(func(v View, w *Writes) error {
-			j.ID = NextJobID(v, 0)
-			r.enqueueBackup(v, w, j)
-			return nil
-		})
-	}
+	r.StartBackups(w, batch.jobs)
 }
 
 // IsReplaced reports whether a volume was restored or created anew since its last backup. A recovery would bring the

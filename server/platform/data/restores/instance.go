@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/fleet"
@@ -48,12 +49,7 @@ func newestBackupOfPresent(v View, name string) string {
 	if complete := newestCompleteBackup(v, name); complete != "" {
 		return complete
 	}
-	for _, backup := range backups.Of(v, name) {
-		if !backup.Former {
-			return backup.ID
-		}
-	}
-	return ""
+	return base.ValueOrZero(backups.BackupForCopy(v, name, "", nil)).ID
 }
 
 // InstanceRecovery is the result of RecoverInstance.

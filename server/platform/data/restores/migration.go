@@ -139,18 +139,6 @@ func notMigratedText(volume string, a *model.App) string {
 		", and may lack its migration"
 }
 
-// migrationWarnings names the migrations of a project that are newer than the backups which some jobs restore.
-func migrationWarnings(v View, project string, jobs []*model.VolumeJob) (warnings []model.Warning) {
-	var restored []model.JobVolume
-	for _, j := range jobs {
-		restored = append(restored, j.Volumes...)
-	}
-	for _, a := range projects.AppsOf(v, project) {
-		warnings = append(warnings, migrationWarningsOf(v, a, restored)...)
-	}
-	return warnings
-}
-
 // migrationWarningsOf returns one warning if the migration of an app is newer than some of the restored backups.
 func migrationWarningsOf(v View, a *model.App, restored []model.JobVolume) []model.Warning {
 	release, command := migrationOf(v, a, slices.Clone)

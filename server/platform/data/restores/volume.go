@@ -25,10 +25,7 @@ func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (
 // PlanRestore returns the job that RestoreVolume would create, or its error. It changes nothing, and does not ask
 // whether a silent node still serves.
 func (r *Area) PlanRestore(ctx context.Context, in model.RestoreVolumeInput) (job *model.VolumeJob, _ error) {
-	if err := base.RequireAllNodes(ctx); err != nil {
-		return nil, err
-	}
-	if err := in.Validate(); err != nil {
+	if err := cmp.Or(base.RequireAllNodes(ctx), in.Validate()); err != nil {
 		return nil, err
 	}
 	err := r.Try(ctx, func(v View, w *Writes) (err error) {

@@ -1,13 +1,12 @@
 package restores
 
 import (
-	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base/claims"
 	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/platform/data/backups"
+	"github.com/muster-cloud/muster/server/platform/apps/projects"
 	"github.com/muster-cloud/muster/server/resources/volumes"
 )
 
@@ -24,14 +23,13 @@ func RepeatedWorkWarnings(dataAt time.Time) []model.Warning {
 // RestoreWarnings returns the warnings for a restore that replaces volumes of apps, or of a persistent instance.
 func RestoreWarnings(v View, j *model.VolumeJob) []model.Warning {
 	for _, o := range j.Volumes {
-		users, all := volumes.AppsOf(v, o.As), backups.Of(v, o.Name)
-		k := slices.IndexFunc(all, func(b model.VolumeBackup) bool { return o.Backup == "" || b.ID == o.Backup })
-		if len(users) == 0 || k < 0 {
+		users, backup := volumes.AppsOf(v, o.As), findBackup(v, o.Name, o.Backup)
+		if len(users) == 0 || backup == nil {
 			continue
 		}
-		warnings := RepeatedWorkWarnings(all[k].At)
+		warnings := RepeatedWorkWarnings(backup.At)
 		if users[0].Member != nil {
-			return append(warnings, migrationWarnings(v, users[0].Project, []*model.VolumeJob{j})...)
+			users = projects.AppsOf(v, users[0].Project)
 		}
 		// The apps of the default project have nothing in common, so only the users of the volume count.
 		for _, a := range users {

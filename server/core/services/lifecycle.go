@@ -111,8 +111,20 @@ func (r *Area) StopService(ctx context.Context, id model.ServiceID) (*model.Serv
 		if service.Desired == model.WantStopped || service.Status == model.ServiceRemoving {
 			return service, nil
 		}
-		return r.StopParkedService(v, w, service, true), nil
+		return r.BeginStop(v, w, service, true), nil
 	})
+}
+
+// BeginStop stops the program of a service, after a drain if requested.
+func (r *Area) BeginStop(v View, w *Writes, s *model.Service, drain bool) *model.Service {
+	next := s.Clone()
+	if drain {
+		next.DrainUntil = fleet.DrainDeadline(v, s, v.AnyInstance(s.InstanceID), state.Stamp(r.Opts.Now()))
+	}
+	reason := r.fleet.WithDrainTime("a stop was requested", next.DrainUntil)
+	MarkStopping(next, reason)
+	w.AssignService(next, reason)
+	return next
 }
 
 // MarkStopping changes the copy of a service so that its agent stops it.

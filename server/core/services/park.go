@@ -1,22 +1,6 @@
 package services
 
-import (
-	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base/state"
-	"github.com/muster-cloud/muster/server/core/fleet"
-)
-
-// StopParkedService stops the program of a parked replica, after a drain if requested.
-func (r *Area) StopParkedService(v View, w *Writes, s *model.Service, drain bool) *model.Service {
-	next := s.Clone()
-	if drain {
-		next.DrainUntil = fleet.DrainDeadline(v, s, v.AnyInstance(s.InstanceID), state.Stamp(r.Opts.Now()))
-	}
-	reason := r.fleet.WithDrainTime("a stop was requested", next.DrainUntil)
-	MarkStopping(next, reason)
-	w.AssignService(next, reason)
-	return next
-}
+import "github.com/muster-cloud/muster/model"
 
 // StopParkedInstance stops the instance of a parked replica whose program has ended.
 func (r *Area) StopParkedInstance(v View, w *Writes, s *model.Service) {

@@ -97,7 +97,7 @@ func (r *Area) stepParked(v View, w *Writes, o *observedApp) bool {
 		case reason != "":
 			r.services.BeginRemoval(v, w, s, reason)
 		case s.Desired == model.WantRunning: // no other replica could take its clients during the default drain
-			r.services.StopParkedService(v, w, s, o.target.Settings.DrainFor != nil)
+			r.services.BeginStop(v, w, s, o.target.Settings.DrainFor != nil)
 		case s.Status == model.ServiceStopping:
 		case i.Desired == model.WantRunning:
 			r.services.StopParkedInstance(v, w, s)

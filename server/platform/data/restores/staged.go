@@ -64,11 +64,6 @@ func stagingNode(v View, name string, others []string) (*model.Node, error) {
 	})
 }
 
-// StartStaged enqueues the jobs of PlanStagedRestores, in the same mutation.
-func StartStaged(r backups.Jobs, v View, w *Writes, jobs []*model.VolumeJob) error {
-	return r.EnqueueRestores(v, w, jobs...)
-}
-
 // WithSuccessors replaces each failed job of an undo by the restores that have superseded it, if these have all its
 // volumes. So a recovery completes an undo that has lost a node.
 func WithSuccessors(v View, ids []string) (current []string) {

@@ -186,7 +186,7 @@ func (r *Area) stageVolumes(v View, w *Writes, u *model.ProjectUndo) error {
 	if err != nil {
 		return err
 	}
-	if err := restores.StartStaged(r.uses.Backups.Jobs(), v, w, jobs); err != nil {
+	if err := r.uses.Backups.Jobs().EnqueueRestores(v, w, jobs...); err != nil {
 		return err
 	}
 	u.Volumes = slices.Clone(u.Volumes)

@@ -1,6 +1,8 @@
 package nodesync
 
 import (
+	"cmp"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
@@ -162,4 +164,13 @@ func sameInstance(a, b *model.Instance) bool {
 	return a.Status == b.Status && a.StatusReason == b.StatusReason && a.Reserved == b.Reserved &&
 		a.CapabilityMask == b.CapabilityMask && base.EqualPointees(a.UserDataStatus, b.UserDataStatus) &&
 		base.EqualPointees(a.PID, b.PID) && base.EqualPointees(a.ExitCode, b.ExitCode) && a.Output == b.Output
+}
+
+// reportedName returns the name of an instance that was found on a node: its name at launch, or the name of its machine
+// when the agent does not know it. A former id is not used, because it may belong to another instance now.
+func reportedName(machine *model.InstanceReportInput) string {
+	if machine.Name == string(machine.ID) {
+		return machine.Machine
+	}
+	return cmp.Or(machine.Name, machine.Machine)
 }

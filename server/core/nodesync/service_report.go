@@ -3,6 +3,7 @@ package nodesync
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/text/redact"
@@ -250,4 +251,17 @@ func observedReplica(service, next *model.Service, report *model.ServiceReportIn
 		replica.Flapped = cmp.Or(next.HealthReason, next.StatusReason, "it was "+string(next.Health))
 	}
 	return &replica
+}
+
+// withMemoryAdvice adds the limit and its remedy to the reason of a service that ran out of memory.
+func withMemoryAdvice(v View, i *model.Instance, code model.ReasonCode, reason string) string {
+	if !code.LacksMemory() {
+		return reason
+	}
+	advice, _ := state.AdviseOnMemory(v, i, code)
+	end := len(reason)
+	if at := strings.Index(reason, model.ReasonOutOfMemory); at >= 0 { // before the quoted log
+		end = at + len(model.ReasonOutOfMemory)
+	}
+	return reason[:end] + " (" + advice + ")" + reason[end:]
 }

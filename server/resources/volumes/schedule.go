@@ -104,3 +104,58 @@ func onlyReads(mounts []model.VolumeMount, name string) (reads bool) {
 	}
 	return reads
 }
+
+// OwnSettings returns the backup settings of a volume itself. If several apps give some, the oldest app wins.
+func OwnSettings(v View, name string) model.VolumeBackupSettings {
+	for _, a := range decidingApps(v, name) {
+		for _, s := range a.Backup.VolumeBackups {
+			if s.Volume == name {
+				return s
+			}
+		}
+	}
+	return model.VolumeBackupSettings{}
+}
+
+// VerifyEvery returns the interval between the test restores of a volume in a set; 0 for none.
+func (s Set) VerifyEvery(v View, name string) time.Duration {
+	return *cmp.Or(OwnSettings(v, name).VerifyEvery, &s.Policy(v).VerifyEvery)
+}
+
+// IsLeftUntested reports whether its own settings keep a volume out of the test restores of its apps.
+func IsLeftUntested(v View, name string) bool {
+	own := OwnSettings(v, name)
+	isOff := func(every *time.Duration) bool { return every != nil && *every == 0 }
+	return isOff(own.Every) || isOff(own.VerifyEvery)
+}
+
+const (
+	dailySetting = state.Kind[DailyBackups](model.KindSetting)
+	dailyKey     = "daily-backups"
+)
+
+// DailyBackups is the schedule for volumes that have none of their own.
+type DailyBackups struct {
+	Enabled bool `json:"enabled"`
+	// Exempt has the volumes without an app whose schedule an operator has ended.
+	Exempt []string `json:"exempt,omitempty"`
+	// Unused has the volumes that a restore has made under a new name, until something uses them.
+	Unused []string `json:"unused,omitempty"`
+	// At is the time of the backups as HH:MM in TimeZone; empty: each follows a day after the last one.
+	At       string `json:"at,omitempty"`
+	TimeZone string `json:"timeZone,omitempty"`
+}
+
+// DailyBackupsOf returns the setting, whatever the scope of the view.
+func DailyBackupsOf(v View) DailyBackups {
+	v.Scope = state.Everything
+	if d := dailySetting.Get(v, dailyKey); d != nil {
+		return *d
+	}
+	return DailyBackups{}
+}
+
+// Write stores the setting.
+func (d DailyBackups) Write(w *Writes, reason string) error {
+	return dailySetting.Put(w, dailyKey, &d, nil, reason)
+}

@@ -184,7 +184,7 @@ func newBenchServer(b *testing.B) *benchServer {
 	return &benchServer{
 		api:       api,
 		socketURL: "ws" + strings.TrimPrefix(server.URL, "http"),
-		nodeUID:   api.registry.Node("n1").UID,
+		nodeUID:   api.registry.View().LiveNode("n1").UID,
 	}
 }
 

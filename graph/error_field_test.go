@@ -24,7 +24,7 @@ func TestErrors_NameTheirFieldByItsPathInTheInput(t *testing.T) {
 		}
 		// With these, an operation gets as far as the wrong value.
 		validValues := map[string]any{
-			"uid": string(api.registry.Node("a").UID), "path": "/a", "address": "127.0.0.1", "port": 80,
+			"uid": string(api.registry.View().LiveNode("a").UID), "path": "/a", "address": "127.0.0.1", "port": 80,
 			"RegisterServiceInput.address": "127.0.0.1", "RegisterServiceInput.port": 80,
 			"DeployServiceInput.image": "minimal", "DeployServiceInput.type": "NANO", "LaunchInstanceInput.type": "NANO",
 			"DeployAppInput.image": "minimal", "DeployAppInput.port": 80, "DeployAppInput.command": []any{"a"},

@@ -53,7 +53,7 @@ func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 		api.registerNode(t, "a")
 		// The requests are derived from the schema. These required input fields need real values instead of made-up
 		// ones.
-		validValues := map[string]any{"uid": string(api.registry.Node("a").UID), "address": "127.0.0.1", "code": "DISK_FULL"}
+		validValues := map[string]any{"uid": string(api.registry.View().LiveNode("a").UID), "address": "127.0.0.1", "code": "DISK_FULL"}
 		// What to select of the answer, for each operation with a shortcut.
 		selections := map[string]string{
 			"heartbeat":     "epoch peers",
@@ -62,7 +62,7 @@ func TestNull_MeansTheSameAsAbsentInShortcuts(t *testing.T) {
 		}
 		stateOfNode := func() string {
 			synctest.Wait() // the conditions of a heartbeat are committed after its answer
-			node := api.registry.Node("a")
+			node := api.registry.View().LiveNode("a")
 			state, _ := json.Marshal([]any{api.registry.Heartbeats.NodeUsage(node), node.Conditions})
 			return string(state)
 		}

@@ -66,7 +66,7 @@ func recordTraffic(t *testing.T, traffic randomTraffic, options apiOptions) (rec
 	synctest.Test(t, func(t *testing.T) {
 		api := newAPIWith(t, options)
 		api.registerNode(t, "n1")
-		node := api.registry.Node("n1")
+		node := api.registry.View().LiveNode("n1")
 		beat, err := api.registry.Heartbeats.Heartbeat(model.WithPrincipal(t.Context(), model.Local()),
 			model.HeartbeatInput{UID: node.UID, Incarnation: 1})
 		noError(t, err)
@@ -91,7 +91,7 @@ func recordTraffic(t *testing.T, traffic randomTraffic, options apiOptions) (rec
 			answer := normalizeAnswer(sender.send(t, caller, body))
 			synctest.Wait()
 			state, err := json.Marshal([]any{
-				api.registry.Heartbeats.NodeUsage(node), api.registry.Node("n1").Conditions, api.registry.View().Head().Revision,
+				api.registry.Heartbeats.NodeUsage(node), api.registry.View().LiveNode("n1").Conditions, api.registry.View().Head().Revision,
 			})
 			noError(t, err)
 			recorded.exchanges = append(recorded.exchanges,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -85,7 +86,7 @@ func BenchmarkRegistry_Open10kNodes50kInstances(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if r.Instance("i-50000") == nil {
+		if r.View().Instance("i-50000") == nil {
 			b.Fatal("the last instance is missing")
 		}
 		st.Close()
@@ -97,18 +98,18 @@ func BenchmarkRegistry_Read(b *testing.B) {
 	fixture.Populate(b, dir, 10_000, 50_000)
 	w := fixture.Open(b, fixture.Setup{Dir: dir, Opts: fixture.BigNetwork()})
 	time.Sleep(firstPasses)
-	n := w.Node("node-77")
+	n := w.View().LiveNode("node-77")
 	uid := string(n.UID)
 	b.Run("InstanceByID", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			w.Instance("i-4711")
+			w.View().Instance("i-4711")
 		}
 	})
 	b.Run("InstancesOfNode", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			if _, err := w.Instances(&model.InstanceFilter{NodeID: &uid}, model.PageInput{}); err != nil {
+			if _, err := w.Insight.Instances(state.Everything, &model.InstanceFilter{NodeID: &uid}, model.PageInput{}); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
@@ -81,7 +82,7 @@ func TestCommit_APoisonRequestHarmsOnlyItself(t *testing.T) {
 	if s := w.Stats(); s.Splits != 1 {
 		t.Errorf("%d splits, want 1: the poison was not in a batch with others", s.Splits)
 	}
-	c, err := w.Instances(nil, model.PageInput{})
+	c, err := w.Insight.Instances(state.Everything, nil, model.PageInput{})
 	if err != nil || c.TotalCount() != len(results)-1 {
 		t.Errorf("%d instances, %v", c.TotalCount(), err)
 	}
@@ -131,7 +132,7 @@ func TestCommit_FaultAtEachPoint(t *testing.T) {
 			if got := w.Stats().Reloads; got != c.reloads {
 				t.Errorf("memory was loaded again %d times, want %d", got, c.reloads)
 			}
-			if got := w.Instance("i-1") != nil; got != c.happened {
+			if got := w.View().Instance("i-1") != nil; got != c.happened {
 				t.Errorf("the launch happened: %t, want %t", got, c.happened)
 			}
 			fixture.RequireSameOnDisk(t, w)
@@ -187,7 +188,7 @@ func TestCommit_ACallerThatLeavesRollsNothingBack(t *testing.T) {
 	cancel()
 	fixture.WantCode(t, <-left, model.Unavailable)
 	release()
-	fixture.Eventually(t, "the node is there all the same", func() bool { return w.Node("n2") != nil })
+	fixture.Eventually(t, "the node is there all the same", func() bool { return w.View().LiveNode("n2") != nil })
 }
 
 func TestCommit_NothingIsTakenAfterTheEnd(t *testing.T) {

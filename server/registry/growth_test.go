@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 	"github.com/muster-cloud/muster/server/store"
@@ -60,7 +61,7 @@ func grown(t testing.TB, nodes int, s fixture.Setup) (*fixture.Server, map[strin
 	fixture.Populate(t, s.Dir, nodes, nodes)
 	addEntries(t, s.Dir, nodes)
 	w := fixture.Open(t, s)
-	n, i, k := w.Node("node-1"), w.Instance("i-2"), 0
+	n, i, k := w.View().LiveNode("node-1"), w.View().Instance("i-2"), 0
 	next := func() int { k++; return k }
 	report := func() error {
 		sequence, epoch := int64(next()), w.Insight.ServerInfo().Epoch
@@ -106,7 +107,7 @@ func grown(t testing.TB, nodes int, s fixture.Setup) (*fixture.Server, map[strin
 			_, err := w.NodeSync.RegisterNode(fixture.Ctx, fixture.NodeInput(fmt.Sprint("new-", next()), 4, 4096))
 			return err
 		},
-		"pageOfNodes": func() error { _, err := w.Nodes(nil, model.PageInput{}); return err },
+		"pageOfNodes": func() error { _, err := w.Insight.Nodes(state.Everything, nil, model.PageInput{}); return err },
 	}
 }
 

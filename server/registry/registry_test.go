@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -41,7 +42,7 @@ func TestRegistry_SurvivesARestart(t *testing.T) {
 	if held := w.Fleet.Allocated(n); held.MemoryMB != 512 || held.Instances != 1 {
 		t.Errorf("allocated after the restart: %+v", held)
 	}
-	if got := w.Node("n1"); got == nil || got.LastSeen.IsZero() {
+	if got := w.View().LiveNode("n1"); got == nil || got.LastSeen.IsZero() {
 		t.Errorf("the node's last beat was not flushed at shutdown: %+v", got)
 	}
 	if next := w.Launch(t, fixture.Launch(model.Nano)); next.ID != "i-2" {
@@ -56,11 +57,11 @@ func TestRegistry_ReadsIssueNoSQL(t *testing.T) {
 	i := w.Launch(t, fixture.Launch(model.Nano))
 	before := w.Database.Statements()
 	for range 10 {
-		w.Instance(i.ID)
-		w.Node("n1")
+		w.View().Instance(i.ID)
+		w.View().LiveNode("n1")
 		w.ClusterHealth()
 		uid := string(n.UID)
-		if _, err := w.Instances(&model.InstanceFilter{NodeID: &uid}, model.PageInput{}); err != nil {
+		if _, err := w.Insight.Instances(state.Everything, &model.InstanceFilter{NodeID: &uid}, model.PageInput{}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := w.NodeSync.Assignments(t.Context(), n.UID, n.Incarnation); err != nil {

@@ -24,7 +24,7 @@ func rowsRead(t *testing.T, nodes int) map[string]int64 {
 		var rows atomic.Int64
 		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: fixture.BigNetwork(), Opened: func(r *registry.Registry) { fixture.CountRows(r, &rows) }})
 		synctest.Wait()
-		n := w.Node("node-1")
+		n := w.View().LiveNode("node-1")
 		known, err := w.Network.Peers(fixture.Ctx, n.UID, 1)
 		if err != nil {
 			t.Fatal(err)
@@ -46,7 +46,7 @@ func rowsRead(t *testing.T, nodes int) map[string]int64 {
 		}
 		time.Sleep(2*time.Minute + 5500*time.Millisecond)
 		synctest.Wait()
-		if w.Node("node-1").Status == model.Healthy {
+		if w.View().LiveNode("node-1").Status == model.Healthy {
 			t.Fatal("a silent node is healthy")
 		}
 		before := rows.Load()
@@ -77,7 +77,7 @@ func rowsReadForAService(t *testing.T, services int) map[string]int64 {
 			w.Beat(t, n)
 		}
 		fixture.WantEntries(t, w, "web", services)
-		h := &fixture.Host{Server: w, TheInstance: w.Instance("i-7")}
+		h := &fixture.Host{Server: w, TheInstance: w.View().Instance("i-7")}
 		h.TheNode = w.View().NodeByUID(h.TheInstance.NodeUID)
 		for _, step := range []struct {
 			name   string
@@ -144,7 +144,7 @@ func BenchmarkScale(b *testing.B) {
 		fixture.Populate(b, dir, nodes, nodes)
 		w := fixture.Open(b, fixture.Setup{Dir: dir, Opts: fixture.BigNetwork()})
 		time.Sleep(firstPasses)
-		n, joined := w.Node("node-1"), 0
+		n, joined := w.View().LiveNode("node-1"), 0
 		join := func(b *testing.B) {
 			joined++
 			w.Join(b, fmt.Sprintf("new-%d", joined), 4, 4096)

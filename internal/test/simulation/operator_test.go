@@ -61,7 +61,7 @@ func (o *operator) update(ctx context.Context) {
 	isProtected := o.random.chance(0.5)
 	o.instance(ctx, "update", func(ctx context.Context, l *serverRun, id model.InstanceID) (*model.Instance, int64, error) {
 		in := model.UpdateInstanceInput{ID: id, Type: size, Protected: &isProtected}
-		if i := l.Instance(id); i != nil && len(i.Command) == 0 && i.BaseImage == "minimal" {
+		if i := l.View().Instance(id); i != nil && len(i.Command) == 0 && i.BaseImage == "minimal" {
 			in.Restart = model.RestartAlways
 		}
 		return l.Fleet.UpdateInstance(ctx, in)

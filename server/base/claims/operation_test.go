@@ -258,7 +258,7 @@ func TestDrain_StopsATiedReplicaForGoodAtItsDeadline(t *testing.T) {
 		s.Advance(time.Minute)
 		s.Has(s.describe(), "db DOWN")
 		s.Has(s.Explain("shop/db"), "muster node uncordon n1", "!muster token create")
-		if s.Node("n1").Drain.Done == nil {
+		if s.View().LiveNode("n1").Drain.Done == nil {
 			s.T.Error("the drain has not completed")
 		}
 		s.Must(s.Fleet.DrainNode(fixture.Ctx, model.DrainNodeInput{ID: "n1"}))

@@ -121,8 +121,8 @@ func TestAudit_ComesWithTheCommitOrNotAtAll(t *testing.T) {
 			fixture.Eventually(t, "the state is loaded", func() bool { return w.Ready() == nil })
 			w.Stop()
 			w = fixture.Open(t, fixture.Setup{Dir: dir})
-			if got := len(auditLines(t, w, nil)) == 1; got != done || w.Node("n1").Schedulable == done {
-				t.Errorf("in the audit: %v, cordoned: %v, want %v", got, !w.Node("n1").Schedulable, done)
+			if got := len(auditLines(t, w, nil)) == 1; got != done || w.View().LiveNode("n1").Schedulable == done {
+				t.Errorf("in the audit: %v, cordoned: %v, want %v", got, !w.View().LiveNode("n1").Schedulable, done)
 			}
 		})
 	}

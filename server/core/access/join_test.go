@@ -333,7 +333,7 @@ func TestForget_ClearsEveryTrace(t *testing.T) {
 		fixture.WantCode(t, err, model.Conflict) // it beats
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
-		if w.Node("n1") != nil {
+		if w.View().LiveNode("n1") != nil {
 			t.Fatal("it is not pruned")
 		}
 		_, err = w.TryJoin(text, fixture.NewMachine(t), "n1")
@@ -374,7 +374,7 @@ func TestForget_ASilentNodeWithInstances(t *testing.T) {
 		w.Report(t, n, firstReport, map[model.InstanceID]model.InstanceStatus{running.ID: model.Running})
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if s := w.Node("n1").Status; s != model.Unhealthy {
+		if s := w.View().LiveNode("n1").Status; s != model.Unhealthy {
 			t.Fatal("it is", s)
 		}
 		if _, _, err := w.Fleet.ForgetNode(fixture.Ctx, "n1", model.WarnNodeInUse); err != nil {

@@ -100,7 +100,7 @@ func TestNodeKey_SpeaksForItsOwnNodeAlone(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			before := *w.Node("theirs")
+			before := *w.View().LiveNode("theirs")
 			_, wide := w.MustCreateKey(t, model.CreateAccessKeyInput{Name: "wide", Role: model.NodeAgent, Scope: &model.KeyScope{Nodes: []string{"mi*"}}})
 			_, everywhere := w.MustCreateKey(t, model.CreateAccessKeyInput{Name: "everywhere", Role: model.NodeAgent, Scope: &model.KeyScope{Nodes: []string{"*"}}})
 			for name, c := range map[string]struct {
@@ -145,7 +145,7 @@ func TestNodeKey_SpeaksForItsOwnNodeAlone(t *testing.T) {
 					t.Errorf("%s is told: %v", name, err)
 				}
 			}
-			if after := w.Node("theirs"); after == nil || after.ID != "theirs" || after.Addr != before.Addr {
+			if after := w.View().LiveNode("theirs"); after == nil || after.ID != "theirs" || after.Addr != before.Addr {
 				t.Errorf("the other node is %+v", after)
 			}
 			if err := do(w, agent{ctx: fixture.Ctx, uid: theirs.NodeUID, id: "theirs"}); err != nil {

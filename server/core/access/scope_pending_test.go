@@ -27,7 +27,7 @@ func TestPendingBecause(t *testing.T) {
 	i := w.Launch(t, queued)
 	wants := func(when string, want ...*model.Refusal) {
 		t.Helper()
-		got, err := w.Seen(fixture.Ctx).PendingBecause(w.Instance(i.ID), nil)
+		got, err := w.Seen(fixture.Ctx).PendingBecause(w.View().Instance(i.ID), nil)
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
 			t.Errorf("%s: %v (-want +got):\n%s", when, err, diff)
 		}
@@ -55,13 +55,13 @@ func TestPendingBecause(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	i = w.Instance(waiting.InstanceID)
+	i = w.View().Instance(waiting.InstanceID)
 	wants("with a port that is taken", &model.Refusal{NodeID: "a", Reason: "its port 8080 is used by the service " + string(holder.ID)}, cordoned)
 
 	if _, _, err := w.Fleet.UncordonNode(fixture.Ctx, "b"); err != nil {
 		t.Fatal(err)
 	}
-	if i = w.Instance(i.ID); i.Status != model.Provisioning {
+	if i = w.View().Instance(i.ID); i.Status != model.Provisioning {
 		t.Fatalf("it is %s when b may be used", i.Status)
 	}
 	wants("when it does not wait")

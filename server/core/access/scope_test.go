@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/base/watch"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
@@ -134,7 +135,7 @@ func TestScope_WhatIsRead(t *testing.T) {
 // edgeOf is the cursor of the instance that is out of the scope.
 func edgeOf(t *testing.T, w *scopedCluster) *string {
 	t.Helper()
-	c, err := w.Instances(&model.InstanceFilter{NodeID: new("b1")}, model.PageInput{})
+	c, err := w.Insight.Instances(state.Everything, &model.InstanceFilter{NodeID: new("b1")}, model.PageInput{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -407,10 +408,10 @@ func TestScope_ChangesOfWhatIsOutside(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if i := w.Instance(w.out.ID); i.Status != model.Provisioning || len(i.Labels) > 0 {
+	if i := w.View().Instance(w.out.ID); i.Status != model.Provisioning || len(i.Labels) > 0 {
 		t.Errorf("the instance outside is %+v", i)
 	}
-	if n := w.Node("b1"); !n.Schedulable || len(n.Labels) > 0 || len(n.RemovingVolumes) > 0 {
+	if n := w.View().LiveNode("b1"); !n.Schedulable || len(n.Labels) > 0 || len(n.RemovingVolumes) > 0 {
 		t.Errorf("the node outside is %+v", n)
 	}
 }

@@ -62,7 +62,7 @@ func TestLabelTargets_HaveTheAddressOfTheScrapedPort(t *testing.T) {
 				if len(targets) != 1 {
 					t.Fatalf("targets = %+v, want one", targets)
 				}
-				wantAddress := cluster.Instance(replica.InstanceID).Addr
+				wantAddress := cluster.View().Instance(replica.InstanceID).Addr
 				if test.wantAtNode {
 					wantAddress = cluster.NodeOf(replica).Addr
 				}

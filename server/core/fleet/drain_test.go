@@ -45,7 +45,7 @@ func TestDrainNode_StopsRemainingInstancesAtItsDeadline(t *testing.T) {
 		stopping := fixture.WantStatus(t, server, slow.ID, model.Stopping)
 		fixture.Equal(t, "desired state", model.WantStopped, stopping.Desired)
 		fixture.Equal(t, "reason", "its node is drained", stopping.StatusReason)
-		if drain := server.Node("n1").Drain; !drain.Stopping || drain.Done != nil {
+		if drain := server.View().LiveNode("n1").Drain; !drain.Stopping || drain.Done != nil {
 			t.Errorf("drain = %+v, want it stopping instances, and not done", drain)
 		}
 
@@ -54,7 +54,7 @@ func TestDrainNode_StopsRemainingInstancesAtItsDeadline(t *testing.T) {
 			instanceReport{ID: quick.ID, Status: model.Stopped},
 			instanceReport{ID: slow.ID, Status: model.Stopped})
 		sleepWithHeartbeats(t, node, 2*time.Second) // the server looks at its drains periodically
-		if drain := server.Node("n1").Drain; drain.Done == nil {
+		if drain := server.View().LiveNode("n1").Drain; drain.Done == nil {
 			t.Errorf("drain = %+v, want it done", drain)
 		}
 

@@ -61,7 +61,7 @@ func (n *fakeNode) sendReport(t *testing.T, instances ...instanceReport) {
 	epoch := n.server.Insight.ServerInfo().Epoch
 	for k := range instances {
 		report := &instances[k]
-		stored := n.server.Instance(report.ID)
+		stored := n.server.View().Instance(report.ID)
 		report.Machine, report.Generation, report.Epoch = stored.Machine, stored.Generation, epoch
 		report.Reason = cmp.Or(report.Reason, string(report.ReasonCode))
 	}
@@ -89,7 +89,7 @@ func launchRunningInstance(t *testing.T, node *fakeNode, input model.LaunchInsta
 	input.NodeID = new(string(node.ID))
 	instance := node.server.Launch(t, input)
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running})
-	return node.server.Instance(instance.ID)
+	return node.server.View().Instance(instance.ID)
 }
 
 // sleepWithHeartbeats lets virtual time pass, in which the node stays healthy.

@@ -221,8 +221,8 @@ func TestImages_ANodeHasAFetchedImageByItsDigest(t *testing.T) {
 	fixture.NoError(t, err)
 
 	const noDigest = ""
-	fixture.Equal(t, "has the digest under another name", true, server.Node("n1").HasImage("other", digestA))
-	fixture.Equal(t, "has a local image web", false, server.Node("n1").HasImage("web", noDigest))
+	fixture.Equal(t, "has the digest under another name", true, server.View().LiveNode("n1").HasImage("other", digestA))
+	fixture.Equal(t, "has a local image web", false, server.View().LiveNode("n1").HasImage("web", noDigest))
 }
 
 // An operator can adopt a container that this server has not launched. The instance then has the digest that its node

@@ -240,7 +240,7 @@ func TestTerminateInstance_TakesAnInstanceOutOfTheQueue(t *testing.T) {
 	fixture.Equal(t, "status", model.Terminated, terminated.Status)
 
 	joinNode(t, server, nodeSpec{ID: "new", MemoryMB: mediumMB})
-	fixture.Equal(t, "free memory of the new node", mediumMB, server.Fleet.Free(server.Node("new")).MemoryMB)
+	fixture.Equal(t, "free memory of the new node", mediumMB, server.Fleet.Free(server.View().LiveNode("new")).MemoryMB)
 }
 
 // A queued instance fails if no node fits within its QueueTimeout. It can then be terminated at once.

@@ -115,7 +115,7 @@ func TestTerminateInstance_RecordIsDeletedAfterItsRetention(t *testing.T) {
 
 		sleepWithHeartbeats(t, node, 2*retention)
 
-		fixture.Equal(t, "the instance", nil, server.Instance(id))
+		fixture.Equal(t, "the instance", nil, server.View().Instance(id))
 		fixture.Equal(t, "its last change is a deletion", true, newestChangesOf(t, server, id)[0].Deleted)
 		_, _, err = server.Fleet.TerminateInstance(fixture.Ctx, id)
 		fixture.WantCode(t, err, model.NotFound)

@@ -69,7 +69,7 @@ func TestRestartPolicy_DecidesWhetherAnEndedInstanceStartsAgain(t *testing.T) {
 			fixture.Equal(t, test.name+": reserved memory", test.wantReservedMB, server.Fleet.Allocated(node.Node).MemoryMB)
 
 			sleepWithHeartbeats(t, node, 3*time.Second) // the first pause lasts a second
-			fixture.Equal(t, test.name+": status after the pause", test.wantStatus, server.Instance(id).Status)
+			fixture.Equal(t, test.name+": status after the pause", test.wantStatus, server.View().Instance(id).Status)
 		}
 	})
 }
@@ -125,7 +125,7 @@ func TestRestartPolicy_APlannedRestartCanBeCancelled(t *testing.T) {
 			sleepWithHeartbeats(t, node, 5*time.Second) // the first pause lasts a second
 			node.sendReport(t, crash)                   // a repeated report must not plan the restart again
 
-			fixture.Equal(t, test.name+": generation, which a restart would raise", 1, server.Instance(id).Generation)
+			fixture.Equal(t, test.name+": generation, which a restart would raise", 1, server.View().Instance(id).Generation)
 			fixture.Equal(t, test.name+": reserved memory", 0, server.Fleet.Allocated(node.Node).MemoryMB)
 		}
 	})
@@ -156,7 +156,7 @@ func TestRestartPolicy_ARebootLoopBacksOffAndBecomesCritical(t *testing.T) {
 			sleepWithHeartbeats(t, node, reboot.afterRunning)
 			node.sendReport(t, instanceReport{ID: id, Status: model.Failed, ReasonCode: model.BecauseRebooted})
 
-			fixture.Equal(t, "pause", reboot.wantPause, time.Until(*server.Instance(id).RestartAt))
+			fixture.Equal(t, "pause", reboot.wantPause, time.Until(*server.View().Instance(id).RestartAt))
 			fixture.Equal(t, "severity", reboot.wantSeverity, severityOf(t, server, string(id)))
 
 			sleepWithHeartbeats(t, node, reboot.wantPause+2*time.Second) // the server restarts the instance
@@ -179,7 +179,7 @@ func TestRestartPolicy_ASlowCrashLoopBacksOff(t *testing.T) {
 			sleepWithHeartbeats(t, node, time.Minute+2*time.Second)
 			node.sendReport(t, instanceReport{ID: id, Status: model.Failed, ReasonCode: model.BecauseExited})
 
-			fixture.Equal(t, "pause", wantPause, time.Until(*server.Instance(id).RestartAt))
+			fixture.Equal(t, "pause", wantPause, time.Until(*server.View().Instance(id).RestartAt))
 
 			sleepWithHeartbeats(t, node, wantPause+2*time.Second) // the server restarts the instance
 			node.sendReport(t, instanceReport{ID: id, Status: model.Running})

@@ -22,12 +22,12 @@ func TestUpdateInstance_ReservesALargerSizeAtOnce(t *testing.T) {
 
 	_, _, err = server.Fleet.UpdateInstance(fixture.Ctx, model.UpdateInstanceInput{ID: id, MemLimitMB: wholeNodeMB})
 	fixture.NoError(t, err)
-	fixture.Equal(t, "limit before the restart", nanoMB, server.Instance(id).MemLimitMB)
+	fixture.Equal(t, "limit before the restart", nanoMB, server.View().Instance(id).MemLimitMB)
 	fixture.Equal(t, "reserved before the restart", wholeNodeMB, server.Fleet.Allocated(node.Node).MemoryMB)
 
 	_, _, err = server.Fleet.RestartInstance(fixture.Ctx, id)
 	fixture.NoError(t, err)
-	fixture.Equal(t, "limit after the restart", wholeNodeMB, server.Instance(id).MemLimitMB)
+	fixture.Equal(t, "limit after the restart", wholeNodeMB, server.View().Instance(id).MemLimitMB)
 }
 
 // An instance that is to shrink may use its memory until its next start. Only then can a queued instance have it.
@@ -40,14 +40,14 @@ func TestUpdateInstance_ReleasesMemoryAtTheNextStart(t *testing.T) {
 	_, _, err := server.Fleet.UpdateInstance(fixture.Ctx, model.UpdateInstanceInput{ID: id, Type: model.Micro})
 	fixture.NoError(t, err)
 	queued := server.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Queue: true})
-	fixture.Equal(t, "limit before the restart", mediumMB, server.Instance(id).MemLimitMB)
+	fixture.Equal(t, "limit before the restart", mediumMB, server.View().Instance(id).MemLimitMB)
 	fixture.Equal(t, "reserved before the restart", mediumMB, server.Fleet.Allocated(node.Node).MemoryMB)
 	fixture.RequireSameOnDisk(t, server)
 
 	_, _, err = server.Fleet.RestartInstance(fixture.Ctx, id)
 	fixture.NoError(t, err)
 	fixture.WantStatus(t, server, queued.ID, model.Provisioning)
-	fixture.Equal(t, "limit after the restart", microMB, server.Instance(id).MemLimitMB)
+	fixture.Equal(t, "limit after the restart", microMB, server.View().Instance(id).MemLimitMB)
 	fixture.Equal(t, "reserved after the restart", microMB+nanoMB, server.Fleet.Allocated(node.Node).MemoryMB)
 }
 

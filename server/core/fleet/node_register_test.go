@@ -219,6 +219,6 @@ func TestRegisterNode_MovesOnlyAnIdleNodeToANewNetwork(t *testing.T) {
 		fixture.NoError(t, err)
 	}
 
-	fixture.Equal(t, "subnet of the busy node", "10.9.0.0/24", server.Node("busy").Subnet)
-	fixture.Equal(t, "subnet of the idle node", "10.20.0.0/24", server.Node("idle").Subnet)
+	fixture.Equal(t, "subnet of the busy node", "10.9.0.0/24", server.View().LiveNode("busy").Subnet)
+	fixture.Equal(t, "subnet of the idle node", "10.20.0.0/24", server.View().LiveNode("idle").Subnet)
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
 )
 
@@ -23,7 +24,7 @@ func TestRemoveNode_LosesItsInstances(t *testing.T) {
 	fixture.NoError(t, err)
 	fixture.Equal(t, "status of the node", model.Removed, removed.Status)
 	fixture.Equal(t, "reason", "removed by alice", removed.StatusReason)
-	fixture.Equal(t, "the node that a query finds", nil, server.Node("n1"))
+	fixture.Equal(t, "the node that a query finds", nil, server.View().LiveNode("n1"))
 	fixture.WantStatus(t, server, stillToRun.ID, model.Lost)
 	fixture.WantStatus(t, server, terminating.ID, model.Terminated)
 
@@ -96,7 +97,7 @@ func TestNodes_AreListedByNameInPages(t *testing.T) {
 	var listed []model.NodeID
 	request := model.PageInput{First: new(2)}
 	for {
-		page, err := server.Nodes(nil, request)
+		page, err := server.Insight.Nodes(state.Everything, nil, request)
 		fixture.NoError(t, err)
 		fixture.Equal(t, "total count", len(names), page.TotalCount())
 		for _, edge := range page.Edges {
@@ -111,8 +112,8 @@ func TestNodes_AreListedByNameInPages(t *testing.T) {
 	fixture.Equal(t, "nodes of all pages", []model.NodeID{"a", "b", "c", "d", "e"}, listed)
 
 	// Too large a page is refused, and so is a cursor that the server has not made.
-	_, err := server.Nodes(nil, model.PageInput{First: new(1_000_000)})
+	_, err := server.Insight.Nodes(state.Everything, nil, model.PageInput{First: new(1_000_000)})
 	fixture.WantCode(t, err, model.Invalid)
-	_, err = server.Nodes(nil, model.PageInput{After: new("???")})
+	_, err = server.Insight.Nodes(state.Everything, nil, model.PageInput{After: new("???")})
 	fixture.WantCode(t, err, model.Invalid)
 }

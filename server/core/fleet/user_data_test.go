@@ -146,7 +146,7 @@ func TestUserData_KeepsTheFirstResultThatTheNodeReports(t *testing.T) {
 					UserDataFailedUnit: "setup.service",
 				})
 
-				instance := server.Instance(id)
+				instance := server.View().Instance(id)
 				fixture.Equal(t, "status of the user data", report.want, instance.UserDataStatus)
 				fixture.Equal(t, "failed unit", report.wantFailedUnit, instance.UserDataFailedUnit)
 			}

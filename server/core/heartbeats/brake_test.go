@@ -26,7 +26,7 @@ func wantNodes(w *fixture.HeartbeatCluster, when string, want ...model.NodeStatu
 	var got []model.NodeStatus
 	for _, machine := range w.Machines {
 		status := gone
-		if node := w.Node(string(machine.UID)); node != nil {
+		if node := w.View().LiveNode(string(machine.UID)); node != nil {
 			status = node.Status
 		}
 		got = append(got, status)
@@ -64,11 +64,11 @@ func TestBrake(t *testing.T) {
 					state = model.Holds
 				}
 				w.WantBrake("after 45 s", state)
-				if n := w.Node(string(w.Machines[0].UID)); n.Status != model.Unhealthy {
+				if n := w.View().LiveNode(string(w.Machines[0].UID)); n.Status != model.Unhealthy {
 					t.Errorf("the silent node is %s, want UNHEALTHY to be shown", n.Status)
 				}
 				w.Advance(6 * time.Minute)
-				if pruned := w.Node(string(w.Machines[0].UID)) == nil; pruned == c.wantProtection {
+				if pruned := w.View().LiveNode(string(w.Machines[0].UID)) == nil; pruned == c.wantProtection {
 					t.Errorf("after 6 min pruned is %t while the brake holds is %t", pruned, c.wantProtection)
 				}
 			})
@@ -173,7 +173,7 @@ func TestBrake_HoldsOverARestart(t *testing.T) {
 		}
 		time.Sleep(20 * time.Minute)
 		synctest.Wait()
-		if w.Node("n0") == nil {
+		if w.View().LiveNode("n0") == nil {
 			t.Error("a node was pruned while the brake holds")
 		}
 		w.Stop()
@@ -265,7 +265,7 @@ func TestLiveness_BeatsAsOftenAsSweeps(t *testing.T) {
 		joinNode(t, w, "n1")
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		if n := w.Node("n1"); n.Status != model.Unhealthy || w.View().Holds(model.ExpiryPostponed) {
+		if n := w.View().LiveNode("n1"); n.Status != model.Unhealthy || w.View().Holds(model.ExpiryPostponed) {
 			t.Errorf("after 10 s of silence it is %s; expiry postponed: %t", n.Status, w.View().Holds(model.ExpiryPostponed))
 		}
 		w.Stop()
@@ -286,19 +286,19 @@ func TestLiveness_Evidence(t *testing.T) {
 		in, on := fixture.Launch(model.Nano), string(n.UID)
 		in.NodeID = &on
 		i := w.Launch(t, in)
-		if e := w.Heartbeats.NodeEvidence(w.Node(string(n.UID))); e != nil {
+		if e := w.Heartbeats.NodeEvidence(w.View().LiveNode(string(n.UID))); e != nil {
 			t.Errorf("a healthy node has evidence %+v", e)
 		}
 		w.StopHeartbeats("n0")
 		w.Advance(45 * time.Second)
-		e := w.Heartbeats.NodeEvidence(w.Node(string(n.UID)))
+		e := w.Heartbeats.NodeEvidence(w.View().LiveNode(string(n.UID)))
 		if e == nil || *e.MissedBeats != 4 || *e.ClockSkew != 3*time.Second || *e.Silence != 45*time.Second || e.Reason != "no heartbeat for 30s" {
 			t.Errorf("evidence %+v", e)
 		}
 		if e := w.Heartbeats.InstanceEvidence(i); e == nil || e.MissedBeats == nil || *e.MissedBeats != 4 || e.Reason != "its node n0 is UNHEALTHY: no heartbeat for 30s" {
 			t.Errorf("evidence of an instance on it %+v", e)
 		}
-		was := w.Node(string(n.UID))
+		was := w.View().LiveNode(string(n.UID))
 		w.ResumeHeartbeats("n0")
 		w.Advance(11 * time.Second)
 		if e := w.Heartbeats.NodeEvidence(was); e == nil || e.Reason != "no heartbeat for 30s" || e.LastBeat != nil || e.MissedBeats != nil {

@@ -24,7 +24,7 @@ func TestLiveness_SilenceAndReturn(t *testing.T) {
 		status := func(want model.NodeStatus) {
 			t.Helper()
 			synctest.Wait()
-			if got := w.Node("n1"); got == nil || got.Status != want {
+			if got := w.View().LiveNode("n1"); got == nil || got.Status != want {
 				t.Fatalf("node is %+v, want %s", got, want)
 			}
 		}
@@ -40,7 +40,7 @@ func TestLiveness_SilenceAndReturn(t *testing.T) {
 		status(model.Unhealthy)
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got != nil {
+		if got := w.View().LiveNode("n1"); got != nil {
 			t.Fatalf("node is %+v after 5 min of silence, want it pruned", got)
 		}
 		fixture.WantStatus(t, w, i.ID, model.Lost)
@@ -71,12 +71,12 @@ func TestLiveness_StartupGrace(t *testing.T) {
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
 		time.Sleep(29 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != model.Healthy {
+		if got := w.View().LiveNode("n1"); got.Status != model.Healthy {
 			t.Fatalf("node is %s within the grace", got.Status)
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != model.Unhealthy {
+		if got := w.View().LiveNode("n1"); got.Status != model.Unhealthy {
 			t.Fatalf("node is %s after the grace", got.Status)
 		}
 		w.Stop()
@@ -100,13 +100,13 @@ func TestLiveness_FailedExpiryIsTriedAgain(t *testing.T) {
 		broken.Store(true)
 		time.Sleep(40 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != model.Healthy {
+		if got := w.View().LiveNode("n1"); got.Status != model.Healthy {
 			t.Fatalf("node is %s though no commit succeeded", got.Status)
 		}
 		broken.Store(false)
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != model.Unhealthy {
+		if got := w.View().LiveNode("n1"); got.Status != model.Unhealthy {
 			t.Fatalf("node is %s, the expiry was not tried again", got.Status)
 		}
 		w.Stop()
@@ -134,7 +134,7 @@ func TestLiveness_ANodeIsNeverSeenWithoutItsRegistrationsBeat(t *testing.T) {
 		close(stalled)
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got == nil || got.Status != model.Healthy || w.Insight.ServerInfo().Revision != 1 {
+		if got := w.View().LiveNode("n1"); got == nil || got.Status != model.Healthy || w.Insight.ServerInfo().Revision != 1 {
 			t.Errorf("5 s after its registration was committed the node is %+v, at revision %d", got, w.Insight.ServerInfo().Revision)
 		}
 		w.Stop()
@@ -209,7 +209,7 @@ func TestLiveness_SilenceIsNoticedAtTheThreshold(t *testing.T) {
 			for _, want := range []model.NodeStatus{model.Healthy, model.Unhealthy} {
 				time.Sleep(time.Until(at.Add(-time.Millisecond)))
 				synctest.Wait()
-				if got := w.Node(fmt.Sprint("n", k)).Status; got != want {
+				if got := w.View().LiveNode(fmt.Sprint("n", k)).Status; got != want {
 					t.Errorf("node %d is %s at %s after its threshold", k, got, time.Since(due[k]))
 				}
 				at = at.Add(late)

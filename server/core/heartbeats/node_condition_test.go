@@ -78,17 +78,17 @@ func TestNodeConditions_OutliveTheServer(t *testing.T) {
 	if _, err := w.Heartbeats.Heartbeat(fixture.Ctx, in); err != nil {
 		t.Fatal(err)
 	}
-	fixture.Eventually(t, "the condition is committed", func() bool { return w.Node("n1").HasCondition("A", "") })
+	fixture.Eventually(t, "the condition is committed", func() bool { return w.View().LiveNode("n1").HasCondition("A", "") })
 	w.Stop()
 	w = fixture.Open(t, fixture.Setup{Dir: dir})
-	if !w.Node("n1").HasCondition("A", "") {
+	if !w.View().LiveNode("n1").HasCondition("A", "") {
 		t.Error("a restart of the server has lost it")
 	}
 	in.Conditions = nil
 	if _, err := w.Heartbeats.Heartbeat(fixture.Ctx, in); err != nil {
 		t.Fatal(err)
 	}
-	fixture.Eventually(t, "the condition is over", func() bool { return !w.Node("n1").HasCondition("A", "") })
+	fixture.Eventually(t, "the condition is over", func() bool { return !w.View().LiveNode("n1").HasCondition("A", "") })
 }
 
 // While a node reports a full disk, a queued instance waits with that reason. The instance is placed once the condition
@@ -105,14 +105,14 @@ func TestNodeConditions_FullDisk(t *testing.T) {
 	}
 	const full = "less than 1 GiB of 40 GiB are free"
 	beat(model.NodeConditionInput{Code: model.DiskFull, Message: full})
-	fixture.Eventually(t, "the condition is committed", func() bool { return w.Node("n1").HasCondition(model.DiskFull, "") })
+	fixture.Eventually(t, "the condition is committed", func() bool { return w.View().LiveNode("n1").HasCondition(model.DiskFull, "") })
 	queued := fixture.Launch(model.Nano)
 	queued.Queue = true
 	i := w.Launch(t, queued)
-	because, err := w.Seen(fixture.Ctx).PendingBecause(w.Instance(i.ID), nil)
+	because, err := w.Seen(fixture.Ctx).PendingBecause(w.View().Instance(i.ID), nil)
 	if err != nil || i.Status != model.Pending || len(because) != 1 || because[0].Reason != full {
 		t.Errorf("launched as %s because of %+v, %v", i.Status, because, err)
 	}
 	beat()
-	fixture.Eventually(t, "it is placed", func() bool { return w.Instance(i.ID).Status == model.Provisioning })
+	fixture.Eventually(t, "it is placed", func() bool { return w.View().Instance(i.ID).Status == model.Provisioning })
 }

@@ -45,7 +45,7 @@ func TestNodeConditions_InstancesThatCannotEnd(t *testing.T) {
 			t.Fatalf("while the node is silent: %+v", c)
 		}
 		for _, id := range []model.InstanceID{ends.ID, stops.ID} {
-			if e := w.Heartbeats.InstanceEvidence(w.Instance(id)); e == nil || !strings.Contains(e.Reason, "n1 is UNHEALTHY") {
+			if e := w.Heartbeats.InstanceEvidence(w.View().Instance(id)); e == nil || !strings.Contains(e.Reason, "n1 is UNHEALTHY") {
 				t.Errorf("%s is not ending because of %+v", id, e)
 			}
 		}

@@ -45,11 +45,11 @@ func restartsAndADeadNode(t *testing.T, dir string, away, lasts time.Duration, w
 		time.Sleep(lasts - lasts/2)
 		synctest.Wait()
 		for _, n := range alive {
-			if got := w.Node(string(n.ID)); got == nil || got.Status != model.Healthy {
+			if got := w.View().LiveNode(string(n.ID)); got == nil || got.Status != model.Healthy {
 				t.Fatalf("in run %d the living node %s is %+v", run, n.ID, got)
 			}
 		}
-		got := w.Node("dead")
+		got := w.View().LiveNode("dead")
 		if got == nil {
 			t.Fatalf("in run %d the dead node was pruned, without the time to beat", run)
 		}
@@ -81,7 +81,7 @@ func TestLiveness_AnAbsentServerExpiresNobody(t *testing.T) {
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
 		time.Sleep(9 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != model.Healthy {
+		if got := w.View().LiveNode("n1"); got.Status != model.Healthy {
 			t.Errorf("9 s after the server returned, the node is %s: %s", got.Status, got.StatusReason)
 		}
 		w.Beat(t, n)
@@ -112,7 +112,7 @@ func TestLiveness_ABeatRightBeforeAKillCounts(t *testing.T) {
 		w = fixture.Open(t, fixture.Setup{Dir: dir})
 		time.Sleep(20 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != model.Healthy {
+		if got := w.View().LiveNode("n1"); got.Status != model.Healthy {
 			t.Errorf("20 s after it was heard, the node is %s: %s", got.Status, got.StatusReason)
 		}
 		w.Stop()

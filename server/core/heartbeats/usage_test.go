@@ -47,7 +47,7 @@ func TestUsage_IsToldByBeatsAndCommitsNothing(t *testing.T) {
 	}
 	w.Report(t, n, secondReport, map[model.InstanceID]model.InstanceStatus{i.ID: model.Stopped})
 	beat(&model.UsageInput{Machines: []model.MachineUsageInput{{Machine: i.Machine, CPUPercent: 25}}})
-	if u := w.Heartbeats.InstanceUsage(w.Instance(i.ID)); u != nil {
+	if u := w.Heartbeats.InstanceUsage(w.View().Instance(i.ID)); u != nil {
 		t.Errorf("it is stopped and uses %+v", u)
 	}
 }

@@ -44,7 +44,7 @@ func (n *fakeNode) nextReport(instances ...instanceReport) model.ReportInstances
 	epoch := n.server.Insight.ServerInfo().Epoch
 	for k := range instances {
 		if report := &instances[k]; report.Machine == "" {
-			stored := n.server.Instance(report.ID)
+			stored := n.server.View().Instance(report.ID)
 			report.Machine, report.Generation, report.Epoch = stored.Machine, stored.Generation, epoch
 		}
 	}
@@ -100,5 +100,5 @@ func launchRunningInstance(t *testing.T, node *fakeNode) *model.Instance {
 	t.Helper()
 	instance := node.server.Launch(t, fixture.Launch(model.Nano))
 	node.sendReport(t, instanceReport{ID: instance.ID, Status: model.Running})
-	return node.server.Instance(instance.ID)
+	return node.server.View().Instance(instance.ID)
 }

@@ -26,7 +26,7 @@ func TestDeploy_WithATypeLaunchesAnInstanceThatTheServiceOwns(t *testing.T) {
 
 	web := deployService(t, server, input)
 	fixture.Equal(t, "id after the same request", web.ID, deployService(t, server, input).ID)
-	fixture.Equal(t, "name of the instance", "web", server.Instance(web.InstanceID).Name)
+	fixture.Equal(t, "name of the instance", "web", server.View().Instance(web.InstanceID).Name)
 	fixture.Equal(t, "owns its instance", true, web.OwnsInstance)
 	fixture.Equal(t, "status", model.ServicePending, web.Status)
 	fixture.Equal(t, "node port", firstNodePort, web.Publish.Port)

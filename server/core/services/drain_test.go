@@ -129,7 +129,7 @@ func TestDrain_AnInstanceWaitsForItsSlowestPublishedService(t *testing.T) {
 				fixture.NoError(t, way.request(server, instance.ID))
 				synctest.Wait()
 				requestedAt := time.Now()
-				fixture.Equal(t, "end of the drain", new(requestedAt.Add(7*time.Second)), server.Instance(instance.ID).DrainUntil)
+				fixture.Equal(t, "end of the drain", new(requestedAt.Add(7*time.Second)), server.View().Instance(instance.ID).DrainUntil)
 
 				// During the drain, the entries are gone from the feed, that of "quick" first. The node is told the
 				// time that is left for the whole instance, and no time for single services.

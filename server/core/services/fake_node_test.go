@@ -97,7 +97,7 @@ func (n *fakeNode) trySendReport(appliedRevision int64, instances ...instanceRep
 	epoch := n.server.Insight.ServerInfo().Epoch
 	for k := range instances {
 		report := &instances[k]
-		stored := n.server.Instance(report.ID)
+		stored := n.server.View().Instance(report.ID)
 		report.Machine = cmp.Or(report.Machine, stored.Machine)
 		report.Generation = cmp.Or(report.Generation, stored.Generation)
 		report.Epoch = epoch
@@ -166,5 +166,5 @@ func launchRunningInstance(t *testing.T, node *fakeNode) *model.Instance {
 	t.Helper()
 	instance := node.server.Launch(t, fixture.Launch(model.Nano))
 	node.reportRunningWithoutServices(t, instance.ID)
-	return node.server.Instance(instance.ID)
+	return node.server.View().Instance(instance.ID)
 }

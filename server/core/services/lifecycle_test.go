@@ -93,7 +93,7 @@ func TestService_FollowsItsInstance(t *testing.T) {
 	if after == nil || after.Revision != before.Revision || after.Status != before.Status || after.Env == nil {
 		t.Fatalf("service after the restart = %+v, want %+v", after, before)
 	}
-	lastAssigned := max(server.Instance(instance.ID).DesiredRevision, before.DesiredRevision)
+	lastAssigned := max(server.View().Instance(instance.ID).DesiredRevision, before.DesiredRevision)
 	fixture.Equal(t, "revision of the node's assignments", lastAssigned, server.Fleet.DesiredRevision(node.Node))
 	node.reconnect(t)
 

@@ -22,7 +22,7 @@ func TestNodePort_RestsBeforeItIsAssignedAgain(t *testing.T) {
 	}{
 		{name: "removed", endService: func(t *testing.T, node *fakeNode, service *model.Service) *model.Instance {
 			removeAndConfirm(t, node, service)
-			return node.server.Instance(service.InstanceID)
+			return node.server.View().Instance(service.InstanceID)
 		}},
 		{name: "instance terminated", endService: func(t *testing.T, node *fakeNode, service *model.Service) *model.Instance {
 			_, _, err := node.server.Fleet.TerminateInstance(fixture.Ctx, service.InstanceID)

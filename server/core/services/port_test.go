@@ -89,7 +89,7 @@ func TestNodePort_BelongsToOneServiceOfANode(t *testing.T) {
 
 	secondNode := joinNode(t, server, "n2")
 	placed := deployService(t, server, inOwnInstance)
-	fixture.Equal(t, "node", secondNode.UID, server.Instance(placed.InstanceID).NodeUID)
+	fixture.Equal(t, "node", secondNode.UID, server.View().Instance(placed.InstanceID).NodeUID)
 }
 
 // A queued service has no node yet, so it gets its node port when its instance is placed.

@@ -33,7 +33,7 @@ func (n *fakeNode) reportStartedAndHealthy(t *testing.T, service *model.Service)
 func (n *fakeNode) staySilentUntilPruned(t *testing.T) {
 	t.Helper()
 	time.Sleep(10 * time.Minute)
-	if node := n.server.Node(string(n.ID)); node != nil {
+	if node := n.server.View().LiveNode(string(n.ID)); node != nil {
 		t.Fatalf("the silent node is %s, want it pruned", node.Status)
 	}
 }
@@ -42,7 +42,7 @@ func (n *fakeNode) staySilentUntilPruned(t *testing.T) {
 // the server tells the node to remove.
 func (n *fakeNode) returnWithRunningInstance(t *testing.T, id model.InstanceID) (containersToRemove []string) {
 	t.Helper()
-	instance := n.server.Instance(id)
+	instance := n.server.View().Instance(id)
 	input := nodeRegistration(string(n.ID))
 	input.UID, input.Incarnation, input.Epoch = &n.UID, n.Incarnation+1, n.server.Insight.ServerInfo().Epoch
 	input.Instances = []instanceReport{{
@@ -274,7 +274,7 @@ func TestRemoveService_ItsRecordIsDeletedAfterTheRetention(t *testing.T) {
 
 		time.Sleep(retention / 2)
 		fixture.Equal(t, "record of the late service", nil, server.Service(late.ID))
-		fixture.Equal(t, "record of the instance", nil, server.Instance(instance.ID))
+		fixture.Equal(t, "record of the instance", nil, server.View().Instance(instance.ID))
 		wantConsistentChangeLog(t, server)
 	})
 }

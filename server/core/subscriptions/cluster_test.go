@@ -82,7 +82,9 @@ func (c *testCluster) registerNode(name string) error {
 }
 
 // stopHeartbeats makes a node fall silent.
-func (c *testCluster) stopHeartbeats(nodeName string) { c.Silent[c.Node(nodeName).UID] = true }
+func (c *testCluster) stopHeartbeats(nodeName string) {
+	c.Silent[c.View().LiveNode(nodeName).UID] = true
+}
 
 // crashInstance makes the next report of its node say that an instance has failed.
 func (c *testCluster) crashInstance(id model.InstanceID) { c.crashed[id] = true }

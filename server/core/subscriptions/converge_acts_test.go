@@ -131,7 +131,7 @@ func (a *randomActs) pickLabels(id string) model.LabelInput {
 }
 
 func (a *randomActs) toggleSilence() error {
-	if node := a.Node(a.pickNode()); node != nil {
+	if node := a.View().LiveNode(a.pickNode()); node != nil {
 		wasSilent := a.Silent[node.UID]
 		clear(a.Silent)
 		a.Silent[node.UID] = !wasSilent
@@ -142,7 +142,7 @@ func (a *randomActs) toggleSilence() error {
 // replaceNode gives the name of a node to another machine.
 func (a *randomActs) replaceNode() error {
 	name := a.pickNode()
-	if a.Node(name) != nil && a.random.IntN(2) == 0 {
+	if a.View().LiveNode(name) != nil && a.random.IntN(2) == 0 {
 		if _, _, err := a.Fleet.RemoveNode(fixture.Ctx, name, model.WarnNodeInUse); err != nil {
 			return err
 		}

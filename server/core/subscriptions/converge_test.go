@@ -207,7 +207,7 @@ func (w *watchTrial) readAndCheckAccess(t *testing.T, group *watchGroup, client 
 		scoped := w.View()
 		scoped.Scope = state.ScopeOf(group.caller)
 		isForeign := scoped.Scope.Project() != "" && w.outside[group.caller][event.ObjectID]
-		isHidden := w.Instance(event.Service.InstanceID) != nil && !scoped.SeesService(event.Service)
+		isHidden := w.View().Instance(event.Service.InstanceID) != nil && !scoped.SeesService(event.Service)
 		isExit := event.Derived() && event.Left
 		if isForeign || client == group.live && isHidden && !isExit {
 			t.Fatalf("%s gets %s, which it may not see", group.title, event.ObjectID)
@@ -336,7 +336,7 @@ func (w *watchTrial) mayKeep(group *watchGroup, id string) bool {
 		return true
 	}
 	filter, isOfHealth := group.filter.(*model.HealthFilter)
-	instance := w.Instance(model.InstanceID(id))
+	instance := w.View().Instance(model.InstanceID(id))
 	if !isOfHealth || instance == nil {
 		return false
 	}

@@ -27,11 +27,11 @@ func TestFleet_IsWatchedAndExplainedByItsName(t *testing.T) {
 		c.Advance(5 * time.Second)
 
 		want := map[string]string{
-			string(c.Node("n1").UID): "HEALTHY OK",
-			string(first.ID):         "RUNNING OK",
-			string(second.ID):        "RUNNING OK",
-			string(working.ID):       "OK",
-			string(failing.ID):       "CRITICAL",
+			string(c.View().LiveNode("n1").UID): "HEALTHY OK",
+			string(first.ID):                    "RUNNING OK",
+			string(second.ID):                   "RUNNING OK",
+			string(working.ID):                  "OK",
+			string(failing.ID):                  "CRITICAL",
 		}
 		early.catchUp(t)
 		fixture.Equal(t, "the early subscriber", want, early.objects)

@@ -85,7 +85,7 @@ func TestOutage_APrunedNodeStaysCritical(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1", "n2", "n3")
-		lost := string(c.Node("n1").UID)
+		lost := string(c.View().LiveNode("n1").UID)
 		board := c.subscribe(t, &model.HealthFilter{})
 		list := c.subscribe(t, &model.NodeFilter{})
 		wantListed := func(when string, isListed bool) {

@@ -52,7 +52,7 @@ func TestWatchHealth_TheProblemOfANodeEntersAndLeavesWithTheNode(t *testing.T) {
 		cluster.launchRunningInstance(t, instanceSpec{Name: "new-name", Node: "n1"})
 		cluster.launchRunningInstance(t, instanceSpec{Name: "old-name", Node: "n3"})
 		// n3 falls silent, which opens one problem. With All, a subscription to health also delivers problems.
-		silentNode := string(cluster.Node("n3").UID)
+		silentNode := string(cluster.View().LiveNode("n3").UID)
 		cluster.stopHeartbeats("n3")
 		cluster.Advance(unhealthyAfter + 9*time.Second)
 		byOldName := cluster.subscribe(t, &model.HealthFilter{All: true, InstanceID: new(model.InstanceID("old-name"))})

@@ -64,7 +64,7 @@ func TestWatchServices_DerivedEventsSkipWhatTheFilterExcludes(t *testing.T) {
 		// Second, the node n1, which has other services, falls silent.
 		cluster.stopHeartbeats("n1")
 		cluster.Advance(unhealthyAfter + 4*time.Second)
-		fixture.Equal(t, "status of n1", model.Unhealthy, cluster.Node("n1").Status)
+		fixture.Equal(t, "status of n1", model.Unhealthy, cluster.View().LiveNode("n1").Status)
 
 		for field, subscriber := range subscribers {
 			fixture.Equal(t, "events with a filter by another "+field, nil, subscriber.newEvents(t))

@@ -24,14 +24,14 @@ func TestSeverity_AllViewsAgreeOnAStuckInstance(t *testing.T) {
 		cluster.RunFor(6 * time.Minute)
 
 		fixture.Equal(t, "the reason", "it has been PROVISIONING for more than 5m",
-			cluster.Insight.InstanceReason(fixture.Ctx, cluster.Instance("i-1")))
+			cluster.Insight.InstanceReason(fixture.Ctx, cluster.View().Instance("i-1")))
 		wantAllViewsAgree(t, subscriberOfAll)
 		wantPlainViewsAgree(t, plainSubscriber)
 
 		reportedStatus = model.Running
 		cluster.RunFor(time.Minute)
 
-		fixture.Equal(t, "the reason after the start", "", cluster.Insight.InstanceReason(fixture.Ctx, cluster.Instance("i-1")))
+		fixture.Equal(t, "the reason after the start", "", cluster.Insight.InstanceReason(fixture.Ctx, cluster.View().Instance("i-1")))
 		wantAllViewsAgree(t, subscriberOfAll)
 		wantPlainViewsAgree(t, plainSubscriber)
 	})

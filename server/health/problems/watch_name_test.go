@@ -123,7 +123,7 @@ func TestWatch_DeliversARemovalAfterItsInstanceIsDeleted(t *testing.T) {
 		server.TheInstance = server.Launch(t, fixture.Launch(model.Nano))
 		reportInstanceWithoutServices(t, server)
 		time.Sleep(3 * time.Second)
-		fixture.Equal(t, "the record of i-1", nil, server.Instance("i-1"))
+		fixture.Equal(t, "the record of i-1", nil, server.View().Instance("i-1"))
 
 		resumed := subscribeToHealth(t, server.Server,
 			healthArguments{Filter: &model.HealthFilter{NodeID: new("n1")}, Since: &cursor})

@@ -80,7 +80,7 @@ func TestPlanApp_PlacesAsTheRolloutDoes(t *testing.T) {
 	var placed []string
 	on := map[model.NodeID]bool{}
 	for _, s := range f.Apps.ReplicasOf(a) {
-		n := f.View().NodeByUID(f.Instance(s.InstanceID).NodeUID).ID
+		n := f.View().NodeByUID(f.View().Instance(s.InstanceID).NodeUID).ID
 		placed, on[n] = append(placed, fmt.Sprint(s.Name, " START ", n)), true
 	}
 	fixture.Equal(t, "the places", planned, placed)
@@ -117,7 +117,7 @@ func TestApp_AFixedPortKeepsItsNode(t *testing.T) {
 	f.MustDeploy(stopFirst)
 	a := become(f, model.AppRunning, "")
 	fixture.Equal(t, "the release", 2, a.CurrentRelease)
-	fixture.Equal(t, "the node", f.Machines[0].UID, f.Instance(f.Apps.ReplicasOf(a)[0].InstanceID).NodeUID)
+	fixture.Equal(t, "the node", f.Machines[0].UID, f.View().Instance(f.Apps.ReplicasOf(a)[0].InstanceID).NodeUID)
 }
 
 func TestRollbackApp_NeedsTheImage(t *testing.T) {
@@ -146,7 +146,7 @@ func TestRollbackApp_NeedsTheImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := become(f, model.AppRunning, "")
-	fixture.Equal(t, "the image after a rollback", digests[1], f.Instance(f.Apps.ReplicasOf(a)[0].InstanceID).ImageDigest)
+	fixture.Equal(t, "the image after a rollback", digests[1], f.View().Instance(f.Apps.ReplicasOf(a)[0].InstanceID).ImageDigest)
 	fixture.Equal(t, "the image of a deployment that names none", digests[1], f.MustDeploy(model.DeployAppInput{RemoveEnv: []string{"A"}}).Release.ImageDigest)
 }
 

@@ -24,7 +24,7 @@ func TestJob_RunsLikeItsApp(t *testing.T) {
 		s.Up(fixture.ShopFile("web @data"))
 		stepClock(s, 24*time.Hour)
 		run, replica := s.Attempt(), s.Apps.ReplicasOf(s.Seen(fixture.Ctx).App("shop/web"))[0]
-		i := s.Instance(run.InstanceID)
+		i := s.View().Instance(run.InstanceID)
 		fixture.Equal(t, "the variables", model.Map{"KEY": "hunter2", "OWN": "private", "MUSTER_JOB_TIME": "2000-01-02T00:00:00Z"}, run.Env)
 		fixture.Equal(t, "the instance", "shop/web data 300", fmt.Sprint(i.AppPath, " ", i.Volumes[0].Name, " ", i.MemLimitMB))
 		fixture.Equal(t, "the node", s.NodeOf(replica).ID, s.NodeOf(run).ID)
@@ -153,7 +153,7 @@ func TestJob_WithAnImage(t *testing.T) {
 		s.RunJob()
 		s.WantRuns("RUNNING", "")
 		fixture.Equal(t, "the secret has a value", true, s.Attempt().Runtime.NamedSecrets[0].ID != "")
-		fixture.Equal(t, "the owner", "shop/tidy-job", s.Instance(s.Attempt().InstanceID).AppPath)
+		fixture.Equal(t, "the owner", "shop/tidy-job", s.View().Instance(s.Attempt().InstanceID).AppPath)
 	})
 }
 

@@ -56,7 +56,7 @@ func TestPortList_IsAssignedAndRests(t *testing.T) {
 	fixture.NoError(t, err)
 	fixture.Eventually(t, "the queued service is placed", func() bool {
 		f.ReportAll()
-		return f.Instance(waiting.InstanceID).NodeUID != ""
+		return f.View().Instance(waiting.InstanceID).NodeUID != ""
 	})
 	fixture.Equal(t, "beside resting ports", "[30000:1 30001:2 30004:3]", fmt.Sprint(f.View().Service(waiting.ID).Ports()))
 

@@ -15,7 +15,7 @@ import (
 func failLaunches(f *fixture.Cluster, nodes ...model.NodeID) map[model.InstanceID]model.NodeID {
 	failed := map[model.InstanceID]model.NodeID{}
 	f.Alter = func(n *model.Node, m *model.InstanceReportInput) {
-		if slices.Contains(nodes, n.ID) && f.Instance(m.ID).StartedAt == nil {
+		if slices.Contains(nodes, n.ID) && f.View().Instance(m.ID).StartedAt == nil {
 			m.Status, m.Reason, m.Services = model.Failed, "no space left on device", nil
 			failed[m.ID] = n.ID
 		}

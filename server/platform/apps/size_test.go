@@ -55,7 +55,7 @@ func TestSizes_LimitsAndReservations(t *testing.T) {
 			in := sized(settings)
 			in.Replace = true
 			f.Runs(in)
-			i := f.Instance(f.First().InstanceID)
+			i := f.View().Instance(f.First().InstanceID)
 			fixture.Equal(t, "limits and reservation", want, fmt.Sprint(i.CPULimit, i.MemLimitMB, i.Reservation()))
 		}
 		for code, settings := range map[model.Code]model.AppSettings{
@@ -80,7 +80,7 @@ func TestSizes_RecentlyUsedMemoryCounts(t *testing.T) {
 	t.Parallel()
 	fixture.WithCluster(t, []int{600}, func(t *testing.T, f *fixture.Cluster) {
 		f.Runs(sized(model.AppSettings{}))
-		n, machine := f.Machines[0], f.Instance(f.First().InstanceID).Machine
+		n, machine := f.Machines[0], f.View().Instance(f.First().InstanceID).Machine
 		use := func(total, cache int) {
 			_, err := f.Heartbeats.Heartbeat(fixture.Ctx, model.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, Usage: &model.UsageInput{
 				Machines: []model.MachineUsageInput{{Machine: machine, MemoryMB: total, CacheMB: &cache}},

@@ -95,7 +95,7 @@ func TestInstanceHosts_Refusals(t *testing.T) {
 		fixture.WantCode(t, fixture.ErrOf3(f.Fleet.UpdateInstance(f.Holder(t, text), removal)), model.Forbidden)
 		fixture.NoError(t, fixture.ErrOf3(f.Fleet.UpdateInstance(fixture.Ctx, removal)))
 		f.Wait(time.Second)
-		fixture.Equal(t, "sites, and the generation", "1 1", fmt.Sprint(len(f.Table.Sites), f.Instance("i-1").Generation))
+		fixture.Equal(t, "sites, and the generation", "1 1", fmt.Sprint(len(f.Table.Sites), f.View().Instance("i-1").Generation))
 	})
 }
 
@@ -106,7 +106,7 @@ func TestInstanceHosts_APublishedPortBypassesTheLogin(t *testing.T) {
 			in := model.RegisterServiceInput{InstanceID: "i-1", Name: name, Port: port, Publish: &as}
 			return fixture.ErrOf3(f.RegisterService(fixture.Ctx, in))
 		}
-		warnings := func() []model.Warning { return f.Seen(fixture.Ctx).InstanceWarnings(f.Instance("i-1")) }
+		warnings := func() []model.Warning { return f.Seen(fixture.Ctx).InstanceWarnings(f.View().Instance("i-1")) }
 		fixture.WantText(t, publish("web", 80, model.Published{Port: 80}), "muster instance update")
 		fixture.NoError(t, publish("ssh", 22, model.Published{Port: 2222}))
 		fixture.Equal(t, "warnings", 0, len(warnings()))
@@ -166,7 +166,7 @@ func TestInstanceHosts_ForgettingTheirNodeOpensNothingUnasked(t *testing.T) {
 			AppSettings: fixture.WebApp(1).AppSettings, Hosts: []model.HostInput{{Host: site}},
 		})
 		fixture.NoError(t, owners{f, true}.set("dev", model.HostInput{Host: admin, AllowFrom: []string{"192.0.2.1"}}))
-		node := string(f.Instance("i-1").NodeUID)
+		node := string(f.View().Instance("i-1").NodeUID)
 		fixture.NoError(t, fixture.ErrOf3(f.Fleet.RemoveNode(fixture.Ctx, node, model.WarnNodeInUse)))
 		fixture.WantText(t, fixture.ErrOf3(f.Fleet.ForgetNode(fixture.Ctx, node)), admin+" loses its allowed networks")
 		removal := model.UpdateInstanceInput{ID: "dev", RemoveHosts: []string{admin}, Acknowledge: []string{model.WarnPathOpened}}

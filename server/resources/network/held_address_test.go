@@ -69,7 +69,7 @@ func runBriefly(f *fixture.Cluster, t *testing.T, in model.DeployAppInput) (stri
 	fixture.Equal(t, "the error", nil, err)
 	f.Advance(2 * time.Second)
 	s := f.Apps.ReplicasOf(d.App)[0]
-	addr := f.Instance(s.InstanceID).Addr
+	addr := f.View().Instance(s.InstanceID).Addr
 	_, _, err = f.RemoveApp(fixture.Ctx, d.App.ID)
 	fixture.Equal(t, "the error", nil, err)
 	f.Advance(10 * time.Second)

@@ -85,7 +85,7 @@ func TestDirectory_AChangeSendsOneRecord(t *testing.T) {
 	fixture.PublishServices(t, dir)
 	synctest.Test(t, func(t *testing.T) {
 		w := fixture.Open(t, fixture.Setup{Dir: dir, Opts: fixture.BigNetwork()})
-		h := &fixture.Host{Server: w, TheInstance: w.Instance("i-7")}
+		h := &fixture.Host{Server: w, TheInstance: w.View().Instance("i-7")}
 		h.TheNode = w.View().NodeByUID(h.TheInstance.NodeUID)
 		d := fixture.FollowAsNode(t, w, h.TheNode, "")
 		fixture.Equal(t, "targets", size, len(d.Targets(nil, "web")))

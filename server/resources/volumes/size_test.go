@@ -70,7 +70,7 @@ func TestDeploy_GivesItsInstanceLimitsVolumesAndLabels(t *testing.T) {
 	}
 	s, _, err := w.Services.DeployService(fixture.Ctx, in)
 	fixture.NoError(t, err)
-	i := w.Instance(s.InstanceID)
+	i := w.View().Instance(s.InstanceID)
 	if i.CPULimit != 150 || i.MemLimitMB != 3072 || i.DiskLimitMB != 100 ||
 		!slices.Equal(i.Volumes, in.Volumes) || i.Labels["team"] != "a" {
 		t.Errorf("the instance is %+v", i)

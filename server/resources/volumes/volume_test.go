@@ -88,7 +88,7 @@ func TestLaunchInstance_AssignsVolumes(t *testing.T) {
 	w = fixture.Open(t, fixture.Setup{Dir: dir})
 	w.Returns(t, n)
 	assigned, err := w.NodeSync.Assignments(fixture.Ctx, n.UID, 1)
-	if err != nil || !slices.Equal(assigned.Instances[0].Volumes, in.Volumes) || !slices.Equal(w.Instance(i.ID).Volumes, in.Volumes) {
+	if err != nil || !slices.Equal(assigned.Instances[0].Volumes, in.Volumes) || !slices.Equal(w.View().Instance(i.ID).Volumes, in.Volumes) {
 		t.Errorf("after a restart %+v is assigned, %v", assigned.Instances[0], err)
 	}
 }

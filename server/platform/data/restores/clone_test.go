@@ -51,7 +51,7 @@ func TestClone_WithKeysAvoidsAnAgentThatLeavesThoseInVolumes(t *testing.T) {
 		fixture.WantText(t, fixture.ErrOf3(f.Restores.CloneInstance(fixture.Ctx, in)), "lacks the feature clone-keys")
 		in.NodeID = nil
 		f.must(f.Restores.CloneInstance(fixture.Ctx, in))
-		fixture.Equal(t, "its node", f.Machines[1].UID, f.Instance("i-2").NodeUID)
+		fixture.Equal(t, "its node", f.Machines[1].UID, f.View().Instance("i-2").NodeUID)
 		f.must(f.Restores.CloneInstance(fixture.Ctx, model.CloneInstanceInput{ID: "dev", Name: "plain", NodeID: new("n1")}))
 	})
 }

@@ -49,7 +49,7 @@ func TestOneOff_LastsAsLongAsItsCommand(t *testing.T) {
 			t.Fatal(err)
 		}
 		statuses := func() string {
-			return fmt.Sprint(f.Instance(used.InstanceID).Status, " ", f.Instance(abandoned.InstanceID).Status)
+			return fmt.Sprint(f.View().Instance(used.InstanceID).Status, " ", f.View().Instance(abandoned.InstanceID).Status)
 		}
 		f.Advance(80 * time.Second)
 		f.Is(model.AppRunning, "")
@@ -118,10 +118,10 @@ func TestOneOff_StartsNoSecondServerOnAnonymousVolumes(t *testing.T) {
 			fixture.NoError(t, err)
 			s.Advance(2 * time.Second)
 			var got []string
-			for _, m := range s.Instance(oneOff.InstanceID).Volumes {
+			for _, m := range s.View().Instance(oneOff.InstanceID).Volumes {
 				got = append(got, m.Path)
 			}
-			for _, w := range s.Seen(fixture.Ctx).InstanceWarnings(s.Instance(oneOff.InstanceID)) {
+			for _, w := range s.Seen(fixture.Ctx).InstanceWarnings(s.View().Instance(oneOff.InstanceID)) {
 				got = append(got, w.Code)
 			}
 			request := model.ExecRequest{Session: "s", Command: strings.Fields(command)}
@@ -150,7 +150,7 @@ func TestOneOff_GetsItsOwnAnonymousVolumeBelowAMount(t *testing.T) {
 		oneOff, _, err := s.LaunchOneOffWith(fixture.Ctx, "shop/web", web)
 		fixture.NoError(t, err)
 		s.Advance(10 * time.Second)
-		mounts := s.Instance(oneOff.InstanceID).Volumes
+		mounts := s.View().Instance(oneOff.InstanceID).Volumes
 		own := mounts[len(mounts)-1]
 		if own.Path != anonymous.Path || own.Name == anonymous.Name {
 			t.Fatalf("it mounts %v", mounts)

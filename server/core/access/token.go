@@ -165,7 +165,8 @@ func (r *Area) reissued(v View, w *Writes, t *model.JoinToken, who newcomer) (*m
 }
 
 func usersOf(t *model.JoinToken) string {
-	return base.JoinFunc(t.Used[:min(len(t.Used), 5)], ", ", func(use model.TokenUse) string { return string(use.NodeID) })
+	nameOf := func(use model.TokenUse) string { return string(use.NodeID) }
+	return base.JoinFunc(t.Used[:min(len(t.Used), 5)], ", ", nameOf)
 }
 
 // nameIsFree returns ALREADY_EXISTS for a name that a node has or that is reserved for a machine that joined.

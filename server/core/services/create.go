@@ -231,7 +231,8 @@ func findHostInstance(v View, id model.InstanceID, service *model.Service) (*mod
 	}
 	if live >= model.MaxServices {
 		return nil, base.LimitError("services",
-			"the instance %s has the maximum number of services: remove some, or deploy into another instance", instance.ID)
+			"the instance %s has the maximum number of services: remove some, or deploy into another instance",
+			instance.ID)
 	}
 	return instance, nil
 }

@@ -86,8 +86,8 @@ func (r *Area) RemoveSecret(ctx context.Context, name string) (*model.Secret, in
 			return nil, model.Errorf(model.NotFound, "there is no secret %s: see muster secret list", name)
 		}
 		if len(removed.Users) > 0 {
-			return nil, model.Errorf(model.Conflict, "the secret %s is in use by %s: deploy without it first, and wait for "+
-				"the rollout", name, model.Printable(strings.Join(removed.Users, ", "), model.MaxReasonBytes))
+			return nil, model.Errorf(model.Conflict, "the secret %s is in use by %s: deploy without it first, and "+
+				"wait for the rollout", name, model.Printable(strings.Join(removed.Users, ", "), model.MaxReasonBytes))
 		}
 		secrets.Delete(v, w, key, "removed")
 		for id, value := range base.SecretValues.From(v, "") {

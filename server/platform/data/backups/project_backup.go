@@ -38,7 +38,8 @@ func (r *Area) BackUpProject(ctx context.Context, name string) (*ProjectJobs, er
 			return nil, err
 		}
 		if len(jobs) == 0 {
-			return nil, model.Errorf(model.Conflict, "the apps of %s have no volumes, so there is nothing to back up", name)
+			return nil, model.Errorf(model.Conflict,
+				"the apps of %s have no volumes, so there is nothing to back up", name)
 		}
 		warnings := all.HostPathWarnings("is not backed up", "back it up in another way")
 		r.StartBackups(w, jobs)

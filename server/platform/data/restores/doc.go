@@ -68,7 +68,7 @@
 //
 // # Where to start
 //
-// volume.go has the plain restore, and in_place.go the one that stops apps. For a recovery, read project.go,
-// workload.go and recovery.go, in that order. backup_choice.go and node_choice.go make the two choices of the planner,
+// volume.go has the plain restore, and in_place.go the one that stops apps. For a recovery, read workload.go,
+// and then recovery.go. backup_choice.go and node_choice.go make the two choices of the planner,
 // and returned.go withdraws a recovery. Package disaster drives the recovery of the cluster, through [Area.RecoverAll].
 package restores

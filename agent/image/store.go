@@ -70,12 +70,6 @@ func (s *Store) List() ([]Image, error) {
 	return images, nil
 }
 
-// Path returns the root directory of an image of the node. driver.ErrNoImage: there is none of that name.
-func (s *Store) Path(name string) (string, error) {
-	img, err := s.Find(name)
-	return img.Path, err
-}
-
 // Find returns an image of the node. driver.ErrNoImage: there is none of that name.
 func (s *Store) Find(name string) (Image, error) {
 	if err := model.CheckName("image", name); err != nil {

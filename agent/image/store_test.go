@@ -40,8 +40,8 @@ func TestStore_BuildMinimal(t *testing.T) {
 	if err != nil || len(listed) != 1 || listed[0] != made {
 		t.Errorf("listed %+v, %v, want what was made: %+v", listed, err, made)
 	}
-	if path, err := store.Path(image.Minimal); err != nil || path != made.Path {
-		t.Errorf("its path is %q, %v, want %q", path, err, made.Path)
+	if found, err := store.Find(image.Minimal); err != nil || found.Path != made.Path {
+		t.Errorf("its path is %q, %v, want %q", found.Path, err, made.Path)
 	}
 	if _, err := store.BuildMinimal(t.Context(), ""); model.CodeOf(err) != model.AlreadyExists {
 		t.Errorf("built again: %v, want ALREADY_EXISTS", err)

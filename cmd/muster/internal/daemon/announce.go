@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"path/filepath"
-	"sync"
 
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/local"
@@ -31,12 +30,9 @@ func announceServer(cli *kit.CLI, s *server.Server, o server.Options, log *slog.
 			"file", server.AdminKeyFile(o.DataDir), "err", err)
 		return unlist
 	}
-	ctx, stop := context.WithCancel(context.Background())
-	var recording sync.WaitGroup
-	recording.Go(func() { recordOtherServers(ctx, cli, s, o, log) })
+	_, stop := runBeside(context.Background(), func(ctx context.Context) { recordOtherServers(ctx, cli, s, o, log) })
 	return func() {
 		stop()
-		recording.Wait()
 		remove()
 		unlist()
 	}

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -229,30 +228,22 @@ func runServer(ctx context.Context, cli *kit.CLI, o server.Options) (err error) 
 	defer func() { err = errors.Join(err, s.Close()) }()
 	defer announceServer(cli, s, o, o.Logger)()
 	return asUnit(ctx, o.Logger, func(ctx context.Context, ready func(net.Addr)) error {
-		ctx, stop := context.WithCancel(ctx)
-		defer stop()
-		var telling sync.WaitGroup
-		telling.Go(func() {
+		ctx, stop := runBeside(ctx, func(ctx context.Context) {
 			select {
 			case <-s.Serving():
 				ready(s.Addr())
 			case <-ctx.Done():
 			}
 		})
-		err := serveWithSmallHeap(ctx, s)
-		stop()
-		telling.Wait()
-		return err
+		defer stop()
+		return serveWithSmallHeap(ctx, s)
 	})
 }
 
 // serveWithSmallHeap runs the server, and meanwhile returns unused memory to the system.
 func serveWithSmallHeap(ctx context.Context, s *server.Server) error {
-	var trimming sync.WaitGroup
-	defer trimming.Wait()
-	ctx, stop := context.WithCancel(ctx)
+	ctx, stop := runBeside(ctx, heaptrim.Run)
 	defer stop()
-	trimming.Go(func() { heaptrim.Run(ctx) })
 	return s.Run(ctx)
 }
 

@@ -21,13 +21,10 @@ import (
 // asUnit runs a function that serves on an address. If systemd runs this process as a unit of Type=notify, asUnit
 // reports when the process is ready, healthy and stopping. ready can be called again with a new address.
 func asUnit(ctx context.Context, log *slog.Logger, run func(ctx context.Context, ready func(net.Addr)) error) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
 	var url atomic.Value // current health endpoint
 	serving := make(chan struct{})
 	begun := sync.OnceFunc(func() { close(serving) })
-	var telling sync.WaitGroup
-	telling.Go(func() {
+	ctx, stop := runBeside(ctx, func(ctx context.Context) {
 		select {
 		case <-serving:
 			defer func() { _, _ = daemon.SdNotify(false, daemon.SdNotifyStopping) }() // runs before the server stops
@@ -36,13 +33,22 @@ func asUnit(ctx context.Context, log *slog.Logger, run func(ctx context.Context,
 		case <-ctx.Done():
 		}
 	})
-	err := run(ctx, func(at net.Addr) {
+	defer stop()
+	return run(ctx, func(at net.Addr) {
 		url.Store("http://" + reachable(at) + "/healthz")
 		begun()
 	})
-	stop()
-	telling.Wait()
-	return err
+}
+
+// runBeside starts task in a goroutine with the returned context. stop ends that context, and waits for task.
+func runBeside(ctx context.Context, task func(context.Context)) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { task(ctx) })
+	return ctx, func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // endUnitIfRemoved exits with the code that a unit names in EXIT_CODE_IF_REMOVED, so that systemd does not restart an
@@ -60,21 +66,16 @@ func endUnitIfRemoved(cli *kit.CLI, err error) error {
 // whileWaiting runs work that may have to wait for a server and then sends to waiting. From that moment, a systemd unit
 // counts as ready, so that `systemctl start` and the boot do not wait for another machine.
 func whileWaiting(ctx context.Context, log *slog.Logger, work func(waiting chan<- struct{}) error) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
 	begun := make(chan struct{}, 1)
-	var telling sync.WaitGroup
-	telling.Go(func() {
+	_, stop := runBeside(ctx, func(ctx context.Context) {
 		select {
 		case <-begun:
 			notifySystemd(ctx, log, "waiting for the server", func(time.Duration) error { return nil })
 		case <-ctx.Done():
 		}
 	})
-	err := work(begun)
-	stop()
-	telling.Wait()
-	return err
+	defer stop()
+	return work(begun)
 }
 
 // notifySystemd reports this process as ready, with a status text, and as healthy until ctx ends.

@@ -59,23 +59,21 @@ func (c *Credentials) MarkLocal() error {
 // gets a certificate. UNAVAILABLE: the server does not answer at the URL yet.
 func (c *Credentials) MoveTo(ctx context.Context, server string, trust auth.Trust) error {
 	o := client.Options{URL: server, Tries: 1}
-	if !strings.HasPrefix(server, "https:") {
-		api, err := client.New(o)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = api.Close() }()
-		if _, err := api.ServerTime(ctx); err != nil {
-			return err
-		}
-		return c.change(func(j *joined) { j.Server = server })
+	secure := strings.HasPrefix(server, "https:")
+	if secure {
+		o.Key, o.Trust = c.access, func() auth.Trust { return trust }
 	}
-	o.Key, o.Trust = c.access, func() auth.Trust { return trust }
 	api, err := client.New(o)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = api.Close() }()
+	if !secure {
+		if _, err := api.ServerTime(ctx); err != nil {
+			return err
+		}
+		return c.change(func(j *joined) { j.Server = server })
+	}
 	csr, err := auth.NewRequest(c.key)
 	if err != nil {
 		return fmt.Errorf("create a certificate request: %w", err)

@@ -15,14 +15,11 @@ func (p *Probe) exec(ctx context.Context, c model.Check) Outcome {
 	}
 	var out tail
 	exit, err := p.Exec(ctx, c.Command, &out)
+	statuses := []model.CheckStatus{model.CheckOK, model.CheckWarning, model.CheckCritical}
 	switch {
 	case err != nil:
 		return unknown(err.Error() + "\n" + out.String())
-	case exit.Failure != "" || exit.Signal != 0:
-		return unknown(exit.String() + "\n" + out.String())
-	}
-	statuses := []model.CheckStatus{model.CheckOK, model.CheckWarning, model.CheckCritical}
-	if exit.Code >= len(statuses) || exit.Code < 0 {
+	case exit.Failure != "", exit.Signal != 0, exit.Code < 0, exit.Code >= len(statuses):
 		return unknown(exit.String() + "\n" + out.String())
 	}
 	return Outcome{statuses[exit.Code], out.String()}

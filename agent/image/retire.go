@@ -58,13 +58,14 @@ func (p *Puller) Retire(used map[string]bool) (remove func() error, err error) {
 		p.swept.Store(failed == nil)
 		trash, err = append(trash, layers...), errors.Join(err, failed)
 	}
-	return func() error {
-		var err error
-		for _, path := range trash {
-			err = errors.Join(err, os.RemoveAll(path))
-		}
-		return err
-	}, err
+	return func() error { return removeEach(trash) }, err
+}
+
+func removeEach(paths []string) (err error) {
+	for _, path := range paths {
+		err = errors.Join(err, os.RemoveAll(path))
+	}
+	return err
 }
 
 // Removed returns the number of images that Retire has removed.

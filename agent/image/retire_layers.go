@@ -64,8 +64,5 @@ func (p *Puller) usedLayers() (map[string]bool, error) {
 // removeUnusedLayers deletes the layers that no image links to.
 func (p *Puller) removeUnusedLayers() error {
 	trash, err := p.retireLayers()
-	for _, path := range trash {
-		err = errors.Join(err, os.RemoveAll(path))
-	}
-	return err
+	return errors.Join(err, removeEach(trash))
 }

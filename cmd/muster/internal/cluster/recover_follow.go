@@ -65,16 +65,21 @@ func (r *recovery) followServer(ctx context.Context, order *inventory.Recovery) 
 		r.cli.Notify("Run this command again to follow the recovery to its end.")
 		return err
 	}
-	versions, err := r.listVersions(ctx, order.BeganAt)
+	api, err := r.connect(ctx)
 	if err != nil {
 		return err
 	}
-	problems, err := r.listCriticalProblems(ctx)
+	defer func() { _ = api.Close() }()
+	versions, err := listVersions(ctx, api, order.BeganAt)
+	if err != nil {
+		return err
+	}
+	why, err := api.Why(ctx, "", 1)
 	if err != nil {
 		return err
 	}
 	result := recoveryResult{
-		Problems:      problems,
+		Problems:      summarizeCritical(why),
 		Projects:      versions,
 		Drill:         order.Drill,
 		Volumes:       status.Volumes,
@@ -89,19 +94,6 @@ func (r *recovery) followServer(ctx context.Context, order *inventory.Recovery) 
 		return err
 	}
 	return errors.New("not everything has come back: correct the problems above, and run this command again")
-}
-
-func (r *recovery) listCriticalProblems(ctx context.Context) ([]string, error) {
-	api, err := r.connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = api.Close() }()
-	why, err := api.Why(ctx, "", 1)
-	if err != nil {
-		return nil, err
-	}
-	return summarizeCritical(why), nil
 }
 
 func summarizeCritical(cluster *client.Why) (summaries []string) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -18,12 +19,7 @@ type recoveredVersion struct {
 }
 
 // listVersions returns the newest version of each project from before a recovery.
-func (r *recovery) listVersions(ctx context.Context, began time.Time) (all []recoveredVersion, err error) {
-	api, err := r.connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = api.Close() }()
+func listVersions(ctx context.Context, api *client.Client, began time.Time) (all []recoveredVersion, err error) {
 	for p, err := range api.AllProjects(ctx) {
 		if err != nil {
 			return nil, err

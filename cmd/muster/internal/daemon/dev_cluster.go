@@ -118,21 +118,13 @@ func (d *devFlags) freeNetwork(others []local.Server) (free netip.Prefix, before
 	octets := d.server.InstanceNetwork.Addr().As4()
 	for before := range maxClusters {
 		next := netip.PrefixFrom(netip.AddrFrom4(octets), d.server.InstanceNetwork.Bits())
-		if machine.Check(next) == nil && !usedBy(others, next) {
+		overlaps := func(s local.Server) bool { return s.InstanceNetwork.Overlaps(next) }
+		if machine.Check(next) == nil && !slices.ContainsFunc(others, overlaps) {
 			return next, before
 		}
 		octets[1]++
 	}
 	return d.server.InstanceNetwork, 0 // the first launch reports the obstacle
-}
-
-func usedBy(servers []local.Server, wanted netip.Prefix) bool {
-	for _, s := range servers {
-		if s.InstanceNetwork.Overlaps(wanted) {
-			return true
-		}
-	}
-	return false
 }
 
 // avoidPortsOf moves server and agent to the next free ports if another server of this machine has the default one.

@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/internal/compose"
+	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -62,10 +63,8 @@ func (u *up) keepWritersStopped(ctx context.Context, deploy func() error) error 
 	renewals.Go(func() {
 		for {
 			_, _ = u.api.StartProject(ctx, in) // if the stop runs out, the server refuses the copy
-			select {
-			case <-ctx.Done():
+			if !delay.Sleep(ctx, stopLease/3) {
 				return
-			case <-time.After(stopLease / 3):
 			}
 		}
 	})

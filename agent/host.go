@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -128,4 +129,22 @@ func (a *Agent) limitTotalMemory(ctx context.Context) {
 		ceiling = max(min(max(a.options.MemoryMB, total-total/reservePart), total-leastReserve), total/2)
 	}
 	pool.LimitTotalMemory(ctx, a.options.MemoryMB, ceiling)
+}
+
+// measureHardware describes this machine and the file system of a directory. It returns nil if that fails.
+func measureHardware(dir string) *model.Hardware {
+	total, err := memory("MemTotal")
+	if err != nil {
+		return nil
+	}
+	disk, err := diskreserve.Measure(dir)
+	if err != nil {
+		return nil
+	}
+	return &model.Hardware{
+		CPUCount:   runtime.NumCPU(),
+		MemoryMB:   total,
+		DiskMB:     mebibytes(disk.Used + disk.Free),
+		DiskUsedMB: mebibytes(disk.Used),
+	}
 }

@@ -184,3 +184,6 @@ func (d *Driver) endings(now time.Time) (names []string, next time.Time) {
 	}
 	return names, next
 }
+
+// CheckUserNamespaces implements driver.UserNamespaces. Simulated machines have no users.
+func (d *Driver) CheckUserNamespaces() error { return nil }

@@ -57,3 +57,6 @@ func (f *agentFlags) puller(api *client.Client, log *slog.Logger) *image.Puller 
 func (f *agentFlags) check(ctx context.Context) error {
 	return f.machines(slog.New(slog.DiscardHandler)).Check(ctx)
 }
+
+// Shim is the hidden command that the agent starts as the supervisor of each instance. It returns the exit status.
+func Shim(args []string) int { return nspawn.Shim(args, failpoint.FromEnvironment()) }

@@ -1,4 +1,0 @@
-package hollow
-
-// CheckUserNamespaces implements driver.UserNamespaces. Simulated machines have no users.
-func (d *Driver) CheckUserNamespaces() error { return nil }

@@ -203,10 +203,10 @@ type ReportInstancesInput struct {
 func (in *ReportInstancesInput) Validate() error {
 	return first(
 		CheckID("uid", string(in.UID)),
-		checkImages(in.Images),
-		checkVolumeNames("volumes", in.Volumes),
+		checkList("images", in.Images, MaxImages, checkImageRef),
+		checkList("volumes", in.Volumes, MaxVolumes, CheckName),
 		checkVolumeDirectories(in.VolumeDirectories),
-		checkFeatures(in.Features),
+		checkList("features", in.Features, MaxFeatures, CheckName), // any name: an agent can be newer than its server
 		checkReports(in.Instances),
 		checkRange("gone", int64(len(in.Gone)), MaxReported),
 		checkTaskResults(in.VolumeTasks),

@@ -3,6 +3,7 @@ package model
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -38,11 +39,7 @@ const (
 
 // Valid reports whether s is a known status.
 func (s CheckStatus) Valid() bool {
-	switch s {
-	case CheckOK, CheckWarning, CheckCritical, CheckUnknown:
-		return true
-	}
-	return false
+	return slices.Contains([]CheckStatus{CheckOK, CheckWarning, CheckCritical, CheckUnknown}, s)
 }
 
 // The limits and defaults of checks.
@@ -110,12 +107,8 @@ func (c Check) needsPort() bool {
 
 // WithDefaults returns the check with all defaults set.
 func (c Check) WithDefaults() Check {
-	if c.Interval == 0 {
-		c.Interval = DefaultCheckInterval
-	}
-	if c.Timeout == 0 {
-		c.Timeout = min(DefaultCheckTimeout, c.Interval)
-	}
+	c.Interval = cmp.Or(c.Interval, DefaultCheckInterval)
+	c.Timeout = cmp.Or(c.Timeout, min(DefaultCheckTimeout, c.Interval))
 	c.Tries, c.FailAfter, c.PassAfter = max(c.Tries, 1), max(c.FailAfter, 1), max(c.PassAfter, 1)
 	if c.Kind == HTTPCheck && c.Path == "" {
 		c.Path = "/"

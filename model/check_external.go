@@ -89,15 +89,12 @@ func (c *Check) validateStatuses(field string) error {
 	if len(c.Statuses) > 0 && c.Status != 0 {
 		return InvalidField(field, "the check also has a status; use only one of them")
 	}
-	if len(c.Statuses) > MaxCheckConditions {
-		return InvalidField(field, "there are %d, at most %d are allowed", len(c.Statuses), MaxCheckConditions)
-	}
-	for _, text := range c.Statuses {
+	return checkList(field, c.Statuses, MaxCheckConditions, func(field, text string) error {
 		if _, _, isValid := parseStatusRange(text); !isValid {
 			return InvalidField(field, "%.80q is neither a status code nor a range; write 401 or 200-299", text)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 func (c *Check) validateRequest(prefix string) error {

@@ -32,16 +32,9 @@ func SecretsOfChecks(checks ...Check) (names []string) {
 }
 
 func (c *Check) validateHeaders(prefix string) error {
-	field := prefix + ".headers"
-	if len(c.Headers) > MaxCheckHeaders {
-		return InvalidField(field, "there are %d, at most %d are allowed", len(c.Headers), MaxCheckHeaders)
-	}
-	for _, header := range c.Headers {
-		if err := first(header.validateName(field), header.validateValue(field)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return checkList(prefix+".headers", c.Headers, MaxCheckHeaders, func(field string, h CheckHeader) error {
+		return first(h.validateName(field), h.validateValue(field))
+	})
 }
 
 var checkHeaderPattern = regexp.MustCompile(`^[\w.-]{1,128}$`)

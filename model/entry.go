@@ -79,14 +79,8 @@ func CompareEntries(a, b *Entry) int {
 	if order := x.Compare(y); order != 0 { // IPv4 before IPv6
 		return order
 	}
-	port := func(e *Entry) int {
-		if e.Port == nil {
-			return 0
-		}
-		return *e.Port
-	}
 	return cmp.Or(
-		cmp.Compare(port(a), port(b)),
+		cmp.Compare(valueOr(a.Port, 0), valueOr(b.Port, 0)),
 		cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Protocol, b.Protocol),
 		cmp.Compare(a.Service, b.Service), cmp.Compare(a.Key, b.Key),
 	)
@@ -167,14 +161,10 @@ func (in *RegisterInput) Validate() error { return checkPriority("priority", in.
 
 // Registration returns the entry with defaults.
 func (in *RegisterInput) Registration() Registration {
-	r := Registration{
+	return Registration{
 		Cluster: in.Cluster, Protocol: in.Protocol, Service: in.Service, Address: in.Address, Port: in.Port,
-		Priority: DefaultPriority, Annotations: in.Annotations, TTL: in.TTL,
+		Priority: valueOr(in.Priority, DefaultPriority), Annotations: in.Annotations, TTL: in.TTL,
 	}
-	if in.Priority != nil {
-		r.Priority = *in.Priority
-	}
-	return r
 }
 
 // DeregisterInput identifies an entry that was registered by hand.

@@ -76,24 +76,14 @@ func Features() []string {
 const architectureFeature = "arch-"
 
 // Architecture returns the node's architecture, such as amd64. It returns "" if its agent does not report it.
-func (n *Node) Architecture() string {
+func (n *Node) Architecture() string { return n.featureValue(architectureFeature) }
+
+// featureValue returns the rest of the node's first feature with that prefix, or "".
+func (n *Node) featureValue(prefix string) string {
 	for _, feature := range n.Features {
-		if architecture, ok := strings.CutPrefix(feature, architectureFeature); ok {
-			return architecture
+		if value, ok := strings.CutPrefix(feature, prefix); ok {
+			return value
 		}
 	}
 	return ""
-}
-
-// checkFeatures accepts unknown names, because an agent can be newer than its server.
-func checkFeatures(features []string) error {
-	if len(features) > MaxFeatures {
-		return InvalidField("features", "there are %d, at most %d are allowed", len(features), MaxFeatures)
-	}
-	for _, name := range features {
-		if err := CheckName("features", name); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -68,11 +68,4 @@ func CallerNetwork(caller string) (netip.Prefix, bool) {
 func PublishFeature(address string) string { return "publish-at-" + address }
 
 // PublishAddress returns the address of the node's ports that name none; "": all of its addresses.
-func (n *Node) PublishAddress() string {
-	for _, feature := range n.Features {
-		if address, ok := strings.CutPrefix(feature, PublishFeature("")); ok {
-			return address
-		}
-	}
-	return ""
-}
+func (n *Node) PublishAddress() string { return n.featureValue(PublishFeature("")) }

@@ -113,15 +113,3 @@ type ImageConnection struct {
 
 // TotalCount returns the number of all images.
 func (c *ImageConnection) TotalCount() int { return c.Count() }
-
-func checkImages(images []string) error {
-	if len(images) > MaxImages {
-		return InvalidField("images", "there are %d, at most %d are allowed", len(images), MaxImages)
-	}
-	for _, image := range images {
-		if err := checkImageRef("images", image); err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -41,11 +41,8 @@ func (in *PullImageInput) Validate() error {
 	if _, err := imageref.Parse(in.Reference); err != nil {
 		return InvalidField("reference", "%v", err)
 	}
-	if in.Wait != nil && (*in.Wait < 0 || *in.Wait > MaxPullWait) {
-		return InvalidField("wait", "%s is not between 0s and %s", *in.Wait, MaxPullWait)
-	}
-	if in.Name == "" {
-		return nil
+	if err := checkBetween("wait", valueOr(in.Wait, 0), 0, MaxPullWait); err != nil || in.Name == "" {
+		return err
 	}
 	return CheckName("name", in.Name)
 }

@@ -68,8 +68,5 @@ func checkLifeCycle(restart RestartWhen, stopGrace *time.Duration) error {
 	default:
 		return InvalidField("restart", "%.80q is not a restart policy; use NEVER, ON_FAILURE or ALWAYS", restart)
 	}
-	if grace := valueOr(stopGrace, 0); grace < 0 || grace > MaxStopGrace {
-		return InvalidField("stopGrace", "%s is not between 0s and %s", grace, MaxStopGrace)
-	}
-	return nil
+	return checkBetween("stopGrace", valueOr(stopGrace, 0), 0, MaxStopGrace)
 }

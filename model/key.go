@@ -167,10 +167,7 @@ type CreateAccessKeyInput struct {
 
 // Validate refuses invalid settings. now is the time of creation.
 func (in *CreateAccessKeyInput) Validate(now time.Time) error {
-	scope := KeyScope{}
-	if in.Scope != nil {
-		scope = *in.Scope
-	}
+	scope := valueOr(in.Scope, KeyScope{})
 	switch {
 	case !in.Role.Valid():
 		return InvalidField("role",

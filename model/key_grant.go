@@ -26,20 +26,19 @@ func (in *GrantAccessKeyInput) Validate() error {
 }
 
 func checkGrants(field string, texts []string) error {
-	if len(texts) > MaxGrants {
-		return InvalidField(field, "there are %d, at most %d are allowed", len(texts), MaxGrants)
+	return checkList(field, texts, MaxGrants, checkGrant)
+}
+
+func checkGrant(field, text string) error {
+	if err := CheckText(field, text, maxGrantBytes); err != nil {
+		return err
 	}
-	for _, text := range texts {
-		if err := CheckText(field, text, maxGrantBytes); err != nil {
-			return err
-		}
-		g := grant.Of(text)
-		if err := g.Check(); err != nil {
-			return InvalidField(field, "%.80q is not a grant; %v", text, err)
-		}
-		if err := checkCapabilities(field, []string{g.Value}); err != nil && g.Kind == grant.Capability {
-			return err
-		}
+	g := grant.Of(text)
+	if err := g.Check(); err != nil {
+		return InvalidField(field, "%.80q is not a grant; %v", text, err)
+	}
+	if g.Kind == grant.Capability {
+		return checkCapabilities(field, []string{g.Value})
 	}
 	return nil
 }

@@ -302,11 +302,11 @@ func (in *RegisterNodeInput) Validate() error {
 		CheckText("version", in.Version, MaxNameBytes),
 		CheckText("bootId", in.BootID, MaxNameBytes),
 		CheckMap("labels", in.Labels),
-		checkImages(in.Images),
-		checkVolumeNames("volumes", in.Volumes),
+		checkList("images", in.Images, MaxImages, checkImageRef),
+		checkList("volumes", in.Volumes, MaxVolumes, CheckName),
 		checkVolumeDirectories(in.VolumeDirectories),
-		checkHostPaths("hostPaths", in.HostPaths),
-		checkFeatures(in.Features),
+		checkList("hostPaths", in.HostPaths, MaxHostPaths, CheckPath),
+		checkList("features", in.Features, MaxFeatures, CheckName), // any name: an agent can be newer than its server
 		checkReports(in.Instances),
 	)
 }

@@ -2,6 +2,7 @@ package model
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/text/keyname"
@@ -23,11 +24,7 @@ const (
 
 // Valid reports whether an access key can have the role.
 func (r Role) Valid() bool {
-	switch r {
-	case Viewer, Operator, Admin, NodeAgent, Registrar, Deployer:
-		return true
-	}
-	return false
+	return slices.Contains([]Role{Viewer, Operator, Admin, NodeAgent, Registrar, Deployer}, r)
 }
 
 // Access is the access level of a field or HTTP route.

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"regexp"
@@ -18,7 +19,6 @@ const (
 	MaxRegistrations       = 8 // of a service
 	DefaultPriority        = 100
 	MaxPriority            = 255
-	MaxAnnotations         = 64
 	MinRegistrationTTL     = time.Second
 	RegistrationTTLForever = time.Duration(-1)
 )
@@ -38,10 +38,7 @@ func CheckRegistrationName(field, s string) error {
 
 // checkPriority refuses a priority outside its range.
 func checkPriority(field string, p *int) error {
-	if p != nil && (*p < 1 || *p > MaxPriority) {
-		return InvalidField(field, "%d is not between 1 and %d", *p, MaxPriority)
-	}
-	return nil
+	return checkBetween(field, valueOr(p, DefaultPriority), 1, MaxPriority)
 }
 
 // RegistrationSpec is an entry that a service has in the discovery feed while it is stable.
@@ -137,9 +134,7 @@ type Registration struct {
 // Validate refuses an invalid entry. It converts the address to its canonical form, and a priority of 0 to
 // DefaultPriority.
 func (r *Registration) Validate() error {
-	if r.Priority == 0 {
-		r.Priority = DefaultPriority
-	}
+	r.Priority = cmp.Or(r.Priority, DefaultPriority)
 	addr, err := netip.ParseAddr(r.Address)
 	switch {
 	case err != nil || addr.Zone() != "":

@@ -79,10 +79,8 @@ type Runtime struct {
 }
 
 func (r Runtime) validate() error {
-	if d := r.StopGrace; d != nil && (*d < 0 || *d > MaxStopGrace) {
-		return InvalidField("runtime.stopGrace", "%s is not between 0s and %s", *d, MaxStopGrace)
-	}
-	return first(r.validateValues(), r.validateLists(), checkPorts("runtime.ports", r.Ports),
+	return first(checkBetween("runtime.stopGrace", r.StopGraceOr(0), 0, MaxStopGrace),
+		r.validateValues(), r.validateLists(), checkPorts("runtime.ports", r.Ports),
 		checkHooks("runtime.postStart", r.PostStart), checkHooks("runtime.preStop", r.PreStop))
 }
 

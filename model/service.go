@@ -165,21 +165,11 @@ type RestartPolicy struct {
 
 // WithDefaults returns the policy with all defaults set.
 func (p RestartPolicy) WithDefaults() RestartPolicy {
-	if p.When == "" {
-		p.When = RestartOnFailure
-	}
-	if p.Backoff == 0 {
-		p.Backoff = time.Second
-	}
-	if p.Longest == 0 {
-		p.Longest = max(time.Minute, p.Backoff)
-	}
-	if p.Attempts == 0 {
-		p.Attempts = 5
-	}
-	if p.Window == 0 {
-		p.Window = 10 * time.Minute
-	}
+	p.When = cmp.Or(p.When, RestartOnFailure)
+	p.Backoff = cmp.Or(p.Backoff, time.Second)
+	p.Longest = cmp.Or(p.Longest, max(time.Minute, p.Backoff))
+	p.Attempts = cmp.Or(p.Attempts, 5)
+	p.Window = cmp.Or(p.Window, 10*time.Minute)
 	return p
 }
 

@@ -176,9 +176,7 @@ func (in *DeployServiceInput) Launch() LaunchInstanceInput {
 		Capabilities: in.Capabilities,
 	}
 	launch.UserNamespace = in.Runtime.UserNamespace
-	if in.Type != nil {
-		launch.Type = *in.Type
-	}
+	launch.Type = valueOr(in.Type, "")
 	return launch
 }
 

@@ -1,9 +1,11 @@
 package model
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -155,18 +157,29 @@ func checkWords(field string, words []string) error {
 
 // first returns the first non-nil error.
 func first(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
+	return cmp.Or(errs...)
+}
+
+// checkRange refuses a number outside 0 to most.
+func checkRange(field string, n, most int64) error { return checkBetween(field, n, 0, most) }
+
+// checkBetween checks a number or a duration against inclusive bounds.
+func checkBetween[T int | int64 | time.Duration](field string, value, least, most T) error {
+	if value < least || value > most {
+		return InvalidField(field, "%v is not between %v and %v", value, least, most)
 	}
 	return nil
 }
 
-// checkRange refuses a number outside 0 to most.
-func checkRange(field string, n, most int64) error {
-	if n < 0 || n > most {
-		return InvalidField(field, "%d is not between 0 and %d", n, most)
+// checkList checks the length of a list, and then each item.
+func checkList[T any](field string, items []T, most int, check func(field string, item T) error) error {
+	if len(items) > most {
+		return InvalidField(field, "there are %d, at most %d are allowed", len(items), most)
+	}
+	for _, item := range items {
+		if err := check(field, item); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -188,39 +188,3 @@ func (n *Node) AllowsHostPath(p string) bool {
 func (n *Node) HasVolume(name string) bool {
 	return slices.Contains(n.Volumes, name) && !slices.Contains(n.RemovingVolumes, name)
 }
-
-func checkVolumeNames(field string, names []string) error {
-	if len(names) > MaxVolumes {
-		return InvalidField(field, "there are %d, at most %d are allowed", len(names), MaxVolumes)
-	}
-	for _, name := range names {
-		if err := CheckName(field, name); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func checkHostPaths(field string, paths []string) error {
-	if len(paths) > MaxHostPaths {
-		return InvalidField(field, "there are %d, at most %d are allowed", len(paths), MaxHostPaths)
-	}
-	for _, p := range paths {
-		if err := CheckPath(field, p); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func checkTemporaryVolumes(paths []string) error {
-	if len(paths) > MaxVolumeMounts {
-		return InvalidField("temporaryVolumes", "there are %d, at most %d are allowed", len(paths), MaxVolumeMounts)
-	}
-	for _, p := range paths {
-		if err := CheckPath("temporaryVolumes", p); err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -50,10 +50,8 @@ func checkVolumeBackups(all []VolumeBackupSettings) error {
 		if slices.ContainsFunc(all[:k], func(other VolumeBackupSettings) bool { return other.Volume == s.Volume }) {
 			return InvalidField(at+".volume", "%.80q is given twice; keep one", s.Volume)
 		}
-		if keep := valueOr(s.Keep, 1); keep < 1 || keep > MaxBackupKeep {
-			return InvalidField(at+".keep", "%d is not between 1 and %d", keep, MaxBackupKeep)
-		}
 		err := first(
+			checkBetween(at+".keep", valueOr(s.Keep, 1), 1, MaxBackupKeep),
 			CheckName(at+".volume", s.Volume),
 			CheckBackupInterval(at+".every", valueOr(s.Every, 0)),
 			CheckBackupInterval(at+".verifyEvery", valueOr(s.VerifyEvery, 0)),

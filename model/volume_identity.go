@@ -98,5 +98,5 @@ func checkVolumeDirectories(directories []VolumeDirectory) error {
 		}
 		names[k] = d.Name
 	}
-	return checkVolumeNames("volumeDirectories", names)
+	return checkList("volumeDirectories", names, MaxVolumes, CheckName)
 }

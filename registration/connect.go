@@ -131,9 +131,7 @@ func because(ctx context.Context, err error) error {
 // Connect connects to a NATS server. It retries in the background while the server is unreachable or refuses access. It
 // returns an error only for settings that can never work. Without a connection, sending fails at once.
 func Connect(opts ConnectOptions) (*Conn, error) {
-	if opts.Logger == nil {
-		opts.Logger = slog.Default()
-	}
+	opts.Logger = cmp.Or(opts.Logger, slog.Default())
 	if strings.ContainsRune(opts.Context, filepath.Separator) {
 		// The library treats everything except an absolute path as a name.
 		path, err := filepath.Abs(opts.Context)

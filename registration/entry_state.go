@@ -180,50 +180,47 @@ func (k *Keeper) remove(ctx context.Context, j job) outcome {
 	return outcome{did: removed, seq: seq, known: err == nil, ours: err == nil, err: err}
 }
 
-// agenda is a queue of slots, ordered by their due time.
-type agenda struct{ slots agendaHeap }
+// agenda is a queue of slots, ordered by their due time. It implements heap.Interface.
+type agenda []*slot
 
-func (a *agenda) first() *slot {
-	if len(a.slots) == 0 {
+func (a agenda) first() *slot {
+	if len(a) == 0 {
 		return nil
 	}
-	return a.slots[0]
+	return a[0]
 }
 
 // put adds a slot, or moves it after a change of its due time.
 func (a *agenda) put(s *slot) {
 	if s.index >= 0 {
-		heap.Fix(&a.slots, s.index)
+		heap.Fix(a, s.index)
 		return
 	}
-	heap.Push(&a.slots, s)
+	heap.Push(a, s)
 }
 
-func (a *agenda) remove(s *slot) { heap.Remove(&a.slots, s.index) }
+func (a *agenda) remove(s *slot) { heap.Remove(a, s.index) }
 
-// agendaHeap implements heap.Interface.
-type agendaHeap []*slot
-
-func (h agendaHeap) Len() int           { return len(h) }
-func (h agendaHeap) Less(i, j int) bool { return h[i].due.Before(h[j].due) }
+func (a agenda) Len() int           { return len(a) }
+func (a agenda) Less(i, j int) bool { return a[i].due.Before(a[j].due) }
 
 // Swap swaps two slots and updates their indexes.
-func (h agendaHeap) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].index, h[j].index = i, j
+func (a agenda) Swap(i, j int) {
+	a[i], a[j] = a[j], a[i]
+	a[i].index, a[j].index = i, j
 }
 
 // Push appends a slot.
-func (h *agendaHeap) Push(x any) {
+func (a *agenda) Push(x any) {
 	s := x.(*slot)
-	s.index = len(*h)
-	*h = append(*h, s)
+	s.index = len(*a)
+	*a = append(*a, s)
 }
 
 // Pop removes and returns the last slot.
-func (h *agendaHeap) Pop() any {
-	last := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
+func (a *agenda) Pop() any {
+	last := (*a)[len(*a)-1]
+	*a = (*a)[:len(*a)-1]
 	last.index = -1
 	return last
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -41,7 +42,7 @@ func Held(ctx context.Context, s *Stream) ([]Message, error) {
 			return nil, err
 		}
 		if done {
-			return present(held), nil
+			return slices.DeleteFunc(held, func(m Message) bool { return m.Subject == "" }), nil
 		}
 		m, err := r.next(ctx, nextWait)
 		if err != nil {
@@ -56,17 +57,6 @@ func Held(ctx context.Context, s *Stream) ([]Message, error) {
 		last[m.Subject] = len(held)
 		held = append(held, *m)
 	}
-}
-
-// present removes the empty messages.
-func present(held []Message) []Message {
-	kept := held[:0]
-	for _, m := range held {
-		if m.Subject != "" {
-			kept = append(kept, m)
-		}
-	}
-	return kept
 }
 
 // reader reads a stream in order from its beginning, with its own consumer.

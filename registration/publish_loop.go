@@ -106,9 +106,7 @@ func NewKeeper(pub Publisher, opts KeeperOptions) *Keeper {
 	if opts.MaxAge == nil {
 		opts.MaxAge = func() time.Duration { return DefaultMaxAge }
 	}
-	if opts.Logger == nil {
-		opts.Logger = slog.Default()
-	}
+	opts.Logger = cmp.Or(opts.Logger, slog.Default())
 	return &Keeper{
 		pub: pub, opts: opts, log: opts.Logger, wake: make(chan struct{}, 1),
 		slots: map[string]*slot{}, state: State{Up: true, Since: time.Now()}, seed: maphash.MakeSeed(),

@@ -92,9 +92,7 @@ type Stream struct {
 func NewStream(conn *Conn, opts StreamOptions) *Stream {
 	opts.Name = cmp.Or(opts.Name, DefaultStream)
 	opts.CheckEvery = cmp.Or(opts.CheckEvery, DefaultCheckEvery)
-	if opts.Logger == nil {
-		opts.Logger = slog.Default()
-	}
+	opts.Logger = cmp.Or(opts.Logger, slog.Default())
 	return &Stream{
 		conn: conn, opts: opts, log: opts.Logger, kick: make(chan struct{}, 1),
 		state: State{Reason: "not connected yet", Since: time.Now()}, maxAge: cmp.Or(opts.MaxAge, DefaultMaxAge),
@@ -153,12 +151,12 @@ func (s *Stream) MaxAge() time.Duration {
 // turn updates the state with the result of a check.
 func (s *Stream) turn(err error) {
 	now := State{Since: time.Now()}
-	switch flawed := errors.Is(err, errFlawed); {
-	case err == nil, flawed:
+	switch {
+	case err == nil:
 		now.Up = true
-		if flawed {
-			now.Flaw = err.Error()
-		}
+	case errors.Is(err, errFlawed):
+		now.Up = true
+		now.Flaw = err.Error()
 	default:
 		now.Reason = err.Error()
 	}
@@ -255,12 +253,8 @@ func (s *Stream) create(ctx context.Context) ([]string, error) {
 	s.mu.Lock()
 	was := s.there
 	s.mu.Unlock()
-	if was {
-		select {
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-time.After(deletionPause):
-		}
+	if was && !delay.Sleep(ctx, deletionPause) {
+		return nil, context.Cause(ctx)
 	}
 	config := s.wanted(jetstream.StreamConfig{Name: s.opts.Name, Retention: jetstream.LimitsPolicy, Storage: jetstream.FileStorage})
 	err := s.apply(ctx, config, s.conn.JetStream().CreateStream)

@@ -1,6 +1,7 @@
 package registration
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"io"
@@ -47,12 +48,7 @@ func Instance(r *model.Registration) string {
 
 // Filter returns the pattern for the subjects of matching entries. An empty part or "*" matches any value.
 func Filter(cluster, protocol, service, address string) string {
-	orAny := func(s string) string {
-		if s == "" {
-			return "*"
-		}
-		return s
-	}
+	orAny := func(s string) string { return cmp.Or(s, "*") }
 	return strings.Join([]string{Prefix, orAny(cluster), orAny(protocol), orAny(service), orAny(addressToken(address)), "*"}, ".")
 }
 

@@ -106,9 +106,7 @@ type sight struct {
 func NewMirror(stream *Stream, follow Follower, opts MirrorOptions) *Mirror {
 	opts.CheckEvery = cmp.Or(opts.CheckEvery, DefaultCheckEvery)
 	opts.MaxEntries = cmp.Or(opts.MaxEntries, DefaultMaxEntries)
-	if opts.Logger == nil {
-		opts.Logger = slog.Default()
-	}
+	opts.Logger = cmp.Or(opts.Logger, slog.Default())
 	return &Mirror{
 		stream: stream, follow: follow, opts: opts, log: opts.Logger,
 		name: "muster-mirror-" + rand.Text(), subjects: allSubjects, known: map[string]sight{},

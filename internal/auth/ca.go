@@ -2,13 +2,11 @@ package auth
 
 import (
 	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/hex"
 	"fmt"
-	"math/big"
 	"net/url"
 	"slices"
 	"time"
@@ -56,7 +54,7 @@ func NewCA(cluster string, now time.Time) (*CA, error) {
 
 // begin adds a new key and its self-signed certificate as the newest generation.
 func (ca *CA) begin(now time.Time) (err error) {
-	if ca.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
+	if ca.key, err = NewKey(); err != nil {
 		return fmt.Errorf("create the key of a certificate authority: %w", err)
 	}
 	template := authorityTemplate(ca.cluster, now)
@@ -72,7 +70,6 @@ func authorityTemplate(cluster string, now time.Time) *x509.Certificate {
 	var name [4]byte
 	_, _ = rand.Read(name[:]) // never fails
 	return &x509.Certificate{
-		SerialNumber:          serial(),
 		Subject:               pkix.Name{CommonName: "muster CA " + hex.EncodeToString(name[:])},
 		URIs:                  []*url.URL{authority(cluster).uri()},
 		NotBefore:             now.Add(-backdate),
@@ -93,7 +90,7 @@ func (ca *CA) Rotate(now time.Time) (*CA, error) {
 	}
 	newest, before := &next.generations[0], next.generations[1]
 	template := *newest.root
-	template.SerialNumber = serial()
+	template.SerialNumber = nil // x509 draws a new one
 	template.NotAfter = earlier(newest.root.NotAfter, before.root.NotAfter)
 	cross, err := sign(&template, before.root, newest.root.PublicKey, ca.key)
 	if err != nil {
@@ -153,14 +150,6 @@ func sign(template, parent *x509.Certificate, public any, key *ecdsa.PrivateKey)
 		return nil, fmt.Errorf("parse the signed certificate: %w", err)
 	}
 	return c, nil
-}
-
-// serial returns a random number of 127 bits.
-func serial() *big.Int {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	b[0] &= 0x7f
-	return new(big.Int).SetBytes(b[:])
 }
 
 func earlier(a, b time.Time) time.Time {

@@ -40,11 +40,10 @@ func (ca *CA) Issue(w Wish, now time.Time) (*x509.Certificate, error) {
 			"the certificate authority of cluster %s issues no certificates for %s", ca.cluster, w.Identity)
 	}
 	template := &x509.Certificate{
-		SerialNumber: serial(),
-		URIs:         []*url.URL{w.Identity.uri()},
-		NotBefore:    now.Add(-backdate),
-		NotAfter:     earlier(now.Add(CertificateLife), ca.NotAfter()),
-		KeyUsage:     x509.KeyUsageDigitalSignature,
+		URIs:      []*url.URL{w.Identity.uri()},
+		NotBefore: now.Add(-backdate),
+		NotAfter:  earlier(now.Add(CertificateLife), ca.NotAfter()),
+		KeyUsage:  x509.KeyUsageDigitalSignature,
 		// A node is the server of its port, and a client of the cluster's server.
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		BasicConstraintsValid: true,

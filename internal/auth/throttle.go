@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"net/netip"
 	"sync"
 	"time"
@@ -33,15 +34,9 @@ type Throttle struct {
 
 // NewThrottle returns a throttle without recorded failures.
 func NewThrottle(o ThrottleOptions) *Throttle {
-	if o.Burst <= 0 {
-		o.Burst = 10
-	}
-	if o.Every <= 0 {
-		o.Every = 6 * time.Second
-	}
-	if o.Addresses <= 0 {
-		o.Addresses = 4096
-	}
+	o.Burst = cmp.Or(o.Burst, 10)
+	o.Every = cmp.Or(o.Every, 6*time.Second)
+	o.Addresses = cmp.Or(o.Addresses, 4096)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -91,9 +86,6 @@ func network(address netip.Addr) netip.Prefix {
 	if address.Is6() {
 		bits = 64
 	}
-	prefix, err := address.Prefix(bits)
-	if err != nil {
-		return netip.Prefix{} // the zero Addr
-	}
+	prefix, _ := address.Prefix(bits) // the zero Addr has the zero Prefix
 	return prefix
 }

@@ -67,10 +67,7 @@ func (d directory) Write(_ context.Context, name string, size int64, write func(
 	if err := d.checkRoom(name, size); err != nil {
 		return err
 	}
-	if err := WriteFile(filepath.Join(d.path, name), write); err != nil {
-		return d.failed(err)
-	}
-	return nil
+	return d.failed(WriteFile(filepath.Join(d.path, name), write))
 }
 
 func (d directory) Open(_ context.Context, name string) (io.ReadCloser, error) {
@@ -82,21 +79,18 @@ func (d directory) Open(_ context.Context, name string) (io.ReadCloser, error) {
 }
 
 func (d directory) Remove(_ context.Context, name string) error {
-	if err := os.Remove(filepath.Join(d.path, name)); err != nil {
-		return d.failed(err)
-	}
-	return nil
+	return d.failed(os.Remove(filepath.Join(d.path, name)))
 }
 
 func (d directory) CleanUp(_ context.Context, prefix string) error {
-	if err := removePartial(d.path, prefix); err != nil {
-		return d.failed(err)
-	}
-	return nil
+	return d.failed(removePartial(d.path, prefix))
 }
 
 // failed converts a file system error to a *model.Error that states the next step.
 func (d directory) failed(err error) error {
+	if err == nil {
+		return nil
+	}
 	if known, ok := errors.AsType[*model.Error](err); ok {
 		return known
 	}

@@ -56,12 +56,7 @@ func (p Pool) Folder() Folder { return Below(p.Parent, p.Name) }
 
 // Sizes returns the bytes of each object and list.
 func (p Pool) Sizes(ctx context.Context) (map[string]int64, error) {
-	all, err := p.Parent.(Repositories).Walk(ctx, p.Name)
-	sizes := map[string]int64{}
-	for _, o := range all {
-		sizes[o.Name] = o.Size
-	}
-	return sizes, err
+	return sizesByName(p.Parent.(Repositories).Walk(ctx, p.Name))
 }
 
 // Retain creates the pool, and records which objects a backup needs. Call it before any of them is written.

@@ -54,10 +54,7 @@ func (d directory) missing(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		_, err = os.Stat(d.path)
 	}
-	if err != nil {
-		return d.failed(err)
-	}
-	return nil
+	return d.failed(err)
 }
 
 func (d directory) Walk(_ context.Context, dir string) (found []Stored, err error) {
@@ -81,10 +78,7 @@ func (d directory) MakeDir(_ context.Context, dir string) error {
 	if err == nil {
 		err = os.MkdirAll(filepath.Join(d.path, dir), 0o700)
 	}
-	if err != nil {
-		return d.failed(err)
-	}
-	return nil
+	return d.failed(err)
 }
 
 func (d directory) Put(ctx context.Context, name string, size int64, content io.Reader) error {

@@ -21,24 +21,6 @@ func sealOf(sum hash.Hash) []byte {
 	return sum.Sum(seal)
 }
 
-// sealing forwards writes and computes their SHA-256.
-type sealing struct {
-	to  io.Writer
-	sum hash.Hash
-}
-
-func (s *sealing) Write(p []byte) (int, error) {
-	n, err := s.to.Write(p)
-	s.sum.Write(p[:n])
-	return n, err
-}
-
-// close appends the seal.
-func (s *sealing) close() error {
-	_, err := s.to.Write(sealOf(s.sum))
-	return err
-}
-
 // sealed forwards reads and computes the SHA-256 of everything except the last sealSize bytes, which are the seal.
 type sealed struct {
 	from io.Reader

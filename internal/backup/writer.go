@@ -5,8 +5,8 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"time"
 
@@ -15,7 +15,8 @@ import (
 
 // Writer writes a backup to a stream.
 type Writer struct {
-	to      *sealing
+	to      io.Writer
+	sum     hash.Hash // of what is written to it, for the seal
 	tar     *tar.Writer
 	zipped  *zstd.Encoder
 	sums    bytes.Buffer
@@ -24,12 +25,13 @@ type Writer struct {
 
 // NewWriter starts a backup by writing its manifest.
 func NewWriter(to io.Writer, m Manifest) (*Writer, error) {
-	sealed := &sealing{to: to, sum: sha256.New()}
-	zipped, err := zstd.NewWriter(sealed, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
+	sum := sha256.New()
+	zipped, err := zstd.NewWriter(io.MultiWriter(to, sum),
+		zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
 	if err != nil {
 		return nil, fmt.Errorf("begin to compress: %w", err)
 	}
-	w := &Writer{to: sealed, tar: tar.NewWriter(zipped), zipped: zipped, created: m.CreatedAt}
+	w := &Writer{to: to, sum: sum, tar: tar.NewWriter(zipped), zipped: zipped, created: m.CreatedAt}
 	m.Format = Format
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
@@ -67,7 +69,11 @@ func (w *Writer) Close() error {
 	if err := w.tar.Close(); err != nil {
 		return fmt.Errorf("complete the backup: %w", err)
 	}
-	if err := errors.Join(w.zipped.Close(), w.to.close()); err != nil {
+	err := w.zipped.Close()
+	if err == nil {
+		_, err = w.to.Write(sealOf(w.sum))
+	}
+	if err != nil {
 		return fmt.Errorf("complete the backup: %w", err)
 	}
 	return nil

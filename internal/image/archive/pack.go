@@ -9,11 +9,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/sys/imageattr"
+	"github.com/muster-cloud/muster/internal/volume/filemeta"
 )
 
 // Pack writes the tree below a directory as a tar file, sorted, so that the same tree gives the same file. It leaves
@@ -26,7 +26,8 @@ func Pack(ctx context.Context, to io.Writer, dir string) (left int, err error) {
 	if !info.IsDir() {
 		return 0, fmt.Errorf("%s is not a directory", dir)
 	}
-	p := &packing{dir: dir, to: tar.NewWriter(to), device: uint64(statOf(info).Dev), links: map[inode]string{}}
+	device := uint64(filemeta.Stat(info).Dev)
+	p := &packing{dir: dir, to: tar.NewWriter(to), device: device, links: map[filemeta.Inode]string{}}
 	err = filepath.WalkDir(dir, func(file string, entry fs.DirEntry, err error) error {
 		if err == nil {
 			err = ctx.Err()
@@ -46,18 +47,12 @@ func Pack(ctx context.Context, to io.Writer, dir string) (left int, err error) {
 	return p.left, p.to.Close()
 }
 
-type inode struct{ device, number uint64 }
-
 type packing struct {
 	dir    string
 	to     *tar.Writer
 	device uint64
-	links  map[inode]string // first name of each file that has several hard links
+	links  map[filemeta.Inode]string // first name of each file that has several hard links
 	left   int
-}
-
-func statOf(info fs.FileInfo) *syscall.Stat_t {
-	return info.Sys().(*syscall.Stat_t)
 }
 
 func (p *packing) add(file string, info fs.FileInfo) error {
@@ -65,14 +60,14 @@ func (p *packing) add(file string, info fs.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	stat := statOf(info)
+	stat := filemeta.Stat(info)
 	h := &tar.Header{
 		Name: name, Mode: int64(stat.Mode & 0o7777), Uid: int(stat.Uid), Gid: int(stat.Gid),
 		ModTime: moment(info.ModTime()), Format: tar.FormatPAX,
 	}
 	switch info.Mode().Type() {
 	case 0:
-		return p.addFile(file, h, stat)
+		return p.addFile(file, h, info)
 	case fs.ModeDir:
 		h.Typeflag, h.Name = tar.TypeDir, name+"/"
 		if uint64(stat.Dev) == p.device {
@@ -103,9 +98,9 @@ func (p *packing) addDir(dir string, h *tar.Header) error {
 	return p.to.WriteHeader(h)
 }
 
-func (p *packing) addFile(file string, h *tar.Header, stat *syscall.Stat_t) (err error) {
+func (p *packing) addFile(file string, h *tar.Header, info fs.FileInfo) (err error) {
 	h.Typeflag = tar.TypeReg
-	if at := (inode{uint64(stat.Dev), stat.Ino}); stat.Nlink > 1 {
+	if at := filemeta.InodeOf(info); filemeta.Stat(info).Nlink > 1 {
 		if first, ok := p.links[at]; ok {
 			h.Typeflag, h.Linkname = tar.TypeLink, first
 			return p.to.WriteHeader(h)
@@ -118,7 +113,7 @@ func (p *packing) addFile(file string, h *tar.Header, stat *syscall.Stat_t) (err
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	h.Size = stat.Size
+	h.Size = info.Size()
 	attributes, err := imageattr.Read(f, false)
 	if err != nil {
 		return err

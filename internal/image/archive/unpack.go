@@ -12,7 +12,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -98,7 +97,7 @@ func (u *unpacking) make(e *tar.Header) error {
 		if err := u.root.Symlink(e.Linkname, name); err != nil {
 			return err
 		}
-		return errors.Join(u.own(name, e), u.stamp(name, e.ModTime))
+		return errors.Join(u.own(name, e), filemeta.SetTime(u.root, name, e.ModTime))
 	case tar.TypeFifo:
 		return u.makePipe(name, e)
 	case tar.TypeLink:
@@ -144,10 +143,8 @@ func (u *unpacking) file(name string, e *tar.Header) (err error) {
 	if err := acls.Apply(f, mode(e.Mode)); err != nil {
 		return fmt.Errorf("set the mode of %s: %w", name, err)
 	}
-	return u.stamp(name, e.ModTime)
+	return filemeta.SetTime(u.root, name, e.ModTime)
 }
-
-func (u *unpacking) stamp(name string, at time.Time) error { return filemeta.SetTime(u.root, name, at) }
 
 // finish sets the modes and times of directories, the innermost first.
 func (u *unpacking) finish() error {
@@ -164,7 +161,7 @@ func (u *unpacking) finish() error {
 		if err := chmodDir(u.root, name, e); err != nil {
 			return err
 		}
-		if err := u.stamp(name, e.ModTime); err != nil {
+		if err := filemeta.SetTime(u.root, name, e.ModTime); err != nil {
 			return err
 		}
 	}

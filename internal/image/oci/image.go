@@ -193,10 +193,7 @@ func (r *resolver) manifest(ctx context.Context, d *document) error {
 	case strings.Contains(kind, "helm"):
 		return r.invalid("is a Helm chart, not a container image: use the image that the chart's values name")
 	case !isImageConfig(kind):
-		if d.ArtifactType != "" {
-			kind = d.ArtifactType
-		}
-		return r.invalid("is an artifact of the type %.200q, not a container image", kind)
+		return r.invalid("is an artifact of the type %.200q, not a container image", cmp.Or(d.ArtifactType, kind))
 	}
 	var blobs []Blob
 	for _, l := range d.Layers {

@@ -2,6 +2,7 @@
 package release
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -20,10 +21,7 @@ func Of(version string) (n Number, ok bool) {
 
 // Before reports whether n is an earlier release than other.
 func (n Number) Before(other Number) bool {
-	if n.Major != other.Major {
-		return n.Major < other.Major
-	}
-	return n.Minor < other.Minor
+	return cmp.Or(cmp.Compare(n.Major, other.Major), cmp.Compare(n.Minor, other.Minor)) < 0
 }
 
 // Previous returns the release before n. The number of a major release, such as 1.0, doesn't tell which release came

@@ -153,8 +153,8 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from Origi
 	if err != nil {
 		return nil, err
 	}
-	if from.Undo != nil {
-		catalog.RestoreSecrets(v, a.Project, &release.Spec.Runtime, from.Undo.Secrets)
+	if from.Point != nil {
+		catalog.RestoreSecrets(v, a.Project, &release.Spec.Runtime, from.Point.Secrets)
 	}
 	isNew := !release.SameReplicas(basis) || a.TargetRelease == 0
 	staysStopped := a.Desired == model.WantStopped && !isNew && !from.project && changesOnlyHostsOrBackups(in)
@@ -234,7 +234,7 @@ func (r *Area) beginDeployment(
 }
 
 func secretRisks(v View, a *model.App, release *model.Release, from Origin) []model.Warning {
-	if from.Undo != nil { // it gives the app the values that belong to its data
+	if from.Point != nil { // it gives the app the values that belong to its data
 		return nil
 	}
 	return catalog.WarnOfUndoneSecrets(v, a, release)

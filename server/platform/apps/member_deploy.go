@@ -13,7 +13,7 @@ import (
 type Origin struct {
 	Actor    string
 	Restores *model.Release   // to which the input is applied, instead of the app's target; may be nil
-	Undo     *model.UndoPoint // to which its project returns, and whose secrets the release gets; may be nil
+	Point    *model.UndoPoint // to which its project returns, and whose secrets the release gets; may be nil
 	Image    *model.Image     // instead of the one that the settings name; may be nil
 	Restarts bool             // it only gives Restores the present files
 	Avoids   bool             // Image is the present one, because the named one has been rejected

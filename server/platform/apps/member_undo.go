@@ -100,7 +100,7 @@ func (from Origin) checkUnlocked(v View, a *model.App) error {
 	if o == nil {
 		return nil
 	}
-	if from.Undo != nil && o.Kind == model.OperationUndo {
+	if from.Point != nil && o.Kind == model.OperationUndo {
 		return nil
 	}
 	return o.Refusal()

@@ -151,7 +151,7 @@ func (c *change) deployMember(v View, w *Writes, m *member, out *model.PlannedAp
 	from := apps.Origin{Actor: c.actor, Restores: m.restores}
 	switch {
 	case c.undoes != nil:
-		from.Undo = c.undoes
+		from.Point = c.undoes
 	case c.Restart != nil:
 		from.Restarts = true
 	case c.appliesVariables:

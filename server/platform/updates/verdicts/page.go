@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"sync"
 
 	"github.com/muster-cloud/muster/internal/net/pagecheck"
@@ -174,7 +173,7 @@ func (r *Area) requestLogin(ctx context.Context, v View, p *page) {
 	}
 	probe := hosts.FrontProbe{Fetch: r.core.FetchPage, Instance: replica.InstanceID, FromNode: p.fromNode}
 	if status, err := probe.Request(ctx, v, at); err == nil && status == pagecheck.StatusNone {
-		p.status = http.StatusServiceUnavailable
+		p.status = 503
 		p.loginFailure = fmt.Sprintf("visitors of %s get 503, because its login service %s gives no answer at port %d",
 			p.name, login.Name, at.Port)
 	}

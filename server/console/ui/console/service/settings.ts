@@ -1,6 +1,8 @@
 // The settings of a registered service that are one text in its form.
-import type { Service } from './draft';
+import type * as api from '../operations';
 import { nonzero } from './periods';
+
+type Service = NonNullable<api.ServicePageQuery['service']>;
 
 interface TextSetting {
   label: string;

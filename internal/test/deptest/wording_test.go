@@ -45,27 +45,27 @@ var readsWording = map[string]string{
 
 	"internal/volume/upload/verify.go:Verify": fileFormat,
 
-	"cmd/muster/internal/daemon/join.go:explain":           rewording,
-	"cmd/muster/internal/exit/advice.go":                   rewording,
-	"cmd/muster/internal/kit/endpoint.go:ExplainError":     rewording,
-	"cmd/muster/internal/spec/input_error.go:ExplainError": rewording,
-	"cmd/muster/internal/volume/volume.go:finishVolume":    rewording,
-	"graph/internal/composeapply/plan.go:withoutFlags":     rewording,
-	"internal/text/envfile/pasted.go:ParsePasted":          rewording,
-	"server/platform/apps/step.go:failRollout":             rewording,
-	"server/core/nodesync/service_memory.go":               rewording,
-	"server/resources/volumes/advice.go:WithComposeAdvice": rewording,
+	"cmd/muster/internal/daemon/join.go:explain":              rewording,
+	"cmd/muster/internal/exit/advice.go":                      rewording,
+	"cmd/muster/internal/kit/endpoint.go:ExplainError":        rewording,
+	"cmd/muster/internal/spec/input_error.go:ExplainError":    rewording,
+	"cmd/muster/internal/volume/volume.go:finishVolume":       rewording,
+	"graph/internal/composeapply/plan.go:withoutFlags":        rewording,
+	"internal/text/envfile/pasted.go:ParsePasted":             rewording,
+	"server/platform/apps/step.go:failRollout":                rewording,
+	"server/core/nodesync/service_report.go:withMemoryAdvice": rewording,
+	"server/resources/volumes/advice.go:WithComposeAdvice":    rewording,
 
 	"cmd/muster/internal/app/address.go:printAddresses": ownConstant,
 	"server/core/discovery/stability.go:trackStability": ownConstant,
 	"server/resources/hosts/survey.go:newSurvey":        ownConstant,
 
-	"model/error_values.go":                   "it finds quotation marks and numbers, and no words",
-	"agent/check/listeners.go":                "it admits only known words, because other output can have secrets",
-	"model/port_input.go:PortCheckAdvice":     "the output of a check has no code",
-	"internal/compose/risk.go:isServed":       "a plan has the settings of a host only as text",
-	"internal/image/oci/registry.go":          "it retries by the texts of the network and of package oci",
-	"server/platform/data/backups/failure.go": "older agents mark a command's output with these words",
+	"model/error_values.go":                                         "it finds quotation marks and numbers, and no words",
+	"agent/check/listeners.go":                                      "it admits only known words, because other output can have secrets",
+	"model/port_input.go:PortCheckAdvice":                           "the output of a check has no code",
+	"internal/compose/risk.go:isServed":                             "a plan has the settings of a host only as text",
+	"internal/image/oci/registry.go":                                "it retries by the texts of the network and of package oci",
+	"server/platform/data/backups/backup_task.go:hideCommandOutput": "older agents mark a command's output with these words",
 }
 
 var (

@@ -210,11 +210,11 @@ func TestExposure_EachOperation(t *testing.T) {
 		}, [3]string{"refused", "", ""}},
 		"instance update": {func(f exposedCluster, kind string) string {
 			f.updateInstance(closed)
-			if kind == lostPath { // an update removes only the domains that it names, which is a consent
+			if kind == lostPath { // an update keeps the domains that it does not name
 				return f.updateInstance(doors{hosts: []model.HostInput{openHost(adminPath + "/users")}})
 			}
 			return f.updateInstance(opened[kind])
-		}, [3]string{"refused", "refused", "HOST_BYPASSED"}},
+		}, [3]string{"PATH_OPENED", "PATH_OPENED", "HOST_BYPASSED"}},
 		"instance terminate": {func(f exposedCluster, kind string) string {
 			f.updateInstance(beforeRemoval[kind])
 			return outcomeOf(nil, fixture.ErrOf3(f.Fleet.TerminateInstance(fixture.Ctx, "dev")))

@@ -74,7 +74,7 @@ func TestNginx_FollowsWhileAServiceIsStopped(t *testing.T) {
 	}{
 		{"the template of 0.7.0", released, "--allow-empty=false", exit.CheckFailed},
 		{"without a check", released, "--check=", exit.ReloadFailed},
-		{"a strict guard", released, "--max-shrink=10", exit.Refused},
+		{"a strict guard", released, "--max-shrink=10", exit.OK},
 		{"the example", example("nginx.tmpl"), "--allow-empty", exit.CheckFailed},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -132,7 +132,7 @@ func TestHAProxy_FollowsWhileAServiceIsStopped(t *testing.T) {
 	// The blog has no entry left, and web is replaced by a single one.
 	s.deregister(append(web, blog)...)
 	replacement := s.startService("web")
-	s.muster(exit.Refused, render...)
+	s.muster(exit.OK, render...)
 	startHAProxy(t, "-f", config, "-sf", fmt.Sprint(first.Pid))
 	replacement.awaitRequest(t, address)
 }

@@ -28,7 +28,7 @@ func TestRecovery_OfTheClusterOpensNoPath(t *testing.T) {
 		admin.NodeID = nil
 		careless := admin
 		careless.Hosts = []model.HostInput{{Host: path, Port: new(80)}}
-		fixture.WantText(t, s.try(s.Fleet.LaunchInstance(fixture.Ctx, careless)), "logins=none")
+		fixture.WantText(t, s.try(s.Fleet.LaunchInstance(fixture.Ctx, careless)), "PATH_OPENED:"+path)
 		careless.Hosts[0].Logins = []string{}
 		s.must(s.Fleet.LaunchInstance(fixture.Ctx, careless))
 		fixture.Equal(t, "whether the path is served after the launch", true, isServed())

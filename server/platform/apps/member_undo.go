@@ -123,5 +123,6 @@ func DropFallback(v View, w *Writes, a *model.App, reason string) {
 	w.Release(current, reason)
 	a = a.Clone()
 	a.CurrentRelease, a.PreviousRelease, a.Baseline = 0, 0, 0
+	a.Former = nil // the settings of that release
 	w.App(a, reason)
 }

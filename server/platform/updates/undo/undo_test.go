@@ -167,6 +167,30 @@ func TestUndo_AFailureAfterTheSwitchIsAProblemUntilItIsRepeated(t *testing.T) {
 	})
 }
 
+// After an undo no release is left to fall back on, so a failure has no previous number of replicas to restore.
+func TestUndo_ToFewerReplicasMayFail(t *testing.T) {
+	t.Parallel()
+	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		update := fixture.Untested(fixture.ThreeTiers("rename", "web2"))
+		update.Apps[0].App.Replicas = new(2)
+		s.Up(update)
+		report := s.Alter
+		s.Alter = func(n *model.Node, m *model.InstanceReportInput) {
+			report(n, m)
+			for k := range m.Services {
+				if service := s.View().Service(m.Services[k].ID); service.Command[0] == "web" {
+					m.Services[k].Health = model.HealthBad
+				}
+			}
+		}
+
+		s.Undo(0)
+		s.Reach(model.ProjectFailed, "")
+
+		fixture.Equal(t, "replicas of web", 1, s.View().AppAt("shop/web").Replicas)
+	})
+}
+
 func TestUndo_FailsIfTheDiskDisappearsAfterTheDownload(t *testing.T) {
 	t.Parallel()
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {

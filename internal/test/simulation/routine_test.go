@@ -25,8 +25,8 @@ func routines() []string {
 		"up renamed; rollback",
 		"rehearse good",
 		"backup project; lose home; check; recover project; return now; check",
+		"up bad-web; up bad-migration; undo default", // before the random steps of its seed, which hide the undo point
 		"stop; start; restart",
-		"up bad-web; up bad-migration; undo default",
 		"up good; copy create; copy remove",
 		"instance resize; instance rescue",
 		"backup project; recover-serving refused; check",

@@ -145,10 +145,12 @@ func TestDrill_IsolatesEverythingAndSendsNothing(t *testing.T) {
 		a.AddTarget(model.AddAlertTargetInput{Name: "monitor", URL: a.Other.URL, HeartbeatEvery: new(time.Minute)})
 		a.Up(fixture.ShopFile("web"))
 		a.SetJob(fixture.TidyJob("4 * * * *"))
+		before := len(a.Other.Accepted()) // one or two: the commit of a target and AddTarget both wake the sender
+		fixture.Equal(t, "whether a heartbeat came before the drill", true, before > 0)
 		beginDrill(a.Shop.Cluster, t)
 		a.Add(4096)
 		a.WantAlerts(5 * time.Minute) // three nodes are silent
-		fixture.Equal(t, "the heartbeats, with the one before the drill", 1, len(a.Other.Accepted()))
+		fixture.Equal(t, "the heartbeats, with those before the drill", before, len(a.Other.Accepted()))
 		problem, err := a.Alerts.TestTarget(fixture.Ctx, "hook")
 		fixture.Equal(t, fmt.Sprint("a refused test message: ", problem, err), true, strings.Contains(problem, "drill"))
 		a.WantRuns("SKIPPED", "drill")

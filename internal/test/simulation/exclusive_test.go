@@ -61,6 +61,7 @@ func (h *exclusiveReplicas) program(n *node) drivertest.Program {
 		}
 		h.running[p], h.last[p.Spec.Hostname] = n, n
 		h.mu.Unlock()
+		time.Sleep(time.Nanosecond) // a simulated process ends in the same instant as its machine, but in any order
 		h.verify()
 		<-p.Killed
 		h.mu.Lock()

@@ -187,11 +187,15 @@ func TestScope_Changes(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("changes\n%q, want\n%q", got, want)
 	}
-	before := w.Database.Statements()
-	if _, err := w.Insight.Changes(w.holder, nil, nil, new(1)); err != nil {
-		t.Fatal(err)
+	var reads []int64 // the least counts, because the statements of controllers add to any of them
+	for range 5 {
+		before := w.Database.Statements()
+		if _, err := w.Insight.Changes(w.holder, nil, nil, new(1)); err != nil {
+			t.Fatal(err)
+		}
+		reads = append(reads, w.Database.Statements()-before)
 	}
-	if n := w.Database.Statements() - before; n > 2 {
+	if n := slices.Min(reads); n > 2 {
 		t.Errorf("%d reads of the log for one change", n)
 	}
 	for _, id := range []string{"b1", string(w.b1.UID), string(w.out.ID), string(w.waits.ID), "k-1", "t-1"} {

@@ -40,8 +40,8 @@ func (r *Area) relabel(
 	return next, nil
 }
 
-// inheritLabels gives a lease that is registered without labels those that it had before it expired or its program
-// restarted. The labels of an operator would otherwise be lost, and with them the lease's place on a team's board.
+// inheritLabels copies the labels of the previous lease at the same address, if a registration has no labels. A lease
+// that returns would otherwise lose the labels of an operator, and a board that selects by them would miss its outages.
 func inheritLabels(v View, lease *model.Service, input *model.RegisterServiceInput) {
 	if lease.RemoveAfter == 0 || input.Labels != nil {
 		return

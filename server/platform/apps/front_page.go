@@ -57,7 +57,8 @@ func findUnexamined(v View, a *model.App) *model.Service {
 // new target.
 func waiveFronts(v View, a *model.App, restored *model.Release) {
 	isUndo := claims.IsHeld(v, claims.Change, claims.Apps(a)) // which leaves no release to fall back on
-	if !a.RollsOut() || restored.FailsFrontPage && !isUndo {
+	mustProvePage := restored.FailsFrontPage && !isUndo
+	if !a.RollsOut() || mustProvePage {
 		return
 	}
 	pages := a.FrontPages

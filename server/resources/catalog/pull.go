@@ -233,6 +233,7 @@ func (p *pulls) Failures(v View, now time.Time) []explain.FailedPull {
 	defer p.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(p.failed), func(f explain.FailedPull) bool {
 		image := v.Image(f.Name)
-		return now.Sub(f.At) > explain.PullFailureKept || image != nil && image.ImportedAt.After(f.At)
+		hasArrivedSince := image != nil && image.ImportedAt.After(f.At)
+		return now.Sub(f.At) > explain.PullFailureKept || hasArrivedSince
 	})
 }

@@ -187,7 +187,8 @@ func (t *Target) continueMoves(v View) {
 func (t *Target) givesUp(a *model.App, h model.HostInput) bool {
 	isSkipped := slices.ContainsFunc(t.skipped, func(m *member) bool { return m.App.Name == a.Name })
 	isLeft := !*h.Pinned || slices.Contains(t.movedHosts, h.Host)
-	return t.lacks(a.Name) || isSkipped && isLeft && !slices.Contains(t.hostsOfSkipped(), h.Host)
+	leavesSkippedApp := isSkipped && isLeft && !slices.Contains(t.hostsOfSkipped(), h.Host)
+	return t.lacks(a.Name) || leavesSkippedApp
 }
 
 // takeHost lets the input that names the host of an app take it over, with its protections.

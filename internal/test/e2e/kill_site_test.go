@@ -139,6 +139,8 @@ func newUnitKiller(t *testing.T) *killer {
 	n.Run(t, "systemd-run", "--quiet", "--unit=server", "--service-type=notify", "/usr/local/bin/muster", "server", "--data-dir", "/var/tmp/server")
 	s := &unitSite{node: n, t: t, gate: newGate(t, filepath.Join(n.Dir, "var-tmp"))}
 	s.startAgent()
+	// The unit is ready before the agent has registered, so that a boot doesn't wait for a server.
+	until(t, "the node is HEALTHY", func() bool { return strings.Contains(n.muster(t, "node", "list"), "HEALTHY") })
 	key := strings.TrimSpace(n.Run(t, "cat", "/var/tmp/server/admin.key"))
 	return &killer{site: s, t: t, gate: s.gate, api: clientIn(t, fmt.Sprintf("/proc/%d/ns/net", n.PID()), key), marker: fmt.Sprint("muster-kill-unit-", os.Getpid())}
 }

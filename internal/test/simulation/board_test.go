@@ -120,7 +120,8 @@ func (b *board) compare(l *serverRun) string {
 		return "a board cannot subscribe"
 	}
 	if !maps.Equal(b.severities, fresh.severities) {
-		return fmt.Sprintf("a board for %s differs (-old +new):\n%s", encoded(b.filter), cmp.Diff(b.severities, fresh.severities))
+		return fmt.Sprintf("a board for %s (all: %t) differs (-old +new):\n%s",
+			encoded(b.filter), b.filter.All, cmp.Diff(b.severities, fresh.severities))
 	}
 	if text := b.compareSelection(l); text != "" {
 		return text

@@ -25,10 +25,13 @@ type Problem struct {
 	// loop does between two crashes. It stays set until the end. Watchers without `all` follow only these problems, so
 	// an ordinary failure costs them no further event.
 	BeyondRecords bool `json:"beyondRecords,omitempty"`
+	// Severities is a checksum of the severities of those instances and services, kept current while BeyondRecords is
+	// set. If one replica settles while another keeps crashing, no record changes, but this does, and causes the event.
+	Severities uint32 `json:"severities,omitempty"`
 }
 
-// IsProblemMark reports whether a change only sets BeyondRecords of an open problem. Such a change is no news about the
-// problem, so no reader of the change log gets it. Subscribers get only the derived events of the affected objects.
+// IsProblemMark reports whether a change only sets BeyondRecords or Severities of an open problem. That is no news about
+// the problem, so no reader of the change log gets it. Subscribers get only the derived events of the affected objects.
 //
 // Every other change of a problem alters its status, except that of a notice, whose status lacks the severity.
 func IsProblemMark(c *model.Change) bool {

@@ -134,7 +134,7 @@ func (d *derivation) followProblem(problem *state.Problem) {
 		d.followAffected(problem)
 		return
 	}
-	if problem.BeyondRecords && problem.Kind == model.KindApp {
+	if problem.BeyondRecords && problem.Kind != model.KindService {
 		d.followAffected(problem)
 	}
 	d.followCondition(problem)

@@ -41,6 +41,7 @@ type Finding struct {
 	Recurs bool
 	// BeyondRecords reports that an instance or a service is worse than the records show; see state.Problem.
 	BeyondRecords bool
+	Severities    uint32 // see state.Problem
 	// Occurrence is that of its symptom, or 0. When it changes, an open alert is sent again.
 	Occurrence int
 
@@ -122,18 +123,19 @@ func (e Explainer) subjectVerdict(subject string) model.Verdict {
 // Recall returns the finding of a stored problem that is not observed now. remark may say why it still counts.
 func (e Explainer) Recall(p *state.Problem, remark ...string) *Finding {
 	return &Finding{
-		Key:       p.Key,
-		Code:      p.Code,
-		Kind:      p.Kind,
-		SubjectID: p.SubjectID,
-		Name:      p.Subject,
-		Project:   p.Project,
-		Node:      p.NodeUID,
-		Instance:  p.InstanceID,
-		Severity:  p.Severity,
-		Notice:    p.Notice,
-		Expected:  true, // it keeps an alert open, and begins none
-		Passive:   true,
+		Key:        p.Key,
+		Code:       p.Code,
+		Kind:       p.Kind,
+		SubjectID:  p.SubjectID,
+		Name:       p.Subject,
+		Project:    p.Project,
+		Node:       p.NodeUID,
+		Instance:   p.InstanceID,
+		Severity:   p.Severity,
+		Notice:     p.Notice,
+		Expected:   true, // it keeps an alert open, and begins none
+		Passive:    true,
+		Severities: p.Severities,
 		Explain: func() *model.Why {
 			w := e.begin(p.Kind, p.SubjectID, p.Subject, is(p.Code, p.Severity))
 			w.Summary = p.Summary

@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"slices"
 
 	"github.com/muster-cloud/muster/internal/text/phrase"
@@ -130,22 +131,26 @@ func stuckReason[S ~string](status S) string {
 	return fmt.Sprintf("it has been %s for more than %s", status, phrase.Span(stuckAfter))
 }
 
-// isBeyondRecords reports whether a problem gives an instance or a service another severity than the records do.
-func (e Explainer) isBeyondRecords(f *Finding) bool {
+// judgeAffected sets BeyondRecords and Severities of a finding.
+func (e Explainer) judgeAffected(f *Finding) {
 	if f.Notice {
-		return false
+		return
+	}
+	add := func(id string, present, ofRecords model.Verdict) {
+		f.BeyondRecords = f.BeyondRecords || present.Severity != ofRecords.Severity
+		if present.Severity.IsProblem() {
+			f.Severities = crc32.Update(f.Severities, crc32.IEEETable, []byte(id+string(present.Severity)))
+		}
 	}
 	instances, services := Affected(e.View, state.AffectedID(f.Kind, f.SubjectID, f.Instance))
 	for _, i := range instances {
-		if e.instanceVerdictAlone(i).Severity != placedInstance(i, e.View.NodeByUID(i.NodeUID)).Severity {
-			return true
-		}
+		add(string(i.ID), e.instanceVerdictAlone(i), placedInstance(i, e.View.NodeByUID(i.NodeUID)))
 	}
-	return slices.ContainsFunc(services, func(s *model.Service) bool {
+	for _, s := range services {
 		i := e.View.AnyInstance(s.InstanceID)
 		n := e.View.NodeByUID(state.NodeOf(i))
-		return e.serviceVerdict(s, i, n).Severity != placedService(s, i, n).Severity
-	})
+		add(string(s.ID), e.serviceVerdict(s, i, n), placedService(s, i, n))
+	}
 }
 
 // Affected returns the objects on which a problem of a service, an instance or an app can bear: that service, that

@@ -118,7 +118,7 @@ func (e Explainer) Judge(u Unit) (found []*Finding, unsettled bool) {
 		found, unsettled = e.judgeCluster(), true
 	}
 	for _, f := range found {
-		f.BeyondRecords = e.isBeyondRecords(f)
+		e.judgeAffected(f)
 	}
 	return found, unsettled || len(found) > 0
 }

@@ -98,9 +98,9 @@ func (r *Area) advanceEpisodes() (changes []*model.Change) {
 				due[key] = f
 			} else if o.isDue(f) {
 				due[key] = f
-			} else if o.open != nil && f.BeyondRecords && !o.open.BeyondRecords {
+			} else if o.needsMark(f) {
 				o.open = new(*o.open)
-				o.open.BeyondRecords = true
+				o.open.BeyondRecords, o.open.Severities = true, f.Severities
 				marks = append(marks, o.open.Change(o.open.Status(), r.now()))
 			}
 		case time.Since(o.lastSeen) < o.damping():
@@ -150,6 +150,14 @@ func (o *episode) isDue(f *explain.Finding) bool {
 	return o.worsens(f) || time.Since(o.confirmed) >= o.damping()
 }
 
+// needsMark reports whether subscribers would otherwise miss a new severity of an instance or a service.
+func (o *episode) needsMark(f *explain.Finding) bool {
+	if o.open == nil || !o.open.BeyondRecords {
+		return o.open != nil && f.BeyondRecords
+	}
+	return o.open.Severities != f.Severities
+}
+
 func (o *episode) worsens(f *explain.Finding) bool {
 	return o.open == nil || !f.Notice && (o.open.Notice || f.Severity == model.SeverityCritical)
 }
@@ -191,7 +199,7 @@ func (o *episode) endOnPreviousNode(now time.Time) *model.Change {
 // identify returns the problem of a finding without its texts.
 func (r *Area) identify(f *explain.Finding) *state.Problem {
 	o := r.episodes[f.Key]
-	p := &state.Problem{Key: f.Key, NodeUID: f.Node, InstanceID: f.Instance}
+	p := &state.Problem{Key: f.Key, NodeUID: f.Node, InstanceID: f.Instance, Severities: f.Severities}
 	wasBeyondRecords := o.open != nil && o.open.BeyondRecords
 	p.BeyondRecords = f.BeyondRecords || wasBeyondRecords
 	p.Problem = model.Problem{

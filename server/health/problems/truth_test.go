@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/internal/net/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/registry/test/fixture"
+	"github.com/muster-cloud/muster/server/registry/test/healthtest"
 )
 
 // An app in a crash loop runs for a while between its crashes. That is one problem of the app and one of its domain,
@@ -55,6 +56,42 @@ func TestProblems_ACrashLoopIsOneProblem(t *testing.T) {
 		runUntilNoProblem(t, cluster, "APP_UNHEALTHY")
 		runUntilNoProblem(t, cluster, "HOST_NOT_SERVED")
 	})
+}
+
+// The problem of an app lasts while any replica crashes. A replica that has run for long enough is well again before
+// that, without a change of its record, and subscribers must learn of it.
+func TestProblems_SubscribersSeeOneOfTwoReplicasSettle(t *testing.T) {
+	t.Parallel()
+	for name, restarts := range map[string]int{"after two restarts in a row": 1, "after a crash loop": 4} {
+		t.Run(name, func(t *testing.T) {
+			withThreeNodes(t, func(t *testing.T, cluster *testCluster) {
+				const recovering = "i-1"
+				_, err := cluster.Apps.DeployApp(fixture.Ctx, fixture.WebApp(2))
+				fixture.NoError(t, err)
+				cluster.RunFor(time.Minute)
+				board := healthtest.NewBoard(t, cluster.Server, model.HealthFilter{})
+				plainBoard := healthtest.NewPlainBoard(t, cluster.Server)
+
+				for round := 1; round <= 12; round++ {
+					cluster.editReports(func(report *model.InstanceReportInput) {
+						report.Services[0].Restarts = 2 * round
+						if report.ID == recovering {
+							report.Services[0].Restarts = 2 * min(round, restarts)
+						}
+					})
+					cluster.RunFor(10 * time.Second)
+					board.Read()
+					plainBoard.Read()
+					cluster.RunFor(10 * time.Second)
+				}
+
+				replica := cluster.View().ServicesOf(recovering)[0]
+				fixture.Equal(t, "the query", model.SeverityOK, cluster.Insight.ServiceVerdict(fixture.Ctx, replica).Severity)
+				board.WantAgreement()
+				plainBoard.WantAgreement()
+			})
+		})
+	}
 }
 
 type replicaReport struct {

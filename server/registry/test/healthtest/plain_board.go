@@ -20,6 +20,9 @@ func NewPlainBoard(t *testing.T, server *fixture.Server) PlainBoard {
 	return PlainBoard{&Board{t, server, events, map[string]*model.Event{}}}
 }
 
+// Read receives the new events.
+func (p PlainBoard) Read() { p.board.Read() }
+
 // WantAgreement requires that this subscription, a new one, the console's overview and the queries give each node,
 // instance and service the same severity. All but this subscription must also have the same reason for a problem,
 // because a new reason alone causes no event.

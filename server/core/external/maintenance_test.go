@@ -51,6 +51,43 @@ func TestMaintenance_WithdrawsAServiceAndHidesItsProblem(t *testing.T) {
 	})
 }
 
+// A worker that restarts removes its lease and registers a new one. That must not undo what an operator has decided
+// about this worker. The maintenance of a selector is not carried over, because it may have been ended in between.
+func TestMaintenance_OfAnOperatorSurvivesTheRestartOfALease(t *testing.T) {
+	t.Parallel()
+	labels := model.Map{"team": "shop"}
+	for name, c := range map[string]struct {
+		input       model.SetMaintenanceInput
+		byRegistrar bool
+		stays       bool
+	}{
+		"of the service":   {input: model.SetMaintenanceInput{ServiceID: "db"}, stays: true},
+		"of its registrar": {input: model.SetMaintenanceInput{ServiceID: "db", Duration: new(time.Hour)}, byRegistrar: true},
+		"of a selector":    {input: model.SetMaintenanceInput{Selector: labels}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server, _ := openWithSimulatedHosts(t)
+				registrar := newRegistrarOfDB(t, server, "db")
+				lease := leasedDB(hostA)
+				lease.Labels = labels
+				first := registerAs(t, server, registrar, lease)
+				caller := fixture.Ctx
+				if c.byRegistrar {
+					caller = registrar
+				}
+				fixture.NoError(t, fixture.ErrOf(server.Services.SetMaintenance(caller, c.input)))
+				fixture.NoError(t, fixture.ErrOf3(server.RemoveService(registrar, first.ID)))
+				time.Sleep(time.Minute)
+
+				second := registerAs(t, server, registrar, lease)
+
+				fixture.Equal(t, "the new lease is in maintenance", c.stays, second.Maintenance != nil)
+			})
+		})
+	}
+}
+
 // A service that fails often has to wait before it returns to the feed. Maintenance is no failure, so a service in an
 // instance returns at once, however often it has left. A real failure during maintenance raises no problem.
 func TestMaintenance_InAnInstanceIsNoFlapAndNoProblem(t *testing.T) {

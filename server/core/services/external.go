@@ -43,7 +43,7 @@ func (c externalChange) register(
 	if err := c.area.requireExternalSupport(); err != nil {
 		return nil, err
 	}
-	inheritLabels(v, service, c.input)
+	continueLease(v, service, c.input)
 	if err := c.admit(principal, v, &model.Service{}, service); err != nil {
 		return nil, err
 	}

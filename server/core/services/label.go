@@ -40,17 +40,6 @@ func (r *Area) relabel(
 	return next, nil
 }
 
-// inheritLabels copies the labels of the previous lease at the same address, if a registration has no labels. A lease
-// that returns would otherwise lose the labels of an operator, and a board that selects by them would miss its outages.
-func inheritLabels(v View, lease *model.Service, input *model.RegisterServiceInput) {
-	if lease.RemoveAfter == 0 || input.Labels != nil {
-		return
-	}
-	if previous := state.PreviousLease(v, lease); previous != nil {
-		lease.Labels = previous.Labels
-	}
-}
-
 // storedLabels returns a copy of labels, or nil if there are none.
 func storedLabels(labels model.Map) model.Map {
 	if len(labels) == 0 {

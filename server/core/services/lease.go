@@ -140,3 +140,18 @@ func isInFirstInterval(service *model.Service, name string, now time.Time) bool 
 		return check.Name == name && check.Connects() && now.Sub(service.CreatedAt) < check.InitialDelay+check.Interval
 	})
 }
+
+// continueLease gives a new lease what an operator has set for the previous one at the same address: its labels, unless
+// the registration has some, and its maintenance. That of a node or a selector may have been ended in between.
+func continueLease(v View, lease *model.Service, input *model.RegisterServiceInput) {
+	previous := state.PreviousLease(v, lease)
+	if lease.RemoveAfter == 0 || previous == nil {
+		return
+	}
+	if input.Labels == nil {
+		lease.Labels = previous.Labels
+	}
+	if hasOperatorMaintenance(previous) && !previous.Maintenance.OfNode && previous.Maintenance.Selector == "" {
+		lease.Maintenance = previous.Maintenance
+	}
+}

@@ -50,7 +50,7 @@ func (r *Area) RegisterService(
 			return nil, err
 		}
 		service.InstanceID = instance.ID
-		inheritLabels(v, service, &input)
+		continueLease(v, service, &input)
 		if model.PrincipalOf(ctx).Role != model.NodeAgent {
 			return service, r.storeNewService(v, w, service, instance)
 		}

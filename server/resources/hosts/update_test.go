@@ -614,6 +614,35 @@ func TestUpdate_OfSomeServicesKeepsADomainUntilItHasASuccessor(t *testing.T) {
 	}
 }
 
+// The file puts a login proxy before web, and api drops its own login. A whole update would hold api until the domain
+// has moved, so api alone must not go first.
+func TestUpdate_OfSomeServicesHoldsThoseBehindADomainThatIsToMove(t *testing.T) {
+	t.Parallel()
+	for name, file := range map[string][]string{
+		"a move":     {"web api:STARTED", "api=open", "proxy web:STARTED | shop.localhost"},
+		"a new name": {"web api:STARTED", "api=open", "proxy web:STARTED | new.localhost"},
+		"a renaming": {"api=open", "proxy api:STARTED | shop.localhost"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFailingShop(t, func(_ *testing.T, s *fixture.Shop) {
+				s.Up(composeFile("web api:STARTED | shop.localhost", "api", "cache"))
+
+				s.Refuses(onlyService("api", composeFile(append(file, "cache")...)), model.Conflict, "has taken over shop.localhost")
+
+				s.Apply(onlyService("cache", composeFile(append(file, "cache=cache2")...)))
+			})
+		})
+	}
+}
+
+func TestUpdate_OfSomeServicesPassesIfADomainIsOnlyAdded(t *testing.T) {
+	withFailingShop(t, func(_ *testing.T, s *fixture.Shop) {
+		s.Up(composeFile("web api:STARTED | shop.localhost", "api"))
+
+		s.Apply(onlyService("api", composeFile("web api:STARTED | Shop.localhost", "api=api2", "admin | admin.localhost")))
+	})
+}
+
 // No rollout runs after the failure, so waiting would not help.
 func TestUpdate_TheRefusalOfAHeldServiceAfterAFailureAdvisesAWholeUpdate(t *testing.T) {
 	withFailingShop(t, func(_ *testing.T, s *fixture.Shop) {

@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/muster-cloud/muster/internal/net/routing"
@@ -81,8 +82,7 @@ func (t *Target) keepHostsForSkipped(v View) {
 			continue
 		}
 		for _, h := range hosts.InputsOf(v, a.ID) {
-			isServed := !hosts.IsShielded(v, h.Host) && !hosts.IsWithheld(h)
-			if *h.Pinned || !isServed || t.removesHost(h.Host) || !t.awaitsSkipped(v, h.Host) {
+			if !t.mayPassToSkipped(v, h) {
 				continue
 			}
 			k := indexOfHost(m.App.Hosts, h.Host)
@@ -96,6 +96,12 @@ func (t *Target) keepHostsForSkipped(v View) {
 	}
 }
 
+// mayPassToSkipped reports whether the visitors of a present host may go to a skipped app after a whole update.
+func (t *Target) mayPassToSkipped(v View, h model.HostInput) bool {
+	isServed := !hosts.IsShielded(v, h.Host) && !hosts.IsWithheld(h)
+	return !*h.Pinned && isServed && !t.removesHost(h.Host) && t.awaitsSkipped(v, h.Host)
+}
+
 // awaitsSkipped reports whether the file gives a skipped app a host, or a new one, which may be its new name.
 func (t *Target) awaitsSkipped(v View, host string) bool {
 	return slices.ContainsFunc(t.hostsOfSkipped(), func(key string) bool {
@@ -103,25 +109,53 @@ func (t *Target) awaitsSkipped(v View, host string) bool {
 	})
 }
 
-// hostsOfSkipped returns the hosts that the file gives to the skipped apps, as NAME[/PATH].
+// hostsOfSkipped returns the hosts that the file gives to the skipped apps.
 func (t *Target) hostsOfSkipped() (keys []string) {
 	for _, m := range t.skipped {
-		for _, h := range m.App.Hosts {
-			if name, path, err := routing.ParseHost(h.Host); err == nil && !h.LacksConsent() {
-				keys = append(keys, name+path)
-			}
+		keys = append(keys, m.hostKeys()...)
+	}
+	return keys
+}
+
+// hostKeys returns the hosts that the file gives to an app, as NAME[/PATH].
+func (m *member) hostKeys() (keys []string) {
+	for _, h := range m.App.Hosts {
+		if name, path, err := routing.ParseHost(h.Host); err == nil && !h.LacksConsent() {
+			keys = append(keys, name+path)
 		}
 	}
 	return keys
 }
 
-// checkKeptHosts refuses a new release for a member that keeps a host, because the release may expect a proxy there.
-func (c *change) checkKeptHosts(_ View, _ *Writes, m *member, out *model.PlannedApp) error {
-	if m.keptHost == "" || !c.changed[out.Name] {
+// checkKeptHosts refuses a new release for a member that keeps a host, or that is behind an app which does, because the
+// release may expect a proxy there.
+func (c *change) checkKeptHosts(v View, _ *Writes, m *member, out *model.PlannedApp) error {
+	if len(c.skipped) == 0 || !c.changed[out.Name] {
+		return nil
+	}
+	host := m.keptHost
+	for _, front := range projects.Dependents(v, c.app(v, m)) {
+		host = cmp.Or(host, c.keptHostOf(v, front))
+	}
+	if host == "" {
 		return nil
 	}
 	return model.Errorf(model.Conflict, "its new release has to wait until another service has taken over %s, and this "+
-		"request leaves that service out: run muster up for all services", m.keptHost)
+		"request leaves that service out: run muster up for all services", host)
+}
+
+// keptHostOf returns a host that an app keeps only because the request skips the app that is to get it, or "".
+func (t *Target) keptHostOf(v View, a *model.App) string {
+	if m := t.member(a.Name); m != nil {
+		return m.keptHost
+	}
+	for _, h := range hosts.InputsOf(v, a.ID) {
+		stays := t.describes(func(m *member) bool { return m.App.Name == a.Name && slices.Contains(m.hostKeys(), h.Host) })
+		if !stays && t.mayPassToSkipped(v, h) {
+			return h.Host
+		}
+	}
+	return ""
 }
 
 func (t *Target) prepareHosts(v View) error {

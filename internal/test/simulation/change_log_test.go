@@ -3,6 +3,7 @@ package simulation_test
 import (
 	"context"
 	"encoding/json"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -149,7 +150,7 @@ func (b *changeLog) verifyStepLocked(row, before *model.Change) {
 		legal = status != row.Status
 	case model.KindProblem:
 		isNotice := status == model.ProblemNotice // the severity of a notice is not in its status
-		legal = status != row.Status || isNotice || onlySetsBeyondRecords(before, row)
+		legal = status != row.Status || isNotice || onlyMarks(before, row)
 	default:
 		legal = true
 	}
@@ -158,12 +159,13 @@ func (b *changeLog) verifyStepLocked(row, before *model.Change) {
 	}
 }
 
-// onlySetsBeyondRecords reports whether two rows of a problem differ in nothing but that mark. The server hides such a
-// row from its readers, which healthMirror checks.
-func onlySetsBeyondRecords(before, after *model.Change) bool {
-	const mark = `,"beyondRecords":true`
-	unmarked := strings.Replace(after.Object, mark, "", 1)
-	return before != nil && unmarked != after.Object && unmarked == before.Object
+var problemMarks = regexp.MustCompile(`,"(beyondRecords|severities)":\w+`)
+
+// onlyMarks reports whether two rows of a problem differ in its marks, and in nothing else. The server hides such a row
+// from its readers, which healthMirror checks.
+func onlyMarks(before, after *model.Change) bool {
+	unmarked := func(row *model.Change) string { return problemMarks.ReplaceAllString(row.Object, "") }
+	return before != nil && before.Object != after.Object && unmarked(before) == unmarked(after)
 }
 
 // verifyInstanceLocked checks that an instance stays where it is and counts up,

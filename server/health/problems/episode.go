@@ -155,7 +155,7 @@ func (o *episode) needsMark(f *explain.Finding) bool {
 	if o.open == nil || !o.open.BeyondRecords {
 		return o.open != nil && f.BeyondRecords
 	}
-	return o.open.Severities != f.Severities
+	return !o.open.Notice && o.open.Severities != f.Severities
 }
 
 func (o *episode) worsens(f *explain.Finding) bool {

@@ -121,11 +121,7 @@ func keyListCommand(cli *kit.CLI) *cobra.Command {
 	var every bool
 	c := &cobra.Command{
 		Use: "list", Short: "List access keys", Args: kit.ExactArgs(0, "no arguments"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, _ []string) error {
 			keys, err := kit.Collect(api.AllAccessKeys(c.Context()))
 			if err != nil {
 				return err
@@ -134,7 +130,7 @@ func keyListCommand(cli *kit.CLI) *cobra.Command {
 				keys = slices.DeleteFunc(keys, func(k *client.AccessKey) bool { return k.Status != model.KeyActive })
 			}
 			return cli.PrintResult(keys, func(w io.Writer) { printKeys(cli, w, keys...) })
-		},
+		}),
 	}
 	c.Flags().BoolVar(&every, "all", false, "include keys that were revoked or have expired")
 	return c

@@ -118,11 +118,7 @@ func testCommand(cli *kit.CLI) *cobra.Command {
 		Short:       "Send a test message, and wait for the answer",
 		Args:        kit.ExactArgs(1, "the name of a target"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			problem, err := api.TestAlertTarget(c.Context(), args[0])
 			if err != nil {
 				return err
@@ -133,7 +129,7 @@ func testCommand(cli *kit.CLI) *cobra.Command {
 			return cli.PrintResult(map[string]any{"name": args[0], "accepted": true}, func(w io.Writer) {
 				_, _ = fmt.Fprintln(w, "the target", args[0], "has accepted the test")
 			})
-		},
+		}),
 	}
 }
 
@@ -143,11 +139,7 @@ func removeCommand(cli *kit.CLI) *cobra.Command {
 		Short:       "Remove a target and the messages that wait for it",
 		Args:        kit.ExactArgs(1, "the name of a target"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			discarded, err := api.RemoveAlertTarget(c.Context(), args[0])
 			if err != nil {
 				return err
@@ -159,7 +151,7 @@ func removeCommand(cli *kit.CLI) *cobra.Command {
 			return cli.PrintResult(map[string]any{"name": args[0], "discarded": discarded}, func(w io.Writer) {
 				_, _ = fmt.Fprintln(w, text)
 			})
-		},
+		}),
 	}
 }
 

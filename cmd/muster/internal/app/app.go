@@ -39,13 +39,9 @@ func appStopCommand(cli *kit.CLI) *cobra.Command {
 		Use:   "stop APP",
 		Short: "Remove all replicas with their files; settings, releases and volumes stay",
 		Args:  kit.ExactArgs(1, kit.AppArgument),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			var o *client.App
-			err = consent.SendInterrupting(c.Context(), cli, func(interrupts bool) (err error) {
+			err := consent.SendInterrupting(c.Context(), cli, func(interrupts bool) (err error) {
 				in := model.StopAppInput{ID: model.AppID(args[0]), InterruptMigration: interrupts}
 				o, err = api.StopAppWith(c.Context(), in)
 				return err
@@ -56,7 +52,7 @@ func appStopCommand(cli *kit.CLI) *cobra.Command {
 			notifyOfLostFiles(cli, "stop")
 			localpath.NoteStopped(c.Context(), cli, api, o.Project, []string{o.Name})
 			return finishApp(c.Context(), cli, Wait{API: api, App: o}, w)
-		},
+		}),
 	}
 	declareAppWait(c.Flags(), &w)
 	consent.DeclareInterruption(c.Flags())
@@ -71,17 +67,13 @@ func appVerbCommand(
 	var w kit.WaitFlags
 	c := &cobra.Command{
 		Use: verb + " APP", Short: short, Args: kit.ExactArgs(1, kit.AppArgument),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			o, err := call(api, c.Context(), model.AppID(args[0]))
 			if err != nil {
 				return err
 			}
 			return finishApp(c.Context(), cli, Wait{API: api, App: o, pauses: verb == "pause"}, w)
-		},
+		}),
 	}
 	declareAppWait(c.Flags(), &w)
 	return c
@@ -180,11 +172,7 @@ func appRestartCommand(cli *kit.CLI) *cobra.Command {
 	var w kit.WaitFlags
 	c := &cobra.Command{
 		Use: "restart APP", Short: "Replace all replicas, as in a rollout", Args: kit.ExactArgs(1, kit.AppArgument),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			d, err := api.RestartApp(c.Context(), model.RestartAppInput{ID: model.AppID(args[0])})
 			if err != nil {
 				return err
@@ -194,7 +182,7 @@ func appRestartCommand(cli *kit.CLI) *cobra.Command {
 				cli.Notify("a restart does not read local files again; muster up or muster deploy sends their changes")
 			}
 			return finishOutcome(c.Context(), cli, api, outcome{Deployment: d}, w)
-		},
+		}),
 	}
 	declareAppWait(c.Flags(), &w)
 	return c

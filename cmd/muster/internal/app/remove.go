@@ -16,14 +16,10 @@ func appRemoveCommand(cli *kit.CLI) *cobra.Command {
 		Use:   "remove APP",
 		Short: "Remove an app with its releases; volumes stay",
 		Args:  kit.ExactArgs(1, kit.AppArgument),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			id := model.AppID(args[0])
 			var app *client.App
-			err = consent.Send(c.Context(), cli, func(acknowledge []string) (err error) {
+			err := consent.Send(c.Context(), cli, func(acknowledge []string) (err error) {
 				app, err = api.RemoveApp(c.Context(), id, acknowledge...)
 				return err
 			})
@@ -31,7 +27,7 @@ func appRemoveCommand(cli *kit.CLI) *cobra.Command {
 				return err
 			}
 			return finishApp(c.Context(), cli, Wait{API: api, App: app}, w)
-		},
+		}),
 	}
 	declareAppWait(c.Flags(), &w)
 	consent.Declare(c.Flags())

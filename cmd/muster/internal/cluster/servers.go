@@ -58,11 +58,7 @@ func serverRemoveCommand(cli *kit.CLI) *cobra.Command {
 		Use: "remove NAME", Short: "Remove one of several servers", Long: serverRemoveLong,
 		Args:        kit.ExactArgs(1, "a server's name"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			if err := api.RemoveServer(c.Context(), args[0]); errors.Is(err, context.DeadlineExceeded) {
 				return model.Errorf(model.Unavailable,
 					"%w; a removal that has begun continues: see muster server list", err)
@@ -73,6 +69,6 @@ func serverRemoveCommand(cli *kit.CLI) *cobra.Command {
 				_, _ = fmt.Fprintf(w, "removed the server %s; disable its unit, and delete its data directory, which "+
 					"has the secrets of the cluster\n", args[0])
 			})
-		},
+		}),
 	}
 }

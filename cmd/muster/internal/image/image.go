@@ -108,11 +108,7 @@ func imageRemoveCommand(cli *kit.CLI) *cobra.Command {
 		Use: "remove IMAGE", Short: "Remove an image from the server",
 		Long: imageRemoveLong, Args: kit.ExactArgs(1, "the name of an image"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			removed, err := api.RemoveImage(c.Context(), args[0])
 			if err != nil {
 				return err
@@ -123,6 +119,6 @@ func imageRemoveCommand(cli *kit.CLI) *cobra.Command {
 					output.FormatCount(removed.UsedBy, "instance"))
 			}
 			return cli.PrintResult(removed, func(w io.Writer) { printImageRow(w, removed.Image) })
-		},
+		}),
 	}
 }

@@ -194,18 +194,14 @@ func imageLoginsCommand(cli *kit.CLI) *cobra.Command {
 		Short:       "List the registries for which the server has a login",
 		Args:        kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, _ []string) error {
 			logins, err := api.RegistryLogins(c.Context())
 			if err != nil {
 				return err
 			}
 			logins = append([]client.RegistryLogin{}, logins...)
 			return cli.PrintResult(logins, func(w io.Writer) { printLogins(w, logins) })
-		},
+		}),
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -25,11 +26,7 @@ func imagePruneCommand(cli *kit.CLI) *cobra.Command {
 		Example:     "  muster image prune --plan\n  muster image prune --all --older-than 30d",
 		Args:        kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, _ []string) error {
 			images, err := api.PruneImages(c.Context(), in)
 			if err != nil {
 				return err
@@ -47,7 +44,7 @@ func imagePruneCommand(cli *kit.CLI) *cobra.Command {
 					printImages(w, images)
 				}
 			})
-		},
+		}),
 	}
 	f := c.Flags()
 	f.BoolVarP(&in.Imported, "all", "a", false, "also remove unused images that were imported or built")

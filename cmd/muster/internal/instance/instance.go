@@ -74,11 +74,7 @@ func verbCommand(cli *kit.CLI, v verb) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use: v.use + " INSTANCE", Aliases: v.also, Short: v.short, Args: kit.ExactArgs(1, kit.InstanceArgument),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			call := v.call
 			if v.goal == Running {
 				call = withMountWarnings(cli, yes, call)
@@ -88,7 +84,7 @@ func verbCommand(cli *kit.CLI, v verb) *cobra.Command {
 				return err
 			}
 			return finishInstance(c.Context(), cli, api, instance, newWait(w, v.goal))
-		},
+		}),
 	}
 	w.Declare(c.Flags())
 	if v.goal == Running {
@@ -162,11 +158,7 @@ func instanceShowCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "show INSTANCE", Short: "Show the status and settings of an instance",
 		Args: kit.ExactArgs(1, kit.InstanceArgument),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			instance, err := api.Instance(c.Context(), model.InstanceID(args[0]))
 			if err != nil {
 				return err
@@ -176,7 +168,7 @@ func instanceShowCommand(cli *kit.CLI) *cobra.Command {
 				return err
 			}
 			return printWithDomains(cli, instance, domains, printInstance)
-		},
+		}),
 	}
 }
 

@@ -29,11 +29,7 @@ func logsCommand(cli *kit.CLI) *cobra.Command {
 		Example:     "  muster job logs shop/cleanup\n  muster job logs shop/cleanup --run 12 --tail 20",
 		Args:        kit.ExactArgs(1, jobArgument),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) (err error) {
 			if c.Flags().Changed("tail") {
 				o.Tail = &tail
 			}
@@ -51,7 +47,7 @@ func logsCommand(cli *kit.CLI) *cobra.Command {
 				cli.Notify("no node has output of run %d; see muster job history %s", number, args[0])
 			}
 			return err
-		},
+		}),
 	}
 	f := command.Flags()
 	f.IntVar(&number, "run", 0, "`NUMBER` of the run; if unset, the newest that has started")

@@ -33,11 +33,7 @@ func runCommand(cli *kit.CLI) *cobra.Command {
 		Long:        runLong,
 		Args:        kit.ExactArgs(1, jobArgument),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			run, err := api.RunJob(c.Context(), args[0])
 			if err != nil {
 				return err
@@ -48,7 +44,7 @@ func runCommand(cli *kit.CLI) *cobra.Command {
 			return cli.PrintResult(run, func(w io.Writer) {
 				_, _ = fmt.Fprintf(w, "run %d is requested; see muster job logs -f %s\n", run.Number, run.Job)
 			})
-		},
+		}),
 	}
 	command.Flags().BoolVarP(&detach, "detach", "d", false, "return at once")
 	return command

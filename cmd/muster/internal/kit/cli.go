@@ -5,6 +5,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -45,6 +47,17 @@ func (cli *CLI) DescribeCluster() string {
 		return output.Redact(t.URL)
 	}
 	return t.Context + " (" + output.Redact(t.URL) + ")"
+}
+
+// WithAPI returns the RunE of a command that has nothing to check before it connects.
+func (cli *CLI) WithAPI(run func(*cobra.Command, *client.Client, []string) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		api, err := cli.Connect()
+		if err != nil {
+			return err
+		}
+		return run(c, api, args)
+	}
 }
 
 // Connect returns a client of the selected server. Each call ends within --timeout.

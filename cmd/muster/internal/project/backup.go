@@ -39,11 +39,7 @@ func backupCommand(cli *kit.CLI) *cobra.Command {
 		Long:        backupLong,
 		Args:        kit.ExactArgs(1, "the name of a project"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			backup, err := api.BackUpProject(c.Context(), args[0])
 			if err != nil {
 				return err
@@ -55,7 +51,7 @@ func backupCommand(cli *kit.CLI) *cobra.Command {
 			out := map[string]any{"jobs": volume.WithTextDurations(backup.Jobs), "warnings": backup.Warnings}
 			return errors.Join(err,
 				cli.PrintResult(out, func(w io.Writer) { printJobs(c.Context(), w, api, backup.Jobs) }))
-		},
+		}),
 	}
 	volume.DeclareDetachFlag(c, &detach)
 	return c

@@ -81,11 +81,7 @@ func verbCommand(cli *kit.CLI, verb, short string, call projectCall) *cobra.Comm
 		Use:   verb + " PROJECT",
 		Short: short,
 		Args:  kit.ExactArgs(1, "the name of a project"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			p, err := call(api, c.Context(), args[0])
 			if err != nil {
 				return err
@@ -101,7 +97,7 @@ func verbCommand(cli *kit.CLI, verb, short string, call projectCall) *cobra.Comm
 					printSchedule(w, f)
 				}
 			})
-		},
+		}),
 	}
 }
 
@@ -113,11 +109,7 @@ func allowCommand(cli *kit.CLI) *cobra.Command {
 		Long:    allowLong,
 		Example: "  muster project allow shop monitoring blog/web\n  muster project allow shop blog/web --remove",
 		Args:    kit.MinimumArgs(2, "a project, and the projects or apps that may connect to it"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			in := model.AllowProjectInput{Name: args[0], Add: args[1:]}
 			if remove {
 				in = model.AllowProjectInput{Name: args[0], Remove: args[1:]}
@@ -135,7 +127,7 @@ func allowCommand(cli *kit.CLI) *cobra.Command {
 				cli.Notify("%s is open to every instance; the list applies after muster project close %[1]s", p.Name)
 			}
 			return cli.PrintResult(p, func(w io.Writer) { printProject(c.Context(), cli, api, w, p) })
-		},
+		}),
 	}
 	c.Flags().BoolVar(&remove, "remove", false, "remove the callers from the list instead")
 	return c
@@ -259,17 +251,13 @@ func isolateCommand(cli *kit.CLI) *cobra.Command {
 		Long:    isolateLong,
 		Example: "  muster project isolate trial\n  muster up -p trial",
 		Args:    kit.ExactArgs(1, "the name of a project"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			p, err := api.IsolateProject(c.Context(), args[0], !remove)
 			if err != nil {
 				return err
 			}
 			return cli.PrintResult(p, func(w io.Writer) { printProject(c.Context(), cli, api, w, p) })
-		},
+		}),
 	}
 	c.Flags().BoolVar(&remove, "remove", false, "turn the isolation off instead")
 	return c

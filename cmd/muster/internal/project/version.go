@@ -23,11 +23,7 @@ func historyCommand(cli *kit.CLI) *cobra.Command {
 		Use:   "history PROJECT",
 		Short: "List the versions of a project, newest first",
 		Args:  kit.ExactArgs(1, "the name of a project"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			all, err := api.ProjectVersions(c.Context(), args[0])
 			if err != nil {
 				return err
@@ -36,7 +32,7 @@ func historyCommand(cli *kit.CLI) *cobra.Command {
 				cli.Notify("%s has no versions: muster up creates them, and muster down deletes them", args[0])
 			}
 			return cli.PrintResult(all, func(w io.Writer) { printVersions(cli, w, all) })
-		},
+		}),
 	}
 }
 

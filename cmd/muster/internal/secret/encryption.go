@@ -46,11 +46,7 @@ func enableCommand(cli *kit.CLI) *cobra.Command {
 		Long:        enableLong,
 		Args:        kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, _ []string) error {
 			out, err := api.EnableEncryption(c.Context(), plan)
 			if err != nil {
 				return err
@@ -64,7 +60,7 @@ func enableCommand(cli *kit.CLI) *cobra.Command {
 				printEncryption(w, out.Encryption)
 				printCopies(w, out.Copies)
 			})
-		},
+		}),
 	}
 	c.Flags().BoolVar(&plan, "plan", false, "only check the servers, and list the copies")
 	return c

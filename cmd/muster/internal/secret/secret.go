@@ -31,11 +31,7 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 		Short:       "List the secrets and their users, without values",
 		Args:        kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, _ []string) error {
 			all, err := api.Secrets(c.Context())
 			if err != nil {
 				return err
@@ -44,7 +40,7 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 				return project != "" && !strings.EqualFold(s.Project, project)
 			})
 			return cli.PrintResult(all, func(w io.Writer) { printSecrets(w, all) })
-		},
+		}),
 	}
 	c.Flags().StringVarP(&project, "project", "p", "", "only the secrets of the project with this `NAME`")
 	return c

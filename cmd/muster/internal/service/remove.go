@@ -28,16 +28,12 @@ func serviceRemoveCommand(cli *kit.CLI) *cobra.Command {
 			"\nFor several services, the termination of an instance is a risk too.",
 		Example: "  muster service remove db\n  muster service remove --label env=staging --plan",
 		Args:    r.checkArgs,
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			if len(args) == 1 && !r.plan {
 				return r.removeOne(c.Context(), cli, api, model.ServiceID(args[0]))
 			}
 			return r.removeSeveral(c.Context(), cli, api, model.RemoveServicesInput{IDs: serviceIDs(args), Selector: r.labels})
-		},
+		}),
 	}
 	r.declare(c.Flags())
 	r.wait.Declare(c.Flags())

@@ -158,17 +158,13 @@ func volumeJobsCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "jobs", Short: "List running and recent backups, restores and test restores",
 		Args: kit.ExactArgs(0, "no arguments"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, _ []string) error {
 			jobs, err := kit.Collect(api.AllVolumeJobs(c.Context()))
 			if err != nil {
 				return err
 			}
 			return cli.PrintResult(WithTextDurations(jobs), func(w io.Writer) { printJobs(cli, w, jobs) })
-		},
+		}),
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/exit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/cmd/muster/internal/output"
@@ -32,18 +33,14 @@ func volumeKeyCreateCommand(cli *kit.CLI) *cobra.Command {
 		Use: "create", Short: "Create the key, and print it", Args: kit.ExactArgs(0, "no arguments"),
 		Long:        "Create the key that encrypts the backups of volumes, and print it.\n\n" + keyAdvice,
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, _ []string) error {
 			key, err := api.SetVolumeBackupKey(c.Context(), "", replace)
 			if err != nil {
 				return err
 			}
 			_, _ = fmt.Fprintf(cli.Std.Err, "%s\n\n", keyAdvice)
 			return writeVolumeKey(cli, key)
-		},
+		}),
 	}
 	replaceKeyFlag(c, &replace)
 	return c
@@ -104,16 +101,12 @@ func volumeKeyShowCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "show", Short: "Print the key; this is recorded in the audit log", Args: kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, _ []string) error {
 			key, err := api.RevealVolumeBackupKey(c.Context(), "")
 			if err != nil {
 				return err
 			}
 			return writeVolumeKey(cli, key)
-		},
+		}),
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/cmd/muster/internal/kit"
 	"github.com/muster-cloud/muster/model"
 )
@@ -25,17 +26,13 @@ func targetShowCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "show", Short: "Print the destination", Args: kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, _ []string) error {
 			target, err := api.VolumeBackupTarget(c.Context())
 			if err != nil {
 				return err
 			}
 			return printTarget(cli, target)
-		},
+		}),
 	}
 }
 

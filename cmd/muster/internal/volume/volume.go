@@ -58,14 +58,10 @@ func volumeCreateCommand(cli *kit.CLI) *cobra.Command {
 		Short: "Create an empty volume",
 		Long:  volumeCreateLong,
 		Args:  kit.ExactArgs(1, "the name of the new volume"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			v, err := api.CreateVolume(c.Context(), args[0])
 			return finishVolume(cli, v, err)
-		},
+		}),
 	}
 }
 
@@ -82,11 +78,7 @@ func volumeRemoveCommand(cli *kit.CLI) *cobra.Command {
 		Short: "Remove a volume and delete its files",
 		Long:  volumeRemoveLong,
 		Args:  kit.MinimumArgs(1, "the name of a volume"),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			remove := api.RemoveVolume
 			if force {
 				remove = api.ForceRemoveVolume
@@ -107,7 +99,7 @@ func volumeRemoveCommand(cli *kit.CLI) *cobra.Command {
 				return failure
 			}
 			return errors.Join(failure, cli.PrintResult(removed, func(w io.Writer) { printVolumes(cli, w, removed) }))
-		},
+		}),
 	}
 	c.Flags().StringVar(&node, "node", "",
 		"`NODE` of the volume, by id or uid, if several nodes have a volume of this name")
@@ -128,15 +120,11 @@ func volumeAcceptCommand(cli *kit.CLI) *cobra.Command {
 		Short: "Accept a directory that you have put in the place of a volume",
 		Long:  volumeAcceptLong,
 		Args:  kit.ExactArgs(1, aVolume),
-		RunE: func(c *cobra.Command, args []string) error {
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
+		RunE: cli.WithAPI(func(c *cobra.Command, api *client.Client, args []string) error {
 			v, err := api.AcceptVolume(c.Context(),
 				model.AcceptVolumeInput{Name: args[0], NodeID: flagvalue.NilIfEmpty(node), Empty: empty})
 			return finishVolume(cli, v, err)
-		},
+		}),
 	}
 	c.Flags().StringVar(&node, "node", "",
 		"`NODE` of the directory, by id or uid, if several nodes have a volume of this name")

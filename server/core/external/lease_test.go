@@ -82,6 +82,20 @@ func TestLease_CountsAgainAfterARestartAndAMaintenance(t *testing.T) {
 	})
 }
 
+func TestLease_AReportAfterItsExpirySaysToRegisterAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := openWithSimulatedHosts(t)
+		register(t, server, leasedDB(hostA))
+		time.Sleep(2 * (leaseTTL + leaseRemoveAfter))
+
+		_, err := server.ReportCheck(fixture.Ctx, model.ReportCheckInput{ServiceID: "db", Check: "alive", Status: model.CheckOK})
+
+		fixture.Equal(t, "the code", model.NotFound, model.CodeOf(err))
+		fixture.WantText(t, err, "register it again")
+	})
+}
+
 // A lease is a service with RemoveAfter. One in an instance may have recovered while its node is silent. So its failure
 // counts only while that node sends heartbeats.
 func TestLease_InAnInstanceWaitsForItsNode(t *testing.T) {

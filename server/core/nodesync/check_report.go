@@ -9,7 +9,6 @@ import (
 
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/server/base"
 	"github.com/muster-cloud/muster/server/base/state"
 	"github.com/muster-cloud/muster/server/core/services"
 	"github.com/muster-cloud/muster/server/resources/agentcalls"
@@ -52,7 +51,8 @@ func (r *Area) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*
 	}
 	v := r.View()
 	if service == nil || service.Gone() {
-		return nil, base.ServiceNotFound(input.ServiceID)
+		return nil, model.Errorf(model.NotFound,
+			"there is no service %q: if it was a lease that has expired, register it again", input.ServiceID)
 	}
 	if err := services.RequireOwnService(ctx, v, service); err != nil {
 		return nil, err

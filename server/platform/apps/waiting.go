@@ -24,7 +24,7 @@ func (all waitingApps) addUnlessSettled(o *observedApp) {
 	isAtRest := isSettled(o.app) || ended
 	awaitsProbe := o.front.holds || len(o.front.unproven) > 0
 	followsSuccessor := o.app.Member != nil && len(o.app.Member.YieldsTo) > 0
-	hasWork := o.due != 0 || o.needsOtherNode() || awaitsProbe || followsSuccessor
+	hasWork := o.due != 0 || o.needsOtherNode() || awaitsProbe || followsSuccessor || o.member.frozen
 	if isAtRest && !hasWork {
 		return
 	}

@@ -127,6 +127,22 @@ func TestUndo_ReturnsBeforeAMigrationThatWasDeployedAlone(t *testing.T) {
 	})
 }
 
+// An undo doesn't run the migration again, so that app is COMPLETED while the undo still holds it. Its rollout must end
+// all the same, or the app would refuse each restart.
+func TestUndo_EndsTheRolloutOfTheSkippedMigration(t *testing.T) {
+	t.Parallel()
+	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {
+		s.Up(fixture.Untested(fixture.ThreeTiers("rename", "web2")))
+		s.Undo(0)
+		s.WantUndone()
+		s.Advance(5 * time.Second)
+
+		migration := s.View().AppAt("shop/migrate")
+		fixture.Equal(t, "its current release", migration.TargetRelease, migration.CurrentRelease)
+		fixture.NoError(t, fixture.ErrOf(s.Apps.RestartApp(fixture.Ctx, model.RestartAppInput{ID: migration.ID})))
+	})
+}
+
 func TestUndoPoint_OfAOneOffCommandMayFail(t *testing.T) {
 	t.Parallel()
 	fixture.WithUndoShop(t, func(t *testing.T, s *fixture.UndoShop) {

@@ -111,7 +111,6 @@ func appActivities(v registry.View, p *project) (all []activity) {
 			all = append(all, activity{kind: "stop", step: "STOPPING", detail: one.detail})
 		case a.Status == model.AppRemoving:
 			all = append(all, activity{kind: "down", step: "REMOVING", detail: one.detail})
-		case a.Status == model.AppCompleted:
 		case a.RollsOut() && a.Desired == model.WantRunning && a.Replicas > 0 && !a.Paused:
 			all = append(all, one)
 		}

@@ -29,8 +29,11 @@ BUILD_FLAGS := -trimpath
 ifndef DWARF
 BUILD_FLAGS += -gcflags=all=-dwarf=false -ldflags=-w
 # Inlining makes these large packages slow to compile, and gains little when they run.
-NOT_INLINED := graph/generated client/operations cmd/muster/... server/registry/test/... internal/test/simulation internal/test/e2e
-BUILD_FLAGS += $(foreach package,$(NOT_INLINED),'-gcflags=github.com/muster-cloud/muster/$(package)=-dwarf=false -l')
+NOT_INLINED := $(addprefix github.com/muster-cloud/muster/,graph/generated client/operations cmd/muster/... \
+	server/platform/updates/... server/registry/test/... internal/test/simulation internal/test/e2e)
+NOT_INLINED += github.com/goccy/go-yaml/... github.com/minio/minio-go/... github.com/nicholas-fedor/shoutrrr/... \
+	github.com/pressly/goose/... github.com/tinylib/msgp/... github.com/wneessen/go-mail/... go.opentelemetry.io/...
+BUILD_FLAGS += $(foreach package,$(NOT_INLINED),'-gcflags=$(package)=-dwarf=false -l')
 # SQLite compiles much faster than with -O2, and the benchmarks of the store lose 2 %.
 export CGO_CFLAGS ?= -O1
 endif

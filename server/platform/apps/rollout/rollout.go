@@ -272,8 +272,10 @@ func (p *position) isVacant(s *slot) bool {
 	case p.Exclusive && len(s.moving) > 0:
 		return false
 	}
-	// Without surge, a replica takes over the volumes and the room of its predecessor.
-	return p.Surge > 0 || s.ending == 0
+	// Without surge, a replica takes over the volumes and the room of its predecessor. The surge is that of the target,
+	// so it does not cover the replicas of the current release that a held rollout starts.
+	maySurge := p.Surge > 0 && !p.held()
+	return maySurge || s.ending == 0
 }
 
 // ending returns the number of replicas and jobs that are being removed, on nodes that answer.

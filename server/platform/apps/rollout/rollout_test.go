@@ -269,3 +269,18 @@ func TestNext_ScalesDownByAtMostHalf(t *testing.T) {
 		w.is(1)
 	})
 }
+
+// The surge is that of the target, which may have dropped the volume that the current release writes to.
+func TestNext_AHeldRolloutStartsTheCurrentReleaseOnlyAfterItsPredecessor(t *testing.T) {
+	app := rollout.App{Replicas: 1, Current: 1, Target: 3, Prepared: true, Paused: true, Surge: 1, Baseline: 1}
+	app.Have = []rollout.Replica{{ID: "writer", Number: 1, Release: 2, Ending: true}}
+	if steps := rollout.Next(app); len(steps) > 0 {
+		t.Errorf("beside the ending replica: %+v", steps)
+	}
+
+	app.Have = nil
+	want := []rollout.Step{{Kind: rollout.Start, Number: 1, Release: 1}}
+	if steps := rollout.Next(app); !slices.Equal(steps, want) {
+		t.Errorf("after its end: got %+v, want %+v", steps, want)
+	}
+}

@@ -74,7 +74,8 @@ func problemOf(problems []*model.Problem, a *model.App, codes ...string) *model.
 
 func checkStopped(p *project, a *model.App, replicas []*program, problems []*model.Problem) (all []finding) {
 	awaitsUndo := a.Member != nil && a.Member.LeftStopped && problemOf(problems, a, "APP_UNHEALTHY") != nil
-	if !p.may(mayStop) && !awaitsUndo {
+	wasLeftOutOfUp := a.IsPruned() && !p.firstStopAt.IsZero() // a rename after a stop starts only the successor
+	if !p.may(mayStop) && !awaitsUndo && !wasLeftOutOfUp {
 		all = append(all, p.finding(appsServeAgain, "%s stays stopped, and nobody has stopped it", p.path(a.Name)))
 	}
 	if len(replicas) > 0 {
@@ -155,7 +156,9 @@ func (w *world) checkSettings(p *project, a *model.App, replicas []*program, pro
 	if a.Name == "db" {
 		return all
 	}
-	if p.replicas != 0 && p.replicas != a.Replicas && a.Name == p.web {
+	// If a fault has made a good update fail, the app keeps the number of replicas that it had.
+	hasFailed := p.build != 0 && replicas[0].build.number != p.build && w.view().UnresolvedFailure(a) != nil
+	if p.replicas != 0 && p.replicas != a.Replicas && a.Name == p.web && !hasFailed {
 		all = append(all, p.finding(settingsArrive, "%s wants %d replicas instead of %d",
 			p.path(a.Name), a.Replicas, p.replicas))
 	}
